@@ -1,15 +1,15 @@
-/** The program. */
+/** The entry point of the `takhin` command. */
 import { addonProblem, runtimeProblem } from "./lib/os/runtime.ts";
 
 function exitWith(problem: string): never {
   console.error(`takhin: ${problem}`);
-  Deno.exit(2); // As for whatever else keeps a node from starting.
+  Deno.exit(2); // The same exit code as for other startup errors.
 }
 
 const problem = runtimeProblem();
 if (problem !== null) exitWith(problem);
-// Loaded only then: an older runtime has not all that the rest is made of. A node runs for long, and other
-// commands would take memory in it.
+// Import only after the version check, because an older runtime lacks APIs that these modules use.
+// `start` skips the other commands, which would occupy memory for the lifetime of the node.
 const commands = Deno.args[0] === "start"
   ? import("./cli/commands/start.ts")
   : import("./cli/mod.ts");

@@ -1,13 +1,13 @@
 /**
- * For programs that embed a broker, `const broker = await startBroker({ config })`, or a whole cluster for
- * their tests: `const cluster = await startCluster({ nodes: 3 })`.
+ * The API for embedding a broker, `const broker = await startBroker({ config })`, or a cluster for
+ * tests, `const cluster = await startCluster({ nodes: 3 })`.
  */
 import { runtimeProblem } from "./lib/os/runtime.ts";
 
 const problem = runtimeProblem();
 if (problem !== null) throw new Error(problem);
 
-// Loaded only then: an older runtime has not all that a broker is made of.
+// Import only after the version check, because an older runtime lacks APIs that these modules use.
 const { Broker } = await import("./server/broker.ts");
 const { startNode: startBroker } = await import("./server/start_node.ts");
 const { Cluster, startCluster } = await import("./server/local_cluster/start_cluster.ts");

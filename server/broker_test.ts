@@ -56,15 +56,15 @@ Deno.test("broker: acknowledged records survive a crash, and the leader epoch in
 });
 
 Deno.test("broker: aborting startup during recovery leaves the data intact for the next start", async () => {
-  await using folder = await createTemporaryDirectory();
-  const config = { "listeners": ANY_PORT, "log.dirs": folder.path };
+  await using directory = await createTemporaryDirectory();
+  const config = { "listeners": ANY_PORT, "log.dirs": directory.path };
   const first = await startBroker({ config });
   using client = await WireClient.connect(first.listeners[0].port);
   await createTopic(client, "t");
   await produceBatch(client, "t", batchOf(["acknowledged"]));
   first.abandon();
   await assertRejects(() => startBroker({ config, signal: AbortSignal.abort() }), JobAbortedError);
-  const names = Array.from(Deno.readDirSync(folder.path), ({ name }) => name);
+  const names = Array.from(Deno.readDirSync(directory.path), ({ name }) => name);
   assert(!names.includes(".kafka_cleanshutdown"));
   const second = await startBroker({ config, signal: new AbortController().signal });
   using again = await WireClient.connect(second.listeners[0].port);
@@ -92,7 +92,7 @@ Deno.test("broker: a second node cannot use the same data directory", async () =
 });
 
 Deno.test("broker: startup fails if a port is in use, and releases the directory and ports", async () => {
-  await using folder = await createTemporaryDirectory();
+  await using directory = await createTemporaryDirectory();
   using occupied = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const { port } = occupied.addr;
   const attempts: Record<string, string>[] = [
@@ -103,16 +103,16 @@ Deno.test("broker: startup fails if a port is in use, and releases the directory
     },
   ];
   for (const attempt of attempts) {
-    const config = { "log.dirs": folder.path, ...attempt };
+    const config = { "log.dirs": directory.path, ...attempt };
     const error = await assertRejects(() => startBroker({ config }), ListenError);
     assert(error.message.includes(`port ${port} is in use`), error.message);
   }
-  const broker = await startBroker({ config: { "log.dirs": folder.path, listeners: ANY_PORT } });
+  const broker = await startBroker({ config: { "log.dirs": directory.path, listeners: ANY_PORT } });
   await broker.close();
 });
 
 Deno.test("broker: an invalid configuration is rejected before any file is written", async () => {
-  await using folder = await createTemporaryDirectory();
+  await using directory = await createTemporaryDirectory();
   const invalid: [key: string, value: string][] = [
     ["no.such.key", "1"],
     ["num.partitions", "0"],
@@ -121,18 +121,18 @@ Deno.test("broker: an invalid configuration is rejected before any file is writt
     ["listeners", "nonsense"],
   ];
   for (const [key, value] of invalid) {
-    const config = { "log.dirs": folder.path, listeners: ANY_PORT, [key]: value };
+    const config = { "log.dirs": directory.path, listeners: ANY_PORT, [key]: value };
     const error = await assertRejects(() => startBroker({ config }), ConfigError);
     assert(error.message.includes(key), error.message);
   }
-  assertEquals([...Deno.readDirSync(folder.path)], []);
+  assertEquals([...Deno.readDirSync(directory.path)], []);
 });
 
 Deno.test("broker: startup fails if the metadata log is unreadable, and releases the directory", async () => {
-  await using folder = await createTemporaryDirectory();
-  const config = { "log.dirs": folder.path, listeners: ANY_PORT };
+  await using directory = await createTemporaryDirectory();
+  const config = { "log.dirs": directory.path, listeners: ANY_PORT };
   await (await startBroker({ config })).close();
-  const stateFile = `${folder.path}/__cluster_metadata-0/quorum-state`;
+  const stateFile = `${directory.path}/__cluster_metadata-0/quorum-state`;
   const state = await Deno.readTextFile(stateFile);
   await Deno.writeTextFile(stateFile, "not a quorum state");
   await assertRejects(() => startBroker({ config }));

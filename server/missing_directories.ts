@@ -1,14 +1,14 @@
 /**
- * A log directory that is gone while an empty one is there in its stead: most likely a disk that is
- * not mounted.
+ * Detects a log directory that has been replaced by an empty one, which usually means that a disk
+ * is not mounted.
  */
 import { isReservedDirectory } from "../cluster/directory_ids.ts";
 import { hasOtherCopy, type MetadataImage } from "../cluster/image/metadata_image.ts";
 import { DirectoryUnusableError, type LogDirectory } from "../storage/manager/log_directory.ts";
 
 /**
- * The directories that replicas of a node lie in, as the metadata knows them, with the number of those that no
- * other node has: what others have is copied from them.
+ * Returns the directories to which the metadata assigns the node's replicas, each with the number
+ * of partitions that have no copy on another node. All other partitions can be replicated again.
  */
 function assignedDirectories(image: MetadataImage, nodeId: number): Map<string, number> {
   const counts = new Map<string, number>();
@@ -23,10 +23,10 @@ function assignedDirectories(image: MetadataImage, nodeId: number): Map<string, 
 }
 
 /**
- * Refuses to go on where replicas lie in a directory that is not there, and a directory is there that
- * this node has never had: they would begin anew, empty. (Kafka does not start in an empty folder
- * that nobody has formatted; Takhin formats it.) A directory that is merely left out of `log.dirs` is
- * given up, as in Kafka. Throws `DirectoryUnusableError`.
+ * Throws `DirectoryUnusableError` if a directory that holds the only copy of a partition is missing
+ * and a new directory is present, because the partition would be recreated empty. Kafka does not
+ * start with an unformatted directory, but Takhin formats it automatically. A directory that is
+ * only removed from `log.dirs` is dropped, as in Kafka.
  */
 export function requireNoneReplaced(
   image: MetadataImage,
@@ -43,12 +43,13 @@ export function requireNoneReplaced(
   if (fresh === undefined || missing === undefined) return;
   const [id, count] = missing;
   const remedy = directories.length > 1
-    ? `start once without ${fresh.path}: the partitions begin anew in the other folders`
-    : `run "takhin cluster unregister ${nodeId}" and start again: the partitions begin ` +
-      "anew, or wait for an unclean election if they have other replicas";
+    ? `start once without ${fresh.path}: the partitions will be recreated empty in the other ` +
+      "directories"
+    : `run "takhin cluster unregister ${nodeId}" and restart: the partitions will be recreated ` +
+      "empty, or wait for an unclean leader election if they have other replicas";
   throw new DirectoryUnusableError(
-    `log.dirs: ${fresh.path} is new, but the directory with directory.id ${id}, ${count} of ` +
-      "whose partitions nobody else has, is in none of the folders; mount its disk, or, if it is " +
-      `lost, ${remedy}`,
+    `log.dirs: ${fresh.path} is new, but the directory with directory.id ${id} is missing, ` +
+      `and it holds the only copy of ${count} partition(s); mount its disk or, if it is lost, ` +
+      `${remedy}`,
   );
 }

@@ -5,7 +5,7 @@ import { requireNoneReplaced } from "./missing_directories.ts";
 
 const [OLD, NEW] = ["fteiNV7SSAedGiHU-jANvQ", "q1Sh-9_ISia_zwGINzRvyQ"];
 
-/** Node 1 as it was: with a replica in the directory `OLD`, and these in sync. */
+/** Builds an image in which node 1 has a replica in the directory `OLD`. */
 function imageWith(isr: number[], elr: number[] = [], lastKnownElr: number[] = []): MetadataImage {
   const partition = { replicas: [1, 2], directories: [OLD, OLD], isr, elr, lastKnownElr };
   return {
@@ -16,8 +16,8 @@ function imageWith(isr: number[], elr: number[] = [], lastKnownElr: number[] = [
 
 const fresh = [{ id: NEW, path: "/data", isOffline: false }] as unknown as LogDirectory[];
 
-Deno.test("an empty folder in the stead of one with the only copy of something is refused", () => {
-  const message = "1 of whose partitions nobody else has";
+Deno.test("requireNoneReplaced() rejects an empty directory that replaces the only copy of a partition", () => {
+  const message = "holds the only copy of 1 partition";
   for (const isr of [[1], []]) {
     assertThrows(
       () => requireNoneReplaced(imageWith(isr), 1, fresh),
@@ -27,7 +27,7 @@ Deno.test("an empty folder in the stead of one with the only copy of something i
   }
 });
 
-Deno.test("an empty folder is taken where other nodes have what was there", () => {
+Deno.test("requireNoneReplaced() accepts an empty directory if other nodes have the data", () => {
   requireNoneReplaced(imageWith([2]), 1, fresh);
   requireNoneReplaced(imageWith([1, 2]), 1, fresh);
   requireNoneReplaced(imageWith([], [2]), 1, fresh);

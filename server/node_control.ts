@@ -1,4 +1,4 @@
-/** How a node and the active controller meet, be that another node or this one. */
+/** A node's components for communicating with the active controller, which may be this node. */
 import { BrokerWatch } from "../cluster/controller/broker_watch.ts";
 import { RegularWork } from "../cluster/controller/periodic_work.ts";
 import { isActive } from "../cluster/image/metadata_image.ts";
@@ -22,7 +22,7 @@ export interface NodeControlOptions {
   readonly peers: NodePeers;
   readonly answerHere: AnswerHere;
   readonly logStartOffset: (topic: string) => number | undefined;
-  /** Called where the controller has not heard in time of directories that failed. */
+  /** Called if a log directory failure could not be reported to the controller in time. */
   readonly onUnreported: (timeoutMs: number) => void;
   /** Called if the broker has lost its registration. */
   readonly onFatal: (error: Error) => void;
@@ -32,7 +32,7 @@ export class NodeControl {
   readonly channel: ControllerChannel;
   readonly lifecycle: BrokerLifecycle;
   readonly producerIds: ProducerIds;
-  /** Looks after all brokers while this node is the active controller. */
+  /** Tracks broker liveness while this node is the active controller. */
   readonly watch: BrokerWatch;
   readonly internalTopics: InternalTopicMonitor;
 
@@ -63,10 +63,10 @@ export class NodeControl {
       activeController: () => raft.leaderAndEpoch.leaderId,
       hasQuorum() {
         const { image } = metadata.loader;
-        const left = raft.voters.filter(({ id }) =>
+        const liveVoters = raft.voters.filter(({ id }) =>
           id === nodeId || !image.brokers.has(id) || isActive(image, id)
         );
-        return left.length > raft.voters.length / 2;
+        return liveVoters.length > raft.voters.length / 2;
       },
       incarnationId: randomUuid(random),
       directories: logDirectories,
@@ -97,7 +97,6 @@ export class NodeControl {
     for (const each of [channel, lifecycle, watch, regularWork]) raft.addListener(each);
   }
 
-  /** Lets go of the controller, and of the brokers. */
   stop(): void {
     this.lifecycle.stop();
     this.internalTopics.stop();

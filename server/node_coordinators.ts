@@ -1,4 +1,6 @@
-/** The coordinators of a node, of groups and of transactions, and what they need of its other parts. */
+/**
+ * Creates a node's group and transaction coordinators, and connects them to its other components.
+ */
 import type { ImageChanges } from "../cluster/image/apply.ts";
 import type { MetadataImage } from "../cluster/image/metadata_image.ts";
 import type { ReplicaManager } from "../cluster/replicas/replica_manager.ts";
@@ -31,9 +33,9 @@ export interface NodeCoordinatorsOptions {
 export class NodeCoordinators {
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
-  /** Ends transactions in partitions that this node leads. */
+  /** Writes transaction markers to the partitions that this node leads. */
   readonly writeMarker: WriteMarker;
-  /** Asks the coordinators of transactions, wherever they are. */
+  /** Sends AddPartitionsToTxn requests to local or remote transaction coordinators. */
   readonly txnPartitions: AddPartitionsToTxnManager;
 
   constructor(options: NodeCoordinatorsOptions) {
@@ -41,8 +43,8 @@ export class NodeCoordinators {
       options;
     const { clock, random, areas } = environment;
     const logger = areas.of("transaction");
-    const both = { config, replicas, image, clock, random, logger, pacer, defer: inLaterTurn };
-    this.groups = new GroupCoordinator({ ...both, logger: areas.of("group") });
+    const common = { config, replicas, image, clock, random, logger, pacer, defer: inLaterTurn };
+    this.groups = new GroupCoordinator({ ...common, logger: areas.of("group") });
     this.writeMarker = markerWriter({
       replicas,
       groups: this.groups,
@@ -53,36 +55,36 @@ export class NodeCoordinators {
     });
     const { brokers } = peers;
     const { writeMarker: writeHere } = this;
-    const others = { ...both, nodeId, brokers };
-    const markers = new MarkerChannel({ ...others, writeHere });
+    const withPeers = { ...common, nodeId, brokers };
+    const markers = new MarkerChannel({ ...withPeers, writeHere });
     this.transactions = new TransactionCoordinator({
-      ...both,
+      ...common,
       newProducerId: () => producerIds.generate(),
       writeMarker: markers.write,
     });
     const { transactions } = this;
-    this.txnPartitions = new AddPartitionsToTxnManager({ ...others, transactions });
+    this.txnPartitions = new AddPartitionsToTxnManager({ ...withPeers, transactions });
   }
 
-  /** Follows a new image of the metadata, which the replicas have followed already. */
+  /** Applies a new metadata image. The replica manager must have applied it first. */
   onImage(image: MetadataImage, changes: ImageChanges): void {
     this.groups.onImage(image, changes);
     this.transactions.onImage(image, changes);
   }
 
-  /** Begins to serve the groups and transactions of partitions that this node leads. */
+  /** Starts coordinating the groups and transactions of the partitions that this node leads. */
   start(): void {
     this.groups.start();
     this.transactions.start();
   }
 
-  /** Ends in order: what is under way is written. */
+  /** Shuts down gracefully, after completing in-flight writes. */
   async close(): Promise<void> {
     await this.transactions.close();
     await this.groups.close();
   }
 
-  /** Ends at once, as by a crash. */
+  /** Stops immediately, like a crash. */
   abandon(): void {
     this.transactions.abandon();
     this.groups.abandon();

@@ -1,4 +1,4 @@
-/** The keys of topics that are encrypted at rest: where they come from, and which are not there. */
+/** Loads and reloads the keys for encryption at rest, and warns about missing keys. */
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { ConfigError } from "../config/parse.ts";
 import { fastestAead } from "../lib/crypto/aead.ts";
@@ -14,18 +14,18 @@ import type { Environment } from "./environment.ts";
 const KEYS = "takhin.encryption.keys";
 const KEYS_FILE = "takhin.encryption.keys.file";
 
-/** How often the file with the keys is looked at, in milliseconds. */
-const RENEWAL_MS = 60_000;
+/** How often the key file is checked for changes. */
+const RELOAD_INTERVAL_MS = 60_000;
 
 export class NodeEncryption {
   readonly cipher: BatchCipher;
   private entries: readonly string[];
   private timer: Timer | null = null;
 
-  /** Throws `ConfigError` for keys that cannot be used. */
+  /** Throws `ConfigError` if the keys are invalid. */
   constructor(private readonly config: BrokerConfig, private readonly environment: Environment) {
     const { random, logger, clock } = environment;
-    const message = "records are encrypted, and the key is not there";
+    const message = "encryption key is missing";
     const warning = new RareWarning(message, logger, clock);
     const mismatch = new RareWarning(
       "failed to decrypt records: wrong encryption key",
@@ -33,7 +33,7 @@ export class NodeEncryption {
       clock,
     );
     const onMissing = ({ keyId }: MissingKeyError) =>
-      warning.tell({ key: keyId ?? "(none is there)", remedy: `add it to ${KEYS_FILE}` });
+      warning.tell({ key: keyId ?? "(no key configured)", remedy: `add it to ${KEYS_FILE}` });
     const remedy =
       `restore the key's original value in ${KEYS_FILE}; if it is unchanged, the batch was altered`;
     const onMismatch = (key: string) => mismatch.tell({ key, remedy });
@@ -46,9 +46,11 @@ export class NodeEncryption {
     return this.config.text(KEYS_FILE) !== null;
   }
 
-  /** Follows the file with the keys from now on. */
+  /** Starts polling the key file. */
   start(): void {
-    if (this.hasFile) this.timer = every(this.environment.clock, RENEWAL_MS, () => this.renew());
+    if (this.hasFile) {
+      this.timer = every(this.environment.clock, RELOAD_INTERVAL_MS, () => this.renew());
+    }
   }
 
   stop(): void {
@@ -57,18 +59,20 @@ export class NodeEncryption {
 
   private read(): readonly string[] {
     const path = this.config.text(KEYS_FILE);
-    const given = this.config.text(KEYS);
-    if (path === null) return given?.split(",") ?? [];
-    if (given !== null) refuse(KEYS, `set either it or ${KEYS_FILE}`);
+    const inline = this.config.text(KEYS);
+    if (path === null) return inline?.split(",") ?? [];
+    if (inline !== null) {
+      throwConfigError(KEYS, `cannot be combined with ${KEYS_FILE}; set only one of them`);
+    }
     const { files } = this.environment;
     try {
       if (files === systemFiles && isPublic(path)) {
-        refuse(KEYS_FILE, `everybody on this machine may read ${path}: \`chmod 600\` it`);
+        throwConfigError(KEYS_FILE, `${path} is world-readable; restrict it with \`chmod 600\``);
       }
       return new TextDecoder().decode(files.readFile(path)).split("\n");
     } catch (error) {
       if (error instanceof ConfigError) throw error;
-      return refuse(KEYS_FILE, `cannot read ${path}: ${(error as Error).message}`);
+      return throwConfigError(KEYS_FILE, `cannot read ${path}: ${(error as Error).message}`);
     }
   }
 
@@ -77,11 +81,13 @@ export class NodeEncryption {
       return parseEncryptionKeys(entries);
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error;
-      return refuse(this.hasFile ? KEYS_FILE : KEYS, error.message);
+      return throwConfigError(this.hasFile ? KEYS_FILE : KEYS, error.message);
     }
   }
 
-  /** Takes over keys that have changed; where they cannot be used, the old ones stay. */
+  /**
+   * Reloads the keys if they have changed. If the new keys are invalid, the old ones stay in use.
+   */
   renew(): void {
     const { logger } = this.environment;
     try {
@@ -90,18 +96,18 @@ export class NodeEncryption {
       const keys = this.parse(entries);
       this.cipher.use(keys);
       this.entries = entries;
-      logger.info("new keys for encrypted topics are in use", {
+      logger.info("reloaded encryption keys", {
         current: keys.currentId,
         keys: [...keys.byId.keys()],
       });
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error;
       const reason = error.message;
-      logger.warn("new keys for encrypted topics cannot be used; the old ones stay", { reason });
+      logger.warn("failed to reload encryption keys; keeping the previous keys", { reason });
     }
   }
 }
 
-function refuse(key: string, problem: string): never {
+function throwConfigError(key: string, problem: string): never {
   throw new ConfigError(key, `${key}: ${problem}`);
 }

@@ -1,4 +1,4 @@
-/** What a node cannot do without: the folder of its metadata log, and at least one of `log.dirs`. */
+/** Fatal errors. A node needs its metadata log directory and at least one of `log.dirs`. */
 import { ConfigError } from "../config/parse.ts";
 import { isDiskFailure } from "../lib/fs/files.ts";
 import { DirectoryUnusableError } from "../storage/manager/log_directory.ts";
@@ -6,8 +6,9 @@ import type { OpenDirectories } from "./open_directories.ts";
 
 export function metadataLost({ metadataDirectory }: OpenDirectories, error: unknown): Error {
   return new DirectoryUnusableError(
-    `metadata.log.dir: ${metadataDirectory}, the folder of the metadata log, has failed: ` +
-      `${error instanceof Error ? error.message : error}; mend the disk or make room, and restart`,
+    `metadata.log.dir: the metadata log directory ${metadataDirectory} has failed: ` +
+      `${error instanceof Error ? error.message : error}; repair the disk or free up space, ` +
+      "then restart",
   );
 }
 
@@ -29,7 +30,10 @@ export function restartAfterRecovery(): Error {
   );
 }
 
-/** Why a node must end, now that a directory has failed, or null: it goes on with the others. */
+/**
+ * Returns the fatal error after a directory failure, or null if the node can continue with its
+ * other directories.
+ */
 export function fatalLoss(directories: OpenDirectories): Error | null {
   const { logDirectories, metadataDirectory } = directories;
   const metadata = logDirectories.find(({ path }) => path === metadataDirectory);
@@ -37,13 +41,13 @@ export function fatalLoss(directories: OpenDirectories): Error | null {
   if (cause !== null) return metadataLost(directories, cause);
   if (logDirectories.some(({ isOffline }) => !isOffline)) return null;
   return new DirectoryUnusableError(
-    "log.dirs: all folders have failed; mend the disks or make room, and restart",
+    "log.dirs: all log directories have failed; repair the disks or free up space, then restart",
   );
 }
 
 export function failureUnreported(timeoutMs: number): Error {
   return new DirectoryUnusableError(
-    "log.dir.failure.timeout.ms: a log directory has failed, and the controller did not hear of it " +
-      `within ${timeoutMs} ms; mend the disk or make room, and restart`,
+    "log.dir.failure.timeout.ms: a log directory failure could not be reported to the " +
+      `controller within ${timeoutMs} ms; repair the disk or free up space, then restart`,
   );
 }

@@ -1,4 +1,7 @@
-/** The cluster's metadata at this node: its log, the controller that writes it, and what it comes to. */
+/**
+ * A node's metadata components: the Raft log, the controller that writes to it, and the loader that
+ * builds images from it.
+ */
 import { Controller } from "../cluster/controller/controller.ts";
 import { MetadataLoader } from "../cluster/metadata/metadata_loader.ts";
 import { spansRecovery } from "../cluster/metadata/metadata_recovery.ts";
@@ -21,7 +24,7 @@ export interface NodeMetadataOptions {
   readonly environment: Environment;
   readonly pacer: Pacer;
   readonly logs: LogManager;
-  /** To the listeners for controllers of the other voters. */
+  /** Connections to the controller listeners of the voters. */
   readonly controllers: PeerTransport;
   /** Called when the disk of the metadata log fails. */
   readonly onLost: (error: unknown) => void;
@@ -29,7 +32,10 @@ export interface NodeMetadataOptions {
   readonly onFatal: (error: Error) => void;
 }
 
-/** How other members of the quorum are met; undefined for a node that others cannot reach. */
+/**
+ * Returns the settings for communicating with the quorum, or undefined for a standalone node
+ * without a controller listener.
+ */
 function quorumPeers(
   config: BrokerConfig,
   { nodeId, clusterId }: OpenDirectories,
@@ -38,11 +44,11 @@ function quorumPeers(
   const { isController, hasOthers, knowsControllers } = membershipOf(config, nodeId);
   const [listenerName] = config.list("controller.listener.names");
   if (!hasOthers && listenerName === undefined) return undefined;
-  const fixed = quorumVoters(config);
-  // Who knows of nobody else begins a quorum of its own.
-  const isFirst = fixed.length === 0 && !knowsControllers;
+  const staticVoters = quorumVoters(config);
+  // A node that is configured with no other controllers bootstraps a new quorum.
+  const isFirst = staticVoters.length === 0 && !knowsControllers;
   return {
-    voters: isFirst ? [{ id: nodeId, host: "", port: 0 }] : fixed,
+    voters: isFirst ? [{ id: nodeId, host: "", port: 0 }] : staticVoters,
     bootstrapServers: bootstrapServers(config),
     listenerName: listenerName.toUpperCase(),
     clusterId,

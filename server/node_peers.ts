@@ -1,4 +1,4 @@
-/** Connections of this node to the others of its cluster. */
+/** This node's connections to the other nodes of the cluster. */
 import type { MetadataImage } from "../cluster/image/metadata_image.ts";
 import { brokerSilenceMsMax } from "../cluster/replication/replication.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
@@ -12,7 +12,7 @@ import { BrokerConnections } from "./host/broker_connections.ts";
 import { IdleConnections } from "./host/idle_connections.ts";
 import type { Environment } from "./environment.ts";
 
-/** How long a node that does not answer may keep a connection from coming about, in milliseconds. */
+/** The timeout for establishing a connection. */
 const CONNECT_MS_MAX = 2_000;
 
 interface Address {
@@ -26,20 +26,25 @@ export interface NodePeersOptions {
   readonly environment: Environment;
   readonly image: () => MetadataImage;
   readonly security: NodeSecurity;
-  /** Where a controller is reached, as far as the metadata quorum knows. */
+  /** Returns a controller's address, if the metadata quorum knows it. */
   readonly controllerAddress: (id: number) => Address | undefined;
 }
 
 export class NodePeers {
-  /** To the listeners for controllers, by the ids of voters. */
+  /** Connections to the controller listeners for Raft requests, by voter ID. */
   readonly controllers: PeerConnections;
-  /** To the same, for what brokers ask the active controller: that may take long. */
+  /**
+   * Separate connections for broker requests to the active controller, which may take a long time.
+   */
   readonly activeController: PeerConnections;
-  /** To the listeners between brokers, by broker id, as far as the metadata here knows them. */
+  /**
+   * Connections to the inter-broker listeners, by broker ID. The addresses come from the local
+   * metadata.
+   */
   readonly brokers: PeerConnections;
 
   private readonly brokerAddress: (id: number) => Address | undefined;
-  /** Those that were opened so and wait for somebody. */
+  /** Connections from `openBroker` that are available for reuse. */
   readonly idle = new IdleConnections();
   private readonly clientConnections: BrokerConnections;
 
@@ -71,7 +76,7 @@ export class NodePeers {
         silenceMsMax,
         connect: (id) => {
           const address = addressOf(id);
-          if (address === undefined) return Promise.reject(new Error("its address is not known"));
+          if (address === undefined) return Promise.reject(new Error("its address is unknown"));
           return open(address);
         },
       });
@@ -97,18 +102,18 @@ export class NodePeers {
     return this.clientConnections.open(address);
   }
 
-  /** Whether the machine of a broker says that nobody listens at its address. */
+  /** Whether a connection to the broker is refused, which shows that its process is not running. */
   async isRefused(brokerId: number): Promise<boolean> {
     const address = this.brokerAddress(brokerId);
     if (address === undefined) return false;
     const { clock, connect = Deno.connect } = this.options.environment;
-    const late = new AbortController();
-    const timer = clock.schedule(CONNECT_MS_MAX, () => late.abort());
+    const deadline = new AbortController();
+    const timer = clock.schedule(CONNECT_MS_MAX, () => deadline.abort());
     try {
       const socket = await connect({
         hostname: address.host,
         port: address.port,
-        signal: late.signal,
+        signal: deadline.signal,
       });
       socket.close();
       return false;
@@ -119,9 +124,9 @@ export class NodePeers {
     }
   }
 
-  /** Follows a change of the brokers: nobody goes on waiting for one that the controller has fenced. */
+  /** Handles changed broker registrations. Requests to a fenced broker fail instead of waiting. */
   onImage({ brokers }: MetadataImage): void {
-    this.idle.clear(); // Who is gone does not always say so.
+    this.idle.clear(); // A dead broker does not always close its connections.
     this.clientConnections.closeFenced();
     this.brokers.leave((id) => brokers.get(id)?.fenced !== false);
   }

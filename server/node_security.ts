@@ -1,4 +1,4 @@
-/** Who may connect to a node: what its listeners ask of clients, from the configuration. */
+/** Sets up a node's TLS, authentication, authorization and auditing from its configuration. */
 import type { Controller } from "../cluster/controller/controller.ts";
 import { sweepTokens } from "../cluster/controller/delegation_tokens.ts";
 import type { MetadataImage } from "../cluster/image/metadata_image.ts";
@@ -35,31 +35,31 @@ import type { Services } from "../broker/dispatch/services.ts";
 import type { Environment } from "./environment.ts";
 import { AuditTopic } from "./audit/audit_topic.ts";
 
-/** How often files with keys and certificates are looked at, in milliseconds. */
-const RENEWAL_MS = 60_000;
+/** How often key and certificate files are checked for changes. */
+const RELOAD_INTERVAL_MS = 60_000;
 
-/** Kafka's own authorizer, by which ours is named as well. */
+/** The class name of Kafka's authorizer, which selects Takhin's built-in equivalent. */
 const AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
-/** Throws `ConfigError` for one that is not built in. */
-function makeAuthorizer(config: BrokerConfig): Authorizer | null {
+/** Throws `ConfigError` for an unsupported authorizer. */
+function createAuthorizer(config: BrokerConfig): Authorizer | null {
   const key = "authorizer.class.name";
   const name = config.string(key);
   if (name === "") return null;
   if (name !== AUTHORIZER) {
-    throw new ConfigError(key, `${key}: ${name} is not built in; there is ${AUTHORIZER}`);
+    throw new ConfigError(key, `${key}: ${name} is not supported; use ${AUTHORIZER}`);
   }
   const allowIfNoAcl = config.boolean("allow.everyone.if.no.acl.found");
   return new Authorizer({ superUsers: new Set(superUsers(config)), allowIfNoAcl });
 }
 
-/** What the configuration comes to before anything is opened. */
+/** Created from the configuration alone, before any directory or listener is opened. */
 export class NodeSecurity {
-  /** Where users are looked up; set once there is an image. */
+  /** The source of SCRAM users. Set once the metadata loader exists. */
   private image: (() => MetadataImage) | null = null;
-  /** Answers a request with an error; set once there are handlers. */
+  /** Responds to a request with an error. Set once the request handlers exist. */
   refuse: RefuseRequest | null = null;
-  /** What handlers know of rights. */
+  /** The authorization and audit services for request handlers. */
   readonly rights: Pick<Services, "authorizer" | "accessLog" | "audit">;
   /** Null if `takhin.audit.topic` is not set. */
   readonly auditTopic: AuditTopic | null;
@@ -69,13 +69,13 @@ export class NodeSecurity {
   private readonly nodeUsers: NodeUsers;
   private readonly mechanisms: ListenerMechanisms;
   private readonly revoked: RevokedConnections;
-  /** By listener, those that encrypt. */
+  /** The TLS state of each listener that uses TLS. */
   private readonly tls = new Map<string, ListenerTls>();
   private readonly timers: Timer[] = [];
-  /** For whoever comes by HTTP. */
+  /** Verifies the passwords and tokens of HTTP clients. */
   readonly directLogins: DirectLogins;
 
-  /** How other nodes are reached. */
+  /** TLS and SASL for connections to other nodes. */
   readonly peers: PeerSecurity;
 
   private constructor(
@@ -99,7 +99,7 @@ export class NodeSecurity {
     const audit = new AuditLog(config, { files, clock, logger, topic: this.auditTopic });
     this.logins = new LoginLog(audit.output);
     const accessLog = new AccessLog(audit.output, clock);
-    this.rights = { authorizer: makeAuthorizer(config), accessLog, audit };
+    this.rights = { authorizer: createAuthorizer(config), accessLog, audit };
     this.peers = new PeerSecurity(config, environment);
     const { authorizer } = this.rights;
     this.revoked = new RevokedConnections({
@@ -112,7 +112,7 @@ export class NodeSecurity {
     });
   }
 
-  /** Throws `ConfigError` for what cannot work. */
+  /** Throws `ConfigError` if the security configuration is invalid. */
   static async open(
     config: BrokerConfig,
     specs: readonly ListenerSpec[],
@@ -121,12 +121,21 @@ export class NodeSecurity {
     const security = new NodeSecurity(config, specs, environment);
     for (const spec of specs) {
       if (!hasTls(spec.securityProtocol)) continue;
-      const own = ListenerConfig.of(config, spec.name);
-      security.tls.set(spec.name, await ListenerTls.open(spec, own, environment, security.logins));
+      const listenerConfig = ListenerConfig.of(config, spec.name);
+      security.tls.set(
+        spec.name,
+        await ListenerTls.open(spec, listenerConfig, environment, security.logins),
+      );
     }
     for (const { spec, protocols } of httpsListeners(config)) {
-      const own = ListenerConfig.of(config, HTTP_LISTENER);
-      const tls = await ListenerTls.open(spec, own, environment, security.logins, protocols);
+      const listenerConfig = ListenerConfig.of(config, HTTP_LISTENER);
+      const tls = await ListenerTls.open(
+        spec,
+        listenerConfig,
+        environment,
+        security.logins,
+        protocols,
+      );
       security.tls.set(spec.name, tls);
     }
     await security.mechanisms.prepare(environment.logger);
@@ -134,7 +143,10 @@ export class NodeSecurity {
     return security;
   }
 
-  /** Follows the metadata: users, rights and altered keys count as soon as they are there. */
+  /**
+   * Subscribes to the metadata, so that changes to users, ACLs and dynamic configs take effect
+   * immediately.
+   */
   follow(loader: MetadataLoader): void {
     this.image = () => loader.image;
     loader.onImage((image) => this.users.onImage(image));
@@ -144,25 +156,25 @@ export class NodeSecurity {
     loader.onImage((image, { acls }) => authorizer.acls.update(image.acls, acls));
   }
 
-  /** The users that a new cluster begins with. */
+  /** Returns the records that create the initial users of a new cluster. */
   initialRecords(): MetadataRecord[] {
     const users = parseInitialUsers(this.config.string("initial.users"));
     return initialUserRecords(users, this.environment.random);
   }
 
-  /** Follows files with keys and certificates from now on, and removes tokens that expire. */
+  /** Starts polling key and certificate files, and removing expired delegation tokens. */
   start(controller: Controller): void {
     const { clock } = this.environment;
     if (this.tls.size > 0) {
       void this.renewKeys();
-      this.timers.push(every(clock, RENEWAL_MS, () => void this.renewKeys()));
+      this.timers.push(every(clock, RELOAD_INTERVAL_MS, () => void this.renewKeys()));
     }
     if (this.config.text("delegation.token.secret.key") === null) return;
     const sweepMs = this.config.number("delegation.token.expiry.check.interval.ms");
     this.timers.push(every(clock, sweepMs, () => this.sweepTokens(controller)));
   }
 
-  /** Follows keys that were altered at run time, and files that were. What cannot work changes nothing. */
+  /** Applies changed dynamic configs and files. Invalid changes are ignored. */
   reconfigure(): void {
     this.nodeUsers.reconfigure();
     this.mechanisms.reconfigure(this.environment.logger);
@@ -173,17 +185,17 @@ export class NodeSecurity {
     if (!controller.isActive) return;
     const { clock, logger } = this.environment;
     controller.decide((context) => sweepTokens(clock.now(), context)).catch((error) => {
-      logger.info("expired delegation tokens are still there", { error: String(error) });
+      logger.info("failed to remove expired delegation tokens", { error: String(error) });
     });
   }
 
-  /** Takes over keys and certificates whose files have changed. */
+  /** Reloads the keys and certificates whose files have changed. */
   async renewKeys(): Promise<void> {
     this.peers.renew();
     for (const tls of this.tls.values()) await tls.renew(this.environment);
   }
 
-  /** When the certificates of listeners end, in milliseconds since 1970. */
+  /** Returns the expiry time of each listener's certificate, as Unix time in milliseconds. */
   certificateEnds(): [listener: string, endMs: number][] {
     return Array.from(this.tls, ([listener, tls]) => [listener, tls.endMs]);
   }
@@ -194,7 +206,7 @@ export class NodeSecurity {
     this.rights.audit.close();
   }
 
-  /** What encrypts a connection; null where nothing does. */
+  /** Returns the TLS transport for a connection, or null for a plaintext listener. */
   transportOf(socket: Socket, client: Client): Transport | null {
     const tls = this.tls.get(client.listener);
     if (tls === undefined) return null;
@@ -202,19 +214,22 @@ export class NodeSecurity {
     return tls.transportOf(socket, client);
   }
 
-  /** Encrypts what comes to an address for `https:`. */
+  /** Wraps a connection to an `https:` address in TLS. */
   readonly encryptHttp = (socket: Socket, client: Client): Transport =>
     this.tls.get(HTTP_LISTENER)!.transportOf(socket, client);
 
-  /** The same for gRPC. */
+  /** Wraps a gRPC connection in TLS. */
   readonly encryptGrpc = (socket: Socket, client: Client): Transport =>
     this.tls.get(GRPC_LISTENER)!.transportOf(socket, client);
 
-  /** What stands before the requests of a client that has to log in; null for others. */
+  /**
+   * Returns a processor that requires SASL authentication first, or null if the listener does not
+   * use SASL.
+   */
   gateOf(client: Client, process: RequestProcessor): RequestProcessor | null {
     const mechanisms = this.mechanisms.of(client.listener);
     if (mechanisms === undefined) return null;
-    const { config, logins, environment: { clock } } = this;
+    const { config, logins: authenticationLog, environment: { clock } } = this;
     const gate = new LoginGate({
       mechanisms,
       requestBytesMax: ListenerConfig.of(config, client.listener).number(
@@ -224,7 +239,7 @@ export class NodeSecurity {
       refuse: this.refuse!,
       failureDelayMs: () => config.number("connection.failed.authentication.delay.ms"),
       clock,
-      log: logins,
+      log: authenticationLog,
       onSession: (session) => this.revoked.watch(client, session),
     }, client);
     return gate.process;

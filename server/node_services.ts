@@ -1,4 +1,4 @@
-/** Puts together what request handlers work with. */
+/** Assembles the `Services` that request handlers use. */
 import type { ReplicaManager } from "../cluster/replicas/replica_manager.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import type { Pacer } from "../lib/async/pacer.ts";
@@ -34,7 +34,7 @@ export interface NodeParts {
   readonly quotas: QuotaManagers;
   readonly counts: NodeCounts;
   readonly rights: NodeSecurity["rights"];
-  /** There once the node serves clients. */
+  /** Available once the node serves clients. */
   readonly surface: () => NodeServiceHost;
 }
 

@@ -1,4 +1,4 @@
-/** The logs of a node: how `storage/` is set up from the configuration. */
+/** Creates a node's `LogManager` from its configuration. */
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { membershipOf } from "../config/membership.ts";
 import { inLaterTurn } from "../lib/async/clock.ts";
@@ -16,22 +16,21 @@ import type { NodeState } from "../broker/lifecycle/node_state.ts";
 import type { Environment } from "./environment.ts";
 
 /**
- * The longest time between two looks for logs that have waited for `flush.ms`, in milliseconds: Kafka's
- * own default for `log.flush.scheduler.interval.ms` is never, with which `flush.ms` does nothing.
+ * The maximum interval between checks for logs whose `flush.ms` has elapsed. Kafka's default for
+ * `log.flush.scheduler.interval.ms` is infinite, which makes `flush.ms` ineffective.
  */
 const FLUSH_CHECK_MS_MAX = 1000;
 
-/** What the logs of a node are made of. */
 export interface NodeStorageOptions {
   readonly nodeId: number;
   readonly config: BrokerConfig;
   readonly directories: readonly LogDirectory[];
   readonly environment: Environment;
-  /** How many segment files may be open at one time. */
+  /** The maximum number of open segment files. */
   readonly openFilesMax: number;
-  /** Hears of recovery. */
+  /** Receives the recovery progress. */
   readonly state: NodeState;
-  /** For topics that are encrypted. */
+  /** For encrypted topics. */
   readonly cipher: BatchCipher;
 }
 
@@ -76,7 +75,9 @@ export function makeLogManager(
   });
 }
 
-/** A worker sees the machine's files only: those of tests are compacted in this thread. */
+/**
+ * A worker can access only the real file system, so a test file system is compacted on this thread.
+ */
 function cleaningRunner({ files, clock, random }: Environment): CleaningRunner {
   if (files === systemFiles) return new CleaningInWorker();
   return new CleaningInProcess({ files, clock, random, pause() {} });

@@ -1,6 +1,6 @@
 /**
- * The data folders of a node: locked, formatted where they are empty, and checked to belong to this
- * node and cluster.
+ * Opens a node's data directories: locks them, formats empty ones, and verifies that they belong to
+ * this node and cluster.
  */
 import type { NodeSettings } from "../config/node_settings.ts";
 import { type FileSystem, isDiskFailure, joinPath } from "../lib/fs/files.ts";
@@ -27,7 +27,7 @@ import {
 } from "../storage/manager/meta_properties.ts";
 import { CLUSTER_METADATA_TOPIC } from "../storage/topic_partition.ts";
 
-/** The id of a node where neither the configuration nor a folder says one. */
+/** Used if neither the configuration nor a directory specifies a node ID. */
 const DEFAULT_NODE_ID = 1;
 
 const METADATA_LOG = `${CLUSTER_METADATA_TOPIC}-0`;
@@ -35,15 +35,17 @@ const METADATA_LOG = `${CLUSTER_METADATA_TOPIC}-0`;
 export interface OpenDirectories {
   readonly nodeId: number;
   readonly clusterId: string;
-  /** Those of `log.dirs`, in that order; some may be offline, not all. */
+  /** In the order of `log.dirs`. At least one is online. */
   readonly logDirectories: readonly LogDirectory[];
-  /** The folder of the metadata log itself, and path and id of the directory that it lies in. */
+  /**
+   * The path of the metadata log, followed by the path and ID of the directory that contains it.
+   */
   readonly metadataLog: string;
   readonly metadataDirectory: string;
   readonly metadataDirectoryId: string;
-  /** What a new cluster begins with. */
+  /** The initial records of a new cluster. */
   readonly bootstrap: readonly MetadataRecord[];
-  /** Lets go of the folders. */
+  /** Releases the directory locks. */
   release(): void;
 }
 
@@ -52,34 +54,34 @@ export interface OpenOptions {
   readonly lock: (path: string) => FileLock | null;
   readonly random: Random;
   readonly nowMs: number;
-  /** What a new cluster begins with besides its features. */
+  /** Initial records of a new cluster in addition to its feature levels. */
   readonly initialRecords?: () => readonly MetadataRecord[];
 }
 
-interface Folder {
+interface LockedDirectory {
   readonly path: string;
   readonly found: MetaProperties | null;
 }
 
 /**
- * Opens the folders that the settings name. One whose disk fails is offline, and the node does
- * without it (KIP-112).
- * Throws `DirectoryUnusableError` where one is in use, another node's or another cluster's, where the
- * metadata log is not where it is looked for or its disk fails, and where no folder is left.
+ * Opens the configured directories. A directory whose disk fails is marked offline, and the node
+ * continues without it (KIP-112). Throws `DirectoryUnusableError` if a directory is in use or
+ * belongs to another node or cluster, if the metadata log is misplaced or its disk fails, or if all
+ * log directories are offline.
  */
 export function openDirectories(settings: NodeSettings, options: OpenOptions): OpenDirectories {
-  const opening = new Opening(settings, options);
+  const opener = new DirectoryOpener(settings, options);
   try {
-    return opening.open();
+    return opener.open();
   } catch (error) {
-    opening.release();
+    opener.release();
     throw error;
   }
 }
 
-class Opening {
+class DirectoryOpener {
   private readonly locks = new Map<string, FileLock>();
-  /** Folders whose disk has failed so far, and how. */
+  /** The disk error of each directory that has failed so far. */
   private readonly failures = new Map<string, Error>();
 
   constructor(private readonly settings: NodeSettings, private readonly options: OpenOptions) {}
@@ -93,22 +95,24 @@ class Opening {
     const { logDirs, metadataLogDir } = settings;
     const { files } = options;
     const paths = [...new Set([...logDirs, metadataLogDir])];
-    requireDifferent(paths, files);
-    const folders = paths.flatMap((path) => this.attempt(path, () => this.openFolder(path)) ?? []);
+    requireDistinctPaths(paths, files);
+    const directories = paths.flatMap((path) =>
+      this.attempt(path, () => this.openFolder(path)) ?? []
+    );
     this.requireUsable();
-    const known = folders.flatMap(({ found }) => found ?? []);
-    for (const { path, found } of folders) {
-      if (found !== null) requireOwn(path, found, settings, known[0]);
+    const formatted = directories.flatMap(({ found }) => found ?? []);
+    for (const { path, found } of directories) {
+      if (found !== null) requireMatchingIds(path, found, settings, formatted[0]);
     }
-    requireDistinct(folders);
-    for (const { path } of folders) this.attempt(path, () => this.requireNoOtherMetadata(path));
-    requireMetadata(folders, metadataLogDir);
-    const nodeId = known[0]?.nodeId ?? settings.nodeId ?? DEFAULT_NODE_ID;
-    const clusterId = known[0]?.clusterId ?? settings.clusterId ?? this.newClusterId();
+    requireDistinctIds(directories);
+    for (const { path } of directories) this.attempt(path, () => this.requireNoOtherMetadata(path));
+    requireMetadata(directories, metadataLogDir);
+    const nodeId = formatted[0]?.nodeId ?? settings.nodeId ?? DEFAULT_NODE_ID;
+    const clusterId = formatted[0]?.clusterId ?? settings.clusterId ?? this.newClusterId();
     const properties = new Map<string, MetaProperties>();
-    for (const folder of folders) {
-      const its = this.attempt(folder.path, () => this.format(folder, nodeId, clusterId));
-      if (its !== null) properties.set(folder.path, its);
+    for (const directory of directories) {
+      const written = this.attempt(directory.path, () => this.format(directory, nodeId, clusterId));
+      if (written !== null) properties.set(directory.path, written);
     }
     const bootstrap = this.attempt(
       metadataLogDir,
@@ -131,19 +135,19 @@ class Opening {
     };
   }
 
-  /** Nodes that each made up an id for a new cluster would never come together. */
+  /** Nodes that each generated a cluster ID could never form a cluster. */
   private newClusterId(): string {
     const id = randomUuid(this.options.random);
     if (!this.settings.membership.hasOthers) return id;
     throw new DirectoryUnusableError(
-      "cluster.id: nodes that belong together need the same one; for a new cluster, add " +
-        `cluster.id=${id} to the configuration of each of them`,
+      "cluster.id: all nodes of a cluster need the same cluster ID; for a new cluster, add " +
+        `cluster.id=${id} to the configuration of every node`,
     );
   }
 
   /**
-   * Uses a folder; null where its disk fails, or has failed before. Throws `DirectoryUnusableError`
-   * for anything else that is wrong with it.
+   * Runs an operation on a directory. Returns null if its disk fails or has already failed. Throws
+   * `DirectoryUnusableError` for any other error.
    */
   private attempt<T>(path: string, use: () => T): T | null {
     if (this.failures.has(path)) return null;
@@ -162,46 +166,51 @@ class Opening {
     }
   }
 
-  private openFolder(path: string): Folder {
+  private openFolder(path: string): LockedDirectory {
     const { files, lock } = this.options;
     const held = lockDirectory(files, lock, path);
     this.locks.set(path, held);
     return { path, found: readMetaProperties(files, path) };
   }
 
-  /** A node does without folders that fail, but not without its metadata, nor without any. */
+  /** Throws if the metadata log directory or all log directories have failed. */
   private requireUsable(): void {
     const { logDirs, metadataLogDir } = this.settings;
     const metadataFailure = this.failures.get(metadataLogDir);
     if (metadataFailure !== undefined) {
       throw new DirectoryUnusableError(
-        `metadata.log.dir: ${metadataLogDir}, the folder of the metadata log, cannot be used: ` +
-          `${metadataFailure.message}; mend the disk, or make room on it`,
+        `metadata.log.dir: the metadata log directory ${metadataLogDir} cannot be used: ` +
+          `${metadataFailure.message}; repair the disk or free up space`,
       );
     }
     if (logDirs.some((path) => !this.failures.has(path))) return;
     const causes = logDirs.map((path) => `${path} (${this.failures.get(path)!.message})`);
     throw new DirectoryUnusableError(
-      `log.dirs: none of the folders can be used: ${causes.join(", ")}; mend the disks`,
+      `log.dirs: no log directory can be used: ${causes.join(", ")}; repair the disks`,
     );
   }
 
   /**
-   * A node that does not find its metadata log would begin a new one, in which none of its topics
-   * exist.
+   * A node that does not find its metadata log would create an empty one, and lose all of its
+   * topics.
    */
   private requireNoOtherMetadata(path: string): void {
     const { metadataLogDir } = this.settings;
     const log = joinPath(path, METADATA_LOG);
     if (path === metadataLogDir || !this.options.files.exists(log)) return;
     throw new DirectoryUnusableError(
-      `metadata.log.dir: the metadata log is ${log}, but ${metadataLogDir} is configured for it ` +
-        "(without this key the first of log.dirs); correct the key, or move the log",
+      `metadata.log.dir: found the metadata log at ${log}, but the configured directory is ` +
+        `${metadataLogDir} (default: the first of log.dirs); correct metadata.log.dir, or move ` +
+        "the log",
     );
   }
 
-  /** Gives a folder what it lacks of a `meta.properties`. */
-  private format({ path, found }: Folder, nodeId: number, clusterId: string): MetaProperties {
+  /** Writes `meta.properties` if it is missing or has no directory ID. */
+  private format(
+    { path, found }: LockedDirectory,
+    nodeId: number,
+    clusterId: string,
+  ): MetaProperties {
     if (found?.directoryId) return found;
     const { files, random, nowMs } = this.options;
     if (found === null) requireEmpty(files, path);
@@ -215,22 +224,26 @@ class Opening {
   }
 }
 
-/** The same folder under two names would be two directories with the same partitions. */
-function requireDifferent(paths: readonly string[], files: FileSystem): void {
+/**
+ * A directory that is listed under two paths would appear as two directories with the same
+ * partitions.
+ */
+function requireDistinctPaths(paths: readonly string[], files: FileSystem): void {
   const nameOf = new Map<string, string>();
   for (const path of paths) {
     const absolute = files.absolutePath(path);
     const other = nameOf.get(absolute);
     if (other !== undefined) {
       throw new DirectoryUnusableError(
-        `log.dirs: ${other} and ${path} are the same folder; name it once, or in the same way`,
+        `log.dirs: ${other} and ${path} are the same directory; list it once, or use the ` +
+          "same path for both",
       );
     }
     nameOf.set(absolute, path);
   }
 }
 
-function requireOwn(
+function requireMatchingIds(
   path: string,
   found: MetaProperties,
   settings: NodeSettings,
@@ -239,61 +252,68 @@ function requireOwn(
   const { nodeId, clusterId } = found;
   if (settings.nodeId !== null && nodeId !== settings.nodeId) {
     throw new DirectoryUnusableError(
-      `node.id: ${path} belongs to node ${nodeId}, not ${settings.nodeId}; ` +
-        "correct node.id, or name another folder in log.dirs",
+      `node.id: ${path} belongs to node ${nodeId}, not ${settings.nodeId}; correct node.id, ` +
+        "or use another directory in log.dirs",
     );
   }
   if (settings.clusterId !== null && clusterId !== settings.clusterId) {
     throw new DirectoryUnusableError(
       `cluster.id: ${path} belongs to cluster ${clusterId}, not ${settings.clusterId}; ` +
-        "correct cluster.id, or name another folder in log.dirs",
+        "correct cluster.id, or use another directory in log.dirs",
     );
   }
   if (nodeId === first.nodeId && clusterId === first.clusterId) return;
   throw new DirectoryUnusableError(
-    `log.dirs: ${path} belongs to node ${nodeId} of cluster ${clusterId}, another folder to node ` +
-      `${first.nodeId} of cluster ${first.clusterId}; name folders of one node`,
+    `log.dirs: ${path} belongs to node ${nodeId} of cluster ${clusterId}, but another ` +
+      `directory belongs to node ${first.nodeId} of cluster ${first.clusterId}; list only the ` +
+      "directories of one node",
   );
 }
 
-/** A folder that was copied brings partitions that exist already, under an id that exists already. */
-function requireDistinct(folders: readonly Folder[]): void {
+/** A copied directory would duplicate both the directory ID and the partitions. */
+function requireDistinctIds(directories: readonly LockedDirectory[]): void {
   const pathOf = new Map<string, string>();
-  for (const { path, found } of folders) {
+  for (const { path, found } of directories) {
     if (!found?.directoryId) continue;
     const other = pathOf.get(found.directoryId);
     if (other !== undefined) {
       throw new DirectoryUnusableError(
         `log.dirs: ${path} and ${other} have the same directory.id, ${found.directoryId}; ` +
-          "leave the copy out",
+          "remove the copy from log.dirs",
       );
     }
     pathOf.set(found.directoryId, path);
   }
 }
 
-/** Beside a node's data, an empty folder is not where its metadata was. */
-function requireMetadata(folders: readonly Folder[], metadataDir: string): void {
-  const metadata = folders.find(({ path }) => path === metadataDir)!;
-  const other = folders.find(({ found }) => found !== null);
+/**
+ * If another directory is already formatted, an empty metadata directory means that the metadata
+ * log is missing.
+ */
+function requireMetadata(directories: readonly LockedDirectory[], metadataDir: string): void {
+  const metadata = directories.find(({ path }) => path === metadataDir)!;
+  const other = directories.find(({ found }) => found !== null);
   if (metadata.found !== null || other === undefined) return;
   throw new DirectoryUnusableError(
-    `metadata.log.dir: ${metadataDir} has no meta.properties, but ${other.path} belongs to node ` +
-      `${other.found!.nodeId}, whose metadata log is missing; restore the folder`,
+    `metadata.log.dir: ${metadataDir} has no meta.properties, but ${other.path} belongs to ` +
+      `node ${other.found!.nodeId}, so its metadata log is missing; restore the directory`,
   );
 }
 
-/** Formatting a folder that somebody's partitions lie in would take them over unasked. */
+/** Formatting a directory that contains partitions would silently adopt another node's data. */
 function requireEmpty(files: FileSystem, path: string): void {
   const [partition] = partitionFolders(files, path);
   if (partition === undefined) return;
   throw new DirectoryUnusableError(
-    `log.dirs: ${path} holds ${partition} but no meta.properties that says whose it is; ` +
-      "restore that file, or name an empty folder",
+    `log.dirs: ${path} contains ${partition} but no meta.properties to identify its node; ` +
+      "restore that file, or use an empty directory",
   );
 }
 
-/** What the first controller writes; the file is made along with a new cluster. */
+/**
+ * Returns the records that the first controller writes. Creates the bootstrap file for a new
+ * cluster.
+ */
 function readBootstrap(
   { files, nowMs, initialRecords }: OpenOptions,
   directory: string,

@@ -18,11 +18,11 @@ const CLUSTER = "4L6g3nShT-eMCtK--X86sw";
 const OTHER_CLUSTER = "5L6g3nShT-eMCtK--X86sw";
 const DIRECTORY = "VvMHkvqLTw2Bn3EbP1zXaQ";
 
-/** A machine's disk and the locks that are held on it. */
+/** A fake disk and its file locks. */
 class Machine {
   readonly files = new MemoryFiles();
   readonly locked = new Set<string>();
-  /** Paths at which no lock can be made. */
+  /** Paths for which locking throws. */
   readonly unlockable = new Set<string>();
   private seed = 1;
 
@@ -43,27 +43,27 @@ class Machine {
     return { release: () => void this.locked.delete(path) };
   }
 
-  /** The message with which opening is refused; nothing stays locked then. */
+  /** Asserts that opening fails and leaves nothing locked. Returns the error message. */
   refuses(configs: Record<string, string>): string {
     const { message } = assertThrows(() => this.open(configs), DirectoryUnusableError);
     assertEquals([...this.locked], []);
     return message;
   }
 
-  /** Formats a folder as Kafka's storage tool does. */
-  format(folder: string, properties: Record<string, string> = {}): void {
+  /** Formats a directory like `kafka-storage format`. */
+  format(directory: string, properties: Record<string, string> = {}): void {
     const all = { "version": "1", "cluster.id": CLUSTER, "node.id": "7", ...properties };
     const lines = Object.entries(all).map(([key, value]) => `${key}=${value}\n`);
-    this.files.putText(`${folder}/meta.properties`, `#\n${lines.join("")}`);
+    this.files.putText(`${directory}/meta.properties`, `#\n${lines.join("")}`);
   }
 }
 
-Deno.test("data folders: empty ones are formatted, each with an id of its own", () => {
+Deno.test("openDirectories() formats empty directories, each with a distinct ID", () => {
   const machine = new Machine();
   const opened = machine.open({ "log.dirs": "/a,/b" });
   assertEquals(opened.nodeId, 1);
   assertMatch(opened.clusterId, /^[\w-]{22}$/);
-  const [a, b] = ["/a", "/b"].map((folder) => readMetaProperties(machine.files, folder)!);
+  const [a, b] = ["/a", "/b"].map((directory) => readMetaProperties(machine.files, directory)!);
   assertEquals([a.clusterId, b.clusterId], [opened.clusterId, opened.clusterId]);
   assertEquals([a.nodeId, b.nodeId], [1, 1]);
   assertNotEquals(a.directoryId, b.directoryId);
@@ -77,14 +77,14 @@ Deno.test("data folders: empty ones are formatted, each with an id of its own", 
   assert(!machine.files.exists("/b/bootstrap.checkpoint"));
 });
 
-Deno.test("data folders: configured ids of node and cluster are taken for new ones", () => {
+Deno.test("openDirectories() formats new directories with the configured node and cluster IDs", () => {
   const machine = new Machine();
   const opened = machine.open({ "log.dirs": "/a", "node.id": "12", "cluster.id": CLUSTER });
   assertEquals([opened.nodeId, opened.clusterId], [12, CLUSTER]);
   assertEquals(readMetaProperties(machine.files, "/a")!.nodeId, 12);
 });
 
-Deno.test("data folders: the ids in a folder are taken over and kept", () => {
+Deno.test("openDirectories() uses and preserves the IDs in meta.properties", () => {
   const machine = new Machine();
   machine.format("/a", { "directory.id": DIRECTORY });
   const before = machine.files.readText("/a/meta.properties");
@@ -94,7 +94,7 @@ Deno.test("data folders: the ids in a folder are taken over and kept", () => {
   assertEquals(machine.files.readText("/a/meta.properties"), before);
 });
 
-Deno.test("data folders: one from before Kafka 3.7 is given its directory's id", () => {
+Deno.test("openDirectories() adds a directory ID to a directory from before Kafka 3.7", () => {
   const machine = new Machine();
   machine.format("/a");
   machine.files.makeDirectory("/a/orders-0");
@@ -109,7 +109,7 @@ Deno.test("data folders: one from before Kafka 3.7 is given its directory's id",
   assertEquals(machine.open({ "log.dirs": "/a" }).metadataDirectoryId, properties.directoryId);
 });
 
-Deno.test("data folders: a new one is taken into the node that the others belong to", () => {
+Deno.test("openDirectories() formats an added directory with the IDs of the existing ones", () => {
   const machine = new Machine();
   machine.format("/a", { "directory.id": DIRECTORY });
   const opened = machine.open({ "log.dirs": "/a,/new" });
@@ -119,7 +119,7 @@ Deno.test("data folders: a new one is taken into the node that the others belong
   assertEquals(opened.logDirectories.length, 2);
 });
 
-Deno.test("data folders: the metadata log may have a folder of its own", () => {
+Deno.test("openDirectories() supports a dedicated metadata log directory", () => {
   const machine = new Machine();
   const opened = machine.open({ "log.dirs": "/a", "metadata.log.dir": "/metadata" });
   assertEquals(opened.metadataLog, "/metadata/__cluster_metadata-0");
@@ -131,7 +131,7 @@ Deno.test("data folders: the metadata log may have a folder of its own", () => {
   assert(machine.files.exists("/metadata/bootstrap.checkpoint"));
 });
 
-Deno.test("data folders: another node's or another cluster's is refused, naming the key", () => {
+Deno.test("openDirectories() rejects a directory of another node or cluster, and names the key", () => {
   const machine = new Machine();
   machine.format("/a", { "directory.id": DIRECTORY });
   const node = machine.refuses({ "log.dirs": "/a", "node.id": "8" });
@@ -140,7 +140,7 @@ Deno.test("data folders: another node's or another cluster's is refused, naming 
   assert(cluster.startsWith(`cluster.id: /a belongs to cluster ${CLUSTER}`), cluster);
 });
 
-Deno.test("data folders: those of different nodes or clusters are not opened together", () => {
+Deno.test("openDirectories() rejects a mix of directories from different nodes or clusters", () => {
   const machine = new Machine();
   machine.format("/a", { "directory.id": DIRECTORY });
   machine.format("/b", { "node.id": "8" });
@@ -151,7 +151,7 @@ Deno.test("data folders: those of different nodes or clusters are not opened tog
   }
 });
 
-Deno.test("data folders: a copy of another one, with the same directory id, is refused", () => {
+Deno.test("openDirectories() rejects duplicate directory IDs", () => {
   const machine = new Machine();
   machine.format("/a", { "directory.id": DIRECTORY });
   machine.format("/copy", { "directory.id": DIRECTORY });
@@ -160,7 +160,7 @@ Deno.test("data folders: a copy of another one, with the same directory id, is r
   assert(message.includes(DIRECTORY), message);
 });
 
-Deno.test("data folders: somebody's partitions without a meta.properties are not taken over", () => {
+Deno.test("openDirectories() rejects a directory with partitions but no meta.properties", () => {
   const machine = new Machine();
   machine.files.makeDirectory("/a/orders-0");
   const message = machine.refuses({ "log.dirs": "/a" });
@@ -169,7 +169,7 @@ Deno.test("data folders: somebody's partitions without a meta.properties are not
   assert(!machine.files.exists("/a/meta.properties"));
 });
 
-Deno.test("data folders: a metadata log that lies elsewhere than configured is not begun anew", () => {
+Deno.test("openDirectories() rejects a metadata log outside the configured directory", () => {
   const machine = new Machine();
   machine.open({ "log.dirs": "/a,/b" }).release();
   machine.files.makeDirectory("/a/__cluster_metadata-0");
@@ -185,7 +185,7 @@ Deno.test("data folders: a metadata log that lies elsewhere than configured is n
   }
 });
 
-Deno.test("data folders: an empty metadata folder beside a node's data is not begun anew", () => {
+Deno.test("openDirectories() rejects an empty metadata directory if the node has data", () => {
   const machine = new Machine();
   machine.open({ "log.dirs": "/a", "metadata.log.dir": "/metadata" }).release();
   machine.files.remove("/metadata");
@@ -194,7 +194,7 @@ Deno.test("data folders: an empty metadata folder beside a node's data is not be
   assert(!machine.files.exists("/metadata/meta.properties"));
 });
 
-Deno.test("data folders: one that another process uses is refused, and the others are let go", () => {
+Deno.test("openDirectories() rejects a directory that another process has locked, and unlocks the others", () => {
   const machine = new Machine();
   machine.locked.add("/b/.lock");
   const error = assertThrows(() => machine.open({ "log.dirs": "/a,/b" }), DirectoryUnusableError);
@@ -202,7 +202,7 @@ Deno.test("data folders: one that another process uses is refused, and the other
   assertEquals([...machine.locked], ["/b/.lock"]);
 });
 
-Deno.test("data folders: they are locked until they are let go", () => {
+Deno.test("openDirectories() holds the locks until release()", () => {
   const machine = new Machine();
   const opened = machine.open({ "log.dirs": "/a", "metadata.log.dir": "/m" });
   assertEquals([...machine.locked], ["/a/.lock", "/m/.lock"]);
@@ -210,7 +210,7 @@ Deno.test("data folders: they are locked until they are let go", () => {
   assertEquals([...machine.locked], []);
 });
 
-Deno.test("data folders: a damaged meta.properties is told with its path", () => {
+Deno.test("openDirectories() reports a corrupt meta.properties with its path", () => {
   for (
     const [properties, problem] of [
       [{ version: "0" }, "version 0"],
@@ -225,7 +225,7 @@ Deno.test("data folders: a damaged meta.properties is told with its path", () =>
   }
 });
 
-Deno.test("data folders: what cannot be read for another reason than the disk is refused", () => {
+Deno.test("openDirectories() fails on a read error that is not a disk failure", () => {
   for (
     const cause of [new Error("a mistake"), new FileSystemError("EMFILE", "/b/meta.properties")]
   ) {
@@ -238,20 +238,20 @@ Deno.test("data folders: what cannot be read for another reason than the disk is
   }
 });
 
-/** Every step of opening a folder that touches its disk. */
+/** Each disk operation involved in opening a directory. */
 const STEPS: [what: string, operation: DiskOperation, path: string][] = [
-  ["making it", "make", "/b"],
+  ["creating it", "make", "/b"],
   ["reading meta.properties", "read", "/b/meta.properties"],
   ["writing meta.properties", "write", "/b/meta.properties"],
-  ["looking for partitions", "read", "/b"],
+  ["listing partitions", "read", "/b"],
   ["reading checkpoints", "read", "/b/replication-offset-checkpoint"],
 ];
 
-for (const [what, operation, failing] of STEPS) {
-  Deno.test(`data folders: one whose disk fails is offline, the others are opened: ${what}`, () => {
+for (const [step, operation, failing] of STEPS) {
+  Deno.test(`openDirectories() marks a directory offline and opens the others if its disk fails while ${step}`, () => {
     const machine = new Machine();
-    if (what === "reading meta.properties") machine.format("/b", { "node.id": "1" });
-    if (what === "reading checkpoints") machine.files.putText(`${failing}`, "0\n0\n");
+    if (step === "reading meta.properties") machine.format("/b", { "node.id": "1" });
+    if (step === "reading checkpoints") machine.files.putText(`${failing}`, "0\n0\n");
     machine.files.failure = (each, path) =>
       each === operation && path === failing ? new FileSystemError("EIO", path) : null;
     const opened = machine.open({ "log.dirs": "/a,/b,/c" });
@@ -265,7 +265,7 @@ for (const [what, operation, failing] of STEPS) {
   });
 }
 
-Deno.test("data folders: where a lock cannot be had for the disk, the folder is offline", () => {
+Deno.test("openDirectories() marks a directory offline if locking fails with a disk error", () => {
   const machine = new Machine();
   machine.unlockable.add("/b/.lock");
   machine.files.failure = (operation, path) =>
@@ -277,28 +277,34 @@ Deno.test("data folders: where a lock cannot be had for the disk, the folder is 
   assert(machine.refuses({ "log.dirs": "/a,/b" }).includes("/b cannot be used: no lock"));
 });
 
-Deno.test("data folders: without the folder of the metadata log, or without any, nothing starts", () => {
+Deno.test("openDirectories() fails if the metadata directory or all log directories have failed", () => {
   const machine = new Machine();
   const broken: string[] = [];
   machine.files.failure = (_, path) =>
-    broken.some((folder) => path.startsWith(folder)) ? new FileSystemError("EIO", path) : null;
+    broken.some((directory) => path.startsWith(directory))
+      ? new FileSystemError("EIO", path)
+      : null;
   const configs = { "log.dirs": "/a,/b", "metadata.log.dir": "/m" };
   machine.open(configs).release();
   broken.push("/m");
   const metadata = machine.refuses(configs);
-  assert(metadata.startsWith("metadata.log.dir: /m, the folder of the metadata log"), metadata);
+  assert(metadata.startsWith("metadata.log.dir: the metadata log directory /m cannot"), metadata);
   assert(metadata.includes("EIO: /m"), metadata);
   broken[0] = "/a";
   machine.open(configs).release();
-  assert(machine.refuses({ "log.dirs": "/a,/b" }).startsWith("metadata.log.dir: /a"));
+  assert(
+    machine.refuses({ "log.dirs": "/a,/b" }).startsWith(
+      "metadata.log.dir: the metadata log directory /a",
+    ),
+  );
   broken.push("/b");
   const all = machine.refuses(configs);
-  assert(all.startsWith("log.dirs: none of the folders can be used: /a (EIO: /a"), all);
+  assert(all.startsWith("log.dirs: no log directory can be used: /a (EIO: /a"), all);
   assert(all.includes("/b (EIO: /b"), all);
 });
 
-Deno.test("data folders: the same folder under two names is refused", () => {
+Deno.test("openDirectories() rejects one directory that is listed under two paths", () => {
   const machine = new Machine();
   const message = machine.refuses({ "log.dirs": "/a,/b,/x/../a" });
-  assert(message.startsWith("log.dirs: /a and /x/../a are the same folder"), message);
+  assert(message.startsWith("log.dirs: /a and /x/../a are the same directory"), message);
 });

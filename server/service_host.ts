@@ -36,15 +36,15 @@ export interface ServiceHostOptions {
   readonly services: Services;
   readonly process: RequestProcessor;
   readonly peers: Pick<NodePeers, "openBroker" | "idle">;
-  /** The listener by whose addresses nodes find each other. */
+  /** The name of the inter-broker listener. */
   readonly listener: string;
 }
 
-/** How clients within the process are bound to an address: they have none. */
-const OWN: Address = { host: "localhost", port: 0 };
+/** The placeholder bootstrap address of in-process clients, which refers to this node. */
+const LOCAL_ADDRESS: Address = { host: "localhost", port: 0 };
 
 export class NodeServiceHost implements ServiceHost {
-  /** There once something is served by HTTP. */
+  /** Null unless HTTP is enabled. */
   ownReports: ReportCollector | null = null;
   private readonly shared: { close(): void }[] = [];
   private readonly revocations: Revocations;
@@ -101,44 +101,48 @@ export class NodeServiceHost implements ServiceHost {
   sightOf({ principal, host }: Caller, type: "TOPIC" | "GROUP"): (name: string) => boolean {
     const { authorizer } = this.options.services;
     if (authorizer === null) return () => true;
-    const rights = authorizer.rightsOf(principal, javaAddress(host));
-    return (name) => rights.permits(AclOperation.DESCRIBE, ResourceType[type], name);
+    const permissions = authorizer.rightsOf(principal, javaAddress(host));
+    return (name) => permissions.permits(AclOperation.DESCRIBE, ResourceType[type], name);
   }
 
-  requireAccess(asker: Caller, topic: string | null = null): void {
-    const error = this.accessError(asker, topic);
+  requireAccess(caller: Caller, topic: string | null = null): void {
+    const error = this.accessError(caller, topic);
     if (error !== null) throw error;
   }
 
-  watchAccess(asker: Caller, topic: string | null, onEnd: (error: KafkaError) => void): () => void {
-    return this.revocations.watch(() => this.accessError(asker, topic), onEnd);
+  watchAccess(
+    caller: Caller,
+    topic: string | null,
+    onEnd: (error: KafkaError) => void,
+  ): () => void {
+    return this.revocations.watch(() => this.accessError(caller, topic), onEnd);
   }
 
-  private accessError(asker: Caller, topic: string | null): KafkaError | null {
+  private accessError(caller: Caller, topic: string | null): KafkaError | null {
     const { authorizer } = this.options.services;
-    const revoked = revocationError(asker);
+    const revoked = revocationError(caller);
     if (revoked !== null || topic === null || authorizer === null) return revoked;
-    const rights = authorizer.rightsOf(asker.principal, javaAddress(asker.host));
-    if (rights.permits(AclOperation.READ, ResourceType.TOPIC, topic)) return null;
-    this.auditOf(asker).denied("Fetch", { operation: "READ", resource: `Topic:${topic}` });
+    const permissions = authorizer.rightsOf(caller.principal, javaAddress(caller.host));
+    if (permissions.permits(AclOperation.READ, ResourceType.TOPIC, topic)) return null;
+    this.auditOf(caller).denied("Fetch", { operation: "READ", resource: `Topic:${topic}` });
     return new KafkaError("TOPIC_AUTHORIZATION_FAILED", `Not authorized to read topic ${topic}`);
   }
 
-  clientOf(asker: Caller, { appliesMasks = false } = {}): ClusterClient {
+  clientOf(caller: Caller, { appliesMasks = false } = {}): ClusterClient {
     return this.open(
       () => {
-        const client = new Client(asker.host, asker.port, this.options.listener, "broker");
-        client.identify(asker.principal);
-        client.clientId = asker.clientId;
+        const client = new Client(caller.host, caller.port, this.options.listener, "broker");
+        client.identify(caller.principal);
+        client.clientId = caller.clientId;
         return client;
       },
-      asker,
+      caller,
       appliesMasks,
     );
   }
 
-  auditOf(asker: Caller): HttpAudit {
-    return new HttpAudit(this.options.services, asker);
+  auditOf(caller: Caller): HttpAudit {
+    return new HttpAudit(this.options.services, caller);
   }
 
   ownClient(clientId: string): ClusterClient {
@@ -160,11 +164,11 @@ export class NodeServiceHost implements ServiceHost {
     for (const each of this.shared.splice(0)) each.close();
   }
 
-  private open(client: () => Client, asker: Caller | null, appliesMasks = false): ClusterClient {
+  private open(client: () => Client, caller: Caller | null, appliesMasks = false): ClusterClient {
     const { services, process, peers } = this.options;
     const { clock } = services;
     return new ClusterClient({
-      bootstrapServers: `${OWN.host}:${OWN.port}`,
+      bootstrapServers: `${LOCAL_ADDRESS.host}:${LOCAL_ADDRESS.port}`,
       clock,
       open: async (address) => {
         const connection = this.isOwn(address)
@@ -175,17 +179,17 @@ export class NodeServiceHost implements ServiceHost {
             client,
             services,
           });
-        if (asker === null) return connection;
-        const guarded = new FetchGuard(connection, { services, asker, appliesMasks });
-        return new RoleConnection(guarded, asker, (api) => this.auditOf(asker).roleDenied(api));
+        if (caller === null) return connection;
+        const guarded = new FetchGuard(connection, { services, asker: caller, appliesMasks });
+        return new RoleConnection(guarded, caller, (api) => this.auditOf(caller).roleDenied(api));
       },
     });
   }
 
   private isOwn({ host, port }: Address): boolean {
-    if (port === OWN.port) return true;
+    if (port === LOCAL_ADDRESS.port) return true;
     const { services: { image, nodeId }, listener } = this.options;
-    const own = image.brokers.get(nodeId)?.endpoints.find(({ name }) => name === listener);
-    return own?.host === host && own.port === port;
+    const endpoint = image.brokers.get(nodeId)?.endpoints.find(({ name }) => name === listener);
+    return endpoint?.host === host && endpoint.port === port;
   }
 }

@@ -20,7 +20,7 @@ import type { OperationName } from "../security/acl.ts";
 import { makeAcl } from "../security/testing/acls.ts";
 import { TestCluster } from "../tests/support/test_cluster.ts";
 
-const ASKER: Caller = {
+const CALLER: Caller = {
   principal: ANONYMOUS,
   role: "admin",
   host: "127.0.0.1",
@@ -30,9 +30,9 @@ const ASKER: Caller = {
 
 const encode = (text: string) => new TextEncoder().encode(text);
 
-Deno.test("a client within the process makes a topic, writes to it and reads it", async () => {
+Deno.test("ServiceHost: an in-process client creates a topic, produces and consumes", async () => {
   await using node = await TestBroker.start();
-  using client = node.broker.surface.clientOf(ASKER);
+  using client = node.broker.surface.clientOf(CALLER);
   await client.ask(CreateTopics, {
     topics: [{ name: "orders", numPartitions: 2, replicationFactor: 1 }],
     timeoutMs: 10_000,
@@ -49,65 +49,69 @@ Deno.test("a client within the process makes a topic, writes to it and reads it"
   assertEquals(errorName, "GROUP_ID_NOT_FOUND");
 });
 
-Deno.test("a role limits what is asked, whoever asks", async () => {
+Deno.test("ServiceHost: the caller's role limits its requests", async () => {
   await using node = await TestBroker.start();
-  using client = node.broker.surface.clientOf({ ...ASKER, role: "view" });
+  using client = node.broker.surface.clientOf({ ...CALLER, role: "view" });
   assertEquals((await client.metadata(null)).topics, []);
   const error = await assertRejects(
     () => client.ask(CreateTopics, { topics: [{ name: "orders" }], timeoutMs: 10_000 }),
     KafkaError,
   );
   assertEquals(error.errorName, "CLUSTER_AUTHORIZATION_FAILED");
-  await assertRejects(() => client.metadata(["new"], true), KafkaError, 'needs the role "write"');
+  await assertRejects(
+    () => client.metadata(["new"], true),
+    KafkaError,
+    'requires the role "write"',
+  );
 });
 
-Deno.test("a quota of all users holds up whoever asks, and nothing that the node does for itself", async () => {
+Deno.test("ServiceHost: the default user quota throttles callers, but not the node's internal client", async () => {
   await using node = await TestBroker.start({ "quota.window.num": "2" });
-  const { surface } = node.broker;
-  using own = surface.ownClient("test");
-  using asker = surface.clientOf(ASKER);
-  await own.ask(CreateTopics, {
+  const { surface: serviceHost } = node.broker;
+  using internal = serviceHost.ownClient("test");
+  using caller = serviceHost.clientOf(CALLER);
+  await internal.ask(CreateTopics, {
     topics: [{ name: "orders", numPartitions: 1, replicationFactor: 1 }],
     timeoutMs: 10_000,
   });
-  const { entries } = await own.ask(AlterClientQuotas, {
+  const { entries } = await internal.ask(AlterClientQuotas, {
     entries: [{
       entity: [{ entityType: "user", entityName: null }],
       ops: [{ key: "producer_byte_rate", value: 1_000 }],
     }],
   });
   requireNoError(entries[0].errorCode);
-  const { topicId } = await own.topic("orders");
+  const { topicId } = await internal.topic("orders");
   const partitionData = [{ index: 0, records: batchOfSize(1_050) }];
   const topicData = [{ name: "orders", topicId, partitionData }];
-  for (const [client, isThrottled] of [[own, false], [asker, true]] as const) {
-    const answer = await client.ask(Produce, { acks: -1, timeoutMs: 10_000, topicData });
-    requireNoError(answer.responses[0].partitionResponses[0].errorCode);
-    assertEquals(answer.throttleTimeMs > 0, isThrottled);
+  for (const [client, isThrottled] of [[internal, false], [caller, true]] as const) {
+    const response = await client.ask(Produce, { acks: -1, timeoutMs: 10_000, topicData });
+    requireNoError(response.responses[0].partitionResponses[0].errorCode);
+    assertEquals(response.throttleTimeMs > 0, isThrottled);
   }
 });
 
-Deno.test("what the process knows of a node is for those who may describe the cluster", async () => {
+Deno.test("ServiceHost: node reports require DESCRIBE on the cluster", async () => {
   await using secured = await SecuredBroker.start({ "takhin.http.address": "127.0.0.1:0" });
   const { reports } = secured.node.broker.surface;
-  const admin = { ...ASKER, principal: userNamed("admin") };
+  const admin = { ...CALLER, principal: userNamed("admin") };
   assertEquals((await reports.ownClients(admin)).map(({ user }) => user), ["admin"]);
   assertEquals((await reports.history(admin)).samples, []);
-  const alice = { ...ASKER, principal: userNamed("alice") };
+  const alice = { ...CALLER, principal: userNamed("alice") };
   const { message } = await assertRejects(() => reports.clients(alice), KafkaError);
-  assertMatch(message, /needs DESCRIBE on Cluster/);
-  await assertRejects(() => reports.problems(alice), KafkaError, "needs DESCRIBE");
+  assertMatch(message, /requires DESCRIBE on Cluster/);
+  await assertRejects(() => reports.problems(alice), KafkaError, "requires DESCRIBE");
   await secured.allow({ type: "CLUSTER", operation: "DESCRIBE", name: "kafka-cluster" });
   assertEquals((await reports.clients(alice)).clients.length, 1);
 });
 
-Deno.test("whoever may only write a topic reads it on no node", async () => {
+Deno.test("ServiceHost: a caller with only WRITE permission cannot read the topic on any node", async () => {
   await using cluster = await TestCluster.start(3, () => ({
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": "User:ANONYMOUS",
   }));
-  const { surface } = cluster.nodes[0].broker!;
-  using admin = surface.ownClient("test");
+  const { surface: serviceHost } = cluster.nodes[0].broker!;
+  using admin = serviceHost.ownClient("test");
   const assignments = cluster.nodes.map(({ id }, partitionIndex) => ({
     partitionIndex,
     brokerIds: [id],
@@ -133,7 +137,7 @@ Deno.test("whoever may only write a topic reads it on no node", async () => {
     });
     requireNoError(results[0].errorCode);
   };
-  using bob = surface.clientOf({ ...ASKER, principal: userNamed("bob") });
+  using bob = serviceHost.clientOf({ ...CALLER, principal: userNamed("bob") });
   await allow("WRITE");
   await bob.retrying(() => bob.topic("orders"));
   for (const partition of all) {
@@ -144,9 +148,11 @@ Deno.test("whoever may only write a topic reads it on no node", async () => {
     assertEquals(errorName, "TOPIC_AUTHORIZATION_FAILED");
   }
   await allow("READ");
-  using reader = surface.clientOf({ ...ASKER, principal: userNamed("bob") });
+  using consumer = serviceHost.clientOf({ ...CALLER, principal: userNamed("bob") });
   for (const partition of all) {
-    const { records } = await reader.retrying(() => fetchRecords(reader, "orders", partition, 0));
+    const { records } = await consumer.retrying(() =>
+      fetchRecords(consumer, "orders", partition, 0)
+    );
     assertEquals(records.length, 1);
   }
 });
@@ -188,7 +194,7 @@ Deno.test("ListTransactions: IDs that the caller may not describe are hidden on 
     });
   }
   for (const { broker } of cluster.nodes) {
-    using bob = broker!.surface.clientOf({ ...ASKER, principal: userNamed("bob") });
+    using bob = broker!.surface.clientOf({ ...CALLER, principal: userNamed("bob") });
     const { transactionStates } = await bob.askNode(coordinator, ListTransactions, {});
     assertEquals(transactionStates.map(({ transactionalId }) => transactionalId), ["visible"]);
   }

@@ -1,4 +1,4 @@
-/** What the command line, the tests and programs that embed a broker start a node with. */
+/** Starts a node for the command line, for tests, and for programs that embed a broker. */
 import { type Clock, systemClock } from "../lib/async/clock.ts";
 import { type FileLock, lockFile } from "../lib/fs/file_lock.ts";
 import { type FileSystem, isDiskFailure, systemFiles } from "../lib/fs/files.ts";
@@ -23,40 +23,42 @@ import type { HttpService, OpenSchemaValidator } from "../services/host.ts";
 import type { Environment } from "./environment.ts";
 
 export interface StartOptions {
-  /** Kafka's broker configs by name; what is absent has its default. */
+  /** Kafka broker configs. Omitted keys use their defaults. */
   readonly config?: Readonly<Record<string, string>>;
-  /** For a test: takes a port that is free, and a folder that is removed at the end. */
+  /** For tests: uses a free port and a temporary directory that is deleted on close. */
   readonly temporary?: boolean;
   readonly logger?: RootLog;
   readonly files?: FileSystem;
-  /** Locks a file, so that no other process uses its folder; returns null where one does. */
+  /**
+   * Locks a file to keep other processes out of its directory. Returns null if it is already
+   * locked.
+   */
   readonly lock?: (path: string) => FileLock | null;
   readonly clock?: Clock;
   readonly random?: Random;
-  /** Where the node listens; on the machine's own network unless given. */
+  /** Opens listeners (default: the real network). */
   readonly listen?: Listen;
-  /** How it reaches other nodes; over the machine's own network unless given. */
+  /** Connects to other nodes (default: the real network). */
   readonly connect?: Connect;
   /**
-   * Where metrics and health are served by HTTP, as `host:port`, unless the config says
-   * (`takhin.http.address`); without either they are not. If the port is in use, the node goes on without.
+   * The default for `takhin.http.address`, as `host:port`. If neither is set, or if this port is in
+   * use, the node runs without it.
    */
   readonly httpAddress?: string;
-  /** What is served by HTTP beside metrics and health. */
+  /** HTTP services in addition to metrics and health checks. */
   readonly mounts?: readonly HttpService[];
-  /** What knows of schemas, for topics that ask for them. */
+  /** Opens the validator for topics that have schema validation enabled. */
   readonly openSchemaValidator?: OpenSchemaValidator;
-  /** Aborted to give the start up while logs are recovered; later it has no effect. */
+  /** Aborts startup during metadata catch-up or log recovery. It has no effect afterward. */
   readonly signal?: AbortSignal;
 }
 
 const SILENT: RootLog = { ...silentLog, level: "silent" };
 
 /**
- * Starts a node and fulfils once it serves clients.
- * Throws `ConfigError`, `DirectoryUnusableError`, `DamagedLogError` (the metadata log) or
- * `ListenError`, whose messages name what is wrong and the remedy, and `JobAbortedError` where it was
- * given up.
+ * Starts a node, and resolves once it serves clients. Throws `ConfigError`,
+ * `DirectoryUnusableError`, `ListenError`, or a corruption error for the metadata log; their
+ * messages include a remedy. Throws `JobAbortedError` if startup is aborted.
  */
 export function startBroker(options: StartOptions = {}): Promise<Broker> {
   const { config = {}, temporary } = options;
@@ -66,8 +68,8 @@ export function startBroker(options: StartOptions = {}): Promise<Broker> {
 }
 
 /**
- * Runs every check of a start that writes no file and binds no port.
- * Returns the settings that have no effect. Throws `ConfigError`.
+ * Runs every startup check that writes no file and binds no port. Returns the settings that have no
+ * effect. Throws `ConfigError`.
  */
 export async function checkStart(options: StartOptions): Promise<readonly IgnoredKey[]> {
   const { security, ignored } = await prepareNode(options.config ?? {}, createEnvironment(options));
@@ -92,7 +94,7 @@ function createEnvironment(options: StartOptions, onReleased?: () => void): Envi
   };
 }
 
-/** The part of a start that `config check` shares. Throws `ConfigError`. */
+/** The part of startup that `config check` shares. Throws `ConfigError`. */
 async function prepareNode(
   configs: Readonly<Record<string, string>>,
   environment: Environment,

@@ -1,4 +1,4 @@
-/** A node with all that it serves: Kafka's protocol, and by HTTP what is built on it. */
+/** Starts a complete node: the Kafka protocol and the HTTP services. */
 import type { Broker } from "./broker.ts";
 import { startBroker, type StartOptions as BrokerOptions } from "./start_broker.ts";
 import type { HttpService } from "../services/host.ts";
@@ -8,9 +8,9 @@ import { openSchemaValidator, REGISTRY } from "../services/registry/mount.ts";
 
 export type StartOptions = Omit<BrokerOptions, "mounts" | "openSchemaValidator">;
 
-const MOUNTS: readonly HttpService[] = [CONSOLE, REGISTRY, PROXY];
+const HTTP_SERVICES: readonly HttpService[] = [CONSOLE, REGISTRY, PROXY];
 
-/** Starts a node and fulfils once it serves clients. Throws as `startBroker` does. */
+/** Starts a node, and resolves once it serves clients. Throws the same errors as `startBroker`. */
 export function startNode(options: StartOptions = {}): Promise<Broker> {
-  return startBroker({ ...options, mounts: MOUNTS, openSchemaValidator });
+  return startBroker({ ...options, mounts: HTTP_SERVICES, openSchemaValidator });
 }

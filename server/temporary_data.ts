@@ -1,22 +1,22 @@
-/** A node for a test: on a port that is free, with data that go when it ends. */
+/** Runs a node for a test, on a free port and with a temporary data directory. */
 
 type Configs = Readonly<Record<string, string>>;
 
 /**
- * Starts a node on such configs, of which `given` may say otherwise. `start` is to call `onReleased` when
- * the node's folders are not used any more.
+ * Calls `start` with temporary defaults, which `overrides` can replace. `start` must call
+ * `onReleased` when the node no longer uses its directories.
  */
 export async function withTemporaryData<T>(
-  given: Configs,
+  overrides: Configs,
   start: (config: Configs, onReleased?: () => void) => Promise<T>,
 ): Promise<T> {
-  const config = { "listeners": "PLAINTEXT://127.0.0.1:0", ...given };
-  if ("log.dirs" in given || "log.dir" in given) return await start(config);
+  const config = { "listeners": "PLAINTEXT://127.0.0.1:0", ...overrides };
+  if ("log.dirs" in overrides || "log.dir" in overrides) return await start(config);
   const path = Deno.makeTempDirSync({ prefix: "takhin_" });
-  let isThere = true;
+  let exists = true;
   const remove = () => {
-    if (isThere) Deno.removeSync(path, { recursive: true });
-    isThere = false;
+    if (exists) Deno.removeSync(path, { recursive: true });
+    exists = false;
   };
   try {
     return await start({ ...config, "log.dirs": path }, remove);

@@ -3,9 +3,9 @@ import { startBroker } from "./start_broker.ts";
 import { withTemporaryData } from "./temporary_data.ts";
 import { WireClient } from "../tests/support/wire_client.ts";
 
-const isThere = (path: string) => Deno.stat(path).then(() => true, () => false);
+const exists = (path: string) => Deno.stat(path).then(() => true, () => false);
 
-Deno.test("temporary broker: several run side by side and are reached where they say", async () => {
+Deno.test("temporary broker: several run concurrently, each reachable at its bootstrap address", async () => {
   await using first = await startBroker({ temporary: true });
   await using second = await startBroker({ temporary: true });
   assert(first.bootstrapServers !== second.bootstrapServers);
@@ -15,7 +15,7 @@ Deno.test("temporary broker: several run side by side and are reached where they
   }
 });
 
-Deno.test("temporary data: the folder is there until it is released, once", async () => {
+Deno.test("withTemporaryData() deletes the directory on release, which is idempotent", async () => {
   const { path, release } = await withTemporaryData(
     { "num.partitions": "3" },
     async (config, release) => {
@@ -29,26 +29,26 @@ Deno.test("temporary data: the folder is there until it is released, once", asyn
       return { path, release: release! };
     },
   );
-  assert(await isThere(path));
+  assert(await exists(path));
   release();
   release();
-  assert(!await isThere(path));
+  assert(!await exists(path));
 });
 
-Deno.test("temporary data: nothing stays of a start that fails", async () => {
+Deno.test("withTemporaryData() deletes the directory if startup fails", async () => {
   let path = "";
   const start = (config: Readonly<Record<string, string>>) => {
     path = config["log.dirs"];
-    return Promise.reject(new Error("no start"));
+    return Promise.reject(new Error("startup failed"));
   };
-  await assertRejects(() => withTemporaryData({}, start), Error, "no start");
-  assert(path !== "" && !await isThere(path));
+  await assertRejects(() => withTemporaryData({}, start), Error, "startup failed");
+  assert(path !== "" && !await exists(path));
 });
 
-Deno.test("temporary data: a folder that is named is left alone", async () => {
-  const given = { "log.dirs": "/somewhere", "listeners": "PLAINTEXT://127.0.0.1:9999" };
-  await withTemporaryData(given, (config, release) => {
-    assertEquals([config, release], [given, undefined]);
+Deno.test("withTemporaryData() does not delete a configured directory", async () => {
+  const overrides = { "log.dirs": "/somewhere", "listeners": "PLAINTEXT://127.0.0.1:9999" };
+  await withTemporaryData(overrides, (config, release) => {
+    assertEquals([config, release], [overrides, undefined]);
     return Promise.resolve();
   });
 });

@@ -89,70 +89,80 @@ export interface CallerAudit {
 /** Called on the first produce request to a topic that has schema validation enabled. */
 export type OpenSchemaValidator = (host: ServiceHost) => Promise<SchemaValidator>;
 
-/** Where something is asked for. */
+/** The URL of a request, and the prefix under which the service is mounted. */
 export interface Place {
   /**
-   * What the URL's path begins with and is not the mount's: links have it before them. Empty on an address of the
-   * mount's own, unless a proxy shows the node below a path.
+   * The path prefix that precedes the service's routes, and that its links must include. It is
+   * empty on a dedicated address, unless a proxy exposes the node under a path.
    */
   readonly base: string;
-  /** As whoever asks knows it, also where a proxy stands between. */
+  /** The URL as the client sees it, including behind a proxy. */
   readonly url: URL;
 }
 
-/** The part of the URL's path that is the mount's, such as `/api/v1/topics`. */
+/** Returns the path relative to the service, such as `/api/v1/topics`. */
 export function pathOf({ base, url }: Place): string {
   return url.pathname.slice(base.length) || "/";
 }
 
-/** Who asks, and where. */
+/** The location and the authenticated caller of a request. */
 export interface Visit extends Place {
   readonly asker: Caller;
 }
 
 export interface Mounted {
-  handle(request: Request, visit: Visit): Response | Promise<Response>;
+  handle(request: Request, context: Visit): Response | Promise<Response>;
   /**
-   * What somebody gets who has to log in first, such as the page where he does that (by `POST /session`, see
-   * `server/http/authentication/session_routes.ts`). Null, or no such function, where he is refused.
+   * Returns the response for an unauthenticated request, such as a login page that calls `POST
+   * /session` (see `server/http/authentication/session_routes.ts`). If this returns null or is not
+   * defined, the request gets a 401.
    */
-  welcome?(request: Request, place: Place): Response | null | Promise<Response | null>;
-  /** The node ends: what is under way is given up. */
+  welcome?(request: Request, location: Place): Response | null | Promise<Response | null>;
+  /** Called on shutdown. Aborts operations in progress. */
   close(): void | Promise<void>;
 }
 
-/** Keys of the addresses that mounts may have for themselves. */
+/** The config keys of the services' dedicated addresses. */
 export type MountAddressKey = "takhin.registry.address" | "takhin.proxy.address";
 
-/** What is served by gRPC, which needs an address of its own. */
+/** Handles gRPC requests, which need a dedicated address. */
 export interface Http2Mounted {
-  handle(request: Http2ServerRequest, response: Http2ServerResponse, asker: Caller): void;
+  handle(request: Http2ServerRequest, response: Http2ServerResponse, caller: Caller): void;
   close(): void | Promise<void>;
 }
 
 export interface Http2Mount {
-  /** The key of the address; there is none unless it is given. */
+  /** The config key of the address. The service is disabled unless it is set. */
   readonly key: "takhin.grpc.address";
-  /** Called with the first request. */
-  open(surface: ServiceHost): Http2Mounted | Promise<Http2Mounted>;
+  /** Called on the first request. */
+  open(host: ServiceHost): Http2Mounted | Promise<Http2Mounted>;
 }
 
 export interface HttpService {
-  /** Where it is below `takhin.http.address`: empty for whatever else is not there, or such as `/registry`. */
+  /**
+   * The path prefix on `takhin.http.address`, such as `/registry`. The service with an empty prefix
+   * gets all other paths.
+   */
   readonly path: string;
-  /** The key of an address of its own, and how far that port is from the one for everything, if neither is given. */
+  /**
+   * The config key of a dedicated address, and the offset of its default port from the default main
+   * port.
+   */
   readonly own?: { readonly key: MountAddressKey; readonly portStep: number };
   readonly http2?: Http2Mount;
   /**
-   * Matches the end of the paths whose request bodies may be endless, and which the mount limits itself. All other
-   * bodies are subject to the node's limits on size, memory and time.
+   * Matches the end of the paths whose request bodies may be endless, and which the service limits
+   * itself. All other bodies are subject to the node's limits on size, memory and time.
    */
   readonly takesStreams?: RegExp;
-  /** Matches the paths whose POST bodies may have any size, because the mount holds only a bounded part of them. */
+  /**
+   * Matches the paths whose POST bodies may have any size, because the service holds only a bounded
+   * part of them.
+   */
   readonly takesUploads?: RegExp;
   /**
-   * Called with the first request, once the node serves clients: what nobody asks for costs neither time nor
-   * memory.
+   * Called on the first request after the node is ready, so that an unused service costs neither
+   * time nor memory.
    */
-  open(surface: ServiceHost): Mounted | Promise<Mounted>;
+  open(host: ServiceHost): Mounted | Promise<Mounted>;
 }

@@ -77,8 +77,8 @@ Deno.test("audit: with a dedicated controller, each change is in one file and in
 
   // An HTTP client of one broker sends a request that the other broker handles.
   const principal = { type: "User", name: "web" };
-  const asker = { principal, role: "admin", host: "10.0.0.9", port: 1, clientId: "http" } as const;
-  using web = broker.broker!.surface.clientOf(asker);
+  const caller = { principal, role: "admin", host: "10.0.0.9", port: 1, clientId: "http" } as const;
+  using web = broker.broker!.surface.clientOf(caller);
   const remote = (await web.nodes()).find(({ id }) => id === other.id);
   assert(remote !== undefined);
   await web.askNode(remote, DeleteTopics, { topics: [{ name: "forwarded" }], timeoutMs: 5_000 });

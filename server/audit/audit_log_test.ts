@@ -33,8 +33,8 @@ async function applyChanges(secured: SecuredBroker): Promise<void> {
 }
 
 Deno.test("audit log: a dedicated file records changes and denials with their principal, but no values", async () => {
-  const folder = await Deno.makeTempDir({ prefix: "takhin_" });
-  const path = `${folder}/audit/audit.log`;
+  const directory = await Deno.makeTempDir({ prefix: "takhin_" });
+  const path = `${directory}/audit/audit.log`;
   {
     await using secured = await SecuredBroker.start({ "takhin.audit.log": path });
     await applyChanges(secured);
@@ -76,7 +76,7 @@ Deno.test("audit log: a dedicated file records changes and denials with their pr
   ]);
   assertEquals(lines.filter(({ message }) => message === "logged in").length, 2);
   if (Deno.build.os !== "windows") assertEquals((await Deno.stat(path)).mode! & 0o777, 0o600);
-  await Deno.remove(folder, { recursive: true });
+  await Deno.remove(directory, { recursive: true });
 });
 
 Deno.test("audit log: without an authorizer, changes are not written to the node's log", async () => {

@@ -27,13 +27,13 @@ function isAuthorized(
 /** Null if the error code has another cause. */
 function failureOf(
   services: Services,
-  asker: Caller,
+  caller: Caller,
   operation: "READ" | "DESCRIBE",
   topic: string,
   errorCode: number,
 ): ReadDeniedError | null {
   if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) {
-    if (!isAuthorized(services, asker, operation, topic)) return null;
+    if (!isAuthorized(services, caller, operation, topic)) return null;
     return new ReadDeniedError(
       `Cannot decrypt topic ${topic}: an encryption key is missing on the partition leader, whose ` +
         "log and /health name the key. Add the key to takhin.encryption.keys.file.",
@@ -54,7 +54,7 @@ function failureOf(
 
 function explainFetch(
   services: Services,
-  asker: Caller,
+  caller: Caller,
   response: Decoded<typeof Fetch.response>,
 ): Decoded<typeof Fetch.response> {
   let failure: ReadDeniedError | null = null;
@@ -62,7 +62,7 @@ function explainFetch(
     const name = topic.topic || services.image.topicsById.get(topic.topicId)?.name;
     if (name === undefined) return topic;
     const partitions = topic.partitions.filter(({ errorCode }) => {
-      const partitionFailure = failureOf(services, asker, "READ", name, errorCode);
+      const partitionFailure = failureOf(services, caller, "READ", name, errorCode);
       failure ??= partitionFailure;
       return partitionFailure === null;
     });
@@ -79,17 +79,17 @@ function explainFetch(
 /** Throws `ReadDeniedError` if the response reports records that cannot be decrypted. */
 export function explainDecryptionFailures<R>(
   services: Services,
-  asker: Caller,
+  caller: Caller,
   apiKey: number,
   response: R,
 ): R {
   if (apiKey === Fetch.key) {
-    return explainFetch(services, asker, response as Decoded<typeof Fetch.response>) as R;
+    return explainFetch(services, caller, response as Decoded<typeof Fetch.response>) as R;
   }
   if (apiKey !== ListOffsets.key) return response;
   for (const { name, partitions } of (response as Decoded<typeof ListOffsets.response>).topics) {
     for (const { errorCode } of partitions) {
-      const failure = failureOf(services, asker, "DESCRIBE", name, errorCode);
+      const failure = failureOf(services, caller, "DESCRIBE", name, errorCode);
       if (failure !== null) throw failure;
     }
   }

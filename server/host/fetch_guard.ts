@@ -40,7 +40,7 @@ export class FetchGuard implements PeerConnection {
     version: number,
     body: Draft<Message<Q>>,
   ): Promise<Decoded<Message<S>>> {
-    const { services, asker, appliesMasks } = this.options;
+    const { services, asker: caller, appliesMasks } = this.options;
     if (!appliesMasks && (api.key === Fetch.key || api.key === ShareFetch.key)) {
       this.requireUnmasked(api.key, body as Draft<typeof Fetch.request>);
     }
@@ -48,12 +48,12 @@ export class FetchGuard implements PeerConnection {
       this.requireSchemasUntouched(body as Draft<typeof Produce.request>);
     }
     const response = await this.connection.request(api, version, body);
-    return explainDecryptionFailures(services, asker, api.key, response);
+    return explainDecryptionFailures(services, caller, api.key, response);
   }
 
   private requireUnmasked(apiKey: number, request: Draft<typeof Fetch.request>): void {
-    const { services: { config, image }, asker } = this.options;
-    const masks = masksForRole(config, asker.role);
+    const { services: { config, image }, asker: caller } = this.options;
+    const masks = masksForRole(config, caller.role);
     if (masks.length === 0) return;
     // A session returns records of topics that the request does not name.
     if (apiKey !== Fetch.key || (request.sessionId ?? 0) !== 0) {
@@ -77,12 +77,12 @@ export class FetchGuard implements PeerConnection {
 
   /** A record in the registry's topic can replace a schema, and so rename a masked field. */
   private requireSchemasUntouched({ topicData = [] }: Draft<typeof Produce.request>): void {
-    const { services: { config, image }, asker } = this.options;
+    const { services: { config, image }, asker: caller } = this.options;
     const schemasId = image.topicsByName.get(SCHEMAS_TOPIC)?.id;
     const isTarget = topicData.some(({ name, topicId }) =>
       name === SCHEMAS_TOPIC || (schemasId !== undefined && topicId === schemasId)
     );
-    if (!isTarget || masksForRole(config, asker.role).length === 0) return;
+    if (!isTarget || masksForRole(config, caller.role).length === 0) return;
     this.logDenial("Produce", "WRITE", SCHEMAS_TOPIC);
     throw new ReadDeniedError(
       `Writing to ${SCHEMAS_TOPIC} could bypass takhin.mask.fields. Use the schema registry's API, ` +
@@ -91,9 +91,9 @@ export class FetchGuard implements PeerConnection {
   }
 
   private logDenial(request: string, operation: string, topic: string): void {
-    const { services, asker } = this.options;
+    const { services, asker: caller } = this.options;
     const resource = `Topic:${topic}`;
-    new HttpAudit(services, asker)
+    new HttpAudit(services, caller)
       .denied(request, { operation, resource, rule: "takhin.mask.fields" });
   }
 

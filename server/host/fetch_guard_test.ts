@@ -17,10 +17,10 @@ const CALLER: Caller = {
 Deno.test("fetch guard: a masked topic needs a masking client, by name or ID and on every broker", async () => {
   const configs = { "takhin.mask.fields": "orders:email", "takhin.mask.exempt.role": "admin" };
   await using cluster = await TestCluster.start(2, () => configs);
-  const { surface } = cluster.nodes[0].broker!;
-  using exempt = surface.clientOf({ ...CALLER, role: "admin" });
-  using masking = surface.clientOf(CALLER, { appliesMasks: true });
-  using plain = surface.clientOf(CALLER);
+  const { surface: serviceHost } = cluster.nodes[0].broker!;
+  using exempt = serviceHost.clientOf({ ...CALLER, role: "admin" });
+  using masking = serviceHost.clientOf(CALLER, { appliesMasks: true });
+  using plain = serviceHost.clientOf(CALLER);
   await exempt.ask(CreateTopics, {
     topics: ["orders", "other"].map((name) => ({ name, numPartitions: 2, replicationFactor: 1 })),
   });

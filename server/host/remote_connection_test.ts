@@ -18,8 +18,8 @@ const BATCH_BYTES = 1_050;
 
 Deno.test("RemoteConnection: quotas apply to requests that are forwarded to another node", async () => {
   await using cluster = await TestCluster.start(2, () => WINDOWS);
-  const { surface } = cluster.nodes[0].broker!;
-  using node = surface.ownClient("test");
+  const { surface: serviceHost } = cluster.nodes[0].broker!;
+  using node = serviceHost.ownClient("test");
   const assignments = [{ partitionIndex: 0, brokerIds: [2] }];
   await node.retrying(async () => {
     const topic = { name: TOPIC, numPartitions: -1, replicationFactor: -1, assignments };
@@ -37,8 +37,8 @@ Deno.test("RemoteConnection: quotas apply to requests that are forwarded to anot
   });
   requireNoError(entries[0].errorCode);
   const caller = { role: "admin", host: "127.0.0.1", port: 1, clientId: "console" } as const;
-  using bob = surface.clientOf({ ...caller, principal: userNamed("bob") });
-  using alice = surface.clientOf({ ...caller, principal: userNamed("alice") });
+  using bob = serviceHost.clientOf({ ...caller, principal: userNamed("bob") });
+  using alice = serviceHost.clientOf({ ...caller, principal: userNamed("alice") });
   const { topicId } = await bob.retrying(() => bob.topic(TOPIC));
   const partitionData = [{ index: 0, records: batchOfSize(BATCH_BYTES) }];
   const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1_000_000 }];

@@ -89,8 +89,8 @@ export class ReportCollector implements ClusterReports {
   }
 
   /** Throws CLUSTER_AUTHORIZATION_FAILED unless the caller may describe the cluster. */
-  private require(asker: Caller): void {
-    if (this.permits(asker, "DESCRIBE", "CLUSTER", CLUSTER_NAME)) return;
+  private require(caller: Caller): void {
+    if (this.permits(caller, "DESCRIBE", "CLUSTER", CLUSTER_NAME)) return;
     throw new KafkaError(
       "CLUSTER_AUTHORIZATION_FAILED",
       `The request requires DESCRIBE on Cluster ${CLUSTER_NAME}`,
@@ -98,8 +98,8 @@ export class ReportCollector implements ClusterReports {
   }
 
   /** Returns the clients that are connected to this node. */
-  async ownClients(asker: Caller): Promise<readonly ClientReport[]> {
-    this.require(asker);
+  async ownClients(caller: Caller): Promise<readonly ClientReport[]> {
+    this.require(caller);
     return await this.own("clients");
   }
 
@@ -108,10 +108,10 @@ export class ReportCollector implements ClusterReports {
    * is true.
    */
   async clients(
-    asker: Caller,
+    caller: Caller,
     withNodes = false,
   ): Promise<Gathered & { readonly clients: ClientReport[] }> {
-    this.require(asker);
+    this.require(caller);
     const { reports, missingNodes } = await this.gather("clients");
     const { pacer, image: { brokers, controllers } } = this.view.services;
     const ids = new Set([...brokers.keys(), ...controllers.keys()]);
@@ -124,8 +124,8 @@ export class ReportCollector implements ClusterReports {
   }
 
   /** Returns the total traffic of all brokers. */
-  async history(asker: Caller): Promise<TrafficReport> {
-    this.require(asker);
+  async history(caller: Caller): Promise<TrafficReport> {
+    this.require(caller);
     const { reports, missingNodes } = await this.gather("traffic");
     return { intervalMs: SAMPLE_MS, samples: summedSamples([...reports.values()]), missingNodes };
   }
@@ -134,8 +134,8 @@ export class ReportCollector implements ClusterReports {
    * Returns a topic's change history. Throws TOPIC_AUTHORIZATION_FAILED unless the caller may
    * describe its configs.
    */
-  async topicHistory(asker: Caller, topic: TopicImage): Promise<TopicHistory> {
-    if (!this.permits(asker, "DESCRIBE_CONFIGS", "TOPIC", topic.name)) {
+  async topicHistory(caller: Caller, topic: TopicImage): Promise<TopicHistory> {
+    if (!this.permits(caller, "DESCRIBE_CONFIGS", "TOPIC", topic.name)) {
       throw new KafkaError(
         "TOPIC_AUTHORIZATION_FAILED",
         `The request requires DESCRIBE_CONFIGS on Topic ${topic.name}`,
@@ -148,8 +148,8 @@ export class ReportCollector implements ClusterReports {
   /**
    * Returns the problems of all brokers, with remedies. `nodeId` is null for cluster-wide problems.
    */
-  async problems(asker: Caller): Promise<(Problem & { readonly nodeId: number | null })[]> {
-    this.require(asker);
+  async problems(caller: Caller): Promise<(Problem & { readonly nodeId: number | null })[]> {
+    this.require(caller);
     const { reports } = await this.gather("problems");
     return [...reports].flatMap(([id, problems]) =>
       problems

@@ -57,10 +57,10 @@ export function sharingHeaders(headers: Headers, { origins }: PageRules) {
  * Returns the response to a CORS preflight request from an allowed origin, or null for other
  * requests.
  */
-export function preflight({ method, headers }: Request, rules: PageRules) {
+export function preflight({ method, headers }: Request, policy: PageRules) {
   const requestedMethod = headers.get("access-control-request-method");
   const cors = method === "OPTIONS" && requestedMethod !== null
-    ? sharingHeaders(headers, rules)
+    ? sharingHeaders(headers, policy)
     : null;
   if (cors === null) return null;
   return new Response(null, {

@@ -65,8 +65,8 @@ export class Http2Server {
 
   /** Starts listening. Throws `ListenError` if the address cannot be bound. */
   constructor(private readonly options: Http2ServerOptions) {
-    const { address, mount, surface } = options;
-    this.mounted = new OpenedOnce(() => mount.open(surface));
+    const { address, mount, surface: serviceHost } = options;
+    this.mounted = new OpenedOnce(() => mount.open(serviceHost));
     try {
       this.listener = Deno.listen({ hostname: address.host, port: address.port });
     } catch (error) {
@@ -98,7 +98,7 @@ export class Http2Server {
   }
 
   private async answer(request: Http2ServerRequest, response: Http2ServerResponse): Promise<void> {
-    const { admission, rules, isServing, logger } = this.options;
+    const { admission: authenticator, rules: policy, isServing, logger } = this.options;
     try {
       const { remoteAddress, remotePort } = request.socket;
       const connection = this.connections?.find(remoteAddress, remotePort);
@@ -117,12 +117,12 @@ export class Http2Server {
       if (webRequest.headers.has("origin")) {
         return reject(response, 403, "Browser requests are not allowed on this port.");
       }
-      const origin = placeOf(webRequest, connection.peer, rules.proxies, []);
+      const origin = placeOf(webRequest, connection.peer, policy.proxies, []);
       if (origin === null) return reject(response, 400, INVALID_PLACE);
       const place = { ...origin, exchange: exchangeOf(response) };
-      const asker = await admission.admit(webRequest, place);
-      if (asker instanceof Response) return reject(response, asker.status, await asker.text());
-      (await this.mounted.get()).handle(request, response, asker);
+      const caller = await authenticator.admit(webRequest, place);
+      if (caller instanceof Response) return reject(response, caller.status, await caller.text());
+      (await this.mounted.get()).handle(request, response, caller);
     } catch (error) {
       logger.error("gRPC request failed unexpectedly", {
         error: error instanceof Error ? error.stack : String(error),

@@ -34,13 +34,13 @@ class Fixture implements AsyncDisposable {
     const logger = new LogRecorder();
     const config = new BrokerConfig(new Map());
     const limits = new ConnectionLimits({ config, logger, clock, descriptors, refused: () => 0 });
-    const handler: HttpHandler = async (request, { visitor }) => {
+    const handler: HttpHandler = async (request, { visitor: remote }) => {
       this.requests++;
       if (request.headers.get("authorization") !== "right") {
         await this.rejection.promise;
         return new Response(null, { status: 401 });
       }
-      visitor.onAuthenticated?.();
+      remote.onAuthenticated?.();
       return new Response(String((await request.arrayBuffer()).byteLength));
     };
     this.server = new HttpServer({

@@ -61,7 +61,7 @@ export class HttpServer {
 
   /** Starts listening. Throws `ListenError` if the address cannot be bound. */
   constructor(private readonly options: HttpServerOptions) {
-    const { key, address: { host, port }, encrypt, rules, clock, logger } = options;
+    const { key, address: { host, port }, encrypt, rules: policy, clock, logger } = options;
     let listener: Deno.TcpListener;
     try {
       listener = Deno.listen({ hostname: host, port });
@@ -73,7 +73,7 @@ export class HttpServer {
       { hostname: INNER_HOST, port: 0, signal: this.abort.signal, onListen() {} },
       (request, info) => this.answer(request, info),
     );
-    const { limits, idleMsMax, bodyBytesMax, bodyBytesKey } = rules;
+    const { limits, idleMsMax, bodyBytesMax, bodyBytesKey } = policy;
     const serverPort = this.server.addr.port;
     const shared = { limits, idleMsMax, encrypt, clock, logger };
     this.connections = new HttpConnections({ listener, serverPort, ...shared });
@@ -110,17 +110,17 @@ export class HttpServer {
     info: Deno.ServeHandlerInfo,
     connection: HttpConnection,
   ): Promise<Response> {
-    const { rules, logger } = this.options;
-    const origin = placeOf(request, connection.peer, rules.proxies, rules.names());
+    const { rules: policy, logger } = this.options;
+    const origin = placeOf(request, connection.peer, policy.proxies, policy.names());
     if (origin === null) return refusal(400, INVALID_PLACE);
     const status = Promise.withResolvers<number>();
     const place = { ...origin, exchange: exchangeOf(connection, info, status.promise) };
-    const earlyResponse = this.refusalOf(request, place) ?? preflight(request, rules.pages);
+    const earlyResponse = this.refusalOf(request, place) ?? preflight(request, policy.pages);
     if (earlyResponse !== null) return earlyResponse;
     try {
       const response = await this.handle(request, place, connection);
       status.resolve(response.status);
-      const shared = response.status === 101 ? null : sharingHeaders(request.headers, rules.pages);
+      const shared = response.status === 101 ? null : sharingHeaders(request.headers, policy.pages);
       if (shared === null) return response;
       const withCors = new Response(response.body, response);
       for (const [name, value] of Object.entries(shared)) withCors.headers.append(name, value);
@@ -136,14 +136,14 @@ export class HttpServer {
   }
 
   private refusalOf(request: Request, { url }: Place): Response | null {
-    const { rules } = this.options;
-    if (!isOwnName(url.host, rules.names())) {
+    const { rules: policy } = this.options;
+    if (!isOwnName(url.host, policy.names())) {
       const name = nameOf(url.host);
       const message =
         `The host ${name} is not allowed. If it refers to this node, add it to takhin.http.names.`;
       return refusal(403, message);
     }
-    const origin = foreignPage(request, url, rules.pages);
+    const origin = foreignPage(request, url, policy.pages);
     if (origin === null) return null;
     const message = `Cross-origin requests from ${origin} are not allowed. Add the origin to ` +
       "takhin.http.origins or, if a proxy exposes this node under that name, to " +

@@ -193,7 +193,7 @@ Deno.test("http: URLs keep the path prefix under which a proxy exposes the node"
 });
 
 Deno.test("http: takhin.http.proxy.headers selects the headers of a trusted proxy", async () => {
-  const echo: HttpHandler = (_, { visitor }) => new Response(visitor.host);
+  const echo: HttpHandler = (_, { visitor: remote }) => new Response(remote.host);
   const headers = { "X-Forwarded-For": "192.0.2.7", "Forwarded": "for=10.0.0.5" };
   const get = async (trusted: string) => {
     const configs = { "takhin.http.proxies": "127.0.0.1", "takhin.http.proxy.headers": trusted };

@@ -33,9 +33,9 @@ export class Mounts {
   private onIdle: (() => void) | null = null;
 
   constructor(private readonly options: MountsOptions) {
-    const { mounts, surface } = options;
+    const { mounts: httpServices, surface: serviceHost } = options;
     this.opened = new Map(
-      mounts.map((service) => [service, new OpenedOnce(() => service.open(surface))]),
+      httpServices.map((service) => [service, new OpenedOnce(() => service.open(serviceHost))]),
     );
   }
 
@@ -77,12 +77,12 @@ export class Mounts {
       const place = { url: received.url, base: received.base + path };
       this.underWay++;
       try {
-        const asker = await this.options.admission.admit(request, received);
-        if (!(asker instanceof Response)) {
-          return await (await mounted.get()).handle(request, { asker, ...place });
+        const caller = await this.options.admission.admit(request, received);
+        if (!(caller instanceof Response)) {
+          return await (await mounted.get()).handle(request, { asker: caller, ...place });
         }
-        if (asker.status !== 401) return asker;
-        return await (await mounted.get()).welcome?.(request, place) ?? asker;
+        if (caller.status !== 401) return caller;
+        return await (await mounted.get()).welcome?.(request, place) ?? caller;
       } finally {
         if (--this.underWay === 0) this.onIdle?.();
       }

@@ -9,10 +9,10 @@ Deno.test("ServiceRouter: shutdown ends streams and completes in-flight requests
   const ending = Promise.withResolvers<void>();
   const streams: HttpService = {
     path: "",
-    open(surface) {
+    open(serviceHost) {
       let stream: ReadableStreamDefaultController<Uint8Array>;
       return {
-        async handle(_, { url, asker }) {
+        async handle(_, { url, asker: caller }) {
           if (url.pathname === "/stream") {
             return new Response(
               new ReadableStream({
@@ -25,7 +25,7 @@ Deno.test("ServiceRouter: shutdown ends streams and completes in-flight requests
           }
           received.resolve();
           await ending.promise;
-          using client = surface.clientOf(asker);
+          using client = serviceHost.clientOf(caller);
           return Response.json((await client.metadata(null)).topics);
         },
         close() {

@@ -88,41 +88,52 @@ export class NodeHttp {
     if (!isNeeded) return;
     const nodeView = this.seen = view();
     this.traffic = new TrafficHistory(nodeView.services.counts, this.options.clock);
-    const { surface } = this.options;
-    const reports = new ReportCollector(nodeView, this.traffic, () => surface.ownClient("reports"));
-    surface.ownReports = reports;
-    const admission = this.admission(nodeView);
-    const metrics = forViewers(metricsRoutes(nodeView), admission);
-    const health = forViewers(healthRoutes(nodeView), admission);
+    const { surface: serviceHost } = this.options;
+    const reports = new ReportCollector(
+      nodeView,
+      this.traffic,
+      () => serviceHost.ownClient("reports"),
+    );
+    serviceHost.ownReports = reports;
+    const authenticator = this.admission(nodeView);
+    const metrics = forViewers(metricsRoutes(nodeView), authenticator);
+    const health = forViewers(healthRoutes(nodeView), authenticator);
     if (dedicated.metrics !== null) {
       this.listen("takhin.metrics.address", dedicated.metrics, metrics);
     }
     if (dedicated.health !== null) this.listen("takhin.health.address", dedicated.health, health);
-    const mounts = this.mounts = this.openMounts(nodeView, admission);
+    const httpServices = this.mounts = this.openMounts(nodeView, authenticator);
     if (address) {
       const routes = new Map([
-        ...mounts.routes,
+        ...httpServices.routes,
         ...(dedicated.metrics === null ? metrics : []),
         ...(dedicated.health === null ? health : []),
-        ...clientRoutes(reports, admission),
-        ...sessionRoutes(admission),
+        ...clientRoutes(reports, authenticator),
+        ...sessionRoutes(authenticator),
       ]);
       this.url = this.listenIfFree("takhin.http.address", address, routes)?.url ?? null;
     }
     for (const mount of withDedicatedAddress) {
-      this.listenIfFree(mount.own!.key, this.ownAddress(mount)!, mounts.ownRoutes(mount));
+      this.listenIfFree(mount.own!.key, this.ownAddress(mount)!, httpServices.ownRoutes(mount));
     }
-    this.openHttp2(nodeView, admission);
+    this.openHttp2(nodeView, authenticator);
   }
 
   /** Starts the HTTP/2 services that have an address configured. Throws `ListenError`. */
-  private openHttp2({ state, security }: NodeView, admission: Admission): void {
-    const { config, surface, clock, logger } = this.options;
+  private openHttp2({ state, security }: NodeView, authenticator: Admission): void {
+    const { config, surface: serviceHost, clock, logger } = this.options;
     for (const { http2: mount } of this.options.mounts) {
       const address = mount && config.text(mount.key);
       if (!mount || !address) continue;
       const isServing = () => state.name === "running";
-      const shared = { surface, admission, rules: this.rules, isServing, clock, logger };
+      const shared = {
+        surface: serviceHost,
+        admission: authenticator,
+        rules: this.rules,
+        isServing,
+        clock,
+        logger,
+      };
       const isEncrypted = address.startsWith("https:");
       const encrypt = isEncrypted ? security.encryptGrpc : null;
       const server = new Http2Server({ address: addressOf(address), encrypt, mount, ...shared });
@@ -146,14 +157,22 @@ export class NodeHttp {
     });
   }
 
-  private openMounts({ state, services }: NodeView, admission: Admission): Mounts {
-    const { config, clock, mounts, surface } = this.options;
+  private openMounts({ state, services }: NodeView, authenticator: Admission): Mounts {
+    const { config, clock, mounts: httpServices, surface: serviceHost } = this.options;
     const brokerHosts = () => {
       const endpoints = [...services.image.brokers.values()].flatMap((each) => each.endpoints);
       return [...new Set(endpoints.map(({ host }) => host))];
     };
     const isBroker = config.list("process.roles").includes("broker");
-    return new Mounts({ mounts, surface, clock, state, admission, isBroker, brokerHosts });
+    return new Mounts({
+      mounts: httpServices,
+      surface: serviceHost,
+      clock,
+      state,
+      admission: authenticator,
+      isBroker,
+      brokerHosts,
+    });
   }
 
   /** Returns a service's dedicated address. Null or an empty string means that it has none. */

@@ -99,7 +99,7 @@ export function placeOf(
   const forwarded = isTrusted ? forwardedBy(headers, proxies) : NOT_FORWARDED;
   if (forwarded === null) return null;
   const hasProxyHeaders = PROXY_HEADERS.some((name) => headers.has(name));
-  const visitor: Visitor = {
+  const remote: Visitor = {
     host: forwarded.for ?? peer.host,
     port: peer.port,
     isLocal: !isTrusted && !hasProxyHeaders && isLoopback(peer.host),
@@ -115,5 +115,5 @@ export function placeOf(
   const hasPrefix = requestUrl.pathname === base || requestUrl.pathname.startsWith(`${base}/`);
   const path = hasPrefix ? requestUrl.pathname : base + requestUrl.pathname;
   const url = URL.parse(`${isSecure ? "https" : "http"}://${host}${path}${requestUrl.search}`);
-  return url === null ? null : { visitor, url, base };
+  return url === null ? null : { visitor: remote, url, base };
 }

@@ -18,25 +18,25 @@ export interface KnownCluster {
   readonly port: number | null;
 }
 
-const configFile = (folder: string, id: number) => `${nodeFolder(folder, id)}.properties`;
+const configFile = (directory: string, id: number) => `${nodeFolder(directory, id)}.properties`;
 
 /** Whether the directory holds the data of a single node. */
-export function isOfSingleNode(files: FileSystem, folder: string): boolean {
-  return files.exists(joinPath(folder, "meta.properties"));
+export function isOfSingleNode(files: FileSystem, directory: string): boolean {
+  return files.exists(joinPath(directory, "meta.properties"));
 }
 
 /** Returns the cluster stored in the directory, or null. Throws `MalformedFileError`. */
-export function knownCluster(files: FileSystem, folder: string): KnownCluster | null {
-  if (!files.exists(folder)) return null;
-  const ids = files.list(folder).flatMap(({ name }) => {
+export function knownCluster(files: FileSystem, directory: string): KnownCluster | null {
+  if (!files.exists(directory)) return null;
+  const ids = files.list(directory).flatMap(({ name }) => {
     const id = /^node-(\d+)\.properties$/.exec(name)?.[1];
     return id === undefined ? [] : [Number(id)];
   });
   if (ids.length === 0) return null;
-  const properties = ids.map((id) => readMetaProperties(files, nodeFolder(folder, id)));
+  const properties = ids.map((id) => readMetaProperties(files, nodeFolder(directory, id)));
   const formatted = properties.find((each) => each !== null);
   if (formatted === undefined) return null; // No node has formatted its directory yet.
-  const first = readConfigs(files, configFile(folder, Math.min(...ids)));
+  const first = readConfigs(files, configFile(directory, Math.min(...ids)));
   const port = portOf(first.get("listeners")?.split(",")[0] ?? "");
   return {
     count: ids.length,
@@ -51,8 +51,8 @@ function readConfigs(files: FileSystem, path: string): Map<string, string> {
 }
 
 /** Writes a node's configuration, readable only by its owner, and returns the path for `--config`. */
-export function writeConfigs(folder: string, { id, configs }: NodeConfigs): string {
-  const path = configFile(folder, id);
+export function writeConfigs(directory: string, { id, configs }: NodeConfigs): string {
+  const path = configFile(directory, id);
   const text =
     "# Generated each time the cluster starts. Changes to this file will be overwritten.\n" +
     formatProperties(Object.entries(configs));

@@ -43,7 +43,7 @@ export function planCluster(
 ): ClusterPlan {
   const config = new BrokerConfig(checkBrokerConfigs(Object.entries(common)));
   const { logDirs } = config;
-  const [folder] = logDirs;
+  const [directory] = logDirs;
   const fail = (problem: string): never => {
     throw new ConfigError("log.dirs", `log.dirs: ${problem}`);
   };
@@ -54,12 +54,12 @@ export function planCluster(
         `directory for the ${count} nodes`,
     );
   }
-  const existing = knownCluster(files, folder);
+  const existing = knownCluster(files, directory);
   // Nodes can be added but not removed, because an existing node may hold the only replica of a
   // partition.
   if (existing !== null && existing.count > count) {
     fail(
-      `${folder} belongs to a cluster of ${existing.count} nodes; start it with --nodes ${existing.count}`,
+      `${directory} belongs to a cluster of ${existing.count} nodes; start it with --nodes ${existing.count}`,
     );
   }
   const hasListeners = "listeners" in common;
@@ -82,7 +82,7 @@ export function planCluster(
     credential: generateNodeCredential(random),
   });
   const bootstrapServers = nodes.map(addressOf).join(",");
-  return { folder, clusterId, nodes, bootstrapServers, reserved: reserved.move() };
+  return { folder: directory, clusterId, nodes, bootstrapServers, reserved: reserved.move() };
 }
 
 /** Returns the address of a node's first client listener. */

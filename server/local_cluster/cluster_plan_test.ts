@@ -18,31 +18,31 @@ function createDataDirectory() {
       random: new SeededRandom(1),
     });
   /** Formats a directory as a node does on its first start. */
-  const format = (folder: string, nodeId: number) => {
-    Deno.mkdirSync(folder, { recursive: true });
+  const format = (directory: string, nodeId: number) => {
+    Deno.mkdirSync(directory, { recursive: true });
     const properties = { nodeId, clusterId: CLUSTER, directoryId: null };
-    writeMetaProperties(systemFiles, folder, properties, 0);
+    writeMetaProperties(systemFiles, directory, properties, 0);
   };
   return { path, plan, format, [Symbol.dispose]: () => Deno.removeSync(path, { recursive: true }) };
 }
 
 Deno.test("planCluster() reuses the ports and cluster ID of the previous start", () => {
-  using folder = createDataDirectory();
-  const first = folder.plan({ "listeners": "PLAINTEXT://127.0.0.1:21092" });
+  using directory = createDataDirectory();
+  const first = directory.plan({ "listeners": "PLAINTEXT://127.0.0.1:21092" });
   assertEquals(first.bootstrapServers, "127.0.0.1:21092,127.0.0.1:21093,127.0.0.1:21094");
-  for (const node of first.nodes) writeConfigs(folder.path, node);
-  assertEquals(folder.plan().bootstrapServers, "127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094");
-  folder.format(nodeFolder(folder.path, 2), 2);
-  const next = folder.plan();
+  for (const node of first.nodes) writeConfigs(directory.path, node);
+  assertEquals(directory.plan().bootstrapServers, "127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094");
+  directory.format(nodeFolder(directory.path, 2), 2);
+  const next = directory.plan();
   assertEquals(next.bootstrapServers, first.bootstrapServers);
   assertEquals(next.nodes.map(({ configs }) => configs["cluster.id"]), Array(3).fill(CLUSTER));
-  const moved = folder.plan({ "listeners": "PLAINTEXT://127.0.0.1:22092" });
+  const moved = directory.plan({ "listeners": "PLAINTEXT://127.0.0.1:22092" });
   assertEquals(moved.bootstrapServers, "127.0.0.1:22092,127.0.0.1:22093,127.0.0.1:22094");
 });
 
 Deno.test("planCluster() replaces port 0 with consecutive free ports", () => {
-  using folder = createDataDirectory();
-  const plan = folder.plan({ "listeners": "PLAINTEXT://127.0.0.1:0" });
+  using directory = createDataDirectory();
+  const plan = directory.plan({ "listeners": "PLAINTEXT://127.0.0.1:0" });
   using _reserved = plan.reserved;
   const { bootstrapServers } = plan;
   const ports = bootstrapServers.split(",").map(portOf);
@@ -51,21 +51,21 @@ Deno.test("planCluster() replaces port 0 with consecutive free ports", () => {
 });
 
 Deno.test("planCluster() keeps the voters when nodes are added", () => {
-  using folder = createDataDirectory();
-  for (const node of folder.plan().nodes) writeConfigs(folder.path, node);
-  folder.format(nodeFolder(folder.path, 1), 1);
-  const roles = folder.plan({}, 5).nodes.map(({ configs }) => configs["process.roles"]);
+  using directory = createDataDirectory();
+  for (const node of directory.plan().nodes) writeConfigs(directory.path, node);
+  directory.format(nodeFolder(directory.path, 1), 1);
+  const roles = directory.plan({}, 5).nodes.map(({ configs }) => configs["process.roles"]);
   const both = "broker,controller";
   assertEquals(roles, [both, both, both, "broker", "broker"]);
 });
 
 Deno.test("planCluster() rejects the directory of a single node or of a larger cluster", () => {
-  using folder = createDataDirectory();
-  for (const node of folder.plan().nodes) writeConfigs(folder.path, node);
-  folder.format(nodeFolder(folder.path, 1), 1);
-  const fewer = `${folder.path} belongs to a cluster of 3 nodes; start it with --nodes 3`;
-  assertThrows(() => folder.plan({}, 2), ConfigError, fewer);
-  folder.format(folder.path, 1);
-  const single = `${folder.path} belongs to a single node; start it without --nodes`;
-  assertThrows(() => folder.plan(), ConfigError, single);
+  using directory = createDataDirectory();
+  for (const node of directory.plan().nodes) writeConfigs(directory.path, node);
+  directory.format(nodeFolder(directory.path, 1), 1);
+  const fewer = `${directory.path} belongs to a cluster of 3 nodes; start it with --nodes 3`;
+  assertThrows(() => directory.plan({}, 2), ConfigError, fewer);
+  directory.format(directory.path, 1);
+  const single = `${directory.path} belongs to a single node; start it without --nodes`;
+  assertThrows(() => directory.plan(), ConfigError, single);
 });

@@ -1,6 +1,7 @@
 /**
- * The configurations of several nodes on one machine, made of what is configured for all of them. All are
- * brokers. The first ones are controllers as well: the fixed voters of the metadata quorum.
+ * Derives the configuration of each node of a local cluster from the common configuration. All
+ * nodes are brokers. The first few are also controllers, and form the static voter set of the
+ * metadata quorum.
  */
 import { basename } from "node:path";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
@@ -21,33 +22,36 @@ export interface NodeConfigs {
 }
 
 export interface ClusterShape {
-  /** How many nodes there are. */
+  /** The number of nodes. */
   readonly count: number;
-  /** How many of them vote. */
+  /** The number of voters among them. */
   readonly voters: number;
   readonly clusterId: string;
-  /** The machine's name: to Kafka a rack, beyond which replicas are spread where there is one. */
+  /**
+   * The machine's hostname. It is the default `broker.rack`, so that replicas are spread across
+   * machines if others join.
+   */
   readonly host: string;
-  /** What the nodes of a secured cluster authenticate to each other with. */
+  /** The credential with which the nodes of a secured cluster authenticate to each other. */
   readonly credential: NodeCredential;
 }
 
-/** A listener's port for controllers is so far from the first one for clients, or a multiple of it. */
+/** The first controller port is the first client port plus a multiple of this. */
 export const CONTROLLER_PORT_STEP = 100;
 
-/** More would take the ports of the controllers. */
+/** With more nodes, client ports would overlap controller ports. */
 export const NODES_MAX = CONTROLLER_PORT_STEP;
 
 /**
- * How many of a new cluster's nodes vote. With an even number no more of them could be missing, and each
- * further one has to write all metadata.
+ * Returns the number of voters for a new cluster. An even number tolerates no additional failures,
+ * and every voter has to write all metadata.
  */
 export function votersOf(count: number): number {
   return count < 3 ? 1 : count < 5 ? 3 : 5;
 }
 
-/** What each node has for itself, so that nobody can set it for all. */
-const OWN_KEYS: readonly BrokerConfigName[] = [
+/** Keys that are generated per node, and cannot be set in the common configuration. */
+const PER_NODE_KEYS: readonly BrokerConfigName[] = [
   "node.id",
   "broker.id",
   "process.roles",
@@ -56,23 +60,26 @@ const OWN_KEYS: readonly BrokerConfigName[] = [
   "controller.quorum.bootstrap.servers",
 ];
 
-/** Folders of which each node has one of its own below. */
-const FOLDER_KEYS: readonly BrokerConfigName[] = [
+/** Directories in which each node gets a subdirectory. */
+const DIRECTORY_KEYS: readonly BrokerConfigName[] = [
   "log.dirs",
   "metadata.log.dir",
   "cordoned.log.dirs",
 ];
 
-/** Files that a node writes as if nobody else did: each node has its own, in a folder beside the given path. */
+/**
+ * Files that a node writes exclusively. Each node's file is in a subdirectory next to the
+ * configured path.
+ */
 const FILE_KEYS: readonly BrokerConfigName[] = ["takhin.audit.log"];
 
 /**
- * From one node's port for HTTP to that of the next: other programs around Kafka are used to those that follow
- * 8080, such as a schema registry to 8081.
+ * The distance between the HTTP ports of consecutive nodes. The ports after 8080 have conventional
+ * uses, such as 8081 for the schema registry.
  */
 export const HTTP_PORT_STEP = 10;
 
-/** Addresses for HTTP, `host:port`, of which the first node has the one that is given. */
+/** HTTP addresses (`host:port`). The first node gets the configured port. */
 const HTTP_KEYS: readonly BrokerConfigName[] = [
   "takhin.http.address",
   "takhin.metrics.address",
@@ -82,37 +89,37 @@ const HTTP_KEYS: readonly BrokerConfigName[] = [
   "takhin.grpc.address",
 ];
 
-/** The folder of a node within one that all of them are given. */
-export function nodeFolder(folder: string, id: number): string {
-  return joinPath(folder, `node-${id}`);
+/** Returns a node's subdirectory within a shared directory. */
+export function nodeFolder(directory: string, id: number): string {
+  return joinPath(directory, `node-${id}`);
 }
 
-/** Defaults with which a topic outlives the loss of a node, as far as there are nodes for that. */
+/**
+ * Returns defaults with which topics survive the loss of a node, if the cluster is large enough.
+ */
 function clusterDefaults(count: number): Configs {
   const replicas = String(Math.min(count, 3));
-  const inSync = count < 3 ? "1" : "2";
+  const minIsr = count < 3 ? "1" : "2";
   return {
     "default.replication.factor": replicas,
-    "min.insync.replicas": inSync,
+    "min.insync.replicas": minIsr,
     "offsets.topic.replication.factor": replicas,
     "transaction.state.log.replication.factor": replicas,
-    "transaction.state.log.min.isr": inSync,
+    "transaction.state.log.min.isr": minIsr,
     "share.coordinator.state.topic.replication.factor": replicas,
-    "share.coordinator.state.topic.min.isr": inSync,
+    "share.coordinator.state.topic.min.isr": minIsr,
   };
 }
 
-/** The port at the end of a listener. */
 export function portOf(listener: string): number {
   return Number(/:(\d+)$/.exec(listener)?.[1]);
 }
 
-/** The same listener on another port. */
 export function withPort(listener: string, port: number): string {
   return listener.replace(/:\d+$/, `:${port}`);
 }
 
-/** The first port for controllers: beside the clients' ports, and beside whatever else is listened on. */
+/** Returns the first controller port, chosen so that the range overlaps no listener's range. */
 function controllerPort(ports: readonly number[], count: number): number {
   let first = ports[0] + CONTROLLER_PORT_STEP;
   while (ports.some((port) => Math.abs(port - first) < count)) first += CONTROLLER_PORT_STEP;
@@ -124,29 +131,34 @@ function requirePorts(ports: readonly number[], count: number): void {
     throw new ConfigError("listeners", `listeners: ${problem}`);
   };
   for (const [i, port] of ports.entries()) {
-    if (port + count - 1 > 65535) fail(`${count} nodes have no room from port ${port} on`);
+    if (port + count - 1 > 65535) {
+      fail(`port ${port} is too high for ${count} nodes, which need consecutive ports`);
+    }
     const near = ports.find((other, j) => j < i && Math.abs(other - port) < count);
     if (near === undefined) continue;
     fail(
-      `the ports of ${count} nodes from ${near} and ${port} on overlap; leave room between them`,
+      `the port ranges starting at ${near} and ${port} overlap; keep them at least ${count} ` +
+        "apart",
     );
   }
 }
 
 /**
- * Makes the configurations of nodes 1 to `count`. Their ports follow from those that `common` has, none of
- * which may be 0. Throws `ConfigError`.
+ * Builds the configurations of nodes 1 to `count`. Their ports are derived from the listener ports
+ * in `common`, which must not be 0. Throws `ConfigError`.
  */
 export function nodeConfigs(
   common: Configs,
   { count, voters, clusterId, host, credential }: ClusterShape,
 ): NodeConfigs[] {
-  const own = OWN_KEYS.filter((key) => key in common);
-  if (own.length > 0) {
-    const what = `each of several nodes gets its own ${own.join(", ")}`;
+  const perNode = PER_NODE_KEYS.filter((key) => key in common);
+  if (perNode.length > 0) {
+    const problem = `${perNode.join(", ")} cannot be shared by several nodes`;
     throw new ConfigError(
-      own[0],
-      `${own[0]}: ${what}; leave ${own.length > 1 ? "them" : "it"} out`,
+      perNode[0],
+      `${perNode[0]}: ${problem}; remove ${
+        perNode.length > 1 ? "them" : "it"
+      } from the configuration`,
     );
   }
   const config = new BrokerConfig(checkBrokerConfigs(Object.entries(common)));
@@ -155,23 +167,28 @@ export function nodeConfigs(
   const controllers = controllerPort(ports, count);
   requirePorts([...ports, controllers], count);
   const { "log.dir": _, ...rest } = common;
-  const given: Configs = { ...rest, "log.dirs": config.logDirs.join(",") };
+  const base: Configs = { ...rest, "log.dirs": config.logDirs.join(",") };
   const advertised = listOf(config.canonicalText("advertised.listeners") ?? "");
   const internal = internalListeners(config, credential);
   const ids = Array.from({ length: count }, (_, i) => i + 1);
   const quorum = ids.slice(0, voters).map((id) => `${id}@127.0.0.1:${controllers + id - 1}`);
   return ids.map((id) => {
-    const at = (all: readonly string[]) => all.map((each) => withPort(each, portOf(each) + id - 1));
+    const withNodePorts = (all: readonly string[]) =>
+      all.map((each) => withPort(each, portOf(each) + id - 1));
     const isVoter = id <= voters;
     const controller = `${CONTROLLER_LISTENER}://127.0.0.1:${controllers + id - 1}`;
     const configs: Record<string, string> = {
       "broker.rack": host,
       ...clusterDefaults(count),
-      ...given,
+      ...base,
       "cluster.id": clusterId,
       "node.id": String(id),
       "process.roles": isVoter ? "broker,controller" : "broker",
-      "listeners": [...at(listeners), ...internal.listeners, ...isVoter ? [controller] : []].join(
+      "listeners": [
+        ...withNodePorts(listeners),
+        ...internal.listeners,
+        ...isVoter ? [controller] : [],
+      ].join(
         ",",
       ),
       "controller.listener.names": CONTROLLER_LISTENER,
@@ -181,20 +198,23 @@ export function nodeConfigs(
       if (value === null) delete configs[key];
       else configs[key] = value;
     }
-    if (advertised.length > 0) configs["advertised.listeners"] = at(advertised).join(",");
+    if (advertised.length > 0) {
+      configs["advertised.listeners"] = withNodePorts(advertised).join(",");
+    }
     for (const key of HTTP_KEYS) {
-      const first = given[key];
-      // Port 0 is any that is free.
+      const first = base[key];
+      // Port 0 selects a free port.
       if (!first || portOf(first) === 0) continue;
       configs[key] = withPort(first, portOf(first) + (id - 1) * HTTP_PORT_STEP);
     }
-    for (const key of FOLDER_KEYS) {
-      if (!(key in given)) continue;
-      const own = (folder: string) => folder === "*" ? folder : nodeFolder(folder, id);
-      configs[key] = listOf(given[key]).map((folder) => own(folder.trim())).join(",");
+    for (const key of DIRECTORY_KEYS) {
+      if (!(key in base)) continue;
+      const perNode = (directory: string) =>
+        directory === "*" ? directory : nodeFolder(directory, id);
+      configs[key] = listOf(base[key]).map((directory) => perNode(directory.trim())).join(",");
     }
     for (const key of FILE_KEYS) {
-      const path = given[key];
+      const path = base[key];
       if (path) configs[key] = joinPath(nodeFolder(parentPath(path), id), basename(path));
     }
     return { id, configs };

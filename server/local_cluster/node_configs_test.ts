@@ -14,7 +14,7 @@ const SHAPE = {
 const valuesOf = (common: Configs, key: string, shape = SHAPE) =>
   nodeConfigs(common, shape).map(({ configs }) => configs[key]);
 
-Deno.test("node configs: each node has its own id, ports and folder, and knows all voters", () => {
+Deno.test("nodeConfigs() gives each node a distinct ID, ports and directory, and lists all voters", () => {
   const nodes = nodeConfigs({}, SHAPE);
   assertEquals(nodes.map(({ id, configs }) => [id, configs["node.id"]]), [
     [1, "1"],
@@ -32,7 +32,7 @@ Deno.test("node configs: each node has its own id, ports and folder, and knows a
   for (const { configs } of nodes) checkBrokerConfigs(Object.entries(configs));
 });
 
-Deno.test("node configs: what is set for all nodes is kept, several folders and addresses too", () => {
+Deno.test("nodeConfigs() keeps common settings, and adjusts directories and addresses per node", () => {
   const common = {
     "log.dirs": "/a,/b",
     "metadata.log.dir": "/b",
@@ -62,7 +62,7 @@ Deno.test("node configs: what is set for all nodes is kept, several folders and 
   assertEquals(second["advertised.listeners"], "IN://in.example:9093,OUT://out.example:444");
 });
 
-Deno.test("node configs: topics outlive the loss of a node, unless somebody wants it otherwise", () => {
+Deno.test("nodeConfigs() replicates topics by default, unless the defaults are overridden", () => {
   const [{ configs }] = nodeConfigs({ "min.insync.replicas": "1" }, SHAPE);
   const config = new BrokerConfig(checkBrokerConfigs(Object.entries(configs)));
   assertEquals(config.number("default.replication.factor"), 3);
@@ -73,7 +73,7 @@ Deno.test("node configs: topics outlive the loss of a node, unless somebody want
   assertEquals(valuesOf({}, "min.insync.replicas", { ...SHAPE, count: 2 }), ["1", "1"]);
 });
 
-Deno.test("node configs: controllers listen where nothing else does", () => {
+Deno.test("nodeConfigs() chooses controller ports that no listener uses", () => {
   const common = {
     "listeners": "A://:9092,B://:9192",
     "listener.security.protocol.map": "A:PLAINTEXT,B:PLAINTEXT",
@@ -82,7 +82,7 @@ Deno.test("node configs: controllers listen where nothing else does", () => {
   assertEquals(first, "A://:9092,B://:9192,CONTROLLER://127.0.0.1:9292");
 });
 
-Deno.test("node configs: those that do not vote are no controllers, and know them", () => {
+Deno.test("nodeConfigs() makes non-voters broker-only, and lists the voters for them", () => {
   assertEquals([1, 2, 3, 4, 5, 9].map(votersOf), [1, 1, 3, 3, 5, 5]);
   const last = nodeConfigs({}, { ...SHAPE, count: 4 })[3].configs;
   assertEquals(last["process.roles"], "broker");
@@ -90,20 +90,20 @@ Deno.test("node configs: those that do not vote are no controllers, and know the
   assertEquals(last["controller.quorum.voters"].split(",").length, 3);
 });
 
-Deno.test("node configs: what cannot be is refused with its reason", () => {
+Deno.test("nodeConfigs() rejects per-node keys and invalid ports, with the reason", () => {
   const cases: [common: Configs, message: string][] = [
-    [{ "node.id": "1" }, "node.id: each of several nodes gets its own node.id; leave it out"],
+    [{ "node.id": "1" }, "node.id: node.id cannot be shared by several nodes; remove it"],
     [
       { "node.id": "1", "process.roles": "broker" },
-      "node.id: each of several nodes gets its own node.id, process.roles; leave them out",
+      "node.id: node.id, process.roles cannot be shared by several nodes; remove them",
     ],
     [
       { "listeners": "A://:9092,B://:9093" },
-      "listeners: the ports of 3 nodes from 9092 and 9093 on overlap; leave room between them",
+      "listeners: the port ranges starting at 9092 and 9093 overlap; keep them at least 3 apart",
     ],
     [
       { "listeners": "PLAINTEXT://:65534" },
-      "listeners: 3 nodes have no room from port 65534 on",
+      "listeners: port 65534 is too high for 3 nodes",
     ],
   ];
   for (const [common, message] of cases) {

@@ -1,23 +1,23 @@
-/** When a node that has ended is started again. */
+/** Exponential backoff for restarting a node that has exited. */
 
 const FIRST_DELAY_MS = 500;
 const DELAY_MS_MAX = 30_000;
 
-/** A node that has run for so long, in milliseconds, has overcome what ended it before. */
-const STEADY_MS = 60_000;
+/** The backoff is reset after a node has run this long. */
+const STABLE_MS = 60_000;
 
-/** So many starts in a row may come to nothing before the node is left alone. */
+/** After this many consecutive failed restarts, the node is not restarted again. */
 export const ATTEMPTS_MAX = 8;
 
 export class Restarts {
   private attempts = 0;
 
   /**
-   * How long to wait before a node is started that has ended after `ranMs` milliseconds; null where it is
-   * not to be started again.
+   * Returns the delay before restarting a node that exited after `ranMs`, or null if it must not be
+   * restarted.
    */
   delayAfter(ranMs: number): number | null {
-    if (ranMs >= STEADY_MS) this.attempts = 0;
+    if (ranMs >= STABLE_MS) this.attempts = 0;
     if (this.attempts === ATTEMPTS_MAX) return null;
     return Math.min(FIRST_DELAY_MS * 2 ** this.attempts++, DELAY_MS_MAX);
   }

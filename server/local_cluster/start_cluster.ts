@@ -1,4 +1,4 @@
-/** Several nodes in one process, for tests of programs that are to live through the loss of one. */
+/** Runs several nodes in one process, for testing how applications handle a node failure. */
 import type { Broker } from "../broker.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { type LogLevelControl, type LogOutput, silentLog } from "../../lib/logging/log_output.ts";
@@ -9,25 +9,25 @@ import { type Configs, type NodeConfigs, portOf } from "./node_configs.ts";
 import { startNode } from "../start_node.ts";
 
 export interface ClusterOptions {
-  /** How many nodes there are; 3 unless given. */
+  /** The number of nodes (default: 3). */
   readonly nodes?: number;
   /**
-   * Kafka's broker configs by name, for all nodes. Without `listeners` they take ports that are free, and
-   * without `log.dirs` a folder that is removed at the end.
+   * Kafka broker configs for all nodes. Without `listeners`, the nodes use free ports. Without
+   * `log.dirs`, they use a temporary directory that is deleted on close.
    */
   readonly config?: Configs;
-  /** Gets the log lines of all nodes, each with its `node`. */
+  /** Receives the log lines of all nodes, each with a `node` field. */
   readonly logger?: LogOutput & LogLevelControl;
 }
 
-const NODES = 3;
+const DEFAULT_NODES = 3;
 
-/** How many turns of the event loop it may take until listeners are closed, and nobody writes any more. */
-const TURNS_MAX = 1_000;
+/** The maximum number of polls while waiting for listeners to close or for writes to finish. */
+const POLLS_MAX = 1_000;
 
 const SILENT: LogOutput & LogLevelControl = { ...silentLog, level: "silent" };
 
-/** The same log, with a node's id in each line. */
+/** Wraps a logger to add the node's ID to each line. */
 function nodeLogger(log: LogOutput & LogLevelControl, node: number): LogOutput & LogLevelControl {
   return {
     debug: (message, fields) => log.debug(message, { node, ...fields }),
@@ -43,21 +43,24 @@ function nodeLogger(log: LogOutput & LogLevelControl, node: number): LogOutput &
   };
 }
 
-/** Fulfils once a node's ports can be listened on again: the runtime takes some turns to let go of them. */
+/**
+ * Resolves once a node's ports can be bound again. The runtime takes a few event loop iterations to
+ * release them.
+ */
 async function portsFreed({ boundAddresses }: Broker): Promise<void> {
   const ports = boundAddresses.map(portOf);
-  for (let turn = 0; turn < TURNS_MAX && !ports.every(isFree); turn++) {
+  for (let attempt = 0; attempt < POLLS_MAX && !ports.every(isFree); attempt++) {
     await new Promise((resolve) => setTimeout(resolve, 1));
   }
 }
 
-/** Removes a folder into which nodes that were ended may still be writing for a moment. */
-async function removeFolder(path: string): Promise<void> {
-  for (let turn = 0; systemFiles.exists(path); turn++) {
+/** Deletes a directory, retrying because killed nodes may still write to it briefly. */
+async function removeDirectory(path: string): Promise<void> {
+  for (let attempt = 0; systemFiles.exists(path); attempt++) {
     try {
       await Deno.remove(path, { recursive: true });
     } catch (error) {
-      if (turn === TURNS_MAX) throw error;
+      if (attempt === POLLS_MAX) throw error;
       await new Promise((resolve) => setTimeout(resolve, 1));
     }
   }
@@ -66,7 +69,7 @@ async function removeFolder(path: string): Promise<void> {
 export class Cluster implements AsyncDisposable {
   private readonly brokers = new Map<number, Broker>();
 
-  /** What clients take as `bootstrap.servers`: the addresses of all nodes. */
+  /** The addresses of all nodes, in the format of `bootstrap.servers`. */
   readonly bootstrapServers: string;
   readonly clusterId: string;
   private readonly nodes: readonly NodeConfigs[];
@@ -88,30 +91,30 @@ export class Cluster implements AsyncDisposable {
     return this.nodes.map(({ id }) => id);
   }
 
-  /** The nodes that run at present. */
+  /** The IDs of the running nodes. */
   get running(): number[] {
     return this.nodeIds.filter((id) => this.brokers.has(id));
   }
 
-  /** Starts a node that does not run, on its data; fulfils once it serves clients. */
+  /** Starts a stopped node with its existing data. Resolves once it serves clients. */
   async start(nodeId: number): Promise<void> {
     const node = this.nodes.find(({ id }) => id === nodeId);
     if (node === undefined) {
-      throw new RangeError(`there is no node ${nodeId}, only ${this.nodeIds}`);
+      throw new RangeError(`node ${nodeId} not found; the node IDs are ${this.nodeIds}`);
     }
-    if (this.brokers.has(nodeId)) throw new Error(`node ${nodeId} runs already`);
+    if (this.brokers.has(nodeId)) throw new Error(`node ${nodeId} is already running`);
     const logger = nodeLogger(this.logger, nodeId);
     this.brokers.set(nodeId, await startNode({ config: node.configs, logger }));
   }
 
-  /** Ends a node at once, as a crash would. */
+  /** Stops a node immediately, like a crash. */
   async kill(nodeId: number): Promise<void> {
     const broker = this.take(nodeId);
     broker.abandon();
     await portsFreed(broker);
   }
 
-  /** Stops a node in order: what it leads goes to the others first. */
+  /** Shuts a node down gracefully, after moving its partition leadership to other nodes. */
   async stop(nodeId: number): Promise<void> {
     const broker = this.take(nodeId);
     await broker.close();
@@ -120,18 +123,18 @@ export class Cluster implements AsyncDisposable {
 
   private take(nodeId: number): Broker {
     const broker = this.brokers.get(nodeId);
-    if (broker === undefined) throw new Error(`node ${nodeId} does not run`);
+    if (broker === undefined) throw new Error(`node ${nodeId} is not running`);
     this.brokers.delete(nodeId);
     return broker;
   }
 
-  /** Ends all nodes; what they kept in a temporary folder is gone. */
+  /** Stops all nodes and deletes the temporary directory, if there is one. */
   async close(): Promise<void> {
-    // With the folder goes all that they could hand over or write down.
+    // A graceful shutdown is pointless if the data is about to be deleted.
     if (this.temporaryFolder === null) await Promise.all(this.running.map((id) => this.stop(id)));
     for (const nodeId of this.running) this.take(nodeId).abandon();
     this.reserved[Symbol.dispose]();
-    if (this.temporaryFolder !== null) await removeFolder(this.temporaryFolder);
+    if (this.temporaryFolder !== null) await removeDirectory(this.temporaryFolder);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -140,19 +143,23 @@ export class Cluster implements AsyncDisposable {
 }
 
 /**
- * Starts a cluster and fulfils once all its nodes serve clients.
+ * Starts a cluster, and resolves once all nodes serve clients.
  *
  *     await using cluster = await startCluster({ nodes: 3 });
  *     await cluster.kill(1);
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
-  const { nodes: count = NODES, config = {}, logger = SILENT } = options;
+  const { nodes: count = DEFAULT_NODES, config = {}, logger = SILENT } = options;
   const isTemporary = !("log.dirs" in config || "log.dir" in config);
-  const folder = isTemporary ? Deno.makeTempDirSync({ prefix: "takhin_" }) : null;
+  const directory = isTemporary ? Deno.makeTempDirSync({ prefix: "takhin_" }) : null;
   const defaults = { "listeners": "PLAINTEXT://127.0.0.1:0" };
-  const configs = { ...defaults, ...config, ...folder === null ? {} : { "log.dirs": folder } };
+  const configs = {
+    ...defaults,
+    ...config,
+    ...directory === null ? {} : { "log.dirs": directory },
+  };
   const plan = planCluster(configs, count, { files: systemFiles, random: systemRandom });
-  const cluster = new Cluster(plan, logger, folder);
+  const cluster = new Cluster(plan, logger, directory);
   try {
     await Promise.all(cluster.nodeIds.map((id) => cluster.start(id)));
     return cluster;

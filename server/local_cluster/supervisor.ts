@@ -1,42 +1,45 @@
-/** Keeps the nodes of one machine running: starts them, starts those again that died, stops them in order. */
+/**
+ * Supervises the node processes of a local cluster: starts them, restarts those that exit, and
+ * shuts them down gracefully.
+ */
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { ChildListener, ChildNode, Launch, NodeEnd } from "./child_node.ts";
 import { Restarts } from "./restarts.ts";
 
-/** The message of the log line by which a node says that it serves clients. */
+/** The message that a node logs once it serves clients. */
 const READY = "takhin is ready";
 
-/** The exit code of a node that cannot start as it is told to; trying again would not mend it. */
-const USAGE = 2;
+/** The exit code for an invalid configuration, which a restart would not fix. */
+const USAGE_EXIT_CODE = 2;
 
 export interface SupervisorOptions {
-  /** By node id, the file that the node's configuration is in. */
+  /** The configuration file of each node, by ID. */
   readonly configFiles: ReadonlyMap<number, string>;
   readonly launch: Launch;
   readonly clock: Clock;
   readonly logger: LogOutput;
-  /** Gets what nodes write, line by line. */
+  /** Receives the nodes' output, line by line. */
   readonly onLog: (nodeId: number, line: string) => void;
   readonly onError: (nodeId: number, line: string) => void;
 }
 
-/** The cluster cannot start, or has come to its end. */
+/** The cluster failed to start, or all of its nodes have failed. */
 export class ClusterFailedError extends Error {
   override name = "ClusterFailedError";
 }
 
-/** How a process has ended, in words. */
+/** Describes why a process exited. */
 function causeOf({ code, signal, lastWords }: NodeEnd): string {
-  const how = signal === null ? `exit code ${code}` : `killed by ${signal}`;
-  return lastWords === "" ? how : `${how}: ${lastWords}`;
+  const status = signal === null ? `exit code ${code}` : `killed by ${signal}`;
+  return lastWords === "" ? status : `${status}: ${lastWords}`;
 }
 
 interface Member {
   readonly id: number;
   readonly restarts: Restarts;
   child: ChildNode | null;
-  /** The start that is due, if any. */
+  /** The scheduled restart, if any. */
   pending: Timer | null;
 }
 
@@ -52,19 +55,20 @@ export class Supervisor {
     this.members = [...options.configFiles.keys()].map((id) => {
       return { id, restarts: new Restarts(), child: null, pending: null };
     });
-    this.allReady.promise.catch(() => {}); // Whoever stops it while it starts waits for nothing else.
+    // Avoid an unhandled rejection if the caller stops the cluster during startup.
+    this.allReady.promise.catch(() => {});
   }
 
   /**
-   * Starts all nodes; fulfils once each has served clients. Throws `ClusterFailedError` where one of them cannot
-   * start whatever is tried.
+   * Starts all nodes, and resolves once each has become ready. Rejects with `ClusterFailedError` if
+   * a node fails in a way that a restart cannot fix.
    */
   start(): Promise<void> {
     for (const member of this.members) this.launch(member);
     return this.allReady.promise;
   }
 
-  /** Fulfils when no node is left that could be started again. */
+  /** Resolves when all nodes have exited and none will be restarted. */
   get ended(): Promise<Error> {
     return this.failed.promise;
   }
@@ -82,9 +86,9 @@ export class Supervisor {
     };
     member.pending = null;
     member.child = launch(configFiles.get(id)!, listener);
-    member.child.ended.then((end) => {
+    member.child.ended.then((exit) => {
       member.child = null;
-      if (!this.isStopping) this.followEnd(member, end, clock.monotonic() - startedMs);
+      if (!this.isStopping) this.followEnd(member, exit, clock.monotonic() - startedMs);
     });
   }
 
@@ -93,32 +97,32 @@ export class Supervisor {
     if (this.ready.size === this.members.length) this.allReady.resolve();
   }
 
-  private followEnd(member: Member, end: NodeEnd, ranMs: number): void {
+  private followEnd(member: Member, exit: NodeEnd, ranMs: number): void {
     const { logger, clock } = this.options;
     const { id, restarts } = member;
-    const cause = causeOf(end);
-    if (end.code === USAGE && !this.ready.has(id)) {
-      return this.allReady.reject(new ClusterFailedError(`node ${id} cannot start: ${cause}`));
+    const cause = causeOf(exit);
+    if (exit.code === USAGE_EXIT_CODE && !this.ready.has(id)) {
+      return this.allReady.reject(new ClusterFailedError(`node ${id} failed to start: ${cause}`));
     }
     const delayMs = restarts.delayAfter(ranMs);
     if (delayMs !== null) {
-      logger.warn("a node has ended and is started again", { node: id, cause, delayMs });
+      logger.warn("node exited; restarting it", { node: id, cause, delayMs });
       member.pending = clock.schedule(delayMs, () => this.launch(member));
       return;
     }
-    logger.error("a node ends again and again, and is left alone", { node: id, cause });
+    logger.error("node keeps exiting; not restarting it again", { node: id, cause });
     if (this.members.some(({ child, pending }) => child !== null || pending !== null)) return;
     this.failed.resolve(
-      new ClusterFailedError(`no node is left; the last one ended with ${cause}`),
+      new ClusterFailedError(`all nodes have failed; the last one: ${cause}`),
     );
   }
 
-  /** Has all nodes look at their files again. */
+  /** Sends SIGHUP to all nodes, which makes them reload their keys and certificates. */
   renew(): void {
     for (const { child } of this.members) child?.signal("SIGHUP");
   }
 
-  /** Stops the nodes one after the other, so that each can hand over to those that are left. */
+  /** Stops the nodes one at a time, so that each can transfer leadership to the remaining ones. */
   async stop(): Promise<void> {
     this.isStopping = true;
     for (const { pending } of this.members) pending?.cancel();
@@ -128,7 +132,7 @@ export class Supervisor {
     }
   }
 
-  /** Ends all nodes at once. */
+  /** Kills all nodes immediately. */
   async kill(): Promise<void> {
     this.isStopping = true;
     for (const { child, pending } of this.members) {

@@ -14,10 +14,10 @@ interface FakeNode extends ChildListener {
   end(how: NodeEnd): void;
 }
 
-/** Lets everything run that waits for nothing but its turn. */
-const turn = () => new Promise((resolve) => setTimeout(resolve, 0));
+/** Yields to the event loop once. */
+const nextIteration = () => new Promise((resolve) => setTimeout(resolve, 0));
 
-/** A supervisor of three nodes that do what the test has them do. */
+/** Creates a supervisor of three fake nodes that the test controls. */
 function supervised() {
   const clock = new ManualClock();
   const started: FakeNode[] = [];
@@ -41,7 +41,7 @@ function supervised() {
   return { clock, started, events, supervisor };
 }
 
-Deno.test("supervisor: the cluster is ready once every node has said so", async () => {
+Deno.test("Supervisor: the cluster is ready once every node has logged that it is ready", async () => {
   const { started, supervisor } = supervised();
   let isReady = false;
   const ready = supervisor.start().then(() => isReady = true);
@@ -49,60 +49,60 @@ Deno.test("supervisor: the cluster is ready once every node has said so", async 
   for (const node of started) {
     assertEquals(isReady, false);
     node.onLog(READY);
-    await turn();
+    await nextIteration();
   }
   await ready;
 });
 
-Deno.test("supervisor: a node that has died is started again after a while, and the cause is told", async () => {
+Deno.test("Supervisor: a node that exits is restarted after a backoff, and the cause is logged", async () => {
   const { clock, started, events, supervisor } = supervised();
   void supervisor.start();
   started.forEach(({ onLog }) => onLog(READY));
   started[1].end(KILLED);
-  await turn();
+  await nextIteration();
   assertEquals(events, ["2 killed by SIGKILL 500"]);
   clock.advance(499);
   assertEquals(started.length, 3);
   clock.advance(1);
   assertEquals(started.map(({ file }) => file), ["node-1", "node-2", "node-3", "node-2"]);
   started[3].end({ code: 2, signal: null, lastWords: "takhin: the port is taken" });
-  await turn();
+  await nextIteration();
   assertEquals(events[1], "2 exit code 2: takhin: the port is taken 1000");
 });
 
-Deno.test("supervisor: a cluster whose node cannot start as it is told to does not start", async () => {
+Deno.test("Supervisor: startup fails if a node's configuration is invalid", async () => {
   const { started, supervisor } = supervised();
   const ready = supervisor.start();
   started[0].onLog(READY);
   started[2].end({ code: 2, signal: null, lastWords: "takhin: the port is taken" });
-  await assertRejects(() => ready, ClusterFailedError, "node 3 cannot start: exit code 2");
+  await assertRejects(() => ready, ClusterFailedError, "node 3 failed to start: exit code 2");
 });
 
-Deno.test("supervisor: nodes stop one after the other, and none is started again", async () => {
+Deno.test("Supervisor: nodes stop one at a time, and none is restarted", async () => {
   const { clock, started, supervisor } = supervised();
   void supervisor.start();
   started.forEach(({ onLog }) => onLog(READY));
   started[0].end(KILLED);
-  await turn();
+  await nextIteration();
   let isDone = false;
   const stopped = supervisor.stop().then(() => isDone = true);
   for (const node of [started[2], started[1]]) {
     assertEquals([isDone, node.signals], [false, ["SIGTERM"]]);
     node.end({ code: 0, signal: null, lastWords: "" });
-    await turn();
+    await nextIteration();
   }
   await stopped;
   clock.advance(1_000_000);
   assertEquals(started.length, 3);
 });
 
-Deno.test("supervisor: it gives up once no node is left that could be started again", async () => {
+Deno.test("Supervisor: fails once every node has used up its restarts", async () => {
   const { clock, started, supervisor } = supervised();
   void supervisor.start();
   started.forEach(({ onLog }) => onLog(READY));
   for (let i = 0; i <= ATTEMPTS_MAX; i++) {
     for (const node of started.slice(-3)) node.end(KILLED);
-    await turn();
+    await nextIteration();
     clock.advance(30_000);
   }
   const error = await supervisor.ended;

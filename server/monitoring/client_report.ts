@@ -1,4 +1,7 @@
-/** Who is connected, what they write and read, and what they tell about themselves (KIP-714). */
+/**
+ * Reports the connected clients, their produce and fetch traffic, and the telemetry that they push
+ * (KIP-714).
+ */
 import type { Steps } from "../../lib/async/pacer.ts";
 import type { NodeView } from "./node_view.ts";
 import { TOPICS_MAX } from "../../broker/network/client_activity.ts";
@@ -6,7 +9,7 @@ import type { ClientReport, FlowReport } from "../../services/host.ts";
 
 const NO_FLOW: FlowReport = { bytes: 0, topics: [] };
 
-/** One for each connection to this node. */
+/** Yields one report per connection to this node. */
 export function* connectionReports({ server, services }: NodeView): Iterable<ClientReport> {
   const pushed = new Map(services.telemetry.all.map(({ client, numbers }) => [client, numbers]));
   const nodeIds = [services.nodeId];
@@ -30,28 +33,28 @@ export function* connectionReports({ server, services }: NodeView): Iterable<Cli
 
 const union = <T>(a: readonly T[], b: readonly T[]) => [...new Set([...a, ...b])];
 
-function together(a: FlowReport, b: FlowReport): FlowReport {
+function mergeFlows(a: FlowReport, b: FlowReport): FlowReport {
   return { bytes: a.bytes + b.bytes, topics: union(a.topics, b.topics).slice(0, TOPICS_MAX) };
 }
 
-/** Connections that only differ in their ports, or in the node that they go to, are one client. */
+/** Merges connections that differ only in their source port or target node into one client. */
 export function* joinedClients(reports: Iterable<ClientReport>): Steps<ClientReport[]> {
   const clients = new Map<string, ClientReport>();
   for (const report of reports) {
     yield;
     const { clientId, host, listener, user, software } = report;
     const key = JSON.stringify([clientId, host, listener, user, software]);
-    const known = clients.get(key);
+    const existing = clients.get(key);
     clients.set(
       key,
-      known === undefined ? report : {
-        ...known,
-        nodeIds: union(known.nodeIds, report.nodeIds).sort((a, b) => a - b),
-        connections: known.connections + report.connections,
-        produced: together(known.produced, report.produced),
-        fetched: together(known.fetched, report.fetched),
-        throttledMs: known.throttledMs + report.throttledMs,
-        metrics: { ...known.metrics, ...report.metrics },
+      existing === undefined ? report : {
+        ...existing,
+        nodeIds: union(existing.nodeIds, report.nodeIds).sort((a, b) => a - b),
+        connections: existing.connections + report.connections,
+        produced: mergeFlows(existing.produced, report.produced),
+        fetched: mergeFlows(existing.fetched, report.fetched),
+        throttledMs: existing.throttledMs + report.throttledMs,
+        metrics: { ...existing.metrics, ...report.metrics },
       },
     );
   }

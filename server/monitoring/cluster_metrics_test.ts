@@ -10,7 +10,7 @@ import { waitFor } from "../../lib/testing/wait.ts";
 
 const GROUP = "g";
 
-/** Two nodes with topic `a`, a partition on each, and `b`, with a replica on both. */
+/** Starts two nodes. Topic `a` has one partition on each, and topic `b` is replicated on both. */
 async function observedCluster() {
   const cluster = await TestCluster.start(2, () => ({
     "takhin.http.address": "127.0.0.1:0",
@@ -32,14 +32,14 @@ async function observedCluster() {
   const produce = (partition: number, name: string, values: string[]) =>
     waitFor(async () => {
       const batch = batchOf(values);
-      const answer = await produceBatch(clients[partition], name, batch, { partition });
-      return answer.errorCode === ErrorCode.NONE ? batch.length : null;
+      const response = await produceBatch(clients[partition], name, batch, { partition });
+      return response.errorCode === ErrorCode.NONE ? batch.length : null;
     });
   const scrape = (id: number) => Scraped.from(cluster.nodes[id - 1].broker!.httpUrl!);
   return { cluster, clients, produce, scrape };
 }
 
-Deno.test("metrics: a group's lag counts partitions of which its coordinator has no replica", async () => {
+Deno.test("metrics: consumer lag includes partitions that have no replica on the coordinator", async () => {
   const { cluster, clients, produce, scrape } = await observedCluster();
   await using _ = cluster;
   await produce(0, "a", ["1", "2", "3"]);
@@ -59,18 +59,18 @@ Deno.test("metrics: a group's lag counts partitions of which its coordinator has
   });
   const lags = await waitFor(async () => {
     const found = (await scrape(coordinator)).family("kafka_consumergroup_lag");
-    // A leader that is held up is left out for now.
+    // A scrape omits the partitions of a slow leader.
     return Object.keys(found).length === 2 ? found : null;
   });
   const of = (partition: number) => `{consumergroup="${GROUP}",topic="a",partition="${partition}"}`;
   assertEquals(lags, { [of(0)]: 2, [of(1)]: 4 });
 });
 
-Deno.test("metrics: bytes that come from a leader are counted where they come", async () => {
+Deno.test("metrics: the follower counts replication bytes in", async () => {
   const { cluster, produce, scrape } = await observedCluster();
   await using _ = cluster;
   const bytes = await produce(0, "b", ["1", "2", "3"]);
   const name = "kafka_server_brokertopicmetrics_replicationbytesin_total";
-  const came = await waitFor(async () => (await scrape(2)).values.get(name) || null);
-  assertEquals(came, bytes);
+  const received = await waitFor(async () => (await scrape(2)).values.get(name) || null);
+  assertEquals(received, bytes);
 });

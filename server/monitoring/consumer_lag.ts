@@ -1,7 +1,7 @@
 /**
- * How far the groups of this node's coordinator are: committed offsets, and how much their partitions
- * have beyond. There may be hundreds of thousands: columns of numbers, and names that are there anyway,
- * leave the garbage collector nothing to do.
+ * The committed offsets and consumer lag of the groups that this node coordinates. There may be
+ * hundreds of thousands, so they are stored as columns of numbers and existing strings to avoid
+ * garbage collection.
  */
 import { NO_LEADER, partitionOf } from "../../cluster/image/metadata_image.ts";
 import type { GroupShard } from "../../coordinator/group/group_shard.ts";
@@ -10,7 +10,7 @@ import type { PartitionLog } from "../../storage/log/log.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
 import type { EndsByTopic } from "./remote_end_offsets.ts";
 
-/** An end that this node does not know. */
+/** The lag of a partition whose end offset is unknown. */
 export const NO_LAG = -1;
 
 export class GroupLags {
@@ -19,14 +19,14 @@ export class GroupLags {
     readonly states: string[];
     readonly members: number[];
   } = { ids: [], states: [], members: [] };
-  /** What a group has left to read of a topic, and the number of partitions whose lag is unknown. */
+  /** The total lag per group and topic, and the number of partitions whose lag is unknown. */
   readonly sums: {
     readonly groups: string[];
     readonly topics: string[];
     readonly lags: number[];
     readonly unknown: number[];
   } = { groups: [], topics: [], lags: [], unknown: [] };
-  /** The same by partition, with the offset that was committed; empty where only sums are wanted. */
+  /** The lag and committed offset per partition. Empty if only sums were requested. */
   readonly partitions: {
     readonly groups: string[];
     readonly topics: string[];
@@ -74,16 +74,16 @@ export function* logsByTopic(
 
 export interface LagOptions {
   readonly logs: LogsByTopic;
-  /** The ends of partitions that have no log here. */
+  /** The end offsets of partitions that have no local log. */
   readonly remoteEnds: EndsByTopic;
-  /** One group, one topic, or null for all. */
+  /** Filters by group and by topic. Null matches all. */
   readonly group: string | null;
   readonly topic: string | null;
-  /** Whether each partition is wanted, or only sums. */
+  /** Whether to include each partition, or only the sums. */
   readonly withPartitions: boolean;
 }
 
-/** Adds the partitions to `found` of which a group has offsets, and this node has no log. */
+/** Adds the partitions that have a committed offset but no local log to `found`. */
 export function* findRemote(
   shard: GroupShard,
   { logs, group, topic: onlyTopic }: Pick<LagOptions, "logs" | "group" | "topic">,
@@ -103,8 +103,8 @@ export function* findRemote(
 }
 
 /**
- * Adds the groups of a shard to `found`. An offset and the end of its partition are read in the same
- * moment, if its log is here; one that was committed beyond the end has no lag.
+ * Adds the groups of a shard to `found`. For a local log, the committed offset and the end offset
+ * are read atomically. An offset beyond the end has a lag of 0.
  */
 export function* readLags(shard: GroupShard, options: LagOptions, found: GroupLags): Steps<void> {
   const { logs, remoteEnds, group: onlyGroup, topic: onlyTopic, withPartitions } = options;

@@ -1,13 +1,13 @@
-/** How busy the event loop is: the share of time that it rests, and how late timers come. */
+/** Measures event loop load: the idle ratio and the timer delay. */
 import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
 import { threadMs } from "../../lib/os/process_usage.ts";
 import { Durations } from "../../metrics/durations.ts";
 import { Numbers } from "../../metrics/numbers.ts";
 
-/** How often a timer looks how late it is, in milliseconds. */
+/** The interval at which the timer delay is sampled. */
 const TICK_MS = 100;
 
-/** So many of them are recent: those of a minute. */
+/** The number of recent samples, which covers one minute. */
 const RECENT_TICKS = 600;
 
 export class EventLoopWatch {
@@ -32,19 +32,21 @@ export class EventLoopWatch {
   }
 
   /**
-   * The 99th percentile of how late recent timers came, in milliseconds. Those before the start count as
-   * punctual, so that one long moment of a young node is not a hundredth of its life.
+   * The 99th percentile of recent timer delays. Samples from before startup count as 0, so that a
+   * single stall soon after startup does not dominate.
    */
   get recentDelayMs(): number {
     return this.recentMs.toSorted()[Math.ceil(RECENT_TICKS * 0.99) - 1];
   }
 
-  /** The share of time, from 0 to 1, in which it had nothing to do since this was last asked. */
+  /**
+   * Returns the fraction of time, from 0 to 1, that the event loop was idle since the last call.
+   */
   takeIdleShare(): number {
-    const [nowMs, workedMs] = [this.clock.monotonic(), threadMs()];
-    const busy = (workedMs - this.workedMs) / Math.max(1, nowMs - this.atMs);
+    const [nowMs, cpuMs] = [this.clock.monotonic(), threadMs()];
+    const busy = (cpuMs - this.workedMs) / Math.max(1, nowMs - this.atMs);
     this.atMs = nowMs;
-    this.workedMs = workedMs;
+    this.workedMs = cpuMs;
     return Math.min(1, Math.max(0, 1 - busy));
   }
 

@@ -2,21 +2,21 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { EventLoopWatch } from "./event_loop_monitor.ts";
 
-Deno.test("event loop: a few long moments are no overload, many are, and they are forgotten", () => {
+Deno.test("EventLoopMonitor: the recent delay ignores a few stalls, reports many, and recovers", () => {
   const clock = new ManualClock();
-  let heldMs = 0;
-  const watch = new EventLoopWatch({
+  let stalledMs = 0;
+  const monitor = new EventLoopWatch({
     now: () => clock.now(),
-    monotonic: () => clock.monotonic() + heldMs,
+    monotonic: () => clock.monotonic() + stalledMs,
     schedule: (delayMs, run) => clock.schedule(delayMs, run),
   });
   const tick = (times: number, lateMs: number) => {
     for (let i = 0; i < times; i++) {
-      heldMs += lateMs;
+      stalledMs += lateMs;
       clock.advance(100);
     }
-    return watch.recentDelayMs;
+    return monitor.recentDelayMs;
   };
   assertEquals([tick(2, 5_000), tick(10, 300), tick(600, 0)], [0, 300, 0]);
-  watch.stop();
+  monitor.stop();
 });

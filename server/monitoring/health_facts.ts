@@ -1,4 +1,4 @@
-/** How a node is, in numbers. */
+/** Collects the data for a node's health report. */
 import { isActive, NO_LEADER } from "../../cluster/image/metadata_image.ts";
 import { isDiskFailure } from "../../lib/fs/files.ts";
 import { VERSION } from "../../lib/version.ts";
@@ -9,10 +9,13 @@ import type { NodeView } from "./node_view.ts";
 /** The active controller counts as unknown after this many fetch timeouts without a response. */
 const FETCH_TIMEOUTS_MAX = 2;
 
-/** Why clients are not served, or null where they are. Others' failures are no reason. */
+/**
+ * Returns why the node is not ready, or null if it is. Failures of other nodes do not affect
+ * readiness.
+ */
 export function unreadiness({ state, services }: NodeView): string | null {
   const { image, nodeId, config } = services;
-  if (state.name === "recovering") return "logs are recovered";
+  if (state.name === "recovering") return "logs are being recovered";
   if (state.name !== "running") return `the node is ${state.name}`;
   if (!config.list("process.roles").includes("broker")) return null;
   const broker = image.brokers.get(nodeId);
@@ -47,13 +50,14 @@ function* partitionCounts({ services: { image, replicas } }: NodeView) {
 /** A follower that cannot win an election keeps its dead leader, so the last response decides. */
 function activeController({ services: { raft, clock, config } }: NodeView) {
   const { leaderId, epoch } = raft.leaderAndEpoch;
-  const heard = raft.heardLeader;
+  const lastContact = raft.heardLeader;
   const timeoutMs = FETCH_TIMEOUTS_MAX * config.number("controller.quorum.fetch.timeout.ms");
-  const isDead = heard?.leaderId === leaderId && clock.monotonic() - heard.heardMs > timeoutMs;
+  const isDead = lastContact?.leaderId === leaderId &&
+    clock.monotonic() - lastContact.heardMs > timeoutMs;
   return { id: isDead ? NO_LEADER : leaderId, epoch };
 }
 
-/** What there is to know, in steps. */
+/** Collects the facts incrementally, yielding to the event loop. */
 export function* healthFacts(view: NodeView) {
   const { state, services, eventLoop } = view;
   const { image, nodeId, clusterId, logs } = services;

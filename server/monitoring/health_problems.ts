@@ -1,15 +1,14 @@
-/** What is wrong with a node, each with its remedy. */
+/** Derives a node's problems and their remedies from its health facts. */
 import { NO_LEADER } from "../../cluster/image/metadata_image.ts";
 import type { HealthFacts } from "./health_facts.ts";
 import type { Problem } from "../../services/host.ts";
 
-/** Less than this share of a disk is little room. */
-const ROOM_SHARE_MIN = 0.1;
+/** A disk with less than this fraction free is reported as almost full. */
+const FREE_RATIO_MIN = 0.1;
 
-/** A timer that comes later than this, at the 99th percentile, says that the event loop is overloaded. */
+/** The event loop is overloaded if the 99th percentile of the timer delay exceeds this. */
 const DELAY_MS_MAX = 200;
 
-/** Lists the node's problems, each with its remedy. */
 export function problemsOf(facts: HealthFacts): Problem[] {
   return [
     ...readinessProblems(facts),
@@ -26,14 +25,14 @@ function* readinessProblems({ toRecover, notReadyBecause }: HealthFacts): Iterab
     const bytes = toRecover.reduce((sum, left) => sum + left.bytes, 0);
     yield {
       code: "recovering",
-      problem: `Logs are recovered after an unclean stop: ${bytes} bytes are left.`,
-      remedy: "Wait for it.",
+      problem: `Logs are being recovered after an unclean shutdown: ${bytes} bytes remaining.`,
+      remedy: "Wait for the recovery to finish.",
     };
   } else if (notReadyBecause !== null) {
     yield {
       code: "notServing",
-      problem: `Clients are not served: ${notReadyBecause}.`,
-      remedy: "See the last lines of the log.",
+      problem: `The node is not serving clients: ${notReadyBecause}.`,
+      remedy: "Check the latest entries in the node's log.",
     };
   }
 }
@@ -44,13 +43,13 @@ function* storageProblems({ directories, missingKeys }: HealthFacts): Iterable<P
       yield {
         code: "directoryOffline",
         problem: `Log directory ${path} is offline: ${cause}`,
-        remedy: "Make room or mend the disk, then restart the node.",
+        remedy: "Free up disk space or repair the disk, then restart the node.",
       };
-    } else if (freeBytes !== null && freeBytes < sizeBytes! * ROOM_SHARE_MIN) {
+    } else if (freeBytes !== null && freeBytes < sizeBytes! * FREE_RATIO_MIN) {
       yield {
         code: "diskFull",
-        problem: `The disk of ${path} has ${freeBytes} bytes left.`,
-        remedy: "Lower the retention of large topics, or move partitions elsewhere.",
+        problem: `The disk of ${path} is almost full: ${freeBytes} bytes free.`,
+        remedy: "Reduce the retention of large topics, or reassign partitions to other brokers.",
       };
     }
   }
@@ -58,7 +57,7 @@ function* storageProblems({ directories, missingKeys }: HealthFacts): Iterable<P
     yield {
       code: "keyMissing",
       problem: `Records are encrypted with the key ${key}, which this node does not have.`,
-      remedy: "Add it to takhin.encryption.keys.file; until then, the records cannot be read.",
+      remedy: "Add the key to takhin.encryption.keys.file. Until then, the records cannot be read.",
     };
   }
 }
@@ -67,8 +66,8 @@ function* controllerProblems({ controller, state }: HealthFacts): Iterable<Probl
   if (controller.id === NO_LEADER && state === "running") {
     yield {
       code: "noController",
-      problem: "No controller is known.",
-      remedy: "A majority of the controllers must run and reach each other.",
+      problem: "There is no active controller.",
+      remedy: "Check that a majority of the controllers are running and can connect to each other.",
     };
   }
 }
@@ -78,28 +77,31 @@ function* partitionProblems({ partitions, state }: HealthFacts): Iterable<Proble
   if (offlineHere > 0) {
     yield {
       code: "replicasUnusable",
-      problem: `${offlineHere} replicas of this node cannot be used.`,
-      remedy: "The log names the file that is damaged, or the directory that is offline.",
+      problem: `${offlineHere} replicas on this node are offline.`,
+      remedy: "Check the node's log for the corrupt file or the offline log directory.",
     };
   }
   if (leaderless > 0 && state === "running") {
     yield {
       code: "withoutLeader",
       problem: `${leaderless} partitions have no leader.`,
-      remedy: "Bring back the brokers that had them in sync.",
+      remedy: "Restart the brokers that were last in their ISR.",
     };
   }
   if (underMinIsr > 0) {
     yield {
       code: "underMinIsr",
-      problem: `${underMinIsr} partitions have fewer replicas in sync than min.insync.replicas.`,
-      remedy: "Bring back their brokers; until then, writes with acks=all are refused.",
+      problem: `${underMinIsr} partitions have fewer in-sync replicas than min.insync.replicas.`,
+      remedy:
+        "Restart the brokers that host their replicas. Until then, writes with acks=all are " +
+        "rejected.",
     };
   } else if (underReplicated > 0) {
     yield {
       code: "underReplicated",
-      problem: `${underReplicated} partitions have replicas that are not in sync.`,
-      remedy: "Bring back their brokers, or look at the disks and the network of those that run.",
+      problem: `${underReplicated} partitions are under-replicated.`,
+      remedy: "Restart any brokers that are down, or check the disks and network of the lagging " +
+        "followers.",
     };
   }
 }
@@ -108,8 +110,8 @@ function* loadProblems({ eventLoopDelayMs }: HealthFacts): Iterable<Problem> {
   if (eventLoopDelayMs > DELAY_MS_MAX) {
     yield {
       code: "overloaded",
-      problem: `The event loop is overloaded: timers come ${Math.round(eventLoopDelayMs)} ms late.`,
-      remedy: "Have clients send larger batches, set quotas, or add a node.",
+      problem: `The event loop is overloaded: its p99 delay is ${Math.round(eventLoopDelayMs)} ms.`,
+      remedy: "Increase the batch size of clients, set quotas, or add a broker.",
     };
   }
 }

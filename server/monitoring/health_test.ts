@@ -20,7 +20,7 @@ async function report(node: TestBroker): Promise<HealthFacts & { problems: Probl
   return JSON.parse((await get(node.broker.httpUrl, "/health"))[1]);
 }
 
-Deno.test("health: a node that serves is alive, ready, and has no problems", async () => {
+Deno.test("health: a running node is alive, ready, and has no problems", async () => {
   await using node = await TestBroker.start(HTTP);
   await createTopic(await node.connect(), "a", { partitions: 3 });
   const { httpUrl } = node.broker;
@@ -28,9 +28,9 @@ Deno.test("health: a node that serves is alive, ready, and has no problems", asy
   assertEquals(await get(httpUrl, "/health/ready"), [200, "ready\n"]);
   const { state, partitions, directories, problems } = await report(node);
   // The machine that runs the test may be overloaded, or its disk full.
-  const ofMachine = ["overloaded", "diskFull"];
+  const machineProblems = ["overloaded", "diskFull"];
   assertEquals(state, "running");
-  assertEquals(problems.filter(({ code }) => !ofMachine.includes(code)), []);
+  assertEquals(problems.filter(({ code }) => !machineProblems.includes(code)), []);
   assertEquals([partitions.ofCluster, partitions.led, partitions.offlineHere], [3, 3, 0]);
   assertEquals(directories.map(({ path }) => path), [node.folder]);
   const response = await fetch(`${httpUrl}/health`, { method: "POST" });
@@ -38,7 +38,7 @@ Deno.test("health: a node that serves is alive, ready, and has no problems", asy
   assertEquals([response.status, response.headers.get("allow")], [405, "GET, HEAD"]);
 });
 
-Deno.test("health: who is not ready says why", () => {
+Deno.test("health: a node that is not ready reports the reason", () => {
   const reason = (name: NodeStateName, broker?: Partial<BrokerImage>, role = "broker") => {
     const image = { brokers: new Map(broker && [[1, broker]]) };
     const config = { list: () => [role] };
@@ -54,8 +54,8 @@ Deno.test("health: who is not ready says why", () => {
   assertMatch(reason("stopping", { fenced: false })!, /stopping/);
 });
 
-Deno.test("health: what is wrong comes with its remedy", () => {
-  const sound: HealthFacts = {
+Deno.test("health: each problem is reported with a remedy", () => {
+  const healthy: HealthFacts = {
     state: "running",
     since: "",
     notReadyBecause: null,
@@ -79,56 +79,59 @@ Deno.test("health: what is wrong comes with its remedy", () => {
     toRecover: [],
     eventLoopDelayMs: 1,
   };
-  const found = (wrong: Partial<HealthFacts>) => {
-    const problems = problemsOf({ ...sound, ...wrong });
+  const found = (overrides: Partial<HealthFacts>) => {
+    const problems = problemsOf({ ...healthy, ...overrides });
     assert(problems.every(({ remedy }) => /\.$/.test(remedy)));
     return problems.map(({ problem }) => problem).join("\n");
   };
-  const { partitions, directories: [directory] } = sound;
+  const { partitions, directories: [directory] } = healthy;
   assertEquals(found({}), "");
-  assertMatch(found({ toRecover: [{ path: "/d", logs: 2, bytes: 70 }] }), /70 bytes are left/);
+  assertMatch(found({ toRecover: [{ path: "/d", logs: 2, bytes: 70 }] }), /70 bytes remaining/);
   assertMatch(found({ missingKeys: ["2026"] }), /the key 2026/);
-  assertMatch(found({ notReadyBecause: "it is fenced" }), /not served: it is fenced/);
+  assertMatch(found({ notReadyBecause: "it is fenced" }), /not serving clients: it is fenced/);
   const failed = { ...directory, isOffline: true, cause: "EIO", freeBytes: null, sizeBytes: null };
   assertMatch(found({ directories: [failed] }), /\/d is offline: EIO/);
   assertMatch(
     found({ directories: [{ ...directory, freeBytes: 9, sizeBytes: 100 }] }),
-    /9 bytes left/,
+    /9 bytes free/,
   );
-  assertMatch(found({ controller: { id: -1, epoch: 3 } }), /No controller/);
+  assertMatch(found({ controller: { id: -1, epoch: 3 } }), /no active controller/);
   assertMatch(found({ partitions: { ...partitions, offlineHere: 2 } }), /2 replicas/);
   assertMatch(found({ partitions: { ...partitions, leaderless: 2 } }), /no leader/);
   assertMatch(found({ partitions: { ...partitions, underMinIsr: 2 } }), /min.insync.replicas/);
-  assertMatch(found({ partitions: { ...partitions, underReplicated: 2 } }), /not in sync/);
-  assertMatch(found({ eventLoopDelayMs: 900 }), /900 ms late/);
+  assertMatch(found({ partitions: { ...partitions, underReplicated: 2 } }), /under-replicated/);
+  assertMatch(found({ eventLoopDelayMs: 900 }), /delay is 900 ms/);
 });
 
-Deno.test("http: an embedded node serves it only where asked; metrics and health apart on request", async () => {
+Deno.test("http: an embedded node listens only if configured, with optional dedicated metrics and health addresses", async () => {
   await using plain = await TestBroker.start();
   assertEquals(plain.broker.httpUrl, null);
-  await using apart = await TestBroker.start({
+  await using dedicated = await TestBroker.start({
     ...HTTP,
     "takhin.metrics.address": "127.0.0.1:0",
     "takhin.health.address": "127.0.0.1:0",
   });
-  const served = apart.logger.of("HTTP is served").map(({ fields }) => fields);
+  const served = dedicated.logger.of("listening for HTTP").map(({ fields }) => fields);
   assertEquals(served.map(({ paths }) => paths), [
     ["/metrics"],
     ["/health/live", "/health/ready", "/health/in-sync", "/health"],
     ["/clients", "/session"],
   ]);
-  const [metrics, health, others] = served.map(({ address }) => String(address));
+  const [metrics, health, main] = served.map(({ address }) => String(address));
   assertEquals((await get(metrics, "/metrics"))[0], 200);
   assertEquals((await get(health, "/health/ready"))[0], 200);
-  assertEquals((await get(others, "/metrics"))[0], 404);
+  assertEquals((await get(main, "/metrics"))[0], 404);
 });
 
-Deno.test("http: a node goes on where the default port is in use, but not one that was asked for", async () => {
+Deno.test("http: a port in use fails startup only if it was configured explicitly", async () => {
   await using first = await TestBroker.start(HTTP);
   const httpAddress = new URL(first.broker.httpUrl!).host;
   await using second = await TestBroker.start({}, { httpAddress });
   assertEquals(second.broker.httpUrl, null);
-  assertEquals(second.logger.of("metrics and health are not served").length, 1);
+  assertEquals(
+    second.logger.of("metrics and health are disabled: failed to bind the default address").length,
+    1,
+  );
   const config = { "takhin.http.address": httpAddress };
   await assertRejects(() => startBroker({ temporary: true, config }), ListenError, "in use");
 });

@@ -1,12 +1,12 @@
-/** How the partitions are that a node leads. */
+/** Counts the partitions that a node leads, by replication state. */
 import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 
 export interface LedPartitions {
   readonly led: number;
-  /** Of these, how many have replicas that are not in sync. */
+  /** The number whose ISR is smaller than the replica set. */
   readonly underReplicated: number;
-  /** How many have fewer in sync than `min.insync.replicas`, and how many just as many. */
+  /** The numbers whose ISR size is below, and equal to, `min.insync.replicas`. */
   readonly underMinIsr: number;
   readonly atMinIsr: number;
 }

@@ -1,4 +1,7 @@
-/** Follows the metadata log for what only its course tells: how fast it goes, and elections. */
+/**
+ * Follows the metadata log to derive metrics that an image does not contain: append rates,
+ * elections and ISR changes.
+ */
 import type { ImageChanges } from "../../cluster/image/apply.ts";
 import {
   type MetadataImage,
@@ -8,11 +11,14 @@ import {
 import type { Clock } from "../../lib/async/clock.ts";
 import type { CommittedBatch, LeaderAndEpoch, RaftListener } from "../../raft/raft_listener.ts";
 
-/** What has come to the metadata log since the last time that somebody asked. */
+/** Metadata log activity since the previous call to `takeRates`. */
 export interface MetadataPace {
   readonly appendedPerSecond: number;
   readonly fetchedPerSecond: number;
-  /** How long records took to be committed that this node appended; as it was last where there are none. */
+  /**
+   * The average commit latency of batches that this node appended. If there were none, the previous
+   * value is retained.
+   */
   readonly commitLatencyMs: number;
 }
 
@@ -24,9 +30,9 @@ export class MetadataWatch implements RaftListener {
   private committed = 0;
   private latencyMs = 0;
   private commitLatencyMs = 0;
-  /** Elections outside the in-sync set that this node decided as the active controller. */
+  /** Unclean leader elections that this node performed as the active controller. */
   uncleanElections = 0;
-  /** How often partitions that this node leads lost and got back replicas in sync. */
+  /** ISR shrinks and expansions of partitions that this node leads. */
   shrinks = 0;
   expands = 0;
 
@@ -52,7 +58,7 @@ export class MetadataWatch implements RaftListener {
     const nowMs = this.clock.now();
     const seconds = Math.max(1, nowMs - this.sinceMs) / 1000;
     if (this.committed > 0) this.commitLatencyMs = this.latencyMs / this.committed;
-    const pace = {
+    const rates = {
       appendedPerSecond: this.appended / seconds,
       fetchedPerSecond: this.fetched / seconds,
       commitLatencyMs: this.commitLatencyMs,
@@ -63,27 +69,27 @@ export class MetadataWatch implements RaftListener {
       this.latencyMs =
         0;
     this.sinceMs = nowMs;
-    return pace;
+    return rates;
   }
 
-  /** Compares partitions that have changed with what they were. */
+  /** Compares each changed partition with its previous state. */
   followImage(image: MetadataImage, { topics }: ImageChanges, before: MetadataImage): void {
     for (const id of topics) {
       const old = before.topicsById.get(id)?.partitions;
-      if (old === undefined) continue; // A new topic has elected nobody yet.
+      if (old === undefined) continue; // A new topic has had no elections yet.
       image.topicsById.get(id)?.partitions.forEach((partition, index) => {
-        const was = old[index];
-        if (was !== undefined && was !== partition) this.compare(was, partition);
+        const previous = old[index];
+        if (previous !== undefined && previous !== partition) this.compare(previous, partition);
       });
     }
   }
 
-  private compare(was: PartitionImage, { leader, isr }: PartitionImage): void {
-    const isUnclean = leader !== NO_LEADER && leader !== was.leader &&
-      !was.isr.includes(leader) && !was.elr.includes(leader);
+  private compare(previous: PartitionImage, { leader, isr }: PartitionImage): void {
+    const isUnclean = leader !== NO_LEADER && leader !== previous.leader &&
+      !previous.isr.includes(leader) && !previous.elr.includes(leader);
     if (isUnclean && this.leader.leaderId === this.nodeId) this.uncleanElections++;
-    if (leader !== this.nodeId || was.leader !== this.nodeId) return;
-    if (isr.length < was.isr.length) this.shrinks++;
-    if (isr.length > was.isr.length) this.expands++;
+    if (leader !== this.nodeId || previous.leader !== this.nodeId) return;
+    if (isr.length < previous.isr.length) this.shrinks++;
+    if (isr.length > previous.isr.length) this.expands++;
   }
 }

@@ -47,7 +47,7 @@ async function commit(client: WireClient, groupId: string, offsets: readonly num
 
 const TRAFFIC = "kafka_server_brokertopicmetrics_";
 
-Deno.test("metrics: records, bytes, requests and errors are those of the clients, to the last one", async () => {
+Deno.test("metrics: record, byte, request and error counts match the client's exactly", async () => {
   await using observed = await observedNode();
   const { client, scrape } = observed;
   await createTopic(client, "a", { partitions: 2, configs: { "max.message.bytes": "5000" } });
@@ -83,7 +83,11 @@ Deno.test("metrics: records, bytes, requests and errors are those of the clients
   assertEquals(traffic("bytesrejected"), all(tooLarge.length, 0));
   assertEquals(traffic("totalproducerequests"), all(15, 6));
   assertEquals(traffic("totalfetchrequests"), all(2, 2));
-  assertEquals(traffic("failedproducerequests"), all(0, 0), "what is too large is no failure");
+  assertEquals(
+    traffic("failedproducerequests"),
+    all(0, 0),
+    "an oversized batch is not a failed request",
+  );
   assertEquals(traffic("failedfetchrequests"), all(0, 0));
 
   const requests = metrics.family("kafka_network_requestmetrics_requests_total");
@@ -91,17 +95,21 @@ Deno.test("metrics: records, bytes, requests and errors are those of the clients
   assertEquals(requests[`{request="FetchConsumer",version="${NAMED_VERSION}"}`], 4);
   assertEquals(requests[`{request="Fetch",version="${NAMED_VERSION}"}`], 4);
   const errors = metrics.family("kafka_network_requestmetrics_errors_total");
-  const ofApi = (api: string) =>
+  const errorsOf = (api: string) =>
     Object.fromEntries(
       Object.entries(errors).filter(([labels]) => labels.startsWith(`{request="${api}"`))
         .map(([labels, count]) => [/error="(\w+)"/.exec(labels)![1], count]),
     );
-  assertEquals(ofApi("Produce"), {
+  assertEquals(errorsOf("Produce"), {
     NONE: 20,
     MESSAGE_TOO_LARGE: 1,
     UNKNOWN_TOPIC_OR_PARTITION: 1,
   });
-  assertEquals(ofApi("Fetch"), { NONE: 7, OFFSET_OUT_OF_RANGE: 1 }, "one more for each answer");
+  assertEquals(
+    errorsOf("Fetch"),
+    { NONE: 7, OFFSET_OUT_OF_RANGE: 1 },
+    "each response also counts its top-level error code",
+  );
   assertEquals(
     metrics.value('kafka_network_requestmetrics_totaltimems_count{request="Produce"}'),
     22,
@@ -115,7 +123,7 @@ Deno.test("metrics: records, bytes, requests and errors are those of the clients
   assertEquals(sum(logs("logendoffset")), sent.a.records + sent.b.records);
 });
 
-Deno.test("metrics: requests without an answer, and those that wait for records, are counted once", async () => {
+Deno.test("metrics: acks=0 requests and delayed fetches are counted once", async () => {
   await using observed = await observedNode();
   const { node, client, scrape } = observed;
   await createTopic(client, "a");
@@ -136,10 +144,10 @@ Deno.test("metrics: requests without an answer, and those that wait for records,
     1,
   );
   const errors = metrics.family("kafka_network_requestmetrics_errors_total");
-  assertEquals(errors['{request="Produce",error="NONE"}'], undefined, "there was no answer");
+  assertEquals(errors['{request="Produce",error="NONE"}'], undefined, "acks=0 has no response");
 });
 
-Deno.test("metrics: the lag of a group is what it has yet to commit", async () => {
+Deno.test("metrics: consumer lag is the end offset minus the committed offset", async () => {
   await using observed = await observedNode();
   const { client, scrape } = observed;
   await createTopic(client, "a", { partitions: 3 });
@@ -153,7 +161,7 @@ Deno.test("metrics: the lag of a group is what it has yet to commit", async () =
   assertEquals(
     metrics.family("kafka_consumergroup_lag"),
     { [at(0)]: 6, [at(1)]: 0 },
-    "beyond the end there is none, and without an offset no series",
+    "an offset beyond the end has no lag, and a partition without an offset has no series",
   );
   assertEquals(metrics.family("kafka_consumergroup_lag_sum"), {
     '{consumergroup="g",topic="a"}': 6,
@@ -162,7 +170,7 @@ Deno.test("metrics: the lag of a group is what it has yet to commit", async () =
   assertEquals(metrics.value("kafka_coordinator_group_groupmetadatamanager_numgroupsempty"), 1);
 });
 
-Deno.test("metrics: what a deleted topic has counted goes with it, but not from the sum", async () => {
+Deno.test("metrics: deleting a topic removes its series but keeps the totals", async () => {
   await using observed = await observedNode();
   const { client, scrape } = observed;
   await createTopic(client, "a");
@@ -174,7 +182,7 @@ Deno.test("metrics: what a deleted topic has counted goes with it, but not from 
   assertEquals(metrics.family("kafka_topic_partitions"), {});
 });
 
-Deno.test("metrics: one topic, one group, one family", async () => {
+Deno.test("metrics: a scrape can select a topic, a group or a family", async () => {
   await using observed = await observedNode({ "takhin.metrics.series.max": "10" });
   const { node, client, scrape } = observed;
   await createTopic(client, "a");
@@ -182,31 +190,31 @@ Deno.test("metrics: one topic, one group, one family", async () => {
   for (const topic of ["a", "b"]) await produceBatch(client, topic, batchOf(["x"]));
   await commit(client, "g", [0]);
   await commit(client, "h", [0]);
-  const ofTopic = await scrape("?topic=a");
+  const topicMetrics = await scrape("?topic=a");
   const about = (metrics: Scraped) =>
     new Set(
       [...metrics.values.keys()].map((series) =>
         /\{.*\}/.exec(series)![0].replaceAll(/,?(partition|consumergroup)="[^"]*",?/g, "")
       ),
     );
-  assertEquals(about(ofTopic), new Set(['{topic="a"}']));
-  assertEquals(ofTopic.value('kafka_log_log_logendoffset{topic="a",partition="0"}'), 1);
-  const ofGroup = await scrape("?group=g");
-  assert([...ofGroup.values.keys()].every((series) => series.includes('consumergroup="g"')));
-  assertEquals(ofGroup.family("kafka_consumergroup_members"), { '{consumergroup="g"}': 0 });
+  assertEquals(about(topicMetrics), new Set(['{topic="a"}']));
+  assertEquals(topicMetrics.value('kafka_log_log_logendoffset{topic="a",partition="0"}'), 1);
+  const groupMetrics = await scrape("?group=g");
+  assert([...groupMetrics.values.keys()].every((series) => series.includes('consumergroup="g"')));
+  assertEquals(groupMetrics.family("kafka_consumergroup_members"), { '{consumergroup="g"}': 0 });
   const one = await scrape("?name[]=kafka_log_log_size&name[]=kafka_brokers");
-  assertEquals(one.values.size, 4, "three logs, one of them that of the offsets");
+  assertEquals(one.values.size, 4, "three logs, including the offsets topic");
 
   const all = await scrape();
-  assertEquals(all.value("kafka_server_kafkaserver_brokerstate"), 3, "the node comes first");
+  assertEquals(all.value("kafka_server_kafkaserver_brokerstate"), 3, "node metrics have priority");
   assertEquals(all.family("kafka_log_log_size"), {});
-  const leftOut = all.family("takhin_metrics_series_left_out");
-  assertEquals(leftOut['{family="kafka_log_log_size"}'], 3);
-  const told = node.logger.of("metrics are left out, since there would be too many series");
-  assertEquals(told.length, 1);
+  const omitted = all.family("takhin_metrics_series_left_out");
+  assertEquals(omitted['{family="kafka_log_log_size"}'], 3);
+  const warnings = node.logger.of("omitted metrics that exceed the series limit");
+  assertEquals(warnings.length, 1);
 });
 
-Deno.test("metrics: OpenMetrics for those who ask for it", async () => {
+Deno.test("metrics: the Accept header selects the OpenMetrics format", async () => {
   await using observed = await observedNode();
   const response = await fetch(`${observed.node.broker.httpUrl}/metrics`, {
     headers: { accept: "application/openmetrics-text;version=1.0.0,text/plain;q=0.5" },

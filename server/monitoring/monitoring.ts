@@ -1,4 +1,4 @@
-/** What a node counts of itself, and shows by HTTP where that is asked for. */
+/** Owns a node's counters and state, and exposes them over HTTP if that is enabled. */
 import type { MetadataLoader } from "../../cluster/metadata/metadata_loader.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
@@ -14,7 +14,7 @@ import type { NodeServiceHost } from "../service_host.ts";
 import type { Environment } from "../environment.ts";
 import type { InternalTopicMonitor } from "../internal_topic_monitor.ts";
 
-/** The parts of a node that are looked at. */
+/** The node components that monitoring reads. */
 export interface Observed {
   readonly services: Services;
   /** Connections to the other brokers. */
@@ -24,9 +24,9 @@ export interface Observed {
   readonly internalTopics: Pick<InternalTopicMonitor, "problems">;
   readonly loader: MetadataLoader;
   readonly surface: NodeServiceHost;
-  /** For how many HTTP connections the process has descriptors. */
+  /** The number of HTTP connections that the file descriptor budget allows. */
   readonly httpConnections: number;
-  /** The names that clients are given for this node. */
+  /** The hostnames of the advertised listeners. */
   readonly advertisedNames: () => readonly string[];
 }
 
@@ -40,17 +40,18 @@ export class Observation {
     this.state = new NodeState(environment.clock);
   }
 
-  /** Where HTTP is served, or null. */
+  /** The base URL of the main HTTP address, or null. */
   get url(): string | null {
     return this.http?.url ?? null;
   }
 
-  /** Serves HTTP, if it is to be. Throws `ListenError`. */
-  open(observed: Observed): void {
-    const { services, brokers, server, security, loader, surface } = observed;
-    const { internalTopics, httpConnections, advertisedNames } = observed;
+  /** Starts the HTTP servers, if any are enabled. Throws `ListenError`. */
+  open(components: Observed): void {
+    const { services, brokers, server, security, loader, surface: serviceHost } = components;
+    const { internalTopics, httpConnections, advertisedNames } = components;
     const { config, state, environment } = this;
-    const { files, clock, random, logger, httpAddress = null, mounts = [] } = environment;
+    const { files, clock, random, logger, httpAddress = null, mounts: httpServices = [] } =
+      environment;
     const view = () => {
       const eventLoop = this.eventLoop = new EventLoopWatch(clock);
       const metadata = new MetadataWatch(services.nodeId, clock);
@@ -75,8 +76,8 @@ export class Observation {
       logger,
       advertisedNames,
       view,
-      surface,
-      mounts,
+      surface: serviceHost,
+      mounts: httpServices,
       defaultAddress: httpAddress,
       connectionsMax: httpConnections,
     });
@@ -84,7 +85,9 @@ export class Observation {
     http.open();
   }
 
-  /** Ends the console and its like, while they can still do what they are asked. */
+  /**
+   * Closes the console and the other HTTP services while they can still complete their requests.
+   */
   async closeMounts(): Promise<void> {
     await this.http?.closeMounts();
   }

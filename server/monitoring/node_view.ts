@@ -1,4 +1,4 @@
-/** The parts of a node that are looked at when somebody asks how it is. */
+/** The node components that metrics and health checks read. */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import type { Server } from "../../broker/network/server.ts";

@@ -1,4 +1,7 @@
-/** Where partitions end of which this node has no replica, as their leaders tell: groups may read them all the same. */
+/**
+ * Gets end offsets from the leaders of partitions that have no local replica, which local groups
+ * may still consume.
+ */
 import { partitionOf } from "../../cluster/image/metadata_image.ts";
 import { atMost } from "../../lib/async/clock.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
@@ -9,23 +12,23 @@ import type { Services } from "../../broker/dispatch/services.ts";
 const CONSUMER_REPLICA_ID = -1;
 const LATEST = -1;
 
-/** What a leader does not tell by then is left out, in milliseconds: whoever asks for metrics waits for it. */
-const ANSWER_MS_MAX = 1_000;
+/** Leaders that do not respond within this time are omitted, because a scrape is waiting. */
+const RESPONSE_MS_MAX = 1_000;
 
-/** Numbers of partitions by topic. */
+/** Partition indexes by topic. */
 export type PartitionsByTopic = ReadonlyMap<string, ReadonlySet<number>>;
 
-/** Ends by partition, by topic. */
+/** End offsets by topic and partition. */
 export type EndsByTopic = ReadonlyMap<string, ReadonlyMap<number, number>>;
 
-/** The ends of those partitions whose leaders answer. */
+/** Returns the end offsets of the partitions whose leaders respond. */
 export async function remoteEnds(
-  wanted: PartitionsByTopic,
+  requested: PartitionsByTopic,
   { image, clock, logger }: Pick<Services, "image" | "clock" | "logger">,
   brokers: Pick<PeerConnections, "ask">,
 ): Promise<EndsByTopic> {
   const byLeader = new Map<number, Map<string, number[]>>();
-  for (const [topic, partitions] of wanted) {
+  for (const [topic, partitions] of requested) {
     for (const partition of partitions) {
       const leader = partitionOf(image, topic, partition)?.leader ?? -1;
       if (leader < 0) continue;
@@ -36,7 +39,7 @@ export async function remoteEnds(
     }
   }
   const ends = new Map<string, Map<number, number>>();
-  const ask = async (leader: number, led: ReadonlyMap<string, readonly number[]>) => {
+  const listOffsets = async (leader: number, led: ReadonlyMap<string, readonly number[]>) => {
     const { topics } = await brokers.ask(leader, ListOffsets, {
       replicaId: CONSUMER_REPLICA_ID,
       topics: Array.from(led, ([name, partitions]) => ({
@@ -45,20 +48,23 @@ export async function remoteEnds(
       })),
     });
     for (const { name, partitions } of topics) {
-      const known = ends.get(name) ?? new Map<number, number>();
-      ends.set(name, known);
+      const topicEnds = ends.get(name) ?? new Map<number, number>();
+      ends.set(name, topicEnds);
       for (const { partitionIndex, errorCode, offset } of partitions) {
-        if (errorCode === ErrorCode.NONE) known.set(partitionIndex, offset);
+        if (errorCode === ErrorCode.NONE) topicEnds.set(partitionIndex, offset);
       }
     }
   };
-  const asked = Array.from(byLeader, ([leader, led]) =>
-    ask(leader, led).catch((error) => {
-      logger.debug("a leader does not tell where its partitions end", {
-        leader,
-        error: String(error),
-      });
-    }));
-  await atMost(clock, ANSWER_MS_MAX, Promise.all(asked));
+  const requests = Array.from(
+    byLeader,
+    ([leader, led]) =>
+      listOffsets(leader, led).catch((error) => {
+        logger.debug("failed to get end offsets from a leader", {
+          leader,
+          error: String(error),
+        });
+      }),
+  );
+  await atMost(clock, RESPONSE_MS_MAX, Promise.all(requests));
   return ends;
 }

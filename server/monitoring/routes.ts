@@ -1,4 +1,4 @@
-/** What a node answers by HTTP: metrics, and how it is. */
+/** The HTTP routes for metrics, health checks and connected clients. */
 import type { Pacer } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { CONTENT_TYPES, type TextFormat } from "../../metrics/metrics_text.ts";
@@ -15,31 +15,33 @@ import type { Place } from "../http/request_origin.ts";
 import { refusal, textResponse } from "../http/responses.ts";
 import type { ViewerHandler, ViewerRoutes } from "../http/authentication/monitoring_access.ts";
 
-/** Refuses what would change something. */
-function forReading<Rest extends unknown[]>(
+/** Rejects every method except GET and HEAD. */
+function readOnly<Rest extends unknown[]>(
   handler: (request: Request, place: Place, ...rest: Rest) => Response | Promise<Response>,
 ): typeof handler {
   return (request, place, ...rest) => {
     if (request.method === "GET" || request.method === "HEAD") {
       return handler(request, place, ...rest);
     }
-    const response = textResponse(405, `${place.url.pathname} can only be read.`);
+    const response = textResponse(405, `${place.url.pathname} only supports GET and HEAD.`);
     response.headers.set("allow", "GET, HEAD");
     return response;
   };
 }
 
-/** Those that poll want the present, and the runtime is not to compress on the event loop. */
+/** Pollers need current data, and the runtime must not compress responses on the event loop. */
 const HEADERS = { "cache-control": "no-store, no-transform" };
 
-/** How many pieces are sent before others have their turn. */
-const PIECES_AT_ONCE = 4;
+/** The number of chunks that are sent before yielding to the event loop. */
+const CHUNKS_PER_SLICE = 4;
 
-/** The runtime sends what it is given at once, however much that is. */
-async function* withPauses(pieces: Pieces, pacer: Pacer): AsyncGenerator<Uint8Array> {
-  for (const [i, piece] of pieces.entries()) {
-    if (i > 0 && i % PIECES_AT_ONCE === 0) await pacer.rest();
-    yield piece;
+/**
+ * The runtime sends everything that it is given without yielding, so this yields between chunks.
+ */
+async function* paced(chunks: Pieces, pacer: Pacer): AsyncGenerator<Uint8Array> {
+  for (const [i, chunk] of chunks.entries()) {
+    if (i > 0 && i % CHUNKS_PER_SLICE === 0) await pacer.rest();
+    yield chunk;
   }
 }
 
@@ -50,18 +52,18 @@ export function metricsRoutes(view: NodeView): ViewerRoutes {
   const scrapes = new Scrapes(view);
   const { clock, logger, pacer, authorizer } = view.services;
   let warnedMs = -Infinity;
-  const metrics = forReading(async (request, { url, visitor }, showsNames: boolean) => {
+  const metrics = readOnly(async (request, { url, visitor: remote }, showsNames: boolean) => {
     if (!showsNames && clock.monotonic() - warnedMs >= RESTRICTED_WARNING_MS) {
       warnedMs = clock.monotonic();
       logger.warn("omitted the metrics of topics and groups, including consumer lag", {
-        client: visitor.host,
+        client: remote.host,
         remedy: "scrape with an API key that has DESCRIBE on the cluster (docs/operations.md)",
       });
     }
-    const isOpen = /application\/openmetrics-text/.test(request.headers.get("accept") ?? "");
-    const format: TextFormat = isOpen ? "openmetrics" : "prometheus";
-    const pieces = await scrapes.text(format, selectionOf(url.searchParams, showsNames));
-    return new Response(ReadableStream.from(withPauses(pieces, pacer)), {
+    const isOpenMetrics = /application\/openmetrics-text/.test(request.headers.get("accept") ?? "");
+    const format: TextFormat = isOpenMetrics ? "openmetrics" : "prometheus";
+    const chunks = await scrapes.text(format, selectionOf(url.searchParams, showsNames));
+    return new Response(ReadableStream.from(paced(chunks, pacer)), {
       headers: { ...HEADERS, "content-type": CONTENT_TYPES[format] },
     });
   });
@@ -74,13 +76,13 @@ function json(value: unknown): Response {
   });
 }
 
-/** Who is connected is for those who may describe the cluster. */
-export function clientRoutes(reports: ReportCollector, admission: Admission): HttpRoutes {
-  const clients = forReading(async (request, place) => {
-    const asker = await admission.admit(request, place);
-    if (asker instanceof Response) return asker;
+/** Lists the connected clients. Requires DESCRIBE on the cluster. */
+export function clientRoutes(reports: ReportCollector, authenticator: Admission): HttpRoutes {
+  const clients = readOnly(async (request, place) => {
+    const caller = await authenticator.admit(request, place);
+    if (caller instanceof Response) return caller;
     try {
-      return json(await reports.ownClients(asker));
+      return json(await reports.ownClients(caller));
     } catch (error) {
       if (error instanceof KafkaError) return refusal(403, `${error.detail}.`);
       throw error;
@@ -92,24 +94,24 @@ export function clientRoutes(reports: ReportCollector, admission: Admission): Ht
 export function healthRoutes(view: NodeView): ViewerRoutes {
   const inSync = new InSyncProbe(view);
   const handlers = new Map<string, ViewerHandler>([
-    ["/health/live", forReading(() => textResponse(200, "alive"))],
+    ["/health/live", readOnly(() => textResponse(200, "alive"))],
     [
       "/health/ready",
-      forReading(() => {
+      readOnly(() => {
         const reason = unreadiness(view);
         return reason === null ? textResponse(200, "ready") : textResponse(503, reason);
       }),
     ],
     [
       "/health/in-sync",
-      forReading(async () => {
+      readOnly(async () => {
         const reason = await inSync.pendingReason();
         return reason === null ? textResponse(200, "in sync") : textResponse(503, reason);
       }),
     ],
     [
       "/health",
-      forReading(async (_request, _place, showsNames: boolean) => {
+      readOnly(async (_request, _origin, showsNames: boolean) => {
         const all = await view.services.pacer.run(healthFacts(view));
         const facts = showsNames ? all : withoutNames(all);
         return json({ ...facts, problems: problemsOf(facts) });

@@ -1,4 +1,4 @@
-/** Puts together what `/metrics` answers: family after family, in the order of their worth. */
+/** Builds the `/metrics` response, with the most important families first. */
 import { OneAtATime } from "../../lib/async/serial_queue.ts";
 import type { Pacer, Steps } from "../../lib/async/pacer.ts";
 import { type Family, labels, rows } from "../../metrics/family.ts";
@@ -21,8 +21,8 @@ import { topicFamilies, trafficFamilies } from "./families/topics.ts";
 import type { NodeView } from "./node_view.ts";
 import { EVERYTHING, type Selection } from "./selection.ts";
 
-/** Who asks again within so many milliseconds gets the same text. */
-const KEPT_MS = 1_000;
+/** How long a full scrape is cached. */
+const CACHE_MS = 1_000;
 
 export type Pieces = readonly Uint8Array[];
 
@@ -37,27 +37,27 @@ export class Scrapes {
   constructor(private readonly view: NodeView) {
     const { config, logger } = view.services;
     this.room = new SeriesRoom(() => config.number("takhin.metrics.series.max"), (families) => {
-      logger.warn("metrics are left out, since there would be too many series", {
+      logger.warn("omitted metrics that exceed the series limit", {
         families,
-        remedy: "raise takhin.metrics.series.max, or ask for details by topic or group",
+        remedy: "increase takhin.metrics.series.max, or scrape details with ?topic= or ?group=",
       });
     });
   }
 
-  /** The text of all metrics, or of those that are selected, in pieces. */
+  /** Returns the text of the selected metrics, in chunks. */
   text(format: TextFormat, selection: Selection = EVERYTHING): Promise<Pieces> {
     if (isDetail(selection)) return this.make(format, selection);
     const key = `${format} ${selection.showsNames}`;
     let text = this.texts.get(key);
     if (text === undefined) {
       this.texts.set(key, text = this.make(format, selection));
-      const forget = () => void this.texts.delete(key);
-      text.then(() => this.view.services.clock.schedule(KEPT_MS, forget), forget);
+      const evict = () => void this.texts.delete(key);
+      text.then(() => this.view.services.clock.schedule(CACHE_MS, evict), evict);
     }
     return text;
   }
 
-  /** One after the other, however many ask. */
+  /** Concurrent scrapes are built one at a time. */
   private make(format: TextFormat, selection: Selection): Promise<Pieces> {
     return this.queue.run(() => this.write(format, selection));
   }
@@ -65,12 +65,13 @@ export class Scrapes {
   private async write(format: TextFormat, selection: Selection): Promise<Pieces> {
     const { pacer } = this.view.services;
     const all = await this.families(selection, pacer);
-    // Without names there are few series, and they must not reset what `room` has omitted from full scrapes.
+    // Without names there are few series, and they must not reset what `budget` has omitted from
+    // full scrapes.
     const isLimited = !isDetail(selection) && selection.showsNames;
     const { served, leftOut } = isLimited ? this.room.share(all) : { served: all, leftOut: [] };
     const status = isDetail(selection) ? [] : [restrictedFamily(selection)];
     const text = new MetricsText(format);
-    await pacer.run(writeAll(text, [...served, leftOutFamily(leftOut), ...status]));
+    await pacer.run(writeAll(text, [...served, omittedFamily(leftOut), ...status]));
     return text.finish();
   }
 
@@ -78,7 +79,8 @@ export class Scrapes {
     const { view } = this;
     const { topic, group, names, showsNames } = selection;
     if (!showsNames && (topic !== null || group !== null)) return [];
-    const isAbout = (what: string | null, other: string | null) => what !== null || other === null;
+    const isSelected = (filter: string | null, other: string | null) =>
+      filter !== null || other === null;
     const families: Family[] = [];
     if (topic === null && group === null) {
       families.push(
@@ -93,13 +95,13 @@ export class Scrapes {
         ...await pacer.run(replicaFamilies(view)),
       );
     }
-    if (isAbout(topic, group)) {
+    if (isSelected(topic, group)) {
       families.push(...await pacer.run(trafficFamilies(view, selection)));
       if (showsNames) families.push(...await pacer.run(topicFamilies(view, selection)));
     }
     const groups = await groupFamilies(view, selection);
     families.push(...groups.sums);
-    if (showsNames && isAbout(topic, group)) {
+    if (showsNames && isSelected(topic, group)) {
       families.push(...await pacer.run(partitionFamilies(view, selection)));
     }
     families.push(...groups.partitions);
@@ -115,12 +117,12 @@ function* writeAll(text: MetricsText, families: readonly Family[]): Steps<void> 
   }
 }
 
-function leftOutFamily(families: readonly Family[]): Family {
+function omittedFamily(families: readonly Family[]): Family {
   return rows(
     {
       name: "takhin_metrics_series_left_out",
       type: "gauge",
-      help: "Series for which takhin.metrics.series.max leaves no room, by family.",
+      help: "Number of series omitted because of takhin.metrics.series.max, by family.",
     },
     families,
     ({ name }) => labels({ family: name }),

@@ -1,10 +1,10 @@
-/** What of all metrics is asked for: everything, or details of one thing. */
+/** The metrics that a scrape requests: all of them, or a filtered subset. */
 export interface Selection {
-  /** Only series about this topic. */
+  /** Selects only the series of this topic. */
   readonly topic: string | null;
-  /** Only series about this group. */
+  /** Selects only the series of this group. */
   readonly group: string | null;
-  /** Only these families; empty for all. */
+  /** Selects only these families. Empty selects all. */
   readonly names: readonly string[];
   /** If false, every series that names a topic or a group is omitted. */
   readonly showsNames: boolean;

@@ -1,4 +1,7 @@
-/** What went through a node in the last hour, for charts: a look at what is counted anyway, now and then. */
+/**
+ * A node's throughput over the last hour, for charts. It is sampled periodically from the existing
+ * counters.
+ */
 import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
 import type { NodeCounts } from "../../broker/metrics/node_counters.ts";
 import type { TrafficSample } from "../../services/host.ts";
@@ -10,11 +13,11 @@ type Totals = Omit<TrafficSample, "timestamp">;
 
 const KINDS = ["bytesIn", "bytesOut", "recordsIn", "requests", "errors"] as const;
 
-/** Since the node's start. */
+/** Returns the totals since the node started. */
 function totalsOf({ topics: { total }, requests: { all } }: NodeCounts): Totals {
   let [requests, errors] = [0, 0];
   for (const api of all) {
-    // Counted among others already.
+    // These requests are also counted under another API name.
     if (api.also !== null) continue;
     const { totals } = api;
     requests += totals.requests;
@@ -30,8 +33,8 @@ function totalsOf({ topics: { total }, requests: { all } }: NodeCounts): Totals 
 }
 
 /**
- * The histories of several nodes as one. Each takes its samples at other moments: to those of the longest, the
- * nearest of each other is added.
+ * Sums the histories of several nodes. They sample at different times, so each sample of the
+ * longest history is combined with the nearest sample of every other history.
  */
 export function summedSamples(histories: readonly (readonly TrafficSample[])[]): TrafficSample[] {
   const [longest, ...others] = histories.toSorted((a, b) => b.length - a.length);
@@ -49,7 +52,7 @@ export function summedSamples(histories: readonly (readonly TrafficSample[])[]):
 }
 
 export class TrafficHistory {
-  /** The oldest first. */
+  /** Oldest first. */
   readonly samples: TrafficSample[] = [];
   private before: Totals;
   private beforeMs: number;

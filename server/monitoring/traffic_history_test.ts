@@ -5,7 +5,7 @@ import { Heartbeat } from "../../protocol/messages/12_heartbeat.ts";
 import { NodeCounts } from "../../broker/metrics/node_counters.ts";
 import { SAMPLE_MS, summedSamples, TrafficHistory } from "./traffic_history.ts";
 
-Deno.test("traffic history: what went through, per second, for an hour", () => {
+Deno.test("TrafficHistory: records per-second rates and retains them for an hour", () => {
   const clock = new ManualClock(0);
   const counts = new NodeCounts();
   const history = new TrafficHistory(counts, clock);
@@ -26,7 +26,7 @@ Deno.test("traffic history: what went through, per second, for an hour", () => {
   history.stop();
 });
 
-Deno.test("traffic history: those of several nodes are added up, each by its nearest sample", () => {
+Deno.test("summedSamples() adds the nearest sample of each node", () => {
   const of = (bytesIn: number, ...seconds: number[]) =>
     seconds.map((second) => ({
       timestamp: second * 1000,

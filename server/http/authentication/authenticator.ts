@@ -99,25 +99,25 @@ export class Admission {
    */
   async admit(
     request: Request,
-    { visitor, exchange }: Pick<Place, "visitor" | "exchange">,
+    { visitor: remote, exchange }: Pick<Place, "visitor" | "exchange">,
   ): Promise<Caller | Response> {
     let identity: Identity | null;
     try {
       const credentials = credentialsOf(request.headers, this.options.nodeId);
-      identity = credentials === null ? null : await this.identify(credentials, visitor);
-      identity ??= this.byCertificate(visitor);
+      identity = credentials === null ? null : await this.identify(credentials, remote);
+      identity ??= this.byCertificate(remote);
     } catch (error) {
-      return await this.refused(request, visitor, error);
+      return await this.refused(request, remote, error);
     }
-    if (identity === null && !this.isOpenTo(visitor)) {
+    if (identity === null && !this.isOpenTo(remote)) {
       return unauthorized(
         request,
         "Authentication required. Send an API key, or a username and password.",
       );
     }
-    visitor.onAuthenticated?.();
+    remote.onAuthenticated?.();
     if (identity !== null && exchange !== undefined) this.abortOnRevocation(identity, exchange);
-    const { host, port } = visitor;
+    const { host, port } = remote;
     return { ...identity ?? { principal: ANONYMOUS, role: "admin" }, host, port, clientId: "http" };
   }
 
@@ -149,22 +149,22 @@ export class Admission {
    * Returns null if the credentials are ignored, as if none had been sent. Throws an error that
    * matches `isAuthenticationError` if they are invalid.
    */
-  async identify(credentials: Credentials, visitor: Visitor): Promise<Identity | null> {
+  async identify(credentials: Credentials, remote: Visitor): Promise<Identity | null> {
     const { logins } = this.options;
     switch (credentials.kind) {
       case "key":
-        return await this.byKey(credentials.key, credentials.isCookie, visitor);
+        return await this.byKey(credentials.key, credentials.isCookie, remote);
       case "session": {
         const session = this.sessions.find(credentials.id);
         return session && { ...session, role: "admin" };
       }
       case "password":
         // Some clients always send a password, even if the cluster has no users.
-        if (!logins.takePasswords && this.isOpenTo(visitor)) return null;
-        return this.asUser(await this.byPassword(credentials, visitor), "password", visitor);
+        if (!logins.takePasswords && this.isOpenTo(remote)) return null;
+        return this.asUser(await this.byPassword(credentials, remote), "password", remote);
       case "token":
-        if (!logins.takeTokens && this.isOpenTo(visitor)) return null;
-        return this.asUser(await this.byToken(credentials.token, visitor), "token", visitor);
+        if (!logins.takeTokens && this.isOpenTo(remote)) return null;
+        return this.asUser(await this.byToken(credentials.token, remote), "token", remote);
     }
   }
 
@@ -195,13 +195,13 @@ export class Admission {
     }
   }
 
-  private async byKey(key: string, isCookie: boolean, visitor: Visitor): Promise<Identity | null> {
+  private async byKey(key: string, isCookie: boolean, remote: Visitor): Promise<Identity | null> {
     const holder = await (isCookie ? this.cookieKeyHolder(key) : this.keyHolder(key));
     if (holder === null) return null;
     const { name, principal, role, expiresMs } = holder;
-    const logout = isCookie ? this.sessions.keyCookieLogout(visitor.host, name) : null;
+    const logout = isCookie ? this.sessions.keyCookieLogout(remote.host, name) : null;
     const check = () => logout?.() ?? holder.revocation();
-    this.tell(principal, "API key", visitor);
+    this.tell(principal, "API key", remote);
     return { principal, role, revocation: validityCheck(check, expiresMs, this.options.clock) };
   }
 
@@ -243,12 +243,12 @@ export class Admission {
   }
 
   /** Users are limited only by ACLs, not by a role. */
-  private asUser(proven: Proven, mechanism: string, visitor: Visitor): Identity {
+  private asUser(proven: Proven, mechanism: string, remote: Visitor): Identity {
     const revocation = validityCheck(proven.revocation, proven.expiresMs, this.options.clock);
     // The credential may have been revoked while it was being checked.
     const reason = revocation();
     if (reason !== null) throw new LoginRefusedError(reason);
-    this.tell(proven.principal, mechanism, visitor);
+    this.tell(proven.principal, mechanism, remote);
     return { principal: proven.principal, role: "admin", revocation };
   }
 
@@ -259,29 +259,29 @@ export class Admission {
   }
 
   /** Logs a successful authentication. Every request authenticates, so this is rate limited. */
-  private tell(principal: Principal, mechanism: string, visitor: Visitor): void {
-    const key = `${visitor.host} ${principalText(principal)}`;
+  private tell(principal: Principal, mechanism: string, remote: Visitor): void {
+    const key = `${remote.host} ${principalText(principal)}`;
     const nowMs = this.options.clock.monotonic();
     if (nowMs - (this.told.peek(key) ?? -Infinity) < LOG_INTERVAL_MS) return;
     this.told.set(key, nowMs);
-    this.options.log.loggedIn(this.clientOf(visitor, principal), mechanism);
+    this.options.log.loggedIn(this.clientOf(remote, principal), mechanism);
   }
 
   /** Returns the response to a failed authentication, after a delay. Rethrows any other error. */
-  async refused(request: Request, visitor: Visitor, error: unknown): Promise<Response> {
+  async refused(request: Request, remote: Visitor, error: unknown): Promise<Response> {
     const { log } = this.options;
     try {
       if (!isAuthenticationError(error)) throw error;
       // A failed password or token check has already been delayed.
-      if (!(error instanceof LoginRefusedError)) await this.throttle.rejection(visitor.host);
-      log.refused(this.clientOf(visitor), "HTTP", error.message);
+      if (!(error instanceof LoginRefusedError)) await this.throttle.rejection(remote.host);
+      log.refused(this.clientOf(remote), "HTTP", error.message);
       const message = error instanceof LoginRefusedError
         ? error.told ?? "Authentication failed: invalid credentials."
         : `${error.message}.`;
       return unauthorized(request, message);
     } catch (other) {
       if (!(other instanceof TooManyLoginsError)) throw other;
-      log.refused(this.clientOf(visitor), "HTTP", other.message);
+      log.refused(this.clientOf(remote), "HTTP", other.message);
       return refusal(429, other.message, { "retry-after": String(RETRY_S) });
     }
   }

@@ -29,15 +29,17 @@ export interface ViewerRoutes {
  */
 export function forViewers(
   { authorizer, handlers }: ViewerRoutes,
-  admission: Admission,
+  authenticator: Admission,
 ): HttpRoutes {
-  const { config } = admission.options;
+  const { config } = authenticator.options;
   const guarded = (handler: ViewerHandler): HttpHandler => async (request, place) => {
     const isRequired = config.text("takhin.http.auth") === "required";
     if (!isRequired && authorizer === null) return await handler(request, place, true);
-    const asker = await admission.admit(request, place);
-    if (asker instanceof Response) return isRequired ? asker : await handler(request, place, false);
-    const showsNames = authorizer?.rightsOf(asker.principal, javaAddress(asker.host))
+    const caller = await authenticator.admit(request, place);
+    if (caller instanceof Response) {
+      return isRequired ? caller : await handler(request, place, false);
+    }
+    const showsNames = authorizer?.rightsOf(caller.principal, javaAddress(caller.host))
       .permits(AclOperation.DESCRIBE, ResourceType.CLUSTER, CLUSTER_NAME) ?? true;
     return await handler(request, place, showsNames);
   };

@@ -33,13 +33,15 @@ function cookie(name: string, value: string, { url, base }: Place): string {
   return `${name}=${value}; Path=${base}/; HttpOnly; SameSite=Strict${secure}${end}`;
 }
 
-export function sessionRoutes(admission: Admission): HttpRoutes {
-  const { options: { nodeId }, sessions } = admission;
+export function sessionRoutes(authenticator: Admission): HttpRoutes {
+  const { options: { nodeId }, sessions } = authenticator;
   const sessionName = sessionCookie(nodeId);
 
   const describe: HttpHandler = async (request, place) => {
-    const asker = await admission.admit(request, place);
-    return asker instanceof Response ? asker : Response.json(report(asker), { headers: NO_STORE });
+    const caller = await authenticator.admit(request, place);
+    return caller instanceof Response
+      ? caller
+      : Response.json(report(caller), { headers: NO_STORE });
   };
 
   const cookieFor = (credentials: Credentials, { principal, revocation }: Identity, place: Place) =>
@@ -53,11 +55,11 @@ export function sessionRoutes(admission: Admission): HttpRoutes {
       return refusal(400, "Logging in requires an Authorization header.");
     }
     const credentials = credentialsOf(headers, nodeId)!;
-    const identity = await admission.identify(credentials, place.visitor);
+    const identity = await authenticator.identify(credentials, place.visitor);
     // If authentication is optional and the cluster has no users, the credentials are ignored.
     if (identity === null) return await describe(request, place);
     // The new cookies replace the old ones, which could not be logged out afterwards.
-    await admission.logOut(request, place.visitor);
+    await authenticator.logOut(request, place.visitor);
     const response = Response.json(report(identity), { headers: NO_STORE });
     response.headers.append("set-cookie", cookieFor(credentials, identity, place));
     // Delete the other cookie. The key cookie takes precedence even after the key has become
@@ -68,7 +70,7 @@ export function sessionRoutes(admission: Admission): HttpRoutes {
   };
 
   const end: HttpHandler = async (request, place) => {
-    await admission.logOut(request, place.visitor);
+    await authenticator.logOut(request, place.visitor);
     const response = new Response(null, { status: 204 });
     for (const name of [KEY_COOKIE, sessionName]) {
       response.headers.append("set-cookie", cookie(name, "", place));
@@ -88,7 +90,7 @@ export function sessionRoutes(admission: Admission): HttpRoutes {
       try {
         return await handler(request, place);
       } catch (error) {
-        return await admission.refused(request, place.visitor, error);
+        return await authenticator.refused(request, place.visitor, error);
       }
     }
     return refusal(405, "Method not allowed. Use GET, POST or DELETE.", {

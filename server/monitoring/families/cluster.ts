@@ -1,4 +1,4 @@
-/** The cluster as its controllers see it, the metadata quorum, and the partitions of this node. */
+/** Metrics of the controller, the metadata quorum, and this node's replicas. */
 import { isActive, type MetadataImage, NO_LEADER } from "../../../cluster/image/metadata_image.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
 import { type Family, labels, rows, single } from "../../../metrics/family.ts";
@@ -8,7 +8,7 @@ import type { NodeView } from "../node_view.ts";
 const gauge = (name: string, help: string, value: number) => single("gauge", name, help, value);
 const counter = (name: string, help: string, value: number) => single("counter", name, help, value);
 
-/** Partitions of the whole cluster, counted in one pass. */
+/** Counts the partitions of the whole cluster in one pass. */
 function* countPartitions({ topicsByName }: MetadataImage): Steps<Record<string, number>> {
   const counts = { partitions: 0, offline: 0, imbalanced: 0 };
   for (const { partitions } of topicsByName.values()) {
@@ -28,36 +28,40 @@ export function* controllerFamilies({ services, metadata }: NodeView): Steps<Fam
   const { partitions, offline, imbalanced } = yield* countPartitions(image);
   const brokers = [...image.brokers.values()];
   const fenced = brokers.filter((broker) => broker.fenced).length;
-  const own = (name: string, help: string, value: number) =>
+  const metric = (name: string, help: string, value: number) =>
     gauge(`kafka_controller_kafkacontroller_${name}`, help, value);
   return [
-    own("activecontrollercount", "1 on the active controller.", Number(controller.isActive)),
-    own("offlinepartitionscount", "Partitions without a leader.", offline),
-    own("globaltopiccount", "Topics of the cluster.", image.topicsByName.size),
-    own("globalpartitioncount", "Partitions of the cluster.", partitions),
-    own("activebrokercount", "Registered brokers that may serve.", brokers.length - fenced),
-    own("fencedbrokercount", "Registered brokers that may not serve.", fenced),
-    own(
+    metric(
+      "activecontrollercount",
+      "1 if this node is the active controller.",
+      Number(controller.isActive),
+    ),
+    metric("offlinepartitionscount", "Number of partitions without a leader.", offline),
+    metric("globaltopiccount", "Number of topics in the cluster.", image.topicsByName.size),
+    metric("globalpartitioncount", "Number of partitions in the cluster.", partitions),
+    metric("activebrokercount", "Number of unfenced brokers.", brokers.length - fenced),
+    metric("fencedbrokercount", "Number of fenced brokers.", fenced),
+    metric(
       "preferredreplicaimbalancecount",
-      "Partitions that another than their first replica leads.",
+      "Number of partitions whose leader is not the preferred replica.",
       imbalanced,
     ),
     counter(
       "kafka_controller_controllerstats_uncleanleaderelections_total",
-      "Elections of a leader that was not in sync, by this controller.",
+      "Unclean leader elections performed by this controller.",
       metadata.uncleanElections,
     ),
   ];
 }
 
-/** What kafka_exporter tells once for a cluster; here the active controller does. */
+/** The cluster-wide metrics of kafka_exporter. Only the active controller reports them. */
 export function brokerFamilies({ services: { image, controller } }: NodeView): Family[] {
   if (!controller.isActive) return [];
   const brokers = [...image.brokers.values()].filter(({ id }) => isActive(image, id));
   return [
-    gauge("kafka_brokers", "Brokers that serve.", brokers.length),
+    gauge("kafka_brokers", "Number of active brokers.", brokers.length),
     rows(
-      { name: "kafka_broker_info", type: "gauge", help: "A broker and its address." },
+      { name: "kafka_broker_info", type: "gauge", help: "ID and address of each active broker." },
       brokers,
       ({ id, endpoints: [endpoint] }) =>
         labels({ id, address: endpoint === undefined ? "" : `${endpoint.host}:${endpoint.port}` }),
@@ -68,57 +72,78 @@ export function brokerFamilies({ services: { image, controller } }: NodeView): F
 
 export function quorumFamilies({ services: { nodeId, raft }, metadata }: NodeView): Family[] {
   const { leaderId, epoch } = raft.leaderAndEpoch;
-  const leads = leaderId === nodeId;
-  const state = leads ? "leader" : leaderId === NO_LEADER ? "unattached" : "follower";
-  const pace = metadata.takePace();
-  const own = (name: string, help: string, value: number) =>
+  const isLeader = leaderId === nodeId;
+  const state = isLeader ? "leader" : leaderId === NO_LEADER ? "unattached" : "follower";
+  const rates = metadata.takePace();
+  const metric = (name: string, help: string, value: number) =>
     gauge(`kafka_server_raftmetrics_${name}`, help, value);
   return [
     rows(
       {
         name: "kafka_server_raftmetrics_current_state",
         type: "gauge",
-        help: "What this node is in the metadata quorum.",
+        help: "State of this node in the metadata quorum.",
       },
       [state],
       (each) => labels({ current_state: each }),
       () => 1,
     ),
-    own("current_leader", "Id of the leader; -1 where none is known.", leaderId),
-    own("current_vote", "Whom this node voted for; -1 for nobody.", leads ? nodeId : NO_LEADER),
-    own("current_epoch", "Epoch of the metadata quorum.", epoch),
-    own("high_watermark", "Up to where the metadata log is committed.", raft.highWatermark),
-    own("log_end_offset", "End of the metadata log.", raft.logEndOffset),
-    own("commit_latency_avg", "Milliseconds that a commit takes.", pace.commitLatencyMs),
-    own("append_records_rate", "Records a second that the leader appends.", pace.appendedPerSecond),
-    own("fetch_records_rate", "Records a second from the leader.", pace.fetchedPerSecond),
+    metric("current_leader", "ID of the quorum leader, or -1 if unknown.", leaderId),
+    metric(
+      "current_vote",
+      "ID of the node that this node voted for, or -1.",
+      isLeader ? nodeId : NO_LEADER,
+    ),
+    metric("current_epoch", "Current epoch of the metadata quorum.", epoch),
+    metric("high_watermark", "High watermark of the metadata log.", raft.highWatermark),
+    metric("log_end_offset", "Log end offset of the metadata log.", raft.logEndOffset),
+    metric(
+      "commit_latency_avg",
+      "Average metadata commit latency in milliseconds.",
+      rates.commitLatencyMs,
+    ),
+    metric(
+      "append_records_rate",
+      "Metadata records appended per second as the leader.",
+      rates.appendedPerSecond,
+    ),
+    metric(
+      "fetch_records_rate",
+      "Metadata records fetched per second from the leader.",
+      rates.fetchedPerSecond,
+    ),
   ];
 }
 
-/** Replicas that this node has, and those that it leads (`ReplicaManager` in Kafka). */
+/** The replicas that this node hosts or leads (`ReplicaManager` in Kafka). */
 export function* replicaFamilies({ services: { replicas }, metadata }: NodeView): Steps<Family[]> {
   const counts = yield* countLedPartitions(replicas);
   const { all, offline } = replicas.countReplicas();
-  const own = (name: string, help: string, value: number) =>
+  const metric = (name: string, help: string, value: number) =>
     gauge(`kafka_server_replicamanager_${name}`, help, value);
   const change = (name: string, help: string, value: number) =>
     counter(`kafka_server_replicamanager_${name}_total`, help, value);
   return [
-    own("partitioncount", "Partitions that this node has replicas of.", all),
-    own("leadercount", "Partitions that this node leads.", counts.led),
-    own("offlinereplicacount", "Replicas of this node that cannot be used.", offline),
-    own(
+    metric("partitioncount", "Number of partitions with a replica on this broker.", all),
+    metric("leadercount", "Number of partitions that this broker leads.", counts.led),
+    metric("offlinereplicacount", "Number of offline replicas on this broker.", offline),
+    metric(
       "underreplicatedpartitions",
-      "Partitions that this node leads and of which replicas are not in sync.",
+      "Number of under-replicated partitions that this broker leads.",
       counts.underReplicated,
     ),
-    own(
+    metric(
       "underminisrpartitioncount",
-      "Those with fewer replicas in sync than min.insync.replicas.",
+      "Number of partitions that this broker leads whose ISR is smaller than " +
+        "min.insync.replicas.",
       counts.underMinIsr,
     ),
-    own("atminisrpartitioncount", "Those with just as many.", counts.atMinIsr),
-    change("isrshrinks", "How often a replica fell out of sync.", metadata.shrinks),
-    change("isrexpands", "How often a replica came into sync.", metadata.expands),
+    metric(
+      "atminisrpartitioncount",
+      "Number of partitions that this broker leads whose ISR size equals min.insync.replicas.",
+      counts.atMinIsr,
+    ),
+    change("isrshrinks", "ISR shrinks of partitions that this broker leads.", metadata.shrinks),
+    change("isrexpands", "ISR expansions of partitions that this broker leads.", metadata.expands),
   ];
 }

@@ -1,14 +1,17 @@
-/** Connections, by listener, and what connects (`socket-server-metrics` in Kafka). */
+/** Connections by listener and by client software (`socket-server-metrics` in Kafka). */
 import { type Family, labels, rows } from "../../../metrics/family.ts";
 import type { Server } from "../../../broker/network/server.ts";
 import type { NodeView } from "../node_view.ts";
 
 const PREFIX = "kafka_server_socket_server_metrics_";
 
-/** Kafka tells them by thread as well; here there is one. */
+/** Kafka also labels these by network thread. Takhin has only one. */
 const NETWORK_PROCESSOR = 0;
 
-/** Clients choose what they call themselves: more kinds of software count as one. */
+/**
+ * Clients choose their software name, so the cardinality is capped. The rest are reported as
+ * "other".
+ */
 const SOFTWARE_MAX = 100;
 
 interface Software {
@@ -30,8 +33,8 @@ function softwareOf(server: Server): Software[] {
     const kind = kinds.get(key);
     if (kind !== undefined) kind.count++;
     else {
-      const own = { clientSoftwareName: name, clientSoftwareVersion: version };
-      kinds.set(key, { ...own, listener, count: 1 });
+      const metric = { clientSoftwareName: name, clientSoftwareVersion: version };
+      kinds.set(key, { ...metric, listener, count: 1 });
     }
   }
   return [...kinds.values()];
@@ -39,7 +42,7 @@ function softwareOf(server: Server): Software[] {
 
 export function connectionFamilies({ server }: NodeView): Family[] {
   const listeners = [...server.accepted];
-  const own = (
+  const metric = (
     type: "counter" | "gauge",
     name: string,
     help: string,
@@ -52,11 +55,15 @@ export function connectionFamilies({ server }: NodeView): Family[] {
       ([, counts]) => valueOf(counts),
     );
   return [
-    own("gauge", "connection_count", "Connections.", ({ opened, ended }) => opened - ended),
-    own("counter", "connection_creation_total", "Accepted connections.", ({ opened }) => opened),
-    own("counter", "connection_close_total", "Connections that have ended.", ({ ended }) => ended),
+    metric("gauge", "connection_count", "Connections.", ({ opened, ended }) => opened - ended),
+    metric("counter", "connection_creation_total", "Connections accepted.", ({ opened }) => opened),
+    metric("counter", "connection_close_total", "Connections closed.", ({ ended }) => ended),
     rows(
-      { name: `${PREFIX}connections_software`, type: "gauge", help: "Connections by software." },
+      {
+        name: `${PREFIX}connections_software`,
+        type: "gauge",
+        help: "Open connections by client software.",
+      },
       softwareOf(server),
       ({ count: _, ...software }) => labels({ ...software, networkProcessor: NETWORK_PROCESSOR }),
       ({ count }) => count,

@@ -1,4 +1,4 @@
-/** Consumer groups: how many there are, and how far they are (as kafka_exporter names it). */
+/** Consumer group counts and consumer lag, with the metric names of kafka_exporter. */
 import type { GroupShard } from "../../../coordinator/group/group_shard.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
 import { type Family, indexed, labels, rows, single } from "../../../metrics/family.ts";
@@ -8,7 +8,9 @@ import type { NodeView } from "../node_view.ts";
 import { remoteEnds } from "../remote_end_offsets.ts";
 import type { Selection } from "../selection.ts";
 
-/** States of groups, as Kafka counts them; those of the newer protocol count among all. */
+/**
+ * The classic group states that Kafka has metrics for. Other states count only toward the total.
+ */
 const STATES = ["PreparingRebalance", "CompletingRebalance", "Stable", "Dead", "Empty"];
 
 function* countOffsets({ offsets }: GroupShard): Steps<number> {
@@ -18,11 +20,11 @@ function* countOffsets({ offsets }: GroupShard): Steps<number> {
 
 interface ReadGroups {
   readonly lags: GroupLags;
-  /** How many partitions have committed offsets, whether they were read or not. */
+  /** The number of partitions with committed offsets, including those that were not read. */
   readonly partitionCount: number;
 }
 
-/** Null while a coordinator loads: half of the groups would be worse than none. */
+/** Returns null while a coordinator is loading, because partial results would be misleading. */
 async function readGroups(
   { services, brokers }: NodeView,
   { group, topic, showsNames }: Selection,
@@ -32,7 +34,7 @@ async function readGroups(
     const counts = await groups.readAll(countOffsets);
     const partitionCount = counts.reduce((sum, count) => sum + count, 0);
     const isDetail = group !== null || topic !== null;
-    // If there are more, there is no room for their families.
+    // With more partitions, the per-partition families would exceed the series limit anyway.
     const withPartitions = showsNames &&
       (isDetail || partitionCount <= config.number("takhin.metrics.series.max"));
     const logs = await pacer.run(logsByTopic(services));
@@ -57,17 +59,17 @@ const gauge = (name: string, help: string) =>
 function stateFamilies(states: readonly string[]): Family[] {
   const counts = new Map(STATES.map((state) => [state, 0]));
   for (const state of states) counts.set(state, (counts.get(state) ?? 0) + 1);
-  const own = (name: string, help: string, count: number) =>
+  const metric = (name: string, help: string, count: number) =>
     single("gauge", `kafka_coordinator_group_groupmetadatamanager_numgroups${name}`, help, count);
   return [
-    own("", "Groups that this node coordinates.", states.length),
+    metric("", "Number of groups that this node coordinates.", states.length),
     ...STATES.map((state) =>
-      own(state.toLowerCase(), `Those in state ${state}.`, counts.get(state)!)
+      metric(state.toLowerCase(), `Number of groups in state ${state}.`, counts.get(state)!)
     ),
   ];
 }
 
-/** Sums of groups, and what there is for each of their partitions. */
+/** Returns the per-group families and the per-partition families. */
 export async function groupFamilies(
   view: NodeView,
   selection: Selection,
@@ -77,7 +79,7 @@ export async function groupFamilies(
   const { lags: { groups, sums, partitions }, partitionCount } = read;
   if (!selection.showsNames) return { sums: stateFamilies(groups.states), partitions: [] };
   const isAll = selection.group === null && selection.topic === null;
-  const ofPartition = (i: number) =>
+  const partitionLabels = (i: number) =>
     labels({
       consumergroup: partitions.groups[i],
       topic: partitions.topics[i],
@@ -87,13 +89,13 @@ export async function groupFamilies(
     sums: [
       ...isAll ? stateFamilies(groups.states) : [],
       indexed(
-        gauge("members", "Members of a group."),
+        gauge("members", "Number of members in the group."),
         selection.topic === null ? groups.ids.length : 0,
         (i) => labels({ consumergroup: groups.ids[i] }),
         (i) => groups.members[i],
       ),
       indexed(
-        gauge("lag_sum", "Records of a topic that a group has yet to commit."),
+        gauge("lag_sum", "Consumer lag of the group on the topic, in records."),
         sums.lags.length,
         (i) => labels({ consumergroup: sums.groups[i], topic: sums.topics[i] }),
         // A partial sum would look like a group that has caught up.
@@ -113,15 +115,15 @@ export async function groupFamilies(
     ],
     partitions: [
       indexed(
-        gauge("lag", "Records of a partition that a group has yet to commit."),
+        gauge("lag", "Consumer lag of the group on the partition, in records."),
         partitionCount,
-        ofPartition,
+        partitionLabels,
         (i) => partitions.lags[i] === NO_LAG ? null : partitions.lags[i],
       ),
       indexed(
-        gauge("current_offset", "The offset that a group has committed."),
+        gauge("current_offset", "Committed offset of the group on the partition."),
         partitionCount,
-        ofPartition,
+        partitionLabels,
         (i) => partitions.offsets[i],
       ),
     ],

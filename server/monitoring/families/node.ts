@@ -1,4 +1,4 @@
-/** The node itself: its state, event loop, memory, disks and process. */
+/** Metrics of the node itself: its state, event loop, memory, disks and process. */
 import { isDiskFailure } from "../../../lib/fs/files.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
 import { processUse } from "../../../lib/os/process_usage.ts";
@@ -10,8 +10,8 @@ import { histogram } from "./durations.ts";
 
 const gauge = (name: string, help: string, value: number) => single("gauge", name, help, value);
 
-/** A family for a number that this system may not tell. */
-function told(name: string, help: string, value: number | null): Family[] {
+/** Returns no family if the operating system does not provide the value. */
+function optionalGauge(name: string, help: string, value: number | null): Family[] {
   return value === null ? [] : [gauge(name, help, value)];
 }
 
@@ -19,24 +19,33 @@ function processFamilies(): Family[] {
   const use = processUse();
   const disk = "kafka_server_kafkaserver_linux_disk_";
   return [
-    single("counter", "process_cpu_seconds_total", "Processor time.", use.cpuSeconds),
-    gauge("process_resident_memory_bytes", "Memory in use.", use.residentBytes),
-    ...told("process_virtual_memory_bytes", "Address space.", use.virtualBytes),
-    ...told("process_open_fds", "Open files and connections.", use.openFiles),
-    gauge("process_max_fds", "How many of them there may be.", use.openFilesMax),
-    gauge("process_start_time_seconds", "Start, in seconds since 1970.", use.startSeconds),
-    ...told(`${disk}read_bytes`, "Bytes read from disks.", use.diskReadBytes),
-    ...told(`${disk}write_bytes`, "Bytes written to disks.", use.diskWrittenBytes),
+    single(
+      "counter",
+      "process_cpu_seconds_total",
+      "Total user and system CPU time in seconds.",
+      use.cpuSeconds,
+    ),
+    gauge("process_resident_memory_bytes", "Resident memory size in bytes.", use.residentBytes),
+    ...optionalGauge(
+      "process_virtual_memory_bytes",
+      "Virtual memory size in bytes.",
+      use.virtualBytes,
+    ),
+    ...optionalGauge("process_open_fds", "Number of open file descriptors.", use.openFiles),
+    gauge("process_max_fds", "Maximum number of open file descriptors.", use.openFilesMax),
+    gauge("process_start_time_seconds", "Process start time in Unix seconds.", use.startSeconds),
+    ...optionalGauge(`${disk}read_bytes`, "Bytes read from disk.", use.diskReadBytes),
+    ...optionalGauge(`${disk}write_bytes`, "Bytes written to disk.", use.diskWrittenBytes),
   ];
 }
 
 function eventLoopFamilies({ eventLoop }: NodeView): Family[] {
   const idle = eventLoop.takeIdleShare();
-  const help = "Share of time, 0 to 1, in which the event loop has nothing to do.";
+  const help = "Fraction of time that the event loop is idle, from 0 to 1.";
   return [
     gauge("kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", help, idle),
     gauge("kafka_network_socketserver_networkprocessoravgidle_percent", help, idle),
-    histogram("takhin_event_loop_delay_seconds", "How much later than due a timer comes.", [
+    histogram("takhin_event_loop_delay_seconds", "Event loop delay, measured as timer latency.", [
       { labels: {}, durations: eventLoop.delays },
     ]),
   ];
@@ -50,7 +59,7 @@ function waitingFamilies({ services, server }: NodeView): Family[] {
       {
         name: "kafka_server_delayedoperationpurgatory_purgatorysize",
         type: "gauge",
-        help: "Requests that wait for something.",
+        help: "Number of delayed requests in the purgatory.",
       },
       [["Fetch", waitingFetches.size], ["Produce", counts.unacknowledged]] as const,
       ([delayedOperation]) => labels({ delayedOperation }),
@@ -58,22 +67,26 @@ function waitingFamilies({ services, server }: NodeView): Family[] {
     ),
     gauge(
       "kafka_network_requestchannel_requestqueuesize",
-      "Connections whose next request waits for the one before it.",
+      "Number of connections with a request queued behind another.",
       server.waitingRequests,
     ),
     gauge(
       "kafka_server_fetchsessioncache_numincrementalfetchsessions",
-      "Fetch sessions (KIP-227).",
+      "Number of incremental fetch sessions (KIP-227).",
       fetchSessions.size,
     ),
     single(
       "counter",
       "kafka_server_fetchsessioncache_incrementalfetchsessionevictions_total",
-      "Fetch sessions that had to make room for others.",
+      "Fetch sessions evicted from the cache.",
       fetchSessions.evictions,
     ),
     rows(
-      { name: "takhin_buffer_bytes", type: "gauge", help: "Memory for requests and answers." },
+      {
+        name: "takhin_buffer_bytes",
+        type: "gauge",
+        help: "Memory used by request and response buffers, in bytes.",
+      },
       [["requests", requests], ["answers", answers]] as const,
       ([pool]) => labels({ pool }),
       ([, bytes]) => bytes,
@@ -81,13 +94,13 @@ function waitingFamilies({ services, server }: NodeView): Family[] {
   ];
 }
 
-/** Room on the disk of a log directory; null where the disk does not tell. */
+/** Returns the disk space of a log directory, or null if it is offline or the query fails. */
 function spaceOf({ path, isOffline }: LogDirectory, view: NodeView) {
   if (isOffline) return null;
   try {
     return view.files.space(path);
   } catch (error) {
-    if (isDiskFailure(error)) return null; // Whoever writes there next finds out.
+    if (isDiskFailure(error)) return null; // The next write will detect the failure.
     throw error;
   }
 }
@@ -106,7 +119,7 @@ function* directoryFamilies(view: NodeView): Steps<Family[]> {
     space: spaceOf(each, view),
     each,
   }));
-  const own = (
+  const metric = (
     name: string,
     help: string,
     valueOf: (row: typeof directories[number]) => number | null,
@@ -114,21 +127,29 @@ function* directoryFamilies(view: NodeView): Steps<Family[]> {
   return [
     gauge(
       "kafka_log_logmanager_offlinelogdirectorycount",
-      "Log directories whose disks have failed.",
+      "Number of offline log directories.",
       logs.directories.filter(({ isOffline }) => isOffline).length,
     ),
-    own("kafka_log_logmanager_logdirectoryoffline", "1 if the directory has failed.", (row) => {
-      return Number(row.each.isOffline);
-    }),
-    own("takhin_log_directory_free_bytes", "What may still be written to the disk.", (row) => {
-      return row.space?.usableBytes ?? null;
-    }),
-    own("takhin_log_directory_size_bytes", "Size of the directory's disk.", (row) => {
+    metric(
+      "kafka_log_logmanager_logdirectoryoffline",
+      "1 if the log directory is offline.",
+      (row) => {
+        return Number(row.each.isOffline);
+      },
+    ),
+    metric(
+      "takhin_log_directory_free_bytes",
+      "Usable space on the log directory's disk.",
+      (row) => {
+        return row.space?.usableBytes ?? null;
+      },
+    ),
+    metric("takhin_log_directory_size_bytes", "Total size of the log directory's disk.", (row) => {
       return row.space?.totalBytes ?? null;
     }),
-    own(
+    metric(
       "kafka_log_logcleanermanager_uncleanable_partitions_count",
-      "Logs that are not compacted any more, since that has failed.",
+      "Number of partitions that are no longer compacted because compaction failed.",
       ({ each }) => uncleanable.get(each.id) ?? 0,
     ),
   ];
@@ -139,11 +160,11 @@ export function* nodeFamilies(view: NodeView): Steps<Family[]> {
   return [
     gauge(
       "kafka_server_kafkaserver_brokerstate",
-      "1 starts, 2 recovers logs, 3 serves, 6 stops.",
+      "Broker state: 1 starting, 2 recovering, 3 running, 6 shutting down.",
       view.state.number,
     ),
     rows(
-      { name: "takhin_build_info", type: "gauge", help: "The version of Takhin." },
+      { name: "takhin_build_info", type: "gauge", help: "Takhin version." },
       [VERSION],
       (version) => labels({ version }),
       () => 1,

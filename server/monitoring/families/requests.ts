@@ -33,15 +33,16 @@ export function requestFamilies({ services: { counts } }: NodeView): Family[] {
     );
   return [
     counter("requests_total", "Requests.", requests),
-    counter("errors_total", "Error codes in answers, NONE among them.", errors),
+    counter("errors_total", "Error codes in responses, including NONE.", errors),
     summary(
       `${PREFIX}totaltimems`,
-      "Milliseconds from when a request was there until its answer was sent, lately.",
+      "Recent request latency in milliseconds, from receiving the request to sending the " +
+        "response.",
       measured,
     ),
     histogram(
       "takhin_request_duration_seconds",
-      "Time from when a request was there until its answer was sent.",
+      "Request latency, from receiving the request to sending the response.",
       measured,
     ),
   ];

@@ -1,10 +1,10 @@
-/** Logins, by listener, and how long certificates are good for. */
+/** Metrics of auditing, authentication and certificate expiry. */
 import { type Family, labels, rows } from "../../../metrics/family.ts";
 import type { NodeView } from "../node_view.ts";
 
 const PREFIX = "kafka_server_socket_server_metrics_";
 
-/** Kafka tells them by thread as well; here there is one. */
+/** Kafka also labels these by network thread. Takhin has only one. */
 const NETWORK_PROCESSOR = 0;
 
 export function securityFamilies({ security, services: { clock } }: NodeView): Family[] {
@@ -43,12 +43,12 @@ export function securityFamilies({ security, services: { clock } }: NodeView): F
       (total) => total,
     ),
     counter("successful", "Logins.", "succeeded"),
-    counter("failed", "Logins that were refused.", "failed"),
+    counter("failed", "Failed authentications.", "failed"),
     rows(
       {
         name: "takhin_certificate_remaining_seconds",
         type: "gauge",
-        help: "How long the certificate of a listener is good for.",
+        help: "Time until the listener's certificate expires.",
       },
       security.certificateEnds(),
       ([listener]) => labels({ listener }),

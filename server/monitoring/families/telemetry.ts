@@ -1,8 +1,11 @@
-/** What clients push about themselves, by their software alone: there may be thousands of them. */
+/**
+ * Client telemetry (KIP-714), aggregated by client software because there may be thousands of
+ * clients.
+ */
 import { type Family, labels, rows } from "../../../metrics/family.ts";
 import type { NodeView } from "../node_view.ts";
 
-/** Clients choose what they call themselves. */
+/** Clients choose their software name, so the cardinality is capped. */
 const SOFTWARE_MAX = 20;
 
 interface Sum {
@@ -35,7 +38,11 @@ export function telemetryFamilies({ services: { telemetry } }: NodeView): Family
       valueOf,
     );
   return [
-    own("values", "Sum of what clients push about themselves (KIP-714).", ({ sum }) => sum),
-    own("pushing", "How many clients push that.", ({ count }) => count),
+    own(
+      "values",
+      "Sum of the values that clients push for the metric (KIP-714).",
+      ({ sum }) => sum,
+    ),
+    own("pushing", "Number of clients that push the metric.", ({ count }) => count),
   ];
 }

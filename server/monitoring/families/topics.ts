@@ -1,4 +1,4 @@
-/** What goes through topics (`BrokerTopicMetrics` in Kafka), and how many partitions they have. */
+/** Topic throughput (`BrokerTopicMetrics` in Kafka) and partition counts. */
 import type { TopicImage } from "../../../cluster/image/metadata_image.ts";
 import { NO_LEADER } from "../../../cluster/image/metadata_image.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
@@ -9,22 +9,22 @@ import type { Selection } from "../selection.ts";
 
 const PREFIX = "kafka_server_brokertopicmetrics_";
 
-/** Each has a series for each topic, and one without a topic for all of them. */
+/** Each has one series per topic, and an unlabeled series for the total. */
 const COUNTERS: readonly (readonly [kind: TrafficKind, name: string, help: string])[] = [
-  ["records", "messagesin", "Records that were appended."],
-  ["bytesIn", "bytesin", "Bytes of the batches that were appended."],
-  ["bytesOut", "bytesout", "Bytes of records that consumers were sent."],
-  ["bytesRejected", "bytesrejected", "Bytes of batches that were too large."],
-  ["produced", "totalproducerequests", "Partitions of Produce requests."],
-  ["fetched", "totalfetchrequests", "Partitions of Fetch requests."],
+  ["records", "messagesin", "Records appended."],
+  ["bytesIn", "bytesin", "Bytes of record batches appended."],
+  ["bytesOut", "bytesout", "Bytes of records sent to consumers."],
+  ["bytesRejected", "bytesrejected", "Bytes of record batches rejected as too large."],
+  ["produced", "totalproducerequests", "Produce requests, counted per partition."],
+  ["fetched", "totalfetchrequests", "Fetch requests, counted per partition."],
   ["produceFailed", "failedproducerequests", "Appends that failed unexpectedly."],
   ["fetchFailed", "failedfetchrequests", "Reads that failed unexpectedly."],
 ];
 
-/** Kafka knows these for all topics together only. */
+/** Kafka reports only totals for these. */
 const TOTALS: readonly (readonly [kind: TrafficKind, name: string, help: string])[] = [
-  ["replicationBytesIn", "replicationbytesin", "Bytes of records that came from leaders."],
-  ["replicationBytesOut", "replicationbytesout", "Bytes of records that followers were sent."],
+  ["replicationBytesIn", "replicationbytesin", "Bytes of records fetched from leaders."],
+  ["replicationBytesOut", "replicationbytesout", "Bytes of records sent to followers."],
 ];
 
 interface Row {
@@ -38,8 +38,8 @@ export function* trafficFamilies(
 ): Steps<Family[]> {
   const all: Row[] = only === null ? [{ labels: "", traffic: topics.total }] : [];
   for (const [topic, traffic] of showsNames ? topics.all : []) {
-    const isWanted = only === null || topic === only;
-    if (isWanted && traffic.hasAny) all.push({ labels: labels({ topic }), traffic });
+    const isSelected = only === null || topic === only;
+    if (isSelected && traffic.hasAny) all.push({ labels: labels({ topic }), traffic });
     yield;
   }
   const families = COUNTERS.map(([kind, name, help]) => {
@@ -50,19 +50,22 @@ export function* trafficFamilies(
   const totals = TOTALS.map(([kind, name, help]) =>
     single("counter", `${PREFIX}${name}_total`, help, topics.total.value(kind))
   );
-  const conversions = ["produce", "fetch"].map((way) =>
+  const conversions = ["produce", "fetch"].map((direction) =>
     single(
       "counter",
-      `${PREFIX}${way}messageconversions_total`,
-      "Batches that were converted to another format; there is only one.",
+      `${PREFIX}${direction}messageconversions_total`,
+      "Record format conversions. Always 0, because only one format is supported.",
       0,
     )
   );
   return [...families, ...totals, ...conversions];
 }
 
-/** Of all nodes, one tells about a topic as a whole: that which leads its first partition with a leader. */
-function isToldBy(nodeId: number, { partitions }: TopicImage): boolean {
+/**
+ * Exactly one node reports topic-level metrics: the leader of the topic's first partition that has
+ * one.
+ */
+function isReportedBy(nodeId: number, { partitions }: TopicImage): boolean {
   return partitions.find(({ leader }) => leader !== NO_LEADER)?.leader === nodeId;
 }
 
@@ -70,17 +73,22 @@ export function* topicFamilies(
   { services: { image, nodeId } }: NodeView,
   { topic: only }: Selection,
 ): Steps<Family[]> {
-  const told: TopicImage[] = [];
+  const reported: TopicImage[] = [];
   for (const topic of image.topicsByName.values()) {
-    if ((only === null || topic.name === only) && isToldBy(nodeId, topic)) told.push(topic);
+    if ((only === null || topic.name === only) && isReportedBy(nodeId, topic)) reported.push(topic);
     yield;
   }
   const named = {
     name: "kafka_topic_partitions",
     type: "gauge",
-    help: "Number of partitions of a topic.",
+    help: "Number of partitions in the topic.",
   } as const;
   return [
-    rows(named, told, ({ name }) => labels({ topic: name }), ({ partitions }) => partitions.length),
+    rows(
+      named,
+      reported,
+      ({ name }) => labels({ topic: name }),
+      ({ partitions }) => partitions.length,
+    ),
   ];
 }
