@@ -1,26 +1,33 @@
-/** Giving a file a second name, or copying it where its file system cannot. */
+/** Hard-links files, or copies them if the file system cannot link. */
 import { errorCodeOf, type FileSystem } from "../../lib/fs/files.ts";
 
-/** How much is copied at once, in bytes. */
+/** The size of the copy buffer. */
 const COPY_BYTES = 1024 * 1024;
 
-/** What a file system says that has no links, or none to there. */
-const LINK_REFUSED = new Set(["EXDEV", "EPERM", "EMLINK", "ENOSYS", "ENOTSUP", "EOPNOTSUPP"]);
+/** Error codes for hard links that are unsupported, or not possible between the two paths. */
+const LINK_UNSUPPORTED_CODES = new Set([
+  "EXDEV",
+  "EPERM",
+  "EMLINK",
+  "ENOSYS",
+  "ENOTSUP",
+  "EOPNOTSUPP",
+]);
 
-/** Gives a file a second name. Returns false where the file systems do not allow it. */
+/** Creates a hard link. Returns false if the file systems do not allow it. */
 export function tryLink(files: FileSystem, from: string, to: string): boolean {
   try {
     files.link(from, to);
     return true;
   } catch (error) {
-    if (LINK_REFUSED.has(errorCodeOf(error))) return false;
+    if (LINK_UNSUPPORTED_CODES.has(errorCodeOf(error))) return false;
     throw error;
   }
 }
 
 /**
- * Copies the bytes of a file from `start` up to `end`, to the same place of another, which is made
- * where it is not there. Returns up to where the other has them now: the file may be shorter.
+ * Copies the bytes in `[start, end)` to the same position in another file, creating it if
+ * necessary. Returns the position reached, which is below `end` if the source is shorter.
  */
 export function copyBytes(
   files: FileSystem,
@@ -50,7 +57,7 @@ export function copyBytes(
   }
 }
 
-/** Forces a file to the device. */
+/** Fsyncs a file. */
 export function syncFile(files: FileSystem, path: string): void {
   const file = files.openExisting(path);
   try {

@@ -1,10 +1,11 @@
 /**
- * Taking a snapshot of topics: all their partitions at one moment, also while a broker writes to
- * them, compacts them, and deletes what is old.
+ * Creates a point-in-time snapshot of all partitions of some topics, even while a broker appends,
+ * compacts and enforces retention.
  *
- * First all files are held fast, then the broker is asked in one request up to where each partition
- * is committed, which it answers in one turn. What is held is cut there. Where something came in
- * between, the next round asks again; what is held already stays.
+ * All files are pinned first. A single request then fetches every partition's committed offset,
+ * which the broker computes in one event loop iteration, and the pinned files are trimmed to those
+ * offsets. If a concurrent change interferes, the next round retries and reuses the files that are
+ * already pinned.
  */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { CorruptBatchError } from "../../protocol/records/batch.ts";
@@ -12,15 +13,15 @@ import { type CutFiles, cutPartition, DamagedPartitionError } from "./trim_parti
 import { type SnapshotManifest, type SnapshotTopic, writeManifest } from "./manifest.ts";
 import { ChangedMeanwhileError, PinnedPartition } from "./pinned_partition.ts";
 
-/** How often a common end of all partitions is asked for until what is held reaches it. */
+/** Maximum number of attempts to get end offsets that the pinned files cover. */
 const ROUNDS_MAX = 20;
 
-/** A topic of which a snapshot is to be taken. */
+/** A topic to include in the snapshot. */
 export interface SourceTopic {
   readonly name: string;
   readonly id: string;
   readonly configs: Readonly<Record<string, string>>;
-  /** The epoch of each partition's leader, by partition. */
+  /** The leader epoch of each partition, indexed by partition. */
   readonly leaderEpochs: readonly number[];
 }
 
@@ -28,21 +29,21 @@ export interface SourceTopic {
 export type PartitionOffsets = ReadonlyMap<string, number>;
 
 /**
- * Who knows the topics: a broker that serves them, or the folder of one that was stopped. Each of
- * these throws `ChangedMeanwhileError` where it is worth asking again.
+ * Provides topic metadata and offsets, from a running broker or a stopped broker's data directory.
+ * Each method throws `ConcurrentChangeError` if it should be retried.
  */
 export interface SnapshotSource {
-  /** The chosen topics as they are now. */
+  /** Returns the current metadata of the selected topics. */
   topics(): Promise<readonly SourceTopic[]>;
-  /** Where the partitions of these topics begin. */
+  /** Returns the log start offsets. */
   startOffsets(topics: readonly SourceTopic[]): Promise<PartitionOffsets>;
-  /** Up to where they are committed, transactions included, all at one moment. */
+  /** Returns the last stable offsets, all from the same instant. */
   endOffsets(topics: readonly SourceTopic[]): Promise<PartitionOffsets>;
-  /** A producer id that is larger than all that were handed out until now. */
+  /** Returns a producer ID above all that have been assigned so far. */
   nextProducerId(): Promise<number>;
 }
 
-/** A snapshot cannot be taken; the message says why, and what may help. */
+/** The snapshot cannot be created. The message gives the cause and a possible fix. */
 export class SnapshotError extends Error {
   override name = "SnapshotError";
 }
@@ -51,11 +52,11 @@ export interface CreateOptions {
   readonly files: FileSystem;
   readonly source: SnapshotSource;
   readonly logDirs: readonly string[];
-  /** Where the snapshot goes: a folder that is empty, or not there yet. */
+  /** The destination directory, which must be empty or not exist. */
   readonly folder: string;
   readonly about: Omit<SnapshotManifest, "topics" | "nextProducerId">;
   readonly pause: () => Promise<void>;
-  /** Told what is done next, in words. */
+  /** Called with a description of each step before it starts. */
   readonly onStep: (step: string) => void;
 }
 
@@ -66,47 +67,49 @@ export interface CreatedSnapshot {
 }
 
 /**
- * Takes a snapshot. Throws `SnapshotError` where the folder cannot be used or the partitions do not
- * come to rest, `DamagedPartitionError` for a log that is damaged, what the source throws besides, and
- * the errors of the file system. What was made of the snapshot until then is removed.
+ * Creates a snapshot. Throws `SnapshotError` if the directory is unusable or the partitions keep
+ * changing, and `CorruptPartitionError` if a log is corrupt. Errors of the source and the file
+ * system are propagated. On any error, the partial snapshot is removed.
  */
 export async function createSnapshot(options: CreateOptions): Promise<CreatedSnapshot> {
-  const { files, folder, logDirs, source, about } = options;
-  requireUsable(files, folder, logDirs);
-  files.makeDirectory(folder);
+  const { files, folder: directory, logDirs, source, about } = options;
+  requireUsable(files, directory, logDirs);
+  files.makeDirectory(directory);
   try {
-    const created = await new Creation(options).run();
-    // Asked for after the cut, which no batch of a later producer is below.
+    const created = await new SnapshotCreator(options).run();
+    // Fetched after the end offsets, so it is above every producer ID in the snapshot.
     const nextProducerId = await source.nextProducerId();
-    writeManifest(files, folder, { ...about, nextProducerId, topics: created.topics });
+    writeManifest(files, directory, { ...about, nextProducerId, topics: created.topics });
     return created;
   } catch (error) {
-    for (const { name } of files.list(folder)) files.remove(joinPath(folder, name));
+    for (const { name } of files.list(directory)) files.remove(joinPath(directory, name));
     throw error;
   }
 }
 
-function requireUsable(files: FileSystem, folder: string, logDirs: readonly string[]): void {
-  const path = `${files.absolutePath(folder)}/`;
-  const within = logDirs.find((logDir) => path.startsWith(`${files.absolutePath(logDir)}/`));
-  if (within !== undefined) {
+function requireUsable(files: FileSystem, directory: string, logDirs: readonly string[]): void {
+  const path = `${files.absolutePath(directory)}/`;
+  const parent = logDirs.find((logDir) => path.startsWith(`${files.absolutePath(logDir)}/`));
+  if (parent !== undefined) {
     throw new SnapshotError(
-      `${folder} lies in ${within}, where only logs may; name another folder`,
+      `${directory} is inside the log directory ${parent}; choose a directory outside it`,
     );
   }
-  if (files.exists(folder) && files.list(folder).length > 0) {
-    throw new SnapshotError(`${folder} is not empty; name a folder for this snapshot alone`);
+  if (files.exists(directory) && files.list(directory).length > 0) {
+    throw new SnapshotError(
+      `${directory} is not empty; choose an empty or new directory for the snapshot`,
+    );
   }
 }
 
-interface Cut {
+interface SnapshotPoint {
   readonly topics: readonly SourceTopic[];
   readonly starts: PartitionOffsets;
   readonly ends: PartitionOffsets;
 }
 
-class Creation {
-  /** By `TOPIC-N` and topic id. */
+class SnapshotCreator {
+  /** Keyed by `TOPIC-N` and topic ID. */
   private readonly pinned = new Map<string, PinnedPartition>();
 
   constructor(private readonly options: CreateOptions) {}
@@ -115,69 +118,69 @@ class Creation {
     const { topics, starts, ends } = await this.findCut();
     let linkedBytes = 0;
     let copiedBytes = 0;
-    const taken = topics.map((topic): SnapshotTopic => ({
+    const snapshotTopics = topics.map((topic): SnapshotTopic => ({
       name: topic.name,
       id: topic.id,
       configs: topic.configs,
       partitions: topic.leaderEpochs.map((leaderEpoch, partition) => {
         const name = `${topic.name}-${partition}`;
-        // Records may have been deleted up to beyond the last stable offset.
+        // The log start offset may be above the last stable offset.
         const startOffset = starts.get(name)!;
         const endOffset = Math.max(startOffset, ends.get(name)!);
-        const cut = this.cut(topic, partition, startOffset, endOffset);
-        linkedBytes += cut.linkedBytes;
-        copiedBytes += cut.copiedBytes;
-        const { records, files } = cut;
+        const trimmed = this.cut(topic, partition, startOffset, endOffset);
+        linkedBytes += trimmed.linkedBytes;
+        copiedBytes += trimmed.copiedBytes;
+        const { records, files } = trimmed;
         return { partition, leaderEpoch, startOffset, endOffset, records, files };
       }),
     }));
-    return { topics: taken, linkedBytes, copiedBytes };
+    return { topics: snapshotTopics, linkedBytes, copiedBytes };
   }
 
   private cut(topic: SourceTopic, partition: number, start: number, end: number): CutFiles {
     const { files, onStep } = this.options;
     const pinned = this.partition(topic, partition);
     onStep(`checking ${pinned.name}`);
-    return naming(pinned, () => cutPartition(files, pinned, start, end));
+    return withPartitionName(pinned, () => cutPartition(files, pinned, start, end));
   }
 
-  private async findCut(): Promise<Cut> {
+  private async findCut(): Promise<SnapshotPoint> {
     for (let round = 1;; round++) {
       try {
         return await this.tryCut();
       } catch (error) {
         if (!(error instanceof ChangedMeanwhileError)) throw error;
         if (round === ROUNDS_MAX) {
-          const why = `${error.message}; that was the last of ${ROUNDS_MAX} attempts`;
-          throw new SnapshotError(`No moment is found for the snapshot: ${why}`);
+          const reason = `${error.message} (gave up after ${ROUNDS_MAX} attempts)`;
+          throw new SnapshotError(`Cannot create a consistent snapshot: ${reason}`);
         }
       }
       await this.options.pause();
     }
   }
 
-  private async tryCut(): Promise<Cut> {
+  private async tryCut(): Promise<SnapshotPoint> {
     const { source, onStep } = this.options;
     const before = await source.topics();
     this.keepOnly(before);
     for (const [topic, partition] of partitionsOf(before)) {
-      onStep(`taking ${topic.name}-${partition}`);
+      onStep(`pinning ${topic.name}-${partition}`);
       await this.partition(topic, partition).pin();
     }
-    onStep("asking for the ends of all partitions");
+    onStep("fetching the end offsets of all partitions");
     const starts = await source.startOffsets(before);
     const ends = await source.endOffsets(before);
     const topics = await source.topics();
     requireSame(before, topics);
     for (const [topic, partition] of partitionsOf(topics)) {
       const pinned = this.partition(topic, partition);
-      if (naming(pinned, () => pinned.reaches(ends.get(pinned.name)!))) continue;
-      throw new ChangedMeanwhileError(`${pinned.name} is written, rolled and compacted too fast`);
+      if (withPartitionName(pinned, () => pinned.reaches(ends.get(pinned.name)!))) continue;
+      throw new ChangedMeanwhileError(`${pinned.name} is being rolled and compacted too quickly`);
     }
     return { topics, starts, ends };
   }
 
-  /** Gives up what is held of partitions that are not there any more, or are others now. */
+  /** Unpins partitions that were deleted or re-created. */
   private keepOnly(topics: readonly SourceTopic[]): void {
     const keys = new Set(partitionsOf(topics).map(([topic, i]) => keyOf(topic, i)));
     for (const [key, partition] of this.pinned) {
@@ -191,30 +194,30 @@ class Creation {
     const key = keyOf(topic, partition);
     const known = this.pinned.get(key);
     if (known !== undefined) return known;
-    const { files, logDirs, pause } = this.options;
-    const folder = joinPath(this.options.folder, `${topic.name}-${partition}`);
-    files.makeDirectory(folder);
+    const { files, logDirs, pause: backoff } = this.options;
+    const directory = joinPath(this.options.folder, `${topic.name}-${partition}`);
+    files.makeDirectory(directory);
     const at = { topic: topic.name, partition };
     const pinned = new PinnedPartition({
       files,
       logDirs,
       partition: at,
       topicId: topic.id,
-      folder,
-      pause,
+      folder: directory,
+      pause: backoff,
     });
     this.pinned.set(key, pinned);
     return pinned;
   }
 }
 
-/** Has damage say which partition has it. */
-function naming<T>(partition: PinnedPartition, run: () => T): T {
+/** Adds the partition name to a corruption error. */
+function withPartitionName<T>(partition: PinnedPartition, run: () => T): T {
   try {
     return run();
   } catch (error) {
     if (!(error instanceof CorruptBatchError)) throw error;
-    throw new DamagedPartitionError(`${partition.name} is damaged: ${error.message}`);
+    throw new DamagedPartitionError(`${partition.name} is corrupt: ${error.message}`);
   }
 }
 
@@ -233,5 +236,5 @@ function requireSame(before: readonly SourceTopic[], after: readonly SourceTopic
   const keys = (topics: readonly SourceTopic[]) =>
     topics.map(({ name, id, leaderEpochs }) => `${name} ${id} ${leaderEpochs.length}`).sort();
   if (keys(before).join() === keys(after).join()) return;
-  throw new ChangedMeanwhileError("topics were made, altered or deleted meanwhile");
+  throw new ChangedMeanwhileError("topics were created, altered or deleted during the snapshot");
 }

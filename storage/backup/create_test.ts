@@ -14,307 +14,323 @@ import { DamagedPartitionError } from "./trim_partition.ts";
 import { readManifest } from "./manifest.ts";
 import { linkedAndCopied, Living, logName } from "../testing/living_log.ts";
 
-linkedAndCopied("it has all records below the cut, and none beyond it", async (prepare) => {
-  const living = new Living();
-  living.compacted.segment("a=1 b=1", "a=2").segment("c=1", "d=1");
-  living.source.afterEnd = () => living.compacted.append(keyedBatch(["e=1"], living.compacted.now));
-  prepare(living);
-  const { partition, texts } = await living.take();
+linkedAndCopied("contains all records below the end offset, and no later ones", async (prepare) => {
+  const live = new Living();
+  live.compacted.segment("a=1 b=1", "a=2").segment("c=1", "d=1");
+  live.source.afterEnd = () => live.compacted.append(keyedBatch(["e=1"], live.compacted.now));
+  prepare(live);
+  const { partition, texts } = await live.take();
   assertEquals(texts, ["0 a=1", "1 b=1", "2 a=2", "3 c=1", "4 d=1"]);
   const { startOffset, endOffset, records } = partition;
   assertEquals([startOffset, endOffset, records], [0, 5, 5]);
-  assertEquals(living.source.rounds, 1);
+  assertEquals(live.source.rounds, 1);
 });
 
-Deno.test("snapshot: closed segments are shared with the log, the last one is not", async () => {
-  const living = new Living();
-  living.compacted.segment("a=1").segment("b=1").segment("c=1");
-  const { names, linkedBytes, copiedBytes } = await living.take();
+Deno.test("snapshot: closed segments are hard-linked, and the last one is copied", async () => {
+  const live = new Living();
+  live.compacted.segment("a=1").segment("b=1").segment("c=1");
+  const { names, linkedBytes, copiedBytes } = await live.take();
   assertEquals(names, [0, 1, 2].map(logName));
-  assertEquals(names.map((name) => living.isShared(name)), [true, true, false]);
+  assertEquals(names.map((name) => live.isShared(name)), [true, true, false]);
   assertEquals(linkedBytes, 2 * copiedBytes);
 });
 
-linkedAndCopied("what is told of topic and partition is kept", async (prepare) => {
-  const living = new Living();
-  living.compacted.segment("a=1");
-  living.source.configs = { "cleanup.policy": "compact" };
-  living.source.leaderEpoch = 4;
-  prepare(living);
-  const { topic, partition } = await living.take();
+linkedAndCopied("topic and partition metadata is preserved", async (prepare) => {
+  const live = new Living();
+  live.compacted.segment("a=1");
+  live.source.configs = { "cleanup.policy": "compact" };
+  live.source.leaderEpoch = 4;
+  prepare(live);
+  const { topic, partition } = await live.take();
   assertEquals([topic.name, topic.id], ["topic", TEST_TOPIC_ID]);
   assertEquals(topic.configs, { "cleanup.policy": "compact" });
   assertEquals(partition.leaderEpoch, 4);
-  assertEquals(readManifest(living.files, SNAPSHOT_FOLDER).nextProducerId, 7);
+  assertEquals(readManifest(live.files, SNAPSHOT_FOLDER).nextProducerId, 7);
 });
 
-linkedAndCopied("segments rolled before the ends are known are taken as well", async (prepare) => {
-  const living = new Living();
-  living.compacted.segment("a=1").segment("b=1");
-  living.source.beforeEnd = () => living.compacted.segment("c=1").segment("d=1");
-  prepare(living);
-  const { texts } = await living.take();
+linkedAndCopied("includes segments rolled before the end offsets are fetched", async (prepare) => {
+  const live = new Living();
+  live.compacted.segment("a=1").segment("b=1");
+  live.source.beforeEnd = () => live.compacted.segment("c=1").segment("d=1");
+  prepare(live);
+  const { texts } = await live.take();
   assertEquals(texts, ["0 a=1", "1 b=1", "2 c=1", "3 d=1"]);
-  assertEquals(living.source.rounds, 1);
+  assertEquals(live.source.rounds, 1);
 });
 
-linkedAndCopied("a cut within a segment that is closed meanwhile is one", async (prepare) => {
-  const living = new Living();
-  living.compacted.segment("a=1").segment("b=1", "c=1");
-  living.source.afterEnd = () => {
-    living.compacted.append(keyedBatch(["d=1"], living.compacted.now));
-    living.compacted.segment("e=1").segment("f=1");
-  };
-  prepare(living);
-  const { texts, partition } = await living.take();
+linkedAndCopied(
+  "a segment that is closed after the end offset is still trimmed",
+  async (prepare) => {
+    const live = new Living();
+    live.compacted.segment("a=1").segment("b=1", "c=1");
+    live.source.afterEnd = () => {
+      live.compacted.append(keyedBatch(["d=1"], live.compacted.now));
+      live.compacted.segment("e=1").segment("f=1");
+    };
+    prepare(live);
+    const { texts, partition } = await live.take();
+    assertEquals(texts, ["0 a=1", "1 b=1", "2 c=1"]);
+    assertEquals(partition.endOffset, 3);
+  },
+);
+
+linkedAndCopied("keeps segments that are deleted after they are pinned", async (prepare) => {
+  const live = new Living();
+  live.compacted.segment("a=1").segment("b=1").segment("c=1");
+  live.source.afterEnd = () => live.log.raiseLogStart(2);
+  prepare(live);
+  const { texts } = await live.take();
   assertEquals(texts, ["0 a=1", "1 b=1", "2 c=1"]);
-  assertEquals(partition.endOffset, 3);
 });
 
-linkedAndCopied("segments that are deleted once they are held stay in it", async (prepare) => {
-  const living = new Living();
-  living.compacted.segment("a=1").segment("b=1").segment("c=1");
-  living.source.afterEnd = () => living.log.raiseLogStart(2);
-  prepare(living);
-  const { texts } = await living.take();
-  assertEquals(texts, ["0 a=1", "1 b=1", "2 c=1"]);
-});
-
-linkedAndCopied("segments before the log's start are left out", async (prepare) => {
-  const living = new Living();
-  living.compacted.segment("a=1").segment("b=1", "c=1").segment("d=1");
-  living.source.beforeStart = () => living.log.raiseLogStart(2);
-  prepare(living);
-  const { texts, names, partition } = await living.take();
+linkedAndCopied("omits segments below the log start offset", async (prepare) => {
+  const live = new Living();
+  live.compacted.segment("a=1").segment("b=1", "c=1").segment("d=1");
+  live.source.beforeStart = () => live.log.raiseLogStart(2);
+  prepare(live);
+  const { texts, names, partition } = await live.take();
   assertEquals(texts, ["2 c=1", "3 d=1"]);
   assertEquals(names, [1, 3].map(logName));
   assertEquals([partition.startOffset, partition.endOffset], [2, 4]);
 });
 
 for (const operation of ["link", "open"] as const) {
-  Deno.test(`snapshot: a segment deleted between look and ${operation} is no matter`, async () => {
-    const living = new Living();
-    living.compacted.segment("a=1").segment("b=1").segment("c=1");
+  Deno.test(`snapshot: tolerates a segment that is deleted between listing and ${operation}`, async () => {
+    const live = new Living();
+    live.compacted.segment("a=1").segment("b=1").segment("c=1");
     let done = false;
-    living.files.failure = (asked, path) => {
+    live.files.failure = (asked, path) => {
       if (asked === "link" && operation === "open") return new FileSystemError("EXDEV", path);
       const isFirst = asked === operation && path === `${TEST_DIRECTORY}/${logName(0)}`;
       if (isFirst && !done) {
         done = true;
-        living.log.raiseLogStart(1);
+        live.log.raiseLogStart(1);
       }
       return null;
     };
-    const { texts } = await living.take();
+    const { texts } = await live.take();
     assert(done);
     assertEquals(texts, ["1 b=1", "2 c=1"]);
   });
 }
 
 linkedAndCopied(
-  "compaction takes no record for the sake of one beyond the cut",
+  "keeps records that compaction supersedes with records beyond the end offset",
   async (prepare) => {
-    const living = new Living();
-    living.compacted.segment("a=1").segment("b=1").segment("c=1");
-    living.source.afterEnd = () => {
-      living.compacted.segment("a=2").segment("b=2 c=2").segment("d=1");
-      living.compacted.clean();
-      assertEquals(living.compacted.texts, ["3 a=2", "4 b=2", "5 c=2", "6 d=1"]);
+    const live = new Living();
+    live.compacted.segment("a=1").segment("b=1").segment("c=1");
+    live.source.afterEnd = () => {
+      live.compacted.segment("a=2").segment("b=2 c=2").segment("d=1");
+      live.compacted.clean();
+      assertEquals(live.compacted.texts, ["3 a=2", "4 b=2", "5 c=2", "6 d=1"]);
     };
-    prepare(living);
-    const { texts } = await living.take();
+    prepare(live);
+    const { texts } = await live.take();
     assertEquals(texts, ["0 a=1", "1 b=1", "2 c=1"]);
   },
 );
 
-linkedAndCopied("an old segment never goes with a newer one behind it", async (prepare) => {
-  const living = new Living();
-  living.compacted.segment("a=1").segment("a!", "b=1").segment("c=1");
-  prepare(living);
-  const refusal = living.files.failure;
-  let done = false;
-  living.files.failure = (operation, path) => {
-    // The first segment is held already when compaction is done with tombstone and record.
-    if (operation === "link" && path.endsWith(logName(1)) && !done) {
-      done = true;
-      living.rewrite(0);
-      living.rewrite(1, 2);
-    }
-    return refusal(operation, path);
-  };
-  const { texts } = await living.take();
-  assertEquals(texts, ["2 b=1", "3 c=1"]);
-});
+linkedAndCopied(
+  "never combines an old version of a segment with a newer version of a later one",
+  async (prepare) => {
+    const live = new Living();
+    live.compacted.segment("a=1").segment("a!", "b=1").segment("c=1");
+    prepare(live);
+    const previousFailure = live.files.failure;
+    let done = false;
+    live.files.failure = (operation, path) => {
+      // The first segment is already pinned when compaction removes the record and its tombstone.
+      if (operation === "link" && path.endsWith(logName(1)) && !done) {
+        done = true;
+        live.rewrite(0);
+        live.rewrite(1, 2);
+      }
+      return previousFailure(operation, path);
+    };
+    const { texts } = await live.take();
+    assertEquals(texts, ["2 b=1", "3 c=1"]);
+  },
+);
 
-const INCOMPLETE: [what: string, rewrite: (living: Living) => void][] = [
-  ["something is missing within", (living) => living.rewrite(2, 2, 4)],
-  ["something is missing between", (living) => living.rewrite(2, 2, 3)],
-  ["something is missing at the end", (living) => living.rewrite(5)],
+const INCOMPLETE: [what: string, rewrite: (live: Living) => void][] = [
+  ["within a segment", (live) => live.rewrite(2, 2, 4)],
+  ["between segments", (live) => live.rewrite(2, 2, 3)],
+  ["at the end", (live) => live.rewrite(5)],
 ];
 
-for (const [what, rewrite] of INCOMPLETE) {
-  linkedAndCopied(`segments rolled meanwhile do not count where ${what}`, async (prepare) => {
-    const living = new Living();
-    living.compacted.segment("a=1").segment("b=1");
-    living.source.beforeEnd = () => {
-      if (living.source.rounds > 1) return;
-      living.compacted.segment("c=1", "d=1", "e=1").segment("f=1");
-      rewrite(living);
-    };
-    living.source.afterEnd = () => {
-      if (living.source.rounds === 1) living.compacted.segment("g=1");
-    };
-    prepare(living);
-    const { partition } = await living.take();
-    assertEquals(living.source.rounds, 2);
-    assertEquals([partition.endOffset, partition.records], [7, 6]);
-  });
+for (const [where, rewrite] of INCOMPLETE) {
+  linkedAndCopied(
+    `retries if concurrently rolled segments have a gap ${where}`,
+    async (prepare) => {
+      const live = new Living();
+      live.compacted.segment("a=1").segment("b=1");
+      live.source.beforeEnd = () => {
+        if (live.source.rounds > 1) return;
+        live.compacted.segment("c=1", "d=1", "e=1").segment("f=1");
+        rewrite(live);
+      };
+      live.source.afterEnd = () => {
+        if (live.source.rounds === 1) live.compacted.segment("g=1");
+      };
+      prepare(live);
+      const { partition } = await live.take();
+      assertEquals(live.source.rounds, 2);
+      assertEquals([partition.endOffset, partition.records], [7, 6]);
+    },
+  );
 }
 
-Deno.test("snapshot, copied: a file is not gone on with after another has its place", async () => {
-  const living = new Living();
-  living.compacted.segment("a=1").segment("b=1");
-  living.source.beforeEnd = () => {
-    if (living.source.rounds > 1) return;
-    living.compacted.append(keyedBatch(["c=1"], living.compacted.now));
-    const { failure } = living.files;
-    living.files.failure = (operation, path) => {
+Deno.test("snapshot, copied: a copy is not resumed after its source file is replaced", async () => {
+  const live = new Living();
+  live.compacted.segment("a=1").segment("b=1");
+  live.source.beforeEnd = () => {
+    if (live.source.rounds > 1) return;
+    live.compacted.append(keyedBatch(["c=1"], live.compacted.now));
+    const { failure } = live.files;
+    live.files.failure = (operation, path) => {
       if (operation === "open" && path === `${TEST_DIRECTORY}/${logName(1)}`) {
-        living.files.failure = failure;
-        living.compacted.append(keyedBatch(["d=1"], living.compacted.now));
-        living.rewrite(1, 2, 3);
+        live.files.failure = failure;
+        live.compacted.append(keyedBatch(["d=1"], live.compacted.now));
+        live.rewrite(1, 2, 3);
       }
       return failure(operation, path);
     };
   };
-  refuseLinks(living.files);
-  const { texts } = await living.take();
-  assertEquals(living.source.rounds, 2);
+  refuseLinks(live.files);
+  const { texts } = await live.take();
+  assertEquals(live.source.rounds, 2);
   assertEquals(texts, ["0 a=1", "2 c=1", "3 d=1"]);
 });
 
 linkedAndCopied(
-  "what was rolled and compacted before the ends are known is asked for again",
+  "retries if segments are rolled and compacted before the end offsets are fetched",
   async (prepare) => {
-    const living = new Living();
-    living.compacted.segment("a=1").segment("x=1");
-    living.source.beforeEnd = () => {
-      if (living.source.rounds > 1) return;
-      living.compacted.segment("x!").segment("y=1");
-      // The record goes, then, as its time has come, the tombstone: only an old file has x=1.
-      living.compacted.clean();
-      living.compacted.test.clock.advance(10 * 24 * 60 * 60 * 1000);
-      living.compacted.cleanedOffset = 0;
-      living.compacted.clean();
-      assertEquals(living.compacted.texts, ["0 a=1", "3 y=1"]);
+    const live = new Living();
+    live.compacted.segment("a=1").segment("x=1");
+    live.source.beforeEnd = () => {
+      if (live.source.rounds > 1) return;
+      live.compacted.segment("x!").segment("y=1");
+      // Compaction removes the record, and then the expired tombstone. Only an old file still has
+      // x=1.
+      live.compacted.clean();
+      live.compacted.test.clock.advance(10 * 24 * 60 * 60 * 1000);
+      live.compacted.cleanedOffset = 0;
+      live.compacted.clean();
+      assertEquals(live.compacted.texts, ["0 a=1", "3 y=1"]);
     };
-    prepare(living);
-    const { texts } = await living.take();
+    prepare(live);
+    const { texts } = await live.take();
     assertEquals(texts, ["0 a=1", "3 y=1"]);
-    assertEquals(living.source.rounds, 2);
+    assertEquals(live.source.rounds, 2);
   },
 );
 
-Deno.test("snapshot: as long as compacted segments go into place, it waits", async () => {
-  const living = new Living();
-  living.compacted.segment("a=1").segment("b=1");
+Deno.test("snapshot: waits while compacted segments are being swapped in", async () => {
+  const live = new Living();
+  live.compacted.segment("a=1").segment("b=1");
   const swap = `${TEST_DIRECTORY}/${logName(0)}.swap`;
-  living.files.rename(`${TEST_DIRECTORY}/${logName(0)}`, swap);
-  let pauses = 0;
-  const { texts } = await living.take(() => {
-    if (++pauses === 3) living.files.rename(swap, swap.slice(0, -".swap".length));
+  live.files.rename(`${TEST_DIRECTORY}/${logName(0)}`, swap);
+  let backoffs = 0;
+  const { texts } = await live.take(() => {
+    if (++backoffs === 3) live.files.rename(swap, swap.slice(0, -".swap".length));
   });
   assertEquals(texts, ["0 a=1", "1 b=1"]);
-  assertEquals(pauses, 3);
-});
-
-linkedAndCopied("a topic that is made anew meanwhile is taken as it is then", async (prepare) => {
-  const living = new Living();
-  living.compacted.segment("a=1").segment("b=1");
-  living.source.beforeStart = () => {
-    if (living.source.topicId !== TEST_TOPIC_ID) return;
-    living.source.topicId = "AAAAAAAAAAAAAAAAAAAAAA";
-    writePartitionMetadata(living.files, TEST_DIRECTORY, living.source.topicId);
-  };
-  prepare(living);
-  const { topic, texts } = await living.take();
-  assertEquals(topic.id, living.source.topicId);
-  assertEquals(texts, ["0 a=1", "1 b=1"]);
-  assertEquals(living.source.rounds, 2);
-});
-
-Deno.test("snapshot: a partition that never comes to rest is named, and nothing is left", async () => {
-  const living = new Living();
-  living.compacted.segment("a=1").segment("b=1");
-  const path = `${TEST_DIRECTORY}/${logName(0)}`;
-  living.files.failure = (operation, asked) => {
-    const isLook = operation === "read" && asked === TEST_DIRECTORY;
-    if (isLook) living.files.put(path, living.files.readFile(path));
-    return null;
-  };
-  const error = await assertRejects(() => takeSnapshot(living.files, living.source), SnapshotError);
-  assertStringIncludes(error.message, "topic-0");
-  assertEquals(living.files.list(SNAPSHOT_FOLDER), []);
-});
-
-Deno.test("snapshot: a partition of another machine's broker is named", async () => {
-  const living = new Living();
-  living.source.topicId = "AAAAAAAAAAAAAAAAAAAAAA";
-  const error = await assertRejects(() => takeSnapshot(living.files, living.source), SnapshotError);
-  assertStringIncludes(error.message, "the files of topic-0 are gone");
-});
-
-linkedAndCopied("a damaged log is named, and nothing is left", async (prepare) => {
-  for (const position of [8, 40]) { // The length of the batch, and what its checksum covers.
-    const living = new Living();
-    living.compacted.segment("a=1").segment("b=1");
-    const file = living.files.openExisting(`${TEST_DIRECTORY}/${logName(1)}`);
-    file.writeAt(new Uint8Array([0, 0, 0, 0]), position);
-    file.close();
-    prepare(living);
-    const take = () => takeSnapshot(living.files, living.source);
-    const error = await assertRejects(take, DamagedPartitionError);
-    assertStringIncludes(error.message, "topic-0");
-    assertEquals(living.files.list(SNAPSHOT_FOLDER), []);
-  }
-});
-
-linkedAndCopied("a full disk leaves nothing behind", async (prepare) => {
-  const living = new Living();
-  living.compacted.segment("a=1").segment("b=1");
-  prepare(living);
-  const refusal = living.files.failure;
-  living.files.failure = (operation, path) =>
-    operation === "write" && path.startsWith(SNAPSHOT_FOLDER)
-      ? new FileSystemError("ENOSPC", path)
-      : refusal(operation, path);
-  const error = await assertRejects(() => takeSnapshot(living.files, living.source));
-  assertEquals((error as FileSystemError).code, "ENOSPC");
-  assertEquals(living.files.list(SNAPSHOT_FOLDER), []);
-  assertEquals(living.compacted.texts, ["0 a=1", "1 b=1"]);
-});
-
-Deno.test("snapshot: its folder must be empty, and no part of a data folder", async () => {
-  const living = new Living();
-  living.files.putText(`${SNAPSHOT_FOLDER}/other`, "");
-  const take = () => takeSnapshot(living.files, living.source);
-  assertStringIncludes((await assertRejects(take, SnapshotError)).message, "is not empty");
-  assertEquals(living.files.list(SNAPSHOT_FOLDER).length, 1);
+  assertEquals(backoffs, 3);
 });
 
 linkedAndCopied(
-  "an empty partition, and one whose records are all deleted, have no files",
+  "contains the new topic if the topic is re-created concurrently",
   async (prepare) => {
-    const living = new Living();
-    prepare(living);
-    const { partition } = await living.take();
+    const live = new Living();
+    live.compacted.segment("a=1").segment("b=1");
+    live.source.beforeStart = () => {
+      if (live.source.topicId !== TEST_TOPIC_ID) return;
+      live.source.topicId = "AAAAAAAAAAAAAAAAAAAAAA";
+      writePartitionMetadata(live.files, TEST_DIRECTORY, live.source.topicId);
+    };
+    prepare(live);
+    const { topic, texts } = await live.take();
+    assertEquals(topic.id, live.source.topicId);
+    assertEquals(texts, ["0 a=1", "1 b=1"]);
+    assertEquals(live.source.rounds, 2);
+  },
+);
+
+Deno.test("snapshot: fails with the partition name and cleans up if a partition keeps changing", async () => {
+  const live = new Living();
+  live.compacted.segment("a=1").segment("b=1");
+  const path = `${TEST_DIRECTORY}/${logName(0)}`;
+  live.files.failure = (operation, asked) => {
+    const isListing = operation === "read" && asked === TEST_DIRECTORY;
+    if (isListing) live.files.put(path, live.files.readFile(path));
+    return null;
+  };
+  const error = await assertRejects(() => takeSnapshot(live.files, live.source), SnapshotError);
+  assertStringIncludes(error.message, "topic-0");
+  assertEquals(live.files.list(SNAPSHOT_FOLDER), []);
+});
+
+Deno.test("snapshot: fails with the partition name if its files are not on this machine", async () => {
+  const live = new Living();
+  live.source.topicId = "AAAAAAAAAAAAAAAAAAAAAA";
+  const error = await assertRejects(() => takeSnapshot(live.files, live.source), SnapshotError);
+  assertStringIncludes(error.message, "the files of topic-0 are missing");
+});
+
+linkedAndCopied(
+  "fails with the partition name and cleans up if a log is corrupt",
+  async (prepare) => {
+    for (const position of [8, 40]) { // The batch length, and a field that the CRC covers.
+      const live = new Living();
+      live.compacted.segment("a=1").segment("b=1");
+      const file = live.files.openExisting(`${TEST_DIRECTORY}/${logName(1)}`);
+      file.writeAt(new Uint8Array([0, 0, 0, 0]), position);
+      file.close();
+      prepare(live);
+      const take = () => takeSnapshot(live.files, live.source);
+      const error = await assertRejects(take, DamagedPartitionError);
+      assertStringIncludes(error.message, "topic-0");
+      assertEquals(live.files.list(SNAPSHOT_FOLDER), []);
+    }
+  },
+);
+
+linkedAndCopied("cleans up if the disk is full", async (prepare) => {
+  const live = new Living();
+  live.compacted.segment("a=1").segment("b=1");
+  prepare(live);
+  const previousFailure = live.files.failure;
+  live.files.failure = (operation, path) =>
+    operation === "write" && path.startsWith(SNAPSHOT_FOLDER)
+      ? new FileSystemError("ENOSPC", path)
+      : previousFailure(operation, path);
+  const error = await assertRejects(() => takeSnapshot(live.files, live.source));
+  assertEquals((error as FileSystemError).code, "ENOSPC");
+  assertEquals(live.files.list(SNAPSHOT_FOLDER), []);
+  assertEquals(live.compacted.texts, ["0 a=1", "1 b=1"]);
+});
+
+Deno.test("snapshot: rejects a destination directory that is not empty", async () => {
+  const live = new Living();
+  live.files.putText(`${SNAPSHOT_FOLDER}/other`, "");
+  const take = () => takeSnapshot(live.files, live.source);
+  assertStringIncludes((await assertRejects(take, SnapshotError)).message, "is not empty");
+  assertEquals(live.files.list(SNAPSHOT_FOLDER).length, 1);
+});
+
+linkedAndCopied(
+  "a partition that is empty or whose records were all deleted has no files",
+  async (prepare) => {
+    const live = new Living();
+    prepare(live);
+    const { partition } = await live.take();
     assertEquals([partition.startOffset, partition.endOffset, partition.files], [0, 0, []]);
     const deleted = new Living();
     deleted.compacted.segment("a=1").segment("b=1");
     deleted.log.raiseLogStart(2);
     prepare(deleted);
-    const taken = await deleted.take();
-    const { startOffset, endOffset, files } = taken.partition;
+    const snapshot = await deleted.take();
+    const { startOffset, endOffset, files } = snapshot.partition;
     assertEquals([startOffset, endOffset, files], [2, 2, []]);
   },
 );

@@ -11,38 +11,44 @@ import {
   TRANSACTIONAL,
 } from "../testing/living_log.ts";
 
-linkedAndCopied("the cut is where a transaction is open, segments back", async (prepare) => {
-  const living = new Living();
-  const { compacted } = living;
-  compacted.segment("a=1");
-  compacted.append(keyedBatch(["b=1"], { ...TRANSACTIONAL, producerId: 1, ...compacted.now }));
-  compacted.segment("c=1").segment("d=1");
-  prepare(living);
-  const { texts, names, partition } = await living.take();
-  assertEquals(texts, ["0 a=1"]);
-  assertEquals(names, [logName(0)]);
-  assertEquals(partition.endOffset, 1);
-});
+linkedAndCopied(
+  "ends at an open transaction that started several segments earlier",
+  async (prepare) => {
+    const live = new Living();
+    const { compacted } = live;
+    compacted.segment("a=1");
+    compacted.append(keyedBatch(["b=1"], { ...TRANSACTIONAL, producerId: 1, ...compacted.now }));
+    compacted.segment("c=1").segment("d=1");
+    prepare(live);
+    const { texts, names, partition } = await live.take();
+    assertEquals(texts, ["0 a=1"]);
+    assertEquals(names, [logName(0)]);
+    assertEquals(partition.endOffset, 1);
+  },
+);
 
-linkedAndCopied("a transaction that is aborted at the last moment is known so", async (prepare) => {
-  const living = new Living();
-  const { compacted, log } = living;
-  compacted.segment("a=1");
-  compacted.append(keyedBatch(["b=1"], { ...TRANSACTIONAL, producerId: 1, ...compacted.now }));
-  const aborted = { producerId: 1, firstOffset: 1, lastOffset: 2, lastStableOffset: 3 };
-  living.source.beforeEnd = () => {
-    compacted.append(markerBatch("abort", 1, log.logEndOffset));
-    living.files.put(`${TEST_DIRECTORY}/${INDEX_NAME}`, transactionIndexBytes([aborted]));
-  };
-  prepare(living);
-  const { names, partition } = await living.take();
-  assertEquals(names, [logName(0), INDEX_NAME]);
-  assertEquals(partition.endOffset, 3);
-});
+linkedAndCopied(
+  "includes the index entry of a transaction aborted just before the end offset",
+  async (prepare) => {
+    const live = new Living();
+    const { compacted, log } = live;
+    compacted.segment("a=1");
+    compacted.append(keyedBatch(["b=1"], { ...TRANSACTIONAL, producerId: 1, ...compacted.now }));
+    const aborted = { producerId: 1, firstOffset: 1, lastOffset: 2, lastStableOffset: 3 };
+    live.source.beforeEnd = () => {
+      compacted.append(markerBatch("abort", 1, log.logEndOffset));
+      live.files.put(`${TEST_DIRECTORY}/${INDEX_NAME}`, transactionIndexBytes([aborted]));
+    };
+    prepare(live);
+    const { names, partition } = await live.take();
+    assertEquals(names, [logName(0), INDEX_NAME]);
+    assertEquals(partition.endOffset, 3);
+  },
+);
 
-linkedAndCopied("aborted transactions count up to the cut", async (prepare) => {
-  const living = new Living();
-  const { compacted, log } = living;
+linkedAndCopied("includes only transactions aborted below the end offset", async (prepare) => {
+  const live = new Living();
+  const { compacted, log } = live;
   compacted.segment("a=1");
   const open = (producerId: number, text: string) =>
     compacted.append(keyedBatch([text], { ...TRANSACTIONAL, producerId, ...compacted.now }));
@@ -55,18 +61,18 @@ linkedAndCopied("aborted transactions count up to the cut", async (prepare) => {
     { producerId: 1, firstOffset: 1, lastOffset: 2, lastStableOffset: 3 },
     { producerId: 3, firstOffset: 4, lastOffset: 5, lastStableOffset: 3 },
   ];
-  living.files.put(`${TEST_DIRECTORY}/${INDEX_NAME}`, transactionIndexBytes([first, second]));
-  prepare(living);
-  const { texts, partition, names } = await living.take();
+  live.files.put(`${TEST_DIRECTORY}/${INDEX_NAME}`, transactionIndexBytes([first, second]));
+  prepare(live);
+  const { texts, partition, names } = await live.take();
   assertEquals(texts, ["0 a=1", "1 b=1"]);
   assertEquals([partition.endOffset, partition.records], [3, 2]);
   assertEquals(names, [logName(0), INDEX_NAME]);
   assertEquals(
-    living.files.readFile(`${SNAPSHOT_FOLDER}/topic-0/${INDEX_NAME}`),
+    live.files.readFile(`${SNAPSHOT_FOLDER}/topic-0/${INDEX_NAME}`),
     transactionIndexBytes([first]),
   );
   assertEquals(
-    living.files.readFile(`${TEST_DIRECTORY}/${INDEX_NAME}`),
+    live.files.readFile(`${TEST_DIRECTORY}/${INDEX_NAME}`),
     transactionIndexBytes([first, second]),
   );
 });

@@ -1,13 +1,15 @@
-/** Reading a segment of a snapshot from end to end: its checksum, its records, and what is wrong. */
+/**
+ * Scans a snapshot's segment to compute its checksum, count its records and find invalid batches.
+ */
 import { crc32cAppend } from "../../lib/crypto/crc32c.ts";
 import type { FileHandle, FileSystem } from "../../lib/fs/files.ts";
 import { checkBatches, describeFault } from "../recovery/batch_check.ts";
 import type { BatchBytes } from "../segment/segment_scan.ts";
 
-/** How much is read at once where batches do not count, in bytes. */
+/** The read buffer size for computing a checksum. */
 const READ_BYTES = 1024 * 1024;
 
-/** Which offsets a segment may hold: from its base offset on, and none at or beyond the end. */
+/** The offsets that a segment may contain: `[baseOffset, endOffset)`. */
 export interface OffsetBounds {
   readonly baseOffset: number;
   readonly endOffset: number;
@@ -16,18 +18,18 @@ export interface OffsetBounds {
 export interface InspectedLog {
   readonly length: number;
   readonly crc32c: string;
-  /** Records of all batches but control batches. */
+  /** The number of records, excluding control batches. */
   readonly records: number;
-  /** The largest producer id of a batch, or -1. */
+  /** The highest producer ID in any batch, or -1. */
   readonly producerIdMax: number;
   readonly problems: readonly string[];
 }
 
-/** An open file that is read from front to back, and the checksum of what was read of it. */
+/** A file that computes its checksum while it is read sequentially. */
 class ChecksummedFile implements BatchBytes {
   readonly size: number;
   private crc = 0;
-  /** Up to where the checksum reaches: what is read again counts once. */
+  /** The position up to which the checksum is computed, so that rereads are not included twice. */
   private summedTo = 0;
 
   constructor(private readonly file: FileHandle) {
@@ -43,7 +45,7 @@ class ChecksummedFile implements BatchBytes {
     return read;
   }
 
-  /** The checksum of the whole file. */
+  /** Returns the checksum of the entire file. */
   checksum(): string {
     const buffer = new Uint8Array(READ_BYTES);
     while (this.summedTo < this.size && this.readInto(buffer, this.summedTo) > 0);
@@ -51,7 +53,10 @@ class ChecksummedFile implements BatchBytes {
   }
 }
 
-/** Inspects a segment's log file. Nothing of it is unpacked: a batch's own checksum covers it. */
+/**
+ * Inspects a segment's log file. Batches are not decompressed, because their CRCs cover the
+ * compressed bytes.
+ */
 export function inspectLog(files: FileSystem, path: string, bounds: OffsetBounds): InspectedLog {
   const handle = files.openRead(path);
   try {
@@ -62,7 +67,7 @@ export function inspectLog(files: FileSystem, path: string, bounds: OffsetBounds
   }
 }
 
-/** Checks all batches; behind one that is wrong it goes on where the next one must be. */
+/** Validates all batches. After an invalid one, continues at its end position if that is known. */
 function inspectBatches(file: BatchBytes, { baseOffset, endOffset }: OffsetBounds) {
   const problems: string[] = [];
   let records = 0;
@@ -84,7 +89,7 @@ function inspectBatches(file: BatchBytes, { baseOffset, endOffset }: OffsetBound
   return { problems, records, producerIdMax };
 }
 
-/** The checksum of a file that holds no batches. */
+/** Returns a file's checksum without parsing its content. */
 export function checksumOf(files: FileSystem, path: string): string {
   const handle = files.openRead(path);
   try {

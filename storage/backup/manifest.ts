@@ -1,9 +1,9 @@
 /**
- * `snapshot.json`, the list of what a snapshot of topics holds. It is written last: a folder without
- * it is no snapshot.
+ * `snapshot.json`, the manifest of a topic snapshot. It is written last, so a directory without it
+ * is not a snapshot.
  *
- * Beside it lies a folder for each partition, `TOPIC-N`, with the partition's segments (`.log`) and
- * their aborted transactions (`.txnindex`). Everything else that a log has is made from these.
+ * Next to it is one `TOPIC-N` directory per partition, with the segments (`.log`) and transaction
+ * indexes (`.txnindex`). All other log files are rebuilt from these.
  */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { MalformedFileError } from "../text_formats.ts";
@@ -13,7 +13,7 @@ export const MANIFEST_FILE = "snapshot.json";
 
 const FORMAT_VERSION = 1;
 
-/** A file of a partition's folder. */
+/** A file in a partition directory. */
 export interface SnapshotFile {
   readonly name: string;
   /** In bytes. */
@@ -24,72 +24,72 @@ export interface SnapshotFile {
 
 export interface SnapshotPartition {
   readonly partition: number;
-  /** The epoch of the partition's leader when the snapshot was taken. */
+  /** The partition's leader epoch at the time of the snapshot. */
   readonly leaderEpoch: number;
   readonly startOffset: number;
-  /** The cut: the first offset that is not in the snapshot. */
+  /** The first offset that is not in the snapshot. */
   readonly endOffset: number;
-  /** Records in all batches of the files, those of control batches left out. */
+  /** The number of records in the files, excluding control batches. */
   readonly records: number;
-  /** Ascending by name. */
+  /** Sorted by name. */
   readonly files: readonly SnapshotFile[];
 }
 
 export interface SnapshotTopic {
   readonly name: string;
   readonly id: string;
-  /** The topic's own configs. */
+  /** The topic-level config overrides. */
   readonly configs: Readonly<Record<string, string>>;
-  /** Ascending, from 0 on, without gaps. */
+  /** Numbered consecutively from 0. */
   readonly partitions: readonly SnapshotPartition[];
 }
 
 export interface SnapshotManifest {
   /** ISO 8601. */
   readonly createdAt: string;
-  /** Of which cluster and node the topics are. */
+  /** The cluster and node that the snapshot was taken from. */
   readonly clusterId: string;
   readonly nodeId: number;
-  /** The version of the program that took the snapshot. */
+  /** The Takhin version that created the snapshot. */
   readonly programVersion: string;
-  /** A producer id that nobody in these topics has, nor a larger one. */
+  /** A producer ID above all that occur in these topics. */
   readonly nextProducerId: number;
   readonly topics: readonly SnapshotTopic[];
 }
 
-/** Writes the manifest, which makes a snapshot of the folder. */
+/** Writes the manifest, which completes the snapshot. */
 export function writeManifest(
   files: FileSystem,
-  folder: string,
+  directory: string,
   manifest: SnapshotManifest,
 ): void {
   const text = JSON.stringify({ formatVersion: FORMAT_VERSION, ...manifest }, null, 1);
-  files.writeFileAtomic(joinPath(folder, MANIFEST_FILE), new TextEncoder().encode(text), true);
+  files.writeFileAtomic(joinPath(directory, MANIFEST_FILE), new TextEncoder().encode(text), true);
 }
 
 /**
- * Reads the manifest of a snapshot. Throws `MalformedFileError` where the folder has none or it is
- * not as it must be: what it says is used as paths.
+ * Reads a snapshot's manifest. Throws `MalformedFileError` if it is missing or invalid. Validation
+ * is strict, because its values are used in paths.
  */
-export function readManifest(files: FileSystem, folder: string): SnapshotManifest {
-  const path = joinPath(folder, MANIFEST_FILE);
+export function readManifest(files: FileSystem, directory: string): SnapshotManifest {
+  const path = joinPath(directory, MANIFEST_FILE);
   if (!files.exists(path)) {
-    throw new MalformedFileError(`${folder} is no snapshot: there is no ${MANIFEST_FILE} in it`);
+    throw new MalformedFileError(`${directory} is not a snapshot: ${MANIFEST_FILE} not found`);
   }
   try {
     const json = JSON.parse(new TextDecoder().decode(files.readFile(path)));
-    return manifestOf(new Field(json, "it"));
+    return manifestOf(new Field(json, "the manifest"));
   } catch (error) {
     throw new MalformedFileError(`Cannot read ${path}: ${(error as Error).message}`);
   }
 }
 
-/** A value of the JSON text, with the words for where it stands. */
+/** A JSON value, with its name for error messages. */
 class Field {
   constructor(private readonly value: unknown, private readonly what: string) {}
 
   private fail(expected: string): never {
-    throw new Error(`${this.what} is not ${expected}`);
+    throw new Error(`${this.what} must be ${expected}`);
   }
 
   private get map(): Readonly<Record<string, unknown>> {
@@ -103,11 +103,11 @@ class Field {
   }
 
   list(): Field[] {
-    if (!Array.isArray(this.value)) this.fail("a list");
+    if (!Array.isArray(this.value)) this.fail("an array");
     return this.value.map((each, i) => new Field(each, `${this.what}[${i}]`));
   }
 
-  text(pattern = /[^]*/, expected = "a text"): string {
+  text(pattern = /[^]*/, expected = "a string"): string {
     const { value } = this;
     return typeof value === "string" && pattern.test(value) ? value : this.fail(expected);
   }
@@ -120,16 +120,16 @@ class Field {
   count(): number {
     const { value } = this;
     const isCount = Number.isSafeInteger(value) && value as number >= 0;
-    return isCount ? value as number : this.fail("a whole number from 0 on");
+    return isCount ? value as number : this.fail("a non-negative integer");
   }
 }
 
 function manifestOf(json: Field): SnapshotManifest {
   const version = json.get("formatVersion").count();
-  if (version !== FORMAT_VERSION) throw new Error(`format version ${version} is not known`);
+  if (version !== FORMAT_VERSION) throw new Error(`unsupported format version ${version}`);
   const topics = json.get("topics").list().map(topicOf);
   const names = topics.map(({ name }) => name);
-  if (new Set(names).size !== names.length) throw new Error("a topic is in it twice");
+  if (new Set(names).size !== names.length) throw new Error("a topic is listed more than once");
   return {
     createdAt: json.get("createdAt").text(),
     clusterId: json.get("clusterId").text(),
@@ -143,14 +143,14 @@ function manifestOf(json: Field): SnapshotManifest {
 function topicOf(json: Field): SnapshotTopic {
   const name = json.get("name").text();
   const problem = topicNameProblem(name);
-  if (problem !== null) throw new Error(`a topic has a name of which ${problem}`);
+  if (problem !== null) throw new Error(`invalid topic name: ${problem}`);
   const partitions = json.get("partitions").list().map(partitionOf);
   partitions.forEach(({ partition }, i) => {
-    if (partition !== i) throw new Error(`${name} has partition ${partition} in place ${i}`);
+    if (partition !== i) throw new Error(`${name} lists partition ${partition} at index ${i}`);
   });
   return {
     name,
-    id: json.get("id").text(/^[\w-]{22}$/, "a topic id"),
+    id: json.get("id").text(/^[\w-]{22}$/, "a valid topic ID"),
     configs: json.get("configs").texts(),
     partitions,
   };
@@ -164,9 +164,9 @@ function partitionOf(json: Field): SnapshotPartition {
     endOffset: json.get("endOffset").count(),
     records: json.get("records").count(),
     files: json.get("files").list().map((file) => ({
-      name: file.get("name").text(/^\d{20}\.(log|txnindex)$/, "the name of a file"),
+      name: file.get("name").text(/^\d{20}\.(log|txnindex)$/, "a .log or .txnindex file name"),
       length: file.get("length").count(),
-      crc32c: file.get("crc32c").text(/^[0-9a-f]{8}$/, "a checksum"),
+      crc32c: file.get("crc32c").text(/^[0-9a-f]{8}$/, "a checksum of eight hexadecimal digits"),
     })),
   };
 }

@@ -1,17 +1,17 @@
 /**
- * Looking at a partition's folder while a broker may be at work in it: segments are rolled, deleted,
- * replaced by compacted ones, and the partition may be deleted or made anew.
+ * Lists a partition's files while a broker may be rolling, deleting or compacting segments, or
+ * deleting and re-creating the partition.
  */
 import { errorCodeOf, type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { readPartitionMetadata } from "../text_formats.ts";
 import { LOG_SUFFIX, SWAP_SUFFIX } from "../segment/file_names.ts";
 import { partitionDirectoryName, type TopicPartition } from "../topic_partition.ts";
 
-/** A file of a log that a snapshot takes, as a look at its folder found it. */
+/** A log file to include in a snapshot, as of one directory listing. */
 export interface FoundFile {
   readonly name: string;
   readonly baseOffset: number;
-  /** Otherwise it is the segment's index of aborted transactions. */
+  /** False for a transaction index. */
   readonly isLog: boolean;
   readonly path: string;
   readonly inode: number;
@@ -20,11 +20,11 @@ export interface FoundFile {
   readonly modifiedMs: number;
 }
 
-const TAKEN_NAME = /^\d{20}\.(?:log|txnindex)$/;
+const SNAPSHOT_FILE_NAME = /^\d{20}\.(?:log|txnindex)$/;
 
 /**
- * The segments of a partition and their transaction indexes, ascending. Null where this look at the
- * folder shows no whole log of that topic: it is to be repeated.
+ * Returns a partition's segments and transaction indexes in offset order. Returns null if this
+ * listing does not show a complete log of the topic, in which case the caller should retry.
  */
 export function findFiles(
   files: FileSystem,
@@ -34,23 +34,23 @@ export function findFiles(
 ): FoundFile[] | null {
   try {
     for (const logDir of logDirs) {
-      const folder = joinPath(logDir, partitionDirectoryName(partition));
-      const recorded = files.exists(folder) ? readPartitionMetadata(files, folder) : null;
-      if (recorded === topicId) return filesIn(files, folder);
+      const directory = joinPath(logDir, partitionDirectoryName(partition));
+      const recorded = files.exists(directory) ? readPartitionMetadata(files, directory) : null;
+      if (recorded === topicId) return filesIn(files, directory);
     }
   } catch (error) {
-    if (errorCodeOf(error) !== "ENOENT") throw error; // Moved away between two steps.
+    if (errorCodeOf(error) !== "ENOENT") throw error; // The directory was renamed concurrently.
   }
   return null;
 }
 
-function filesIn(files: FileSystem, folder: string): FoundFile[] | null {
-  const names = files.list(folder).map(({ name }) => name);
-  // As long as compacted segments are on their way into place, others may have left it.
+function filesIn(files: FileSystem, directory: string): FoundFile[] | null {
+  const names = files.list(directory).map(({ name }) => name);
+  // During a swap of compacted segments, the segments that they replace may already be deleted.
   if (names.some((name) => name.endsWith(SWAP_SUFFIX))) return null;
   const found: FoundFile[] = [];
-  for (const name of names.filter((name) => TAKEN_NAME.test(name)).sort()) {
-    const path = joinPath(folder, name);
+  for (const name of names.filter((name) => SNAPSHOT_FILE_NAME.test(name)).sort()) {
+    const path = joinPath(directory, name);
     const status = files.status(path);
     if (status === null) return null;
     found.push({

@@ -1,11 +1,12 @@
 /**
- * One partition on its way into a snapshot: its files are held fast first, by a second name or a
- * copy, so that whatever a broker does to its folder meanwhile costs nothing. Then it is known up to
- * where the log is committed, and the files are cut there.
+ * One partition of a snapshot in progress. Its files are first pinned by hard link or copy, so that
+ * later changes by the broker do not affect them. They are trimmed once the committed offset is
+ * known.
  *
- * What is held was in the folder at one moment. Compaction removes a record for the sake of a later
- * one, so an older state of a segment never goes together with a newer state of one behind it: what
- * came behind later is only taken where no offset is missing in it, which compaction has not touched.
+ * The pinned files all existed together at one instant. Compaction removes a record in favor of a
+ * later one, so an old version of a segment must never be combined with a newer version of a later
+ * segment. Segments rolled after pinning are therefore accepted only if they have no offset gaps,
+ * which shows that they were not compacted.
  */
 import { errorCodeOf, type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { partitionDirectoryName, type TopicPartition } from "../topic_partition.ts";
@@ -13,10 +14,10 @@ import { batchesInFile } from "../segment/batches_in_file.ts";
 import { copyBytes, tryLink } from "./copy_file.ts";
 import { findFiles, type FoundFile } from "./partition_files.ts";
 
-/** How often a folder is looked at until two looks agree. */
-const LOOKS_MAX = 20;
+/** Maximum number of attempts to get two directory listings that match. */
+const LISTINGS_MAX = 20;
 
-/** What is looked at keeps changing, or has changed in between: it is worth another try. */
+/** The source changed during the snapshot. The operation can be retried. */
 export class ChangedMeanwhileError extends Error {
   override name = "ChangedMeanwhileError";
 }
@@ -26,32 +27,32 @@ export interface PinningOptions {
   readonly logDirs: readonly string[];
   readonly partition: TopicPartition;
   readonly topicId: string;
-  /** Where the partition's files go; it is there and empty. */
+  /** The destination directory, which must exist and be empty. */
   readonly folder: string;
-  /** Lets the broker go on for a moment. */
+  /** Waits briefly before a retry. */
   readonly pause: () => Promise<void>;
 }
 
-/** What walking the batches of a segment has come to so far. */
-interface Walked {
+/** The state of an incremental scan of a segment's batches. */
+interface ScanState {
   position: number;
   nextOffset: number;
-  /** Whether no offset is missing. */
+  /** Whether there are no offset gaps. */
   isDense: boolean;
-  /** Whether transactions end in it, which its index of aborted ones may have to do with. */
+  /** Whether it contains transaction markers, which may have changed its transaction index. */
   hasMarkers: boolean;
 }
 
-/** A file that is held. */
+/** A file that is pinned by hard link or copy. */
 export interface HeldFile {
   readonly found: FoundFile;
-  /** Where it is in the snapshot. */
+  /** The path in the snapshot. */
   readonly path: string;
-  /** Whether it is the broker's own file, under a second name. */
+  /** Whether it is a hard link to the broker's file. */
   readonly isLinked: boolean;
-  /** What was copied of it so far, in bytes. */
+  /** The number of bytes copied so far. */
   copied: number;
-  readonly walked: Walked;
+  readonly walked: ScanState;
 }
 
 export class PinnedPartition {
@@ -63,10 +64,10 @@ export class PinnedPartition {
     return partitionDirectoryName(this.options.partition);
   }
 
-  /** What is held of the aborted transactions of a segment. */
+  /** Returns a segment's pinned transaction index, if any. */
   transactionIndexOf({ found }: HeldFile): HeldFile | undefined {
-    return [...this.held.values()].find((held) =>
-      !held.found.isLog && held.found.baseOffset === found.baseOffset
+    return [...this.held.values()].find((pinned) =>
+      !pinned.found.isLog && pinned.found.baseOffset === found.baseOffset
     );
   }
 
@@ -76,24 +77,24 @@ export class PinnedPartition {
   }
 
   /**
-   * Holds all files as they are together at some moment of this call.
-   * Throws `ChangedMeanwhileError` where the folder does not come to rest.
+   * Pins a set of files that all existed together at some instant during this call. Throws
+   * `ConcurrentChangeError` if the directory keeps changing.
    */
   async pin(): Promise<void> {
-    for (let looks = 0; looks < LOOKS_MAX; looks++) {
+    for (let attempts = 0; attempts < LISTINGS_MAX; attempts++) {
       const found = this.look();
       if (found !== null && this.holdAll(found)) {
-        const again = this.look();
-        if (again?.length === found.length && this.areInPlace(found, again)) return;
+        const relisted = this.look();
+        if (relisted?.length === found.length && this.areInPlace(found, relisted)) return;
       }
       await this.options.pause();
     }
-    throw new ChangedMeanwhileError(`the files of ${this.name} are gone or keep changing`);
+    throw new ChangedMeanwhileError(`the files of ${this.name} are missing or keep changing`);
   }
 
   private holdAll(found: readonly FoundFile[]): boolean {
     const names = new Set(found.map(({ name }) => name));
-    for (const held of this.held.values()) if (!names.has(held.found.name)) this.drop(held);
+    for (const pinned of this.held.values()) if (!names.has(pinned.found.name)) this.drop(pinned);
     return found.every((file) => this.hold(file));
   }
 
@@ -107,9 +108,9 @@ export class PinnedPartition {
     this.held.delete(found.name);
   }
 
-  /** Holds a file. Returns false where it is gone; another look then tells what came instead. */
+  /** Pins a file. Returns false if it no longer exists; the next listing shows what replaced it. */
   private hold(found: FoundFile): boolean {
-    const { files, folder } = this.options;
+    const { files, folder: directory } = this.options;
     const known = this.held.get(found.name);
     try {
       if (known?.found.inode === found.inode) {
@@ -117,17 +118,17 @@ export class PinnedPartition {
         return true;
       }
       if (known !== undefined) this.drop(known);
-      const path = joinPath(folder, found.name);
+      const path = joinPath(directory, found.name);
       const isLinked = tryLink(files, found.path, path);
-      const walked = {
+      const scanState = {
         position: 0,
         nextOffset: found.baseOffset,
         isDense: true,
         hasMarkers: false,
       };
-      const held = { found, path, isLinked, copied: 0, walked };
-      this.held.set(found.name, held);
-      if (!isLinked) this.copyRest(held, found.size);
+      const pinned = { found, path, isLinked, copied: 0, walked: scanState };
+      this.held.set(found.name, pinned);
+      if (!isLinked) this.copyRest(pinned, found.size);
       return true;
     } catch (error) {
       if (errorCodeOf(error) === "ENOENT") return false;
@@ -135,12 +136,12 @@ export class PinnedPartition {
     }
   }
 
-  private copyRest(held: HeldFile, size: number): void {
-    const { found, path } = held;
-    held.copied = copyBytes(this.options.files, found.path, path, held.copied, size);
+  private copyRest(pinned: HeldFile, size: number): void {
+    const { found, path } = pinned;
+    pinned.copied = copyBytes(this.options.files, found.path, path, pinned.copied, size);
   }
 
-  /** The segments that are held, ascending. */
+  /** The pinned segments, in offset order. */
   get logs(): HeldFile[] {
     return [...this.held.values()]
       .filter(({ found }) => found.isLog)
@@ -148,9 +149,9 @@ export class PinnedPartition {
   }
 
   /**
-   * Whether what is held has everything below `endOffset`, an offset up to which the log was
-   * committed at a moment after `pin`; what was rolled in between is held as well then. Where it has
-   * not, the files have to be held anew, and a later end be asked for.
+   * Whether the pinned files contain everything below `endOffset`, a committed offset fetched after
+   * `pin`. Also pins any segments rolled in between. If it returns false, the caller must pin again
+   * and fetch a new end offset.
    */
   reaches(endOffset: number): boolean {
     const last = this.logs.at(-1)!;
@@ -164,41 +165,41 @@ export class PinnedPartition {
       file.baseOffset >= baseOffset && file.baseOffset < endOffset
     );
     if (!newer.every((file) => this.hold(file))) return false;
-    const again = this.look();
-    if (again === null || !this.areInPlace(newer, again)) return false;
+    const relisted = this.look();
+    if (relisted === null || !this.areInPlace(newer, relisted)) return false;
     return this.extends(last, endOffset);
   }
 
-  /** Whether segment follows segment from `last` up to the offset, none of them compacted. */
+  /** Whether the segments after `last` are contiguous up to `endOffset`, and none is compacted. */
   private extends(last: HeldFile, endOffset: number): boolean {
     let { nextOffset } = this.walk(last);
     for (const log of this.logs) {
       if (log.found.baseOffset <= last.found.baseOffset) continue;
       if (log.found.baseOffset !== nextOffset) return false;
-      const walked = this.walk(log);
-      if (!walked.isDense) return false;
-      nextOffset = walked.nextOffset;
+      const scanState = this.walk(log);
+      if (!scanState.isDense) return false;
+      nextOffset = scanState.nextOffset;
     }
     return nextOffset >= endOffset;
   }
 
-  /** Walks the batches of a file from where it was left. */
-  private walk({ path, walked }: HeldFile): Walked {
-    for (const { batch, position } of batchesInFile(this.options.files, path, walked.position)) {
-      const isWhole = batch.recordCount === batch.lastOffsetDelta + 1;
-      walked.isDense &&= isWhole && batch.baseOffset === walked.nextOffset;
-      walked.hasMarkers ||= batch.isControl;
-      walked.nextOffset = batch.nextOffset;
-      walked.position = position + batch.size;
+  /** Resumes the scan of a file's batches. */
+  private walk({ path, walked: scanState }: HeldFile): ScanState {
+    for (const { batch, position } of batchesInFile(this.options.files, path, scanState.position)) {
+      const hasAllRecords = batch.recordCount === batch.lastOffsetDelta + 1;
+      scanState.isDense &&= hasAllRecords && batch.baseOffset === scanState.nextOffset;
+      scanState.hasMarkers ||= batch.isControl;
+      scanState.nextOffset = batch.nextOffset;
+      scanState.position = position + batch.size;
     }
-    return walked;
+    return scanState;
   }
 
-  /** Gives up what is held of segments that are not wanted. */
-  release(isWanted: (held: HeldFile) => boolean): void {
-    const wanted = new Set(this.logs.filter(isWanted).map(({ found }) => found.baseOffset));
-    for (const held of this.held.values()) {
-      if (!wanted.has(held.found.baseOffset)) this.drop(held);
+  /** Unpins the segments for which `shouldKeep` returns false. */
+  release(shouldKeep: (pinned: HeldFile) => boolean): void {
+    const retained = new Set(this.logs.filter(shouldKeep).map(({ found }) => found.baseOffset));
+    for (const pinned of this.held.values()) {
+      if (!retained.has(pinned.found.baseOffset)) this.drop(pinned);
     }
   }
 }

@@ -1,7 +1,6 @@
 /**
- * Snapshots of a log at which a broker is at work in between any two operations of the disk: it
- * appends, rolls, compacts until tombstones are gone, and deletes what is old. Whatever comes of the
- * snapshot is held against everything that was ever written.
+ * Takes snapshots while a simulated broker appends, rolls, compacts away tombstones and deletes old
+ * records between any two disk operations. Each snapshot is checked against the full write history.
  */
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
@@ -15,7 +14,7 @@ import { verifySnapshot } from "./verify.ts";
 
 const RUNS = 300;
 const KEYS = ["a", "b", "c", "d"];
-/** Longer than tombstones are kept, in milliseconds. */
+/** The tombstone retention (`delete.retention.ms`). */
 const DELETE_RETENTION_MS = 10;
 
 interface Counts {
@@ -25,8 +24,8 @@ interface Counts {
   cleanings: number;
 }
 
-/** A broker at work on a log, at random. */
-class Work {
+/** Performs random broker operations on a log. */
+class Workload {
   readonly compacted: CompactedLog;
   /** All records that were written, by offset. */
   readonly history: string[] = [];
@@ -37,7 +36,7 @@ class Work {
   constructor(seed: number, private readonly compacts: boolean) {
     this.random = new SeededRandom(seed);
     this.compacted = new CompactedLog({
-      // How many segments compaction makes one of.
+      // Determines how many segments compaction merges.
       segmentBytes: 100 + this.pick(1000),
       fileDeleteDelayMs: 0,
       deleteRetentionMs: DELETE_RETENTION_MS,
@@ -64,7 +63,7 @@ class Work {
     return texts;
   }
 
-  /** One thing that a broker does. */
+  /** Performs one random operation. */
   act(): void {
     const { compacted } = this;
     const { log } = compacted;
@@ -82,26 +81,29 @@ class Work {
     const { compacted } = this;
     if (compacted.log.segments.closed.length === 0) return;
     this.cleanings++;
-    // All of it again, so that tombstones whose time has come go as well.
+    // Clean the whole log again, so that expired tombstones are removed too.
     compacted.cleanedOffset = compacted.log.logStartOffset;
     compacted.clean();
     compacted.test.clock.advance(DELETE_RETENTION_MS * 2);
   }
 
-  /** Works as long as chance has it; what the disk is asked for meanwhile is its own. */
+  /**
+   * Performs operations, each with the given probability. Their own disk operations trigger no
+   * others.
+   */
   actWhile(probability: number): void {
     this.isAtWork = true;
     while (this.chance(probability)) this.act();
     this.isAtWork = false;
   }
 
-  /** Lets the broker work before the disk does what it is asked to, and refuses links or not. */
-  disturb(probability: number, refusesLinks: boolean): void {
+  /** Injects broker operations before each disk operation, and optionally makes hard links fail. */
+  disturb(probability: number, failsLinks: boolean): void {
     const { files } = this.compacted.test;
     files.failure = (operation, path) => {
       if (this.isAtWork) return null;
       this.actWhile(probability);
-      return refusesLinks && operation === "link" ? new FileSystemError("EXDEV", path) : null;
+      return failsLinks && operation === "link" ? new FileSystemError("EXDEV", path) : null;
     };
   }
 
@@ -110,7 +112,7 @@ class Work {
   }
 }
 
-/** What a snapshot must hold of everything that was written. */
+/** Checks a snapshot's records against the write history. */
 function check(
   history: readonly string[],
   { startOffset, endOffset }: SnapshotPartition,
@@ -118,47 +120,47 @@ function check(
   compacts: boolean,
 ): void {
   for (const [offset, text] of found) {
-    assert(offset < endOffset, `offset ${offset} is beyond the cut ${endOffset}`);
+    assert(offset < endOffset, `offset ${offset} is not below the end offset ${endOffset}`);
     assertEquals(text, history[offset]);
   }
   if (!compacts) return assertEquals(found.size, endOffset - startOffset);
   for (const key of KEYS) {
     const last = history.slice(0, endOffset).findLastIndex((text) => text[0] === key);
     if (last < startOffset) continue;
-    const left = [...found].filter(([, text]) => text[0] === key).at(-1)?.[0];
-    // A tombstone may be gone, but then all that it deletes is.
-    const isRight = left === last || (left === undefined && history[last] === `${key}!`);
-    assert(isRight, `${key} ends with offset ${left} instead of ${last}`);
+    const latest = [...found].filter(([, text]) => text[0] === key).at(-1)?.[0];
+    // A tombstone may be missing only if all earlier records with its key are missing too.
+    const isValid = latest === last || (latest === undefined && history[last] === `${key}!`);
+    assert(isValid, `${key} ends with offset ${latest} instead of ${last}`);
   }
 }
 
 async function run(seed: number, compacts: boolean, counts: Counts): Promise<void> {
-  const work = new Work(seed, compacts);
-  const { files } = work.compacted.test;
-  for (let i = 0; i < 8; i++) work.act();
-  const source = new LogSource(() => work.compacted.log);
+  const workload = new Workload(seed, compacts);
+  const { files } = workload.compacted.test;
+  for (let i = 0; i < 8; i++) workload.act();
+  const source = new LogSource(() => workload.compacted.log);
   let end = -1;
-  const burst = work.chance(0.5) ? 0.2 : 0.7;
-  source.beforeStart = () => work.actWhile(burst);
+  const burst = workload.chance(0.5) ? 0.2 : 0.7;
+  source.beforeStart = () => workload.actWhile(burst);
   source.beforeEnd = () => {
-    work.actWhile(burst);
-    end = work.compacted.log.lastStableOffset;
+    workload.actWhile(burst);
+    end = workload.compacted.log.lastStableOffset;
   };
-  source.afterEnd = () => work.actWhile(burst);
-  work.disturb(work.chance(0.5) ? 0.01 : 0.05, work.chance(0.5));
+  source.afterEnd = () => workload.actWhile(burst);
+  workload.disturb(workload.chance(0.5) ? 0.01 : 0.05, workload.chance(0.5));
   try {
     await takeSnapshot(files, source);
   } catch (error) {
     if (!(error instanceof SnapshotError)) throw error;
     counts.refused++;
-    work.leaveAlone();
+    workload.leaveAlone();
     assertEquals(files.list(SNAPSHOT_FOLDER), []);
     return;
   } finally {
     counts.rounds += source.rounds;
-    counts.cleanings += work.cleanings;
+    counts.cleanings += workload.cleanings;
   }
-  work.leaveAlone();
+  workload.leaveAlone();
   counts.snapshots++;
   assertEquals(verifySnapshot(files, SNAPSHOT_FOLDER).problems, []);
   const [{ partitions: [partition] }] = readManifest(files, SNAPSHOT_FOLDER).topics;
@@ -166,12 +168,12 @@ async function run(seed: number, compacts: boolean, counts: Counts): Promise<voi
   const records = snapshotRecords(files, partition);
   const found = new Map(records.map((record) => [record.offset, textOf(record)]));
   assertEquals(found.size, records.length);
-  check(work.history, partition, found, compacts);
+  check(workload.history, partition, found, compacts);
 }
 
 for (const compacts of [true, false]) {
   const what = compacts ? "a compacted log" : "a log with retention";
-  Deno.test(`snapshot: ${what} at work is taken as it was at some moment`, async () => {
+  Deno.test(`snapshot: ${what} under concurrent changes is captured at one point in time`, async () => {
     const counts = { snapshots: 0, refused: 0, rounds: 0, cleanings: 0 };
     await fc.assert(
       fc.asyncProperty(fc.integer(), (seed) => run(seed, compacts, counts)),

@@ -1,11 +1,10 @@
 /**
- * Making logs of a snapshot's partitions in a new data folder: their segments, an empty one behind
- * them that begins at the cut, and what the storage engine makes of these: indexes, leader epochs,
- * the state of producers, checkpoints.
+ * Restores a snapshot's partitions into a new data directory. Each log gets its segments, an empty
+ * active segment at the snapshot's end offset, and rebuilt indexes, leader epochs, producer state
+ * and checkpoints.
  *
- * Segments are shared with the snapshot where the file system can: nobody writes to a segment again
- * that another one follows. The last one with records is copied all the same, since a log that is to
- * agree with another may be cut at its end.
+ * Segments are hard-linked if possible, because closed segments are never written. The last
+ * nonempty segment is always copied, because a follower may truncate it to match its leader.
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
@@ -26,9 +25,9 @@ import { partitionDirectoryName, type TopicPartition } from "../topic_partition.
 import { copyBytes, syncFile, tryLink } from "./copy_file.ts";
 import type { SnapshotFile, SnapshotPartition, SnapshotTopic } from "./manifest.ts";
 
-/** How many segments are open at one time; a log reads one after the other. */
+/** Maximum number of open segment files. A log reads its segments sequentially. */
 const OPEN_FILES_MAX = 8;
-/** Nothing is appended, so that hardly anything is kept in memory, in bytes. */
+/** The tail cache can be small, because nothing is appended. */
 const TAIL_BYTES_MAX = 64 * 1024;
 
 export interface RestoreLogsOptions {
@@ -36,24 +35,24 @@ export interface RestoreLogsOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly snapshotFolder: string;
-  /** Where the partitions' folders and the checkpoints go. */
+  /** The destination for the partition directories and checkpoints. */
   readonly dataFolder: string;
-  /** Those of a snapshot that was verified. */
+  /** The topics of a verified snapshot. */
   readonly topics: readonly SnapshotTopic[];
   readonly configOf: (topic: SnapshotTopic) => LogConfig;
-  /** Told what is done next, in words. */
+  /** Called with a description of each step before it starts. */
   readonly onStep: (step: string) => void;
 }
 
-/** How much is shared with the snapshot and how much was copied, in bytes. */
+/** How many bytes were hard-linked and how many were copied. */
 export interface RestoredBytes {
   readonly linkedBytes: number;
   readonly copiedBytes: number;
 }
 
-/** Makes the logs and their checkpoints; all of it is on the device afterwards. */
+/** Creates the logs and their checkpoints, and fsyncs them. */
 export async function restoreLogs(options: RestoreLogsOptions): Promise<RestoredBytes> {
-  const { files, dataFolder, topics } = options;
+  const { files, dataFolder: dataDirectory, topics } = options;
   let linkedBytes = 0;
   let copiedBytes = 0;
   for (const topic of topics) {
@@ -74,7 +73,7 @@ export async function restoreLogs(options: RestoreLogsOptions): Promise<Restored
   const write = (
     name: string,
     offsets: Iterable<{ partition: TopicPartition; offset: number }>,
-  ) => writeOffsetCheckpoint(files, joinPath(dataFolder, name), offsets);
+  ) => writeOffsetCheckpoint(files, joinPath(dataDirectory, name), offsets);
   const ends = all.map(({ partition, endOffset }) => ({ partition, offset: endOffset }));
   write(RECOVERY_POINT_CHECKPOINT, ends);
   write(HIGH_WATERMARK_CHECKPOINT, ends);
@@ -118,21 +117,21 @@ class LogRestoration {
     return { linkedBytes, copiedBytes };
   }
 
-  private place({ name, length }: SnapshotFile, mayBeShared: boolean): void {
-    const { files, snapshotFolder } = this.options;
-    const from = joinPath(joinPath(snapshotFolder, this.name), name);
+  private place({ name, length }: SnapshotFile, mayLink: boolean): void {
+    const { files, snapshotFolder: snapshotDirectory } = this.options;
+    const from = joinPath(joinPath(snapshotDirectory, this.name), name);
     const to = joinPath(this.folder, name);
-    if (mayBeShared && tryLink(files, from, to)) {
+    if (mayLink && tryLink(files, from, to)) {
       this.linkedBytes += length;
       return;
     }
     copyBytes(files, from, to, 0, length);
-    // Retention goes by it where records have no time.
+    // Retention uses the modification time if records have no timestamps.
     files.setModified(to, files.status(from)!.modifiedMs);
     this.copiedBytes += length;
   }
 
-  /** Opens the log, which makes everything else that belongs to it, and closes it in order. */
+  /** Opens the log, which rebuilds its remaining files, and closes it cleanly. */
   private async complete(): Promise<void> {
     const { files, clock, random, configOf } = this.options;
     const { partition, startOffset, endOffset } = this.partition;
@@ -150,7 +149,7 @@ class LogRestoration {
       directory: this.folder,
       topicId: this.topic.id,
       config: configOf(this.topic),
-      // All its records were verified; it has no indexes, which are built anew all the same.
+      // The records were already verified. Missing indexes are rebuilt even for a clean log.
       clean: true,
       logStartOffset: startOffset,
       recoveryPoint: endOffset,

@@ -14,7 +14,7 @@ import { verifySnapshot } from "./verify.ts";
 
 const DATA = "/restored";
 
-/** Takes a snapshot of a log, restores it, and opens what came of it. */
+/** Creates a snapshot of a log, restores it, and opens the restored log. */
 async function restore(compacted: CompactedLog, prepare = (_: MemoryFiles) => {}) {
   const { files, clock } = compacted.test;
   await takeSnapshot(files, new LogSource(() => compacted.log));
@@ -55,7 +55,7 @@ function open(files: MemoryFiles) {
 
 const logName = (offset: number) => `${String(offset).padStart(20, "0")}.log`;
 
-Deno.test("restored log: it has the snapshot's records, and goes on where they end", async () => {
+Deno.test("restoreLogs: restores the records, and appends continue at the end offset", async () => {
   const restored = await restore(new CompactedLog().segment("a=1 b=1", "c=1").segment("d=1"));
   assertEquals(restored.texts, ["0 a=1", "1 b=1", "2 c=1", "3 d=1"]);
   const { log, recoveryPoint, highWatermark, start } = restored;
@@ -68,30 +68,30 @@ Deno.test("restored log: it has the snapshot's records, and goes on where they e
   assertEquals(verifySnapshot(restored.files, SNAPSHOT_FOLDER).problems, []);
 });
 
-Deno.test("restored log: it shares all segments with the snapshot but the last with records", async () => {
+Deno.test("restoreLogs: hard-links all segments except the last nonempty one", async () => {
   const compacted = new CompactedLog().segment("a=1").segment("b=1").segment("c=1");
   const { files, names, bytes } = await restore(compacted);
   assertEquals(names.filter((name) => name.endsWith(".log")), [0, 1, 2, 3].map(logName));
   const isShared = (offset: number) => {
     const [a, b] = [`${SNAPSHOT_FOLDER}/topic-0`, `${DATA}/topic-0`]
-      .map((folder) => files.status(`${folder}/${logName(offset)}`)!.inode);
+      .map((directory) => files.status(`${directory}/${logName(offset)}`)!.inode);
     return a === b;
   };
   assertEquals([0, 1, 2].map(isShared), [true, true, false]);
   assertEquals(bytes.linkedBytes, 2 * bytes.copiedBytes);
 });
 
-Deno.test("restored log: where there are no links it is a copy, as old as the original", async () => {
+Deno.test("restoreLogs: without hard links, copies segments and preserves their modification time", async () => {
   const compacted = new CompactedLog().segment("a=1").segment("b=1");
   const restored = await restore(compacted, refuseLinks);
   assertEquals(restored.texts, ["0 a=1", "1 b=1"]);
   assertEquals<RestoredBytes>(restored.bytes, { linkedBytes: 0, copiedBytes: 140 });
   const [a, b] = [`${SNAPSHOT_FOLDER}/topic-0`, `${DATA}/topic-0`]
-    .map((folder) => restored.files.status(`${folder}/${logName(0)}`)!.modifiedMs);
+    .map((directory) => restored.files.status(`${directory}/${logName(0)}`)!.modifiedMs);
   assertEquals(a, b);
 });
 
-Deno.test("restored log: it begins where the log began, within a segment", async () => {
+Deno.test("restoreLogs: preserves a log start offset in the middle of a segment", async () => {
   const compacted = new CompactedLog().segment("a=1", "b=1", "c=1").segment("d=1");
   compacted.log.raiseLogStart(2);
   const { log, start, texts } = await restore(compacted);
@@ -99,7 +99,7 @@ Deno.test("restored log: it begins where the log began, within a segment", async
   assertEquals(texts, ["2 c=1", "3 d=1"]);
 });
 
-Deno.test("restored log: one whose records are all deleted goes on where it ended", async () => {
+Deno.test("restoreLogs: preserves the end offset of a log whose records were all deleted", async () => {
   const compacted = new CompactedLog().segment("a=1").segment("b=1");
   compacted.log.raiseLogStart(2);
   const { log, names } = await restore(compacted);
@@ -107,7 +107,7 @@ Deno.test("restored log: one whose records are all deleted goes on where it ende
   assertEquals(names.filter((name) => name.endsWith(".log")), [logName(2)]);
 });
 
-Deno.test("restored log: a cut behind a hole of compaction stays the end", async () => {
+Deno.test("restoreLogs: preserves an end offset that follows a compaction gap", async () => {
   const compacted = new CompactedLog();
   const { clock } = compacted.test;
   compacted.segment("a=1").segment("b=1").segment("a!");
@@ -125,19 +125,19 @@ Deno.test("restored log: a cut behind a hole of compaction stays the end", async
   assertEquals(log.logEndOffset, 3);
 });
 
-Deno.test("restored log: duplicates of its producers are recognised, and gaps refused", async () => {
+Deno.test("restoreLogs: restored producer state detects duplicates and rejects sequence gaps", async () => {
   const compacted = new CompactedLog({ compact: false, delete: true });
   for (let sequence = 0; sequence < 3; sequence++) {
     compacted.append(producerBatch(5, 0, sequence));
   }
   const { log } = await restore(compacted);
-  const again = log.appendAsLeader(producerBatch(5, 0, 2).bytes, 1, "client");
-  assertEquals([again.duplicate, again.firstOffset], [true, 2]);
+  const retry = log.appendAsLeader(producerBatch(5, 0, 2).bytes, 1, "client");
+  assertEquals([retry.duplicate, retry.firstOffset], [true, 2]);
   const gap = () => log.appendAsLeader(producerBatch(5, 0, 9).bytes, 1, "client");
   assertThrows(gap, KafkaError);
 });
 
-Deno.test("restored log: leader epochs are those of the records", async () => {
+Deno.test("restoreLogs: rebuilds leader epochs from the batches", async () => {
   const compacted = new CompactedLog().segment("a=1");
   compacted.append(keyedBatch(["b=1"], compacted.now), 3);
   const { log } = await restore(compacted);
@@ -147,7 +147,7 @@ Deno.test("restored log: leader epochs are those of the records", async () => {
   ]);
 });
 
-Deno.test("restored log: indexes are there, and all is on the device", async () => {
+Deno.test("restoreLogs: builds the indexes and fsyncs all files", async () => {
   const compacted = new CompactedLog().segment("a=1").segment("b=1").segment("c=1");
   const { files, names } = await restore(compacted);
   for (const offset of [0, 1, 2, 3]) {
@@ -159,7 +159,7 @@ Deno.test("restored log: indexes are there, and all is on the device", async () 
   assertEquals(open(files).texts, ["0 a=1", "1 b=1", "2 c=1"]);
 });
 
-Deno.test("restored log: a disk that fails is told", async () => {
+Deno.test("restoreLogs: propagates I/O errors", async () => {
   const compacted = new CompactedLog().segment("a=1");
   const failing = (files: MemoryFiles) => {
     files.failure = (operation, path) =>

@@ -1,4 +1,6 @@
-/** What is held of a partition, cut to the offsets that a snapshot takes and listed for its manifest. */
+/**
+ * Trims a partition's pinned files to the snapshot's offset range, and lists them for the manifest.
+ */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { readTransactionIndex, transactionIndexBytes } from "../segment/transaction_index.ts";
 import { batchesInFile } from "../segment/batches_in_file.ts";
@@ -7,23 +9,23 @@ import { checksumOf, inspectLog } from "./inspect_log.ts";
 import type { SnapshotFile } from "./manifest.ts";
 import type { HeldFile, PinnedPartition } from "./pinned_partition.ts";
 
-/** The log itself is damaged: there can be no snapshot of it. */
+/** The source log is corrupt, so it cannot be included in a snapshot. */
 export class DamagedPartitionError extends Error {
   override name = "DamagedPartitionError";
 }
 
-/** What a partition comes to in the snapshot. */
+/** A partition's files and totals in the snapshot. */
 export interface CutFiles {
   readonly files: readonly SnapshotFile[];
   readonly records: number;
-  /** How much is the broker's own files, and how much was copied, in bytes. */
+  /** How many bytes were hard-linked and how many were copied. */
   readonly linkedBytes: number;
   readonly copiedBytes: number;
 }
 
 /**
- * Keeps what the log has from `startOffset` on and below `endOffset`, to which the partition must
- * reach. All of it is on the device afterwards. Throws `DamagedPartitionError`.
+ * Keeps the offsets in `[startOffset, endOffset)`, which the pinned files must cover, and fsyncs
+ * the result. Throws `CorruptPartitionError`.
  */
 export function cutPartition(
   files: FileSystem,
@@ -31,10 +33,10 @@ export function cutPartition(
   startOffset: number,
   endOffset: number,
 ): CutFiles {
-  return new PartitionCut(files, partition, endOffset).from(startOffset);
+  return new PartitionTrimmer(files, partition, endOffset).from(startOffset);
 }
 
-class PartitionCut {
+class PartitionTrimmer {
   private readonly listed: SnapshotFile[] = [];
   private records = 0;
   private linkedBytes = 0;
@@ -49,32 +51,32 @@ class PartitionCut {
   from(startOffset: number): CutFiles {
     const { logs } = this.partition;
     const nextBase = logs.map((_, i) => logs[i + 1]?.found.baseOffset ?? Infinity);
-    const isWanted = (i: number) =>
+    const isIncluded = (i: number) =>
       startOffset < this.endOffset && logs[i].found.baseOffset < this.endOffset &&
       nextBase[i] > startOffset;
-    const first = logs.find((_, i) => isWanted(i));
+    const first = logs.find((_, i) => isIncluded(i));
     if (first !== undefined && first.found.baseOffset > startOffset) {
       const { baseOffset } = first.found;
       throw new DamagedPartitionError(
-        `${this.partition.name} has no segment for offset ${startOffset}, where it begins, but ` +
-          `only from ${baseOffset} on`,
+        `${this.partition.name} has no segment for its log start offset ${startOffset}; the ` +
+          `first segment starts at ${baseOffset}`,
       );
     }
-    this.partition.release((held) => isWanted(logs.indexOf(held)));
+    this.partition.release((pinned) => isIncluded(logs.indexOf(pinned)));
     logs.forEach((log, i) => {
-      if (isWanted(i)) this.take(log, nextBase[i]);
+      if (isIncluded(i)) this.take(log, nextBase[i]);
     });
     const { listed, records, linkedBytes, copiedBytes } = this;
     return { files: listed, records, linkedBytes, copiedBytes };
   }
 
-  /** Takes a segment, which the one that begins at `nextBase` follows. */
+  /** Adds a segment to the snapshot. `nextBase` is the base offset of the next segment. */
   private take(log: HeldFile, nextBase: number): void {
     const { files, partition } = this;
-    // A segment that another one follows is not written any more.
-    const isWhole = nextBase <= this.endOffset;
-    if (!isWhole) this.cut(log);
-    const isCopy = !isWhole || !log.isLinked;
+    // A segment that has a successor is closed and no longer written.
+    const isFullyIncluded = nextBase <= this.endOffset;
+    if (!isFullyIncluded) this.cut(log);
+    const isCopy = !isFullyIncluded || !log.isLinked;
     if (isCopy) files.setModified(log.path, log.found.modifiedMs);
     syncFile(files, log.path);
     const { name, baseOffset } = log.found;
@@ -85,7 +87,7 @@ class PartitionCut {
     });
     if (problems.length > 0) {
       throw new DamagedPartitionError(
-        `${partition.name}/${name} is damaged: ${problems.join("; ")}`,
+        `${partition.name}/${name} is corrupt: ${problems.join("; ")}`,
       );
     }
     this.listed.push({ name, length, crc32c });
@@ -95,7 +97,7 @@ class PartitionCut {
     this.takeTransactionIndex(log);
   }
 
-  /** Makes a file of its own of a segment, with the batches that end below the cut. */
+  /** Reduces a segment to the batches below the end offset. A hard link is replaced with a copy. */
   private cut({ path, isLinked }: HeldFile): void {
     const { files } = this;
     const length = this.lengthOf(path);
@@ -121,20 +123,22 @@ class PartitionCut {
     return length;
   }
 
-  /** Takes the aborted transactions of a segment that have their end below the cut. */
+  /**
+   * Adds the segment's transaction index, with only the transactions aborted below the end offset.
+   */
   private takeTransactionIndex(log: HeldFile): void {
     const { files, partition, endOffset } = this;
-    const held = partition.transactionIndexOf(log);
-    if (held === undefined) return;
-    const entries = readTransactionIndex(files, held.path)
+    const pinned = partition.transactionIndexOf(log);
+    if (pinned === undefined) return;
+    const entries = readTransactionIndex(files, pinned.path)
       .filter(({ lastOffset }) => lastOffset < endOffset);
-    // The file may be the broker's own: what is written takes its place.
+    // The file may be a hard link to the broker's, so replace it instead of writing to it.
     const bytes = transactionIndexBytes(entries);
-    files.writeFileAtomic(held.path, bytes, true);
+    files.writeFileAtomic(pinned.path, bytes, true);
     this.listed.push({
-      name: held.found.name,
+      name: pinned.found.name,
       length: bytes.length,
-      crc32c: checksumOf(files, held.path),
+      crc32c: checksumOf(files, pinned.path),
     });
   }
 }

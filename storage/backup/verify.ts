@@ -1,6 +1,6 @@
 /**
- * Checking a snapshot: every file is there with its length and checksum, every batch has its own,
- * offsets ascend and lie within the partition's bounds, and there are as many records as there were.
+ * Verifies a snapshot: the presence, length and checksum of every file, the CRC of every batch, the
+ * order and range of offsets, and the record counts.
  */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { MalformedFileError } from "../text_formats.ts";
@@ -17,31 +17,31 @@ import {
 
 export interface VerifiedSnapshot {
   readonly manifest: SnapshotManifest;
-  /** What is wrong, each with the file or partition that has it; none in a good snapshot. */
+  /** The problems found, each prefixed with its file or partition. Empty for a valid snapshot. */
   readonly problems: readonly string[];
-  /** The largest producer id of a batch, or -1. */
+  /** The highest producer ID in any batch, or -1. */
   readonly producerIdMax: number;
 }
 
-/** Told of each partition that was checked: how many records were found in it. */
+/** Called after each partition is verified, with the number of records found. */
 export type OnVerified = (
   topic: SnapshotTopic,
   partition: SnapshotPartition,
   records: number,
 ) => void;
 
-/** Checks a snapshot. Throws `MalformedFileError` where the folder is none. */
+/** Verifies a snapshot. Throws `MalformedFileError` if the directory is not a snapshot. */
 export function verifySnapshot(
   files: FileSystem,
-  folder: string,
+  directory: string,
   onVerified: OnVerified = () => {},
 ): VerifiedSnapshot {
-  const manifest = readManifest(files, folder);
+  const manifest = readManifest(files, directory);
   const problems: string[] = [];
   let producerIdMax = -1;
   for (const topic of manifest.topics) {
     for (const partition of topic.partitions) {
-      const check = new PartitionCheck(files, folder, `${topic.name}-${partition.partition}`);
+      const check = new PartitionCheck(files, directory, `${topic.name}-${partition.partition}`);
       check.run(partition);
       problems.push(...check.problems);
       producerIdMax = Math.max(producerIdMax, check.producerIdMax);
@@ -62,15 +62,15 @@ class PartitionCheck {
     private readonly name: string,
   ) {}
 
-  private problem(file: string, what: string): void {
-    this.problems.push(`${this.name}/${file}: ${what}`);
+  private problem(file: string, message: string): void {
+    this.problems.push(`${this.name}/${file}: ${message}`);
   }
 
   run({ startOffset, endOffset, records, files }: SnapshotPartition): void {
     const logs = files.filter(({ name }) => name.endsWith(LOG_SUFFIX));
     const bases = logs.map(({ name }) => Number(name.slice(0, -LOG_SUFFIX.length)));
     if (startOffset < endOffset && !(bases[0] <= startOffset)) {
-      this.problems.push(`${this.name}: no file holds offset ${startOffset}, where it begins`);
+      this.problems.push(`${this.name}: no segment contains the start offset ${startOffset}`);
     }
     for (const file of files) {
       const path = joinPath(joinPath(this.folder, this.name), file.name);
@@ -80,21 +80,21 @@ class PartitionCheck {
       else this.checkLog(file, path, bases[at], Math.min(bases[at + 1] ?? endOffset, endOffset));
     }
     if (this.problems.length === 0 && this.records !== records) {
-      this.problems.push(`${this.name}: ${this.records} records are there, ${records} were`);
+      this.problems.push(`${this.name}: found ${this.records} records, expected ${records}`);
     }
   }
 
   private isThere({ name, length }: SnapshotFile, path: string): boolean {
     const status = this.files.status(path);
-    if (status === null) this.problem(name, "it is missing");
+    if (status === null) this.problem(name, "file is missing");
     else if (status.size !== length) {
-      this.problem(name, `it has ${status.size} bytes instead of ${length}`);
+      this.problem(name, `size is ${status.size} bytes, expected ${length}`);
     }
     return status !== null;
   }
 
   private checkSum({ name, crc32c }: SnapshotFile, found: string): void {
-    if (found !== crc32c) this.problem(name, `its checksum is ${found} instead of ${crc32c}`);
+    if (found !== crc32c) this.problem(name, `checksum is ${found}, expected ${crc32c}`);
   }
 
   private checkLog(file: SnapshotFile, path: string, baseOffset: number, endOffset: number): void {
@@ -111,7 +111,11 @@ class PartitionCheck {
       const beyond = readTransactionIndex(this.files, path)
         .find(({ lastOffset }) => lastOffset >= endOffset);
       if (beyond === undefined) return;
-      this.problem(file.name, `a transaction ends with ${beyond.lastOffset}, beyond ${endOffset}`);
+      this.problem(
+        file.name,
+        `a transaction ends at offset ${beyond.lastOffset}, which is not below the end offset ` +
+          `${endOffset}`,
+      );
     } catch (error) {
       if (!(error instanceof MalformedFileError)) throw error;
       this.problem(file.name, error.message);

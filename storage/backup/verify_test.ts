@@ -9,7 +9,7 @@ import { MANIFEST_FILE, readManifest, type SnapshotPartition, writeManifest } fr
 import { verifySnapshot } from "./verify.ts";
 
 const MANIFEST = `${SNAPSHOT_FOLDER}/${MANIFEST_FILE}`;
-const FOLDER = `${SNAPSHOT_FOLDER}/topic-0`;
+const PARTITION_DIRECTORY = `${SNAPSHOT_FOLDER}/topic-0`;
 const FIRST = "00000000000000000000.log";
 const LAST = "00000000000000000003.log";
 
@@ -23,14 +23,14 @@ async function snapshot(): Promise<MemoryFiles> {
 
 const problemsOf = (files: MemoryFiles) => verifySnapshot(files, SNAPSHOT_FOLDER).problems;
 
-/** Writes over a byte of a file. */
-function writeOver(files: MemoryFiles, name: string, position: number, byte: number): void {
-  const file = files.openExisting(`${FOLDER}/${name}`);
+/** Overwrites one byte of a file. */
+function overwriteByte(files: MemoryFiles, name: string, position: number, byte: number): void {
+  const file = files.openExisting(`${PARTITION_DIRECTORY}/${name}`);
   file.writeAt(new Uint8Array([byte]), position);
   file.close();
 }
 
-/** Changes what the manifest says of the only partition. */
+/** Edits the manifest entry of the only partition. */
 function rewriteManifest(
   files: MemoryFiles,
   change: (partition: SnapshotPartition) => SnapshotPartition,
@@ -41,24 +41,24 @@ function rewriteManifest(
   writeManifest(files, SNAPSHOT_FOLDER, { ...manifest, topics });
 }
 
-/** Has the manifest agree with what the files are now. */
-function sign(files: MemoryFiles): void {
+/** Updates the manifest's lengths and checksums to match the files. */
+function updateChecksums(files: MemoryFiles): void {
   rewriteManifest(files, (partition) => ({
     ...partition,
     files: partition.files.map(({ name }) => {
-      const path = `${FOLDER}/${name}`;
+      const path = `${PARTITION_DIRECTORY}/${name}`;
       return { name, length: files.status(path)!.size, crc32c: checksumOf(files, path) };
     }),
   }));
 }
 
-Deno.test("verify: a good snapshot has no problems, and its partitions are told", async () => {
+Deno.test("verifySnapshot: finds no problems in a valid snapshot, and reports each partition", async () => {
   const files = await snapshot();
-  const told: unknown[] = [];
+  const verified: unknown[] = [];
   const { manifest, problems } = verifySnapshot(files, SNAPSHOT_FOLDER, (topic, partition, n) => {
-    told.push([topic.name, partition.partition, n]);
+    verified.push([topic.name, partition.partition, n]);
   });
-  assertEquals([problems, told], [[], [["topic", 0, 5]]]);
+  assertEquals([problems, verified], [[], [["topic", 0, 5]]]);
   assertEquals([manifest.clusterId, manifest.nodeId, manifest.programVersion], [
     "cluster",
     1,
@@ -66,115 +66,117 @@ Deno.test("verify: a good snapshot has no problems, and its partitions are told"
   ]);
 });
 
-Deno.test("verify: a missing file is named", async () => {
+Deno.test("verifySnapshot: reports a missing file", async () => {
   const files = await snapshot();
-  files.remove(`${FOLDER}/${LAST}`);
-  assertEquals(problemsOf(files), [`topic-0/${LAST}: it is missing`]);
+  files.remove(`${PARTITION_DIRECTORY}/${LAST}`);
+  assertEquals(problemsOf(files), [`topic-0/${LAST}: file is missing`]);
 });
 
-Deno.test("verify: a file that was cut is named, at a batch's end and within one", async () => {
+Deno.test("verifySnapshot: reports a file truncated at or within a batch", async () => {
   const BATCH_BYTES = 70;
   for (const length of [BATCH_BYTES, BATCH_BYTES + 10]) {
     const files = await snapshot();
-    const { size } = files.status(`${FOLDER}/${LAST}`)!;
-    const file = files.openExisting(`${FOLDER}/${LAST}`);
+    const { size } = files.status(`${PARTITION_DIRECTORY}/${LAST}`)!;
+    const file = files.openExisting(`${PARTITION_DIRECTORY}/${LAST}`);
     file.truncate(length);
     file.close();
     const problems = problemsOf(files);
-    assertEquals(problems[0], `topic-0/${LAST}: it has ${length} bytes instead of ${size}`);
+    assertEquals(problems[0], `topic-0/${LAST}: size is ${length} bytes, expected ${size}`);
     const isTorn = length > BATCH_BYTES;
-    const torn = `topic-0/${LAST}: the batch at byte ${BATCH_BYTES} is not whole`;
+    const torn = `topic-0/${LAST}: the batch at byte ${BATCH_BYTES} is incomplete`;
     assertEquals(problems.includes(torn), isTorn);
   }
 });
 
-Deno.test("verify: a flipped bit is found wherever it is", async () => {
-  const whole = await snapshot();
-  const bytes = whole.readFile(`${FOLDER}/${FIRST}`);
+Deno.test("verifySnapshot: detects a flipped bit at any position", async () => {
+  const original = await snapshot();
+  const bytes = original.readFile(`${PARTITION_DIRECTORY}/${FIRST}`);
   for (let position = 0; position < bytes.length; position++) {
-    const files = whole.copy();
-    writeOver(files, FIRST, position, bytes[position] ^ 1);
+    const files = original.copy();
+    overwriteByte(files, FIRST, position, bytes[position] ^ 1);
     const [problem] = problemsOf(files);
     assertStringIncludes(problem, `topic-0/${FIRST}: `);
   }
 });
 
-Deno.test("verify: a batch is checked by itself, whatever the manifest says", async () => {
+Deno.test("verifySnapshot: checks batch CRCs even if the file checksum matches", async () => {
   const files = await snapshot();
-  writeOver(files, FIRST, 65, 0xff);
-  sign(files);
-  assertEquals(problemsOf(files), [`topic-0/${FIRST}: the batch at byte 0 has a wrong checksum`]);
+  overwriteByte(files, FIRST, 65, 0xff);
+  updateChecksums(files);
+  assertEquals(problemsOf(files), [`topic-0/${FIRST}: the batch at byte 0 has a CRC mismatch`]);
 });
 
-Deno.test("verify: offsets ascend and lie within the segment", async () => {
-  // The lowest byte of a base offset, which the batch's own checksum leaves out.
+Deno.test("verifySnapshot: reports offsets that are out of order or outside the segment", async () => {
+  // The lowest byte of the base offset, which the batch CRC does not cover.
   const LOWEST = 7;
-  const wrong: [name: string, offset: number][] = [[LAST, 1], [LAST, 8], [FIRST, 3]];
-  for (const [name, offset] of wrong) {
+  const cases: [name: string, offset: number][] = [[LAST, 1], [LAST, 8], [FIRST, 3]];
+  for (const [name, offset] of cases) {
     const files = await snapshot();
-    writeOver(files, name, LOWEST, offset);
-    sign(files);
-    const problem = "the batch at byte 0 has offsets that do not follow those before it";
+    overwriteByte(files, name, LOWEST, offset);
+    updateChecksums(files);
+    const problem = "the batch at byte 0 has out-of-order offsets";
     assertEquals(problemsOf(files), [`topic-0/${name}: ${problem}`]);
   }
 });
 
-Deno.test("verify: each batch that is damaged is named", async () => {
+Deno.test("verifySnapshot: reports every corrupt batch", async () => {
   const files = await snapshot();
-  const { size } = files.status(`${FOLDER}/${FIRST}`)!;
-  writeOver(files, FIRST, 65, 0xff);
-  writeOver(files, FIRST, size - 1, 0xff);
-  sign(files);
-  const damaged = [0, 70].map((position) =>
-    `topic-0/${FIRST}: the batch at byte ${position} has a wrong checksum`
+  const { size } = files.status(`${PARTITION_DIRECTORY}/${FIRST}`)!;
+  overwriteByte(files, FIRST, 65, 0xff);
+  overwriteByte(files, FIRST, size - 1, 0xff);
+  updateChecksums(files);
+  const expected = [0, 70].map((position) =>
+    `topic-0/${FIRST}: the batch at byte ${position} has a CRC mismatch`
   );
-  assertEquals(problemsOf(files), damaged);
+  assertEquals(problemsOf(files), expected);
 });
 
-Deno.test("verify: records and bounds are as the manifest says", async () => {
+Deno.test("verifySnapshot: checks the record count and start offset against the manifest", async () => {
   const files = await snapshot();
   rewriteManifest(files, (partition) => ({ ...partition, records: 6 }));
-  assertEquals(problemsOf(files), ["topic-0: 5 records are there, 6 were"]);
+  assertEquals(problemsOf(files), ["topic-0: found 5 records, expected 6"]);
   const shortened = await snapshot();
   rewriteManifest(shortened, (partition) => ({ ...partition, files: partition.files.slice(1) }));
-  assertEquals(problemsOf(shortened)[0], "topic-0: no file holds offset 0, where it begins");
+  assertEquals(problemsOf(shortened)[0], "topic-0: no segment contains the start offset 0");
 });
 
-Deno.test("verify: no aborted transaction ends beyond the cut", async () => {
+Deno.test("verifySnapshot: reports an aborted transaction that ends beyond the snapshot", async () => {
   const files = await snapshot();
   const name = "00000000000000000003.txnindex";
   const transaction = { producerId: 1, firstOffset: 4, lastOffset: 5, lastStableOffset: 4 };
-  files.put(`${FOLDER}/${name}`, transactionIndexBytes([transaction]));
+  files.put(`${PARTITION_DIRECTORY}/${name}`, transactionIndexBytes([transaction]));
   rewriteManifest(files, (partition) => ({
     ...partition,
     files: [...partition.files, { name, length: 0, crc32c: "00000000" }],
   }));
-  sign(files);
-  assertEquals(problemsOf(files), [`topic-0/${name}: a transaction ends with 5, beyond 5`]);
+  updateChecksums(files);
+  assertEquals(problemsOf(files), [
+    `topic-0/${name}: a transaction ends at offset 5, which is not below the end offset 5`,
+  ]);
 });
 
-Deno.test("verify: without its manifest a folder is no snapshot", async () => {
+Deno.test("verifySnapshot: rejects a directory without a manifest", async () => {
   const files = await snapshot();
   files.remove(MANIFEST);
   const error = assertThrows(() => problemsOf(files), MalformedFileError);
-  assertStringIncludes(error.message, `there is no ${MANIFEST_FILE} in it`);
+  assertStringIncludes(error.message, `${MANIFEST_FILE} not found`);
 });
 
-Deno.test("verify: a manifest that is not as it must be is refused, with what is wrong", async () => {
-  const whole = await snapshot();
-  const text = whole.readText(MANIFEST);
-  const wrong: [from: string | RegExp, to: string, problem: string][] = [
-    [/[^]*/, "no JSON", "JSON"],
-    [/"formatVersion": 1/, '"formatVersion": 2', "format version 2 is not known"],
+Deno.test("verifySnapshot: rejects an invalid manifest with the reason", async () => {
+  const original = await snapshot();
+  const text = original.readText(MANIFEST);
+  const cases: [from: string | RegExp, to: string, problem: string][] = [
+    [/[^]*/, "not JSON", "JSON"],
+    [/"formatVersion": 1/, '"formatVersion": 2', "unsupported format version 2"],
     ['"name": "topic"', '"name": "../topic"', "characters other than ASCII"],
-    [FIRST, "../../passwords.log", "is not the name of a file"],
-    [/"crc32c": "[0-9a-f]+"/, '"crc32c": "?"', "is not a checksum"],
-    [/"endOffset": 5/, '"endOffset": -5', "is not a whole number from 0 on"],
-    [/"partition": 0/, '"partition": 3', "topic has partition 3 in place 0"],
-    [/"files": \[[^\]]*\]/, '"files": {}', "files is not a list"],
+    [FIRST, "../../passwords.log", "must be a .log or .txnindex file name"],
+    [/"crc32c": "[0-9a-f]+"/, '"crc32c": "?"', "must be a checksum"],
+    [/"endOffset": 5/, '"endOffset": -5', "must be a non-negative integer"],
+    [/"partition": 0/, '"partition": 3', "topic lists partition 3 at index 0"],
+    [/"files": \[[^\]]*\]/, '"files": {}', "files must be an array"],
   ];
-  for (const [from, to, problem] of wrong) {
-    const files = whole.copy();
+  for (const [from, to, problem] of cases) {
+    const files = original.copy();
     files.putText(MANIFEST, text.replace(from, to));
     const error = assertThrows(() => problemsOf(files), MalformedFileError);
     assertStringIncludes(error.message, problem);

@@ -174,13 +174,13 @@ Deno.test("cleanLog: fails on a corrupt batch and leaves no files behind", () =>
     log.test.files.put(path, corrupted);
   };
   corrupt(65, 0xff);
-  assertThrows(clean, CorruptBatchError, `The batch at 0 of ${path} has a wrong checksum`);
+  assertThrows(clean, CorruptBatchError, `The batch at position 0 of ${path} has a CRC mismatch`);
   corrupt(16, 1);
-  assertThrows(clean, CorruptBatchError, "is of the old format 1");
+  assertThrows(clean, CorruptBatchError, "has unsupported magic 1");
   corrupt(9, 0x7f);
-  assertThrows(clean, CorruptBatchError, `There is no whole batch at`);
+  assertThrows(clean, CorruptBatchError, "Incomplete batch at position");
   log.test.files.put(path, bytes.subarray(0, bytes.length - 1));
-  assertThrows(clean, CorruptBatchError, "There is no whole batch at 70");
+  assertThrows(clean, CorruptBatchError, "Incomplete batch at position 70");
   assertEquals(log.segmentNames.filter((name) => name.includes("cleaned")), []);
   log.test.files.put(path, bytes);
   clean();

@@ -10,10 +10,13 @@ import {
 const NOW_MS = 1_000_000;
 const CONFIG: LogConfig = { ...DEFAULT_LOG_CONFIG, compact: true, delete: false };
 
-/** Segments of ten offsets and 100 bytes each, and the active one behind them. */
+/**
+ * Creates a log with `count` closed segments of ten offsets and 100 bytes each, plus the active
+ * segment.
+ */
 function logOf(
   count: number,
-  more: Partial<CleanableLog> & { config?: LogConfig } = {},
+  overrides: Partial<CleanableLog> & { config?: LogConfig } = {},
   agesMs: readonly number[] = [],
 ): CleanableLog {
   const closedSegments = Array.from({ length: count }, (_, i): ClosedSegment => ({
@@ -29,7 +32,7 @@ function logOf(
     lastStableOffset: count * 10 + 5,
     activeSegmentOffset: count * 10,
     segments: { closed: closedSegments },
-    ...more,
+    ...overrides,
   };
 }
 
@@ -41,35 +44,35 @@ const offsetsOf = (log: CleanableLog, cleanedOffset?: number) => {
   return [firstDirtyOffset, firstUncleanableOffset];
 };
 
-Deno.test("cleanable: all but the active segment, from where the last cleaning ended", () => {
+Deno.test("cleanableRange: runs from the cleaner offset to the active segment", () => {
   assertEquals(offsetsOf(logOf(3)), [0, 30]);
   assertEquals(offsetsOf(logOf(3), 20), [20, 30]);
   assertEquals(offsetsOf(logOf(0)), [0, 0]);
 });
 
-Deno.test("cleanable: nothing of a segment that goes beyond the last stable offset", () => {
+Deno.test("cleanableRange: excludes a segment that extends beyond the last stable offset", () => {
   assertEquals(offsetsOf(logOf(3, { lastStableOffset: 20 })), [0, 20]);
   assertEquals(offsetsOf(logOf(3, { lastStableOffset: 19 })), [0, 10]);
   assertEquals(offsetsOf(logOf(3, { lastStableOffset: 0 })), [0, 0]);
 });
 
-Deno.test("cleanable: nothing from the first segment on that min.compaction.lag.ms protects", () => {
+Deno.test("cleanableRange: ends at the first segment that min.compaction.lag.ms protects", () => {
   const config = { ...CONFIG, minCompactionLagMs: 100 };
   assertEquals(offsetsOf(logOf(4, { config }, [500, 100, 99, 500])), [0, 20]);
   assertEquals(offsetsOf(logOf(4, { config }, [99, 500, 500, 500]), 10), [10, 40]);
 });
 
-Deno.test("cleanable: an offset that cannot be is replaced by the log's start", () => {
+Deno.test("cleanableRange: an out-of-range checkpoint is reset to the log start offset", () => {
   const later = rangeOf(logOf(3, { logStartOffset: 10 }), 5);
   assertEquals(later.firstDirtyOffset, 10);
-  assertEquals(later.checkpointProblem, "compacted up to 5, before the log's start 10");
+  assertEquals(later.checkpointProblem, "checkpointed offset 5 is below the log start offset 10");
   const beyond = rangeOf(logOf(3), 36);
   assertEquals(beyond.firstDirtyOffset, 0);
-  assertEquals(beyond.checkpointProblem, "compacted up to 36, beyond the log's end 35");
+  assertEquals(beyond.checkpointProblem, "checkpointed offset 36 is above the log end offset 35");
   assertEquals(rangeOf(logOf(3), 35).checkpointProblem, null);
 });
 
-Deno.test("cleanable: the dirty ratio is that of bytes, a segment in between counting twice", () => {
+Deno.test("cleanableRange: the dirty ratio is in bytes, and a partly cleaned segment counts twice", () => {
   assertEquals(rangeOf(logOf(4)).dirtyRatio, 1);
   assertEquals(rangeOf(logOf(4), 30).dirtyRatio, 0.25);
   assertEquals(rangeOf(logOf(4), 40).dirtyRatio, 0);
@@ -77,7 +80,7 @@ Deno.test("cleanable: the dirty ratio is that of bytes, a segment in between cou
   assertEquals([between.cleanableBytes, between.dirtyRatio], [100, 0.2]);
 });
 
-Deno.test("cleanable: a log is cleaned once more of it is dirty than it may be", () => {
+Deno.test("needsCleaning: is true once the dirty ratio exceeds min.cleanable.dirty.ratio", () => {
   const isCleaned = (cleanedOffset: number, minCleanableDirtyRatio: number) => {
     const config = { ...CONFIG, minCleanableDirtyRatio };
     return needsCleaning(rangeOf(logOf(4, { config }), cleanedOffset), config);
@@ -87,7 +90,7 @@ Deno.test("cleanable: a log is cleaned once more of it is dirty than it may be",
   assertEquals(isCleaned(0, 1), false);
 });
 
-Deno.test("cleanable: a log is cleaned once max.compaction.lag.ms has passed for something dirty", () => {
+Deno.test("needsCleaning: is true once a dirty segment exceeds max.compaction.lag.ms", () => {
   const isCleaned = (maxCompactionLagMs: number, cleanedOffset: number) => {
     const config = { ...CONFIG, minCleanableDirtyRatio: 1, maxCompactionLagMs };
     const log = logOf(2, { config }, [900, 100]);
@@ -98,14 +101,14 @@ Deno.test("cleanable: a log is cleaned once max.compaction.lag.ms has passed for
   assertEquals(isCleaned(1, 20), false);
 });
 
-Deno.test("cleanable: what is overdue and may not be cleaned yet waits", () => {
+Deno.test("needsCleaning: is false if the overdue segments are not cleanable yet", () => {
   const config = { ...CONFIG, minCleanableDirtyRatio: 1, maxCompactionLagMs: 1 };
   const log = logOf(2, { config, lastStableOffset: 5 }, [900, 900]);
   assertEquals(rangeOf(log).isOverdue, true);
   assertEquals(needsCleaning(rangeOf(log), config), false);
 });
 
-Deno.test("cleanable: records without a time are never overdue", () => {
+Deno.test("needsCleaning: records without a timestamp are never overdue", () => {
   const config = { ...CONFIG, minCleanableDirtyRatio: 1, maxCompactionLagMs: 1 };
   const log = logOf(1, { config }, [NOW_MS - 4]);
   assertEquals(log.segments.closed[0].firstBatchTimestamp, -1);

@@ -1,4 +1,4 @@
-/** The segment that compaction writes: log, indexes and aborted transactions as `.cleaned` files. */
+/** The output segment of compaction: the log and its indexes, written as `.cleaned` files. */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { OpenFiles } from "../segment/open_files.ts";
@@ -7,7 +7,7 @@ import { CLEANED_SUFFIX } from "../segment/file_names.ts";
 import { TailCache } from "../segment/tail_cache.ts";
 import { type AbortedTransaction, transactionIndexBytes } from "../segment/transaction_index.ts";
 
-/** A position is an int32 in the indexes. */
+/** Index entries store positions as int32. */
 const POSITION_MAX = 0x7fffffff;
 
 export interface CleanedSegmentOptions {
@@ -17,7 +17,7 @@ export interface CleanedSegmentOptions {
   readonly baseOffset: number;
   readonly indexIntervalBytes: number;
   readonly segmentIndexBytes: number;
-  /** How much is written at once, in bytes. */
+  /** The size of the write buffer. */
   readonly bufferBytes: number;
 }
 
@@ -41,7 +41,7 @@ export class CleanedSegment {
     });
   }
 
-  /** Makes the files. */
+  /** Creates the files. */
   create(): void {
     this.segment.create();
   }
@@ -54,11 +54,14 @@ export class CleanedSegment {
     const { segment } = this;
     const batch = new BatchView(bytes);
     if (!segment.canHold(batch.lastOffset)) {
-      throw new RangeError(`Offset ${batch.lastOffset} is too far from ${segment.baseOffset}`);
+      throw new RangeError(
+        `Offset ${batch.lastOffset} overflows the segment with base offset ${segment.baseOffset}`,
+      );
     }
     if (segment.size > POSITION_MAX) {
       throw new RangeError(
-        `${segment.logPath} has grown by encryption beyond what an index can hold`,
+        `Encryption has grown ${segment.logPath} beyond the largest position that an index ` +
+          "can store",
       );
     }
     segment.noteBatch(batch, segment.size);
@@ -66,12 +69,12 @@ export class CleanedSegment {
     if (segment.size - segment.writtenSize >= this.options.bufferBytes) segment.flush();
   }
 
-  /** Adds transactions to the index, in the order of their markers. */
+  /** Adds aborted transactions to the index. They must be in marker order. */
   addTransactions(transactions: readonly AbortedTransaction[]): void {
     this.transactions.push(...transactions);
   }
 
-  /** Brings everything to the device. The files count as written at `modifiedMs`. */
+  /** Fsyncs all files and sets their modification time to `modifiedMs`. */
   finish(modifiedMs: number): void {
     const { segment } = this;
     const { files } = this.options;
@@ -98,7 +101,7 @@ export class CleanedSegment {
     }
   }
 
-  /** Gives the files up. */
+  /** Closes and removes the files. */
   discard(): void {
     this.segment.close();
     for (const path of this.segment.paths) this.options.files.remove(path);

@@ -1,6 +1,6 @@
 /**
- * Transactions while a log is walked over to be compacted, batch by batch in order: which data was
- * aborted, and which markers no data needs any more (`CleanedTransactionMetadata` in Kafka).
+ * Tracks transactions while compaction traverses a log in offset order, to find aborted data and
+ * markers that are no longer needed (`CleanedTransactionMetadata` in Kafka).
  */
 import { ControlType } from "../../protocol/control_records/mod.ts";
 import type { BatchView } from "../../protocol/records/batch.ts";
@@ -8,9 +8,9 @@ import { readRecords } from "../../protocol/records/read.ts";
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
 
 export class CleanedTransactions {
-  /** Producers whose transaction had data, and was not aborted as far as the indexes know. */
+  /** Producers whose ongoing transaction has data and is not listed as aborted in the indexes. */
   private readonly withData = new Set<number>();
-  /** Aborted transactions that have begun, by producer, and whether data of theirs was met. */
+  /** Ongoing aborted transactions by producer ID, and whether any of their data was seen. */
   private readonly aborted = new Map<
     number,
     { readonly transaction: AbortedTransaction; hasData: boolean }
@@ -18,24 +18,24 @@ export class CleanedTransactions {
   private readonly coming: AbortedTransaction[];
   private retained: AbortedTransaction[] = [];
 
-  /** `transactions` are all that were aborted in what will be walked over, in any order. */
+  /** `transactions` must include every aborted transaction in the traversed range, in any order. */
   constructor(transactions: Iterable<AbortedTransaction>) {
-    // The last one comes first.
+    // Descending, so that `pop` returns the earliest.
     this.coming = [...transactions].sort((a, b) => b.firstOffset - a.firstOffset);
   }
 
   private beginUpTo(offset: number): void {
-    const { coming, aborted } = this;
-    for (let next = coming.at(-1); next !== undefined; next = coming.at(-1)) {
+    const { coming: upcoming, aborted } = this;
+    for (let next = upcoming.at(-1); next !== undefined; next = upcoming.at(-1)) {
       if (next.firstOffset > offset) return;
-      coming.pop();
+      upcoming.pop();
       if (!aborted.has(next.producerId)) {
         aborted.set(next.producerId, { transaction: next, hasData: false });
       }
     }
   }
 
-  /** Takes note of a batch of data. Returns whether it was aborted, and need not be kept. */
+  /** Processes a data batch. Returns whether it was aborted and can be discarded. */
   onData(batch: BatchView): boolean {
     this.beginUpTo(batch.lastOffset);
     if (!batch.isTransactional) return false;
@@ -48,7 +48,9 @@ export class CleanedTransactions {
     return true;
   }
 
-  /** Takes note of a control batch. Returns whether no data needs it. */
+  /**
+   * Processes a control batch. Returns whether it can be discarded because no data depends on it.
+   */
   onControl(batch: BatchView): boolean {
     this.beginUpTo(batch.lastOffset);
     const { producerId } = batch;
@@ -69,7 +71,7 @@ export class CleanedTransactions {
     }
   }
 
-  /** The aborted transactions whose markers were met since the last call and are still needed. */
+  /** Returns the aborted transactions whose markers were retained since the last call. */
   takeRetained(): AbortedTransaction[] {
     const { retained } = this;
     this.retained = [];
@@ -77,7 +79,10 @@ export class CleanedTransactions {
   }
 }
 
-/** A key is an int16 version and an int16 type; -1 where it is too short. */
+/**
+ * Returns the type from a control record's key (int16 version, int16 type), or -1 if it is too
+ * short.
+ */
 function controlType(key: Uint8Array | null): number {
   return key === null || key.length < 4 ? -1 : (key[2] << 8) | key[3];
 }

@@ -24,9 +24,9 @@ const aborted = (producerId: number, firstOffset: number, lastOffset: number) =>
 
 interface Cleaned {
   readonly batches: readonly BatchView[];
-  /** The records of data that are left, and the markers, as `offset marker`. */
+  /** The remaining data records, and the markers as `<offset> marker`. */
   readonly texts: readonly string[];
-  /** The aborted transactions that stand in the new index. */
+  /** The entries of the new transaction index. */
   readonly index: readonly AbortedTransaction[];
 }
 
@@ -45,17 +45,17 @@ function cleaned(
     compressionLevels: DEFAULT_LEVELS,
     ...rules,
   });
-  const left = batches.flatMap((batch) => {
+  const retained = batches.flatMap((batch) => {
     const bytes = filter.filter(batch);
     return bytes === null ? [] : [new BatchView(bytes.slice())];
   });
-  const texts = left.flatMap((batch) =>
+  const texts = retained.flatMap((batch) =>
     batch.isControl && batch.recordCount > 0 ? [`${batch.baseOffset} marker`] : textsIn(batch.bytes)
   );
-  return { batches: left, texts, index: filter.takeAbortedTransactions() };
+  return { batches: retained, texts, index: filter.takeAbortedTransactions() };
 }
 
-Deno.test("cleaned transactions: aborted data goes, that of others stays", () => {
+Deno.test("CleanedTransactions: aborted data is discarded, and committed data is retained", () => {
   const log = [
     data(1, 10, "a=1"),
     data(2, 11, "b=2"),
@@ -69,13 +69,13 @@ Deno.test("cleaned transactions: aborted data goes, that of others stays", () =>
   assertEquals(texts, ["11 b=2", "13 marker", "14 d=4", "15 marker", "16 marker"]);
 });
 
-Deno.test("cleaned transactions: data outside of transactions is never aborted", () => {
+Deno.test("CleanedTransactions: non-transactional data is never treated as aborted", () => {
   const producer = { producerId: 1, producerEpoch: 0, baseSequence: 0 };
   const log = [keyedBatch(["a=1"], { ...producer, baseOffset: 10 }), markerBatch("abort", 1, 11)];
   assertEquals(cleaned(log, [aborted(1, 10, 11)]).texts, ["10 a=1", "11 marker"]);
 });
 
-Deno.test("cleaned transactions: an abort marker stays with its index entry while data was met", () => {
+Deno.test("CleanedTransactions: an abort marker keeps its index entry if its data was seen", () => {
   const transaction = aborted(1, 10, 11);
   const first = cleaned([data(1, 10, "a=1"), markerBatch("abort", 1, 11)], [transaction]);
   assertEquals([first.texts, first.index], [["11 marker"], [transaction]]);
@@ -85,7 +85,7 @@ Deno.test("cleaned transactions: an abort marker stays with its index entry whil
   assertEquals(second.batches[0].baseTimestamp, TEST_TIME_MS + RETENTION_MS);
 });
 
-Deno.test("cleaned transactions: a marker without data goes once delete.retention.ms has passed", () => {
+Deno.test("CleanedTransactions: a marker without data is discarded after delete.retention.ms", () => {
   for (const type of ["abort", "commit"] as const) {
     const marked = cleaned([markerBatch(type, 1, 11)]);
     assertEquals(marked.texts, ["11 marker"], type);
@@ -97,13 +97,13 @@ Deno.test("cleaned transactions: a marker without data goes once delete.retentio
   }
 });
 
-Deno.test("cleaned transactions: a commit marker stays as long as there is data before it", () => {
+Deno.test("CleanedTransactions: a commit marker is retained while its data exists", () => {
   const log = [data(1, 10, "a=1"), markerBatch("commit", 1, 11)];
   const { batches } = cleaned(log);
   assertEquals(batches.map(({ bytes }) => bytes), log.map(({ bytes }) => bytes));
 });
 
-Deno.test("cleaned transactions: the last marker of a producer without data stays, if only empty", () => {
+Deno.test("CleanedTransactions: the last marker of a producer without data is retained, even if empty", () => {
   const producerOf = (epoch: number): ReadonlyMap<number, KnownProducer> =>
     new Map([[1, { producerId: 1, producerEpoch: epoch, lastOffsets: [] }]]);
   const [marker] = cleaned([markerBatch("abort", 1, 11, 3)]).batches;
@@ -116,7 +116,7 @@ Deno.test("cleaned transactions: the last marker of a producer without data stay
   assertEquals(cleaned([marker], [], { nowMs, producers: producerOf(4) }).batches, []);
 });
 
-Deno.test("cleaned transactions: one after the other of a producer are told apart", () => {
+Deno.test("CleanedTransactions: consecutive transactions of one producer are tracked separately", () => {
   const log = [
     data(1, 10, "a=1"),
     markerBatch("abort", 1, 11),
@@ -131,7 +131,7 @@ Deno.test("cleaned transactions: one after the other of a producer are told apar
   assertEquals(index.map(({ firstOffset }) => firstOffset), [10, 14]);
 });
 
-Deno.test("cleaned transactions: control batches that end no transaction stay as they are", () => {
+Deno.test("CleanedTransactions: control batches other than markers are retained unchanged", () => {
   const key = new Uint8Array([0, 0, 0, 2]); // A leader change.
   const options = { control: true, baseOffset: 10 };
   const batch = new BatchView(

@@ -1,19 +1,22 @@
-/** The settings of the cleaner, typed: what the broker's configs come to. */
+/** The cleaner's typed settings, derived from the broker config. */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 
-/** Field names are the config keys', `log.cleaner` left out. */
+/** Field names follow the config keys, without the `log.cleaner` prefix. */
 export interface CleanerSettings {
   readonly backoffMs: number;
-  /** What the map from keys to offsets may take, in bytes. */
+  /** Maximum size of the offset map, in bytes. */
   readonly dedupeBufferSize: number;
-  /** What is read and written at once, in bytes together. */
+  /** Combined size of the read and write buffers, in bytes. */
   readonly ioBufferSize: number;
-  /** The share of the map that may fill, from 0 to 1. */
+  /** Maximum load factor of the offset map, from 0 to 1. */
   readonly ioBufferLoadFactor: number;
   readonly ioMaxBytesPerSecond: number;
 }
 
-/** The settings in force. There is one cleaner: what threads would share is its own. */
+/**
+ * Returns the current settings. There is only one cleaner, so it gets the budgets that Kafka
+ * divides among threads.
+ */
 export function cleanerSettingsOf(config: BrokerConfig): CleanerSettings {
   return {
     backoffMs: config.number("log.cleaner.backoff.ms"),

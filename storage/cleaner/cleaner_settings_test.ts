@@ -5,7 +5,7 @@ import { cleanerSettingsOf } from "./cleaner_settings.ts";
 const settingsOf = (config: Record<string, string>) =>
   cleanerSettingsOf(new BrokerConfig(new Map(Object.entries(config))));
 
-Deno.test("cleaner settings: without any configs they are Kafka's defaults", () => {
+Deno.test("cleanerSettingsOf: defaults match Kafka's", () => {
   assertEquals(settingsOf({}), {
     backoffMs: 15_000,
     dedupeBufferSize: 134_217_728,
@@ -15,7 +15,7 @@ Deno.test("cleaner settings: without any configs they are Kafka's defaults", () 
   });
 });
 
-Deno.test("cleaner settings: each follows its key", () => {
+Deno.test("cleanerSettingsOf: reads each setting from its config key", () => {
   const settings = settingsOf({
     "log.cleaner.backoff.ms": "1",
     "log.cleaner.dedupe.buffer.size": "2000000",

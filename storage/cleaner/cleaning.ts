@@ -1,6 +1,6 @@
 /**
- * What the event loop hands to whoever compacts a log, and what comes back: plain values, which go
- * from one thread to another.
+ * The input and output of a compaction job. These are plain values, because they are passed between
+ * threads.
  */
 import type { JobRunner, RunningJob } from "../../lib/async/jobs.ts";
 import type { CompressionLevels } from "../../protocol/records/compression/compression.ts";
@@ -8,25 +8,28 @@ import type { EncryptionKeys } from "../encryption/encryption_keys.ts";
 import type { KnownProducer } from "./batch_filter.ts";
 import type { CleanerSettings } from "./cleaner_settings.ts";
 
-/** A segment of the log that is not written any more. */
+/** A closed segment. */
 export interface SourceSegment {
   readonly baseOffset: number;
   /** The size of its log file, in bytes. */
   readonly size: number;
 }
 
-/** One log to be compacted, and how. */
+/** The log to compact and the parameters to use. */
 export interface CleaningJob {
-  /** The partition's folder. */
+  /** The partition directory. */
   readonly directory: string;
-  /** All segments before `firstUncleanableOffset`, ascending. */
+  /** All segments below `firstUncleanableOffset`, in offset order. */
   readonly segments: readonly SourceSegment[];
-  /** Segments from there on: the indexes of aborted transactions of theirs are read as well. */
+  /** The remaining segments, whose transaction indexes are also read. */
   readonly laterBaseOffsets: readonly number[];
   readonly logStartOffset: number;
-  /** Everything before it is compacted already. */
+  /** Everything below this offset is already compacted. */
   readonly firstDirtyOffset: number;
-  /** The beginning of a batch at or before it, in bytes, in the segment that it lies in. */
+  /**
+   * The byte position of a batch at or before `firstDirtyOffset`, in the segment that contains that
+   * offset.
+   */
   readonly firstDirtyPosition: number;
   readonly firstUncleanableOffset: number;
   readonly producers: readonly KnownProducer[];
@@ -38,32 +41,33 @@ export interface CleaningJob {
   readonly compressionLevels: CompressionLevels;
   /** Whether plaintext segments are encrypted too. Encrypted segments always stay encrypted. */
   readonly encrypted: boolean;
-  /** What it takes to read and write the log; null where it is not encrypted. */
+  /** The keys to read and write the log, or null if it is not encrypted. */
   readonly keys: EncryptionKeys | null;
   readonly settings: CleanerSettings;
 }
 
-/** What became of a log that was compacted. */
+/** The result of compacting a log. */
 export interface CleaningResult {
-  /** Everything before it is compacted now. */
+  /** Everything below this offset is now compacted. */
   readonly endOffset: number;
   readonly bytesMapped: number;
   readonly bytesRead: number;
   readonly bytesWritten: number;
   readonly recordsRead: number;
   readonly recordsWritten: number;
-  /** Records without a key, which were dropped. */
+  /** Records that were dropped because they have no key. */
   readonly recordsWithoutKey: number;
-  /** The share of the map that was filled, from 0 to 1. */
+  /** The fraction of the offset map that was used, from 0 to 1. */
   readonly mapUtilization: number;
   readonly elapsedMs: number;
 }
 
-/** A cleaning that is under way; ended early, it removes what it wrote and nobody has taken over. */
+/** A compaction in progress. If aborted, it removes any output that it has not reported yet. */
 export type Cleaning = RunningJob<CleaningResult>;
 
 /**
- * Does the reading, mapping and writing, one log at a time. Its events are, in order, the base offsets
- * of segments whose replacement is written: the `.cleaned` files that have the first one's.
+ * Runs compaction jobs, one at a time. Each event lists the base offsets of a segment group whose
+ * replacement is complete: the `.cleaned` files named after the first of them. Events arrive in
+ * offset order.
  */
 export type CleaningRunner = JobRunner<CleaningJob, readonly number[], CleaningResult>;

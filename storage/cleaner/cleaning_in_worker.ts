@@ -1,4 +1,4 @@
-/** Cleaning in a worker, off the event loop. */
+/** Runs compaction in a worker, off the event loop. */
 import { JobsInWorker } from "../../lib/async/worker_jobs.ts";
 import type { CleaningJob, CleaningResult } from "./cleaning.ts";
 

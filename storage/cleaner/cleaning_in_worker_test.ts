@@ -9,24 +9,24 @@ import { TestLog } from "../testing/test_log.ts";
 import type { CleaningJob } from "./cleaning.ts";
 import { CleaningInWorker } from "./cleaning_in_worker.ts";
 
-/** A log that was filled in memory, on a real disk, and a worker; both gone when the test ends. */
-class OnDisk implements AsyncDisposable {
+/** A log in a temporary directory, and a worker. Both are cleaned up when the test ends. */
+class WorkerFixture implements AsyncDisposable {
   readonly runner = new CleaningInWorker();
   private constructor(readonly directory: string, readonly log: CompactedLog) {}
 
-  static async make(...segments: readonly string[]): Promise<OnDisk> {
+  static async make(...segments: readonly string[]): Promise<WorkerFixture> {
     const directory = await Deno.makeTempDir();
     const log = new CompactedLog();
     for (const texts of segments) log.segment(texts);
     for (const { name } of log.test.files.list(log.log.directory)) {
       await Deno.writeFile(`${directory}/${name}`, log.test.files.readFile(log.test.path(name)));
     }
-    return new OnDisk(directory, log);
+    return new WorkerFixture(directory, log);
   }
 
-  job(more: Partial<CleaningJob["settings"]> = {}): CleaningJob {
+  job(overrides: Partial<CleaningJob["settings"]> = {}): CleaningJob {
     const job = this.log.job({ directory: this.directory });
-    return { ...job, settings: { ...job.settings, ...more } };
+    return { ...job, settings: { ...job.settings, ...overrides } };
   }
 
   get names(): string[] {
@@ -39,8 +39,8 @@ class OnDisk implements AsyncDisposable {
   }
 }
 
-Deno.test("worker: it compacts log after log, and what it wrote is a segment", async () => {
-  await using disk = await OnDisk.make("a=1 b=1", "a=2", "b=2", "-=1");
+Deno.test("CleaningInWorker: runs consecutive jobs and writes a valid segment", async () => {
+  await using disk = await WorkerFixture.make("a=1 b=1", "a=2", "b=2", "-=1");
   const { log } = disk;
   for (let i = 0; i < 2; i++) {
     const replaced: (readonly number[])[] = [];
@@ -54,12 +54,12 @@ Deno.test("worker: it compacts log after log, and what it wrote is a segment", a
   }
   assert(log.log.replaceSegments(log.log.segments.closed));
   assertEquals(log.texts, ["2 a=2", "3 b=2", "4 -=1"]);
-  const again = new TestLog(log.test.config, {}, files.copy());
-  assertEquals(again.records().length, 3);
+  const reloaded = new TestLog(log.test.config, {}, files.copy());
+  assertEquals(reloaded.records().length, 3);
 });
 
-Deno.test("worker: it reads and writes encrypted logs with the keys that it gets", async () => {
-  await using disk = await OnDisk.make("a=1 b=1", "a=2", "-=1");
+Deno.test("CleaningInWorker: reads and writes encrypted logs with the job's keys", async () => {
+  await using disk = await WorkerFixture.make("a=1 b=1", "a=2", "-=1");
   const job = { ...disk.job(), encrypted: true, keys: TEST_CIPHER.keysInUse };
   await disk.runner.run(job, () => {}).done;
   const [path] = disk.names.filter((name) => name.endsWith(".log.cleaned"));
@@ -68,8 +68,8 @@ Deno.test("worker: it reads and writes encrypted logs with the keys that it gets
   assertEquals(textsIn(TEST_CIPHER.opened(batch).bytes), ["1 b=1"]);
 });
 
-Deno.test("worker: it can be told to end", async () => {
-  await using disk = await OnDisk.make("a=1", "b=1", "-=1");
+Deno.test("CleaningInWorker: a job can be aborted", async () => {
+  await using disk = await WorkerFixture.make("a=1", "b=1", "-=1");
   const slow = disk.runner.run(disk.job({ ioMaxBytesPerSecond: 1e-6 }), () => {});
   slow.abort();
   await assertRejects(() => slow.done, JobAbortedError);
@@ -77,21 +77,21 @@ Deno.test("worker: it can be told to end", async () => {
   assertEquals((await disk.runner.run(disk.job(), () => {}).done).endOffset, 2);
 });
 
-Deno.test("worker: it tells of damage, and of a disk that fails with the system's code", async () => {
-  await using disk = await OnDisk.make("a=1", "b=1", "-=1");
+Deno.test("CleaningInWorker: reports corruption, and I/O errors with their error code", async () => {
+  await using disk = await WorkerFixture.make("a=1", "b=1", "-=1");
   const path = `${disk.directory}/00000000000000000001.log`;
   const bytes = await Deno.readFile(path);
   await Deno.writeFile(path, bytes.map((byte, i) => i === 66 ? byte ^ 1 : byte));
   const run = () => disk.runner.run(disk.job(), () => {}).done;
-  const damage = await assertRejects(run, JobFailedError, "wrong checksum");
-  assertEquals((damage as JobFailedError).code, "");
+  const corruption = await assertRejects(run, JobFailedError, "CRC mismatch");
+  assertEquals((corruption as JobFailedError).code, "");
   await Deno.remove(path);
   const missing = await assertRejects(run, JobFailedError);
   assertEquals((missing as JobFailedError).code, "ENOENT");
 });
 
-Deno.test("worker: it is started by the first log, kept for the next, and again after a close", async () => {
-  await using disk = await OnDisk.make("a=1", "b=1", "-=1");
+Deno.test("CleaningInWorker: starts its worker lazily, reuses it, and restarts it after close", async () => {
+  await using disk = await WorkerFixture.make("a=1", "b=1", "-=1");
   let started = 0;
   const { Worker } = globalThis;
   globalThis.Worker = class extends Worker {
@@ -116,8 +116,8 @@ Deno.test("worker: it is started by the first log, kept for the next, and again 
   }
 });
 
-Deno.test("worker: one that ends by an error says so, and the next log has another one", async () => {
-  await using disk = await OnDisk.make("a=1", "b=1", "-=1");
+Deno.test("CleaningInWorker: a worker crash fails the job, and the next job starts a new worker", async () => {
+  await using disk = await WorkerFixture.make("a=1", "b=1", "-=1");
   const { Worker } = globalThis;
   globalThis.Worker = class extends Worker {
     constructor(_module: string | URL, options?: WorkerOptions) {

@@ -1,17 +1,17 @@
 /**
- * A hash of 128 bits under a secret key: Chaskey with 12 rounds (Mouha et al., 2014; ISO/IEC 29192-6).
+ * A keyed 128-bit hash: Chaskey with 12 rounds (Mouha et al., 2014; ISO/IEC 29192-6).
  *
- * Two keys of records with one hash would be one to the cleaner, and a record lost. Kafka takes MD5,
- * for which anybody can make such keys. Here nobody can who does not know the secret, which no file
- * and no message ever holds. It also costs less: for keys of 16 bytes about 0.1 us, where MD5 takes
- * 0.25 us in TypeScript and several through the runtime's binding.
+ * The cleaner treats record keys with equal hashes as one key, so a collision loses a record. Kafka
+ * uses MD5, for which collisions are easy to construct. Here that requires the secret, which is
+ * never stored or sent. Chaskey is also faster: about 0.1 us for a 16-byte key, compared with 0.25
+ * us for MD5 in TypeScript and several microseconds through the runtime's binding.
  */
 import type { Random } from "../../lib/random.ts";
 
 const ROUNDS = 12;
 const BLOCK_BYTES = 16;
 
-/** A subkey from another one: times two in GF(2^128). */
+/** Derives a subkey by doubling in GF(2^128). */
 function timesTwo([a, b, c, d]: readonly number[]): number[] {
   return [
     (a << 1) ^ (d < 0 ? 0x87 : 0),
@@ -21,7 +21,7 @@ function timesTwo([a, b, c, d]: readonly number[]): number[] {
   ];
 }
 
-/** `count` bytes as an int32, the first one lowest. */
+/** Reads `count` bytes as a little-endian int32. */
 function int32At(bytes: Uint8Array, at: number, count: number): number {
   let word = 0;
   for (let i = 0; i < count; i++) word |= bytes[at + i] << (i << 3);
@@ -29,17 +29,20 @@ function int32At(bytes: Uint8Array, at: number, count: number): number {
 }
 
 export class KeyHash {
-  /** The last hash, as four int32. */
+  /** The most recent hash, as four int32 words. */
   h0 = 0;
   h1 = 0;
   h2 = 0;
   h3 = 0;
   private readonly key: readonly number[];
-  /** What is added around the last block: a whole one, and one that was filled up. */
+  /**
+   * The subkeys XORed before and after the last block: one for a full block, one for a padded
+   * block.
+   */
   private readonly wholeKey: readonly number[];
   private readonly filledKey: readonly number[];
 
-  /** The secret has 16 bytes. */
+  /** The secret must be 16 bytes long. */
   constructor(secret: Uint8Array) {
     this.key = [0, 4, 8, 12].map((at) => int32At(secret, at, 4));
     this.wholeKey = timesTwo(this.key);
@@ -50,7 +53,7 @@ export class KeyHash {
     return new KeyHash(random.bytes(BLOCK_BYTES));
   }
 
-  /** Hashes `length` bytes from `start` on. */
+  /** Hashes `length` bytes, starting at `start`. */
   hash(bytes: Uint8Array, start: number, length: number): void {
     const { key } = this;
     const end = start + length;
@@ -68,15 +71,15 @@ export class KeyHash {
         v3 ^= bytes[at + 12] | (bytes[at + 13] << 8) | (bytes[at + 14] << 16) |
           (bytes[at + 15] << 24);
       } else {
-        const filling = 1 << ((left & 3) << 3);
-        v0 ^= int32At(bytes, at, Math.min(left, 4)) | (left < 4 ? filling : 0);
+        const padding = 1 << ((left & 3) << 3);
+        v0 ^= int32At(bytes, at, Math.min(left, 4)) | (left < 4 ? padding : 0);
         if (left >= 4) {
-          v1 ^= int32At(bytes, at + 4, Math.min(left - 4, 4)) | (left < 8 ? filling : 0);
+          v1 ^= int32At(bytes, at + 4, Math.min(left - 4, 4)) | (left < 8 ? padding : 0);
         }
         if (left >= 8) {
-          v2 ^= int32At(bytes, at + 8, Math.min(left - 8, 4)) | (left < 12 ? filling : 0);
+          v2 ^= int32At(bytes, at + 8, Math.min(left - 8, 4)) | (left < 12 ? padding : 0);
         }
-        if (left >= 12) v3 ^= int32At(bytes, at + 12, left - 12) | filling;
+        if (left >= 12) v3 ^= int32At(bytes, at + 12, left - 12) | padding;
       }
       const isLast = left <= BLOCK_BYTES;
       const lastKey = left === BLOCK_BYTES ? this.wholeKey : this.filledKey;

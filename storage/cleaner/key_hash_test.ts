@@ -2,7 +2,10 @@ import { assertEquals, assertNotEquals } from "../../lib/testing/assert.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { KeyHash } from "./key_hash.ts";
 
-/** The key and, by message length, the tags of the authors' reference; byte i of a message is i. */
+/**
+ * Test vectors of the reference implementation: the key, and the tags by message length. Byte i of
+ * a message is i.
+ */
 const KEY = [0x833d3433, 0x009f389f, 0x2398e64f, 0x417acf39];
 const TAGS: Record<number, readonly number[]> = {
   0: [0x43cb1f41, 0x51eba0c2, 0xff0a8ac3, 0x7ee3f642],
@@ -29,7 +32,7 @@ function secretOf(words: readonly number[]): Uint8Array {
 
 const tagOf = ({ h0, h1, h2, h3 }: KeyHash) => [h0, h1, h2, h3].map((word) => word >>> 0);
 
-Deno.test("key hash: it is Chaskey-12, as its authors have it", () => {
+Deno.test("KeyHash: matches the Chaskey-12 reference test vectors", () => {
   const hash = new KeyHash(secretOf(KEY));
   for (const [length, tag] of Object.entries(TAGS)) {
     const message = Uint8Array.from({ length: Number(length) }, (_, i) => i);
@@ -38,7 +41,7 @@ Deno.test("key hash: it is Chaskey-12, as its authors have it", () => {
   }
 });
 
-Deno.test("key hash: only the key's own bytes count, wherever they stand", () => {
+Deno.test("KeyHash: depends only on the key's bytes, not on their position in the buffer", () => {
   const hash = KeyHash.withRandomSecret(new SeededRandom(1));
   const bytes = Uint8Array.from({ length: 100 }, (_, i) => i);
   hash.hash(bytes, 40, 21);
@@ -47,7 +50,7 @@ Deno.test("key hash: only the key's own bytes count, wherever they stand", () =>
   assertEquals(tagOf(hash), inside);
 });
 
-Deno.test("key hash: with another secret it is another hash", () => {
+Deno.test("KeyHash: different secrets produce different hashes", () => {
   const tags = [1, 2].map((seed) => {
     const hash = KeyHash.withRandomSecret(new SeededRandom(seed));
     hash.hash(new Uint8Array(3), 0, 3);

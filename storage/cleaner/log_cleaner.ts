@@ -1,9 +1,9 @@
 /**
- * Compacts a node's logs, the dirtiest first, one after the other (`LogCleaner` in Kafka): chooses on
- * the event loop, has the work done by a `CleaningRunner`, and puts what comes back in its place.
+ * Compacts a node's logs one at a time, dirtiest first (`LogCleaner` in Kafka). It selects a log on
+ * the event loop, runs the job on a `CleaningRunner`, and swaps in the cleaned segments.
  *
- * How far a log is compacted stands in its directory's `cleaner-offset-checkpoint`. A log whose
- * records are damaged is left alone until the node is started anew, or the partition is.
+ * Progress is stored in each log directory's `cleaner-offset-checkpoint`. A log with corrupt
+ * records is marked uncleanable until the node restarts or the partition is re-created.
  */
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 import { isDiskFailure, isOutOfDescriptors } from "../../lib/fs/files.ts";
@@ -26,16 +26,15 @@ import {
   type CleaningRunner,
 } from "./cleaning.ts";
 
-/** Who does the work of a cleaner, and how. */
 export interface CleanerOptions {
   readonly runner: CleaningRunner;
-  /** Read anew for each log. */
+  /** Called again for each log. */
   readonly settings: () => CleanerSettings;
-  /** That of the logs unless given. */
+  /** Defaults to the log manager's logger. */
   readonly logger?: LogOutput;
 }
 
-/** What a cleaner knows of the logs. */
+/** The cleaner's view of the log manager. */
 export interface CleanerContext {
   readonly clock: Clock;
   readonly logger: LogOutput;
@@ -44,43 +43,43 @@ export interface CleanerContext {
   /** Undefined if the log must not be compacted, because it is deleted or being moved. */
   readonly directoryOf: (log: PartitionLog) => LogDirectory | undefined;
   readonly checkpointsOf: (directory: LogDirectory) => DirectoryCheckpoints;
-  /** Deletes what a log's retention no longer keeps. */
+  /** Deletes a log's expired segments. */
   readonly enforceRetention: (log: PartitionLog) => void;
   readonly onDiskFailure: (directory: LogDirectory, error: Error) => void;
   readonly cipher?: BatchCipher;
 }
 
-/** A log that is to be compacted. */
+/** A log selected for compaction. */
 interface Target {
   readonly log: PartitionLog;
   readonly directory: LogDirectory;
   readonly range: CleanableRange;
 }
 
-interface UnderWay extends Target {
-  /** The segments that were given away and have not been replaced, by base offset. */
+interface ActiveCleaning extends Target {
+  /** The source segments that have not been replaced yet, by base offset. */
   readonly segments: Map<number, Segment>;
-  /** Null as long as the log is on its way to the device. */
+  /** Null until the log has been fsynced. */
   cleaning: Cleaning | null;
-  /** The log is gone, or not to be compacted any more: what comes is not taken over. */
+  /** Set if the log was deleted or must no longer be compacted. Further output is ignored. */
   isUnwanted: boolean;
 }
 
 export class LogCleaner {
-  private underWay: UnderWay | null = null;
-  /** Fulfils once the pass that is under way has ended. */
+  private underWay: ActiveCleaning | null = null;
+  /** Resolves when the current pass ends. */
   private pass: Promise<void> = Promise.resolve();
   private timer: Timer | null = null;
   private stopped = false;
   private settings: CleanerSettings;
-  /** Logs that could not be compacted, each with the keys for encrypted topics that there were. */
+  /** Logs that failed to compact, each with the encryption keys that were in use at the time. */
   private readonly uncleanable = new WeakMap<PartitionLog, EncryptionKeys | undefined>();
 
   constructor(private readonly options: CleanerOptions, private readonly context: CleanerContext) {
     this.settings = options.settings();
   }
 
-  /** Looks for logs to compact from now on. */
+  /** Starts checking periodically for logs to compact. */
   start(): void {
     this.wait();
   }
@@ -95,7 +94,7 @@ export class LogCleaner {
     this.pass = this.cleanAll();
   }
 
-  /** New settings hold at once: what is under way begins anew with them. */
+  /** Applies new settings immediately. A compaction in progress restarts with them. */
   reconfigure(): void {
     const settings = this.options.settings();
     if (JSON.stringify(settings) === JSON.stringify(this.settings)) return;
@@ -106,7 +105,7 @@ export class LogCleaner {
     this.wait();
   }
 
-  /** The log is deleted or goes to another place: nothing of it is touched any more. */
+  /** Cancels any compaction of a log that is being deleted, truncated or moved. */
   forget(log: PartitionLog): void {
     if (this.underWay?.log === log) this.giveUp();
   }
@@ -117,7 +116,7 @@ export class LogCleaner {
     this.underWay.cleaning?.abort();
   }
 
-  /** Ends what is under way, and begins nothing any more. */
+  /** Aborts the compaction in progress, waits for it, and stops the cleaner. */
   async stop(): Promise<void> {
     this.stopped = true;
     this.timer?.cancel();
@@ -126,7 +125,7 @@ export class LogCleaner {
     this.options.runner.close();
   }
 
-  /** Lets go of everything at once, as a crash would. */
+  /** Stops without waiting, to simulate a crash. */
   abandon(): void {
     this.stopped = true;
     this.timer?.cancel();
@@ -134,7 +133,7 @@ export class LogCleaner {
     this.options.runner.close();
   }
 
-  /** Compacts one log after the other until none is dirty enough. */
+  /** Compacts logs one at a time until none is dirty enough. */
   private async cleanAll(): Promise<void> {
     const { pacer } = this.context;
     for (let cleaned = true; cleaned && !this.stopped;) {
@@ -162,7 +161,7 @@ export class LogCleaner {
     return dirtiest?.log ?? null;
   }
 
-  /** What is to be compacted of a log, or null. */
+  /** Returns the log's compaction target, or null if it should not be compacted now. */
   private targetOf(log: PartitionLog): Target | null {
     const { clock, logger, directoryOf } = this.context;
     if (!log.config.compact || log.isOffline || this.isUncleanable(log)) return null;
@@ -172,11 +171,14 @@ export class LogCleaner {
       const range = cleanableRange(log, directory.cleanedOffset(log), clock.now());
       const { checkpointProblem, firstDirtyOffset } = range;
       if (checkpointProblem !== null) {
-        // Retention moves the start of a log past what is compacted; that is no problem.
+        // Retention can move the log start offset past the cleaner offset, which is expected.
         const level = log.config.delete ? "debug" : "warn";
-        logger[level](`the log is compacted from its start: ${checkpointProblem}`, {
-          log: log.name,
-        });
+        logger[level](
+          `resetting first dirty offset to the log start offset: ${checkpointProblem}`,
+          {
+            log: log.name,
+          },
+        );
         directory.noteCleaned(log, firstDirtyOffset);
         void this.context.checkpointsOf(directory).write("cleanedOffsets");
       }
@@ -187,44 +189,50 @@ export class LogCleaner {
     }
   }
 
-  /** Whether the log is left alone until a restart, or new keys, since it could not be compacted. */
+  /**
+   * Whether compaction has failed for the log, which is skipped until a restart or a change of
+   * encryption keys.
+   */
   isUncleanable(log: PartitionLog): boolean {
     const { uncleanable, context: { cipher } } = this;
     return uncleanable.has(log) && uncleanable.get(log) === cipher?.keysInUse;
   }
 
-  /** A disk that fails is no longer used; a log that cannot be read is left alone. */
+  /** A disk failure takes the directory offline. An unreadable log is marked uncleanable. */
   private noteFailure(log: PartitionLog, directory: LogDirectory, error: unknown): void {
     const { logger, onDiskFailure, cipher } = this.context;
     if (isDiskFailure(error)) return onDiskFailure(directory, error as Error);
-    const mayHeal = isOutOfDescriptors(error);
-    if (!mayHeal) this.uncleanable.set(log, cipher?.keysInUse);
-    const until = mayHeal ? "the next look" : "a restart";
-    logger.error(`log cannot be compacted; it is left alone until ${until}`, {
+    const isRetriable = isOutOfDescriptors(error);
+    if (!isRetriable) this.uncleanable.set(log, cipher?.keysInUse);
+    const until = isRetriable ? "the next cleaner pass" : "the node restarts";
+    logger.error(`failed to compact log; it is uncleanable until ${until}`, {
       log: log.name,
       directory: log.directory,
       error: error instanceof Error ? error.message : String(error),
     });
   }
 
-  /** Compacts a log. Returns whether that got anywhere. */
+  /**
+   * Compacts a log. Returns whether the pass should continue, which normally means that it made
+   * progress.
+   */
   private async clean(target: Target): Promise<boolean> {
     const { log, directory, range } = target;
     this.settings = this.options.settings();
     const segments = new Map(log.segments.closed.map((segment) => [segment.baseOffset, segment]));
-    const underWay: UnderWay = { ...target, segments, cleaning: null, isUnwanted: false };
-    this.underWay = underWay;
+    const active: ActiveCleaning = { ...target, segments, cleaning: null, isUnwanted: false };
+    this.underWay = active;
     const onCleaned = (replaced: readonly number[]) => this.takeOver(replaced);
     try {
       const job = this.jobOf(target);
-      // What takes the place of something must not be lost with the power when that is gone.
+      // A newer record must be durable before the record that it supersedes is removed.
       await log.sync();
-      // Recovery takes a gap above the checkpointed recovery point for lost records.
+      // Recovery treats a gap above the checkpointed recovery point as lost records.
       await this.context.checkpointsOf(directory).writeRecoveryPoint(log);
-      if (underWay.isUnwanted || this.stopped) return false;
-      underWay.cleaning = this.options.runner.run({ ...job, settings: this.settings }, onCleaned);
-      const result = await underWay.cleaning.done;
-      if (underWay.isUnwanted || log.isOffline) return false;
+      if (active.isUnwanted || this.stopped) return false;
+      active.cleaning = this.options.runner.run({ ...job, settings: this.settings }, onCleaned);
+      const result = await active.cleaning.done;
+      if (active.isUnwanted || log.isOffline) return false;
       directory.noteCleaned(log, result.endOffset);
       void this.context.checkpointsOf(directory).write("cleanedOffsets");
       this.announce(target, result);
@@ -274,21 +282,24 @@ export class LogCleaner {
     };
   }
 
-  /** Puts what was written in the place of the segments with these base offsets. */
+  /** Replaces the segments that have these base offsets with the cleaned segment. */
   private takeOver(replaced: readonly number[]): void {
-    const { underWay } = this;
-    if (underWay === null || underWay.isUnwanted) return;
-    const { log, segments } = underWay;
+    const { underWay: active } = this;
+    if (active === null || active.isUnwanted) return;
+    const { log, segments } = active;
     try {
       if (log.replaceSegments(replaced.map((baseOffset) => segments.get(baseOffset)!))) {
         for (const baseOffset of replaced) segments.delete(baseOffset);
-      } else this.giveUp(); // Deleted meanwhile, perhaps; the rest comes with the next pass.
+      } else this.giveUp(); // The segments may have been deleted. The next pass cleans the rest.
     } catch {
-      this.giveUp(); // The log is offline now, and has said why.
+      this.giveUp(); // The log went offline and has reported the error.
     }
   }
 
-  /** Whether what is under way could only fail: what it reads is not there any more. */
+  /**
+   * Whether the job was bound to fail, because it was canceled or its source segments no longer
+   * exist.
+   */
   private isOvertaken(log: PartitionLog): boolean {
     if (this.underWay === null || log.isOffline) return log.isOffline;
     const present = new Set(log.segments.closed);
@@ -310,13 +321,13 @@ export class LogCleaner {
       ms: Math.round(result.elapsedMs),
     });
     if (result.recordsWithoutKey === 0) return;
-    logger.warn("records without a key were dropped from a compacted log", {
+    logger.warn("dropped records without a key from a compacted log", {
       log: log.name,
       records: result.recordsWithoutKey,
     });
   }
 
-  /** Retention of compacted logs, which must not come in the way of their compaction. */
+  /** Enforces retention on compacted logs, between jobs so that it cannot race with compaction. */
   private *deleteOld(): Steps<void> {
     for (const log of this.context.logs()) {
       if (this.stopped) return;

@@ -2,7 +2,7 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { TestManager } from "../testing/test_manager.ts";
 import { COMPACTED, fill, pass, started, texts } from "../testing/cleaned_node.ts";
 
-Deno.test("log cleaner: new settings hold at once", async () => {
+Deno.test("LogCleaner: new broker settings apply immediately", async () => {
   const node = new TestManager();
   node.cleanerSettings = { ...node.cleanerSettings, backoffMs: 10 ** 9 };
   started(node);
@@ -17,10 +17,10 @@ Deno.test("log cleaner: new settings hold at once", async () => {
   assertEquals(texts(log).length, 2);
 });
 
-Deno.test("log cleaner: a topic's new settings hold from the next pass on", async () => {
+Deno.test("LogCleaner: new topic settings apply from the next pass", async () => {
   const node = started();
   const log = node.open("t", 0, { ...COMPACTED, minCleanableDirtyRatio: 1 });
-  fill(node, log, "a=1", "a!", "-=1"); // The second is a tombstone.
+  fill(node, log, "a=1", "a!", "-=1"); // The second record is a tombstone.
   await pass(node);
   assertEquals(texts(log).length, 3);
   log.config = { ...log.config, minCleanableDirtyRatio: 0.1, deleteRetentionMs: 5000 };
@@ -32,7 +32,7 @@ Deno.test("log cleaner: a topic's new settings hold from the next pass on", asyn
   assertEquals(texts(log), ["2 -=1", "3 -=2"]);
 });
 
-Deno.test("log cleaner: new settings begin anew what is under way", async () => {
+Deno.test("LogCleaner: new settings restart the compaction in progress", async () => {
   const node = started();
   const log = node.open("t", 0, COMPACTED);
   fill(node, log, "a=1", "a=2", "-=1");
@@ -49,7 +49,7 @@ Deno.test("log cleaner: new settings begin anew what is under way", async () => 
   assertEquals(node.lines.filter(({ message }) => message === "log compacted").length, 1);
 });
 
-Deno.test("log cleaner: with max.compaction.lag.ms segments are rolled, and compacted, in time", async () => {
+Deno.test("LogCleaner: max.compaction.lag.ms forces segments to be rolled and compacted", async () => {
   const node = started();
   const config = { maxCompactionLagMs: 5000, minCleanableDirtyRatio: 1, segmentMs: 10 ** 9 };
   const log = node.open("t", 0, { ...COMPACTED, ...config });

@@ -18,10 +18,9 @@ import {
   texts,
 } from "../testing/cleaned_node.ts";
 
-const OFFLINE =
-  "log directory is offline, the others go on; mend the disk or make room, and restart";
+const OFFLINE = "log directory is offline; repair the disk or free up space, then restart the node";
 
-Deno.test("log cleaner: a dirty log is compacted after log.cleaner.backoff.ms, and noted", async () => {
+Deno.test("LogCleaner: compacts and checkpoints a dirty log after log.cleaner.backoff.ms", async () => {
   const node = started();
   const log = node.open("t", 0, COMPACTED);
   fill(node, log, "a=1 b=1", "a=2", "-=1");
@@ -38,7 +37,7 @@ Deno.test("log cleaner: a dirty log is compacted after log.cleaner.backoff.ms, a
   assertEquals([line.fields?.recordsBefore, line.fields?.recordsAfter], [3, 2]);
 });
 
-Deno.test("log cleaner: logs that are not to be compacted are left alone", async () => {
+Deno.test("LogCleaner: skips non-compacted logs and uncommitted records", async () => {
   const node = started();
   const deleted = node.open("t", 0, { ...COMPACTED, compact: false, delete: true });
   const uncommitted = node.open("u", 0, COMPACTED);
@@ -54,7 +53,7 @@ Deno.test("log cleaner: logs that are not to be compacted are left alone", async
   assertEquals(texts(uncommitted), ["0 a=1", "1 a=2", "2 -=1"]);
 });
 
-Deno.test("log cleaner: the dirtiest log comes first, the others without a pause", async () => {
+Deno.test("LogCleaner: compacts the dirtiest log first, and the others without a backoff", async () => {
   const node = started();
   const logs = ["a", "b", "c"].map((topic) => node.open(topic, 0, COMPACTED));
   for (const log of logs) fill(node, log, "k=1", "-=0");
@@ -68,7 +67,7 @@ Deno.test("log cleaner: the dirtiest log comes first, the others without a pause
   assertEquals(compacted.map(({ fields }) => fields?.log), ["b-0", "c-0", "a-0"]);
 });
 
-Deno.test("log cleaner: what a small map has no room for is compacted in further passes", async () => {
+Deno.test("LogCleaner: runs repeatedly if the offset map is too small for all keys", async () => {
   const node = new TestManager();
   node.cleanerSettings = { ...node.cleanerSettings, dedupeBufferSize: 48, ioBufferLoadFactor: 1 };
   started(node);
@@ -79,24 +78,24 @@ Deno.test("log cleaner: what a small map has no room for is compacted in further
   assertEquals(node.files.readText(CHECKPOINT), "0\n1\nt 0 6\n");
 });
 
-Deno.test("log cleaner: it goes on where it was, after a stop and after a kill", async () => {
-  for (const way of ["stop", "kill"]) {
+Deno.test("LogCleaner: resumes from its checkpoint after a clean shutdown or a crash", async () => {
+  for (const shutdown of ["stop", "kill"]) {
     const first = started();
     fill(first, first.open("t", 0, COMPACTED), "a=1", "b=1", "-=1");
     await pass(first);
-    const node = started(way === "stop" ? await first.restarted() : first.crashed());
+    const node = started(shutdown === "stop" ? await first.restarted() : first.crashed());
     const log = node.open("t", 0, COMPACTED);
     log.raiseHighWatermark(Infinity);
     await pass(node);
-    assertEquals(node.lines.filter(({ message }) => message === "log compacted"), [], way);
+    assertEquals(node.lines.filter(({ message }) => message === "log compacted"), [], shutdown);
     fill(node, log, "a=2", "a=3", "-=2");
     await pass(node);
     const [{ fields }] = node.lines.filter(({ message }) => message === "log compacted");
-    assertEquals(fields?.from, 2, way);
+    assertEquals(fields?.from, 2, shutdown);
   }
 });
 
-Deno.test("log cleaner: what a producer may repeat after a kill is recognised, though compacted", async () => {
+Deno.test("LogCleaner: retries of compacted batches are deduplicated after a crash", async () => {
   const node = started();
   const log = node.open("t", 0, COMPACTED);
   const producer = { producerId: 9, producerEpoch: 0 };
@@ -116,7 +115,7 @@ Deno.test("log cleaner: what a producer may repeat after a kill is recognised, t
   assertEquals(recovered.logEndOffset, 7);
 });
 
-Deno.test("log cleaner: retries are recognized if the log is compacted between a restart and the retry", async () => {
+Deno.test("LogCleaner: retries are deduplicated if the log is compacted between a restart and the retry", async () => {
   const first = started();
   const written = first.open("t", 0, COMPACTED);
   first.clock.advance(2000);
@@ -136,7 +135,7 @@ Deno.test("log cleaner: retries are recognized if the log is compacted between a
   assertEquals(again.map(({ firstOffset }) => firstOffset), [1, 2, 3, 4, 5]);
 });
 
-Deno.test("log cleaner: a cleaner offset beyond the log end is dropped, and the whole log is compacted", async () => {
+Deno.test("LogCleaner: drops a cleaner offset beyond the log end offset and compacts the whole log", async () => {
   const node = new TestManager();
   node.files.putText(CHECKPOINT, "0\n1\nt 0 99\n");
   node.files.makeDirectory("/data/t-0");
@@ -147,7 +146,7 @@ Deno.test("log cleaner: a cleaner offset beyond the log end is dropped, and the 
   assertEquals(texts(log), ["1 a=2", "2 -=1"]);
 });
 
-Deno.test("log cleaner: a partition that gets the name of a deleted one is not compacted yet", async () => {
+Deno.test("LogCleaner: a re-created partition does not inherit the cleaner offset", async () => {
   const node = started();
   fill(node, node.open("t", 0, COMPACTED), "a=1", "a=2", "-=1");
   await pass(node);
@@ -158,7 +157,7 @@ Deno.test("log cleaner: a partition that gets the name of a deleted one is not c
   assertEquals(node.files.readText(CHECKPOINT), "0\n0\n");
 });
 
-Deno.test("log cleaner: a partition that is deleted while it is compacted is let go of", async () => {
+Deno.test("LogCleaner: cancels compaction if the partition is deleted", async () => {
   const node = started();
   const log = node.open("t", 0, COMPACTED);
   fill(node, log, "a=1", "a=2", "-=1");
@@ -175,7 +174,7 @@ Deno.test("log cleaner: a partition that is deleted while it is compacted is let
   assertEquals(node.manager.directories[0].state.cleanedOffsets.size, 0);
 });
 
-Deno.test("log cleaner: records deleted on request meanwhile stay deleted; the rest comes next", async () => {
+Deno.test("LogCleaner: records deleted during compaction stay deleted, and the next pass cleans the rest", async () => {
   const node = started();
   const log = node.open("t", 0, COMPACTED);
   fill(node, log, "a=1", "b=1", "b=2", "-=1");
@@ -194,24 +193,24 @@ Deno.test("log cleaner: records deleted on request meanwhile stay deleted; the r
   assertEquals(log.logStartOffset, 1);
 });
 
-Deno.test("log cleaner: a log with a damaged batch is left alone, others go on", async () => {
+Deno.test("LogCleaner: marks a corrupt log uncleanable and continues with the others", async () => {
   const node = started();
-  const [damaged, whole] = ["d", "w"].map((topic) => node.open(topic, 0, COMPACTED));
-  fill(node, damaged, "a=1", "a=2", "a=3", "-=1");
-  fill(node, whole, "a=1", "a=2", "-=1");
+  const [corrupt, intact] = ["d", "w"].map((topic) => node.open(topic, 0, COMPACTED));
+  fill(node, corrupt, "a=1", "a=2", "a=3", "-=1");
+  fill(node, intact, "a=1", "a=2", "-=1");
   const path = "/data/d-0/00000000000000000001.log";
   const bytes = node.files.readFile(path);
   bytes[66] ^= 1;
   node.files.put(path, bytes);
   await pass(node);
   await pass(node);
-  assertEquals(texts(whole), ["1 a=2", "2 -=1"]);
+  assertEquals(texts(intact), ["1 a=2", "2 -=1"]);
   assertEquals(errors(node), [
-    ["log cannot be compacted; it is left alone until a restart", "d-0"],
+    ["failed to compact log; it is uncleanable until the node restarts", "d-0"],
   ]);
   assertEquals(fileNames(node, "d").filter((name) => name.includes("cleaned")), []);
-  assertEquals(damaged.isOffline, false);
-  fill(node, damaged, "a=4", "-=2");
+  assertEquals(corrupt.isOffline, false);
+  fill(node, corrupt, "a=4", "-=2");
   await pass(node);
   assertEquals(errors(node).length, 1);
   const again = started(node.crashed());
@@ -222,7 +221,7 @@ Deno.test("log cleaner: a log with a damaged batch is left alone, others go on",
   assertEquals(texts(log), ["3 -=1", "4 a=4", "5 -=2"]);
 });
 
-Deno.test("log cleaner: a disk that fails while writing is no longer used", async () => {
+Deno.test("LogCleaner: a write failure takes the directory offline", async () => {
   const node = started();
   const log = node.open("t", 0, COMPACTED);
   fill(node, log, "a=1", "a=2", "-=1");
@@ -235,7 +234,7 @@ Deno.test("log cleaner: a disk that fails while writing is no longer used", asyn
   assertEquals(texts(node.crashed().open("t", 0, COMPACTED)), ["0 a=1", "1 a=2", "2 -=1"]);
 });
 
-Deno.test("log cleaner: what it is at is dropped when the directory fails elsewhere meanwhile", async () => {
+Deno.test("LogCleaner: cancels compaction if another log takes the directory offline", async () => {
   const node = started();
   const [log, other] = [node.open("t", 0, COMPACTED), node.open("u")];
   fill(node, log, "a=1", "a=2", "-=1");
@@ -255,7 +254,7 @@ Deno.test("log cleaner: what it is at is dropped when the directory fails elsewh
   assertEquals(texts(node.crashed().open("t", 0, COMPACTED)), ["0 a=1", "1 a=2", "2 -=1"]);
 });
 
-Deno.test("log cleaner: without descriptors a log is left as it is, and compacted later", async () => {
+Deno.test("LogCleaner: retries later after running out of file descriptors", async () => {
   const node = started();
   const log = node.open("t", 0, COMPACTED);
   fill(node, log, "a=1", "a=2", "-=1");
@@ -263,14 +262,14 @@ Deno.test("log cleaner: without descriptors a log is left as it is, and compacte
     operation === "open" && path.includes(".cleaned") ? new FileSystemError("EMFILE", path) : null;
   await pass(node);
   assertEquals(errors(node).map(([message]) => message), [
-    "log cannot be compacted; it is left alone until the next look",
+    "failed to compact log; it is uncleanable until the next cleaner pass",
   ]);
   node.files.failure = () => null;
   await pass(node);
   assertEquals(texts(log), ["1 a=2", "2 -=1"]);
 });
 
-Deno.test("log cleaner: where segments cannot be renamed the directory is offline", async () => {
+Deno.test("LogCleaner: a failed segment rename takes the directory offline", async () => {
   const node = started();
   const log = node.open("t", 0, COMPACTED);
   fill(node, log, "a=1", "a=2", "-=1");
@@ -281,7 +280,7 @@ Deno.test("log cleaner: where segments cannot be renamed the directory is offlin
   assertEquals(errors(node), [[OFFLINE, "/data"]]);
 });
 
-Deno.test("log cleaner: a topic that is no longer compacted meanwhile keeps what it has", async () => {
+Deno.test("LogCleaner: leaves the log unchanged if compaction is disabled during the job", async () => {
   const node = started();
   const log = node.open("t", 0, COMPACTED);
   fill(node, log, "a=1", "a=2", "-=1");
@@ -296,20 +295,20 @@ Deno.test("log cleaner: a topic that is no longer compacted meanwhile keeps what
   assertEquals(node.manager.directories[0].cleanedOffset(log), undefined);
 });
 
-Deno.test("log cleaner: with compact,delete retention deletes, too, after each pass", async () => {
+Deno.test("LogCleaner: with compact,delete, enforces retention after each pass", async () => {
   const node = started();
   const log = node.open("t", 0, { ...COMPACTED, delete: true, retentionMs: 40_000 });
-  const kept = node.open("u", 0, { ...COMPACTED, retentionMs: 40_000 });
-  for (const each of [log, kept]) fill(node, each, "a=1", "b=1", "-=1");
+  const compactOnly = node.open("u", 0, { ...COMPACTED, retentionMs: 40_000 });
+  for (const each of [log, compactOnly]) fill(node, each, "a=1", "b=1", "-=1");
   await pass(node);
   assertEquals(texts(log), ["0 a=1", "1 b=1", "2 -=1"]);
   await pass(node, 40_000);
-  assertEquals([log.logStartOffset, kept.logStartOffset], [3, 0]);
+  assertEquals([log.logStartOffset, compactOnly.logStartOffset], [3, 0]);
   const [line] = node.lines.filter(({ message }) => message === "old segments deleted");
   assertEquals([line.fields?.log, line.fields?.because], ["t-0", "retention.ms"]);
 });
 
-Deno.test("log cleaner: retention of compacted logs is its business alone", () => {
+Deno.test("LogCleaner: the periodic retention task skips compacted logs", () => {
   const node = new TestManager();
   node.cleanerSettings = { ...node.cleanerSettings, backoffMs: 10 ** 9 };
   started(node);
@@ -319,7 +318,7 @@ Deno.test("log cleaner: retention of compacted logs is its business alone", () =
   assertEquals(log.logStartOffset, 0);
 });
 
-Deno.test("log cleaner: a stop waits for what is under way, after which nothing begins", async () => {
+Deno.test("LogCleaner: shutdown waits for the compaction in progress and starts no other", async () => {
   const node = started();
   const log = node.open("t", 0, COMPACTED);
   fill(node, log, "a=1", "a=2", "-=1");

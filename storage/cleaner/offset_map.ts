@@ -1,38 +1,41 @@
 /**
- * The last offset of each key in the dirty part of a log: a hash table that knows keys by their hash
- * only, 24 bytes an entry (`SkimpyOffsetMap` in Kafka).
+ * Maps each key in a log's dirty section to its latest offset. The hash table stores only key
+ * hashes, at 24 bytes per entry (`SkimpyOffsetMap` in Kafka).
  *
- * It takes memory as it fills, up to its bound, and gives it back at once: it is made of parts, each
- * of which grows by itself, so that growing never holds much more than what is needed.
+ * Memory is allocated as the map fills, up to its limit, and freed immediately on release. The
+ * table is split into shards that grow independently, so a resize needs little extra memory.
  */
 import type { KeyHash } from "./key_hash.ts";
 
-/** What an entry takes: 16 bytes of hash, 8 of offset. */
+/** The size of an entry: a 16-byte hash and an 8-byte offset. */
 export const ENTRY_BYTES = 24;
 const ENTRY_WORDS = 6;
 
-/** Parts of a map; fewer in small ones, since many small parts do not fill evenly. */
-const PARTS_MAX = 256;
-const SLOTS_PER_PART_MIN = 8192;
-/** What a part begins with. */
-const PART_SLOTS_MIN = 64;
-/** A part grows when it is fuller than this, while it may. */
-const PART_LOAD_MAX = 0.7;
+/** Small maps use fewer shards, because many small shards fill unevenly. */
+const SHARDS_MAX = 256;
+const SLOTS_PER_SHARD_MIN = 8192;
+/** The initial size of a shard. */
+const SHARD_SLOTS_MIN = 64;
+/** A shard grows above this load factor, until it reaches its maximum size. */
+const SHARD_LOAD_MAX = 0.7;
 
 const TWO_32 = 4294967296;
 
-/** Entries of four int32 hash and an offset + 1 as two int32; an offset of nothing is a free slot. */
-class Part {
+/**
+ * An entry is the hash (four int32) and offset + 1 (two int32). Zero in the latter marks a free
+ * slot.
+ */
+class Shard {
   private words: Int32Array<ArrayBuffer>;
   private slots: number;
   count = 0;
 
   constructor(private readonly slotsMax: number) {
-    this.slots = Math.min(PART_SLOTS_MIN, slotsMax);
+    this.slots = Math.min(SHARD_SLOTS_MIN, slotsMax);
     this.words = new Int32Array(this.slots * ENTRY_WORDS);
   }
 
-  /** Where the key's entry is, or the free slot where it belongs. */
+  /** Returns the index of the key's entry, or of the free slot to insert it in. */
   find(key: KeyHash): number {
     const { words } = this;
     let at = ((key.h0 >>> 0) % this.slots) * ENTRY_WORDS;
@@ -46,14 +49,16 @@ class Part {
     }
   }
 
-  /** -1 where there is none. */
+  /** Returns -1 for a free slot. */
   offsetAt(at: number): number {
     return this.words[at + 4] * TWO_32 + (this.words[at + 5] >>> 0) - 1;
   }
 
-  /** Whether one more key fits; one slot stays free. */
+  /**
+   * Grows the shard if needed, and returns whether one more key fits. One slot always stays free.
+   */
   makeRoom(): boolean {
-    if (this.count + 1 > this.slots * PART_LOAD_MAX && this.slots < this.slotsMax) this.grow();
+    if (this.count + 1 > this.slots * SHARD_LOAD_MAX && this.slots < this.slotsMax) this.grow();
     return this.count + 1 < this.slots;
   }
 
@@ -90,69 +95,72 @@ class Part {
   }
 }
 
-/** Gives memory back without waiting for the garbage collector. */
+/** Frees the memory without waiting for the garbage collector. */
 function free(words: Int32Array<ArrayBuffer>): void {
   words.buffer.transfer(0);
 }
 
 export class OffsetMap {
-  /** How many entries its memory holds. */
+  /** The total number of slots within the memory limit. */
   readonly slots: number;
   private readonly entriesMax: number;
-  private readonly parts: Part[];
+  private readonly parts: Shard[];
   private count = 0;
-  /** Up to here all keys are in the map; -1 where none is. */
+  /** All keys up to this offset are in the map; -1 if it is empty. */
   latestOffset = -1;
 
-  /** `loadFactor` is the share of the slots that may fill, from 0 to 1. */
+  /** `loadFactor` is the maximum fraction of slots to fill, from 0 to 1. */
   constructor(bytesMax: number, loadFactor: number, private readonly keyHash: KeyHash) {
     this.slots = Math.floor(bytesMax / ENTRY_BYTES);
-    // One at least, else there would be no end of cleaning.
+    // At least one, or cleaning would never make progress.
     this.entriesMax = Math.max(1, Math.floor(this.slots * loadFactor));
-    const wanted = Math.floor(this.slots / SLOTS_PER_PART_MIN);
-    const count = Math.min(Math.max(1, wanted), PARTS_MAX);
-    // One more than there may be keys: searching ends at a free slot.
+    const idealCount = Math.floor(this.slots / SLOTS_PER_SHARD_MIN);
+    const count = Math.min(Math.max(1, idealCount), SHARDS_MAX);
+    // One spare slot, because probing only stops at a free slot.
     const slotsMax = Math.ceil(Math.max(1, this.slots) / count) + 1;
-    this.parts = Array.from({ length: count }, () => new Part(slotsMax));
+    this.parts = Array.from({ length: count }, () => new Shard(slotsMax));
   }
 
   get size(): number {
     return this.count;
   }
 
-  /** The share of the slots that is in use. */
+  /** The fraction of slots in use. */
   get utilization(): number {
     return this.count / this.slots;
   }
 
-  private partOf({ h3 }: KeyHash): Part {
+  private partOf({ h3 }: KeyHash): Shard {
     return this.parts[(h3 >>> 0) % this.parts.length];
   }
 
-  /** Notes the offset of a key, which is `length` bytes from `start` on. Returns false once full. */
+  /**
+   * Stores the offset for the key at `bytes[start, start + length)`. Returns false if the map is
+   * full.
+   */
   put(bytes: Uint8Array, start: number, length: number, offset: number): boolean {
     if (this.count >= this.entriesMax) return false;
     const { keyHash } = this;
     keyHash.hash(bytes, start, length);
-    const part = this.partOf(keyHash);
-    if (!part.makeRoom()) return false;
-    const before = part.count;
-    part.set(part.find(keyHash), keyHash, offset);
-    this.count += part.count - before;
+    const shard = this.partOf(keyHash);
+    if (!shard.makeRoom()) return false;
+    const before = shard.count;
+    shard.set(shard.find(keyHash), keyHash, offset);
+    this.count += shard.count - before;
     this.latestOffset = offset;
     return true;
   }
 
-  /** The last offset of a key, or -1. */
+  /** Returns the key's latest offset, or -1. */
   get(bytes: Uint8Array, start: number, length: number): number {
     const { keyHash } = this;
     keyHash.hash(bytes, start, length);
-    const part = this.partOf(keyHash);
-    return part.offsetAt(part.find(keyHash));
+    const shard = this.partOf(keyHash);
+    return shard.offsetAt(shard.find(keyHash));
   }
 
-  /** Gives the memory up; the map must not be used any more. */
+  /** Frees the memory. The map must not be used afterward. */
   release(): void {
-    for (const part of this.parts) part.release();
+    for (const shard of this.parts) shard.release();
   }
 }

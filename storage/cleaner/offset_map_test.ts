@@ -24,7 +24,7 @@ function get(map: OffsetMap, key: string): number {
   return map.get(bytes, 0, bytes.length);
 }
 
-Deno.test("offset map: it has the last offset of each key, as a map of all keys would", () => {
+Deno.test("OffsetMap: returns the latest offset of each key, like a plain Map", () => {
   fc.assert(
     fc.property(
       fc.array(fc.integer({ min: 0, max: 400 }), { maxLength: 2000, size: "max" }),
@@ -33,7 +33,7 @@ Deno.test("offset map: it has the last offset of each key, as a map of all keys 
         const map = mapOf(slots);
         const model = new Map<string, number>();
         keys.forEach((key, i) => {
-          const offset = i * 3_000_000_007; // Beyond 32 bits soon.
+          const offset = i * 3_000_000_007; // Quickly exceeds 32 bits.
           if (put(map, `key ${key}`, offset)) model.set(`key ${key}`, offset);
           else assert(model.size >= Math.floor(slots * 0.9));
         });
@@ -47,7 +47,7 @@ Deno.test("offset map: it has the last offset of each key, as a map of all keys 
   );
 });
 
-Deno.test("offset map: it is full at the load factor, also for keys that it has", () => {
+Deno.test("OffsetMap: rejects puts at the load factor, even for existing keys", () => {
   const map = mapOf(10, 0.5);
   for (let i = 0; i < 5; i++) assert(put(map, `key ${i}`, i));
   assert(!put(map, "key 0", 9));
@@ -56,7 +56,7 @@ Deno.test("offset map: it is full at the load factor, also for keys that it has"
   assertEquals(get(map, "key 0"), 0);
 });
 
-Deno.test("offset map: however small, one key always fits", () => {
+Deno.test("OffsetMap: always holds at least one key", () => {
   for (const [slots, loadFactor] of [[0, 0.9], [1, 0.9], [10, 0]]) {
     const map = mapOf(slots, loadFactor);
     assert(put(map, "a", 0));
@@ -65,7 +65,7 @@ Deno.test("offset map: however small, one key always fits", () => {
   }
 });
 
-Deno.test("offset map: a large one takes nearly as many keys as its load factor says", () => {
+Deno.test("OffsetMap: a large map fills almost to its load factor", () => {
   const slots = 100_000;
   const map = mapOf(slots);
   let count = 0;

@@ -1,9 +1,9 @@
-/** Which neighbouring segments become one when a log is compacted, so that it keeps few and full ones. */
+/** Groups adjacent segments that compaction merges, so that a log keeps few, full segments. */
 
-/** What grouping looks at in a segment. */
+/** The properties of a segment that grouping needs. */
 export interface GroupedSegment {
   readonly baseOffset: number;
-  /** Sizes of its files, in bytes. */
+  /** File sizes, in bytes. */
   readonly size: number;
   readonly indexBytes: number;
   readonly timeIndexBytes: number;
@@ -12,17 +12,17 @@ export interface GroupedSegment {
 }
 
 /**
- * How many segments become one at most. Kafka has no such bound; here the event loop renames a
- * group's files in one go, and must not be held for long.
+ * Maximum number of segments per group. Kafka has no such limit, but here a group's files are
+ * renamed in one event loop iteration, which must stay short.
  */
 export const GROUP_SEGMENTS_MAX = 100;
 
-/** The indexes hold offsets relative to the segment's first as int32. */
+/** Indexes store offsets as int32, relative to the segment's base offset. */
 const OFFSET_SPAN_MAX = 0x7fffffff;
 
 /**
- * Groups of segments, in order, each of which fits into one segment although nothing were dropped.
- * `endOffset` is where the last segment ends.
+ * Splits segments into consecutive groups that each fit in one segment even if no record is
+ * removed. `endOffset` is the end of the last segment.
  */
 export function groupSegments<S extends GroupedSegment>(
   segments: readonly S[],

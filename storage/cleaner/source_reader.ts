@@ -1,4 +1,4 @@
-/** Reading the batches of closed segments, checked, throttled, and no further than it is wanted. */
+/** Reads the batches of closed segments, with validation, throttling and support for aborting. */
 import { type FileSystem } from "../../lib/fs/files.ts";
 import { JobAbortedError } from "../../lib/async/jobs.ts";
 import {
@@ -22,14 +22,15 @@ export class SourceReader {
     private readonly bufferBytes: number,
     private readonly throttle: Throttle,
     private readonly isAborted: () => boolean,
-    /** For a log that is encrypted: what is visited is not. */
+    /** Set for an encrypted log. Batches are decrypted before they are visited. */
     private readonly cipher: BatchCipher | null,
   ) {}
 
   /**
-   * Visits the batches of a segment from `position` on, each valid until the next; `visit` returns
-   * false to end it. Returns whether it was not ended.
-   * Throws `CorruptBatchError` for damage, `MissingKeyError`, `JobAbortedError` where nobody wants it any more.
+   * Visits a segment's batches, starting at `position`. Each batch is valid only during its visit.
+   * `visit` returns false to stop. Returns whether the end of the segment was reached.
+   *
+   * Throws `CorruptBatchError`, `MissingKeyError`, or `JobAbortedError` if the job was aborted.
    */
   read(
     { baseOffset, size }: SourceSegment,
@@ -45,14 +46,14 @@ export class SourceReader {
       };
       let end = position;
       for (const { batch, position } of scanBatches(bytes, end, this.bufferBytes)) {
-        if (this.isAborted()) throw new JobAbortedError("nobody wants it any more");
+        if (this.isAborted()) throw new JobAbortedError("log cleaning was aborted");
         this.check(batch, path, position);
         this.throttle.add(batch.size);
         this.bytesRead += batch.size;
         if (!visit(this.cipher?.opened(batch) ?? batch)) return false;
         end = position + batch.size;
       }
-      if (end < size) throw new CorruptBatchError(`There is no whole batch at ${end} of ${path}`);
+      if (end < size) throw new CorruptBatchError(`Incomplete batch at position ${end} of ${path}`);
       return true;
     } finally {
       file.close();
@@ -74,11 +75,11 @@ export class SourceReader {
   }
 
   private check(batch: BatchView, path: string, position: number): void {
-    const where = `at ${position} of ${path}`;
-    if (batch.size < BATCH_HEADER_BYTES) throw new CorruptBatchError(`There is no batch ${where}`);
+    const where = `at position ${position} of ${path}`;
+    if (batch.size < BATCH_HEADER_BYTES) throw new CorruptBatchError(`Invalid batch size ${where}`);
     if (batch.magic !== MAGIC_V2) {
-      throw new CorruptBatchError(`The batch ${where} is of the old format ${batch.magic}`);
+      throw new CorruptBatchError(`The batch ${where} has unsupported magic ${batch.magic}`);
     }
-    if (!batch.isValid) throw new CorruptBatchError(`The batch ${where} has a wrong checksum`);
+    if (!batch.isValid) throw new CorruptBatchError(`The batch ${where} has a CRC mismatch`);
   }
 }

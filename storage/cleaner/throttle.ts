@@ -1,8 +1,8 @@
-/** `log.cleaner.io.max.bytes.per.second`: pauses that keep reading and writing to a rate on average. */
+/** Limits the cleaner's average I/O rate to `log.cleaner.io.max.bytes.per.second` by sleeping. */
 import type { Clock } from "../../lib/async/clock.ts";
 
-/** How often the rate is looked at, in milliseconds; Kafka's value. */
-const CHECK_MS = 300;
+/** How often the rate is checked. Same as in Kafka. */
+const CHECK_INTERVAL_MS = 300;
 
 const MS_PER_SECOND = 1000;
 
@@ -10,7 +10,7 @@ export class Throttle {
   private periodStartMs: number;
   private bytes = 0;
 
-  /** `pause` waits for so many milliseconds before it returns. */
+  /** `sleep` must block for the given number of milliseconds. */
   constructor(
     private readonly clock: Clock,
     private readonly pause: (ms: number) => void,
@@ -19,13 +19,13 @@ export class Throttle {
     this.periodStartMs = clock.monotonic();
   }
 
-  /** Counts bytes that were read or written; waits where there were too many. */
+  /** Records bytes that were read or written, and sleeps if the rate is too high. */
   add(bytes: number): void {
     this.bytes += bytes;
     const elapsedMs = this.clock.monotonic() - this.periodStartMs;
-    if (elapsedMs <= CHECK_MS) return;
-    const wantedMs = this.bytes / this.bytesPerSecond * MS_PER_SECOND;
-    if (wantedMs > elapsedMs) this.pause(Math.round(wantedMs - elapsedMs));
+    if (elapsedMs <= CHECK_INTERVAL_MS) return;
+    const targetMs = this.bytes / this.bytesPerSecond * MS_PER_SECOND;
+    if (targetMs > elapsedMs) this.pause(Math.round(targetMs - elapsedMs));
     this.periodStartMs = this.clock.monotonic();
     this.bytes = 0;
   }

@@ -4,37 +4,37 @@ import { Throttle } from "./throttle.ts";
 
 function throttled(bytesPerSecond: number) {
   const clock = new ManualClock();
-  const pauses: number[] = [];
+  const sleeps: number[] = [];
   const throttle = new Throttle(clock, (ms) => {
-    pauses.push(ms);
+    sleeps.push(ms);
     clock.advance(ms);
   }, bytesPerSecond);
-  return { clock, pauses, throttle };
+  return { clock, sleeps, throttle };
 }
 
-Deno.test("throttle: what was too fast is made up for by a pause", () => {
-  const { clock, pauses, throttle } = throttled(1000);
+Deno.test("Throttle: sleeps long enough to bring the rate down to the limit", () => {
+  const { clock, sleeps, throttle } = throttled(1000);
   throttle.add(500);
   clock.advance(301);
   throttle.add(500);
-  assertEquals(pauses, [699]);
+  assertEquals(sleeps, [699]);
   clock.advance(301);
   throttle.add(301);
-  assertEquals(pauses, [699]);
+  assertEquals(sleeps, [699]);
 });
 
-Deno.test("throttle: the rate is looked at from time to time only", () => {
-  const { clock, pauses, throttle } = throttled(1000);
+Deno.test("Throttle: checks the rate only after the check interval", () => {
+  const { clock, sleeps, throttle } = throttled(1000);
   clock.advance(300);
   throttle.add(1_000_000);
-  assertEquals(pauses, []);
+  assertEquals(sleeps, []);
 });
 
-Deno.test("throttle: without a limit there are no pauses", () => {
+Deno.test("Throttle: never sleeps without a limit", () => {
   for (const limit of [Infinity, Number.MAX_VALUE]) {
-    const { clock, pauses, throttle } = throttled(limit);
+    const { clock, sleeps, throttle } = throttled(limit);
     clock.advance(1000);
     throttle.add(Number.MAX_SAFE_INTEGER);
-    assertEquals(pauses, []);
+    assertEquals(sleeps, []);
   }
 });

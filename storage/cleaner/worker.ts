@@ -1,4 +1,4 @@
-/** The worker in which logs are compacted, one at a time. It is started by `CleaningInWorker`. */
+/** Entry point of the worker that `CleaningInWorker` starts. It compacts one log at a time. */
 import { systemClock } from "../../lib/async/clock.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";

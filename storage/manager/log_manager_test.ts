@@ -47,7 +47,7 @@ Deno.test("LogManager: all flushed records are recovered after a crash", () => {
   }
   assertEquals(torn.lines.map(({ level, message, fields }) => [level, message, fields?.log]), [[
     "warn",
-    "recovery: cut 50 bytes that are no whole batch off the end of segment 0; the log ends at 0",
+    "recovery: truncated 50 invalid bytes from segment 0; the log end offset is 0",
     "demo-3",
   ]]);
 });

@@ -76,7 +76,7 @@ Deno.test("startup: logs in all directories are recovered, then opened without a
     ["info", "logs recovered", "/one", 2],
     [
       "warn",
-      "recovery: cut 50 bytes that are no whole batch off the end of segment 0; the log ends at 2",
+      "recovery: truncated 50 invalid bytes from segment 0; the log end offset is 2",
       "a-0",
       undefined,
     ],

@@ -1,6 +1,6 @@
 /**
- * Walking the batches of a segment with everything checked that their headers and checksums can tell,
- * and saying what is wrong with the first one that is not whole and right.
+ * Validates the headers, CRCs and offsets of a segment's batches, and describes the first invalid
+ * one.
  */
 import {
   BATCH_HEADER_BYTES,
@@ -11,41 +11,44 @@ import {
 import { type BatchBytes, scanBatches } from "../segment/segment_scan.ts";
 
 /**
- * What is wrong with a batch: there is less of it than its header says (`partial`), the header is none
- * (`header`), the checksum is not that of its bytes (`checksum`), the offsets do not follow those
- * before them or are not within the segment's (`offset`), it is of a format from before Kafka 0.11
- * (`format`).
+ * Why a batch is invalid:
+ * - `partial`: it is shorter than its header specifies.
+ * - `header`: the header is invalid.
+ * - `checksum`: the CRC does not match.
+ * - `offset`: its offsets are out of order or outside the segment's range.
+ * - `format`: it uses a message format from before Kafka 0.11.
  */
 export type FaultKind = "partial" | "header" | "checksum" | "offset" | "format";
 
-/** A batch that is not whole and right. */
+/** An incomplete or invalid batch. */
 export interface BatchFault {
   readonly kind: FaultKind;
   readonly position: number;
-  /** Where it ends by what its header says; null where that means nothing. */
+  /** The end position according to the header, or null if that is unusable. */
   readonly end: number | null;
 }
 
-/** How far a segment is right. */
+/** The valid prefix of a segment. */
 export interface CheckedBatches {
-  /** Where the last batch that is right ends. */
+  /** The position after the last valid batch. */
   readonly end: number;
   readonly nextOffset: number;
-  /** What comes there; null at the end of the segment. */
+  /** The fault at `end`, or null if the segment ends there. */
   readonly fault: BatchFault | null;
 }
 
-/** Where batches are looked at, and from which offset on. */
+/** The position and offset at which validation starts. */
 export interface CheckStart {
   readonly position: number;
   readonly nextOffset: number;
-  /** All offsets are below it. */
+  /** Exclusive upper bound for offsets. */
   readonly offsetLimit: number;
 }
 
 /**
- * Visits batches that are whole and right from `start` on, each valid until the next. One whose offset
- * turns out to be wrong only by what follows it was visited, and is the fault all the same.
+ * Visits the valid batches from `start`. Each batch is valid only during its visit. If only the
+ * next batch reveals that a batch's offset is invalid, that batch has already been visited but is
+ * still the fault.
  */
 export function checkBatches(
   bytes: BatchBytes,
@@ -54,21 +57,21 @@ export function checkBatches(
 ): CheckedBatches {
   let end = start.position;
   let { nextOffset } = start;
-  /** The batch before, where it left a gap: it may be its own offset that is wrong. */
-  let leap: { position: number; size: number; expectedOffset: number } | null = null;
+  /** The previous batch if it skipped offsets, since its base offset may be the corrupt one. */
+  let jump: { position: number; size: number; expectedOffset: number } | null = null;
   try {
     for (const { batch, position } of scanBatches(bytes, start.position)) {
       const kind = faultOf(batch, nextOffset, start.offsetLimit);
-      if (kind === "offset" && leap !== null && batch.baseOffset >= leap.expectedOffset) {
-        const fault = faultAt("offset", leap.position, leap.position + leap.size);
-        return { end: leap.position, nextOffset: leap.expectedOffset, fault };
+      if (kind === "offset" && jump !== null && batch.baseOffset >= jump.expectedOffset) {
+        const fault = faultAt("offset", jump.position, jump.position + jump.size);
+        return { end: jump.position, nextOffset: jump.expectedOffset, fault };
       }
       if (kind !== null) {
         const fault = faultAt(kind, position, kind === "header" ? null : position + batch.size);
         return { end, nextOffset, fault };
       }
       visit(batch, position);
-      leap = batch.baseOffset > nextOffset
+      jump = batch.baseOffset > nextOffset
         ? { position, size: batch.size, expectedOffset: nextOffset }
         : null;
       end = position + batch.size;
@@ -94,18 +97,18 @@ function faultOf(batch: BatchView, nextOffset: number, offsetLimit: number): Fau
   return follows && lastOffset < offsetLimit ? null : "offset";
 }
 
-/** What a fault is, in words that follow "the batch at position N". */
+/** Describes a fault as a predicate that follows "the batch at position N". */
 export function describeFault(kind: FaultKind): string {
   switch (kind) {
     case "partial":
-      return "is not whole";
+      return "is incomplete";
     case "header":
-      return "has no header that a batch may have";
+      return "has an invalid header";
     case "checksum":
-      return "has a wrong checksum";
+      return "has a CRC mismatch";
     case "offset":
-      return "has offsets that do not follow those before it";
+      return "has out-of-order offsets";
     case "format":
-      return "is of a format from before Kafka 0.11, which is not read";
+      return "uses an unsupported message format from before Kafka 0.11";
   }
 }

@@ -1,20 +1,23 @@
-/** Damage that recovery must not mend by itself, since records that are whole would go with it. */
+/**
+ * Corruption that recovery must not repair automatically, because truncating would also delete
+ * valid records.
+ */
 import { describeFault, type FaultKind } from "./batch_check.ts";
 
-/** Bytes of one segment that are not whole and right, though more of the log follows them. */
+/** A corrupt byte range in a segment that a crash does not explain. */
 export interface LogDamage {
-  /** The partition's folder, and the segment's log file in it. */
+  /** The partition directory. `path` is the segment's log file in it. */
   readonly directory: string;
   readonly path: string;
   readonly kind: FaultKind;
   readonly position: number;
-  /** Where the damage ends: the next batch that is right, or the end of the file. */
+  /** The position of the next valid batch, or the end of the file. */
   readonly end: number;
-  /** The records that are in danger: from this offset on. */
+  /** The first affected offset. */
   readonly firstOffset: number;
-  /** The last of them; null where nothing says how many there were. */
+  /** The last affected offset, or null if it is unknown. */
   readonly lastOffset: number | null;
-  /** Why it is not cut off as what a crash had torn. */
+  /** Why this is not treated as a torn write and truncated. */
   readonly because: string;
 }
 
@@ -24,29 +27,30 @@ export interface ReadableEnd {
   readonly endOffset: number;
 }
 
-/** The offsets that are damaged, in words. */
+/** Formats a range of offsets for a message. */
 export function describeOffsets(firstOffset: number, lastOffset: number | null): string {
-  if (lastOffset === null) return `offsets from ${firstOffset} on`;
+  if (lastOffset === null) return `offsets ${firstOffset} and later`;
   return lastOffset === firstOffset
     ? `offset ${firstOffset}`
     : `offsets ${firstOffset} to ${lastOffset}`;
 }
 
-/** What can be done about a damaged folder. */
+/** Returns the operator's options for a corrupt partition directory. */
 export function remedyFor(directory: string): string {
-  return "restore the folder from a snapshot or from a replica while the node is stopped, or give up " +
-    `what is damaged: \`takhin log repair ${directory}\` shows what that is, with --apply it is done`;
+  return "stop the node and restore the directory from a snapshot or a replica, or discard the " +
+    `corrupt data: \`takhin log repair ${directory}\` lists it, and --apply removes it`;
 }
 
-/** A log is damaged where whole records follow: its partition cannot be served. */
+/** The log is corrupt and cannot be safely truncated, so its partition cannot be served. */
 export class DamagedLogError extends Error {
   override name = "DamagedLogError";
 
   constructor(readonly damage: LogDamage) {
-    const { path, position, kind, firstOffset, lastOffset, because, directory } = damage;
+    const { path, position, kind, firstOffset, lastOffset, because: reason, directory } = damage;
     super(
-      `the batch at position ${position} of ${path} ${describeFault(kind)}, but ${because}: ` +
-        `${describeOffsets(firstOffset, lastOffset)} damaged; ${remedyFor(directory)}`,
+      `the batch at position ${position} of ${path} ${describeFault(kind)}, and ${reason}: ` +
+        `corruption affects ${describeOffsets(firstOffset, lastOffset)}; ` +
+        `${remedyFor(directory)}`,
     );
   }
 }
@@ -60,8 +64,9 @@ export class RepairedLogError extends Error {
 
   constructor(directory: string) {
     super(
-      `a repair has removed records from ${directory} that other replicas may have; it is replicated ` +
-        `again once another replica leads, or delete ${REPAIR_MARKER} there to use it as it is`,
+      `a repair removed records from ${directory} that other replicas may have; the log is ` +
+        "replicated again once another replica becomes the leader. To use it as is, delete " +
+        `${REPAIR_MARKER} in that directory`,
     );
   }
 }

@@ -15,27 +15,27 @@ import {
 import { TestLog } from "../testing/test_log.ts";
 import { DamagedLogError } from "./damage.ts";
 
-Deno.test("damage: a flipped bit in a record that whole batches follow takes nothing away", () => {
+Deno.test("corruption: a flipped bit followed by valid batches is reported without truncating", () => {
   const test = segmented(9);
   rewrite(test, 3, flip(BATCH + 70));
-  const damage = damageOf(test);
-  assertDamage(damage, 3, [100, 200], [4, 4]);
-  assertEquals(damage.kind, "checksum");
+  const corruption = damageOf(test);
+  assertDamage(corruption, 3, [100, 200], [4, 4]);
+  assertEquals(corruption.kind, "checksum");
 });
 
-Deno.test("damage: it is told with file, position, offsets and what to do", () => {
+Deno.test("corruption: the error includes the file, position, offsets and remedy", () => {
   const test = segmented(9);
   rewrite(test, 3, flip(BATCH + 70));
   const { message } = assertThrows(() => test.crash(), DamagedLogError);
   assertMatch(
     message,
-    /^the batch at position 100 of \/data\/topic-0\/0+3\.log has a wrong checks/,
+    /^the batch at position 100 of \/data\/topic-0\/0+3\.log has a CRC mismatch/,
   );
-  assertMatch(message, /whole batches follow it, from position 200 on: offset 4 damaged/);
-  assertMatch(message, /restore the folder .*takhin log repair \/data\/topic-0` .*--apply/);
+  assertMatch(message, /valid batches follow it at position 200: corruption affects offset 4;/);
+  assertMatch(message, /restore the directory .*takhin log repair \/data\/topic-0` .*--apply/);
 });
 
-Deno.test("damage: a length that was changed does not hide what follows", () => {
+Deno.test("corruption: a corrupt batch length does not hide the following batches", () => {
   for (const length of [0, 13, 30, 60, 87, 89, 150, 200, 1 << 30, -1]) {
     const test = segmented(9);
     rewrite(test, 3, (bytes) => lengthOf(bytes, 0, length));
@@ -43,7 +43,7 @@ Deno.test("damage: a length that was changed does not hide what follows", () => 
   }
 });
 
-Deno.test("damage: garbage over several batches is told as one range", () => {
+Deno.test("corruption: garbage across several batches is reported as one range", () => {
   for (const garbage of [0, 2, 0xab]) {
     const test = segmented(12);
     rewrite(test, 6, (bytes) => void bytes.fill(garbage, 20, 190));
@@ -51,15 +51,15 @@ Deno.test("damage: garbage over several batches is told as one range", () => {
   }
 });
 
-Deno.test("damage: an offset that goes back is damage, at the very end too", () => {
+Deno.test("corruption: a decreasing offset is corruption, even in the last batch", () => {
   const test = segmented(5);
   rewrite(test, 3, (bytes) => void (new BatchView(bytes, BATCH).baseOffset = 3));
-  const damage = damageOf(test);
-  assertDamage(damage, 3, [100, 200], [4, null]);
-  assertEquals(damage.kind, "offset");
+  const corruption = damageOf(test);
+  assertDamage(corruption, 3, [100, 200], [4, null]);
+  assertEquals(corruption.kind, "offset");
 });
 
-Deno.test("damage: of an offset that leaps, the batch that leaps is told, not those behind it", () => {
+Deno.test("corruption: an offset jump is attributed to the batch that jumps, not to later ones", () => {
   for (const offset of [7000, 2 ** 40]) {
     const test = new TestLog();
     for (let i = 0; i < 6; i++) test.appendBatch(batchOfSize(BATCH));
@@ -68,13 +68,13 @@ Deno.test("damage: of an offset that leaps, the batch that leaps is told, not th
   }
 });
 
-Deno.test("damage: batches of a format that is not read are kept", () => {
+Deno.test("corruption: batches in an unsupported message format are not truncated", () => {
   const test = segmented(5);
   rewrite(test, 3, (bytes) => void (bytes[BATCH + 16] = 1));
   assertEquals(damageOf(test).kind, "format");
 });
 
-Deno.test("damage: a segment with damage inside keeps later segments from being dropped", () => {
+Deno.test("corruption: later segments are not dropped after a corrupt segment", () => {
   const test = segmented(12);
   rewrite(test, 3, flip(BATCH + 70));
   rewrite(test, 6, flip(BATCH + 70));
@@ -82,34 +82,42 @@ Deno.test("damage: a segment with damage inside keeps later segments from being 
   assertDamage(damageOf(test, { recoveryPoint: 6 }), 6, [100, 200], [7, 7]);
 });
 
-Deno.test("damage: before the recovery point nothing can be torn", () => {
+Deno.test("corruption: a fault below the recovery point is never treated as a torn write", () => {
   const torn = (bytes: Uint8Array) => bytes.slice(0, BATCH + 50);
   const zeros = (bytes: Uint8Array) => void bytes.fill(0, BATCH);
   const garbage = (bytes: Uint8Array) => Uint8Array.of(...bytes.fill(5, BATCH), 5);
   for (const change of [torn, zeros, garbage]) {
     const test = segmented(5);
     rewrite(test, 3, change);
-    const kept = test.files.copy();
-    const damage = damageOf(test, { recoveryPoint: 5 });
-    assertEquals([damage.position, damage.firstOffset, damage.lastOffset], [100, 4, null]);
-    assertMatch(damage.because, /before offset 5 was safe on the device/);
-    const again = new TestLog({ ...test.config }, { clean: false, recoveryPoint: 4 }, kept);
-    assertEquals(offsets(again), upTo(4));
+    const filesCopy = test.files.copy();
+    const corruption = damageOf(test, { recoveryPoint: 5 });
+    assertEquals([corruption.position, corruption.firstOffset, corruption.lastOffset], [
+      100,
+      4,
+      null,
+    ]);
+    assertMatch(corruption.because, /below offset 5 were fsynced/);
+    const recovered = new TestLog(
+      { ...test.config },
+      { clean: false, recoveryPoint: 4 },
+      filesCopy,
+    );
+    assertEquals(offsets(recovered), upTo(4));
   }
 });
 
-Deno.test("damage: the last batch of a segment is damaged, not torn, when all of it is there", () => {
+Deno.test("corruption: a full-length invalid batch at the end of a segment is corrupt, not torn", () => {
   const longer = (bytes: Uint8Array) => lengthOf(bytes, 2 * BATCH, 900);
   for (const change of [flip(2 * BATCH + 70), longer]) {
     const test = segmented(9);
     rewrite(test, 3, change);
-    const damage = damageOf(test);
-    assertDamage(damage, 3, [200, 300], [5, 5]);
-    assertMatch(damage.because, /whole batches follow it in .*6\.log/);
+    const corruption = damageOf(test);
+    assertDamage(corruption, 3, [200, 300], [5, 5]);
+    assertMatch(corruption.because, /valid batches follow it in .*6\.log/);
   }
 });
 
-Deno.test("damage: one whole batch anywhere in a later segment counts", () => {
+Deno.test("corruption: one valid batch anywhere in a later segment prevents truncation", () => {
   const test = segmented(9);
   rewrite(test, 3, flip(2 * BATCH + 70));
   rewrite(test, 6, (bytes) => void bytes.fill(9, 0, 150));

@@ -1,5 +1,5 @@
 /**
- * Remembers across restarts that a replicated log has lost records, until its partition has a leader
+ * Records across restarts that a replicated log has lost records, until its partition has a leader
  * again (ADR 11). The checkpoints that revealed the loss are rewritten at startup.
  */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";

@@ -1,45 +1,46 @@
 /**
- * Finding the next batch behind damaged bytes, and telling damage from what a crash tears off.
+ * Finds the next valid batch after corrupt bytes, and distinguishes corruption from torn writes.
  *
- * Behind bytes that are wrong, any place may be the beginning of a batch: it is taken for one where a
- * plausible header stands, the checksum is right, and what follows is the end or a header again. So a
- * batch that is the value of a record is not taken for one of the log's.
+ * After corrupt bytes, a batch may start at any position. A candidate is accepted only if its
+ * header is plausible, its CRC matches, and it is followed by another header or the end of the
+ * data. This keeps a batch that is embedded in a record value from being mistaken for one of the
+ * log's.
  */
 import { crc32c } from "../../lib/crypto/crc32c.ts";
 import { BATCH_HEADER_BYTES, BatchView, MAGIC_V2 } from "../../protocol/records/batch.ts";
 import type { BatchBytes } from "../segment/segment_scan.ts";
 import type { BatchFault } from "./batch_check.ts";
 
-/** Where in a batch the byte of its format stands, and what its checksum covers. */
+/** Positions in a batch of the magic byte and of the first byte that the CRC covers. */
 const MAGIC_AT = 16;
 const ATTRIBUTES_AT = 21;
 
-/** How much is searched at once, in bytes: little at first, since the next batch is mostly near. */
+/** Search block sizes. The first block is small, because the next batch is usually close. */
 const SEARCH_BYTES = 1024 * 1024;
 const FIRST_SEARCH_BYTES = 64 * 1024;
 
-/** A power loss leaves whole pages unwritten, which are zeros then. */
+/** A power failure leaves whole pages unwritten, and they read as zeros. */
 const PAGE_BYTES = 4096;
-/** So many zeros at the end of a file are no chance, in bytes. */
+/** A file that ends in at least this many zero bytes is assumed not to do so by chance. */
 const ZEROS_MIN = 64;
-/** Nothing longer is looked at as one batch that may have a wrong length, in bytes. */
+/** Maximum size of a tail that is checked as a single batch with a corrupt length. */
 const ONE_BATCH_BYTES_MAX = 64 * 1024 * 1024;
 
-/** A batch that is whole and right. */
+/** A complete, valid batch. */
 export interface FoundBatch {
   readonly position: number;
   readonly baseOffset: number;
 }
 
 export interface SearchLimits {
-  /** Offsets that a batch may have: from the first to before the second. */
+  /** A batch's offsets must be in `[nextOffset, offsetLimit)`. */
   readonly nextOffset: number;
   readonly offsetLimit: number;
-  /** Asked now and then; throws where nobody wants the answer any more. */
+  /** Called periodically. May throw to abort the search. */
   readonly onProgress: (bytes: number) => void;
 }
 
-/** The first batch after a fault that is whole and right; null where there is none. */
+/** Returns the first valid batch after a fault, or null if there is none. */
 export function findBatchAfter(
   bytes: BatchBytes,
   fault: BatchFault,
@@ -49,13 +50,13 @@ export function findBatchAfter(
   if (end !== null) {
     const next = batchAt(bytes, end, limits);
     if (next !== null) return next;
-    // Where a batch's own bytes are right, there is none within them.
+    // If the batch's CRC was not the problem, no other batch starts inside it.
     if (kind !== "checksum" || end === bytes.size) return search(bytes, end, limits);
   }
   return search(bytes, fault.position + 1, limits);
 }
 
-/** The first batch from `from` on that is whole and right. */
+/** Returns the first valid batch at or after position `from`, or null. */
 export function findBatchFrom(
   bytes: BatchBytes,
   from: number,
@@ -90,7 +91,7 @@ function search(bytes: BatchBytes, from: number, limits: SearchLimits): FoundBat
   return null;
 }
 
-/** Whether the header that the view stands at may be one of the log's. */
+/** Whether the view's current header could belong to this log. */
 function isPlausible(batch: BatchView, { nextOffset, offsetLimit }: SearchLimits): boolean {
   const { baseOffset, lastOffset } = batch;
   return batch.magic === MAGIC_V2 && batch.size >= BATCH_HEADER_BYTES &&
@@ -98,7 +99,7 @@ function isPlausible(batch: BatchView, { nextOffset, offsetLimit }: SearchLimits
     batch.leaderEpoch >= -1 && batch.recordCount >= 0;
 }
 
-/** Whether a batch may end at `position`: at the end, before a header, or before zeros. */
+/** Whether a batch can end at `position`: the end of the data, a header or zeros must follow. */
 function isBoundary(
   bytes: BatchBytes,
   position: number,
@@ -110,55 +111,55 @@ function isBoundary(
   return isZero(header) || isPlausible(new BatchView(header), { ...limits, nextOffset });
 }
 
-/** The batch that begins at `position`, where it is whole and right. */
+/** Returns the batch at `position` if it is complete and valid. */
 function batchAt(bytes: BatchBytes, position: number, limits: SearchLimits): FoundBatch | null {
   const header = new Uint8Array(BATCH_HEADER_BYTES);
   if (bytes.readInto(header, position) < BATCH_HEADER_BYTES) return null;
   const { size } = new BatchView(header);
   if (!isPlausible(new BatchView(header), limits) || position + size > bytes.size) return null;
-  const whole = new Uint8Array(size);
-  bytes.readInto(whole, position);
+  const batchBytes = new Uint8Array(size);
+  bytes.readInto(batchBytes, position);
   limits.onProgress(size);
-  const batch = new BatchView(whole);
+  const batch = new BatchView(batchBytes);
   return batch.isValid ? { position, baseOffset: batch.baseOffset } : null;
 }
 
 /**
- * Whether the end of a segment, from a fault on, looks as a crash leaves what it was writing: a batch
- * that is cut short, or zeros where pages were not written. A batch that is all there is neither.
+ * Whether the segment from the fault onward looks like a torn write: an incomplete batch, or zeros
+ * from unwritten pages. A batch with all its bytes present is not torn.
  */
 export function isTornEnd(bytes: BatchBytes, { kind, position }: BatchFault): boolean {
-  if (kind === "partial") return !isWholeButForLength(bytes, position);
-  // The page may end within the header: what stands there for the format is none then.
+  if (kind === "partial") return !isValidExceptForLength(bytes, position);
+  // A page boundary may fall inside the header, which zeroes the magic byte.
   if (kind === "format") return isZeroFrom(bytes, position + MAGIC_AT, BATCH_HEADER_BYTES);
   const page = Math.floor((bytes.size - ZEROS_MIN) / PAGE_BYTES) * PAGE_BYTES;
   return isZeroFrom(bytes, Math.max(position, page), Infinity);
 }
 
 /**
- * Whether a page that the batch needs was never written: all of it is zeros. What lies behind `end`, where
- * the next whole batch begins, belongs to others.
+ * Whether any page of the batch is all zeros, meaning that it was never written. Bytes after `end`,
+ * where the next valid batch starts, belong to other batches.
  */
 export function lacksPage(bytes: BatchBytes, fault: BatchFault, end: number): boolean {
   const { kind, position } = fault;
   if (kind === "offset") return false;
-  // Where the header is none, a page of that is missing.
-  const isHeaderWhole = kind === "checksum" || kind === "partial";
-  const needed = Math.min(end, isHeaderWhole ? fault.end ?? end : position + BATCH_HEADER_BYTES);
+  // If the header is invalid, only the pages that hold the header are checked.
+  const isHeaderValid = kind === "checksum" || kind === "partial";
+  const needed = Math.min(end, isHeaderValid ? fault.end ?? end : position + BATCH_HEADER_BYTES);
   for (let page = position - position % PAGE_BYTES; page < needed; page += PAGE_BYTES) {
     if (page + PAGE_BYTES <= bytes.size && isZeroFrom(bytes, page, PAGE_BYTES)) return true;
   }
   return false;
 }
 
-/** Whether at most `bytesMax` bytes from `position` on are zeros. */
+/** Whether the next `bytesMax` bytes from `position`, or all up to the end, are zero. */
 function isZeroFrom(bytes: BatchBytes, position: number, bytesMax: number): boolean {
   const part = new Uint8Array(Math.min(bytesMax, bytes.size - position));
   return isZero(part.subarray(0, bytes.readInto(part, position)));
 }
 
-/** Whether the checksum covers all bytes up to the end, whatever length the header says. */
-function isWholeButForLength(bytes: BatchBytes, position: number): boolean {
+/** Whether the CRC matches all bytes up to the end, regardless of the length in the header. */
+function isValidExceptForLength(bytes: BatchBytes, position: number): boolean {
   const length = bytes.size - position;
   if (length < BATCH_HEADER_BYTES || length > ONE_BATCH_BYTES_MAX) return false;
   const rest = new Uint8Array(length);

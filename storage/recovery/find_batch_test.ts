@@ -18,7 +18,7 @@ function bytesOf(bytes: Uint8Array): BatchBytes {
   };
 }
 
-/** Batches of these sizes, one after the other, with the offsets 0, 1, 2. */
+/** Concatenates batches of the given sizes, with offsets 0, 1, 2 and so on. */
 function batches(sizes: readonly number[]): Uint8Array<ArrayBuffer> {
   const all = sizes.map((size, i) => {
     const bytes = batchOfSize(size);
@@ -36,24 +36,24 @@ function batches(sizes: readonly number[]): Uint8Array<ArrayBuffer> {
 
 const limits = { nextOffset: 0, offsetLimit: 1000, onProgress() {} };
 
-interface Damaging {
-  /** Where it begins, as a fraction of all bytes. */
+interface Corruption {
+  /** The start position, as a fraction of the total length. */
   readonly at: number;
   readonly length: number;
   readonly filling: "noise" | "zeros" | "two";
 }
 
-/** Where a damage begins. */
-const startOf = ({ at }: Damaging, bytes: Uint8Array) => Math.floor(at * bytes.length);
+/** Returns the byte position at which a corruption starts. */
+const startOf = ({ at }: Corruption, bytes: Uint8Array) => Math.floor(at * bytes.length);
 
-function damage(bytes: Uint8Array, damaging: Damaging, random: SeededRandom): void {
-  const from = startOf(damaging, bytes);
-  const noise = random.bytes(Math.min(damaging.length, bytes.length - from));
-  if (damaging.filling === "noise") bytes.set(noise, from);
-  else bytes.fill(damaging.filling === "zeros" ? 0 : 2, from, from + noise.length);
+function applyCorruption(bytes: Uint8Array, corruption: Corruption, random: SeededRandom): void {
+  const from = startOf(corruption, bytes);
+  const noise = random.bytes(Math.min(corruption.length, bytes.length - from));
+  if (corruption.filling === "noise") bytes.set(noise, from);
+  else bytes.fill(corruption.filling === "zeros" ? 0 : 2, from, from + noise.length);
 }
 
-/** The offsets of all batches that are found by going on behind each fault. */
+/** Returns the offsets of all batches found by resuming after each fault. */
 function findAll(bytes: Uint8Array): number[] {
   const found: number[] = [];
   let start = { position: 0, nextOffset: 0, offsetLimit: 1000 };
@@ -67,8 +67,8 @@ function findAll(bytes: Uint8Array): number[] {
   }
 }
 
-Deno.test("searching: whatever bytes are damaged, the batches around them are found, and no others", () => {
-  const damaging: fc.Arbitrary<Damaging> = fc.record({
+Deno.test("findBatchAfter: finds the intact batches around any corruption, and no others", () => {
+  const corruption: fc.Arbitrary<Corruption> = fc.record({
     at: fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }),
     length: fc.integer({ min: 1, max: 300 }),
     filling: fc.constantFrom("noise", "zeros", "two"),
@@ -77,25 +77,27 @@ Deno.test("searching: whatever bytes are damaged, the batches around them are fo
   fc.assert(
     fc.property(
       sizes,
-      fc.array(damaging, { maxLength: 3 }),
+      fc.array(corruption, { maxLength: 3 }),
       fc.nat(),
-      (sizes, damages, seed) => {
+      (sizes, corruptions, seed) => {
         const bytes = batches(sizes);
         const before = bytes.slice();
         const random = new SeededRandom(seed);
-        for (const each of damages) damage(bytes, each, random);
+        for (const each of corruptions) applyCorruption(bytes, each, random);
         const found = findAll(bytes);
         assertEquals(found, found.toSorted((a, b) => a - b));
-        // Behind a second damage one may be passed over that lies between the two.
-        const sure = damages.length < 2
+        // An intact batch between two corrupt ranges may be skipped.
+        const guaranteedEnd = corruptions.length < 2
           ? bytes.length
-          : Math.min(...damages.map((each) => startOf(each, bytes)));
+          : Math.min(...corruptions.map((each) => startOf(each, bytes)));
         let start = 0;
         for (const [offset, size] of sizes.entries()) {
           const part = bytes.subarray(start, start + size);
           const isIntact = part.every((byte, i) => byte === before[start + i] || isEpoch(i));
-          if (!isIntact) assertEquals(found.includes(offset), false, `${offset} is damaged`);
-          else if (start + size <= sure) assertEquals(found.includes(offset), true, `${offset}`);
+          if (!isIntact) assertEquals(found.includes(offset), false, `batch ${offset} is corrupt`);
+          else if (start + size <= guaranteedEnd) {
+            assertEquals(found.includes(offset), true, `${offset}`);
+          }
           start += size;
         }
       },
@@ -107,7 +109,7 @@ Deno.test("searching: whatever bytes are damaged, the batches around them are fo
 /** The bytes of the leader epoch, which the checksum does not cover. */
 const isEpoch = (at: number) => at >= 12 && at < 16;
 
-Deno.test("searching: a batch is found far behind, over the borders of what is read at once", () => {
+Deno.test("findBatchFrom: finds a distant batch across search block boundaries", () => {
   const batch = batches([100]);
   for (const distance of [1_048_560, 1_048_576, 1_048_600, 2_097_100, 5_000_000]) {
     for (const filling of [0, 2]) {
@@ -119,7 +121,7 @@ Deno.test("searching: a batch is found far behind, over the borders of what is r
   }
 });
 
-Deno.test("searching: offsets that cannot be there are no batches", () => {
+Deno.test("findBatchFrom: ignores batches with offsets outside the limits", () => {
   const bytes = batches([100, 100, 100]);
   const find = (nextOffset: number, offsetLimit: number) =>
     findBatchFrom(bytesOf(bytes), 0, { ...limits, nextOffset, offsetLimit })?.baseOffset;
@@ -132,7 +134,7 @@ Deno.test("searching: offsets that cannot be there are no batches", () => {
   ]);
 });
 
-Deno.test("torn ends: what is cut short, and what ends in unwritten pages, but nothing that is whole", () => {
+Deno.test("isTornEnd: is true for incomplete batches and unwritten pages, but not for full-length batches", () => {
   const isTorn = (bytes: Uint8Array, kind: BatchFault["kind"], position = 0) =>
     isTornEnd(bytesOf(bytes), { kind, position, end: null });
   const [batch, zeros] = [batches([9000]), new Uint8Array(9000)];
@@ -143,13 +145,17 @@ Deno.test("torn ends: what is cut short, and what ends in unwritten pages, but n
   assertEquals(isTorn(batch.slice().fill(0, 4096), "checksum"), true);
   assertEquals(isTorn(batch.slice().fill(0, 8192), "checksum"), true);
   assertEquals(isTorn(batch.slice().fill(0, 8193), "checksum"), false);
-  const damaged = batch.slice();
-  damaged[100] ^= 1;
-  assertEquals(isTorn(damaged, "checksum"), false);
+  const corrupted = batch.slice();
+  corrupted[100] ^= 1;
+  assertEquals(isTorn(corrupted, "checksum"), false);
   assertEquals(isTorn(new Uint8Array(9000).fill(7), "header"), false);
-  assertEquals(isTorn(batch.slice().fill(0, 14), "format"), true, "a header that a page ends in");
+  assertEquals(
+    isTorn(batch.slice().fill(0, 14), "format"),
+    true,
+    "a page boundary inside the header",
+  );
   assertEquals(isTorn(batch.slice().fill(1, 16, 17), "format"), false);
   const longer = batch.slice();
   new DataView(longer.buffer).setInt32(8, 20_000);
-  assertEquals(isTorn(longer, "partial"), false, "all of it is there, but for its length");
+  assertEquals(isTorn(longer, "partial"), false, "only the length field is corrupt");
 });

@@ -1,4 +1,4 @@
-/** Looking through all of a partition's folder for what is damaged, without changing anything. */
+/** Scans a partition directory for corruption without modifying it. */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import {
   type EpochEntry,
@@ -14,13 +14,13 @@ import { checkBatches, type FaultKind } from "./batch_check.ts";
 import { findBatchAfter } from "./find_batch.ts";
 import type { KeptRange } from "./keep_batches.ts";
 
-/** Bytes of a segment that are no whole and right batches. */
+/** A byte range of a segment that contains no valid batches. */
 export interface DamagedRange {
   readonly kind: FaultKind;
   readonly position: number;
   readonly end: number;
   readonly firstOffset: number;
-  /** Null where nothing says how many records there were. */
+  /** Null if the number of affected records is unknown. */
   readonly lastOffset: number | null;
 }
 
@@ -33,10 +33,10 @@ export interface InspectedSegment {
   readonly damaged: readonly DamagedRange[];
 }
 
-/** A small file of the folder that cannot be read. */
+/** A malformed metadata file in the partition directory. */
 export interface DamagedFile {
   readonly name: string;
-  /** Why, naming the file. */
+  /** The error message, which includes the file's path. */
   readonly problem: string;
 }
 
@@ -44,23 +44,23 @@ export interface LogInspection {
   readonly directory: string;
   readonly segments: readonly InspectedSegment[];
   readonly files: readonly DamagedFile[];
-  /** The leader epochs that whole batches have, and where each begins. */
+  /** The leader epochs of the valid batches, with their start offsets. */
   readonly epochs: readonly EpochEntry[];
 }
 
-/** The segments with damage. */
+/** Returns the segments that contain corruption. */
 export function damagedSegments({ segments }: LogInspection): InspectedSegment[] {
-  return segments.filter(({ damaged }) => damaged.length > 0);
+  return segments.filter(({ damaged: corrupt }) => corrupt.length > 0);
 }
 
-/** Looks through a folder. */
+/** Inspects all segments and metadata files in a partition directory. */
 export function inspectLog(files: FileSystem, directory: string): LogInspection {
   const bases = segmentBaseOffsets(files.list(directory).map(({ name }) => name));
   const epochs: EpochEntry[] = [];
   const segments = bases.map((baseOffset, i) =>
     inspectSegment(files, directory, baseOffset, bases[i + 1], epochs)
   );
-  return { directory, segments, epochs, files: damagedFiles(files, directory) };
+  return { directory, segments, epochs, files: corruptFiles(files, directory) };
 }
 
 function inspectSegment(
@@ -80,7 +80,10 @@ function inspectSegment(
   }
 }
 
-/** What is whole and what is damaged; notes the leader epochs that whole batches begin. */
+/**
+ * Splits a segment into valid and corrupt ranges, and appends the leader epochs of valid batches to
+ * `epochs`.
+ */
 function ranges(
   bytes: BatchBytes,
   baseOffset: number,
@@ -88,11 +91,11 @@ function ranges(
   epochs: EpochEntry[],
 ): Pick<InspectedSegment, "batches" | "kept" | "damaged"> {
   const offsetLimit = Math.min(nextBase ?? Infinity, baseOffset + 2 ** 31);
-  const kept: KeptRange[] = [];
-  const damaged: DamagedRange[] = [];
+  const valid: KeptRange[] = [];
+  const corrupt: DamagedRange[] = [];
   let batches = 0;
   for (let at = { position: 0, nextOffset: baseOffset, offsetLimit };;) {
-    const begun: (EpochEntry & { readonly position: number })[] = [];
+    const newEpochs: (EpochEntry & { readonly position: number })[] = [];
     let lastPosition = -1;
     let latest = epochs.at(-1)?.epoch ?? -1;
     const { end, nextOffset, fault } = checkBatches(bytes, at, (batch, position) => {
@@ -100,28 +103,28 @@ function ranges(
       lastPosition = position;
       if (batch.leaderEpoch <= latest) return;
       latest = batch.leaderEpoch;
-      begun.push({ epoch: latest, startOffset: batch.baseOffset, position });
+      newEpochs.push({ epoch: latest, startOffset: batch.baseOffset, position });
     });
-    // A batch that was visited may be what the fault is about.
+    // The last visited batch may itself be the fault.
     if (lastPosition >= end) batches--;
-    for (const { position, ...entry } of begun) if (position < end) epochs.push(entry);
-    if (end > at.position) kept.push({ from: at.position, to: end });
-    if (fault === null) return { batches, kept, damaged };
+    for (const { position, ...entry } of newEpochs) if (position < end) epochs.push(entry);
+    if (end > at.position) valid.push({ from: at.position, to: end });
+    if (fault === null) return { batches, kept: valid, damaged: corrupt };
     const next = findBatchAfter(bytes, fault, { nextOffset, offsetLimit, onProgress() {} });
     const beyond = next?.baseOffset ?? nextBase;
-    damaged.push({
+    corrupt.push({
       kind: fault.kind,
       position: fault.position,
       end: next?.position ?? bytes.size,
       firstOffset: nextOffset,
       lastOffset: beyond === undefined || beyond <= nextOffset ? null : beyond - 1,
     });
-    if (next === null) return { batches, kept, damaged };
+    if (next === null) return { batches, kept: valid, damaged: corrupt };
     at = { position: next.position, nextOffset, offsetLimit };
   }
 }
 
-function damagedFiles(files: FileSystem, directory: string): DamagedFile[] {
+function corruptFiles(files: FileSystem, directory: string): DamagedFile[] {
   const checks: [name: string, read: () => void][] = [
     [PARTITION_METADATA, () => readPartitionMetadata(files, directory)],
     [

@@ -1,6 +1,6 @@
 /**
- * Writing a segment anew without what is no whole batch of it. It takes the place of the old one as a
- * compacted segment does, so that a kill leaves the one or the other.
+ * Rewrites a segment with only its valid batches. The result is swapped in like a compacted
+ * segment, so a crash leaves either the old or the new one.
  */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { CleanedSegment } from "../cleaner/cleaned_segment.ts";
@@ -9,30 +9,30 @@ import { CLEANED_SUFFIX, segmentPaths, SWAP_SUFFIX } from "../segment/file_names
 import { scanBatches } from "../segment/segment_scan.ts";
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
 
-/** How much is copied at once, in bytes. */
+/** The size of the copy buffer. */
 export const COPY_BYTES = 1024 * 1024;
 
-/** From where to where a segment has whole batches, in bytes. */
+/** A byte range of a segment that contains only valid batches. */
 export interface KeptRange {
   readonly from: number;
   readonly to: number;
 }
 
 export interface KeptBatches {
-  /** The partition's folder. */
+  /** The partition directory. */
   readonly directory: string;
   readonly baseOffset: number;
   readonly kept: readonly KeptRange[];
-  /** What the new index of aborted transactions holds. */
+  /** The entries of the new transaction index. */
   readonly transactions: readonly AbortedTransaction[];
   readonly nowMs: number;
-  /** Called for each batch; throws where nobody wants it any more. */
+  /** Called for each batch. May throw to abort. */
   readonly onBatch: () => void;
 }
 
-/** Keeps these ranges of a segment and nothing else. All of it is on the device then. */
+/** Rewrites a segment with only the given ranges, and fsyncs it. */
 export function keepBatches(files: FileSystem, segment: KeptBatches): void {
-  const { directory, baseOffset, kept, transactions, nowMs, onBatch } = segment;
+  const { directory, baseOffset, kept: valid, transactions, nowMs, onBatch } = segment;
   const current = segmentPaths(directory, baseOffset);
   const cleaned = new CleanedSegment({
     files,
@@ -46,7 +46,7 @@ export function keepBatches(files: FileSystem, segment: KeptBatches): void {
   const source = files.openRead(current[0]);
   try {
     cleaned.create();
-    for (const { from, to } of kept) {
+    for (const { from, to } of valid) {
       const readInto = (target: Uint8Array, at: number) =>
         source.readAt(target.subarray(0, Math.max(0, to - at)), at);
       for (const { batch } of scanBatches({ size: to, readInto }, from)) {

@@ -1,8 +1,9 @@
 /**
- * Looking at what is wrong in a segment: damage, or what a crash has taken of it.
+ * Classifies the faults in a segment as corruption or as data lost in a crash.
  *
- * A power loss leaves a file with its length, and zeros where pages never reached the disk, at its end or
- * anywhere behind what was synced. A batch that such a page belongs to is lost; those around it are not.
+ * After a power failure, a file keeps its length, but pages that never reached the disk read as
+ * zeros, at its end or anywhere after the last fsync. A batch that overlaps such a page is lost;
+ * its neighbors are not.
  */
 import type { BatchView } from "../../protocol/records/batch.ts";
 import type { Segment } from "../segment/segment.ts";
@@ -23,29 +24,29 @@ import {
 } from "./find_batch.ts";
 import type { RecoveryJob } from "./recovery.ts";
 
-/** How many lost ranges are told one by one. */
-const RANGES_TOLD_MAX = 10;
+/** Maximum number of lost ranges to list in a message. */
+const RANGES_LISTED_MAX = 10;
 
-/** Bytes of a segment without whole batches, which nobody could count on. */
+/** A byte range without valid batches that was not known to be durable. */
 export interface LostRange {
   readonly position: number;
   readonly end: number;
   readonly firstOffset: number;
-  /** Null where nothing says how many records there were. */
+  /** Null if the number of lost records is unknown. */
   readonly lastOffset: number | null;
 }
 
-/** A log whose segments are looked at. */
+/** The log whose segments are examined. */
 export interface ExaminedLog {
   readonly job: Pick<RecoveryJob, "directory" | "recoveryPoint" | "logStartOffset">;
   readonly segments: readonly Segment[];
-  /** Called for each batch that is found behind a fault; throws where nobody wants it any more. */
+  /** Called for each batch found after a fault. May throw to abort. */
   readonly onBatch: (batch: BatchView) => void;
-  /** The same while there is nothing but damaged bytes. */
+  /** Called while searching through corrupt bytes. May throw to abort. */
   readonly onProgress: () => void;
 }
 
-/** A segment's batches have offsets up to those of the next one, and such as its indexes can hold. */
+/** A segment's offsets must be below the next base offset, and fit in its indexes. */
 export function startOf(segments: readonly Segment[], at: number): CheckStart {
   const { baseOffset } = segments[at];
   const nextBase = segments[at + 1]?.baseOffset ?? Infinity;
@@ -59,8 +60,8 @@ function limitsFor({ segments, onProgress }: ExaminedLog, at: number, nextOffset
 }
 
 /**
- * What there is from the first fault of a segment on: what is lost, in order, or the first thing that is
- * damage.
+ * Examines a segment from its first fault. Returns the lost ranges in order, or the first
+ * corruption.
  */
 export function examineFaults(
   log: ExaminedLog,
@@ -71,7 +72,7 @@ export function examineFaults(
   const lost: LostRange[] = [];
   for (let { fault, nextOffset } = checked; fault !== null;) {
     const written = {
-      // That goes by how much of the file takes room: less does where there was a hole before.
+      // `writtenUpTo` relies on the allocated file size, which an earlier hole makes too small.
       size: lost.length === 0 ? segment.writtenUpTo(fault.position) : segment.size,
       readInto: (target: Uint8Array, from: number) => segment.readInto(target, from),
     };
@@ -83,10 +84,10 @@ export function examineFaults(
       firstOffset: nextOffset,
       lastOffset: beyond === undefined || beyond <= nextOffset ? null : beyond - 1,
     };
-    const because = damagedBecause(log, at, fault, nextOffset, next);
-    if (because !== null) {
+    const reason = corruptionReason(log, at, fault, nextOffset, next);
+    if (reason !== null) {
       const { directory } = log.job;
-      return { directory, path: segment.logPath, kind: fault.kind, ...range, because };
+      return { directory, path: segment.logPath, kind: fault.kind, ...range, because: reason };
     }
     lost.push(range);
     if (next === null) break;
@@ -97,8 +98,8 @@ export function examineFaults(
   return lost;
 }
 
-/** Why a fault is damage; null where a crash leaves such a thing. */
-function damagedBecause(
+/** Returns why a fault is corruption, or null if a crash explains it. */
+function corruptionReason(
   log: ExaminedLog,
   at: number,
   fault: BatchFault,
@@ -107,24 +108,26 @@ function damagedBecause(
 ): string | null {
   const segment = log.segments[at];
   const { recoveryPoint, logStartOffset } = log.job;
-  const wasSafe = Math.max(nextOffset, logStartOffset) < recoveryPoint;
+  const wasSynced = Math.max(nextOffset, logStartOffset) < recoveryPoint;
   const isHole = lacksPage(segment, fault, next?.position ?? segment.size);
-  if (next !== null && (wasSafe || !isHole)) {
-    return `whole batches follow it, from position ${next.position} on`;
+  if (next !== null && (wasSynced || !isHole)) {
+    return `valid batches follow it at position ${next.position}`;
   }
   const isTorn = isHole || isTornEnd(segment, fault);
-  if (fault.kind === "offset" || (fault.kind === "format" && !isTorn)) return "all of it is there";
-  if (wasSafe) {
+  if (fault.kind === "offset" || (fault.kind === "format" && !isTorn)) {
+    return "it is not a torn write";
+  }
+  if (wasSynced) {
     return recoveryPoint === Infinity
-      ? "the log was closed in order"
-      : `everything before offset ${recoveryPoint} was safe on the device`;
+      ? "the log was shut down cleanly"
+      : `all records below offset ${recoveryPoint} were fsynced`;
   }
   if (isTorn) return null;
   const later = laterBatches(log, at);
-  return later === null ? null : `it is not torn, and whole batches follow it in ${later}`;
+  return later === null ? null : `it is not a torn write; valid batches follow it in ${later}`;
 }
 
-/** The first later segment that has a whole batch, or null. */
+/** Returns the path of the first later segment with a valid batch, or null. */
 function laterBatches(log: ExaminedLog, at: number): string | null {
   for (let i = at + 1; i < log.segments.length; i++) {
     const { nextOffset, position } = startOf(log.segments, i);
@@ -134,16 +137,16 @@ function laterBatches(log: ExaminedLog, at: number): string | null {
   return null;
 }
 
-/** What was lost of a segment, in words. */
+/** Formats a segment's lost ranges for a log message. */
 export function describeLost(baseOffset: number, lost: readonly LostRange[]): string {
   const bytes = lost.reduce((sum, { position, end }) => sum + end - position, 0);
   const offsets = lost.reduce(
     (sum, { firstOffset, lastOffset }) => sum + (lastOffset ?? firstOffset - 1) + 1 - firstOffset,
     0,
   );
-  const told = lost.slice(0, RANGES_TOLD_MAX)
+  const listed = lost.slice(0, RANGES_LISTED_MAX)
     .map(({ firstOffset, lastOffset }) => describeOffsets(firstOffset, lastOffset));
-  if (told.length < lost.length) told.push(`${lost.length - told.length} more places`);
-  return `dropped ${bytes} bytes that are no whole batches from segment ${baseOffset}; ` +
-    `missing offsets: ${offsets} (${told.join(", ")})`;
+  if (listed.length < lost.length) listed.push(`${lost.length - listed.length} more ranges`);
+  return `dropped ${bytes} bytes of incomplete batches from segment ${baseOffset}; missing offsets: ` +
+    `${offsets} (${listed.join(", ")})`;
 }

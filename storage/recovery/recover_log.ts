@@ -1,12 +1,12 @@
 /**
- * Recovering one log: what lies past the recovery point is read and checked, batch by batch, indexes
- * are built anew, and what a crash took is dropped (`LogLoader`, `LogSegment.recover` in Kafka).
+ * Recovers one log: validates every batch after the recovery point, rebuilds the indexes, and drops
+ * what a crash left incomplete (`LogLoader` and `LogSegment.recover` in Kafka).
  *
- * Other than Kafka it keeps every record that is whole. Damage that no crash explains is told and left to
- * the operator (ADR 6): no batch of the log is touched then.
+ * Unlike Kafka, it keeps every valid record. Corruption that a crash does not explain is reported
+ * and left to the operator (ADR 6), and no batch of the log is modified.
  *
- * It blocks and reads much: it belongs into a thread of its own. It can be ended, and killed, at any
- * time; the next one finds what this one found.
+ * It does a lot of blocking I/O, so it should run in a dedicated thread. It can be aborted or
+ * killed at any time, and the next run reaches the same result.
  */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { JobAbortedError, type JobContext } from "../../lib/async/jobs.ts";
@@ -29,15 +29,15 @@ import { replayProducers } from "./recover_producers.ts";
 import { recoverTransactions } from "./recover_transactions.ts";
 import type { RecoveryJob, RecoveryResult } from "./recovery.ts";
 
-/** How many segment files are open at one time. */
+/** Maximum number of open segment files. */
 const OPEN_FILES_MAX = 4;
 
-/** How much is read between two words about the progress, in bytes. */
+/** Bytes read between two progress events. */
 const PROGRESS_BYTES = 16 * 1024 * 1024;
 
 /**
- * Recovers a log. Throws `JobAbortedError`, what the disk says, or `MalformedFileError` where the
- * history of leader epochs cannot be read.
+ * Recovers a log. Throws `JobAbortedError`, an I/O error, or `MalformedFileError` if the leader
+ * epoch checkpoint is malformed.
  */
 export function recoverLog(
   files: FileSystem,
@@ -64,9 +64,9 @@ class LogRecovery {
   private readonly scanned: ReadonlySet<number>;
   private readonly reports: string[] = [];
   private readonly rewritten: number[] = [];
-  /** Epochs that batches have and the checkpoint has not. */
+  /** Leader epochs found in batches but missing from the checkpoint. */
   private readonly epochs: EpochEntry[] = [];
-  /** Scanned segments that hold markers of transactions. */
+  /** Base offsets of scanned segments that contain transaction markers. */
   private readonly withMarkers = new Set<number>();
   private readonly openFiles: OpenFiles;
   private bytesUntold = 0;
@@ -109,20 +109,20 @@ class LogRecovery {
   run(): RecoveryResult {
     const leaderEpochs = new LeaderEpochs(this.files, this.job.directory);
     let latestEpoch = leaderEpochs.latestEpoch;
-    const noteEpoch = ({ leaderEpoch, baseOffset }: BatchView) => {
+    const trackEpoch = ({ leaderEpoch, baseOffset }: BatchView) => {
       if (leaderEpoch <= latestEpoch) return;
       latestEpoch = leaderEpoch;
       this.epochs.push({ epoch: leaderEpoch, startOffset: baseOffset });
     };
     const onProgress = () => this.requireWanted();
     const onBatch = (batch: BatchView) => {
-      noteEpoch(batch);
+      trackEpoch(batch);
       onProgress();
     };
     const faulty: FaultySegment[] = [];
     for (const at of this.segments.keys()) {
       if (!this.scanned.has(this.segments[at].baseOffset)) continue;
-      const checked = this.scan(at, noteEpoch);
+      const checked = this.scan(at, trackEpoch);
       if (checked.fault === null && !this.endsInHole(at, checked)) {
         this.finish(at, checked);
         continue;
@@ -136,8 +136,8 @@ class LogRecovery {
       if (!Array.isArray(found)) return this.result(found);
       faulty.push({ at, checked, lost: found });
     }
-    // All was looked at: nothing is damaged, and files may be touched.
-    if (faulty.length > 0) this.dropLost(faulty, noteEpoch);
+    // The scan found no corruption, so it is now safe to modify the log.
+    if (faulty.length > 0) this.dropLost(faulty, trackEpoch);
     for (const { epoch, startOffset } of this.epochs) leaderEpochs.assign(epoch, startOffset);
     leaderEpochs.persist();
     this.recoverTransactions();
@@ -153,13 +153,13 @@ class LogRecovery {
   }
 
   /** Removes what a crash has left of incomplete batches. Only an unreplicated log keeps the rest. */
-  private dropLost(faulty: readonly FaultySegment[], noteEpoch: (batch: BatchView) => void): void {
+  private dropLost(faulty: readonly FaultySegment[], trackEpoch: (batch: BatchView) => void): void {
     if (this.job.isReplicated) return this.endAt(faulty[0].at, faulty[0].checked);
     this.removeSnapshotsAfter(faulty[0].lost[0].firstOffset);
     for (const { at, checked, lost } of faulty) {
       if (lost[0].end < this.segments[at].size) {
         this.dropHoles(at, lost);
-        this.finish(at, this.scan(at, noteEpoch));
+        this.finish(at, this.scan(at, trackEpoch));
       } else {
         this.cut(at, lost, checked);
         this.finish(at, checked);
@@ -167,12 +167,15 @@ class LogRecovery {
     }
   }
 
-  /** Later snapshots know batches that are gone, and would take them for repeated when they come again. */
+  /**
+   * Later snapshots include the lost batches, and would cause their retries to be treated as
+   * duplicates.
+   */
   private removeSnapshotsAfter(offset: number): void {
     new ProducerSnapshots(this.files, this.job.directory).keep((known) => known <= offset);
   }
 
-  /** Brings the new indexes of a segment to their files. */
+  /** Writes a segment's rebuilt indexes. */
   private finish(at: number, { nextOffset }: CheckedBatches): void {
     const segment = this.segments[at];
     segment.seal();
@@ -180,7 +183,7 @@ class LogRecovery {
     this.rewritten.push(segment.baseOffset);
   }
 
-  /** Builds the indexes of aborted transactions of the scanned segments anew. */
+  /** Rebuilds the transaction indexes of the scanned segments. */
   private recoverTransactions(): void {
     const { job, withMarkers } = this;
     const scanned = this.segments.filter(({ baseOffset }) => this.scanned.has(baseOffset));
@@ -202,29 +205,34 @@ class LogRecovery {
     return new ProducerState(files, job.directory, partitionDirectoryName(job.partition));
   }
 
-  private result(damage: LogDamage | null, producers?: ProducerState): RecoveryResult {
+  private result(corruption: LogDamage | null, producers?: ProducerState): RecoveryResult {
     const { rewritten, reports, isTruncated, job, segments } = this;
-    const result = { damage, reports, rewritten, recalled: producers?.recalledBatches ?? [] };
+    const result = {
+      damage: corruption,
+      reports,
+      rewritten,
+      recalled: producers?.recalledBatches ?? [],
+    };
     if (!job.isReplicated) return result;
-    if (damage === null) return { ...result, isTruncated };
+    if (corruption === null) return { ...result, isTruncated };
     return { ...result, readableEnd: readableEnd(segments, () => this.requireWanted()) };
   }
 
-  /** Checks the batches of a segment and builds its indexes anew, in memory. */
-  private scan(at: number, noteEpoch: (batch: BatchView) => void): CheckedBatches {
+  /** Validates a segment's batches and rebuilds its indexes in memory. */
+  private scan(at: number, trackEpoch: (batch: BatchView) => void): CheckedBatches {
     const segment = this.segments[at];
     segment.resetIndexes();
-    // It is built anew in the end, too, and may be torn until then.
+    // The transaction index may be torn. It is rebuilt at the end.
     segment.transactionIndex.reset();
     return checkBatches(segment, startOf(this.segments, at), (batch, position) => {
       segment.noteBatch(batch, position);
-      noteEpoch(batch);
+      trackEpoch(batch);
       if (batch.isControl && batch.hasProducerId) this.withMarkers.add(segment.baseOffset);
       this.progress(batch.size);
     });
   }
 
-  /** Nobody forces to the device again what lies before the recovery point. */
+  /** Files below the recovery point are never fsynced again, so that must happen here. */
   private sync(...paths: readonly string[]): void {
     for (const path of paths) {
       const file = this.files.openExisting(path);
@@ -245,25 +253,25 @@ class LogRecovery {
   }
 
   private requireWanted(): void {
-    if (this.context.isAborted()) throw new JobAbortedError("nobody waits for the log any more");
+    if (this.context.isAborted()) throw new JobAbortedError("log recovery was aborted");
   }
 
-  /** Cuts what a crash tore off the end of a segment. */
+  /** Truncates a torn write at the end of a segment. */
   private cut(at: number, lost: readonly LostRange[], { end, nextOffset }: CheckedBatches): void {
     const segment = this.segments[at];
     const { size, baseOffset } = segment;
     segment.truncate(end, nextOffset);
-    // After a power loss, what was cut could be there again among what will be written here.
+    // Otherwise a power failure could bring the truncated bytes back among newly appended batches.
     segment.syncNow();
     this.reports.push(
       at < this.segments.length - 1
         ? describeLost(baseOffset, lost)
-        : `cut ${size - end} bytes that are no whole batch off the end of segment ${baseOffset}; ` +
-          `the log ends at ${nextOffset}`,
+        : `truncated ${size - end} invalid bytes from segment ${baseOffset}; the log end ` +
+          `offset is ${nextOffset}`,
     );
   }
 
-  /** Gives up everything from the first fault of a segment on, the last segment first. */
+  /** Truncates the log at a segment's first fault. Later segments are deleted, newest first. */
   private endAt(at: number, { end, nextOffset, fault }: CheckedBatches): void {
     const { files, segments, job } = this;
     this.isTruncated = true;
@@ -282,22 +290,24 @@ class LogRecovery {
     const cause = fault === null
       ? "the following records are missing"
       : `a batch there ${describeFault(fault.kind)}`;
-    const reason = job.hasCopies ? "others have a copy" : "a replicated log cannot have a hole";
-    this.reports.push(`cut at offset ${nextOffset}: ${cause}, and ${reason}`);
+    const reason = job.hasCopies
+      ? "other replicas have the committed records"
+      : "a replicated log cannot have a hole";
+    this.reports.push(`truncated to offset ${nextOffset}: ${cause}, and ${reason}`);
   }
 
-  /** Writes a segment anew without what is lost, and opens it. */
+  /** Rewrites a segment without its lost ranges, and reopens it. */
   private dropHoles(at: number, lost: readonly LostRange[]): void {
     const { files, job } = this;
     const { baseOffset, size } = this.segments[at];
     this.segments[at].close();
-    const begins = [0, ...lost.map(({ end }) => end)];
+    const starts = [0, ...lost.map(({ end }) => end)];
     const ends = [...lost.map(({ position }) => position), size];
     keepBatches(files, {
       directory: job.directory,
       baseOffset,
-      kept: begins.map((from, i) => ({ from, to: ends[i] })).filter(({ from, to }) => from < to),
-      transactions: [], // They are found again in the end.
+      kept: starts.map((from, i) => ({ from, to: ends[i] })).filter(({ from, to }) => from < to),
+      transactions: [], // The transaction index is rebuilt at the end.
       nowMs: job.nowMs,
       onBatch: () => this.requireWanted(),
     });
@@ -305,7 +315,7 @@ class LogRecovery {
     this.reports.push(describeLost(baseOffset, lost));
   }
 
-  /** Brings the producers' state to the end of the log, and leaves a snapshot of it there. */
+  /** Replays the producer state to the log end offset, and takes a snapshot there. */
   private recoverProducers(): RecoveryResult {
     const { job, segments } = this;
     const logEndOffset = segments.length === 0 ? 0 : readNextOffset(segments.at(-1)!);
@@ -319,20 +329,20 @@ class LogRecovery {
     try {
       replayProducers(segments, producers, logEndOffset, onBatch);
     } catch (error) {
-      const damage = this.damageFrom(from);
-      if (damage === null) throw error;
+      const corruption = this.damageFrom(from);
+      if (corruption === null) throw error;
       if (job.hasCopies) {
-        const at = segments.findIndex(({ logPath }) => logPath === damage.path);
+        const at = segments.findIndex(({ logPath }) => logPath === corruption.path);
         this.endAt(at, checkBatches(segments[at], startOf(segments, at), onBatch));
         return this.recoverProducers();
       }
-      return this.result(damage);
+      return this.result(corruption);
     }
     producers.takeSnapshot();
     return this.result(null, producers);
   }
 
-  /** The first damage in the segments from `offset` on. */
+  /** Returns the first corruption in the segments from `offset` onward, or null. */
   private damageFrom(offset: number): LogDamage | null {
     const { job, segments } = this;
     const onProgress = () => this.requireWanted();

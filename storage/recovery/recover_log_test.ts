@@ -20,7 +20,7 @@ import {
 import { TestLog } from "../testing/test_log.ts";
 import { recoverLog } from "./recover_log.ts";
 
-Deno.test("jobs: what is scanned begins with the segment of the recovery point", () => {
+Deno.test("recovery job: the scan starts at the segment that contains the recovery point", () => {
   const test = segmented(11);
   for (const [recoveryPoint, scanned] of [[0, [0, 3, 6, 9]], [5, [3, 6, 9]], [9, [9]]] as const) {
     const job = jobOf(test, { recoveryPoint });
@@ -29,7 +29,7 @@ Deno.test("jobs: what is scanned begins with the segment of the recovery point",
   }
 });
 
-Deno.test("jobs: a log to which nothing came since it was closed is not read after a kill", async () => {
+Deno.test("recovery job: a log with no appends since it was closed is not scanned after a crash", async () => {
   const test = segmented(5);
   await test.log.close();
   const isScanned = (recoveryPoint: number) => {
@@ -41,10 +41,10 @@ Deno.test("jobs: a log to which nothing came since it was closed is not read aft
   };
   assertEquals([3, 4, 5, 6].map(isScanned), [true, true, false, true]);
   test.files.put(test.path(logName(3).replace("log", "timeindex")), new Uint8Array(24));
-  assertEquals(isScanned(5), true, "an index with room that Kafka had set aside");
+  assertEquals(isScanned(5), true, "an index that Kafka preallocated");
 });
 
-Deno.test("jobs: after an orderly stop only what is odd is read", async () => {
+Deno.test("recovery job: after a clean shutdown, only segments with invalid indexes are scanned", async () => {
   const test = segmented(11);
   await test.log.close();
   const file = (offset: number, kind: string) => test.path(logName(offset).replace("log", kind));
@@ -55,36 +55,36 @@ Deno.test("jobs: after an orderly stop only what is odd is read", async () => {
     ["no snapshot", (files) => files.remove(file(11, "snapshot")), []],
     ["half a snapshot", (files) => files.put(file(11, "snapshot"), new Uint8Array(9)), []],
   ];
-  for (const [what, change, scanned] of cases) {
+  for (const [name, change, scanned] of cases) {
     const files = test.files.copy();
     change(files);
     const fresh = segmented(0);
     fresh.files = files;
     const job = jobOf(fresh, { clean: true });
-    assertEquals([job.scanned, job.recoveryPoint], [scanned, Infinity], what);
-    assertEquals(offsets(new TestLog({ ...test.config }, {}, files)), upTo(11), what);
-    assertEquals(files.readFile(file(9, "index")), test.files.readFile(file(9, "index")), what);
+    assertEquals([job.scanned, job.recoveryPoint], [scanned, Infinity], name);
+    assertEquals(offsets(new TestLog({ ...test.config }, {}, files)), upTo(11), name);
+    assertEquals(files.readFile(file(9, "index")), test.files.readFile(file(9, "index")), name);
   }
 });
 
-Deno.test("jobs: damage that is met while an index is built anew is told", async () => {
+Deno.test("recoverLog: reports corruption found while rebuilding an index", async () => {
   const test = segmented(9);
   await test.log.close();
   rewrite(test, 3, (bytes) => void bytes.fill(0, 2 * BATCH));
   test.files.remove(test.path(logName(3).replace("log", "index")));
-  const damage = damageOf(test, { clean: true });
-  assertDamage(damage, 3, [200, 300], [5, 5]);
-  assertMatch(damage.because, /closed in order/);
+  const corruption = damageOf(test, { clean: true });
+  assertDamage(corruption, 3, [200, 300], [5, 5]);
+  assertMatch(corruption.because, /shut down cleanly/);
 });
 
-Deno.test("jobs: bytes behind the end after an orderly stop are told, and not appended to", async () => {
+Deno.test("recoverLog: trailing bytes after a clean shutdown are reported as corruption", async () => {
   const test = segmented(5);
   await test.log.close();
   rewrite(test, 3, (bytes) => Uint8Array.of(...bytes, 1, 2, 3));
   assertDamage(damageOf(test, { clean: true }), 3, [200, 203], [5, null]);
 });
 
-Deno.test("jobs: damage that the producers' state is read from is told", async () => {
+Deno.test("recoverLog: reports corruption found while replaying producer state", async () => {
   const test = segmented(9);
   await test.log.close();
   for (const file of test.names.filter((name) => name.endsWith(".snapshot"))) {
@@ -94,22 +94,22 @@ Deno.test("jobs: damage that the producers' state is read from is told", async (
   assertDamage(damageOf(test, { clean: true }), 3, [100, 200], [4, 4]);
 });
 
-Deno.test("jobs: they tell how much they read, and can be ended at any batch", () => {
+Deno.test("recoverLog: reports progress and can be aborted at any batch", () => {
   const test = new TestLog({ segmentBytes: 5_000_000 });
   for (let i = 0; i < 46; i++) test.appendBatch(batchOfSize(1_000_000));
   const job = jobOf(test, {});
   const before = contents(test);
   const { openHandles } = test.files;
-  const told: number[] = [];
+  const progress: number[] = [];
   let batchesLeft = 44;
   const aborted = () =>
     recoverLog(test.files, job, {
-      tell: (bytes) => void told.push(bytes),
+      tell: (bytes) => void progress.push(bytes),
       isAborted: () => batchesLeft-- <= 0,
     });
   assertThrows(aborted, JobAbortedError);
-  assertEquals(told.length, 2);
-  assert(told.every((bytes) => bytes > 16_000_000 && bytes < 18_000_000));
+  assertEquals(progress.length, 2);
+  assert(progress.every((bytes) => bytes > 16_000_000 && bytes < 18_000_000));
   assertEquals(test.files.openHandles, openHandles);
   const logs = (all: string[][]) => all.filter(([path]) => path.endsWith(".log"));
   assertEquals(logs(contents(test)), logs(before));
@@ -117,7 +117,7 @@ Deno.test("jobs: they tell how much they read, and can be ended at any batch", (
   assertEquals(test.log.logEndOffset, 46);
 });
 
-Deno.test("jobs: a history of leader epochs that cannot be read is refused, with the remedy", () => {
+Deno.test("recoverLog: a malformed leader epoch checkpoint is rejected with a remedy", () => {
   const test = segmented(3);
   for (const text of ["0\n2\n1 0\n", "0\n1\n1 x\n", "7\n0\n", "?"]) {
     test.files.putText(test.path("leader-epoch-checkpoint"), text);
@@ -126,7 +126,7 @@ Deno.test("jobs: a history of leader epochs that cannot be read is refused, with
   }
 });
 
-Deno.test("jobs: producers are known after recovery as before it, repeated batches included", () => {
+Deno.test("recoverLog: restores producer state, including the batches for deduplication", () => {
   const test = new TestLog({ segmentBytes: 300 });
   for (let i = 0; i < 8; i++) test.appendBatch(producerBatch(9, 0, i).bytes);
   const before = structuredClone(test.log.producerState.entries.get(9)!);
@@ -135,7 +135,7 @@ Deno.test("jobs: producers are known after recovery as before it, repeated batch
   assertEquals(test.log.producerState.entries.get(9)!.batches, before.batches);
 });
 
-Deno.test("after an orderly stop, too, a producer may repeat its last five batches", async () => {
+Deno.test("producer state: the last five batches are also deduplicated after a clean shutdown", async () => {
   const test = new TestLog({ segmentBytes: 300 });
   for (let i = 0; i < 8; i++) test.appendBatch(producerBatch(9, 0, i).bytes);
   await test.reopen();
@@ -146,26 +146,29 @@ Deno.test("after an orderly stop, too, a producer may repeat its last five batch
   }
 });
 
-Deno.test("copies: where others have them, a log ends before the first thing that is wrong", async () => {
+Deno.test("recoverLog: truncates at the first fault if other replicas have the records", async () => {
   const cases: [string, (bytes: Uint8Array) => Uint8Array | void][] = [
     ["a flipped bit", flip(BATCH + 70)],
     ["a hole", (bytes) => void bytes.fill(0, BATCH, 2 * BATCH)],
     ["a torn end", (bytes) => bytes.slice(0, BATCH + 50)],
   ];
-  for (const [what, change] of cases) {
+  for (const [name, change] of cases) {
     const test = segmented(11);
     rewrite(test, 3, change);
     test.crash({ hasCopies: true, recoveryPoint: 5 });
-    assertEquals([offsets(test), test.log.logEndOffset], [upTo(4), 4], what);
+    assertEquals([offsets(test), test.log.logEndOffset], [upTo(4), 4], name);
     assertEquals(test.names.filter((name) => name.endsWith(".log")), [logName(0), logName(3)]);
-    assertMatch(test.reports.join(), /cut at offset 4: .*others have a copy/);
+    assertMatch(
+      test.reports.join(),
+      /truncated to offset 4: .*other replicas have the committed records/,
+    );
     test.append("next");
     await test.reopen();
     assertEquals(offsets(test), upTo(5));
   }
 });
 
-Deno.test("copies: damage that the producers' state is read from is cut as well", async () => {
+Deno.test("recoverLog: also truncates at corruption found while replaying producer state", async () => {
   const test = segmented(9);
   await test.log.close();
   for (const file of test.names.filter((name) => name.endsWith(".snapshot"))) {

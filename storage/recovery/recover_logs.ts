@@ -1,35 +1,35 @@
 /**
- * Recovers all logs of a node that need it, when it starts: each log directory with its own workers
- * (`num.recovery.threads.per.data.dir`), directories side by side, the largest logs first.
+ * Recovers a node's logs at startup. Log directories are recovered concurrently, each with
+ * dedicated workers (`num.recovery.threads.per.data.dir`) and starting with the largest logs.
  */
 import { type Clock, every } from "../../lib/async/clock.ts";
 import { JobAbortedError } from "../../lib/async/jobs.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Recovery, RecoveryJob, RecoveryResult, RecoveryRunner } from "./recovery.ts";
 
-/** How often is said how much is left, in milliseconds. */
+/** How often progress is logged. */
 const PROGRESS_MS = 5000;
 
 /**
- * Up to so many bytes of one directory are read on the event loop, log after log: starting a worker
- * takes longer (bench/RESULTS.md).
+ * A directory with at most this many bytes to scan is recovered on the event loop, one log at a
+ * time, because starting a worker takes longer (bench/RESULTS.md).
  */
 export const IN_PROCESS_BYTES_MAX = 8 * 1024 * 1024;
 
-/** Who recovers logs. */
+/** The runners available for recovery jobs. */
 export interface RecoveryRunners {
-  /** How many workers a directory may have; asked when recovery begins. */
+  /** Maximum number of workers per directory. Read when recovery starts. */
   readonly threadsPerDirectory: () => number;
   readonly inProcess: RecoveryRunner;
-  /** Makes a worker of its own; null where this thread has to do everything. */
+  /** Starts a new worker. Null if everything must run on this thread. */
   readonly startWorker: (() => RecoveryRunner) | null;
   /**
    * Whether even a small recovery needs a worker. Recovery fsyncs, and the event loop of a cluster
    * node is already voting and sending heartbeats.
    */
   readonly needsWorker?: boolean;
-  /** Told again and again what is left to be recovered in a directory. */
-  readonly onLeft?: (directory: string, left: RecoveryLeft) => void;
+  /** Called repeatedly with a directory's remaining work. */
+  readonly onLeft?: (directory: string, remaining: RecoveryLeft) => void;
 }
 
 export interface RecoveryLeft {
@@ -37,13 +37,13 @@ export interface RecoveryLeft {
   readonly bytes: number;
 }
 
-/** The logs of one directory that are to be recovered. */
+/** The recovery jobs of one log directory. */
 export interface DirectoryToRecover {
   readonly path: string;
   readonly jobs: readonly RecoveryJob[];
 }
 
-/** What became of a log: what recovery came to, or why it failed. */
+/** The result of a log's recovery, or the error that it failed with. */
 export type RecoveryOutcome = RecoveryResult | Error;
 
 export class LogRecoveries {
@@ -57,18 +57,18 @@ export class LogRecoveries {
   ) {}
 
   /**
-   * Recovers the logs and returns what became of each, by folder. Throws `JobAbortedError` where it was
-   * stopped before all were done.
+   * Recovers the logs and returns the outcomes by partition directory. Throws `JobAbortedError` if
+   * it was stopped before the end.
    */
   async run(directories: readonly DirectoryToRecover[]): Promise<Map<string, RecoveryOutcome>> {
     const outcomes = new Map<string, RecoveryOutcome>();
-    const needy = directories.filter(({ jobs }) => jobs.length > 0);
-    await Promise.all(needy.map((directory) => this.recoverDirectory(directory, outcomes)));
+    const withJobs = directories.filter(({ jobs }) => jobs.length > 0);
+    await Promise.all(withJobs.map((directory) => this.recoverDirectory(directory, outcomes)));
     if (this.stopped) throw new JobAbortedError("recovery was stopped");
     return outcomes;
   }
 
-  /** Ends what is under way, and begins nothing any more. */
+  /** Aborts the running jobs and starts no new ones. */
   stop(): void {
     this.stopped = true;
     for (const recovery of this.underWay) recovery.abort();
@@ -78,40 +78,41 @@ export class LogRecoveries {
     { path, jobs }: DirectoryToRecover,
     outcomes: Map<string, RecoveryOutcome>,
   ): Promise<void> {
-    const beginMs = this.clock.monotonic();
+    const startMs = this.clock.monotonic();
     const bytes = jobs.reduce((sum, job) => sum + job.bytes, 0);
     let logsRemaining = jobs.length;
     let bytesRemaining = bytes;
     const progress = every(this.clock, PROGRESS_MS, () => {
       this.logger.info("recovering logs", { directory: path, logsRemaining, bytesRemaining });
     });
-    const tell = () => this.runners.onLeft?.(path, { logs: logsRemaining, bytes: bytesRemaining });
-    tell();
+    const reportProgress = () =>
+      this.runners.onLeft?.(path, { logs: logsRemaining, bytes: bytesRemaining });
+    reportProgress();
     const queue = jobs.toSorted((a, b) => b.bytes - a.bytes).values();
     let damaged = 0;
     const recoverNext = async (runner: RecoveryRunner) => {
       for (const job of queue) {
         if (this.stopped) return;
-        let untold = job.bytes;
+        let unreported = job.bytes;
         const onRead = (read: number) => {
-          untold -= read;
+          unreported -= read;
           bytesRemaining -= read;
-          tell();
+          reportProgress();
         };
         const outcome = await this.recover(runner, job, onRead);
-        bytesRemaining -= untold;
+        bytesRemaining -= unreported;
         logsRemaining--;
-        tell();
+        reportProgress();
         if (outcome instanceof Error || outcome.damage !== null) damaged++;
         outcomes.set(job.directory, outcome);
       }
     };
-    const own = this.workersFor(bytes, jobs.length);
+    const workers = this.workersFor(bytes, jobs.length);
     try {
-      await Promise.all((own.length > 0 ? own : [this.runners.inProcess]).map(recoverNext));
+      await Promise.all((workers.length > 0 ? workers : [this.runners.inProcess]).map(recoverNext));
     } finally {
       progress.cancel();
-      for (const runner of own) runner.close();
+      for (const runner of workers) runner.close();
     }
     if (this.stopped) return;
     this.logger.info("logs recovered", {
@@ -119,8 +120,8 @@ export class LogRecoveries {
       logs: jobs.length,
       bytes,
       damaged,
-      workers: own.length,
-      ms: Math.round(this.clock.monotonic() - beginMs),
+      workers: workers.length,
+      ms: Math.round(this.clock.monotonic() - startMs),
     });
   }
 
@@ -130,7 +131,7 @@ export class LogRecoveries {
     return Array.from({ length: Math.min(threadsPerDirectory(), jobs) }, startWorker);
   }
 
-  /** Recovers one log. What fails is its outcome. */
+  /** Recovers one log. An error is returned, not thrown. */
   private async recover(
     runner: RecoveryRunner,
     job: RecoveryJob,

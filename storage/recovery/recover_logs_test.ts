@@ -24,24 +24,24 @@ const job = (topic: string, bytes: number): RecoveryJob => ({
 
 const DONE: RecoveryResult = { damage: null, rewritten: [], reports: [], recalled: [] };
 
-interface Begun {
+interface StartedJob {
   readonly job: RecoveryJob;
   readonly tell: (bytes: number) => void;
   readonly end: (outcome?: RecoveryResult | Error) => Promise<void>;
 }
 
-/** Recovery of logs that the test ends one by one. */
+/** Runs recovery with fake runners, whose jobs the test completes one at a time. */
 class TestRecoveries {
   readonly clock = new ManualClock();
   readonly lines: [message: string, fields?: LogFields][] = [];
-  readonly begun: Begun[] = [];
+  readonly begun: StartedJob[] = [];
   started = 0;
   closed = 0;
   inProcess = 0;
   readonly recoveries: LogRecoveries;
 
   constructor(threads = 2) {
-    const note = (message: string, fields?: LogFields) => void this.lines.push([message, fields]);
+    const record = (message: string, fields?: LogFields) => void this.lines.push([message, fields]);
     this.recoveries = new LogRecoveries(
       {
         threadsPerDirectory: () => threads,
@@ -52,18 +52,18 @@ class TestRecoveries {
         },
       },
       this.clock,
-      { debug: note, info: note, warn: note, error: note },
+      { debug: record, info: record, warn: record, error: record },
     );
   }
 
   private runner(onRun: () => void): RecoveryRunner {
     return {
-      run: (job, tell) => {
+      run: (job, emit) => {
         onRun();
         const { promise, resolve, reject } = Promise.withResolvers<RecoveryResult>();
         this.begun.push({
           job,
-          tell,
+          tell: emit,
           end: async (outcome = DONE) => {
             if (outcome instanceof Error) reject(outcome);
             else resolve(outcome);
@@ -81,7 +81,7 @@ class TestRecoveries {
   }
 }
 
-Deno.test("recovery: each directory has its workers, directories go side by side, large logs first", async () => {
+Deno.test("LogRecoveries: recovers directories concurrently with dedicated workers, largest logs first", async () => {
   const test = new TestRecoveries();
   const done = test.recoveries.run([
     { path: "/a", jobs: [job("a1", 6 * MIB), job("a2", 9 * MIB), job("a3", 7 * MIB)] },
@@ -101,7 +101,7 @@ Deno.test("recovery: each directory has its workers, directories go side by side
   assertEquals([test.started, test.closed, test.inProcess], [3, 3, 0]);
 });
 
-Deno.test("recovery: little work is done without a worker, and none where there is nothing to do", async () => {
+Deno.test("LogRecoveries: starts no worker for a small or empty recovery", async () => {
   const test = new TestRecoveries();
   await test.recoveries.run([{ path: "/a", jobs: [] }]);
   assertEquals([test.started, test.lines], [0, []]);
@@ -114,7 +114,7 @@ Deno.test("recovery: little work is done without a worker, and none where there 
   assertEquals([test.started, test.inProcess], [0, 2]);
 });
 
-Deno.test("recovery: every few seconds the log says how much is left, and at the end what was done", async () => {
+Deno.test("LogRecoveries: logs progress periodically, and a summary at the end", async () => {
   const test = new TestRecoveries(1);
   const done = test.recoveries.run([
     { path: "/a", jobs: [job("x", 10 * MIB), job("y", 6 * MIB)] },
@@ -142,7 +142,7 @@ Deno.test("recovery: every few seconds the log says how much is left, and at the
   ]);
 });
 
-Deno.test("recovery: what fails is that log's outcome, and the others go on", async () => {
+Deno.test("LogRecoveries: a failure becomes that log's outcome, and other logs continue", async () => {
   const test = new TestRecoveries(1);
   const done = test.recoveries.run([
     { path: "/a", jobs: [job("x", 10 * MIB), job("y", 6 * MIB)] },
@@ -155,7 +155,7 @@ Deno.test("recovery: what fails is that log's outcome, and the others go on", as
   assertEquals(test.lines.at(-1)?.[1]?.damaged, 1);
 });
 
-Deno.test("recovery: it can be stopped, and begins nothing then", async () => {
+Deno.test("LogRecoveries: stop aborts running jobs and prevents new ones", async () => {
   const test = new TestRecoveries(1);
   const done = test.recoveries.run([
     { path: "/a", jobs: [job("x", 10 * MIB), job("y", 6 * MIB)] },

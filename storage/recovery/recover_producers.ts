@@ -1,10 +1,10 @@
-/** The producers' state of a log, brought from its newest snapshot to the log's end. */
+/** Rebuilds a log's producer state from its latest snapshot. */
 import type { Steps } from "../../lib/async/pacer.ts";
 import type { ProducerState } from "../producer/producer_state.ts";
 import type { Segment } from "../segment/segment.ts";
 import { scanBatches } from "../segment/segment_scan.ts";
 
-/** Brings the producers' state from its snapshot up to the end of the log. */
+/** Replays batches from the producer snapshot up to the log end offset. */
 export function replayProducers(
   segments: readonly Segment[],
   producers: ProducerState,
@@ -14,7 +14,7 @@ export function replayProducers(
   for (const _ of replayInSteps(segments, producers, logEndOffset)) onBatch();
 }
 
-/** The same, batch by batch. */
+/** Like `replayProducers`, but yields before each batch. */
 export function* replayInSteps(
   segments: readonly Segment[],
   producers: ProducerState,

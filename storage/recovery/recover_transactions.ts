@@ -1,12 +1,12 @@
-/** The indexes of aborted transactions of segments that were scanned, built anew from their batches. */
+/** Rebuilds the transaction indexes of scanned segments from their batches. */
 import type { ProducerState } from "../producer/producer_state.ts";
 import type { Segment } from "../segment/segment.ts";
 import { scanBatches } from "../segment/segment_scan.ts";
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
 
 /**
- * Replays the log from where `producers` stands, which is before the first of `scanned`: a transaction
- * may have begun in a segment before the one that holds its marker.
+ * Replays the log from `producers.endOffset`, which precedes the first of `scanned`, because a
+ * transaction may start in an earlier segment than the one with its marker.
  */
 export function recoverTransactions(
   segments: readonly Segment[],

@@ -1,29 +1,31 @@
 /**
- * What the event loop hands to whoever recovers a log, and what comes back: plain values, which go from
- * one thread to another.
+ * The input and output of a recovery job. These are plain values, because they are passed between
+ * threads.
  */
 import type { JobRunner, RunningJob } from "../../lib/async/jobs.ts";
 import type { RecalledBatches } from "../producer/producer_entry.ts";
 import type { TopicPartition } from "../topic_partition.ts";
 import type { LogDamage, ReadableEnd } from "./damage.ts";
 
-/** One log of which more has to be read than its ends and its small files. */
+/** A log that cannot be loaded from its metadata files and the ends of its segments alone. */
 export interface RecoveryJob {
   readonly partition: TopicPartition;
-  /** The partition's folder. */
+  /** The partition directory. */
   readonly directory: string;
   /** The base offsets of all segments, ascending. */
   readonly baseOffsets: readonly number[];
-  /** Those whose batches are checked and whose indexes are built anew. */
+  /** The base offsets of the segments to validate and reindex. */
   readonly scanned: readonly number[];
-  /** The size of what is scanned, in bytes. */
+  /** The number of bytes to scan. */
   readonly bytes: number;
-  /** Everything before it was on the device: it cannot be torn. Infinity after an orderly stop. */
+  /**
+   * Everything below this offset was fsynced and cannot be torn. Infinity after a clean shutdown.
+   */
   readonly recoveryPoint: number;
   readonly logStartOffset: number;
   /**
-   * Whether other replicas have what is committed: the log is then cut where the first thing is wrong, and
-   * copied from its leader.
+   * Whether other replicas have the committed records. If so, the log is truncated at its first
+   * fault, and the rest is fetched from the leader.
    */
   readonly hasCopies: boolean;
   /**
@@ -42,23 +44,25 @@ export interface RecoveryJob {
   readonly nowMs: number;
 }
 
-/** What became of a log. Where it is damaged, no batch of it was touched. */
+/** The result of recovering a log. If it is corrupt, none of its batches was modified. */
 export interface RecoveryResult {
   readonly damage: LogDamage | null;
   /** The end of the last valid batch of a corrupt log that is replicated. */
   readonly readableEnd?: ReadableEnd;
-  /** Set if a replicated log was truncated, so it may lack records that it had before the stop. */
+  /**
+   * Set if a replicated log was truncated, so it may lack records that it had before the restart.
+   */
   readonly isTruncated?: boolean;
-  /** The base offsets of segments whose indexes were built anew; they are not known to be synced. */
+  /** The base offsets of segments whose indexes were rebuilt. These may not be fsynced yet. */
   readonly rewritten: readonly number[];
-  /** What recovery did that is worth a line in the log, in words. */
+  /** Log messages that describe what recovery changed. */
   readonly reports: readonly string[];
-  /** What the producer snapshot at the log's end does not hold. */
+  /** The recent batches of each producer that the snapshot at the log end offset does not store. */
   readonly recalled: readonly RecalledBatches[];
 }
 
-/** A recovery that is under way. Ended early, it leaves the log as recoverable as it was. */
+/** A recovery in progress. If aborted, the log remains recoverable. */
 export type Recovery = RunningJob<RecoveryResult>;
 
-/** Recovers one log at a time. Its events are how many bytes were read since the last one. */
+/** Recovers one log at a time. Each event is the number of bytes read since the previous event. */
 export type RecoveryRunner = JobRunner<RecoveryJob, number, RecoveryResult>;

@@ -1,4 +1,4 @@
-/** Recovery in the thread that asks for it: for little work, tests and disks in memory. */
+/** Runs recovery on the calling thread, for small jobs, tests and in-memory file systems. */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { JobsInProcess, type Work } from "../../lib/async/jobs.ts";
 import { recoverLog } from "./recover_log.ts";
@@ -9,7 +9,7 @@ export function recoveryWork(files: FileSystem): Work<RecoveryJob, number, Recov
 }
 
 export class RecoveryInProcess extends JobsInProcess<RecoveryJob, number, RecoveryResult> {
-  /** `defer` runs each log's recovery, so that others come to their turn between two. */
+  /** `defer` schedules each job, so that the event loop can run between two logs. */
   constructor(files: FileSystem, defer?: (run: () => void) => void) {
     super(recoveryWork(files), () => {}, defer);
   }

@@ -1,4 +1,4 @@
-/** Recovery in a worker, off the event loop. */
+/** Runs recovery in a worker, off the event loop. */
 import { JobsInWorker } from "../../lib/async/worker_jobs.ts";
 import type { RecoveryJob, RecoveryResult } from "./recovery.ts";
 

@@ -9,12 +9,12 @@ import { RecoveryInWorker } from "./recovery_in_worker.ts";
 
 const LOG = "00000000000000000000.log";
 
-/** A log of five batches that was killed while it wrote the last, on a real disk, and a worker. */
-class OnDisk implements AsyncDisposable {
+/** A log of five batches, the last one torn, in a temporary directory, and a worker. */
+class WorkerFixture implements AsyncDisposable {
   readonly runner = new RecoveryInWorker();
   private constructor(readonly directory: string, readonly job: RecoveryJob) {}
 
-  static async make(): Promise<OnDisk> {
+  static async make(): Promise<WorkerFixture> {
     const directory = await Deno.makeTempDir();
     const test = new TestLog();
     for (let i = 0; i < 5; i++) test.appendBatch(batchOfSize(100));
@@ -29,11 +29,11 @@ class OnDisk implements AsyncDisposable {
       highWatermark: 0,
       report() {},
     });
-    if (loaded instanceof PartitionLog) throw new Error("There is nothing to recover");
+    if (loaded instanceof PartitionLog) throw new Error("Expected the log to need recovery");
     for (const { name } of test.files.list(TEST_DIRECTORY)) {
       await Deno.writeFile(`${directory}/${name}`, test.files.readFile(test.path(name)));
     }
-    const disk = new OnDisk(directory, { ...loaded, directory });
+    const disk = new WorkerFixture(directory, { ...loaded, directory });
     await disk.rewrite((bytes) => bytes.subarray(0, -10));
     return disk;
   }
@@ -49,19 +49,19 @@ class OnDisk implements AsyncDisposable {
   }
 }
 
-Deno.test("worker: it recovers log after log", async () => {
-  await using disk = await OnDisk.make();
+Deno.test("RecoveryInWorker: runs consecutive jobs", async () => {
+  await using disk = await WorkerFixture.make();
   const { damage, reports, rewritten } = await disk.runner.run(disk.job, () => {}).done;
   assertEquals([damage, rewritten], [null, [0]]);
   assertEquals(reports, [
-    "cut 90 bytes that are no whole batch off the end of segment 0; the log ends at 4",
+    "truncated 90 invalid bytes from segment 0; the log end offset is 4",
   ]);
   assertEquals((await Deno.stat(`${disk.directory}/${LOG}`)).size, 400);
   assertEquals((await disk.runner.run(disk.job, () => {}).done).reports, []);
 });
 
-Deno.test("worker: it tells of damage, and leaves the log as it is", async () => {
-  await using disk = await OnDisk.make();
+Deno.test("RecoveryInWorker: reports corruption and leaves the log unchanged", async () => {
+  await using disk = await WorkerFixture.make();
   await disk.rewrite((bytes) => bytes.map((byte, i) => i === 170 ? byte ^ 1 : byte));
   const before = await Deno.readFile(`${disk.directory}/${LOG}`);
   const { damage } = await disk.runner.run(disk.job, () => {}).done;
@@ -69,15 +69,15 @@ Deno.test("worker: it tells of damage, and leaves the log as it is", async () =>
   assertEquals(await Deno.readFile(`${disk.directory}/${LOG}`), before);
 });
 
-Deno.test("worker: it can be told to end", async () => {
-  await using disk = await OnDisk.make();
+Deno.test("RecoveryInWorker: a job can be aborted", async () => {
+  await using disk = await WorkerFixture.make();
   const running = disk.runner.run(disk.job, () => {});
   running.abort();
   await assertRejects(() => running.done, JobAbortedError);
 });
 
-Deno.test("worker: it tells of a disk that fails with the system's code", async () => {
-  await using disk = await OnDisk.make();
+Deno.test("RecoveryInWorker: reports I/O errors with their error code", async () => {
+  await using disk = await WorkerFixture.make();
   const missing = { ...disk.job, directory: `${disk.directory}/nowhere` };
   const run = () => disk.runner.run(missing, () => {}).done;
   const failure = await assertRejects(run, JobFailedError);

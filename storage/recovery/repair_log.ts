@@ -1,7 +1,7 @@
 /**
- * Giving up what is damaged of a partition's folder, for the operator who decides so. Batches that are
- * whole stay, with their offsets: a log may have gaps, as compaction leaves them. Bytes that are given
- * up are kept beside the log, under names that neither Kafka nor Takhin looks at.
+ * Removes the corrupt data from a partition directory at the operator's request. Valid batches keep
+ * their offsets, since a log may have gaps, as it does after compaction. The removed bytes are
+ * saved next to the log, under names that Kafka and Takhin ignore.
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import { type FileHandle, type FileSystem, joinPath } from "../../lib/fs/files.ts";
@@ -23,13 +23,13 @@ import {
 } from "./inspect_log.ts";
 import { COPY_BYTES, keepBatches } from "./keep_batches.ts";
 
-/** How many zeros behind the last other byte are kept, at most. */
-const ZEROS_KEPT = 4096;
+/** Maximum number of zeros saved after the last nonzero byte. */
+const TRAILING_ZEROS_MAX = 4096;
 
-/** What the names of files begin with that hold what was given up. */
+/** The name prefix of the files that hold the removed data. */
 export const DAMAGED_PREFIX = "damaged-";
 
-/** Ends what a kill interrupted in the folder while compacted segments took their place. */
+/** Completes any swap of compacted segments that a crash interrupted. */
 export function finishSwaps(
   files: FileSystem,
   clock: Clock,
@@ -59,19 +59,22 @@ export function finishSwaps(
   completeSwaps(files, directory, nextOffsetOf, report);
 }
 
-/** Gives up what an inspection found. Returns the paths of the files that keep it. */
+/**
+ * Removes the corruption that an inspection found. Returns the paths of the files that it was saved
+ * to.
+ */
 export function repairLog(
   files: FileSystem,
   clock: Clock,
   inspection: LogInspection,
 ): string[] {
   const { directory } = inspection;
-  const kept: string[] = [];
+  const saved: string[] = [];
   if (damagedSegments(inspection).length > 0) {
     files.writeFileAtomic(joinPath(directory, REPAIR_MARKER), new Uint8Array(0), true);
   }
   for (const segment of damagedSegments(inspection)) {
-    kept.push(...keepAside(files, directory, segment));
+    saved.push(...saveCorruptRanges(files, directory, segment));
     const { baseOffset } = segment;
     keepBatches(files, {
       directory,
@@ -83,17 +86,17 @@ export function repairLog(
     });
   }
   for (const { name } of inspection.files) {
-    const aside = unusedPath(files, joinPath(directory, DAMAGED_PREFIX + name));
-    files.writeFileAtomic(aside, files.readFile(joinPath(directory, name)), true);
-    kept.push(aside);
+    const savedPath = unusedPath(files, joinPath(directory, DAMAGED_PREFIX + name));
+    files.writeFileAtomic(savedPath, files.readFile(joinPath(directory, name)), true);
+    saved.push(savedPath);
     if (name === LEADER_EPOCH_CHECKPOINT) {
       writeLeaderEpochs(files, joinPath(directory, name), inspection.epochs);
-    } else files.remove(joinPath(directory, name)); // The next start notes the topic's id anew.
+    } else files.remove(joinPath(directory, name)); // The next startup writes the topic ID again.
   }
-  return kept;
+  return saved;
 }
 
-/** A path that begins so and is in no use. */
+/** Returns `path`, with a numeric suffix if it already exists. */
 function unusedPath(files: FileSystem, path: string): string {
   for (let i = 0;; i++) {
     const candidate = i === 0 ? path : `${path}-${i}`;
@@ -101,8 +104,12 @@ function unusedPath(files: FileSystem, path: string): string {
   }
 }
 
-/** Copies the damaged ranges of a segment into files of their own. Ranges of zeros say nothing. */
-function keepAside(files: FileSystem, directory: string, segment: InspectedSegment): string[] {
+/** Copies each corrupt range of a segment to a separate file. Ranges of only zeros are skipped. */
+function saveCorruptRanges(
+  files: FileSystem,
+  directory: string,
+  segment: InspectedSegment,
+): string[] {
   const source = files.openRead(segment.path);
   try {
     return segment.damaged.flatMap((range) => {
@@ -124,14 +131,17 @@ function keepAside(files: FileSystem, directory: string, segment: InspectedSegme
   }
 }
 
-/** The end of what of a range is kept: a batch may end in zeros, but not in a file's worth of them. */
+/**
+ * Returns the end of the part to save. A batch may end in some zeros, but a long run of them is
+ * dropped.
+ */
 function endWithoutZeros(source: FileHandle, { position, end }: DamagedRange): number {
   const block = new Uint8Array(COPY_BYTES);
   for (let to = end; to > position;) {
     const from = Math.max(position, to - block.length);
     const part = block.subarray(0, source.readAt(block.subarray(0, to - from), from));
     const last = part.findLastIndex((byte) => byte !== 0);
-    if (last >= 0) return Math.min(end, from + last + 1 + ZEROS_KEPT);
+    if (last >= 0) return Math.min(end, from + last + 1 + TRAILING_ZEROS_MAX);
     to = from;
   }
   return position;

@@ -12,7 +12,7 @@ import { finishSwaps, repairLog } from "./repair_log.ts";
 
 const logName = (offset: number) => `${String(offset).padStart(20, "0")}.log`;
 
-/** A log of records of 100 bytes, three to a segment: 0 to 2, 3 to 5, and so on. */
+/** Creates a log of 100-byte batches, three per segment: 0 to 2, 3 to 5, and so on. */
 function segmented(records: number): TestLog {
   const test = new TestLog({ segmentBytes: 300, indexIntervalBytes: 50 });
   for (let i = 0; i < records; i++) test.appendBatch(batchOfSize(100, TEST_TIME_MS + i));
@@ -33,11 +33,11 @@ const repair = (test: TestLog) => repairLog(test.files, test.clock, inspect(test
 
 const offsets = (test: TestLog) => test.records().map(({ offset }) => offset);
 
-/** The offsets from 0 to before `end`, but for some. */
-const allBut = (end: number, ...given: number[]) =>
-  Array.from({ length: end }, (_, i) => i).filter((offset) => !given.includes(offset));
+/** Returns the offsets in `[0, end)`, without the excluded ones. */
+const allBut = (end: number, ...removed: number[]) =>
+  Array.from({ length: end }, (_, i) => i).filter((offset) => !removed.includes(offset));
 
-Deno.test("repair: looking at a log that is whole finds nothing, and changes nothing", async () => {
+Deno.test("repairLog: finds and changes nothing in an intact log", async () => {
   const test = segmented(8);
   await test.log.close();
   const before = test.files.copy();
@@ -54,7 +54,7 @@ Deno.test("repair: looking at a log that is whole finds nothing, and changes not
   for (const path of before.paths) assertEquals(test.files.readFile(path), before.readFile(path));
 });
 
-Deno.test("repair: what is damaged goes, what is whole stays with its offsets, and serves again", () => {
+Deno.test("repairLog: removes a corrupt batch, keeps the other offsets, and makes the log usable", () => {
   const test = segmented(9);
   rewrite(test, 3, flip(170));
   assertThrows(() => test.crash(), DamagedLogError);
@@ -62,9 +62,9 @@ Deno.test("repair: what is damaged goes, what is whole stays with its offsets, a
   assertEquals(damaged, [
     { kind: "checksum", position: 100, end: 200, firstOffset: 4, lastOffset: 4 },
   ]);
-  const given = test.files.readFile(test.path(logName(3))).slice(100, 200);
+  const removed = test.files.readFile(test.path(logName(3))).slice(100, 200);
   assertEquals(repair(test), [test.path("damaged-00000000000000000003-100")]);
-  assertEquals(test.files.readFile(test.path("damaged-00000000000000000003-100")), given);
+  assertEquals(test.files.readFile(test.path("damaged-00000000000000000003-100")), removed);
   assertEquals(damagedSegments(inspect(test)), []);
   test.crash();
   assertEquals(offsets(test), allBut(9, 4));
@@ -74,7 +74,7 @@ Deno.test("repair: what is damaged goes, what is whole stays with its offsets, a
   assertEquals(offsets(test), allBut(10, 4));
 });
 
-Deno.test("repair: a segment's time of writing stays, for its retention", () => {
+Deno.test("repairLog: preserves the segment's modification time, which retention uses", () => {
   const test = segmented(9);
   const path = test.path(logName(3));
   rewrite(test, 3, flip(170));
@@ -83,7 +83,7 @@ Deno.test("repair: a segment's time of writing stays, for its retention", () => 
   assertEquals(test.files.status(path)?.modifiedMs, 12_345);
 });
 
-Deno.test("repair: of an offset that leaps the batch that leaps is given up, not those behind it", () => {
+Deno.test("repairLog: removes the batch with an offset jump, not the batches after it", () => {
   const test = new TestLog();
   for (let i = 0; i < 6; i++) test.appendBatch(batchOfSize(100));
   rewrite(test, 0, (bytes) => void (new BatchView(bytes, 200).baseOffset = 70_000));
@@ -92,7 +92,7 @@ Deno.test("repair: of an offset that leaps the batch that leaps is given up, not
   assertEquals(offsets(test), allBut(6, 2));
 });
 
-Deno.test("repair: a segment of which nothing is whole stays empty, and readers pass over it", () => {
+Deno.test("repairLog: a segment without valid batches becomes empty, and reads skip it", () => {
   const test = segmented(9);
   rewrite(test, 3, (bytes) => void bytes.fill(7));
   repair(test);
@@ -100,7 +100,7 @@ Deno.test("repair: a segment of which nothing is whole stays empty, and readers 
   assertEquals(offsets(test), allBut(9, 3, 4, 5));
 });
 
-Deno.test("repair: an end that is torn before the recovery point is cut", () => {
+Deno.test("repairLog: truncates a torn end below the recovery point", () => {
   const test = segmented(5);
   rewrite(test, 3, (bytes) => bytes.slice(0, 150));
   assertThrows(() => test.crash({ recoveryPoint: 5 }), DamagedLogError);
@@ -109,7 +109,7 @@ Deno.test("repair: an end that is torn before the recovery point is cut", () => 
   assertEquals(offsets(test), allBut(4));
 });
 
-Deno.test("repair: zeros are not kept aside, and what was kept before is not overwritten", () => {
+Deno.test("repairLog: does not save zeros or overwrite previously saved files", () => {
   const test = segmented(9);
   rewrite(test, 3, (bytes) => void bytes.fill(0, 100, 200));
   assertEquals(repair(test), []);
@@ -120,7 +120,7 @@ Deno.test("repair: zeros are not kept aside, and what was kept before is not ove
   assertEquals(test.files.readText(kept), "before");
 });
 
-Deno.test("repair: a folder's small files are made anew where they cannot be read", () => {
+Deno.test("repairLog: malformed metadata files are saved and regenerated", () => {
   const test = new TestLog();
   for (const epoch of [0, 2, 2, 5]) test.appendBatch(batchOfSize(100), epoch);
   test.files.putText(test.path("leader-epoch-checkpoint"), "0\n3\n0 0\n");
@@ -139,7 +139,7 @@ Deno.test("repair: a folder's small files are made anew where they cannot be rea
   assertEquals(offsets(test), allBut(4));
 });
 
-Deno.test("repair: a producer goes on after the gap", () => {
+Deno.test("repairLog: a producer can continue after the gap", () => {
   const test = new TestLog();
   for (let i = 0; i < 5; i++) test.appendBatch(producerBatch(9, 0, i).bytes);
   const { size } = new BatchView(test.files.readFile(test.path(logName(0))));
@@ -150,14 +150,16 @@ Deno.test("repair: a producer goes on after the gap", () => {
   assertEquals(test.appendBatch(producerBatch(9, 0, 5).bytes).firstOffset, 5);
 });
 
-Deno.test("repair: killed at any time, the folder is as before or as after", () => {
+Deno.test("repairLog: a crash at any point leaves a directory that can be repaired again", () => {
   for (let operations = 0;; operations++) {
     const test = segmented(9);
     rewrite(test, 3, flip(170));
     rewrite(test, 6, flip(170));
-    let left = operations;
+    let remaining = operations;
     test.files.failure = (operation) =>
-      ["write", "remove", "rename"].includes(operation) && left-- <= 0 ? new Error("killed") : null;
+      ["write", "remove", "rename"].includes(operation) && remaining-- <= 0
+        ? new Error("killed")
+        : null;
     let done = true;
     try {
       repair(test);
@@ -174,37 +176,41 @@ Deno.test("repair: killed at any time, the folder is as before or as after", () 
   }
 });
 
-Deno.test("repair: whatever is damaged, the log serves what is whole afterwards", () => {
-  const damage = fc.record({
+Deno.test("repairLog: the log serves its intact batches after any corruption", () => {
+  const corruption = fc.record({
     segment: fc.nat(3),
     at: fc.nat(299),
     length: fc.integer({ min: 1, max: 150 }),
   });
   fc.assert(
-    fc.property(fc.array(damage, { minLength: 1, maxLength: 4 }), fc.nat(), (damages, seed) => {
-      const test = segmented(12);
-      const random = new SeededRandom(seed);
-      const lost = new Set<number>();
-      for (const { segment, at, length } of damages) {
-        rewrite(test, segment * 3, (bytes) => {
-          const end = Math.min(bytes.length, at + length);
-          bytes.set(random.bytes(end - at), at);
-          for (let i = at; i < end; i++) lost.add(segment * 3 + Math.floor(i / 100));
-        });
-      }
-      repair(test);
-      test.crash();
-      const kept = offsets(test);
-      assertEquals(kept, kept.toSorted((a, b) => a - b));
-      assert(kept.every((offset) => offset < 12));
-      // Between two damages of a segment a whole batch may be passed over.
-      const whole = damages.length > 1 ? [] : allBut(12, ...lost);
-      assertEquals(whole.filter((offset) => !kept.includes(offset)), []);
-      assertEquals(keptAside(test.files) > 0 || kept.length === 12, true);
-    }),
+    fc.property(
+      fc.array(corruption, { minLength: 1, maxLength: 4 }),
+      fc.nat(),
+      (corruptions, seed) => {
+        const test = segmented(12);
+        const random = new SeededRandom(seed);
+        const lost = new Set<number>();
+        for (const { segment, at, length } of corruptions) {
+          rewrite(test, segment * 3, (bytes) => {
+            const end = Math.min(bytes.length, at + length);
+            bytes.set(random.bytes(end - at), at);
+            for (let i = at; i < end; i++) lost.add(segment * 3 + Math.floor(i / 100));
+          });
+        }
+        repair(test);
+        test.crash();
+        const kept = offsets(test);
+        assertEquals(kept, kept.toSorted((a, b) => a - b));
+        assert(kept.every((offset) => offset < 12));
+        // An intact batch between two corrupt ranges of a segment may be skipped.
+        const intact = corruptions.length > 1 ? [] : allBut(12, ...lost);
+        assertEquals(intact.filter((offset) => !kept.includes(offset)), []);
+        assertEquals(countSavedFiles(test.files) > 0 || kept.length === 12, true);
+      },
+    ),
     { numRuns: 200, seed: 3 },
   );
 });
 
-const keptAside = (files: MemoryFiles) =>
+const countSavedFiles = (files: MemoryFiles) =>
   files.paths.filter((path) => path.includes("/damaged-")).length;

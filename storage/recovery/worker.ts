@@ -1,4 +1,4 @@
-/** A worker in which logs are recovered, one at a time. It is started by `RecoveryInWorker`. */
+/** Entry point of the workers that `RecoveryInWorker` starts. Each recovers one log at a time. */
 import { systemFiles } from "../../lib/fs/files.ts";
 import { serveJobs } from "../../lib/async/worker_jobs.ts";
 import { recoveryWork } from "./recovery_in_process.ts";
