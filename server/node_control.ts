@@ -39,7 +39,15 @@ export class NodeControl {
   private readonly regularWork: RegularWork;
 
   constructor(options: NodeControlOptions) {
-    const { config, directories, environment, metadata, peers, answerHere, onUnreported } = options;
+    const {
+      config,
+      directories,
+      environment,
+      metadata,
+      peers,
+      answerHere: handleLocally,
+      onUnreported,
+    } = options;
     const { nodeId, clusterId, logDirectories } = directories;
     const { clock, random, areas } = environment;
     const logger = areas.of("controller");
@@ -48,7 +56,7 @@ export class NodeControl {
       nodeId,
       leader: () => raft.leaderAndEpoch,
       controllers: peers.activeController,
-      answerHere,
+      answerHere: handleLocally,
       clock,
     });
     this.lifecycle = new BrokerLifecycle({

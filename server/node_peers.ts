@@ -82,17 +82,22 @@ export class NodePeers {
       });
     };
     const requestMs = () => config.number("request.timeout.ms");
-    const silenceMs = () => brokerSilenceMsMax(config);
+    const unresponsiveMs = () => brokerSilenceMsMax(config);
     this.controllers = connections(
       "controllers",
       () => config.number("controller.quorum.request.timeout.ms"),
       controllerAddress,
     );
-    this.activeController = connections("controllers", requestMs, controllerAddress, silenceMs);
+    this.activeController = connections(
+      "controllers",
+      requestMs,
+      controllerAddress,
+      unresponsiveMs,
+    );
     const listener = interBrokerListener(config);
     this.brokerAddress = (id) =>
       image().brokers.get(id)?.endpoints.find(({ name }) => name === listener);
-    this.brokers = connections("brokers", requestMs, this.brokerAddress, silenceMs);
+    this.brokers = connections("brokers", requestMs, this.brokerAddress, unresponsiveMs);
     const connect = opener("brokers", requestMs);
     this.clientConnections = new BrokerConnections({ connect, image, listener });
   }

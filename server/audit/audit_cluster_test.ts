@@ -134,8 +134,8 @@ Deno.test("audit: with an authorizer, a broker that is not the controller create
     "takhin.audit.topic": id === 1 ? "" : "audit",
   }));
   const [, broker] = cluster.nodes;
-  const login = { mechanism: "PLAIN", user: "alice", password: "wrong" } as const;
-  await assertRejects(() => logInAt(cluster.connect(broker), login, systemRandom));
+  const credentials = { mechanism: "PLAIN", user: "alice", password: "wrong" } as const;
+  await assertRejects(() => logInAt(cluster.connect(broker), credentials, systemRandom));
   assertEquals(await eventsInTopic(broker, 1), ["login refused on SASL_PLAINTEXT"]);
 });
 

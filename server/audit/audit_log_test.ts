@@ -159,7 +159,7 @@ Deno.test("audit file: on a full disk, events are counted and changes go to the 
   audit.output.info("login refused", { client: "10.0.0.1:1" });
   audit.change("change", { request: "DeleteTopics" });
   audit.close();
-  assertEquals(logger.of("audit log cannot be written").length, 1);
+  assertEquals(logger.of("failed to write the audit log").length, 1);
   assertEquals(logger.of("change is missing from the audit file")[0].fields, {
     request: "DeleteTopics",
   });

@@ -39,7 +39,7 @@ export function foreignPage(request: Request, url: URL, { names, origins }: Page
     return isSameOrigin(origin, url, names) || origins.includes(origin) ? null : origin;
   }
   const site = headers.get("sec-fetch-site") ?? "none";
-  return site === "none" || site === "same-origin" || isNavigation(request) ? null : "elsewhere";
+  return site === "none" || site === "same-origin" || isNavigation(request) ? null : "another site";
 }
 
 /** Returns the CORS response headers for an allowed origin, or null for any other. */

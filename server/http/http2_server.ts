@@ -65,12 +65,12 @@ export class Http2Server {
 
   /** Starts listening. Throws `ListenError` if the address cannot be bound. */
   constructor(private readonly options: Http2ServerOptions) {
-    const { address, mount, surface: serviceHost } = options;
-    this.mounted = new OpenedOnce(() => mount.open(serviceHost));
+    const { address, mount: service, surface: serviceHost } = options;
+    this.mounted = new OpenedOnce(() => service.open(serviceHost));
     try {
       this.listener = Deno.listen({ hostname: address.host, port: address.port });
     } catch (error) {
-      throw listenError(mount.key, address, error);
+      throw listenError(service.key, address, error);
     }
     void this.open();
   }
@@ -119,8 +119,8 @@ export class Http2Server {
       }
       const origin = placeOf(webRequest, connection.peer, policy.proxies, []);
       if (origin === null) return reject(response, 400, INVALID_PLACE);
-      const place = { ...origin, exchange: exchangeOf(response) };
-      const caller = await authenticator.admit(webRequest, place);
+      const context = { ...origin, exchange: exchangeOf(response) };
+      const caller = await authenticator.admit(webRequest, context);
       if (caller instanceof Response) return reject(response, caller.status, await caller.text());
       (await this.mounted.get()).handle(request, response, caller);
     } catch (error) {

@@ -115,7 +115,7 @@ export class HttpConnections {
     const reason = limits.refusalOf(host);
     if (reason !== null) {
       socket.close();
-      logger.info("connection refused", { reason, client: host, listener: HTTP_LISTENER });
+      logger.info("connection rejected", { reason, client: host, listener: HTTP_LISTENER });
       return;
     }
     try {

@@ -162,15 +162,15 @@ Deno.test("http: a local process cannot use the identity of a connection with th
   await using fixture = new Fixture();
   assertEquals(await statusOf(await fixture.connect(post("right", 1))), 200);
   // The runtime cannot choose the source address of a connection, so the test calls the inner server's handler.
-  const { answer, connections } = fixture.server as unknown as {
-    answer(request: Request, info: unknown): Promise<Response>;
+  const { handleRequest, connections } = fixture.server as unknown as {
+    handleRequest(request: Request, info: unknown): Promise<Response>;
     connections: { peers: Map<number, unknown> };
   };
   const [port] = connections.peers.keys();
   const request = new Request("http://localhost/", { headers: { authorization: "right" } });
   const remoteAddr = { hostname: "127.0.0.2", port };
   const info = { ...remoteAddr, remoteAddr, completed: Promise.resolve() };
-  assertEquals((await answer.call(fixture.server, request, info)).status, 403);
+  assertEquals((await handleRequest.call(fixture.server, request, info)).status, 403);
 });
 
 Deno.test("http overload: pipelined requests yield to the event loop until one is authenticated", async () => {

@@ -71,10 +71,10 @@ Deno.test("HTTP authentication: a cluster rejects the inter-broker user on a sha
   }));
   const node = { broker: cluster.nodes[0].broker! };
   assertEquals((await get(node, basic("admin", "p"))).status, 200);
-  for (const login of ["node:p", "node:scram", "node:incorrect", "voter:p"]) {
-    const [user, password] = login.split(":");
+  for (const attempt of ["node:p", "node:scram", "node:incorrect", "voter:p"]) {
+    const [user, password] = attempt.split(":");
     const { status, text } = await get(node, basic(user, password));
-    assertEquals([status, text.includes("takhin api-key create")], [401, true], login);
+    assertEquals([status, text.includes("takhin api-key create")], [401, true], attempt);
   }
   using credentials = new Credentials(node.broker);
   const key = bearer(await credentials.createKey("console", { user: "node" }));
@@ -109,8 +109,8 @@ Deno.test("authentication: a secret in the wrong place reaches neither the log n
     for (const headers of [basic(text, ""), basic("alice", text), bearer(text.trim())]) {
       responses.push(await get(node, headers));
     }
-    const login = { mechanism: "SCRAM-SHA-256", user: text, password: "p" };
-    responses.push(await logInAt(await node.connect(), login, systemRandom).catch(String));
+    const attempt = { mechanism: "SCRAM-SHA-256", user: text, password: "p" };
+    responses.push(await logInAt(await node.connect(), attempt, systemRandom).catch(String));
   }
   const output = JSON.stringify([responses, node.logger.lines]);
   assert(output.includes("[redacted]"));
@@ -129,8 +129,8 @@ Deno.test("metrics and health: with an authorizer, names need DESCRIBE on the cl
   await using node = await start();
   using credentials = new Credentials(node.broker);
   const admin = await node.connect();
-  const login = { mechanism: "PLAIN", user: "admin", password: "admin-secret" };
-  await logInAt(admin, login, systemRandom);
+  const attempt = { mechanism: "PLAIN", user: "admin", password: "admin-secret" };
+  await logInAt(admin, attempt, systemRandom);
   await createTopic(admin, "hidden-topic");
   await produceBatch(admin, "hidden-topic", batchOf(["a"]));
   const topics = [{

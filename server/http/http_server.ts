@@ -23,7 +23,7 @@ const CLOSE_MS_MAX = 1_000;
 
 /** Handles the requests for a path and, if the path ends with a slash, for all paths below it. */
 export interface HttpHandler {
-  (request: Request, place: Place): Response | Promise<Response>;
+  (request: Request, context: Place): Response | Promise<Response>;
   /** Matches the paths whose bodies may be endless. The handler limits those itself. */
   readonly takesStreams?: RegExp;
   /** Matches the paths whose POST bodies may have any size. The handler bounds its memory and reports aborted bodies. */
@@ -71,7 +71,7 @@ export class HttpServer {
     this.port = listener.addr.port;
     this.server = Deno.serve(
       { hostname: INNER_HOST, port: 0, signal: this.abort.signal, onListen() {} },
-      (request, info) => this.answer(request, info),
+      (request, info) => this.handleRequest(request, info),
     );
     const { limits, idleMsMax, bodyBytesMax, bodyBytesKey } = policy;
     const serverPort = this.server.addr.port;
@@ -87,7 +87,7 @@ export class HttpServer {
     return `${scheme}://${hostPort(host, this.port)}`;
   }
 
-  private async answer(
+  private async handleRequest(
     request: Request,
     info: Deno.ServeHandlerInfo<Deno.NetAddr>,
   ): Promise<Response> {
@@ -114,11 +114,11 @@ export class HttpServer {
     const origin = placeOf(request, connection.peer, policy.proxies, policy.names());
     if (origin === null) return refusal(400, INVALID_PLACE);
     const status = Promise.withResolvers<number>();
-    const place = { ...origin, exchange: exchangeOf(connection, info, status.promise) };
-    const earlyResponse = this.refusalOf(request, place) ?? preflight(request, policy.pages);
+    const context = { ...origin, exchange: exchangeOf(connection, info, status.promise) };
+    const earlyResponse = this.refusalOf(request, context) ?? preflight(request, policy.pages);
     if (earlyResponse !== null) return earlyResponse;
     try {
-      const response = await this.handle(request, place, connection);
+      const response = await this.handle(request, context, connection);
       status.resolve(response.status);
       const shared = response.status === 101 ? null : sharingHeaders(request.headers, policy.pages);
       if (shared === null) return response;
@@ -128,7 +128,7 @@ export class HttpServer {
     } catch (error) {
       status.resolve(500);
       logger.error("HTTP request failed unexpectedly", {
-        path: place.url.pathname,
+        path: context.url.pathname,
         error: error instanceof Error ? error.stack : String(error),
       });
       return refusal(500, "Internal server error. See the node's log for details.");
@@ -153,21 +153,23 @@ export class HttpServer {
 
   private async handle(
     received: Request,
-    place: Place,
+    context: Place,
     connection: HttpConnection,
   ): Promise<Response> {
-    const { url, base } = place;
+    const { url, base } = context;
     const path = url.pathname.slice(base.length);
     // Relative links in the page need a trailing slash.
     if (path === "") return new Response(null, { status: 308, headers: { location: `${base}/` } });
     const handler = handlerOf(this.options.routes, path);
     if (handler === undefined) return refusal(404, `Path not found: ${url.pathname}.`);
-    const request = withClientUrl(received, place);
-    if (handler.takesStreams?.test(path) || !hasBody(request)) return await handler(request, place);
+    const request = withClientUrl(received, context);
+    if (handler.takesStreams?.test(path) || !hasBody(request)) {
+      return await handler(request, context);
+    }
     if (request.method === "POST" && handler.takesUploads?.test(path)) {
       const upload = this.bodies.admitUpload(request, connection.allowBody);
       try {
-        return await handler(upload.request, place);
+        return await handler(upload.request, context);
       } finally {
         upload.done();
       }
@@ -175,7 +177,7 @@ export class HttpServer {
     const bounded = this.bodies.admit(request, connection.allowBody);
     if ("status" in bounded) return bodyRejectionResponse(bounded);
     try {
-      const response = await handler(bounded.request, place);
+      const response = await handler(bounded.request, context);
       if (bounded.failure() === null) return response;
       await response.body?.cancel();
     } catch (error) {

@@ -65,11 +65,11 @@ Deno.test("http: allowed hostnames and IP addresses are accepted with any port",
     ...["kafka-1.example.org", "KAFKA-1.example.org:80"],
   ];
   assertEquals(allowedHosts.filter((host) => !isAllowed(host)), []);
-  const foreign = [
+  const disallowed = [
     ...["evil.example", "evil.example:8080", "127.0.0.1.evil.example", "localhost.evil.example"],
     ...["notlocalhost", "kafka-1.example.org.evil.example", "", ":8080", "1.2.3.4.5", "[::1].evil"],
   ];
-  assertEquals(foreign.filter(isAllowed), []);
+  assertEquals(disallowed.filter(isAllowed), []);
 });
 
 Deno.test("http: a request for another hostname is rejected, with the key to set", async () => {
@@ -243,7 +243,8 @@ Deno.test("http: at the connection limit, a new client waits until another disco
   await first.write(new TextEncoder().encode("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"));
   await first.read(new Uint8Array(1024));
   const second = rawRequest(url, { Host: "localhost" });
-  const isFull = () => served.logger.of("new clients wait until others leave").length === 1;
+  const isFull = () =>
+    served.logger.of("connection limit reached; new clients must wait").length === 1;
   await waitUntil(() => Promise.resolve(isFull()));
   first.close();
   assertEquals(statusOf(await second), 200);

@@ -33,9 +33,9 @@ export class Mounts {
   private onIdle: (() => void) | null = null;
 
   constructor(private readonly options: MountsOptions) {
-    const { mounts: httpServices, surface: serviceHost } = options;
+    const { mounts, surface: serviceHost } = options;
     this.opened = new Map(
-      httpServices.map((service) => [service, new OpenedOnce(() => service.open(serviceHost))]),
+      mounts.map((service) => [service, new OpenedOnce(() => service.open(serviceHost))]),
     );
   }
 
@@ -70,19 +70,19 @@ export class Mounts {
   }
 
   private handler(service: HttpService, path: string): HttpHandler {
-    const mounted = this.opened.get(service)!;
-    const handle: HttpHandler = async (request, received) => {
+    const lazyHandler = this.opened.get(service)!;
+    const handle: HttpHandler = async (request, origin) => {
       const unavailableResponse = this.hindrance;
       if (unavailableResponse !== null) return unavailableResponse;
-      const place = { url: received.url, base: received.base + path };
+      const location = { url: origin.url, base: origin.base + path };
       this.underWay++;
       try {
-        const caller = await this.options.admission.admit(request, received);
+        const caller = await this.options.admission.admit(request, origin);
         if (!(caller instanceof Response)) {
-          return await (await mounted.get()).handle(request, { asker: caller, ...place });
+          return await (await lazyHandler.get()).handle(request, { asker: caller, ...location });
         }
         if (caller.status !== 401) return caller;
-        return await (await mounted.get()).welcome?.(request, place) ?? caller;
+        return await (await lazyHandler.get()).welcome?.(request, location) ?? caller;
       } finally {
         if (--this.underWay === 0) this.onIdle?.();
       }

@@ -81,7 +81,7 @@ export class NodeHttp {
       health: configured("takhin.health.address"),
     };
     const address = config.text("takhin.http.address") ?? defaultAddress;
-    const withDedicatedAddress = this.options.mounts.filter((mount) => this.ownAddress(mount));
+    const withDedicatedAddress = this.options.mounts.filter((service) => this.ownAddress(service));
     const hasHttp2 = Boolean(config.text("takhin.grpc.address"));
     const isNeeded = address || dedicated.metrics || dedicated.health ||
       withDedicatedAddress.length > 0 || hasHttp2;
@@ -102,10 +102,10 @@ export class NodeHttp {
       this.listen("takhin.metrics.address", dedicated.metrics, metrics);
     }
     if (dedicated.health !== null) this.listen("takhin.health.address", dedicated.health, health);
-    const httpServices = this.mounts = this.openMounts(nodeView, authenticator);
+    const mounts = this.mounts = this.openMounts(nodeView, authenticator);
     if (address) {
       const routes = new Map([
-        ...httpServices.routes,
+        ...mounts.routes,
         ...(dedicated.metrics === null ? metrics : []),
         ...(dedicated.health === null ? health : []),
         ...clientRoutes(reports, authenticator),
@@ -113,8 +113,12 @@ export class NodeHttp {
       ]);
       this.url = this.listenIfFree("takhin.http.address", address, routes)?.url ?? null;
     }
-    for (const mount of withDedicatedAddress) {
-      this.listenIfFree(mount.own!.key, this.ownAddress(mount)!, httpServices.ownRoutes(mount));
+    for (const service of withDedicatedAddress) {
+      this.listenIfFree(
+        service.own!.key,
+        this.ownAddress(service)!,
+        mounts.ownRoutes(service),
+      );
     }
     this.openHttp2(nodeView, authenticator);
   }
@@ -122,9 +126,9 @@ export class NodeHttp {
   /** Starts the HTTP/2 services that have an address configured. Throws `ListenError`. */
   private openHttp2({ state, security }: NodeView, authenticator: Admission): void {
     const { config, surface: serviceHost, clock, logger } = this.options;
-    for (const { http2: mount } of this.options.mounts) {
-      const address = mount && config.text(mount.key);
-      if (!mount || !address) continue;
+    for (const { http2: service } of this.options.mounts) {
+      const address = service && config.text(service.key);
+      if (!service || !address) continue;
       const isServing = () => state.name === "running";
       const shared = {
         surface: serviceHost,
@@ -136,7 +140,12 @@ export class NodeHttp {
       };
       const isEncrypted = address.startsWith("https:");
       const encrypt = isEncrypted ? security.encryptGrpc : null;
-      const server = new Http2Server({ address: addressOf(address), encrypt, mount, ...shared });
+      const server = new Http2Server({
+        address: addressOf(address),
+        encrypt,
+        mount: service,
+        ...shared,
+      });
       this.http2Servers.push(server);
       logger.info("listening for gRPC", { address: server.address, isEncrypted });
     }
@@ -158,14 +167,14 @@ export class NodeHttp {
   }
 
   private openMounts({ state, services }: NodeView, authenticator: Admission): Mounts {
-    const { config, clock, mounts: httpServices, surface: serviceHost } = this.options;
+    const { config, clock, mounts, surface: serviceHost } = this.options;
     const brokerHosts = () => {
       const endpoints = [...services.image.brokers.values()].flatMap((each) => each.endpoints);
       return [...new Set(endpoints.map(({ host }) => host))];
     };
     const isBroker = config.list("process.roles").includes("broker");
     return new Mounts({
-      mounts: httpServices,
+      mounts,
       surface: serviceHost,
       clock,
       state,

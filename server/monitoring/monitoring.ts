@@ -50,8 +50,7 @@ export class Observation {
     const { services, brokers, server, security, loader, surface: serviceHost } = components;
     const { internalTopics, httpConnections, advertisedNames } = components;
     const { config, state, environment } = this;
-    const { files, clock, random, logger, httpAddress = null, mounts: httpServices = [] } =
-      environment;
+    const { files, clock, random, logger, httpAddress = null, mounts = [] } = environment;
     const view = () => {
       const eventLoop = this.eventLoop = new EventLoopWatch(clock);
       const metadata = new MetadataWatch(services.nodeId, clock);
@@ -77,7 +76,7 @@ export class Observation {
       advertisedNames,
       view,
       surface: serviceHost,
-      mounts: httpServices,
+      mounts,
       defaultAddress: httpAddress,
       connectionsMax: httpConnections,
     });

@@ -17,13 +17,13 @@ import type { ViewerHandler, ViewerRoutes } from "../http/authentication/monitor
 
 /** Rejects every method except GET and HEAD. */
 function readOnly<Rest extends unknown[]>(
-  handler: (request: Request, place: Place, ...rest: Rest) => Response | Promise<Response>,
+  handler: (request: Request, origin: Place, ...rest: Rest) => Response | Promise<Response>,
 ): typeof handler {
-  return (request, place, ...rest) => {
+  return (request, origin, ...rest) => {
     if (request.method === "GET" || request.method === "HEAD") {
-      return handler(request, place, ...rest);
+      return handler(request, origin, ...rest);
     }
-    const response = textResponse(405, `${place.url.pathname} only supports GET and HEAD.`);
+    const response = textResponse(405, `${origin.url.pathname} only supports GET and HEAD.`);
     response.headers.set("allow", "GET, HEAD");
     return response;
   };
@@ -78,8 +78,8 @@ function json(value: unknown): Response {
 
 /** Lists the connected clients. Requires DESCRIBE on the cluster. */
 export function clientRoutes(reports: ReportCollector, authenticator: Admission): HttpRoutes {
-  const clients = readOnly(async (request, place) => {
-    const caller = await authenticator.admit(request, place);
+  const clients = readOnly(async (request, origin) => {
+    const caller = await authenticator.admit(request, origin);
     if (caller instanceof Response) return caller;
     try {
       return json(await reports.ownClients(caller));

@@ -150,7 +150,7 @@ export class Admission {
    * matches `isAuthenticationError` if they are invalid.
    */
   async identify(credentials: Credentials, remote: Visitor): Promise<Identity | null> {
-    const { logins } = this.options;
+    const { logins: verifier } = this.options;
     switch (credentials.kind) {
       case "key":
         return await this.byKey(credentials.key, credentials.isCookie, remote);
@@ -160,10 +160,10 @@ export class Admission {
       }
       case "password":
         // Some clients always send a password, even if the cluster has no users.
-        if (!logins.takePasswords && this.isOpenTo(remote)) return null;
+        if (!verifier.takePasswords && this.isOpenTo(remote)) return null;
         return this.asUser(await this.byPassword(credentials, remote), "password", remote);
       case "token":
-        if (!logins.takeTokens && this.isOpenTo(remote)) return null;
+        if (!verifier.takeTokens && this.isOpenTo(remote)) return null;
         return this.asUser(await this.byToken(credentials.token, remote), "token", remote);
     }
   }
@@ -209,12 +209,12 @@ export class Admission {
     { user, password }: { readonly user: string; readonly password: string },
     { host }: Visitor,
   ): Promise<Proven> {
-    const { logins } = this.options;
+    const { logins: verifier } = this.options;
     const cached = this.passwords.find(host, user, password);
     if (cached !== null) return cached;
     const proven = await this.shared([host, user, password], () => {
-      const check = () => logins.logIn(user, password);
-      return this.throttle.password(host, user, logins.hasUser(user), check);
+      const check = () => verifier.logIn(user, password);
+      return this.throttle.password(host, user, verifier.hasUser(user), check);
     });
     this.passwords.add(host, user, password, proven);
     return proven;

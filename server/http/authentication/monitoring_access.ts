@@ -14,7 +14,7 @@ const PUBLIC_PATHS = ["/health/live", "/health/ready", "/health/in-sync"];
 /** Unless `showsNames` is true, the response must not name a topic, a group or a user. */
 export type ViewerHandler = (
   request: Request,
-  place: Place,
+  origin: Place,
   showsNames: boolean,
 ) => Response | Promise<Response>;
 
@@ -32,19 +32,19 @@ export function forViewers(
   authenticator: Admission,
 ): HttpRoutes {
   const { config } = authenticator.options;
-  const guarded = (handler: ViewerHandler): HttpHandler => async (request, place) => {
+  const guarded = (handler: ViewerHandler): HttpHandler => async (request, origin) => {
     const isRequired = config.text("takhin.http.auth") === "required";
-    if (!isRequired && authorizer === null) return await handler(request, place, true);
-    const caller = await authenticator.admit(request, place);
+    if (!isRequired && authorizer === null) return await handler(request, origin, true);
+    const caller = await authenticator.admit(request, origin);
     if (caller instanceof Response) {
-      return isRequired ? caller : await handler(request, place, false);
+      return isRequired ? caller : await handler(request, origin, false);
     }
     const showsNames = authorizer?.rightsOf(caller.principal, javaAddress(caller.host))
       .permits(AclOperation.DESCRIBE, ResourceType.CLUSTER, CLUSTER_NAME) ?? true;
-    return await handler(request, place, showsNames);
+    return await handler(request, origin, showsNames);
   };
-  const open = (handler: ViewerHandler): HttpHandler => (request, place) =>
-    handler(request, place, false);
+  const open = (handler: ViewerHandler): HttpHandler => (request, origin) =>
+    handler(request, origin, false);
   return new Map(
     Array.from(handlers, ([path, handler]) => [
       path,

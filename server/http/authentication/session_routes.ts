@@ -37,43 +37,47 @@ export function sessionRoutes(authenticator: Admission): HttpRoutes {
   const { options: { nodeId }, sessions } = authenticator;
   const sessionName = sessionCookie(nodeId);
 
-  const describe: HttpHandler = async (request, place) => {
-    const caller = await authenticator.admit(request, place);
+  const describe: HttpHandler = async (request, origin) => {
+    const caller = await authenticator.admit(request, origin);
     return caller instanceof Response
       ? caller
       : Response.json(report(caller), { headers: NO_STORE });
   };
 
-  const cookieFor = (credentials: Credentials, { principal, revocation }: Identity, place: Place) =>
+  const cookieFor = (
+    credentials: Credentials,
+    { principal, revocation }: Identity,
+    origin: Place,
+  ) =>
     credentials.kind === "key"
-      ? cookie(KEY_COOKIE, credentials.key, place)
-      : cookie(sessionName, sessions.begin(principal, revocation), place);
+      ? cookie(KEY_COOKIE, credentials.key, origin)
+      : cookie(sessionName, sessions.begin(principal, revocation), origin);
 
-  const logIn: HttpHandler = async (request, place) => {
+  const logIn: HttpHandler = async (request, origin) => {
     const { headers } = request;
     if (!headers.has("authorization") && !headers.has("x-api-key")) {
       return refusal(400, "Logging in requires an Authorization header.");
     }
     const credentials = credentialsOf(headers, nodeId)!;
-    const identity = await authenticator.identify(credentials, place.visitor);
+    const identity = await authenticator.identify(credentials, origin.visitor);
     // If authentication is optional and the cluster has no users, the credentials are ignored.
-    if (identity === null) return await describe(request, place);
+    if (identity === null) return await describe(request, origin);
     // The new cookies replace the old ones, which could not be logged out afterwards.
-    await authenticator.logOut(request, place.visitor);
+    await authenticator.logOut(request, origin.visitor);
     const response = Response.json(report(identity), { headers: NO_STORE });
-    response.headers.append("set-cookie", cookieFor(credentials, identity, place));
+    response.headers.append("set-cookie", cookieFor(credentials, identity, origin));
     // Delete the other cookie. The key cookie takes precedence even after the key has become
     // invalid.
     const other = credentials.kind === "key" ? sessionName : KEY_COOKIE;
-    response.headers.append("set-cookie", cookie(other, "", place));
+    response.headers.append("set-cookie", cookie(other, "", origin));
     return response;
   };
 
-  const end: HttpHandler = async (request, place) => {
-    await authenticator.logOut(request, place.visitor);
+  const end: HttpHandler = async (request, origin) => {
+    await authenticator.logOut(request, origin.visitor);
     const response = new Response(null, { status: 204 });
     for (const name of [KEY_COOKIE, sessionName]) {
-      response.headers.append("set-cookie", cookie(name, "", place));
+      response.headers.append("set-cookie", cookie(name, "", origin));
     }
     return response;
   };
@@ -84,13 +88,13 @@ export function sessionRoutes(authenticator: Admission): HttpRoutes {
     POST: logIn,
     DELETE: end,
   };
-  const session: HttpHandler = async (request, place) => {
+  const session: HttpHandler = async (request, origin) => {
     const handler = methods[request.method];
     if (handler !== undefined) {
       try {
-        return await handler(request, place);
+        return await handler(request, origin);
       } catch (error) {
-        return await authenticator.refused(request, place.visitor, error);
+        return await authenticator.refused(request, origin.visitor, error);
       }
     }
     return refusal(405, "Method not allowed. Use GET, POST or DELETE.", {

@@ -55,7 +55,12 @@ export function connectionFamilies({ server }: NodeView): Family[] {
       ([, counts]) => valueOf(counts),
     );
   return [
-    metric("gauge", "connection_count", "Connections.", ({ opened, ended }) => opened - ended),
+    metric(
+      "gauge",
+      "connection_count",
+      "Number of open connections.",
+      ({ opened, ended }) => opened - ended,
+    ),
     metric("counter", "connection_creation_total", "Connections accepted.", ({ opened }) => opened),
     metric("counter", "connection_close_total", "Connections closed.", ({ ended }) => ended),
     rows(

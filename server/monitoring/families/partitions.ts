@@ -45,7 +45,7 @@ const METRICS: readonly PartitionMetric[] = [
     "Number of in-sync replicas.",
     ({ inSyncCount }) => inSyncCount,
   ],
-  ["kafka_topic_partition_replicas", "Replicas.", replicaCount],
+  ["kafka_topic_partition_replicas", "Number of replicas.", replicaCount],
   [
     "kafka_topic_partition_leader_is_preferred",
     "1 if the preferred replica is the leader.",
@@ -59,7 +59,7 @@ const METRICS: readonly PartitionMetric[] = [
     "1 if the partition is under-replicated.",
     (partition) => Number(partition.inSyncCount < replicaCount(partition)),
   ],
-  ["kafka_cluster_partition_replicascount", "Replicas.", replicaCount],
+  ["kafka_cluster_partition_replicascount", "Number of replicas.", replicaCount],
 ];
 
 export function* partitionFamilies(

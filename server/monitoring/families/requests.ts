@@ -32,7 +32,7 @@ export function requestFamilies({ services: { counts } }: NodeView): Family[] {
       ({ count }) => count,
     );
   return [
-    counter("requests_total", "Requests.", requests),
+    counter("requests_total", "Requests received, by API and version.", requests),
     counter("errors_total", "Error codes in responses, including NONE.", errors),
     summary(
       `${PREFIX}totaltimems`,

@@ -8,11 +8,11 @@ const PREFIX = "kafka_server_socket_server_metrics_";
 const NETWORK_PROCESSOR = 0;
 
 export function securityFamilies({ security, services: { clock } }: NodeView): Family[] {
-  const logins = [...security.logins.counts];
+  const authentications = [...security.logins.counts];
   const counter = (name: string, help: string, count: "succeeded" | "failed") =>
     rows(
       { name: `${PREFIX}${name}_authentication_total`, type: "counter", help },
-      logins,
+      authentications,
       ([listener]) => labels({ listener, networkProcessor: NETWORK_PROCESSOR }),
       ([, counts]) => counts[count],
     );
@@ -42,7 +42,7 @@ export function securityFamilies({ security, services: { clock } }: NodeView): F
       () => labels({}),
       (total) => total,
     ),
-    counter("successful", "Logins.", "succeeded"),
+    counter("successful", "Successful authentications.", "succeeded"),
     counter("failed", "Failed authentications.", "failed"),
     rows(
       {
