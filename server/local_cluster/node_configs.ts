@@ -143,6 +143,14 @@ function requirePorts(ports: readonly number[], count: number): void {
   }
 }
 
+function requireNoPerNodeKeys(common: Configs): void {
+  const keys = PER_NODE_KEYS.filter((key) => key in common);
+  if (keys.length === 0) return;
+  const problem = `${keys.join(", ")} cannot be shared by several nodes`;
+  const remedy = `remove ${keys.length > 1 ? "them" : "it"} from the configuration`;
+  throw new ConfigError(keys[0], `${keys[0]}: ${problem}; ${remedy}`);
+}
+
 /**
  * Builds the configurations of nodes 1 to `count`. Their ports are derived from the listener ports
  * in `common`, which must not be 0. Throws `ConfigError`.
@@ -151,16 +159,7 @@ export function nodeConfigs(
   common: Configs,
   { count, voters, clusterId, host, credential }: ClusterShape,
 ): NodeConfigs[] {
-  const perNode = PER_NODE_KEYS.filter((key) => key in common);
-  if (perNode.length > 0) {
-    const problem = `${perNode.join(", ")} cannot be shared by several nodes`;
-    throw new ConfigError(
-      perNode[0],
-      `${perNode[0]}: ${problem}; remove ${
-        perNode.length > 1 ? "them" : "it"
-      } from the configuration`,
-    );
-  }
+  requireNoPerNodeKeys(common);
   const config = new BrokerConfig(checkBrokerConfigs(Object.entries(common)));
   const listeners = config.list("listeners");
   const ports = listeners.map(portOf);

@@ -45,6 +45,15 @@ async function commit(client: WireClient, groupId: string, offsets: readonly num
   }, "the offset commit");
 }
 
+/** Returns the response counts of one API, by error name. */
+function errorCounts(metrics: Scraped, api: string): Record<string, number> {
+  const errors = metrics.family("kafka_network_requestmetrics_errors_total");
+  return Object.fromEntries(
+    Object.entries(errors).filter(([labels]) => labels.startsWith(`{request="${api}"`))
+      .map(([labels, count]) => [/error="(\w+)"/.exec(labels)![1], count]),
+  );
+}
+
 const TRAFFIC = "kafka_server_brokertopicmetrics_";
 
 Deno.test("metrics: record, byte, request and error counts match the client's exactly", async () => {
@@ -94,19 +103,13 @@ Deno.test("metrics: record, byte, request and error counts match the client's ex
   assertEquals(requests[`{request="Produce",version="${NAMED_VERSION}"}`], 22);
   assertEquals(requests[`{request="FetchConsumer",version="${NAMED_VERSION}"}`], 4);
   assertEquals(requests[`{request="Fetch",version="${NAMED_VERSION}"}`], 4);
-  const errors = metrics.family("kafka_network_requestmetrics_errors_total");
-  const errorsOf = (api: string) =>
-    Object.fromEntries(
-      Object.entries(errors).filter(([labels]) => labels.startsWith(`{request="${api}"`))
-        .map(([labels, count]) => [/error="(\w+)"/.exec(labels)![1], count]),
-    );
-  assertEquals(errorsOf("Produce"), {
+  assertEquals(errorCounts(metrics, "Produce"), {
     NONE: 20,
     MESSAGE_TOO_LARGE: 1,
     UNKNOWN_TOPIC_OR_PARTITION: 1,
   });
   assertEquals(
-    errorsOf("Fetch"),
+    errorCounts(metrics, "Fetch"),
     { NONE: 7, OFFSET_OUT_OF_RANGE: 1 },
     "each response also counts its top-level error code",
   );
