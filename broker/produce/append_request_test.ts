@@ -283,6 +283,6 @@ Deno.test("produce: a write failure returns KAFKA_STORAGE_ERROR for that log onl
   const [{ errorCode }] = await fetchPartitions(client, [{ topic: "t" }]);
   assertEquals(errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
   assertEquals((await produceBatch(client, "other", batchOf(["fine"]))).errorCode, ErrorCode.NONE);
-  const [line] = node.logger.of("log is offline until the node is started anew");
+  const [line] = node.logger.of("log is offline until the node restarts");
   assertEquals(line.fields.log, "t-0");
 });

@@ -99,9 +99,9 @@ for (const operation of ["link", "open"] as const) {
     const live = new Living();
     live.compacted.segment("a=1").segment("b=1").segment("c=1");
     let done = false;
-    live.files.failure = (asked, path) => {
-      if (asked === "link" && operation === "open") return new FileSystemError("EXDEV", path);
-      const isFirst = asked === operation && path === `${TEST_DIRECTORY}/${logName(0)}`;
+    live.files.failure = (actual, path) => {
+      if (actual === "link" && operation === "open") return new FileSystemError("EXDEV", path);
+      const isFirst = actual === operation && path === `${TEST_DIRECTORY}/${logName(0)}`;
       if (isFirst && !done) {
         done = true;
         live.log.raiseLogStart(1);
@@ -260,8 +260,8 @@ Deno.test("snapshot: fails with the partition name and cleans up if a partition 
   const live = new Living();
   live.compacted.segment("a=1").segment("b=1");
   const path = `${TEST_DIRECTORY}/${logName(0)}`;
-  live.files.failure = (operation, asked) => {
-    const isListing = operation === "read" && asked === TEST_DIRECTORY;
+  live.files.failure = (operation, target) => {
+    const isListing = operation === "read" && target === TEST_DIRECTORY;
     if (isListing) live.files.put(path, live.files.readFile(path));
     return null;
   };

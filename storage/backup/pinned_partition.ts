@@ -19,7 +19,7 @@ const LISTINGS_MAX = 20;
 
 /** The source changed during the snapshot. The operation can be retried. */
 export class ChangedMeanwhileError extends Error {
-  override name = "ChangedMeanwhileError";
+  override name = "ConcurrentChangeError";
 }
 
 export interface PinningOptions {

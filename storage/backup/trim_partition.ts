@@ -11,7 +11,7 @@ import type { HeldFile, PinnedPartition } from "./pinned_partition.ts";
 
 /** The source log is corrupt, so it cannot be included in a snapshot. */
 export class DamagedPartitionError extends Error {
-  override name = "DamagedPartitionError";
+  override name = "CorruptPartitionError";
 }
 
 /** A partition's files and totals in the snapshot. */

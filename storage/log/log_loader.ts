@@ -65,7 +65,7 @@ export interface LoadOptions {
 
 /**
  * Loads a partition's log, creating or recovering it if necessary. Throws `MalformedFileError` if
- * the directory is malformed or belongs to another topic, and `DamagedLogError` if corrupt batches
+ * the directory is malformed or belongs to another topic, and `CorruptLogError` if corrupt batches
  * are followed by intact ones.
  */
 export function loadLog(environment: LogEnvironment, options: LoadOptions): PartitionLog {
@@ -97,7 +97,7 @@ export function tryLoadLog(
   return openLog(environment, options, state);
 }
 
-/** Loads a log after its recovery job has run. Throws `DamagedLogError` if recovery failed. */
+/** Loads a log after its recovery job has run. Throws `CorruptLogError` if recovery failed. */
 export function loadRecovered(
   environment: LogEnvironment,
   options: LoadOptions,

@@ -104,7 +104,7 @@ Deno.test("recovery: a last batch that is torn at any position is truncated", ()
     assertEquals(offsets(test), upTo(4));
     assertEquals(test.files.readFile(test.path(name(3, "log"))).length, 100);
     assertEquals(test.reports.length, 1);
-    assert(test.reports[0].includes(`cut ${remaining} bytes`), test.reports[0]);
+    assert(test.reports[0].includes(`truncated ${remaining} invalid bytes`), test.reports[0]);
     test.append("next");
     assertEquals(offsets(test), upTo(5));
   }

@@ -106,5 +106,5 @@ Deno.test("preallocate: an intact batch between corruption and the padding is fo
   const file = test.files.openExisting(path);
   file.writeAt(bytes.subarray(0, 100), 0);
   file.close();
-  assertThrows(() => test.crash(), DamagedLogError, "whole batches follow it");
+  assertThrows(() => test.crash(), DamagedLogError, "valid batches follow it");
 });

@@ -32,10 +32,10 @@ Deno.test("placement: a new log goes to the directory with the fewest logs", () 
 
 Deno.test("placement: a new log never goes to an offline directory", () => {
   const node = new TestManager(new MemoryFiles(), ["/one", "/two"]);
-  node.manager.directories[0].fail(new Error("gone"));
+  node.manager.directories[0].fail(new Error("disk failure"));
   for (let i = 0; i < 3; i++) node.open("demo", i);
   assertEquals(node.folderNames("/one"), []);
-  node.manager.directories[1].fail(new Error("gone"));
+  node.manager.directories[1].fail(new Error("disk failure"));
   const error = assertThrows(() => node.open("demo", 3), KafkaError);
   assertEquals(error.errorName, "KAFKA_STORAGE_ERROR");
 });
@@ -48,7 +48,7 @@ Deno.test("placement: a new log avoids cordoned directories unless all are cordo
   assertEquals(node.folderNames("/two"), []);
   assertEquals([one.logs.size, three.logs.size], [2, 2]);
   one.isCordoned = three.isCordoned = true;
-  one.fail(new Error("gone"));
+  one.fail(new Error("disk failure"));
   for (let i = 4; i < 6; i++) node.open("demo", i);
   assertEquals(node.folderNames("/two"), ["demo-4", "demo-5"], "the first online directory");
 });

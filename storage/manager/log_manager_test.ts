@@ -72,12 +72,12 @@ Deno.test("flush: the appends of one event loop iteration take one write per fil
   };
   for (const log of [a, b, a, a]) {
     log.appendAsLeader(textBatch(["x"]), 1, "client");
-    node.manager.whenFlushed(() => flushed.push("answered"));
+    node.manager.whenFlushed(() => flushed.push("responded"));
   }
   writes = 0; // Ignore the write of the new leader epoch.
   node.endTurn();
   assertEquals(writes, 2);
-  assertEquals(flushed, ["a-0", "b-0", ...Array(4).fill("answered")]);
+  assertEquals(flushed, ["a-0", "b-0", ...Array(4).fill("responded")]);
   node.endTurn();
   assertEquals(writes, 2);
 });

@@ -43,7 +43,7 @@ export function remedyFor(directory: string): string {
 
 /** The log is corrupt and cannot be safely truncated, so its partition cannot be served. */
 export class DamagedLogError extends Error {
-  override name = "DamagedLogError";
+  override name = "CorruptLogError";
 
   constructor(readonly damage: LogDamage) {
     const { path, position, kind, firstOffset, lastOffset, because: reason, directory } = damage;
