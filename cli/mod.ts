@@ -1,4 +1,4 @@
-/** All commands of the program. */
+/** The entry point of the command-line interface. */
 import { aclAdd, aclList, aclRemove } from "./commands/acl.ts";
 import { apiKeyCreate, apiKeyList, apiKeyRevoke } from "./commands/api_key.ts";
 import {
@@ -43,7 +43,7 @@ import {
 import { userAdd, userList, userRemove } from "./commands/user.ts";
 import { version } from "./commands/version.ts";
 
-/** All commands, in the order of the help. */
+/** All commands, in the order that the help lists them. */
 export const COMMANDS: readonly Command[] = [
   start,
   topicCreate,

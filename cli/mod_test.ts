@@ -35,7 +35,7 @@ Deno.test("command line: --help lists all commands and the exit codes", async ()
   }
 });
 
-Deno.test("command line: without arguments it shows the same and fails", async () => {
+Deno.test("command line: without arguments it prints the help and exits with 2", async () => {
   const { code, out } = await run();
   assertEquals(code, 2);
   assertEquals(out, (await run("--help")).out);
@@ -47,12 +47,12 @@ Deno.test("command line: every command shows its usage and options", async () =>
     assertEquals([code, err], [0, ""], command);
     const [usage] = lines(out);
     assert(usage.startsWith(`Usage: takhin ${command}`), usage);
-    assertMatch(out, /\n {6}--help +Shows this\.\n/);
+    assertMatch(out, /\n {6}--help +Show this help\n/);
     assert(lines(out).every((line) => line.length <= 100), `${command}: a line is too long`);
   }
 });
 
-Deno.test("command line: a group of commands shows its own ones", async () => {
+Deno.test("command line: the help of a command group lists only its subcommands", async () => {
   const { code, out } = await run("topic", "--help");
   assertEquals(code, 0);
   assert(out.includes("topic create") && !out.includes("dump-log"));
@@ -62,51 +62,51 @@ Deno.test("command line: a group of commands shows its own ones", async () => {
   assertEquals((await run("config", "nonsense")).code, 2);
 });
 
-Deno.test("command line: what is not known is one line and exit code 2", async () => {
+Deno.test("command line: a usage error prints one line and exits with 2", async () => {
   const cases: [args: string[], about: string][] = [
     [["nonsense"], "unknown command nonsense"],
     [["version", "--nonsense"], "--nonsense"],
     [["topic", "create", "t", "-x"], "-x"],
-    [["topic", "create"], "topic's name is missing"],
-    [["topic", "create", "t", "u"], "u is one argument too many"],
+    [["topic", "create"], "missing argument: topic name"],
+    [["topic", "create", "t", "u"], "unexpected argument u"],
     [["topic", "create", "t", "--partitions", "many"], "--partitions"],
     [["topic", "create", "t", "--partitions", "0"], "--partitions"],
     [["topic", "create", "t", "--config", "novalue"], "key=value"],
     [["topic", "create", "t", "--partitions"], "--partitions needs a value"],
     [["topic", "alter", "t"], "nothing to alter"],
-    [["topic", "delete"], "topic's name is missing"],
-    [["topic", "describe"], "topic's name is missing"],
+    [["topic", "delete"], "missing argument: topic name"],
+    [["topic", "describe"], "missing argument: topic name"],
     [["topic", "list", "-b", "nowhere"], "host:port"],
     [["produce", "t", "-z", "rar"], "unknown codec rar"],
     [["produce", "t", "-f", "/does/not/exist"], "/does/not/exist"],
-    [["consume", "t", "--offset", "1", "--time", "2"], "exclude each other"],
+    [["consume", "t", "--offset", "1", "--time", "2"], "mutually exclusive"],
     [["consume", "t", "--time", "yesterday"], "yesterday"],
     [["consume", "t", "--time", "1969-01-01"], "1969-01-01"],
     [["consume", "t", "--offset", "first"], "--offset"],
-    [["group", "list", "g"], "unknown argument g"],
-    [["group", "list", "--state", "stable,busy"], '--state: "busy" is none of'],
-    [["group", "list", "--type", "new"], '--type: "new" is none of Classic'],
-    [["group", "describe"], "group's name is missing"],
-    [["group", "describe", "g", "h"], "h is one argument too many"],
-    [["group", "members"], "group's name is missing"],
-    [["group", "reset-offsets", "--to-latest"], "group's name is missing"],
-    [["group", "delete"], "group's name is missing"],
-    [["dump-log"], "file is missing"],
+    [["group", "list", "g"], "unexpected argument g"],
+    [["group", "list", "--state", "stable,busy"], '--state: "busy" is not one of'],
+    [["group", "list", "--type", "new"], '--type: "new" is not one of Classic'],
+    [["group", "describe"], "missing argument: group ID"],
+    [["group", "describe", "g", "h"], "unexpected argument h"],
+    [["group", "members"], "missing argument: group ID"],
+    [["group", "reset-offsets", "--to-latest"], "missing argument: group ID"],
+    [["group", "delete"], "missing argument: group ID"],
+    [["dump-log"], "missing argument: file"],
     [["dump-log", "/does/not/exist.log"], "/does/not/exist.log does not exist"],
-    [["log", "repair"], "the partition's folder is missing"],
+    [["log", "repair"], "missing argument: partition directory"],
     [["log", "repair", "/does/not/exist-0"], "/does/not/exist-0 does not exist"],
-    [["log", "repair", "cli"], "is not a partition's folder"],
-    [["log", "check"], "log needs one of repair"],
+    [["log", "repair", "cli"], "is not a partition directory"],
+    [["log", "check"], "log requires a subcommand: repair"],
   ];
-  for (const [args, about] of cases) {
+  for (const [args, expected] of cases) {
     const { code, out, err } = await run(...args);
     assertEquals([code, out], [2, ""], args.join(" "));
     assertEquals(lines(err).length, 1, err);
-    assert(err.startsWith("takhin: ") && err.includes(about), err);
+    assert(err.startsWith("takhin: ") && err.includes(expected), err);
   }
 });
 
-Deno.test("command line: a cluster that cannot be reached is one line and exit code 1", async () => {
+Deno.test("command line: an unreachable cluster prints one line and exits with 1", async () => {
   const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const { port } = listener.addr;
   listener.close();
@@ -116,13 +116,13 @@ Deno.test("command line: a cluster that cannot be reached is one line and exit c
   assert(err.includes(`cannot connect to 127.0.0.1:${port}`), err);
 });
 
-Deno.test("command line: version names program, runtime and machine", async () => {
+Deno.test("command line: version prints the Takhin version, Deno version and target", async () => {
   const { code, out } = await run("version");
   assertEquals(code, 0);
   assertMatch(out, /^takhin \d+\.\d+\.\d+ \(deno \d+\.\d+\.\d+, [\w-]+\)\n$/);
 });
 
-Deno.test("command line: when nobody reads the output any more it ends quietly", async () => {
+Deno.test("command line: exits quietly if standard output is closed", async () => {
   const { code, err } = await runWith(
     {
       onOutput() {
@@ -135,7 +135,7 @@ Deno.test("command line: when nobody reads the output any more it ends quietly",
   assertEquals([code, err], [0, ""]);
 });
 
-Deno.test("command line: what nobody expected keeps its trace and is exit code 1", async () => {
+Deno.test("command line: an unexpected error prints its stack trace and exits with 1", async () => {
   const { code, err } = await runWith({
     onOutput() {
       throw new TypeError("boom");

@@ -5,7 +5,7 @@ import { createTopic, TestBroker } from "../tests/support/test_broker.ts";
 
 const ROOT = new URL("../", import.meta.url);
 
-/** Starts the program as its users do; standard input, output and errors are pipes. */
+/** Starts the program as a subprocess with piped standard streams. */
 function spawn(...args: string[]): Deno.ChildProcess {
   const [, ...program] = project.tasks.takhin.split(" ");
   return new Deno.Command(Deno.execPath(), {
@@ -18,7 +18,7 @@ function spawn(...args: string[]): Deno.ChildProcess {
   }).spawn();
 }
 
-/** A node with a topic `t`, and where it is reached. */
+/** Starts a node with a topic `t`. */
 async function nodeWithTopic() {
   const node = await TestBroker.start();
   const client = await node.connect();
@@ -28,8 +28,8 @@ async function nodeWithTopic() {
 }
 
 Deno.test("process: produce reads standard input", async () => {
-  await using made = await nodeWithTopic();
-  const process = spawn("produce", "t", "-b", made.server);
+  await using fixture = await nodeWithTopic();
+  const process = spawn("produce", "t", "-b", fixture.server);
   const input = process.stdin.getWriter();
   for (const text of ["first\nsec", "ond\n", "third"]) {
     await input.write(new TextEncoder().encode(text));
@@ -38,25 +38,25 @@ Deno.test("process: produce reads standard input", async () => {
   const { code, stdout, stderr } = await process.output();
   assertEquals([code, stdout.length], [0, 0]);
   assertEquals(new TextDecoder().decode(stderr), "3 records written to t.\n");
-  assertEquals(await readValues(made.client, "t"), ["first", "second", "third"]);
+  assertEquals(await readValues(fixture.client, "t"), ["first", "second", "third"]);
 });
 
 Deno.test("process: produce does not report success if a closed standard error stops it", async () => {
-  await using made = await nodeWithTopic();
-  const process = spawn("produce", "t", "-K", ":", "-b", made.server);
+  await using fixture = await nodeWithTopic();
+  const process = spawn("produce", "t", "-K", ":", "-b", fixture.server);
   await process.stderr.cancel();
   await process.stdout.cancel();
   await new Blob(["no separator\nk:v\n"]).stream().pipeTo(process.stdin);
   assertEquals((await process.status).code, 1);
 });
 
-Deno.test("process: consume --follow writes at once, and ends when it is interrupted", async () => {
-  await using made = await nodeWithTopic();
-  const process = spawn("consume", "t", "-b", made.server, "--follow");
+Deno.test("process: consume --follow prints records immediately, and exits on SIGINT", async () => {
+  await using fixture = await nodeWithTopic();
+  const process = spawn("consume", "t", "-b", fixture.server, "--follow");
   await process.stdin.close();
   const output = process.stdout.pipeThrough(new TextDecoderStream()).getReader();
   for (const value of ["one", "two"]) {
-    await produceBatch(made.client, "t", batchOf([value]));
+    await produceBatch(fixture.client, "t", batchOf([value]));
     assertEquals((await output.read()).value, `${value}\n`);
   }
   process.kill("SIGINT");
@@ -66,7 +66,7 @@ Deno.test("process: consume --follow writes at once, and ends when it is interru
   await process.stderr.cancel();
 });
 
-Deno.test("process: a reader that goes away ends the program quietly", async () => {
+Deno.test("process: exits quietly if the reader closes standard output", async () => {
   const process = spawn("config", "list");
   await process.stdin.close();
   const output = process.stdout.getReader();

@@ -1,4 +1,4 @@
-/** Running one of some commands, and how its failures are reported. */
+/** Dispatches the command line to a command and reports its failures. */
 import { AddressError } from "../client/cluster.ts";
 import { ConfigError } from "../config/parse.ts";
 import { ArgumentError, readArguments } from "../lib/text/args.ts";
@@ -18,13 +18,13 @@ function overview(commands: readonly Command[]): string {
       "Commands:",
       ...columns(rows),
       "",
-      `\`${PROGRAM} COMMAND --help\` shows the options of a command.`,
-      "Exit codes: 0 done, 1 failed, 2 wrong command line or configuration.",
+      `Run \`${PROGRAM} COMMAND --help\` for the options of a command.`,
+      "Exit codes: 0 success, 1 failure, 2 invalid command line or configuration.",
     ].join("\n")
   }\n`;
 }
 
-/** Finds the command that the arguments begin with. */
+/** Finds the command that the leading arguments name. */
 function findCommand(
   commands: readonly Command[],
   args: readonly string[],
@@ -37,7 +37,7 @@ function findCommand(
   return null;
 }
 
-/** Runs the command that the arguments begin with. Returns the exit code. */
+/** Runs the command that the leading arguments name. Returns the exit code. */
 export async function runProgram(
   commands: readonly Command[],
   args: readonly string[],
@@ -72,8 +72,9 @@ async function runCommand(
     }
     throw new ArgumentError(
       group.length > 0
-        ? `${args[0]} needs one of ${group.map(({ name }) => name.split(" ")[1]).join(", ")}`
-        : `unknown command ${args[0]}; \`${PROGRAM} --help\` lists them`,
+        ? `${args[0]} requires a subcommand: ` +
+          `${group.map(({ name }) => name.split(" ")[1]).join(", ")}`
+        : `unknown command ${args[0]}; run \`${PROGRAM} --help\` for a list of commands`,
     );
   }
   if (wantsHelp) {
@@ -83,7 +84,7 @@ async function runCommand(
   return await found.command.run(readArguments(found.rest, found.command.options));
 }
 
-/** A failure in one line; an unexpected one with its stack trace. */
+/** Formats an expected failure on one line, and an unexpected one with its stack trace. */
 function describeFailure(error: unknown): string {
   if (error instanceof KafkaError) return `${errorName(error.code)}: ${error.message}`;
   if (error instanceof ConnectionError || error instanceof InputError) return error.message;

@@ -1,4 +1,4 @@
-/** `acl list|add|remove`: who may do what. */
+/** `acl list|add|remove`: manages access control lists. */
 import type { ClusterClient } from "../../client/cluster.ts";
 import { requireNoError } from "../../client/cluster.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
@@ -26,32 +26,34 @@ const RESOURCES = {
   "transactional-id": ResourceType.TRANSACTIONAL_ID,
 } as const;
 
-const named = (what: string) => ({
+const resourceOption = (resource: string) => ({
   value: "NAME",
-  summary: `On the ${what} of this name; * for all.`,
+  summary: `Apply to this ${resource}, or * for all`,
 });
 
-const RULE_OPTIONS = {
+const ACL_OPTIONS = {
   ...CONNECT_OPTIONS,
-  topic: named("topic"),
-  group: named("group"),
-  "transactional-id": named("transactional id"),
-  cluster: { summary: "On the cluster as a whole." },
-  prefix: { summary: "The name stands for all that begin with it." },
-  deny: { summary: "Forbids it, whatever else is allowed." },
-  host: { value: "ADDRESS", summary: "Only from this address." },
+  topic: resourceOption("topic"),
+  group: resourceOption("group"),
+  "transactional-id": resourceOption("transactional ID"),
+  cluster: { summary: "Apply to the cluster resource" },
+  prefix: { summary: "Match the resource name as a prefix (default: literal)" },
+  deny: { summary: "Deny the operations, overriding allow ACLs (default: allow)" },
+  host: { value: "ADDRESS", summary: "Client IP address to apply to (default: all)" },
 } as const;
 
 const OPERATIONS = Object.keys(AclOperation).slice(2) as OperationName[];
-const asTyped = (operation: string) => operation.toLowerCase().replaceAll("_", "-");
+const toKebabCase = (operation: string) => operation.toLowerCase().replaceAll("_", "-");
 
 function parseOperation(text: string): number {
-  const operation = OPERATIONS.find((each) => asTyped(each) === text.toLowerCase());
+  const operation = OPERATIONS.find((each) => toKebabCase(each) === text.toLowerCase());
   if (operation !== undefined) return AclOperation[operation];
-  throw new ArgumentError(`"${text}" is none of ${OPERATIONS.map(asTyped).join(", ")}`);
+  throw new ArgumentError(
+    `unknown operation "${text}"; expected one of ${OPERATIONS.map(toKebabCase).join(", ")}`,
+  );
 }
 
-interface Rule {
+interface AclBinding {
   readonly resourceType: number;
   readonly resourceName: string;
   readonly patternType: number;
@@ -61,12 +63,14 @@ interface Rule {
   readonly permissionType: number;
 }
 
-/** What `USER OPERATION,...` and the options say. */
-function rulesFrom(args: Arguments): Rule[] {
-  const [user, operations, ...others] = args.positional;
-  if (operations === undefined) throw new ArgumentError("a user and operations are expected");
-  if (others.length > 0) throw new ArgumentError(`${others[0]} is one argument too many`);
-  const resources: Pick<Rule, "resourceType" | "resourceName">[] = [];
+/** Builds one ACL for each combination of resource and operation on the command line. */
+function aclsFrom(args: Arguments): AclBinding[] {
+  const [user, operations, ...extra] = args.positional;
+  if (operations === undefined) {
+    throw new ArgumentError("expected a user and a comma-separated list of operations");
+  }
+  if (extra.length > 0) throw new ArgumentError(`unexpected argument ${extra[0]}`);
+  const resources: Pick<AclBinding, "resourceType" | "resourceName">[] = [];
   for (const [option, resourceType] of Object.entries(RESOURCES)) {
     const resourceName = args.text(option);
     if (resourceName !== undefined) resources.push({ resourceType, resourceName });
@@ -75,7 +79,9 @@ function rulesFrom(args: Arguments): Rule[] {
     resources.push({ resourceType: ResourceType.CLUSTER, resourceName: CLUSTER_NAME });
   }
   if (resources.length === 0) {
-    throw new ArgumentError("--topic, --group, --transactional-id or --cluster is missing");
+    throw new ArgumentError(
+      "specify a resource with --topic, --group, --transactional-id or --cluster",
+    );
   }
   const principal = user.includes(":") ? user : `User:${user}`;
   const rest = {
@@ -89,7 +95,7 @@ function rulesFrom(args: Arguments): Rule[] {
   );
 }
 
-async function describe(cluster: ClusterClient): Promise<Rule[]> {
+async function describe(cluster: ClusterClient): Promise<AclBinding[]> {
   const { errorCode, errorMessage, resources } = await cluster.ask(DescribeAcls, {
     resourceTypeFilter: ResourceType.ANY,
     resourceNameFilter: null,
@@ -103,18 +109,18 @@ async function describe(cluster: ClusterClient): Promise<Rule[]> {
   return resources.flatMap(({ acls, ...resource }) => acls.map((acl) => ({ ...resource, ...acl })));
 }
 
-const columnsOf = (rule: Rule) => ({
-  principal: rule.principal,
-  permission: rule.permissionType === PermissionType.DENY ? "deny" : "allow",
-  operation: asTyped(operationText(rule.operation)),
-  resource: resourceTypeText(rule.resourceType),
-  name: rule.resourceName + (rule.patternType === PatternType.PREFIXED ? "..." : ""),
-  host: rule.host,
+const columnsOf = (binding: AclBinding) => ({
+  principal: binding.principal,
+  permission: binding.permissionType === PermissionType.DENY ? "deny" : "allow",
+  operation: toKebabCase(operationText(binding.operation)),
+  resource: resourceTypeText(binding.resourceType),
+  name: binding.resourceName + (binding.patternType === PatternType.PREFIXED ? "..." : ""),
+  host: binding.host,
 });
 
 export const aclList: Command = {
   name: "acl list",
-  summary: "Lists who may do what.",
+  summary: "List ACLs",
   usage: "acl list [OPTION]...",
   options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
   run(args) {
@@ -132,23 +138,23 @@ export const aclList: Command = {
   },
 };
 
-const NOTES = `Operations: ${OPERATIONS.map(asTyped).join(", ")}.`;
+const NOTES = `Operations: ${OPERATIONS.map(toKebabCase).join(", ")}.`;
 
 export const aclAdd: Command = {
   name: "acl add",
-  summary: "Allows a user something, or forbids it.",
+  summary: "Add ACLs that allow or deny operations for a user",
   usage: "acl add USER OPERATION,... [OPTION]...",
-  options: RULE_OPTIONS,
+  options: ACL_OPTIONS,
   notes: NOTES,
   run(args) {
-    const creations = rulesFrom(args).map(({ patternType, ...rule }) => ({
-      ...rule,
+    const creations = aclsFrom(args).map(({ patternType, ...binding }) => ({
+      ...binding,
       resourcePatternType: patternType,
     }));
     return withCluster(args, async (cluster) => {
       const { results } = await cluster.ask(CreateAcls, { creations });
       for (const { errorCode, errorMessage } of results) requireNoError(errorCode, errorMessage);
-      printLine(`${counted(creations.length, "rule")} in force.`);
+      printLine(`Added ${counted(creations.length, "ACL")}.`);
       return ExitCode.OK;
     });
   },
@@ -156,19 +162,19 @@ export const aclAdd: Command = {
 
 export const aclRemove: Command = {
   name: "acl remove",
-  summary: "Takes back what acl add has said.",
+  summary: "Remove ACLs",
   usage: "acl remove USER OPERATION,... [OPTION]...",
-  options: RULE_OPTIONS,
+  options: ACL_OPTIONS,
   notes: NOTES,
   run(args) {
-    const filters = rulesFrom(args).map((rule) => ({
-      resourceTypeFilter: rule.resourceType,
-      resourceNameFilter: rule.resourceName,
-      patternTypeFilter: rule.patternType,
-      principalFilter: rule.principal,
-      hostFilter: rule.host,
-      operation: rule.operation,
-      permissionType: rule.permissionType,
+    const filters = aclsFrom(args).map((binding) => ({
+      resourceTypeFilter: binding.resourceType,
+      resourceNameFilter: binding.resourceName,
+      patternTypeFilter: binding.patternType,
+      principalFilter: binding.principal,
+      hostFilter: binding.host,
+      operation: binding.operation,
+      permissionType: binding.permissionType,
     }));
     return withCluster(args, async (cluster) => {
       const { filterResults } = await cluster.ask(DeleteAcls, { filters });
@@ -176,7 +182,7 @@ export const aclRemove: Command = {
         requireNoError(errorCode, errorMessage);
       }
       const count = filterResults.flatMap(({ matchingAcls }) => matchingAcls).length;
-      printLine(`${counted(count, "rule")} removed.`);
+      printLine(`Removed ${counted(count, "ACL")}.`);
       return ExitCode.OK;
     });
   },

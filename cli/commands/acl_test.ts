@@ -4,46 +4,49 @@ import { lines, run } from "../testing/run.ts";
 
 const MODULE = "org.apache.kafka.common.security";
 
-Deno.test("users and rights: given, shown, and taken away again", async () => {
+Deno.test("user and acl commands: add, list and remove users and ACLs", async () => {
   await using secured = await SecuredBroker.start({
     "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256",
   });
-  const folder = await Deno.makeTempDir();
+  const directory = await Deno.makeTempDir();
   const as = async (user: string, password: string, mechanism: string, ...command: string[]) => {
-    const path = `${folder}/${user}.properties`;
+    const path = `${directory}/${user}.properties`;
     const module = mechanism === "PLAIN" ? "plain.PlainLoginModule" : "scram.ScramLoginModule";
     await Deno.writeTextFile(
       path,
       `security.protocol=SASL_PLAINTEXT\nsasl.mechanism=${mechanism}\n` +
         `sasl.jaas.config=${MODULE}.${module} required username="${user}" password="${password}";\n`,
     );
-    const where = ["-b", `127.0.0.1:${secured.node.port}`, "--command-config", path];
-    return await run(...command, ...where);
+    const connectArgs = ["-b", `127.0.0.1:${secured.node.port}`, "--command-config", path];
+    return await run(...command, ...connectArgs);
   };
   const admin = (...command: string[]) => as("admin", "admin-secret", "PLAIN", ...command);
   const carol = (...command: string[]) => as("carol", "c-pw", "SCRAM-SHA-256", ...command);
   try {
-    await Deno.writeTextFile(`${folder}/password`, "c-pw\n");
-    const added = await admin("user", "add", "carol", "--password-file", `${folder}/password`);
-    assertEquals(added, { code: 0, out: "User carol can log in.\n", err: "" });
+    await Deno.writeTextFile(`${directory}/password`, "c-pw\n");
+    const added = await admin("user", "add", "carol", "--password-file", `${directory}/password`);
+    assertEquals(added, { code: 0, out: "Set the password of user carol.\n", err: "" });
     assertEquals((await admin("user", "list")).out, "carol\n");
     await admin("topic", "create", "orders");
     assertEquals((await carol("topic", "list")).out, "");
-    const rule = ["carol", "read,describe-configs", "--topic", "ord", "--prefix"];
-    assertEquals((await admin("acl", "add", ...rule)).out, "2 rules in force.\n");
+    const acl = ["carol", "read,describe-configs", "--topic", "ord", "--prefix"];
+    assertEquals((await admin("acl", "add", ...acl)).out, "Added 2 ACLs.\n");
     assertEquals((await carol("topic", "list")).out, "orders\n");
     assertEquals(lines((await admin("acl", "list")).out), [
       "PRINCIPAL   PERMISSION  OPERATION         RESOURCE  NAME    HOST",
       "User:carol  allow       describe-configs  Topic     ord...  *",
       "User:carol  allow       read              Topic     ord...  *",
     ]);
-    assertEquals((await admin("acl", "remove", ...rule)).out, "2 rules removed.\n");
+    assertEquals((await admin("acl", "remove", ...acl)).out, "Removed 2 ACLs.\n");
     assertEquals((await carol("topic", "list")).out, "");
     await admin("user", "remove", "carol");
     assertEquals((await carol("topic", "list")).code, 1);
     const bad = await admin("acl", "add", "carol", "look", "--topic", "t");
-    assertEquals([bad.code, bad.err.includes('"look" is none of all, read, write')], [2, true]);
+    assertEquals([bad.code, bad.err.includes('"look"; expected one of all, read, write')], [
+      2,
+      true,
+    ]);
   } finally {
-    await Deno.remove(folder, { recursive: true });
+    await Deno.remove(directory, { recursive: true });
   }
 });

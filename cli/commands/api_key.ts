@@ -1,4 +1,4 @@
-/** `api-key create|list|revoke`: what programs and people show who come by HTTP. */
+/** `api-key create|list|revoke`: manages the keys that authenticate HTTP clients. */
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
 import {
   API_KEY_NAME_RULE,
@@ -30,14 +30,14 @@ import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { complain, printLine } from "../format/output.ts";
 import { table } from "../format/table.ts";
 
-/** The configs of all brokers. */
+/** The cluster-wide broker config resource. */
 const ALL_BROKERS = { resourceType: 4, resourceName: "" };
 const SET = 0;
 const DELETE = 1;
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 
-/** How often, and at which interval, a broker is asked whose metadata may lag behind the controller. */
+/** Bounds the retries against a broker whose metadata may lag behind the controller. */
 const LOOKUPS_MAX = 10;
 const LOOKUP_BACKOFF_MS = 100;
 
@@ -76,17 +76,17 @@ async function alter(
   requireNoError(errorCode, errorMessage);
 }
 
-/** The key's name. Throws `ArgumentError` for what none can have. */
+/** Returns the key name argument. Throws `ArgumentError` if it is invalid. */
 function nameFrom(args: Arguments): string {
-  const name = onlyArgument(args, "the key's name");
+  const name = onlyArgument(args, "API key name");
   if (isApiKeyName(name)) return name;
   if (looksLikeApiKey(name.trim())) {
     throw new ArgumentError(
-      "expected the key's name, not the key: it is NAME in takhin_NAME_SECRET",
+      "expected the key name, not the key itself: it is NAME in takhin_NAME_SECRET",
     );
   }
   throw new ArgumentError(
-    `"${redactSecrets(name)}" is no name for an API key: ${API_KEY_NAME_RULE}`,
+    `"${redactSecrets(name)}" is not a valid API key name: ${API_KEY_NAME_RULE}`,
   );
 }
 
@@ -94,17 +94,17 @@ function roleFrom(text: string | undefined): Role {
   if (ROLES.includes(text as Role)) return text as Role;
   const all = ROLES.join(", ");
   throw new ArgumentError(
-    text === undefined ? `--role is missing: ${all}` : `--role: "${text}" is none of ${all}`,
+    text === undefined ? `--role is required: ${all}` : `--role: "${text}" is not one of ${all}`,
   );
 }
 
-/** `90d` from now, or a time. */
+/** Parses a number of days from now (`90d`) or an absolute time. */
 function expiryFrom(text: string | undefined, nowMs: number): number | null {
   if (text === undefined) return null;
   const [, days] = /^(\d{1,6})d$/.exec(text) ?? [];
   const expiresMs = days === undefined ? timestamp(text, "expires") : nowMs + Number(days) * DAY_MS;
   if (expiresMs > nowMs) return expiresMs;
-  throw new ArgumentError(`--expires: ${text} is over`);
+  throw new ArgumentError(`--expires: ${text} is in the past`);
 }
 
 function principalFrom(text: string | undefined): Principal | null {
@@ -116,21 +116,24 @@ function principalFrom(text: string | undefined): Principal | null {
 
 export const apiKeyCreate: Command = {
   name: "api-key create",
-  summary:
-    "Makes a key for the console, the schema registry and the REST proxy, and shows it once.",
+  summary: "Create an API key for the console, schema registry and REST proxy",
   usage: "api-key create NAME --role ROLE [OPTION]...",
   options: {
     ...CONNECT_OPTIONS,
-    role: { value: "ROLE", summary: "What it may do at most: view, read, write or admin." },
+    role: { value: "ROLE", summary: "Role of the key: view, read, write or admin (required)" },
     principal: {
       value: "User:NAME",
-      summary: "Whose access rights it has as well (its own, as ApiKey:NAME).",
+      summary: "Principal whose ACLs apply to the key (default: ApiKey:NAME)",
     },
-    expires: { value: "TIME", summary: "When it ends: 90d, or an ISO 8601 time (never)." },
+    expires: {
+      value: "TIME",
+      summary: "Expiration, such as 90d or an ISO 8601 time (default: never)",
+    },
   },
-  notes:
-    "view: metadata. read: records, too. write: also produces and sets offsets. admin: all.\n" +
-    "Programs send it as `Authorization: Bearer KEY` or `X-API-Key: KEY`, or as password of Basic.",
+  notes: "The key is printed only once. Send it as `Authorization: Bearer KEY`, as `X-API-Key: " +
+    "KEY`, or\nas the password of HTTP Basic authentication.\n\nRoles:\n  view   Read " +
+    "metadata\n  read   Also read records\n  write  Also produce records and reset " +
+    "offsets\n  admin  Perform all operations",
   run(args) {
     const name = nameFrom(args);
     const nowMs = Date.now();
@@ -146,11 +149,11 @@ export const apiKeyCreate: Command = {
     );
     return withCluster(args, async (cluster) => {
       if (await exists(cluster, name, false)) {
-        throw new InputError(`there is an API key ${name} already; revoke it first`);
+        throw new InputError(`API key ${name} already exists; revoke it first`);
       }
       await alter(cluster, name, SET, JSON.stringify(value));
       printLine(key);
-      complain("Keep it: the cluster knows a hash of it only, and cannot show it again.");
+      complain("Save this key now. The cluster stores only its hash and cannot show it again.");
       return ExitCode.OK;
     });
   },
@@ -158,7 +161,7 @@ export const apiKeyCreate: Command = {
 
 export const apiKeyList: Command = {
   name: "api-key list",
-  summary: "Lists the API keys and what they may do.",
+  summary: "List API keys and their roles",
   usage: "api-key list [OPTION]...",
   options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
   run(args) {
@@ -179,7 +182,7 @@ export const apiKeyList: Command = {
 
 export const apiKeyRevoke: Command = {
   name: "api-key revoke",
-  summary: "Takes an API key back, at once and on all nodes.",
+  summary: "Revoke an API key immediately on all nodes",
   usage: "api-key revoke NAME [OPTION]...",
   options: CONNECT_OPTIONS,
   run(args) {
@@ -188,8 +191,8 @@ export const apiKeyRevoke: Command = {
       const existed = await exists(cluster, name, true);
       // Stale metadata must never prevent a revocation.
       await alter(cluster, name, DELETE, null);
-      if (!existed) throw new InputError(`there is no API key ${redactSecrets(name)}`);
-      printLine(`API key ${name} does not count any more.`);
+      if (!existed) throw new InputError(`API key ${redactSecrets(name)} not found`);
+      printLine(`Revoked API key ${name}.`);
       return ExitCode.OK;
     });
   },

@@ -6,12 +6,12 @@ import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts"
 import type { Api, Draft, Message } from "../../protocol/schema/schema.ts";
 import { lines, run } from "../testing/run.ts";
 
-Deno.test("API keys: made, listed and revoked; the cluster keeps no key", async () => {
+Deno.test("api-key: creates, lists and revokes keys, and DescribeConfigs does not expose their hashes", async () => {
   await using node = await TestBroker.start();
   const keys = (...command: string[]) => run("api-key", ...command, "-b", `127.0.0.1:${node.port}`);
-  const made = await keys("create", "ci", "--role", "write", "--principal", "User:alice");
-  assertEquals(made.code, 0);
-  assertMatch(made.out, /^takhin_ci_[0-9a-f]{48}\n$/);
+  const created = await keys("create", "ci", "--role", "write", "--principal", "User:alice");
+  assertEquals(created.code, 0);
+  assertMatch(created.out, /^takhin_ci_[0-9a-f]{48}\n$/);
   const again = await keys("create", "ci", "--role", "view");
   assertEquals([again.code, again.out, /already/.test(again.err)], [1, "", true]);
   await keys("create", "monitor", "--role", "view", "--expires", "30d");
@@ -34,13 +34,13 @@ Deno.test("API keys: made, listed and revoked; the cluster keeps no key", async 
   assertEquals(lines((await keys("list", "--json")).out).length, 1);
 });
 
-Deno.test("API keys: what makes no sense is refused before anything is asked", async () => {
+Deno.test("api-key: rejects invalid arguments before connecting", async () => {
   for (
     const [problem, ...command] of [
-      ["--role is missing: view, read, write, admin", "create", "ci"],
-      ['"boss" is none of view', "create", "ci", "--role", "boss"],
-      ['"a b" is no name', "create", "a b", "--role", "view"],
-      ["is over", "create", "ci", "--role", "view", "--expires", "2001-01-01"],
+      ["--role is required: view, read, write, admin", "create", "ci"],
+      ['"boss" is not one of view', "create", "ci", "--role", "boss"],
+      ['"a b" is not a valid API key name', "create", "a b", "--role", "view"],
+      ["is in the past", "create", "ci", "--role", "view", "--expires", "2001-01-01"],
       ["User:NAME", "create", "ci", "--role", "view", "--principal", "alice"],
     ]
   ) {
@@ -49,17 +49,17 @@ Deno.test("API keys: what makes no sense is refused before anything is asked", a
   }
 });
 
-Deno.test("API keys: let a command ask a node that wants a login by HTTP", async () => {
+Deno.test("api-key: a key authenticates a command to a node that requires HTTP authentication", async () => {
   await using node = await TestBroker.start({
     "takhin.http.address": "127.0.0.1:0",
     "takhin.http.auth": "required",
     "connection.failed.authentication.delay.ms": "0",
   });
   const http = new URL(node.broker.httpUrl!).host;
-  const refused = await run("client", "list", "--http", http);
-  assertEquals([refused.code, /401.*needs a login/.test(refused.err)], [1, true], refused.err);
+  const rejected = await run("client", "list", "--http", http);
+  assertEquals([rejected.code, /401.*needs a login/.test(rejected.err)], [1, true], rejected.err);
   const path = await Deno.makeTempFile();
-  const made = await run(
+  const created = await run(
     "api-key",
     "create",
     "me",
@@ -68,13 +68,13 @@ Deno.test("API keys: let a command ask a node that wants a login by HTTP", async
     "-b",
     `127.0.0.1:${node.port}`,
   );
-  await Deno.writeTextFile(path, made.out);
+  await Deno.writeTextFile(path, created.out);
   const { code, out } = await run("client", "list", "--http", http, "--api-key-file", path);
   await Deno.remove(path);
   assertEquals([code, /^CLIENT/.test(out)], [0, true]);
 });
 
-Deno.test("API keys: a key is revoked even if the broker's metadata does not have it yet", async () => {
+Deno.test("api-key: a key is revoked even if the broker's metadata does not have it yet", async () => {
   await using node = await TestBroker.start();
   const keys = (...command: string[]) => run("api-key", ...command, "-b", `127.0.0.1:${node.port}`);
   let staleResponses = 0;

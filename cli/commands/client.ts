@@ -1,4 +1,4 @@
-/** `client list`: who is connected to a node, and how these clients are. */
+/** `client list`: shows the clients connected to a node and their metrics. */
 import type { ClientReport } from "../../services/host.ts";
 import { type HttpRequest, httpRequest } from "../../lib/net/http_client.ts";
 import { type Command, ExitCode, InputError, JSON_OPTION, noArguments } from "../command.ts";
@@ -8,23 +8,24 @@ import { table } from "../format/table.ts";
 
 const DEFAULT_ADDRESS = "127.0.0.1:8080";
 
-/** How long the node may take, in milliseconds. */
-const ANSWER_MS_MAX = 10_000;
+const RESPONSE_MS_MAX = 10_000;
 
-async function ask(address: string, login: HttpRequest): Promise<ClientReport[]> {
+async function fetchClients(address: string, credentials: HttpRequest): Promise<ClientReport[]> {
   const url = `${httpUrl(address)}/clients`;
   try {
-    const response = await httpRequest(url, { ...login, timeoutMs: ANSWER_MS_MAX });
+    const response = await httpRequest(url, { ...credentials, timeoutMs: RESPONSE_MS_MAX });
     if (response.ok) return await response.json();
-    throw new InputError(`${url} answers ${response.status}: ${await response.text()}`);
+    throw new InputError(`${url} returned HTTP ${response.status}: ${await response.text()}`);
   } catch (error) {
     if (error instanceof InputError) throw error;
-    const why = error instanceof Error ? error.message : String(error);
-    throw new InputError(`${url} does not answer; --http names takhin.http.address (${why})`);
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new InputError(
+      `request to ${url} failed (${reason}); set --http to the node's takhin.http.address`,
+    );
   }
 }
 
-/** A number as it is read at a glance; nothing where there is none. */
+/** Rounds a metric for display. Returns an empty string if it has no finite value. */
 function rounded(value: number | undefined): string {
   if (value === undefined || !Number.isFinite(value)) return "";
   return String(value >= 10 ? Math.round(value) : Math.round(value * 100) / 100);
@@ -32,19 +33,19 @@ function rounded(value: number | undefined): string {
 
 export const clientList: Command = {
   name: "client list",
-  summary: "Lists who is connected to a node, and how these clients are.",
+  summary: "List the clients connected to a node",
   usage: "client list [--http HOST:PORT] [--api-key-file FILE] [--ca-file FILE] [--json]",
   options: {
-    http: { value: "HOST:PORT", summary: `Where the node serves HTTP (${DEFAULT_ADDRESS}).` },
+    http: { value: "HOST:PORT", summary: `HTTP address of the node (default: ${DEFAULT_ADDRESS})` },
     ...HTTP_LOGIN_OPTIONS,
     json: JSON_OPTION,
   },
-  notes: "Times and lag are the clients' own. They tell them if they are asked to (KIP-714):\n" +
-    "kafka-configs --alter --entity-type client-metrics --entity-name all \\\n" +
-    "  --add-config interval.ms=60000,metrics='*'",
+  notes: "Clients report latency and lag themselves (KIP-714). To subscribe to these metrics, " +
+    "run:\n  kafka-configs --alter --entity-type client-metrics --entity-name all \\\n    " +
+    "--add-config interval.ms=60000,metrics='*'",
   async run(args) {
     noArguments(args);
-    const clients = await ask(args.text("http") ?? DEFAULT_ADDRESS, httpLogin(args));
+    const clients = await fetchClients(args.text("http") ?? DEFAULT_ADDRESS, httpLogin(args));
     if (args.has("json")) {
       for (const client of clients) printLine(JSON.stringify(client));
       return ExitCode.OK;

@@ -1,4 +1,4 @@
-/** `config check|show|list`: what is wrong with a configuration, its values, and all keys. */
+/** `config check|show|list`: validates a configuration, shows its values, and lists all keys. */
 import { BROKER_CONFIGS, type BrokerConfigName } from "../../config/broker/mod.ts";
 import { BrokerConfig, brokerConfigKey, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { REQUIRED } from "../../config/define.ts";
@@ -11,7 +11,7 @@ import { table } from "../format/table.ts";
 
 export const configCheck: Command = {
   name: "config check",
-  summary: "Checks a configuration without starting anything.",
+  summary: "Validate a configuration without starting a node",
   usage: "config check [--config FILE] [--set KEY=VALUE]...",
   options: CONFIG_OPTIONS,
   async run(args) {
@@ -35,7 +35,7 @@ interface ShownValue {
   readonly origin: Origin | null;
 }
 
-/** Every key with its value in force, in order. */
+/** Returns every key with its effective value, sorted by name. */
 function shownValues(given: GivenConfig): ShownValue[] {
   const config = new BrokerConfig(checkBrokerConfigs(Object.entries(valuesOf(given))));
   const names = new Set([...Object.keys(BROKER_CONFIGS), ...given.keys()]);
@@ -52,14 +52,14 @@ function shownValues(given: GivenConfig): ShownValue[] {
 
 export const configShow: Command = {
   name: "config show",
-  summary: "Shows the value that each key has, and where it comes from.",
+  summary: "Show the effective value and source of each configuration key",
   usage: "config show [--config FILE] [--set KEY=VALUE]... [--given] [--json]",
   options: {
     ...CONFIG_OPTIONS,
-    given: { summary: "Leaves out keys that have their default." },
+    given: { summary: "Show only keys that are set explicitly" },
     json: JSON_OPTION,
   },
-  notes: "Secrets are hidden. Changes made on a running node are shown by kafka-configs.",
+  notes: "Secrets are hidden. Use kafka-configs to see dynamic changes on a running node.",
   run(args) {
     const shown = shownValues(givenConfig(args))
       .filter(({ origin }) => origin !== null || !args.has("given"));
@@ -75,14 +75,14 @@ export const configShow: Command = {
       origin === null ? "default" : originText(origin),
       isSecret ? "(hidden)" : value === "" ? '""' : value,
     ]);
-    table(["KEY", "FROM", "VALUE"], rows).forEach(printLine);
+    table(["KEY", "SOURCE", "VALUE"], rows).forEach(printLine);
     return ExitCode.OK;
   },
 };
 
 export const configList: Command = {
   name: "config list",
-  summary: "Lists all keys with their defaults and meaning.",
+  summary: "List all configuration keys with their defaults and descriptions",
   usage: "config list [--json]",
   options: { json: JSON_OPTION },
   run(args) {
@@ -106,7 +106,7 @@ export const configList: Command = {
       printLine(`    ${key.doc}`);
       if (key.unused !== undefined) printLine(`    No effect: ${key.unused}`);
       if (typeof key.ifIgnored === "function") {
-        printLine("    A value that Takhin cannot honor stops the start.");
+        printLine("    The node does not start if this is set to an unsupported value.");
       }
     }
     return ExitCode.OK;

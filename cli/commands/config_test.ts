@@ -3,24 +3,24 @@ import { BROKER_CONFIGS } from "../../config/broker/mod.ts";
 import { environmentName } from "../config/keys.ts";
 import { lines, run } from "../testing/run.ts";
 
-/** Runs with a configuration file that goes with the call. */
+/** Runs a command with a temporary configuration file. */
 async function withFile(name: string, text: string, ...args: string[]) {
-  const folder = await Deno.makeTempDir({ prefix: "takhin_" });
+  const directory = await Deno.makeTempDir({ prefix: "takhin_" });
   try {
-    await Deno.writeTextFile(`${folder}/${name}`, text);
-    return await run(...args, "--config", `${folder}/${name}`);
+    await Deno.writeTextFile(`${directory}/${name}`, text);
+    return await run(...args, "--config", `${directory}/${name}`);
   } finally {
-    await Deno.remove(folder, { recursive: true });
+    await Deno.remove(directory, { recursive: true });
   }
 }
 
-Deno.test("config check: a valid configuration is exit code 0, and touches nothing", async () => {
+Deno.test("config check: a valid configuration exits with 0 and has no side effects", async () => {
   const text = "log.dirs: /does/not/exist\nlisteners: PLAINTEXT://:9092\n";
   const { code, out, err } = await withFile("node.yaml", text, "config", "check");
   assertEquals([code, out, err], [0, "The configuration is valid: 2 keys are set.\n", ""]);
 });
 
-Deno.test("config check: what is wrong is one line with the key, and exit code 2", async () => {
+Deno.test("config check: an invalid value prints one line with the key and exits with 2", async () => {
   const cases: [text: string, about: string][] = [
     ["num.partition: 1", "did you mean num.partitions?"],
     ["num.partitions: 0", "num.partitions"],
@@ -30,15 +30,15 @@ Deno.test("config check: what is wrong is one line with the key, and exit code 2
     ["takhin.encryption.keys.file: /does/not/exist", "takhin.encryption.keys.file"],
     ["takhin.encryption.keys: a=short", "entry 1 (a) is not a key of 32 bytes"],
   ];
-  for (const [text, about] of cases) {
+  for (const [text, expected] of cases) {
     const { code, out, err } = await withFile("node.yaml", text, "config", "check");
     assertEquals([code, out], [2, ""], text);
     assertEquals(lines(err).length, 1, err);
-    assert(err.startsWith("takhin: ") && err.includes(about), err);
+    assert(err.startsWith("takhin: ") && err.includes(expected), err);
   }
 });
 
-Deno.test("config check: --set counts, and a Kafka file's unknown keys are warnings", async () => {
+Deno.test("config check: applies --set, and warns about unknown keys in a properties file", async () => {
   const text = "node.id=1\nzookeeper.connect=x\n";
   const args = ["config", "check", "--set", "num.partitions=3", "-s", "broker.rack=a=b"];
   const { code, out, err } = await withFile("server.properties", text, ...args);
@@ -47,7 +47,7 @@ Deno.test("config check: --set counts, and a Kafka file's unknown keys are warni
   assert(err.includes("zookeeper.connect is ignored"), err);
 });
 
-Deno.test("config check: keys that have no effect are named with the reason", async () => {
+Deno.test("config check: reports keys that have no effect, with the reason", async () => {
   const name = Object.entries(BROKER_CONFIGS).find(([, key]) => key.unused !== undefined)![0];
   const { code, err } = await run("config", "check", "--set", `num.io.threads=4`);
   assertEquals(code, 0);
@@ -55,7 +55,7 @@ Deno.test("config check: keys that have no effect are named with the reason", as
   assert(name.length > 0);
 });
 
-Deno.test("config show: each key's value, and the place that it comes from", async () => {
+Deno.test("config show: prints the value and source of each key", async () => {
   const text = "# mine\nlog.retention.hours=24\nbroker.id=7\n";
   const args = ["config", "show", "--given", "--set", "ssl.key.password=sesame"];
   const { code, out, err } = await withFile("server.properties", text, ...args);
@@ -67,7 +67,7 @@ Deno.test("config show: each key's value, and the place that it comes from", asy
       value,
     ]),
     [
-      ["KEY", "FROM", "VALUE"],
+      ["KEY", "SOURCE", "VALUE"],
       ["broker.id", "server.properties:3", "7"],
       ["log.retention.hours", "server.properties:2", "24"],
       ["node.id", "server.properties:3", "7"],
@@ -76,7 +76,7 @@ Deno.test("config show: each key's value, and the place that it comes from", asy
   );
 });
 
-Deno.test("config show --json: all keys, for programs, without a secret", async () => {
+Deno.test("config show --json: prints all keys but no secrets", async () => {
   const prefixed = "listener.name.a.ssl.key.password";
   const { code, out } = await run("config", "show", "--json", "-s", `${prefixed}=sesame`);
   assertEquals(code, 0);
@@ -91,14 +91,14 @@ Deno.test("config show --json: all keys, for programs, without a secret", async 
   assertEquals(named(prefixed), { ...secret, source: "flag", place: "--set", line: null });
 });
 
-Deno.test("config list: every key with type, default and meaning", async () => {
+Deno.test("config list: prints the type, default and description of every key", async () => {
   const { code, out } = await run("config", "list");
   assertEquals(code, 0);
   for (const name of Object.keys(BROKER_CONFIGS)) assert(`\n${out}`.includes(`\n${name} (`), name);
   assert(out.includes("num.partitions (int, default 1)\n    "));
 });
 
-Deno.test("config list --json: one object a line, for programs", async () => {
+Deno.test("config list --json: prints one object per line", async () => {
   const { out } = await run("config", "list", "--json");
   const keys = lines(out).map((line) => JSON.parse(line));
   assertEquals(keys.map(({ name }) => name), Object.keys(BROKER_CONFIGS).toSorted());

@@ -23,7 +23,7 @@ function positionFrom(args: Arguments): StartPosition {
   const time = args.text("time");
   const offset = args.text("offset");
   if (time !== undefined && offset !== undefined) {
-    throw new ArgumentError("--offset and --time exclude each other");
+    throw new ArgumentError("--offset and --time are mutually exclusive");
   }
   if (time !== undefined) return { timestamp: timestamp(time, "time") };
   if (offset === undefined || offset === "beginning" || offset === "end") {
@@ -36,15 +36,15 @@ type Writer = (topic: string, partition: number, record: CompactRecord) => void;
 
 const encoder = new TextEncoder();
 
-/** How a record is written, as the options say. */
+/** Returns a function that prints a record in the format that the options select. */
 function recordWriter(args: Arguments, output: BufferedOutput): Writer {
   if (args.has("json")) {
     return (topic, partition, record) =>
       output.writeText(`${formatCompact(topic, partition, record)}\n`);
   }
-  const chosen = separatorFrom(args);
-  const separator = chosen ?? "\t";
-  const withKeys = args.has("keys") || chosen !== undefined;
+  const customSeparator = separatorFrom(args);
+  const separator = customSeparator ?? "\t";
+  const withKeys = args.has("keys") || customSeparator !== undefined;
   const newline = encoder.encode("\n");
   const writePart = (bytes: Uint8Array | null, decoded?: SchemaRendering | null) =>
     output.write(decoded ? encoder.encode(decoded.json) : bytes ?? encoder.encode("null"));
@@ -66,7 +66,7 @@ function recordWriter(args: Arguments, output: BufferedOutput): Writer {
 
 export const consume: Command = {
   name: "consume",
-  summary: "Reads a topic's records up to its present end or, with --follow, until it is stopped.",
+  summary: "Read records from a topic",
   usage: "consume TOPIC [OPTION]...",
   options: {
     ...CONNECT_OPTIONS,
@@ -74,26 +74,29 @@ export const consume: Command = {
       value: "N",
       letter: "p",
       repeated: true,
-      summary: "Reads this partition (all of them).",
+      summary: "Partition to read (default: all)",
     },
     offset: {
-      value: "WHERE",
+      value: "OFFSET",
       letter: "o",
-      summary: "beginning, end, an offset, or -N from the end (beginning).",
+      summary: "beginning, end, N, or -N from the end (default: beginning)",
     },
-    time: { value: "TIME", summary: "Begins at a time: milliseconds since 1970, or ISO 8601." },
-    follow: { letter: "f", summary: "Goes on with what comes in, until it is stopped." },
-    max: { value: "N", letter: "n", summary: "Ends after so many records." },
+    time: { value: "TIME", summary: "Start at this time: ISO 8601 or Unix milliseconds" },
+    follow: {
+      letter: "f",
+      summary: "Wait for new records (default: exit at the end of the topic)",
+    },
+    max: { value: "N", letter: "n", summary: "Exit after N records (default: no limit)" },
     isolation: ISOLATION_OPTION,
-    keys: { letter: "k", summary: "Writes keys before values." },
+    keys: { letter: "k", summary: "Print the key before each value" },
     "key-separator": {
       value: "TEXT",
       letter: "K",
-      summary: "What stands between key and value (a tab).",
+      summary: "Separator between key and value (default: tab)",
     },
-    headers: { letter: "H", summary: "Writes headers first." },
-    schema: { summary: "Shows data with a schema of the registry as JSON." },
-    json: { summary: "Writes one JSON object a line, with everything." },
+    headers: { letter: "H", summary: "Print the headers before each record" },
+    schema: { summary: "Decode records to JSON with the schema registry" },
+    json: { summary: "Print each record and its metadata as a line of JSON" },
   },
   async run(args) {
     if (!args.has("schema")) return await read(args);
@@ -103,7 +106,7 @@ export const consume: Command = {
 };
 
 async function read(args: Arguments, serdes?: Serdes): Promise<number> {
-  const topic = onlyArgument(args, "the topic's name");
+  const topic = onlyArgument(args, "topic name");
   const position = positionFrom(args);
   const max = args.integer("max", 1) ?? Infinity;
   const output = new BufferedOutput();
@@ -112,14 +115,14 @@ async function read(args: Arguments, serdes?: Serdes): Promise<number> {
   const write = recordWriter(args, output);
   return await withCluster(args, async (cluster, config) => {
     const partitions = chosenPartitions(args, await cluster.topic(topic));
-    const progress = new Progress(() => `${counted(reading.count, "record")} read`);
+    const progress = new Progress(() => `${counted(reader.count, "record")} read`);
     const warn = (message: string) => complain(`${PROGRAM}: ${message}`);
-    const reading = new Reading(cluster, topic, {
+    const reader = new Reading(cluster, topic, {
       max,
       isolation: isolationFrom(args, config),
       onRecord: (partition, record) => write(topic, partition, record),
       onProgress() {
-        // On a terminal the records themselves show that it goes on.
+        // On a terminal, the printed records already show progress.
         output.flush();
         if (!Deno.stdout.isTerminal()) progress.tick();
       },
@@ -127,14 +130,14 @@ async function read(args: Arguments, serdes?: Serdes): Promise<number> {
       prepare,
     });
     try {
-      if (args.has("follow")) await reading.follow(partitions, position);
-      else for (const partition of partitions) await reading.read(partition, position);
+      if (args.has("follow")) await reader.follow(partitions, position);
+      else for (const partition of partitions) await reader.read(partition, position);
     } finally {
       output.flush();
       progress.end();
     }
-    if (reading.blocked.length > 0) warn(openTransactionWarning(reading.blocked));
-    if (Deno.stderr.isTerminal()) complain(`${counted(reading.count, "record")} read.`);
+    if (reader.blocked.length > 0) warn(openTransactionWarning(reader.blocked));
+    if (Deno.stderr.isTerminal()) complain(`${counted(reader.count, "record")} read.`);
     return ExitCode.OK;
   });
 }

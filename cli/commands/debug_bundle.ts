@@ -1,4 +1,4 @@
-/** `debug bundle`: everything that helps to find out what is wrong with a node, in one file. */
+/** `debug bundle`: collects a node's diagnostics into one archive. */
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { ArgumentError } from "../../lib/text/args.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
@@ -18,24 +18,24 @@ import { complain, counted, printLine } from "../format/output.ts";
 
 const MIB = 1024 * 1024;
 
-/** From one look at the metrics to the next, in seconds. */
+/** The default interval between the two metrics samples. */
 const INTERVAL_S = 5;
 
 const UNITS_MS: Readonly<Record<string, number>> = { m: 60_000, h: 3_600_000, d: 86_400_000 };
 
-/** Reads `90m`, `24h`, `7d`. Throws `ArgumentError`. */
+/** Parses a duration such as `90m`, `24h` or `7d` into milliseconds. Throws `ArgumentError`. */
 function duration(text: string): number {
   const [, number, unit] = /^(\d+)([mhd])$/.exec(text) ?? [];
   if (number !== undefined) return Number(number) * UNITS_MS[unit];
-  throw new ArgumentError(`--since: "${text}" is none of 90m, 24h, 7d`);
+  throw new ArgumentError(`--since: "${text}" is not a valid duration, such as 90m, 24h or 7d`);
 }
 
-/** What the node itself answers by HTTP; `after` is when that is to be asked. */
+/** A part that is fetched from the node's HTTP endpoint once `after` resolves. */
 function httpPart(
   config: BrokerConfig,
   name: string,
   path: "/health" | "/metrics",
-  login: HttpRequest,
+  credentials: HttpRequest,
   after: Promise<void> = Promise.resolve(),
 ): Part {
   return {
@@ -44,7 +44,7 @@ function httpPart(
     async *collect(signal) {
       await after;
       const response = await httpRequest(`${httpAddress(config, path)}${path}`, {
-        ...login,
+        ...credentials,
         signal,
       });
       if (!response.ok) throw new Error(`${response.status}: ${await response.text()}`);
@@ -53,21 +53,22 @@ function httpPart(
   };
 }
 
-/** Where the node serves a path, as its configuration says. */
+/** Returns the base URL at which the node serves a path, according to its configuration. */
 function httpAddress(config: BrokerConfig, path: string): string {
-  const own = path === "/metrics" ? "takhin.metrics.address" : "takhin.health.address";
-  const address = config.text(own) || config.text("takhin.http.address") || "127.0.0.1:8080";
+  const dedicatedKey = path === "/metrics" ? "takhin.metrics.address" : "takhin.health.address";
+  const address = config.text(dedicatedKey) || config.text("takhin.http.address") ||
+    "127.0.0.1:8080";
   return httpUrl(address).replace(/\/\/(?:0\.0\.0\.0|\[::\])(?=:)/, "//127.0.0.1");
 }
 
-/** The first listener as a client on this machine reaches it. */
-function ownListener(config: BrokerConfig): string {
+/** Returns the address at which a local client reaches the first listener. */
+function localListener(config: BrokerConfig): string {
   const [first] = config.list("listeners");
   const address = first.slice(first.indexOf("://") + 3);
   return address.replace(/^(?:0\.0\.0\.0|\[::\])?(?=:)/, "127.0.0.1");
 }
 
-/** Opens a new file that only its owner may read, and writes what is given compressed. */
+/** Creates a gzip file that only its owner can read. */
 function compressedFile(path: string) {
   const file = Deno.openSync(path, { write: true, createNew: true, mode: 0o600 });
   const { readable, writable } = new CompressionStream("gzip");
@@ -88,27 +89,31 @@ function defaultPath(): string {
 
 export const debugBundle: Command = {
   name: "debug bundle",
-  summary: "Gathers what helps to find out what is wrong with a node, in one file.",
+  summary: "Collect a node's diagnostics into an archive",
   usage: "debug bundle [--to FILE.tar.gz] [--since 24h] [--anonymize] [--config FILE]",
   options: {
-    to: { value: "FILE", summary: "The archive to write (takhin-debug-TIME.tar.gz)." },
-    since: { value: "DURATION", summary: "How far back log lines go: 90m, 24h, 7d (24h)." },
-    interval: { value: "SECONDS", summary: "Time between two looks at the metrics (5)." },
-    anonymize: { summary: "Replaces names of topics, groups, clients and hosts by numbers." },
+    to: { value: "FILE", summary: "Archive to write (default: takhin-debug-TIME.tar.gz)" },
+    since: {
+      value: "DURATION",
+      summary: "How much log to include, such as 90m or 7d (default: 24h)",
+    },
+    interval: { value: "SECONDS", summary: "Time between the two metrics samples (default: 5)" },
+    anonymize: { summary: "Replace topic, group, client and host names with numbers" },
     ...CONFIG_OPTIONS,
     ...CONNECT_OPTIONS,
     ...HTTP_LOGIN_OPTIONS,
   },
-  notes: "Run it beside the node, with the node's configuration; the node need not answer.\n" +
-    "There are no records in it, no passwords, and no environment variables.",
+  notes:
+    "Run this on the node's machine with the node's configuration. It also works if the node " +
+    "is down.\nThe archive contains no records, passwords or environment variables.",
   async run(args) {
     const sinceMs = Date.now() - duration(args.text("since") ?? "24h");
     const intervalMs = (args.integer("interval", 0) ?? INTERVAL_S) * 1000;
     const given = givenConfig(args);
     const config = new BrokerConfig(new Map(Object.entries(valuesOf(given))));
     const path = args.text("to") ?? defaultPath();
-    if (systemFiles.exists(path)) throw new ArgumentError(`--to: ${path} is there already`);
-    const login = httpLogin(args);
+    if (systemFiles.exists(path)) throw new ArgumentError(`--to: ${path} already exists`);
+    const credentials = httpLogin(args);
     const isAnonymous = args.has("anonymize");
     const anonymizer = new Anonymizer();
     anonymizer.learn("host", [Deno.hostname()]);
@@ -119,26 +124,27 @@ export const debugBundle: Command = {
       return anonymizer.text(text);
     }, Date.now);
     await withCluster(args, async (cluster) => {
-      // Twice, so that there are rates.
-      await bundle.add(httpPart(config, "metrics-1.txt", "/metrics", login));
+      // Metrics are sampled twice so that rates can be computed.
+      await bundle.add(httpPart(config, "metrics-1.txt", "/metrics", credentials));
       const later = new Promise<void>((resolve) => setTimeout(resolve, intervalMs));
-      // Those come first that name the most: the others may have names in the midst of sentences.
+      // Structured parts come first, so that the anonymizer learns names before they appear in free
+      // text.
       const parts = [
         ...kafkaParts(cluster),
         ...folderParts(systemFiles, config, sinceMs),
-        httpPart(config, "health.json", "/health", login),
+        httpPart(config, "health.json", "/health", credentials),
         ...machineParts(given),
-        httpPart(config, "metrics-2.txt", "/metrics", login, later),
+        httpPart(config, "metrics-2.txt", "/metrics", credentials, later),
       ];
       for (const part of parts) await bundle.add(part);
-    }, ownListener(config));
+    }, localListener(config));
     const made = new Date().toISOString();
     await bundle.end({ made, takhin: VERSION, anonymized: isAnonymous });
     await target.close();
     for (const { name, incomplete } of bundle.reports) {
       if (incomplete !== null) complain(`${name} is incomplete: ${incomplete}`);
     }
-    printLine(`${path} has ${counted(bundle.reports.length, "part")}.`);
+    printLine(`Wrote ${path} (${counted(bundle.reports.length, "part")}).`);
     return ExitCode.OK;
   },
 };

@@ -7,7 +7,7 @@ import { run } from "../testing/run.ts";
 
 const BUNDLE_BYTES_MAX = 64 * 1024 * 1024;
 
-/** The files of an archive as they stand there. */
+/** Extracts the files of an archive by name. */
 async function unpack(path: string): Promise<Map<string, string>> {
   const bytes = gunzip(await Deno.readFile(path), BUNDLE_BYTES_MAX);
   const text = (from: number, length: number) =>
@@ -26,11 +26,11 @@ async function observedNode() {
     "takhin.http.address": "127.0.0.1:0",
     "initial.users": "bob:hidden-password",
   });
-  const folder = await Deno.makeTempDir({ prefix: "takhin_" });
+  const directory = await Deno.makeTempDir({ prefix: "takhin_" });
   const client = await node.connect("billing-app");
   await createTopic(client, "orders", { configs: { "retention.ms": "-1" } });
   await produceBatch(client, "orders", batchOf(["hidden record"]));
-  const log = `${folder}/takhin.log`;
+  const log = `${directory}/takhin.log`;
   const line = {
     time: new Date().toISOString(),
     message: "orders-0 is here",
@@ -44,7 +44,7 @@ async function observedNode() {
     "takhin.log.file": log,
     "initial.users": "bob:hidden-password",
   };
-  const to = `${folder}/bundle.tar.gz`;
+  const to = `${directory}/bundle.tar.gz`;
   const bundle = (...args: string[]) => {
     const configs = Object.entries(settings).flatMap((
       [key, value],
@@ -58,14 +58,14 @@ async function observedNode() {
     bundle,
     async [Symbol.asyncDispose]() {
       await node[Symbol.asyncDispose]();
-      await Deno.remove(folder, { recursive: true });
+      await Deno.remove(directory, { recursive: true });
     },
   };
 }
 
-Deno.test("debug bundle: has what the node, the cluster and the folders tell, and no secrets", async () => {
-  await using made = await observedNode();
-  const { client, node, to, bundle } = made;
+Deno.test("debug bundle: contains node, cluster and log directory diagnostics, but no secrets", async () => {
+  await using fixture = await observedNode();
+  const { client, node, to, bundle } = fixture;
   await client.request(IncrementalAlterConfigs, 1, {
     resources: [{
       resourceType: 4,
@@ -75,10 +75,10 @@ Deno.test("debug bundle: has what the node, the cluster and the folders tell, an
   });
   const { code, out, err } = await bundle();
   assertEquals([code, err], [0, ""]);
-  assertMatch(out, /bundle.tar.gz has \d+ parts/);
+  assertMatch(out, /bundle.tar.gz \(\d+ parts\)/);
   assertEquals((await Deno.stat(to)).mode! & 0o777, 0o600);
   const files = await unpack(to);
-  const has = (name: string, what: RegExp) => assertMatch(files.get(name) ?? "", what);
+  const has = (name: string, pattern: RegExp) => assertMatch(files.get(name) ?? "", pattern);
   has("health.json", /"state": "running"/);
   has("metrics-1.txt", /kafka_log_log_size\{topic="orders"/);
   has("metrics-2.txt", /takhin_build_info/);
@@ -91,19 +91,19 @@ Deno.test("debug bundle: has what the node, the cluster and the folders tell, an
   has("metadata_log.jsonl", /"name":"some.plugin.key","value":"\(hidden\)"/);
   has("config.jsonl", /"name":"initial.users","value":"\(hidden\)"/);
   has("log.txt", /orders-0 is here/);
-  assert(!files.get("log.txt")!.includes("2001"), "it is older than was asked for");
+  assert(!files.get("log.txt")!.includes("2001"), "lines older than --since must be omitted");
   const { parts } = JSON.parse(files.get("manifest.json")!);
   assertEquals(parts.filter(({ incomplete }: { incomplete: unknown }) => incomplete !== null), []);
   const all = [...files.values()].join("\n");
   assertEquals(/hidden[- ](password|record|by-plugin)/.exec(all), null);
-  assert(!all.includes("ScramCredential"), "not even who has one");
+  assert(!all.includes("ScramCredential"), "SCRAM user names must be omitted too");
   assert(node.broker.httpUrl !== null);
 });
 
-Deno.test("debug bundle: without names, and still of one piece", async () => {
-  await using made = await observedNode();
-  assertEquals((await made.bundle("--anonymize")).code, 0);
-  const files = await unpack(made.to);
+Deno.test("debug bundle: --anonymize replaces names consistently across files", async () => {
+  await using fixture = await observedNode();
+  assertEquals((await fixture.bundle("--anonymize")).code, 0);
+  const files = await unpack(fixture.to);
   const all = [...files.values()].join("\n");
   assertEquals(/orders|billing/.exec(all), null);
   const [, topic] = /"topic":"(topic-\d+)"/.exec(files.get("kafka/topics.jsonl")!)!;
@@ -111,13 +111,13 @@ Deno.test("debug bundle: without names, and still of one piece", async () => {
   assert(files.get("log.txt")!.includes(`"${topic}-0 is here"`));
 });
 
-Deno.test("debug bundle: beside a node that does not answer, with what is on its disk", async () => {
-  await using made = await observedNode();
-  made.node.broker.abandon();
-  const { code, err } = await made.bundle();
+Deno.test("debug bundle: collects the on-disk state if the node is down", async () => {
+  await using fixture = await observedNode();
+  fixture.node.broker.abandon();
+  const { code, err } = await fixture.bundle();
   assertEquals(code, 0);
   assertMatch(err, /health.json is incomplete: /);
-  const files = await unpack(made.to);
+  const files = await unpack(fixture.to);
   assertMatch(files.get("metadata_log.jsonl")!, /"name":"orders"/);
   assertMatch(files.get("manifest.json")!, /"name": "kafka\/topics.jsonl",\s+"bytes": 0/);
 });

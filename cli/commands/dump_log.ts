@@ -1,6 +1,7 @@
 /**
- * `dump-log`: shows and checks the files of a log, the metadata log included. The lines of batches,
- * index entries and producers have the form of Kafka's DumpLogSegments, so that scripts read both.
+ * `dump-log`: prints and verifies log files, including the metadata log. Batches, index entries and
+ * producers are printed in the format of Kafka's DumpLogSegments, so existing scripts can parse
+ * them.
  */
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
@@ -32,7 +33,7 @@ import { type Command, ExitCode } from "../command.ts";
 import { BufferedOutput, complain } from "../format/output.ts";
 import { displayText } from "../format/record_text.ts";
 
-/** A file that is read piece by piece. */
+/** Opens a segment for reading in chunks. */
 function openBatches(path: string): BatchBytes & { close(): void } {
   const file = systemFiles.openRead(path);
   return {
@@ -42,7 +43,7 @@ function openBatches(path: string): BatchBytes & { close(): void } {
   };
 }
 
-/** What is read, by the end of its name. */
+/** The supported file extensions. */
 const SUFFIXES = [".log", ".index", ".timeindex", ".snapshot", ".checkpoint"] as const;
 
 type Suffix = (typeof SUFFIXES)[number];
@@ -61,7 +62,7 @@ class Dump {
     private readonly cipher: BatchCipher,
   ) {}
 
-  /** Shows one file. Returns how many problems it has. */
+  /** Dumps one file and returns the number of problems found. */
   file(path: string, suffix: Suffix): number {
     this.problems = 0;
     this.line(`Dumping ${path}`);
@@ -77,10 +78,10 @@ class Dump {
     if (!this.quiet) this.output.writeText(`${text}\n`);
   }
 
-  private problem(path: string, what: string): void {
+  private problem(path: string, message: string): void {
     this.problems++;
     this.output.flush();
-    complain(`${path}: ${what}`);
+    complain(`${path}: ${message}`);
   }
 
   private batches(path: string): void {
@@ -91,7 +92,7 @@ class Dump {
       for (const { batch, position } of scanBatches(file, 0)) {
         this.line(batchLine(batch, position));
         if (!batch.isValid) {
-          this.problem(path, `the batch at byte ${position} has a wrong checksum`);
+          this.problem(path, `the batch at byte ${position} has an invalid checksum`);
         } else if (batch.baseOffset < nextOffset) {
           const found = `${batch.baseOffset} follows ${nextOffset - 1}`;
           this.problem(path, `the batch at byte ${position}: offset ${found}`);
@@ -106,7 +107,7 @@ class Dump {
       file.close();
     }
     if (end < file.size) {
-      this.problem(path, `${file.size - end} bytes at the end are no whole batch`);
+      this.problem(path, `found ${file.size - end} invalid bytes at the end of the file`);
     }
   }
 
@@ -118,28 +119,31 @@ class Dump {
       }
     } catch (error) {
       if (error instanceof MissingKeyError) {
-        if (this.withRecords) this.line("| encrypted: --keys names the file with the key");
+        if (this.withRecords) this.line("| encrypted: use --keys to decrypt the records");
         return;
       }
-      const why = error instanceof Error ? error.message : String(error);
-      this.problem(path, `the records of the batch at byte ${position}: ${why}`);
+      const reason = error instanceof Error ? error.message : String(error);
+      this.problem(path, `invalid records in the batch at byte ${position}: ${reason}`);
     }
   }
 
   /**
-   * An index file's entries, and the log that it belongs to; null where there is none. Kafka sets
-   * space aside at the end of an index that is written to: entries of zeros there are none.
+   * Returns an index's entry positions and the path of its segment, or null if the segment is
+   * missing. Ignores trailing zero entries, because Kafka preallocates the active index.
    */
   private openIndex(path: string, entryBytes: number) {
     const base = baseOffsetOf(path);
     const logPath = path.replace(/\.[a-z]+$/, ".log");
     if (!systemFiles.exists(logPath)) {
-      this.problem(path, `its log, ${logPath}, is not there`);
+      this.problem(path, `its segment ${logPath} does not exist`);
       return null;
     }
     const view = viewOf(path);
     if (view.byteLength % entryBytes !== 0) {
-      this.problem(path, `${view.byteLength} bytes are no whole entries`);
+      this.problem(
+        path,
+        `the size of ${view.byteLength} bytes is not a multiple of the entry size`,
+      );
     }
     let count = Math.floor(view.byteLength / entryBytes);
     while (count > 0 && isZero(view, (count - 1) * entryBytes, entryBytes)) count--;
@@ -160,14 +164,17 @@ class Dump {
         this.line(`offset: ${offset} position: ${position}`);
         const found = batchAt(log, position);
         if (found?.lastOffset === offset) continue;
-        this.problem(path, `offset ${offset} points to byte ${position}, where none ends with it`);
+        this.problem(
+          path,
+          `offset ${offset} points to byte ${position}, but no batch there ends with that offset`,
+        );
       }
     } finally {
       log.close();
     }
   }
 
-  /** Entries ascend, and each is the largest time up to the batch that it names. */
+  /** Timestamps must ascend, and each must be the maximum up to the entry's batch. */
   private timeIndex(path: string): void {
     const index = this.openIndex(path, TIME_ENTRY_BYTES);
     if (index === null) return;
@@ -209,7 +216,7 @@ function batchLine(batch: BatchView, position: number): string {
     `isvalid: ${batch.isValid}${encryption(batch)}`;
 }
 
-/** Nothing for batches as Kafka has them. */
+/** Returns an empty string for unencrypted batches, so that the line matches Kafka's. */
 function encryption(batch: BatchView): string {
   if (!batch.isValid || !hasSealedRecords(batch)) return "";
   return ` encryptedWith: ${keyIdOf(batch)}`;
@@ -260,7 +267,7 @@ function recordLine(record: Record, batch: BatchView, isMetadata: boolean): stri
 
 function baseOffsetOf(path: string): number {
   const digits = /(\d{20})\.[a-z]+$/.exec(path);
-  if (digits === null) throw new ArgumentError(`${path}: its name is not a base offset`);
+  if (digits === null) throw new ArgumentError(`${path}: the file name is not a base offset`);
   return Number(digits[1]);
 }
 
@@ -280,7 +287,7 @@ function batchAt(log: BatchBytes, position: number): { lastOffset: number } | nu
   return null;
 }
 
-/** For each batch's last offset, the largest timestamp up to there where that batch set it. */
+/** Maps the last offset of each batch that raises the maximum timestamp to that timestamp. */
 function largestTimes(path: string): Map<number, number> {
   const times = new Map<number, number>();
   const log = openBatches(path);
@@ -297,45 +304,48 @@ function largestTimes(path: string): Map<number, number> {
   return times;
 }
 
-/** Reads the keys of encrypted topics. Throws `ArgumentError`. */
+/** Loads the keys of encrypted topics. Throws `ArgumentError`. */
 function cipherWith(path: string | undefined): BatchCipher {
   if (path === undefined) return KEYLESS;
   try {
     const text = new TextDecoder().decode(systemFiles.readFile(path));
     return new BatchCipher(systemRandom).use(parseEncryptionKeys(text.split("\n")));
   } catch (error) {
-    throw new ArgumentError(`the keys in ${path} cannot be used: ${(error as Error).message}`);
+    throw new ArgumentError(`failed to load the keys in ${path}: ${(error as Error).message}`);
   }
 }
 
 export const dumpLog: Command = {
   name: "dump-log",
-  summary: "Shows and checks log, index and snapshot files.",
+  summary: "Print and verify log segment, index and snapshot files",
   usage: "dump-log FILE... [--records] [--check] [--keys FILE]",
   options: {
-    records: { letter: "r", summary: "Shows each record as well." },
-    check: { summary: "Shows nothing but what is wrong." },
+    records: { letter: "r", summary: "Also print each record" },
+    check: { summary: "Verify the files and print only problems" },
     keys: {
       value: "FILE",
-      summary: "The keys of topics that are encrypted (takhin.encryption.keys.file).",
+      summary: "Key file for encrypted topics (see takhin.encryption.keys.file)",
     },
   },
   run(args: Arguments) {
     const paths = args.positional;
-    if (paths.length === 0) throw new ArgumentError("the file is missing");
+    if (paths.length === 0) throw new ArgumentError("missing argument: file");
     for (const path of paths) {
       if (!systemFiles.exists(path)) throw new ArgumentError(`${path} does not exist`);
     }
     if (!paths.some(suffixOf)) {
-      throw new ArgumentError(`${paths[0]} is none of ${SUFFIXES.join(", ")}`);
+      throw new ArgumentError(
+        `${paths[0]} has an unsupported extension; expected one of ${SUFFIXES.join(", ")}`,
+      );
     }
     const dump = new Dump(args.has("records"), args.has("check"), cipherWith(args.text("keys")));
     let problems = 0;
     for (const path of paths) {
       const suffix = suffixOf(path);
-      // A partition's folder is given as a whole, and has files of other kinds, too.
-      if (suffix === undefined) complain(`${path} is ignored: none of ${SUFFIXES.join(", ")}`);
-      else problems += dump.file(path, suffix);
+      // A glob over a partition directory also matches other files.
+      if (suffix === undefined) {
+        complain(`${path} is ignored: its extension is not one of ${SUFFIXES.join(", ")}`);
+      } else problems += dump.file(path, suffix);
     }
     if (problems === 0) return ExitCode.OK;
     complain(`${problems} problems found.`);

@@ -11,14 +11,14 @@ const BASE = "00000000000000000000";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-/** A folder of files that goes with the test. */
-class Folder implements AsyncDisposable {
+/** A temporary directory with the given files. */
+class TestDirectory implements AsyncDisposable {
   private constructor(readonly path: string) {}
 
   static async with(files: Iterable<readonly [name: string, content: Uint8Array]>) {
-    const folder = new Folder(await Deno.makeTempDir({ prefix: "takhin_" }));
-    for (const [name, content] of files) await folder.write(name, content);
-    return folder;
+    const directory = new TestDirectory(await Deno.makeTempDir({ prefix: "takhin_" }));
+    for (const [name, content] of files) await directory.write(name, content);
+    return directory;
   }
 
   file(name: string): string {
@@ -35,7 +35,7 @@ class Folder implements AsyncDisposable {
   }
 }
 
-/** Batches of one record each, with offsets and times that follow each other, as a log. */
+/** Builds a segment of single-record batches with consecutive offsets and timestamps. */
 function log(count: number, offset = 0): Uint8Array<ArrayBuffer> {
   return concat(
     ...Array.from(
@@ -55,7 +55,7 @@ function concat(...parts: Uint8Array[]): Uint8Array<ArrayBuffer> {
   return new Uint8Array(parts.flatMap((part) => [...part]));
 }
 
-/** An offset index: relative offsets and positions. */
+/** Builds an offset index from relative offsets and positions. */
 function offsetIndex(...entries: [offset: number, position: number][]): Uint8Array {
   return new Uint8Array(Int32Array.from(entries.flat(), bigEndian).buffer);
 }
@@ -66,7 +66,7 @@ function bigEndian(value: number): number {
   return view.getInt32(0, true);
 }
 
-/** A time index: times and relative offsets. */
+/** Builds a time index from timestamps and relative offsets. */
 function timeIndex(...entries: [timestamp: number, offset: number][]): Uint8Array {
   const view = new DataView(new ArrayBuffer(entries.length * 12));
   entries.forEach(([timestamp, offset], i) => {
@@ -78,62 +78,62 @@ function timeIndex(...entries: [timestamp: number, offset: number][]): Uint8Arra
 
 const BATCH_BYTES = log(1).length;
 
-/** Dumps a log that was damaged. Returns the complaints, the folder's path cut off. */
-async function complaints(name: string, content: Uint8Array, beside: Uint8Array | null = null) {
+/** Runs `dump-log --check` on a file and returns the reported problems without the path prefix. */
+async function problemsIn(name: string, content: Uint8Array, segment: Uint8Array | null = null) {
   const files: [string, Uint8Array][] = [[name, content]];
-  if (beside !== null) files.push([`${BASE}.log`, beside]);
-  await using folder = await Folder.with(files);
-  const { code, out, err } = await run("dump-log", folder.file(name), "--check");
-  assertEquals(out, "", "--check shows nothing but what is wrong");
-  const told = lines(err).map((line) => line.replaceAll(`${folder.path}/${name}: `, ""));
-  const summary = told.pop();
+  if (segment !== null) files.push([`${BASE}.log`, segment]);
+  await using directory = await TestDirectory.with(files);
+  const { code, out, err } = await run("dump-log", directory.file(name), "--check");
+  assertEquals(out, "", "--check must print only problems");
+  const reported = lines(err).map((line) => line.replaceAll(`${directory.path}/${name}: `, ""));
+  const summary = reported.pop();
   if (summary === undefined) assertEquals(code, 0);
-  else assertEquals([code, summary], [1, `${told.length} problems found.`]);
-  return told;
+  else assertEquals([code, summary], [1, `${reported.length} problems found.`]);
+  return reported;
 }
 
-Deno.test("dump-log: there is nothing wrong with the files of a Kafka node", async () => {
+Deno.test("dump-log: finds no problems in files written by Kafka", async () => {
   const archive = await readTestArchive("kafka_4_3_1/logs.tar.gz");
   const known = [...archive].filter(([name]) =>
     /\.(log|index|timeindex|snapshot|checkpoint)$/.test(name)
   );
   assert(known.length > 50);
-  await using folder = await Folder.with(known);
-  const paths = known.map(([name]) => folder.file(name));
+  await using directory = await TestDirectory.with(known);
+  const paths = known.map(([name]) => directory.file(name));
   assertEquals(await run("dump-log", "--check", ...paths), { code: 0, out: "", err: "" });
 });
 
-Deno.test("dump-log: there is nothing wrong with the files of a node of ours", async () => {
+Deno.test("dump-log: finds no problems in files written by Takhin", async () => {
   await using node = await TestBroker.start();
   await node.broker.close();
-  const folder = `${node.folder}/__cluster_metadata-0`;
-  const paths = [...Deno.readDirSync(folder)].map(({ name }) => `${folder}/${name}`)
+  const directory = `${node.folder}/__cluster_metadata-0`;
+  const paths = [...Deno.readDirSync(directory)].map(({ name }) => `${directory}/${name}`)
     .filter((path) => /\.(log|index|timeindex|snapshot|checkpoint)$/.test(path));
   paths.push(`${node.folder}/bootstrap.checkpoint`);
   assertEquals(await run("dump-log", "--check", ...paths), { code: 0, out: "", err: "" });
 });
 
-Deno.test("dump-log: records that are encrypted are shown to who has the key", async () => {
+Deno.test("dump-log: prints encrypted records only with --keys", async () => {
   const { bytes: sealed } = TEST_CIPHER.seal(new BatchView(log(1)));
   const key = new Uint8Array(32).fill(1).toBase64();
-  await using folder = await Folder.with([
+  await using directory = await TestDirectory.with([
     [`${BASE}.log`, sealed.slice()],
     ["keys", bytes(`a=${key}`)],
     ["other", bytes("a=b")],
   ]);
-  const dump = (...args: string[]) => run("dump-log", folder.file(`${BASE}.log`), ...args);
+  const dump = (...args: string[]) => run("dump-log", directory.file(`${BASE}.log`), ...args);
   const closed = await dump("--records");
   const [, header, record] = lines(closed.out);
   assert(header.endsWith("isvalid: true encryptedWith: a"), header);
-  assertEquals([closed.code, record], [0, "| encrypted: --keys names the file with the key"]);
-  const opened = await dump("--records", "--keys", folder.file("keys"));
+  assertEquals([closed.code, record], [0, "| encrypted: use --keys to decrypt the records"]);
+  const opened = await dump("--records", "--keys", directory.file("keys"));
   assertMatch(lines(opened.out)[2], /^\| offset: 0 timestamp: \d+ headers: \[\] key: /);
-  const { code, err } = await dump("--keys", folder.file("other"));
+  const { code, err } = await dump("--keys", directory.file("other"));
   assertEquals(code, 2);
   assertMatch(err, /entry 1 \(a\) is not a key/);
 });
 
-Deno.test("dump-log: batches are shown as Kafka's DumpLogSegments shows them", async () => {
+Deno.test("dump-log: prints batches in the format of Kafka's DumpLogSegments", async () => {
   const batch = buildBatch([{ timestamp: TIME_MS }, { timestamp: TIME_MS + 5 }], {
     baseOffset: 7,
     leaderEpoch: 3,
@@ -142,11 +142,11 @@ Deno.test("dump-log: batches are shown as Kafka's DumpLogSegments shows them", a
     baseSequence: 10,
     transactional: true,
   });
-  await using folder = await Folder.with([[`${BASE}.log`, concat(log(1), batch)]]);
-  const { code, out } = await run("dump-log", folder.file(`${BASE}.log`));
+  await using directory = await TestDirectory.with([[`${BASE}.log`, concat(log(1), batch)]]);
+  const { code, out } = await run("dump-log", directory.file(`${BASE}.log`));
   assertEquals(code, 0);
   const [head, , second] = lines(out);
-  assertEquals(head, `Dumping ${folder.file(`${BASE}.log`)}`);
+  assertEquals(head, `Dumping ${directory.file(`${BASE}.log`)}`);
   assertEquals(
     second,
     "baseOffset: 7 lastOffset: 8 count: 2 baseSequence: 10 lastSequence: 11 producerId: 4000 " +
@@ -157,13 +157,13 @@ Deno.test("dump-log: batches are shown as Kafka's DumpLogSegments shows them", a
   );
 });
 
-Deno.test("dump-log --records: keys, values and headers as text, other bytes as base64", async () => {
+Deno.test("dump-log --records: prints keys, values and headers as text, or as base64 if binary", async () => {
   const batch = buildBatch([
     { timestamp: TIME_MS, key: bytes("k"), value: bytes("v"), headers: [[bytes("h"), null]] },
     { timestamp: TIME_MS, key: null, value: Uint8Array.of(0xff) },
   ]);
-  await using folder = await Folder.with([[`${BASE}.log`, batch]]);
-  const { out } = await run("dump-log", "--records", folder.file(`${BASE}.log`));
+  await using directory = await TestDirectory.with([[`${BASE}.log`, batch]]);
+  const { out } = await run("dump-log", "--records", directory.file(`${BASE}.log`));
   assertEquals(lines(out).slice(2), [
     `| offset: 0 timestamp: ${TIME_MS} headers: [h: null] key: k value: v`,
     `| offset: 1 timestamp: ${TIME_MS} headers: [] key: null value: [base64 /w==]`,
@@ -172,11 +172,13 @@ Deno.test("dump-log --records: keys, values and headers as text, other bytes as 
 
 const withoutStart = (line: string) => line.replace(/^\| offset: \d+ timestamp: \d+ /, "");
 
-Deno.test("dump-log --records: markers of transactions and metadata records by their names", async () => {
+Deno.test("dump-log --records: prints the types of transaction markers and metadata records", async () => {
   const archive = await readTestArchive("kafka_4_3_1/logs.tar.gz");
-  await using folder = await Folder.with(archive);
+  await using directory = await TestDirectory.with(archive);
   const shown = async (name: string) =>
-    lines((await run("dump-log", "-r", folder.file(name))).out).filter((line) => line[0] === "|");
+    lines((await run("dump-log", "-r", directory.file(name))).out).filter((line) =>
+      line[0] === "|"
+    );
   const markers = (await shown("kafka/txn-0/00000000000000000076.log"))
     .filter((line) => line.includes("control"));
   assert(markers.some((line) => line.endsWith("control: COMMIT")));
@@ -198,92 +200,94 @@ Deno.test("dump-log --records: markers of transactions and metadata records by t
   );
 });
 
-Deno.test("dump-log: several files are shown one after the other", async () => {
-  await using folder = await Folder.with([["a-0/x.log", log(1)], ["b-0/x.log", log(2)]]);
-  const { out } = await run("dump-log", folder.file("a-0/x.log"), folder.file("b-0/x.log"));
+Deno.test("dump-log: prints multiple files in order", async () => {
+  await using directory = await TestDirectory.with([["a-0/x.log", log(1)], ["b-0/x.log", log(2)]]);
+  const { out } = await run("dump-log", directory.file("a-0/x.log"), directory.file("b-0/x.log"));
   const heads = lines(out).filter((line) => line.startsWith("Dumping "));
   assertEquals(heads.map((line) => line.slice(-9)), ["a-0/x.log", "b-0/x.log"]);
   assertEquals(lines(out).length, 5);
 });
 
-Deno.test("dump-log: damage is told with its place, and is exit code 1", async () => {
+Deno.test("dump-log: reports corruption with its position and exits with 1", async () => {
   const flipped = log(3);
   flipped[2 * BATCH_BYTES - 1] ^= 1;
-  assertEquals(await complaints("x.log", flipped), [
-    `the batch at byte ${BATCH_BYTES} has a wrong checksum`,
+  assertEquals(await problemsIn("x.log", flipped), [
+    `the batch at byte ${BATCH_BYTES} has an invalid checksum`,
   ]);
-  const cut = log(3).subarray(0, 3 * BATCH_BYTES - 5);
-  assertEquals(await complaints("x.log", cut), [
-    `${BATCH_BYTES - 5} bytes at the end are no whole batch`,
+  const truncated = log(3).subarray(0, 3 * BATCH_BYTES - 5);
+  assertEquals(await problemsIn("x.log", truncated), [
+    `found ${BATCH_BYTES - 5} invalid bytes at the end of the file`,
   ]);
   const backwards = concat(log(2, 10), log(1, 5));
-  assertEquals(await complaints("x.log", backwards), [
+  assertEquals(await problemsIn("x.log", backwards), [
     `the batch at byte ${2 * BATCH_BYTES}: offset 5 follows 11`,
   ]);
-  const nonsense = concat(log(1), new Uint8Array(100));
-  const [size, rest] = await complaints("x.log", nonsense);
+  const garbage = concat(log(1), new Uint8Array(100));
+  const [size, rest] = await problemsIn("x.log", garbage);
   assert(size.startsWith(`after byte ${BATCH_BYTES}: `), size);
-  assertEquals(rest, "100 bytes at the end are no whole batch");
-  assertEquals(await complaints("x.log", log(3)), []);
-  assertEquals(await complaints("x.log", new Uint8Array(0)), []);
+  assertEquals(rest, "found 100 invalid bytes at the end of the file");
+  assertEquals(await problemsIn("x.log", log(3)), []);
+  assertEquals(await problemsIn("x.log", new Uint8Array(0)), []);
 });
 
-Deno.test("dump-log: records that do not fit their batch are told, whatever the checksum says", async () => {
+Deno.test("dump-log: reports a record count mismatch even if the checksum is valid", async () => {
   const batch = new BatchView(log(1));
   batch.view.setInt32(57, 2);
   batch.updateCrc();
-  const [told, ...others] = await complaints("x.log", batch.bytes);
-  assert(told.startsWith("the records of the batch at byte 0: "), told);
+  const [reported, ...others] = await problemsIn("x.log", batch.bytes);
+  assert(reported.startsWith("invalid records in the batch at byte 0: "), reported);
   assertEquals(others, []);
 });
 
-Deno.test("dump-log: entries of an offset index point to the batches that end with them", async () => {
+Deno.test("dump-log: an offset index entry must point to the batch that ends with its offset", async () => {
   const content = log(4);
   const good = offsetIndex([1, BATCH_BYTES], [3, 3 * BATCH_BYTES]);
   const name = `${BASE}.index`;
-  assertEquals(await complaints(name, good, content), []);
-  assertEquals(await complaints(name, new Uint8Array(0), content), []);
-  const wrong = offsetIndex([1, BATCH_BYTES], [2, 3 * BATCH_BYTES], [9, 10_000]);
-  assertEquals(await complaints(name, wrong, content), [
-    `offset 2 points to byte ${3 * BATCH_BYTES}, where none ends with it`,
-    "offset 9 points to byte 10000, where none ends with it",
+  assertEquals(await problemsIn(name, good, content), []);
+  assertEquals(await problemsIn(name, new Uint8Array(0), content), []);
+  const invalid = offsetIndex([1, BATCH_BYTES], [2, 3 * BATCH_BYTES], [9, 10_000]);
+  assertEquals(await problemsIn(name, invalid, content), [
+    `offset 2 points to byte ${3 * BATCH_BYTES}, but no batch there ends with that offset`,
+    "offset 9 points to byte 10000, but no batch there ends with that offset",
   ]);
   const odd = concat(good, new Uint8Array(3));
-  assertEquals(await complaints(name, odd, content), ["19 bytes are no whole entries"]);
+  assertEquals(await problemsIn(name, odd, content), [
+    "the size of 19 bytes is not a multiple of the entry size",
+  ]);
 });
 
-Deno.test("dump-log: what Kafka has set aside at an index's end is no entry", async () => {
+Deno.test("dump-log: ignores the preallocated space at the end of a Kafka index", async () => {
   const padding = new Uint8Array(240);
   const offsets = concat(offsetIndex([1, BATCH_BYTES]), padding);
-  assertEquals(await complaints(`${BASE}.index`, offsets, log(4)), []);
+  assertEquals(await problemsIn(`${BASE}.index`, offsets, log(4)), []);
   const times = concat(timeIndex([TIME_MS + 1, 1]), padding);
-  assertEquals(await complaints(`${BASE}.timeindex`, times, log(4)), []);
-  assertEquals(await complaints(`${BASE}.timeindex`, padding, log(4)), []);
-  assertEquals(await complaints(`${BASE}.index`, padding, log(4)), []);
+  assertEquals(await problemsIn(`${BASE}.timeindex`, times, log(4)), []);
+  assertEquals(await problemsIn(`${BASE}.timeindex`, padding, log(4)), []);
+  assertEquals(await problemsIn(`${BASE}.index`, padding, log(4)), []);
 });
 
-Deno.test("dump-log: entries of a time index ascend, each the largest time up to its batch", async () => {
+Deno.test("dump-log: time index entries must ascend and hold the maximum timestamp so far", async () => {
   const name = `${BASE}.timeindex`;
   const good = timeIndex([TIME_MS, 0], [TIME_MS + 2, 2]);
-  assertEquals(await complaints(name, good, log(4)), []);
-  const wrong = timeIndex([TIME_MS + 2, 2], [TIME_MS + 1, 1]);
-  assertEquals(await complaints(name, wrong, log(4)), [
+  assertEquals(await problemsIn(name, good, log(4)), []);
+  const invalid = timeIndex([TIME_MS + 2, 2], [TIME_MS + 1, 1]);
+  assertEquals(await problemsIn(name, invalid, log(4)), [
     `timestamp ${TIME_MS + 1} follows ${TIME_MS + 2}`,
   ]);
   const other = timeIndex([TIME_MS + 1, 2]);
-  assertEquals(await complaints(name, other, log(4)), [
+  assertEquals(await problemsIn(name, other, log(4)), [
     `timestamp ${TIME_MS + 1} is not the largest up to offset 2`,
   ]);
 });
 
-Deno.test("dump-log: indexes are relative to the offset in their name", async () => {
+Deno.test("dump-log: index offsets are relative to the base offset in the file name", async () => {
   const name = "00000000000000000100";
-  await using folder = await Folder.with([
+  await using directory = await TestDirectory.with([
     [`${name}.log`, log(2, 100)],
     [`${name}.index`, offsetIndex([1, BATCH_BYTES])],
     [`${name}.timeindex`, timeIndex([TIME_MS + 1, 1])],
   ]);
-  const paths = [`${name}.index`, `${name}.timeindex`].map((each) => folder.file(each));
+  const paths = [`${name}.index`, `${name}.timeindex`].map((each) => directory.file(each));
   const { code, out } = await run("dump-log", ...paths);
   assertEquals(code, 0);
   assertEquals(lines(out).filter((line) => !line.startsWith("Dumping")), [
@@ -292,12 +296,12 @@ Deno.test("dump-log: indexes are relative to the offset in their name", async ()
   ]);
 });
 
-Deno.test("dump-log: producers of a snapshot are shown; a damaged one is told", async () => {
+Deno.test("dump-log: prints the producers of a snapshot, and reports a corrupt snapshot", async () => {
   const archive = await readTestArchive("kafka_4_3_1/logs.tar.gz");
   const snapshot = archive.get("kafka/txn-0/00000000000000001540.snapshot")!;
   const name = "00000000000000001540.snapshot";
-  await using folder = await Folder.with([[name, snapshot]]);
-  const { code, out } = await run("dump-log", folder.file(name));
+  await using directory = await TestDirectory.with([[name, snapshot]]);
+  const { code, out } = await run("dump-log", directory.file(name));
   assertEquals(code, 0);
   assert(lines(out).length > 1);
   for (const line of lines(out).slice(1)) {
@@ -306,39 +310,39 @@ Deno.test("dump-log: producers of a snapshot are shown; a damaged one is told", 
       /^producerId: \d+ producerEpoch: \d+ coordinatorEpoch: \d+ currentTxnFirstOffset: OptionalLong(\.empty|\[\d+\]) lastTimestamp: \d+( firstSequence: \d+ lastSequence: \d+ lastOffset: \d+ offsetDelta: \d+ timestamp: \d+)?$/,
     );
   }
-  const damaged = snapshot.slice();
-  damaged[10] ^= 1;
-  assertEquals((await complaints(name, damaged)).length, 1);
+  const corrupt = snapshot.slice();
+  corrupt[10] ^= 1;
+  assertEquals((await problemsIn(name, corrupt)).length, 1);
 });
 
-Deno.test("dump-log: a partition's folder can be given as a whole; files of other kinds are ignored", async () => {
-  await using folder = await Folder.with([
+Deno.test("dump-log: ignores unsupported files of a partition directory", async () => {
+  await using directory = await TestDirectory.with([
     [`${BASE}.log`, log(2)],
     ["leader-epoch-checkpoint", bytes("0\n")],
     ["partition.metadata", bytes("version: 0\n")],
   ]);
   const paths = [`${BASE}.log`, "leader-epoch-checkpoint", "partition.metadata"]
-    .map((name) => folder.file(name));
+    .map((name) => directory.file(name));
   const { code, out, err } = await run("dump-log", ...paths);
   assertEquals([code, lines(out).length], [0, 3]);
   assertEquals(lines(err).map((line) => line.split(" is ignored")[0]), paths.slice(1));
 });
 
-Deno.test("dump-log: what cannot be checked at all is refused", async () => {
-  await using folder = await Folder.with([
+Deno.test("dump-log: rejects a file that it cannot verify", async () => {
+  await using directory = await TestDirectory.with([
     ["leader-epoch-checkpoint", bytes("0\n")],
     ["named.index", new Uint8Array(8)],
   ]);
   for (const name of ["leader-epoch-checkpoint", "named.index"]) {
-    const { code, out, err } = await run("dump-log", folder.file(name), "--check");
+    const { code, out, err } = await run("dump-log", directory.file(name), "--check");
     assertEquals([code, out, lines(err).length], [2, "", 1], err);
     assert(err.includes(name), err);
   }
 });
 
-Deno.test("dump-log: an index without its log is a problem", async () => {
-  await using folder = await Folder.with([[`${BASE}.index`, offsetIndex([0, 0])]]);
-  const { code, err } = await run("dump-log", folder.file(`${BASE}.index`), "--check");
+Deno.test("dump-log: reports an index whose segment is missing", async () => {
+  await using directory = await TestDirectory.with([[`${BASE}.index`, offsetIndex([0, 0])]]);
+  const { code, err } = await run("dump-log", directory.file(`${BASE}.index`), "--check");
   assertEquals(code, 1);
-  assert(err.includes(`${BASE}.log, is not there`), err);
+  assert(err.includes(`${BASE}.log does not exist`), err);
 });

@@ -12,32 +12,38 @@ const ENCODING_CHOICES: readonly Format[] = ["auto", ...ENCODINGS];
 
 export const exportCommand: Command = {
   name: "export",
-  summary: "Export a topic's records as JSON Lines or CSV.",
+  summary: "Export a topic's records as JSON Lines or CSV",
   usage: "export TOPIC [OPTION]...",
   options: {
     ...CONNECT_OPTIONS,
-    output: { value: "FILE", letter: "o", summary: "File to write (default: standard output)." },
+    output: { value: "FILE", letter: "o", summary: "File to write (default: standard output)" },
     format: {
       value: "FORMAT",
-      summary: "jsonl or csv (default: jsonl, or csv for FILE.csv).",
+      summary: "jsonl or csv (default: jsonl, or csv for FILE.csv)",
     },
-    bom: { summary: "Start with a byte-order mark, which Excel needs." },
+    bom: { summary: "Start with a byte-order mark, which Excel needs" },
     partition: {
       value: "N",
       letter: "p",
       repeated: true,
-      summary: "Partition to export (default: all).",
+      summary: "Partition to export (default: all)",
     },
-    from: { value: "TIME", summary: "Earliest timestamp: ISO 8601 or Unix milliseconds." },
-    to: { value: "TIME", summary: "Export only records before this timestamp." },
+    from: { value: "TIME", summary: "Earliest timestamp to export: ISO 8601 or Unix milliseconds" },
+    to: { value: "TIME", summary: "Export only records before this timestamp" },
     isolation: ISOLATION_OPTION,
-    "key-as": { value: "ENCODING", summary: "text, json, hex or base64 (default: auto)." },
-    "value-as": { value: "ENCODING", summary: "text, json, hex or base64 (default: auto)." },
+    "key-as": {
+      value: "ENCODING",
+      summary: "Key encoding: text, json, hex or base64 (default: auto)",
+    },
+    "value-as": {
+      value: "ENCODING",
+      summary: "Value encoding: text, json, hex or base64 (default: auto)",
+    },
   },
   notes:
     "FILE is created or replaced only if the export succeeds. `takhin import` reads both formats.",
   async run(args) {
-    const topic = onlyArgument(args, "the topic's name");
+    const topic = onlyArgument(args, "topic name");
     const file = args.text("output");
     const [from, to] = [timeOption(args, "from"), timeOption(args, "to")];
     if (from !== undefined && to !== undefined && from >= to) {

@@ -1,4 +1,4 @@
-/** `group list|describe|members|delete`; `group reset-offsets` has a file of its own. */
+/** `group list|describe|members|delete`. See `reset_offsets.ts` for `group reset-offsets`. */
 import {
   availableOffsets,
   coordinatorsUnavailableError,
@@ -38,12 +38,15 @@ import { printable } from "../../lib/text/printable.ts";
 import { complain, printLine } from "../format/output.ts";
 import { type Cell, table } from "../format/table.ts";
 
-/** The words given for an option, as Kafka spells them. Throws `ArgumentError` for unknown ones. */
-function wordsFrom(args: Arguments, option: string, known: readonly string[]): string[] {
+/**
+ * Parses an option's comma-separated values into Kafka's spelling. Throws `ArgumentError` for an
+ * unknown value.
+ */
+function choicesFrom(args: Arguments, option: string, known: readonly string[]): string[] {
   return args.texts(option).flatMap((text) => text.split(",")).map((text) => {
     const word = known.find((each) => each.toLowerCase() === text.trim().toLowerCase());
     if (word !== undefined) return word;
-    throw new ArgumentError(`--${option}: "${text}" is none of ${known.join(", ")}`);
+    throw new ArgumentError(`--${option}: "${text}" is not one of ${known.join(", ")}`);
   });
 }
 
@@ -74,25 +77,25 @@ async function warnOfFencedBrokers({ cluster }: MonitoredCluster): Promise<void>
 
 export const groupList: Command = {
   name: "group list",
-  summary: "Lists the groups of all coordinators.",
+  summary: "List consumer groups",
   usage: "group list [OPTION]...",
   options: {
     ...CONNECT_OPTIONS,
-    state: { value: "STATE,...", repeated: true, summary: "Only groups in one of these states." },
-    type: { value: "TYPE,...", repeated: true, summary: "Only groups of one of these types." },
+    state: { value: "STATE,...", repeated: true, summary: "List only groups in these states" },
+    type: { value: "TYPE,...", repeated: true, summary: "List only groups of these types" },
     json: JSON_OPTION,
   },
   notes: [
     `STATE: ${GROUP_STATES.slice(0, 4).join(", ")},`,
     `  ${GROUP_STATES.slice(4).join(", ")}.`,
-    `TYPE: ${GROUP_TYPES.join(", ")}. Upper and lower case are the same.`,
+    `TYPE: ${GROUP_TYPES.join(", ")}. States and types are case-insensitive.`,
     "If a coordinator is unavailable, its groups are missing and the exit code is 1.",
   ].join("\n"),
   run(args) {
     noArguments(args);
     const filter = {
-      states: wordsFrom(args, "state", GROUP_STATES),
-      types: wordsFrom(args, "type", GROUP_TYPES),
+      states: choicesFrom(args, "state", GROUP_STATES),
+      types: choicesFrom(args, "type", GROUP_TYPES),
     };
     return withMonitoredCluster(args, async (monitored) => {
       const { groups, unavailableCoordinators: missing, isVerified } = await listAvailableGroups(
@@ -122,7 +125,7 @@ export const groupList: Command = {
   },
 };
 
-/** How a group reads a partition: which member, up to where, and how much is left. */
+/** A group's assignment, committed offset and lag for one partition. */
 interface PartitionRow {
   readonly topic: string;
   readonly partition: number;
@@ -130,7 +133,7 @@ interface PartitionRow {
   readonly committedLeaderEpoch: number | null;
   readonly metadata: string | null;
   readonly logEndOffset: number | null;
-  /** The records in between; null if one of the two offsets is unknown. */
+  /** Log end offset minus committed offset, or null if either is unknown. */
   readonly lag: number | null;
   readonly memberId: string | null;
   readonly clientHost: string | null;
@@ -146,35 +149,37 @@ function describe(monitored: MonitoredCluster, groupId: string): Promise<GroupDe
   return readGroup(monitored, groupId, () => describeGroup(monitored.cluster, groupId));
 }
 
-/** Partitions that are assigned or have a committed offset, in order. */
+/** Returns a sorted row for each partition that is assigned or has a committed offset. */
 async function partitionRows(
   monitored: MonitoredCluster,
   { groupId, members }: GroupDescription,
 ): Promise<{ partitions: PartitionRow[]; unavailablePartitions: TopicPartitions[] }> {
   const committed = await committedOffsets(monitored.cluster, groupId);
-  const readers: { topic: string; partition: number; member: GroupMember | null }[] = [];
+  const entries: { topic: string; partition: number; member: GroupMember | null }[] = [];
   const assigned = new Set<string>();
   for (const member of members) {
     for (const [topic, partitions] of member.assignment ?? []) {
       for (const partition of partitions) {
-        readers.push({ topic, partition, member });
+        entries.push({ topic, partition, member });
         assigned.add(partitionName(topic, partition));
       }
     }
   }
   for (const [name, { topic, partition }] of committed) {
-    if (!assigned.has(name)) readers.push({ topic, partition, member: null });
+    if (!assigned.has(name)) entries.push({ topic, partition, member: null });
   }
   const ends = new Map<string, number>();
   const unavailablePartitions: TopicPartitions[] = [];
-  await Promise.all(Array.from(Map.groupBy(readers, ({ topic }) => topic), async ([topic, own]) => {
-    const indexes = own.map(({ partition }) => partition);
-    const { offsets, unavailable } = await availableOffsets(monitored, topic, indexes, LATEST);
-    for (const [partition, end] of offsets) ends.set(partitionName(topic, partition), end);
-    if (unavailable.length > 0) unavailablePartitions.push({ topic, partitions: unavailable });
-  }));
+  await Promise.all(
+    Array.from(Map.groupBy(entries, ({ topic }) => topic), async ([topic, topicEntries]) => {
+      const indexes = topicEntries.map(({ partition }) => partition);
+      const { offsets, unavailable } = await availableOffsets(monitored, topic, indexes, LATEST);
+      for (const [partition, end] of offsets) ends.set(partitionName(topic, partition), end);
+      if (unavailable.length > 0) unavailablePartitions.push({ topic, partitions: unavailable });
+    }),
+  );
   unavailablePartitions.sort((a, b) => a.topic < b.topic ? -1 : 1);
-  const partitions = readers
+  const partitions = entries
     .sort(comparePartitions)
     .map(({ topic, partition, member }) => {
       const name = partitionName(topic, partition);
@@ -196,7 +201,7 @@ async function partitionRows(
   return { partitions, unavailablePartitions };
 }
 
-/** A group in one line. */
+/** Formats a one-line summary of a group. */
 function headline({ coordinator: { id, host, port }, ...group }: GroupDescription): string {
   const { groupId, type, state, protocolType, assignor, groupEpoch, assignmentEpoch } = group;
   const parts = [
@@ -214,12 +219,12 @@ function headline({ coordinator: { id, host, port }, ...group }: GroupDescriptio
 
 export const groupDescribe: Command = {
   name: "group describe",
-  summary: "Shows a group's state, its committed offsets and how far behind they are.",
+  summary: "Show a group's state, committed offsets and lag",
   usage: "group describe GROUP [OPTION]...",
   options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
   notes: 'If a partition is unavailable, its end offset and lag are "-" and the exit code is 1.',
   run(args) {
-    const groupId = onlyArgument(args, "the group's name");
+    const groupId = onlyArgument(args, "group ID");
     return withMonitoredCluster(args, async (monitored) => {
       const description = await describe(monitored, groupId);
       const { partitions, unavailablePartitions } = await partitionRows(monitored, description);
@@ -227,9 +232,9 @@ export const groupDescribe: Command = {
         partitionsUnavailableError(topic, partitions)
       );
       if (args.has("json")) {
-        const { groupId: group, members, ...facts } = description;
+        const { groupId: group, members, ...fields } = description;
         const numbers = { members: members.length, partitions, unavailablePartitions };
-        printLine(JSON.stringify({ group, ...facts, ...numbers }));
+        printLine(JSON.stringify({ group, ...fields, ...numbers }));
         return reportIncomplete(errors);
       }
       printLine(headline(description));
@@ -260,7 +265,7 @@ export const groupDescribe: Command = {
   },
 };
 
-/** `orders:0,1;audit:2`, or null for no partitions. */
+/** Formats an assignment as `orders:0,1;audit:2`, or returns null if it is empty. */
 function assignmentText(assignment: Assignment | null): string | null {
   const topics = [...assignment ?? []].map(([topic, partitions]) => `${topic}:${partitions}`);
   return topics.length === 0 ? null : topics.join(";");
@@ -271,10 +276,10 @@ function partitionCount(assignment: Assignment | null): number | null {
 }
 
 function memberJson(groupId: string, member: GroupMember): string {
-  const { assignment, targetAssignment, ...facts } = member;
+  const { assignment, targetAssignment, ...fields } = member;
   return JSON.stringify({
     group: groupId,
-    ...facts,
+    ...fields,
     assignment: assignment && Object.fromEntries(assignment),
     targetAssignment: targetAssignment && Object.fromEntries(targetAssignment),
   });
@@ -305,11 +310,11 @@ function printMembers({ type, assignmentEpoch, members }: GroupDescription): voi
 
 export const groupMembers: Command = {
   name: "group members",
-  summary: "Shows the members of a group and what they are assigned.",
+  summary: "Show a group's members and their assignments",
   usage: "group members GROUP [OPTION]...",
   options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
   run(args) {
-    const groupId = onlyArgument(args, "the group's name");
+    const groupId = onlyArgument(args, "group ID");
     return withMonitoredCluster(args, async (monitored) => {
       const group = await describe(monitored, groupId);
       if (args.has("json")) {
@@ -323,18 +328,19 @@ export const groupMembers: Command = {
 
 export const groupDelete: Command = {
   name: "group delete",
-  summary: "Deletes groups without members, and their committed offsets.",
+  summary: "Delete empty groups and their committed offsets",
   usage: "group delete GROUP... [OPTION]...",
   options: CONNECT_OPTIONS,
-  notes: "Goes on after a group that cannot be deleted; the exit code is 1 then.",
+  notes:
+    "If a group cannot be deleted, the command continues with the others and exits with code 1.",
   run(args) {
-    if (args.positional.length === 0) throw new ArgumentError("the group's name is missing");
+    if (args.positional.length === 0) throw new ArgumentError("missing argument: group ID");
     return withCluster(args, async (cluster) => {
       let exitCode: number = ExitCode.OK;
       for (const groupId of args.positional) {
         try {
           await deleteGroup(cluster, groupId);
-          printLine(`Group ${groupId} is deleted.`);
+          printLine(`Deleted group ${groupId}.`);
         } catch (error) {
           if (!(error instanceof KafkaError)) throw error;
           complain(`${PROGRAM}: ${error.errorName}: ${groupId}: ${error.message}`);

@@ -4,7 +4,7 @@ import { DeleteGroups } from "../../protocol/messages/42_delete_groups.ts";
 import { FakeCluster, type FakeClusterOptions } from "../../client/testing/fake_groups.ts";
 import { lines, type Run, run } from "../testing/run.ts";
 
-/** Brokers, and the group commands on them. */
+/** Starts a fake cluster and returns a runner for group commands. */
 function withGroups(options: FakeClusterOptions) {
   const fake = new FakeCluster(options);
   const group = (...args: string[]): Promise<Run> =>
@@ -14,7 +14,7 @@ function withGroups(options: FakeClusterOptions) {
 
 const TOPICS = { orders: [{ end: 10 }, { end: 20 }, { start: 5, end: 30 }], audit: [{ end: 4 }] };
 
-/** A group of each protocol over the same topics. */
+/** One classic and one consumer protocol group on the same topics. */
 const GROUPS = () => ({
   classic: {
     state: "Stable",
@@ -46,8 +46,8 @@ const GROUPS = () => ({
   },
 });
 
-Deno.test("group list: type, protocol and state of the groups of all coordinators", async () => {
-  await using made = withGroups({
+Deno.test("group list: prints the type, protocol and state of the groups of all coordinators", async () => {
+  await using fixture = withGroups({
     brokerCount: 2,
     groups: {
       ...GROUPS(),
@@ -55,7 +55,7 @@ Deno.test("group list: type, protocol and state of the groups of all coordinator
       shared: { type: "share", protocolType: "share", coordinator: 1 },
     },
   });
-  const { code, out, err } = await made.group("list");
+  const { code, out, err } = await fixture.group("list");
   assertEquals([code, err], [0, ""]);
   assertEquals(lines(out), [
     "GROUP    TYPE      PROTOCOL  STATE",
@@ -66,10 +66,12 @@ Deno.test("group list: type, protocol and state of the groups of all coordinator
   ]);
 });
 
-Deno.test("group list: filters by state and type, several of each, in any spelling", async () => {
-  await using made = withGroups({ groups: { ...GROUPS(), empty: {}, s: { type: "share" } } });
+Deno.test("group list: filters by multiple states and types, ignoring case", async () => {
+  await using fixture = withGroups({ groups: { ...GROUPS(), empty: {}, s: { type: "share" } } });
   const names = async (...args: string[]) =>
-    lines((await made.group("list", "--json", ...args)).out).map((line) => JSON.parse(line).group);
+    lines((await fixture.group("list", "--json", ...args)).out).map((line) =>
+      JSON.parse(line).group
+    );
   assertEquals(await names("--state", "stable"), ["classic"]);
   assertEquals(await names("--state", "Stable,EMPTY"), ["classic", "empty", "s"]);
   assertEquals(await names("--type", "consumer", "--type", "Share"), ["modern", "s"]);
@@ -77,10 +79,10 @@ Deno.test("group list: filters by state and type, several of each, in any spelli
   assertEquals(await names("--state", "Dead"), []);
 });
 
-Deno.test("group list: JSON for programs, nothing where there is nothing", async () => {
-  await using made = withGroups({ groups: { g: { state: "Stable" } } });
+Deno.test("group list: prints JSON, and nothing if there are no groups", async () => {
+  await using fixture = withGroups({ groups: { g: { state: "Stable" } } });
   assertEquals(
-    (await made.group("list", "--json")).out,
+    (await fixture.group("list", "--json")).out,
     '{"group":"g","type":"Classic","protocolType":"consumer","state":"Stable"}\n',
   );
   await using none = withGroups({});
@@ -88,11 +90,11 @@ Deno.test("group list: JSON for programs, nothing where there is nothing", async
   assertEquals(await none.group("list", "--json"), { code: 0, out: "", err: "" });
 });
 
-Deno.test("group describe: a classic group, with lag and who reads", async () => {
-  await using made = withGroups({ topics: TOPICS, groups: GROUPS() });
-  const { code, out, err } = await made.group("describe", "classic");
+Deno.test("group describe: prints the lag and assigned members of a classic group", async () => {
+  await using fixture = withGroups({ topics: TOPICS, groups: GROUPS() });
+  const { code, out, err } = await fixture.group("describe", "classic");
   assertEquals([code, err], [0, ""]);
-  const coordinator = `coordinator 0 (${made.fake.address})`;
+  const coordinator = `coordinator 0 (${fixture.fake.address})`;
   assertEquals(lines(out), [
     `classic  type Classic  state Stable  protocol consumer (range)  ${coordinator}  members 2`,
     "TOPIC   PARTITION  CURRENT-OFFSET  LOG-END-OFFSET  LAG  CONSUMER-ID  HOST       CLIENT-ID",
@@ -103,9 +105,9 @@ Deno.test("group describe: a classic group, with lag and who reads", async () =>
   ]);
 });
 
-Deno.test("group describe: a group of the new protocol, with its epochs", async () => {
-  await using made = withGroups({ topics: TOPICS, groups: GROUPS() });
-  const { code, out } = await made.group("describe", "modern");
+Deno.test("group describe: prints the epochs of a consumer protocol group", async () => {
+  await using fixture = withGroups({ topics: TOPICS, groups: GROUPS() });
+  const { code, out } = await fixture.group("describe", "modern");
   assertEquals(code, 0);
   const [head, , ...rows] = lines(out);
   assert(head.startsWith("modern  type Consumer  state Reconciling  protocol consumer (uniform)"));
@@ -117,9 +119,9 @@ Deno.test("group describe: a group of the new protocol, with its epochs", async 
   ]);
 });
 
-Deno.test("group describe: JSON for programs", async () => {
-  await using made = withGroups({ topics: TOPICS, groups: GROUPS() });
-  const { out } = await made.group("describe", "classic", "--json");
+Deno.test("group describe --json: prints the group as one object", async () => {
+  await using fixture = withGroups({ topics: TOPICS, groups: GROUPS() });
+  const { out } = await fixture.group("describe", "classic", "--json");
   assertEquals(lines(out).length, 1);
   const { partitions: [audit, , orders1, orders2], ...group } = JSON.parse(out);
   assertEquals(group, {
@@ -128,7 +130,7 @@ Deno.test("group describe: JSON for programs", async () => {
     state: "Stable",
     protocolType: "consumer",
     assignor: "range",
-    coordinator: { id: 0, host: "127.0.0.1", port: made.fake.brokers[0].port },
+    coordinator: { id: 0, host: "127.0.0.1", port: fixture.fake.brokers[0].port },
     groupEpoch: null,
     assignmentEpoch: null,
     members: 2,
@@ -150,36 +152,36 @@ Deno.test("group describe: JSON for programs", async () => {
   });
 });
 
-Deno.test("group describe: a topic that is gone and one without a leader have no end", async () => {
+Deno.test("group describe: deleted topics and leaderless partitions have no end offset", async () => {
   const committed = { gone: { 0: 3 }, leaderless: { 0: 4 } };
-  await using made = withGroups({
+  await using fixture = withGroups({
     topics: { leaderless: [{ end: 9, leader: -1 }] },
     groups: { g: { committed } },
   });
-  const [, , ...rows] = lines((await made.group("describe", "g")).out);
+  const [, , ...rows] = lines((await fixture.group("describe", "g")).out);
   assertEquals(rows.map((row) => row.split(/ +/).slice(0, 5)), [
     ["gone", "0", "3", "-", "-"],
     ["leaderless", "0", "4", "-", "-"],
   ]);
 });
 
-Deno.test("group describe: a group without offsets, and one that is no consumers' group", async () => {
+Deno.test("group describe: handles a group without offsets and a Connect group", async () => {
   const members = [{ memberId: "w", assignmentBytes: Uint8Array.of(9, 9, 9) }];
   const connect = { protocolType: "connect", assignor: "sessioned", state: "Stable", members };
-  await using made = withGroups({ groups: { simple: { protocolType: "" }, connect } });
-  const simple = lines((await made.group("describe", "simple")).out);
+  await using fixture = withGroups({ groups: { simple: { protocolType: "" }, connect } });
+  const simple = lines((await fixture.group("describe", "simple")).out);
   assertEquals(simple.length, 1);
   assert(simple[0].includes("protocol -  "), simple[0]);
-  const other = lines((await made.group("describe", "connect")).out);
+  const other = lines((await fixture.group("describe", "connect")).out);
   assertEquals(other.length, 1);
   assert(other[0].includes("protocol connect (sessioned)  "), other[0]);
-  const [, row] = lines((await made.group("members", "connect")).out);
+  const [, row] = lines((await fixture.group("members", "connect")).out);
   assertEquals(row.split(/ +/), ["w", "/10.0.0.1", "client", "-", "-", "-"]);
 });
 
-Deno.test("group members: a classic group's, with their instance ids", async () => {
-  await using made = withGroups({ groups: GROUPS() });
-  const { code, out, err } = await made.group("members", "classic");
+Deno.test("group members: prints the members and instance IDs of a classic group", async () => {
+  await using fixture = withGroups({ groups: GROUPS() });
+  const { code, out, err } = await fixture.group("members", "classic");
   assertEquals([code, err], [0, ""]);
   assertEquals(lines(out), [
     "CONSUMER-ID  HOST       CLIENT-ID  GROUP-INSTANCE-ID  #PARTITIONS  CURRENT-ASSIGNMENT",
@@ -188,9 +190,9 @@ Deno.test("group members: a classic group's, with their instance ids", async () 
   ]);
 });
 
-Deno.test("group members: in the new protocol also epochs, target and the member's type", async () => {
-  await using made = withGroups({ groups: GROUPS() });
-  const [header, ...rows] = lines((await made.group("members", "modern")).out);
+Deno.test("group members: adds epochs, target assignment and member type for the consumer protocol", async () => {
+  await using fixture = withGroups({ groups: GROUPS() });
+  const [header, ...rows] = lines((await fixture.group("members", "modern")).out);
   const added = ["CURRENT-EPOCH", "TARGET-EPOCH", "TARGET-ASSIGNMENT", "MEMBER-TYPE"];
   assertEquals(header.split(/ +/).slice(6), added);
   assertEquals(rows.map((row) => row.split(/ +/).slice(4)), [
@@ -199,9 +201,9 @@ Deno.test("group members: in the new protocol also epochs, target and the member
   ]);
 });
 
-Deno.test("group members: JSON, one member a line", async () => {
-  await using made = withGroups({ groups: GROUPS() });
-  const [first, second] = lines((await made.group("members", "modern", "--json")).out)
+Deno.test("group members --json: prints one member per line", async () => {
+  await using fixture = withGroups({ groups: GROUPS() });
+  const [first, second] = lines((await fixture.group("members", "modern", "--json")).out)
     .map((line) => JSON.parse(line));
   assertEquals(first, {
     group: "modern",
@@ -218,51 +220,51 @@ Deno.test("group members: JSON, one member a line", async () => {
     targetAssignment: { orders: [0, 1, 2] },
   });
   assertEquals([second.assignment, second.memberType], [{}, "classic"]);
-  const [classic] = lines((await made.group("members", "classic", "--json")).out);
+  const [classic] = lines((await fixture.group("members", "classic", "--json")).out);
   const { assignment, targetAssignment, memberEpoch } = JSON.parse(classic);
   assertEquals([assignment, targetAssignment, memberEpoch], [{ orders: [0, 2] }, null, null]);
 });
 
-Deno.test("group members: a group without any says so beside the data", async () => {
-  await using made = withGroups({ groups: { g: {} } });
+Deno.test("group members: reports an empty group on standard error", async () => {
+  await using fixture = withGroups({ groups: { g: {} } });
   for (const args of [[], ["--json"]]) {
-    const result = await made.group("members", "g", ...args);
+    const result = await fixture.group("members", "g", ...args);
     assertEquals(result, { code: 0, out: "", err: "Group g has no members.\n" });
   }
 });
 
-Deno.test("group: one that there is not is one line with Kafka's error, and exit code 1", async () => {
-  await using made = withGroups({ groups: { shared: { type: "share" } } });
+Deno.test("group: an unknown group prints Kafka's error on one line and exits with 1", async () => {
+  await using fixture = withGroups({ groups: { shared: { type: "share" } } });
   for (const command of ["describe", "members"]) {
     for (const name of ["nix", "shared"]) {
-      const { code, out, err } = await made.group(command, name);
+      const { code, out, err } = await fixture.group(command, name);
       assertEquals([code, out], [1, ""]);
       assertEquals(err, `takhin: GROUP_ID_NOT_FOUND: Group ${name} is not a consumer group.\n`);
     }
   }
 });
 
-Deno.test("group delete: what happened to each group, and exit code 1 where one stays", async () => {
-  await using made = withGroups({ groups: { a: {}, b: {}, ...GROUPS() } });
-  const { group, fake } = made;
+Deno.test("group delete: reports each group, and exits with 1 if any deletion fails", async () => {
+  await using fixture = withGroups({ groups: { a: {}, b: {}, ...GROUPS() } });
+  const { group, fake } = fixture;
   const { code, out, err } = await group("delete", "a", "classic", "nix", "b");
-  assertEquals([code, out], [1, "Group a is deleted.\nGroup b is deleted.\n"]);
+  assertEquals([code, out], [1, "Deleted group a.\nDeleted group b.\n"]);
   assertEquals(lines(err), [
     "takhin: NON_EMPTY_GROUP: classic: The group is not empty.",
     "takhin: GROUP_ID_NOT_FOUND: nix: The group id does not exist.",
   ]);
   assertEquals(Object.keys(fake.groups), ["classic", "modern"]);
   fake.groups.a = {};
-  assertEquals(await group("delete", "a"), { code: 0, out: "Group a is deleted.\n", err: "" });
+  assertEquals(await group("delete", "a"), { code: 0, out: "Deleted group a.\n", err: "" });
 });
 
-Deno.test("group delete: an error that is about all groups is told for each", async () => {
-  await using made = withGroups({ groups: { a: {}, b: {} } });
+Deno.test("group delete: reports an authorization failure for each group", async () => {
+  await using fixture = withGroups({ groups: { a: {}, b: {} } });
   const errorCode = ErrorCode.GROUP_AUTHORIZATION_FAILED;
-  made.fake.brokers[0].on(DeleteGroups, ({ groupsNames: [groupId] }) => ({
+  fixture.fake.brokers[0].on(DeleteGroups, ({ groupsNames: [groupId] }) => ({
     results: [{ groupId, errorCode }],
   }));
-  const { code, out, err } = await made.group("delete", "a", "b");
+  const { code, out, err } = await fixture.group("delete", "a", "b");
   assertEquals([code, out], [1, ""]);
   assertEquals(lines(err).map((line) => line.split(": ").slice(1, 3)), [
     ["GROUP_AUTHORIZATION_FAILED", "a"],
@@ -274,9 +276,9 @@ Deno.test("group commands escape control characters in names that clients chose"
   const name = "g\nforged\x1b[2J\x9b\u202e";
   const members = [{ memberId: name, clientId: name, assignment: { orders: [0] } }];
   const groups = { [name]: { state: "Stable", assignor: name, members } };
-  await using made = withGroups({ topics: TOPICS, groups });
+  await using fixture = withGroups({ topics: TOPICS, groups });
   for (const args of [["list"], ["list", "--json"], ["describe", name], ["members", name]]) {
-    const { out } = await made.group(...args);
+    const { out } = await fixture.group(...args);
     assert(out.includes(String.raw`g\nforged\u001b[2J\u009b\u202e`), out);
     assert(/^[ -~\n]*$/.test(out) && !out.includes("\nforged"), out);
   }

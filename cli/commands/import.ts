@@ -63,7 +63,7 @@ function readOptionsFrom(args: Arguments): ReadOptions {
   }
 }
 
-function shown(content: PreviewContent | null): string {
+function formatContent(content: PreviewContent | null): string {
   if (content === null) return "null";
   const { encoding, data, truncated, schemaId } = content;
   const text = encoding === "text"
@@ -81,9 +81,13 @@ function printPlan({ detected, preview, records, tombstones, rejected }: ImportR
     }
   }
   for (const { line, partition, key, value, headers } of preview) {
-    const rest = headers.map(({ name, value }) => `, header ${name} ${shown(value)}`).join("");
+    const rest = headers.map(({ name, value }) => `, header ${name} ${formatContent(value)}`).join(
+      "",
+    );
     printLine(
-      `Line ${line}: partition ${partition}, key ${shown(key)}, value ${shown(value)}${rest}`,
+      `Line ${line}: partition ${partition}, key ${formatContent(key)}, value ${
+        formatContent(value)
+      }${rest}`,
     );
   }
   printLine(
@@ -100,25 +104,25 @@ function exitCodeOf({ records, hasRejections, skipped, alreadyWritten }: ImportR
 
 export const importCommand: Command = {
   name: "import",
-  summary: "Write the records of a CSV, JSON Lines or JSON file to a topic.",
+  summary: "Import records from a CSV, JSON Lines or JSON file into a topic",
   usage: "import TOPIC FILE [OPTION]...",
   options: {
     ...CONNECT_OPTIONS,
-    "dry-run": { summary: "Check the file and show its first records, but write nothing." },
-    encoding: { value: "NAME", summary: "Text encoding (default: detect UTF-8, -16 and -32)." },
-    format: { value: "FORMAT", summary: "csv or json (default: detected)." },
-    separator: { value: "CHAR", summary: "CSV separator; \\t is a tab (default: detected)." },
-    columns: { value: "NAMES", summary: "Comma-separated columns of a headerless CSV file." },
-    table: { summary: "Write each row as one JSON object." },
-    "key-column": { value: "NAME", summary: "With --table: the column that has the key." },
+    "dry-run": { summary: "Validate the file and preview its first records without writing" },
+    encoding: { value: "NAME", summary: "Text encoding (default: detect UTF-8, UTF-16 or UTF-32)" },
+    format: { value: "FORMAT", summary: "File format: csv or json (default: detect)" },
+    separator: { value: "CHAR", summary: "CSV separator; use \\t for a tab (default: detect)" },
+    columns: { value: "NAMES", summary: "Comma-separated columns of a headerless CSV file" },
+    table: { summary: "Write each row as one JSON object" },
+    "key-column": { value: "NAME", summary: "With --table: column to use as the record key" },
     type: {
       value: "COLUMN:TYPE",
       repeated: true,
-      summary: "With --table: number, boolean or json.",
+      summary: "With --table: number, boolean or json column",
     },
-    dialect: { value: "NAME", summary: "How to read ambiguous JSON: export or compact." },
-    "keep-partitions": { summary: "Use the partitions in the file (default: by key)." },
-    "discard-timestamps": { summary: "Use the current time (default: the file's timestamps)." },
+    dialect: { value: "NAME", summary: "How to read ambiguous JSON: export or compact" },
+    "keep-partitions": { summary: "Use the partitions in the file (default: partition by key)" },
+    "discard-timestamps": { summary: "Use the current time (default: the file's timestamps)" },
     ...WRITE_OPTIONS,
   },
   notes: [

@@ -49,18 +49,18 @@ async function start() {
 }
 
 Deno.test("import: a fatal error late in a regular file writes nothing", async () => {
-  await using site = await start();
-  const { code, err } = await site.import(`key,value\n${"k,v\n".repeat(20_000)}k,"open\n`);
+  await using fixture = await start();
+  const { code, err } = await fixture.import(`key,value\n${"k,v\n".repeat(20_000)}k,"open\n`);
   assertEquals(code, 1);
   assertMatch(err, /^0 records written to t\.\ntakhin: line 20002: /);
-  assertEquals((await site.import("key,value\n")).code, 1);
-  assertEquals(await site.values(), []);
+  assertEquals((await fixture.import("key,value\n")).code, 1);
+  assertEquals(await fixture.values(), []);
 });
 
 Deno.test("import: a dry run shows the records and writes nothing", async () => {
-  await using site = await start();
+  await using fixture = await start();
   const table = ["--table", "--key-column", "id", "--type", "id:number"];
-  const { code, out } = await site.import("id;name\n1;Ana\n", "--dry-run", ...table);
+  const { code, out } = await fixture.import("id;name\n1;Ana\n", "--dry-run", ...table);
   assertEquals([code, out.split("\n")], [0, [
     "Format: csv, encoding: utf-8",
     'Separator: ";", columns: id, name',
@@ -68,101 +68,111 @@ Deno.test("import: a dry run shows the records and writes nothing", async () => 
     "Dry run: 1 record to write (0 tombstones), 0 rejected.",
     "",
   ]]);
-  assertEquals(await site.values(), []);
-  assertEquals((await site.import("", "--key-column", "id")).code, 2);
+  assertEquals(await fixture.values(), []);
+  assertEquals((await fixture.import("", "--key-column", "id")).code, 2);
 });
 
 Deno.test("import: --resume writes only the rejected records after they are fixed", async () => {
-  await using site = await start();
+  await using fixture = await start();
   const file = (second: string) => `{"value":"a"}\n${second}\n{"value":"c"}\n`;
-  const { code, err } = await site.import(file('{"vlaue":"b"}'));
+  const { code, err } = await fixture.import(file('{"vlaue":"b"}'));
   const [, token] = /--resume (\S+)/.exec(err)!;
-  assertEquals([code, (await site.import(file('{"value":"b"}'), "--resume", token)).code], [1, 0]);
-  assertEquals(await site.values(), ["a", "c", "b"]);
+  assertEquals([code, (await fixture.import(file('{"value":"b"}'), "--resume", token)).code], [
+    1,
+    0,
+  ]);
+  assertEquals(await fixture.values(), ["a", "c", "b"]);
 });
 
 Deno.test("import: --resume fails if its token could not list all rejected records", async () => {
-  await using site = await start();
+  await using fixture = await start();
   const file = (field: string) =>
     `{"value":"a"}\n{"${field}":"b"}\n`.repeat(MISSING_RANGES_MAX + 2) + '{"value":"c"}\n';
-  const [, token] = /--resume (\S+)/.exec((await site.import(file("vlaue"))).err)!;
-  const { code, err } = await site.import(file("value"), "--resume", token);
+  const [, token] = /--resume (\S+)/.exec((await fixture.import(file("vlaue"))).err)!;
+  const { code, err } = await fixture.import(file("value"), "--resume", token);
   assertMatch(err, /import those from a separate file/);
   assertEquals(code, 1);
 });
 
 Deno.test("produce --schema: selects a Protobuf message, and can put the ID in a header", async () => {
-  await using site = await start();
-  await site.register("PROTOBUF", PROTO);
+  await using fixture = await start();
+  await fixture.register("PROTOBUF", PROTO);
   const cancelled = ["--schema", "t-value", "--message", "Cancelled"];
-  await site.produce('{"id":7}\n', ...cancelled);
-  await site.produce('{"value":{"id":7}}\n', "--json", ...cancelled, "--schema-id-in", "header");
-  const [prefixed, { value, headers: [[name, id]] }] = await site.records();
+  await fixture.produce('{"id":7}\n', ...cancelled);
+  await fixture.produce('{"value":{"id":7}}\n', "--json", ...cancelled, "--schema-id-in", "header");
+  const [prefixed, { value, headers: [[name, id]] }] = await fixture.records();
   assertEquals(prefixed.value!.toHex(), "000000000102020807");
   assertEquals([value!.toHex(), new TextDecoder().decode(name)], ["0807", "__value_schema_id"]);
   assertMatch(id!.toHex(), /^01.{32}0202$/);
-  const unknown = await site.produce("{}\n", "--schema", "t-value", "--message", "Paid");
+  const unknown = await fixture.produce("{}\n", "--schema", "t-value", "--message", "Paid");
   assertEquals(unknown.code, 2);
   assertMatch(unknown.err, /it has Created, Cancelled/);
 });
 
 Deno.test("produce --schema: rejects a line that is not UTF-8", async () => {
-  await using site = await start();
-  await site.register("AVRO", '"string"');
-  const { code, err } = await site.produce(Uint8Array.of(0x5a, 0xfc, 0x0a), "--schema", "t-value");
-  assertEquals([code, await site.values()], [1, []]);
+  await using fixture = await start();
+  await fixture.register("AVRO", '"string"');
+  const { code, err } = await fixture.produce(
+    Uint8Array.of(0x5a, 0xfc, 0x0a),
+    "--schema",
+    "t-value",
+  );
+  assertEquals([code, await fixture.values()], [1, []]);
   assertMatch(err, /line 1: The value is not valid UTF-8/);
 });
 
 Deno.test("import: the Protobuf message of an old export is never guessed", async () => {
-  await using site = await start();
-  await site.register("PROTOBUF", PROTO);
+  await using fixture = await start();
+  await fixture.register("PROTOBUF", PROTO);
   const exported = (data: string) =>
     `${JSON.stringify({ value: { encoding: "schema", data, schema: { id: 1 } } })}\n`;
-  const { err } = await site.import(exported('{"id":7}') + exported('{"why":"x"}'));
+  const { err } = await fixture.import(exported('{"id":7}') + exported('{"why":"x"}'));
   assertMatch(err, /line 1: .* set --message to .*: Created, Cancelled/);
-  await site.import(exported('{"id":7}'), "--message", "Cancelled");
-  assertEquals((await site.records()).map(({ value }) => value!.toHex().slice(10)), [
+  await fixture.import(exported('{"id":7}'), "--message", "Cancelled");
+  assertEquals((await fixture.records()).map(({ value }) => value!.toHex().slice(10)), [
     "0202120178",
     "02020807",
   ]);
 });
 
 Deno.test("import: a quoted decimal is rejected, unless it is the raw form in an old export", async () => {
-  await using site = await start();
-  await site.register("AVRO", '{"type":"bytes","logicalType":"decimal","precision":6,"scale":2}');
+  await using fixture = await start();
+  await fixture.register(
+    "AVRO",
+    '{"type":"bytes","logicalType":"decimal","precision":6,"scale":2}',
+  );
   for (const typed of ['"12"', "1234567"]) {
-    assertEquals((await site.produce(`${typed}\n`, "--schema", "t-value")).code, 1, typed);
+    assertEquals((await fixture.produce(`${typed}\n`, "--schema", "t-value")).code, 1, typed);
   }
   const value = { encoding: "schema", data: '"12"', schema: { id: 1 } };
   const original = formatOriginal(Uint8Array.of(0, 0, 0, 0, 1, 1), { text: "0.01", schemaId: 1 });
-  const edited = await site.import(JSON.stringify({ value: { ...value, original } }));
+  const edited = await fixture.import(JSON.stringify({ value: { ...value, original } }));
   assertMatch(edited.err, /without quotes .*125\.94/);
   for (const options of [[], ["--schema", "t-value"]]) {
-    const { code, err } = await site.import(JSON.stringify({ value }), ...options);
+    const { code, err } = await fixture.import(JSON.stringify({ value }), ...options);
     assertEquals(code, 0, err);
     assertMatch(err, /raw bytes/);
   }
-  const stored = (await site.records()).map(({ value }) => value!.toHex().slice(10));
+  const stored = (await fixture.records()).map(({ value }) => value!.toHex().slice(10));
   assertEquals(stored, ["3132", "3132"]);
 });
 
 Deno.test("produce: an invalid object is not stored as a string if the schema has no type", async () => {
-  await using site = await start();
-  await site.register("JSON", '{"properties":{"id":{"type":"integer"}}}');
-  const { err } = await site.produce('{"id":"x"}\n{"id":1\n{"id":1}\n', "--schema", "t-value");
-  assertEquals(await site.values(), ['\0\0\0\0\x01{"id":1}'], err);
+  await using fixture = await start();
+  await fixture.register("JSON", '{"properties":{"id":{"type":"integer"}}}');
+  const { err } = await fixture.produce('{"id":"x"}\n{"id":1\n{"id":1}\n', "--schema", "t-value");
+  assertEquals(await fixture.values(), ['\0\0\0\0\x01{"id":1}'], err);
 });
 
 Deno.test("import: warns about schema IDs that this registry lacks or uses differently", async () => {
-  await using site = await start();
-  await site.register("AVRO", '"string"');
+  await using fixture = await start();
+  await fixture.register("AVRO", '"string"');
   const schema = { id: 1, type: "JSON", subject: "other-value" };
   const records = [
     { valueBase64: Uint8Array.of(0, 0, 0, 0, 9, 2).toBase64() },
     { value: { encoding: "schema", data: '"a"', schema } },
   ];
-  const { code, err } = await site.import(JSON.stringify(records));
+  const { code, err } = await fixture.import(JSON.stringify(records));
   assertEquals(code, 0, err);
   assert(err.includes("schema ID 9, which is not in this cluster's registry"), err);
   assert(err.includes("JSON of subject other-value in the file, but AVRO of subject t-value"), err);

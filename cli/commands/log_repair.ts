@@ -1,6 +1,4 @@
-/**
- * `log repair`: shows what is damaged in a partition's folder, and removes it if asked to.
- */
+/** `log repair`: reports corruption in a partition directory and, with `--apply`, removes it. */
 import { ArgumentError } from "../../lib/text/args.ts";
 import { systemClock } from "../../lib/async/clock.ts";
 import { type FileLock, lockFile } from "../../lib/fs/file_lock.ts";
@@ -20,8 +18,10 @@ import { counted, printLine } from "../format/output.ts";
 
 const NO_LOCK: FileLock = { release() {} };
 
-/** Locks the log directory that the folder lies in. Throws `InputError` where a node uses it. */
-function lockAround(directory: string): FileLock {
+/**
+ * Locks the log directory that contains the partition. Throws `InputError` if a node is using it.
+ */
+function lockLogDirectory(directory: string): FileLock {
   const lock = joinPath(directory.replace(/\/[^/]*$/, "") || "/", LOCK_FILE);
   if (!systemFiles.exists(lock)) return NO_LOCK;
   const held = lockFile(lock);
@@ -29,69 +29,72 @@ function lockAround(directory: string): FileLock {
   throw new InputError(`${directory} is in use by a running node; stop the node first`);
 }
 
-/** Shows what is damaged. Returns the number of places. */
-function show({ segments, files, ...inspection }: LogInspection): number {
+/** Prints the corrupt regions and returns their count. */
+function printCorruption({ segments, files, ...inspection }: LogInspection): number {
   const batches = segments.reduce((sum, segment) => sum + segment.batches, 0);
   printLine(
     `${inspection.directory}: ${counted(segments.length, "segment")}, ` +
-      counted(batches, "whole batch", "whole batches"),
+      counted(batches, "valid batch", "valid batches"),
   );
   let bytes = 0;
-  let places = 0;
+  let regions = 0;
   for (const { path, damaged } of segments) {
     for (const { kind, position, end, firstOffset, lastOffset } of damaged) {
       printLine(
-        `${path}: bytes ${position} to ${end - 1} are damaged: the batch there ` +
+        `${path}: bytes ${position} to ${end - 1} are corrupt: the batch there ` +
           `${describeFault(kind)}; ${describeOffsets(firstOffset, lastOffset)}`,
       );
       bytes += end - position;
-      places++;
+      regions++;
     }
   }
   for (const { problem } of files) printLine(problem);
-  places += files.length;
-  if (places === 0) printLine("Nothing is damaged.");
-  else printLine(`${counted(places, "damaged place")}, ${counted(bytes, "byte")} of batches.`);
-  return places;
+  regions += files.length;
+  if (regions === 0) printLine("No corruption found.");
+  else {printLine(
+      `Found ${counted(regions, "corrupt region")} (${counted(bytes, "byte")} of batches).`,
+    );}
+  return regions;
 }
 
 export const logRepair: Command = {
   name: "log repair",
-  summary: "Shows what is damaged in a partition's folder, and removes it.",
-  usage: "log repair FOLDER [--apply]",
+  summary: "Find and remove corrupt batches in a partition directory",
+  usage: "log repair DIR [--apply]",
   options: {
-    apply: { summary: "Removes what is damaged, and keeps it in files named damaged-*." },
+    apply: { summary: "Move corrupt data to files named damaged-* (default: only report it)" },
   },
-  notes: "FOLDER belongs to one partition, such as data/orders-0. The node must be stopped.\n" +
-    "Whole batches stay, with their offsets, and readers skip the gap. If you have a snapshot\n" +
-    "or a replica, restore the folder from there instead.",
+  notes: "DIR is a partition directory, such as data/orders-0. The node must be stopped.\nValid " +
+    "batches keep their offsets, and consumers skip the gap. If you have a snapshot or " +
+    "another\nreplica, restore the directory from it instead.",
   run(args) {
-    const directory = systemFiles.absolutePath(onlyArgument(args, "the partition's folder"));
+    const directory = systemFiles.absolutePath(onlyArgument(args, "partition directory"));
     if (!systemFiles.exists(directory)) throw new ArgumentError(`${directory} does not exist`);
     if (directory.endsWith(`/${CLUSTER_METADATA_TOPIC}-0`)) {
       throw new ArgumentError(
-        "the metadata log must not have gaps; start the node, which says what to do",
+        "cannot repair the metadata log, which must not have gaps; start the node for " +
+          "recovery instructions",
       );
     }
-    const lock = lockAround(directory);
+    const lock = lockLogDirectory(directory);
     try {
       if (args.has("apply")) finishSwaps(systemFiles, systemClock, directory, printLine);
       const inspection = inspectLog(systemFiles, directory);
       if (inspection.segments.length === 0) {
         throw new ArgumentError(
-          `${directory} is not a partition's folder: there is no segment in it`,
+          `${directory} is not a partition directory: it contains no segments`,
         );
       }
-      if (show(inspection) === 0) return ExitCode.OK;
+      if (printCorruption(inspection) === 0) return ExitCode.OK;
       if (!args.has("apply")) {
-        printLine("Nothing was changed; --apply removes what is damaged.");
+        printLine("Nothing was changed. Add --apply to remove the corrupt data.");
         return ExitCode.FAILED;
       }
       for (const path of repairLog(systemFiles, systemClock, inspection)) {
-        printLine(`kept in ${path}`);
+        printLine(`Saved corrupt data to ${path}`);
       }
       const written = counted(damagedSegments(inspection).length, "segment was", "segments were");
-      printLine(`${written} rewritten; the node can be started.`);
+      printLine(`${written} rewritten. You can start the node now.`);
       return ExitCode.OK;
     } finally {
       lock.release();

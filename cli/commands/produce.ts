@@ -20,8 +20,8 @@ import { separatorFrom } from "../format/record_text.ts";
 
 const encoder = new TextEncoder();
 
-/** After so many lines that are no records, the input is taken for something else. */
-const REFUSED_LINES_MAX = 100;
+/** After this many rejected lines, the input is assumed to be in the wrong format. */
+const REJECTED_LINES_MAX = 100;
 
 type Read = (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<ReadItem>;
 
@@ -44,14 +44,14 @@ function lineParser(args: Arguments): LineParser {
   return (line) => {
     if (line.length === 0) return null;
     const at = indexOf(line, separatorBytes);
-    if (at < 0) return `there is no ${JSON.stringify(separator)} in it`;
+    if (at < 0) return `key separator ${JSON.stringify(separator)} not found`;
     return recordOf(line.subarray(0, at), line.subarray(at + separatorBytes.length));
   };
 }
 
-function indexOf(bytes: Uint8Array, wanted: Uint8Array): number {
-  for (let at = bytes.indexOf(wanted[0]); at >= 0; at = bytes.indexOf(wanted[0], at + 1)) {
-    if (wanted.every((byte, i) => bytes[at + i] === byte)) return at;
+function indexOf(bytes: Uint8Array, needle: Uint8Array): number {
+  for (let at = bytes.indexOf(needle[0]); at >= 0; at = bytes.indexOf(needle[0], at + 1)) {
+    if (needle.every((byte, i) => bytes[at + i] === byte)) return at;
   }
   return -1;
 }
@@ -62,7 +62,9 @@ function textReader(args: Arguments): Read {
   return async function* (chunks) {
     let ordinal = 0;
     for await (const { number: line, bytes } of inputLines(chunks)) {
-      const parsed = bytes === null ? `it has more than ${LINE_BYTES_MAX} bytes` : parse(bytes);
+      const parsed = bytes === null
+        ? `the line is longer than ${LINE_BYTES_MAX} bytes`
+        : parse(bytes);
       if (parsed === null) continue;
       ordinal++;
       yield typeof parsed === "string"
@@ -99,43 +101,50 @@ function findOrCreate(cluster: ClusterClient, topic: string): Promise<ImportTarg
 
 export const produce: Command = {
   name: "produce",
-  summary: "Writes each line of standard input (or a file) to a topic, with acks=all.",
+  summary: "Write lines from standard input or a file to a topic",
   usage: "produce TOPIC [OPTION]...",
   options: {
     ...CONNECT_OPTIONS,
-    file: { value: "FILE", letter: "f", summary: "Reads from a file instead." },
-    partition: { value: "N", letter: "p", summary: "Writes to this partition only." },
-    key: { value: "TEXT", letter: "k", summary: "The key of all records." },
+    file: { value: "FILE", letter: "f", summary: "File to read (default: standard input)" },
+    partition: {
+      value: "N",
+      letter: "p",
+      summary: "Partition to write to (default: partition by key)",
+    },
+    key: { value: "TEXT", letter: "k", summary: "Key for all records (default: none)" },
     "key-separator": {
       value: "TEXT",
       letter: "K",
-      summary: "What stands between key and value of a line; \\t is a tab.",
+      summary: "Separator between key and value; use \\t for a tab",
     },
     header: {
       value: "NAME=VALUE",
       letter: "H",
       repeated: true,
-      summary: "A header of all records.",
+      summary: "Header to add to all records",
     },
-    json: { summary: "Lines are objects of key, value, headers, timestamp, partition." },
-    encoding: { value: "NAME", summary: "With --json: the text encoding (default: Unicode)." },
+    json: { summary: "Parse each line as a JSON record" },
+    encoding: { value: "NAME", summary: "With --json: text encoding (default: detect Unicode)" },
     ...WRITE_OPTIONS,
   },
   notes: [
-    "A line that cannot be written is named, and the others are written; the exit code is 1 then.",
-    "In JSON, key and value are text, or any other JSON, which is written as it stands; bytes go into",
-    "keyBase64 and valueBase64. `consume --json` writes the same form. A tombstone needs",
-    '"value": null. Exports and the JSON of kcat and rpk are accepted too.',
+    "Each line is one record, written with acks=all. Rejected lines are reported, the others " +
+    "are\nwritten, and the exit code is 1.\n",
+    "A JSON record has the fields key, value, headers, timestamp and partition, as printed " +
+    "by\n`takhin consume --json`. A key or value is a string, or any other JSON, which is " +
+    "written verbatim.",
+    'Use keyBase64 and valueBase64 for binary data, and "value": null for a tombstone.',
+    "Exports and the JSON output of kcat and rpk are also accepted.",
   ].join("\n"),
   async run(args) {
-    const topic = onlyArgument(args, "the topic's name");
+    const topic = onlyArgument(args, "topic name");
     const partition = args.integer("partition", 0);
     const parse = args.has("json") ? jsonReader(args) : textReader(args);
     let rejected = 0;
     const read: Read = async function* (chunks) {
       for await (const item of parse(chunks)) {
-        if (rejected >= REFUSED_LINES_MAX) {
-          throw new InputError(`stopped after ${rejected} lines that cannot be written`);
+        if (rejected >= REJECTED_LINES_MAX) {
+          throw new InputError(`stopped after ${rejected} rejected lines`);
         }
         yield item;
       }

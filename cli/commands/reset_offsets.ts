@@ -1,4 +1,7 @@
-/** `group reset-offsets`: plans where a group goes on, shows it and, with `--execute`, commits it. */
+/**
+ * `group reset-offsets`: plans and prints a group's new offsets and, with `--execute`, commits
+ * them.
+ */
 import { type MonitoredCluster, readGroup, requireOffsets } from "../../client/availability.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
 import {
@@ -24,36 +27,36 @@ import {
 } from "../command.ts";
 import { CONNECT_OPTIONS, withMonitoredCluster } from "../connection/connect.ts";
 import { formatOffset, parseOffsets } from "../format/offset_file.ts";
-import { complain, printLine } from "../format/output.ts";
+import { complain, counted, printLine } from "../format/output.ts";
 import { table } from "../format/table.ts";
 
-/** Where the group is to go on. */
+/** The position to reset to. */
 type Target =
   | { readonly kind: "earliest" | "latest" | "file" }
   | { readonly kind: "time"; readonly timestamp: number }
   | { readonly kind: "shift"; readonly by: number }
   | { readonly kind: "offset"; readonly offset: number };
 
-/** Which partitions are meant; `offset` where a file says where to. */
-interface Chosen {
+/** A selected partition. `offset` is set if it comes from a file. */
+interface SelectedPartition {
   readonly topic: string;
   readonly partition: number;
   readonly offset?: number;
 }
 
-/** A partition's committed offset, and what it is to be. */
-interface Move extends PartitionOffset {
+/** A partition's current and new committed offset. */
+interface OffsetReset extends PartitionOffset {
   readonly before: number | null;
 }
 
 const TARGETS = ["to-earliest", "to-latest", "to-time", "shift", "to-offset", "from-file"];
 
-/** Throws `ArgumentError` unless exactly one is given. */
+/** Throws `ArgumentError` unless exactly one target option is set. */
 function targetFrom(args: Arguments): Target {
   const given = TARGETS.filter((name) => args.has(name) || args.text(name) !== undefined);
   if (given.length !== 1) {
     const names = TARGETS.map((name) => `--${name}`).join(", ");
-    throw new ArgumentError(`give one of ${names}${given.length > 1 ? ", not several" : ""}`);
+    throw new ArgumentError(`specify one of ${names}${given.length > 1 ? ", not several" : ""}`);
   }
   switch (given[0]) {
     case "to-earliest":
@@ -73,7 +76,7 @@ function targetFrom(args: Arguments): Target {
 
 interface TopicScope {
   readonly topic: string;
-  /** Null: all that it has. */
+  /** Null selects all partitions. */
   readonly partitions: readonly number[] | null;
 }
 
@@ -87,13 +90,15 @@ function topicScope(text: string): TopicScope {
   return { topic, partitions: partitions?.split(",").map(Number) ?? null };
 }
 
-/** Topics, all that is committed, or what a file says. */
+/**
+ * The partitions to reset: those of given topics, all with committed offsets, or those in a file.
+ */
 type Scope =
   | { readonly topics: readonly TopicScope[] }
   | "committed"
   | { readonly rows: readonly PartitionOffset[] };
 
-/** Throws `ArgumentError` unless partitions are chosen in exactly one way. */
+/** Throws `ArgumentError` unless exactly one scope option is set. */
 async function scopeFrom(args: Arguments, groupId: string): Promise<Scope> {
   const topics = args.texts("topic").map(topicScope);
   const file = args.text("from-file");
@@ -101,8 +106,8 @@ async function scopeFrom(args: Arguments, groupId: string): Promise<Scope> {
   if (ways.filter(Boolean).length !== 1) {
     throw new ArgumentError(
       file === undefined
-        ? "give either --topic or --all-topics"
-        : "--from-file says itself which partitions; leave out --topic and --all-topics",
+        ? "specify either --topic or --all-topics"
+        : "--from-file cannot be combined with --topic or --all-topics",
     );
   }
   if (file === undefined) return topics.length > 0 ? { topics } : "committed";
@@ -118,8 +123,9 @@ async function scopeFrom(args: Arguments, groupId: string): Promise<Scope> {
 }
 
 /**
- * Refuses a group with members: they go on from where they are and commit that. Refuses a group of
- * another type; one that there is not may be given offsets before its first member comes.
+ * Rejects an active group, whose members would overwrite the new offsets, and a group of an
+ * unsupported type. A group that does not exist yet is accepted, so that offsets can be set before
+ * its first member joins.
  */
 async function requireNoMembers(monitored: MonitoredCluster, groupId: string): Promise<void> {
   const { cluster, monitor } = monitored;
@@ -132,67 +138,67 @@ async function requireNoMembers(monitored: MonitoredCluster, groupId: string): P
     if (state === "Empty") return;
     throw new KafkaError(
       "NON_EMPTY_GROUP",
-      `group ${groupId} is ${state} with ${members.length} members; stop them first, for its ` +
-        "offsets can only be reset while it has none",
+      `group ${groupId} is ${state} with ${members.length} members; offsets can only be ` +
+        "reset if the group is inactive, so stop its consumers first",
     );
   } catch (error) {
     if (!(error instanceof KafkaError) || error.errorName !== "GROUP_ID_NOT_FOUND") throw error;
     // Only the coordinator that has just responded can have this group.
     const { groups } = await listAvailableGroups(cluster, { states: [], types: [] }, monitor);
     if (groups.some((group) => group.groupId === groupId)) throw error;
-    complain(`Group ${groupId} does not exist yet; committing offsets makes it.`);
+    complain(`Group ${groupId} does not exist yet; committing offsets creates it.`);
   }
 }
 
 type Committed = ReadonlyMap<string, CommittedOffset>;
 
-/** The partitions that are meant. Throws where one does not exist. */
-async function choose(
+/** Resolves the scope to partitions. Throws if a partition does not exist. */
+async function selectPartitions(
   cluster: ClusterClient,
   scope: Scope,
   groupId: string,
   committed: Committed,
-): Promise<Chosen[]> {
+): Promise<SelectedPartition[]> {
   if (scope === "committed") {
     if (committed.size > 0) {
       return [...committed.values()].map(({ topic, partition }) => ({ topic, partition }));
     }
-    throw new InputError(`group ${groupId} has no committed offsets; name topics with --topic`);
+    throw new InputError(`group ${groupId} has no committed offsets; select topics with --topic`);
   }
   if ("rows" in scope) return [...scope.rows];
-  const chosen = new Map<string, Chosen>();
+  const selected = new Map<string, SelectedPartition>();
   for (const { topic, partitions } of scope.topics) {
     const known = (await cluster.topic(topic)).partitions.map((p) => p.partitionIndex);
     for (const partition of partitions ?? known) {
       if (!known.includes(partition)) {
         throw new ArgumentError(`--topic: ${topic} has no partition ${partition}`);
       }
-      chosen.set(partitionName(topic, partition), { topic, partition });
+      selected.set(partitionName(topic, partition), { topic, partition });
     }
   }
-  return [...chosen.values()];
+  return [...selected.values()];
 }
 
-/** Where the partitions of one topic are to go on, within their logs; says what was held back. */
+/** Computes the new offsets of one topic. Clamps them to the log's range, with a warning. */
 async function planTopic(
   monitored: MonitoredCluster,
   topic: string,
-  chosen: readonly Chosen[],
+  selected: readonly SelectedPartition[],
   committed: Committed,
   target: Target,
-): Promise<Move[]> {
-  const partitions = chosen.map(({ partition }) => partition);
+): Promise<OffsetReset[]> {
+  const partitions = selected.map(({ partition }) => partition);
   await monitored.cluster.topic(topic); // Throws if the topic does not exist.
   const list = (timestamp: number) => requireOffsets(monitored, topic, partitions, timestamp);
   const starts = await list(EARLIEST);
   const ends = await list(LATEST);
   const found = target.kind === "time" ? await list(target.timestamp) : null;
-  return chosen.map(({ partition, offset: fromFile }) => {
+  return selected.map(({ partition, offset: fromFile }) => {
     const name = partitionName(topic, partition);
     const before = committed.get(name)?.offset ?? null;
     const start = starts.get(partition)!;
     const end = ends.get(partition)!;
-    const wanted = () => {
+    const requested = () => {
       switch (target.kind) {
         case "earliest":
           return start;
@@ -204,52 +210,52 @@ async function planTopic(
           return fromFile!;
         case "shift":
           if (before !== null) return before + target.by;
-          throw new InputError(`${name} has no committed offset that could be shifted`);
+          throw new InputError(`cannot shift ${name}: it has no committed offset`);
         case "time": {
           const offset = found!.get(partition)!;
           if (offset >= 0) return offset;
-          complain(`${name}: no record is as late; its end, ${end}, is taken.`);
+          complain(`${name}: no record at or after that time; using the latest offset ${end}.`);
           return end;
         }
       }
     };
-    return { topic, partition, before, offset: withinLog(wanted(), start, end, name) };
+    return { topic, partition, before, offset: clampToLog(requested(), start, end, name) };
   });
 }
 
-function withinLog(offset: number, start: number, end: number, name: string): number {
+function clampToLog(offset: number, start: number, end: number, name: string): number {
   if (offset > end) {
-    complain(`${name}: ${offset} is past its end; ${end} is taken.`);
+    complain(`${name}: offset ${offset} is higher than the latest offset; using ${end}.`);
     return end;
   }
   if (offset < start) {
-    complain(`${name}: ${offset} is before its beginning; ${start} is taken.`);
+    complain(`${name}: offset ${offset} is lower than the earliest offset; using ${start}.`);
     return start;
   }
   return offset;
 }
 
-/** Commits the offsets. Returns the partitions that were; complains of the others. */
+/** Commits the offsets. Returns the successful resets and reports the failed ones. */
 async function execute(
   cluster: ClusterClient,
   groupId: string,
-  moves: readonly Move[],
-): Promise<Move[]> {
+  resets: readonly OffsetReset[],
+): Promise<OffsetReset[]> {
   const failed = new Set<string>();
-  for (const { topic, partition, errorCode } of await commitOffsets(cluster, groupId, moves)) {
+  for (const { topic, partition, errorCode } of await commitOffsets(cluster, groupId, resets)) {
     const name = partitionName(topic, partition);
     failed.add(name);
     const joined = errorCode === ErrorCode.UNKNOWN_MEMBER_ID;
-    const why = joined ? "The group has got members meanwhile." : errorMessage(errorCode);
-    complain(`${PROGRAM}: ${errorName(errorCode)}: ${name} is not reset: ${why}`);
+    const reason = joined ? "A member has joined the group." : errorMessage(errorCode);
+    complain(`${PROGRAM}: ${errorName(errorCode)}: failed to reset ${name}: ${reason}`);
   }
-  return moves.filter(({ topic, partition }) => !failed.has(partitionName(topic, partition)));
+  return resets.filter(({ topic, partition }) => !failed.has(partitionName(topic, partition)));
 }
 
-function show(moves: readonly Move[], asFile: boolean): void {
-  if (asFile) return moves.forEach((move) => printLine(formatOffset(move)));
-  if (moves.length === 0) return;
-  const rows = moves.map(({ topic, partition, before, offset }) => [
+function printResets(resets: readonly OffsetReset[], asFile: boolean): void {
+  if (asFile) return resets.forEach((reset) => printLine(formatOffset(reset)));
+  if (resets.length === 0) return;
+  const rows = resets.map(({ topic, partition, before, offset }) => [
     topic,
     partition,
     before,
@@ -260,7 +266,7 @@ function show(moves: readonly Move[], asFile: boolean): void {
 
 export const groupResetOffsets: Command = {
   name: "group reset-offsets",
-  summary: "Shows where a group would go on reading, and with --execute has it go on there.",
+  summary: "Reset a group's offsets (dry run without --execute)",
   usage: "group reset-offsets GROUP SCOPE TARGET [OPTION]...",
   options: {
     ...CONNECT_OPTIONS,
@@ -268,52 +274,59 @@ export const groupResetOffsets: Command = {
       value: "TOPIC[:0,1,...]",
       letter: "t",
       repeated: true,
-      summary: "A topic, or these partitions of it.",
+      summary: "Reset this topic, or only these partitions",
     },
-    "all-topics": { summary: "All partitions for which the group has committed an offset." },
-    "to-earliest": { summary: "To the beginning of the log." },
-    "to-latest": { summary: "To the end of the log." },
+    "all-topics": { summary: "Reset all partitions that have a committed offset" },
+    "to-earliest": { summary: "Reset to the earliest offset" },
+    "to-latest": { summary: "Reset to the latest offset" },
     "to-time": {
       value: "TIME",
-      summary: "To a time: milliseconds since 1970, or ISO 8601.",
+      summary: "Reset to this time: ISO 8601 or Unix milliseconds",
     },
-    shift: { value: "N", summary: "Forward from the committed offset, or back by -N." },
-    "to-offset": { value: "N", summary: "To this offset." },
-    "from-file": { value: "FILE", summary: "As CSV lines say: topic,partition,offset." },
-    execute: { summary: "Commits the offsets; without it nothing is changed." },
-    export: { summary: "Writes the new offsets as such CSV lines." },
+    shift: { value: "N", summary: "Shift the committed offset by N, which can be negative" },
+    "to-offset": { value: "N", summary: "Reset to this offset" },
+    "from-file": {
+      value: "FILE",
+      summary: "Reset to the offsets in a CSV file: topic,partition,offset",
+    },
+    execute: { summary: "Commit the new offsets (default: dry run)" },
+    export: { summary: "Print the new offsets as CSV for --from-file" },
   },
   notes: [
-    "SCOPE is --topic or --all-topics, TARGET one of --to-earliest, --to-latest, --to-time, --shift,",
-    "--to-offset; --from-file is both.",
-    "Offsets past either end of a log are drawn to that end. The group must have no members.",
+    "SCOPE is --topic or --all-topics. TARGET is --to-earliest, --to-latest, --to-time, " +
+    "--to-offset",
+    "or --shift. --from-file provides both.\n",
+    "The group must have no active members. Offsets outside the log are clamped to its start " +
+    "or end.",
     "If a selected partition is unavailable, nothing is committed.",
-    "`--all-topics --shift 0 --export` writes what is committed now, to be kept.",
+    "To back up the current offsets, use `--all-topics --shift 0 --export`.",
   ].join("\n"),
   async run(args) {
-    const groupId = onlyArgument(args, "the group's name");
+    const groupId = onlyArgument(args, "group ID");
     const target = targetFrom(args);
     const scope = await scopeFrom(args, groupId);
     return await withMonitoredCluster(args, async (monitored) => {
       const { cluster } = monitored;
       await requireNoMembers(monitored, groupId);
       const committed = await committedOffsets(cluster, groupId);
-      const chosen = await choose(cluster, scope, groupId, committed);
-      chosen.sort(comparePartitions);
-      const moves: Move[] = [];
-      for (const [topic, own] of Map.groupBy(chosen, ({ topic }) => topic)) {
-        moves.push(...await planTopic(monitored, topic, own, committed, target));
+      const selected = await selectPartitions(cluster, scope, groupId, committed);
+      selected.sort(comparePartitions);
+      const resets: OffsetReset[] = [];
+      for (const [topic, topicPartitions] of Map.groupBy(selected, ({ topic }) => topic)) {
+        resets.push(...await planTopic(monitored, topic, topicPartitions, committed, target));
       }
       const asFile = args.has("export");
       if (!args.has("execute")) {
-        show(moves, asFile);
-        complain("Nothing is changed; --execute commits these offsets.");
+        printResets(resets, asFile);
+        complain("Dry run: nothing was changed. Add --execute to commit these offsets.");
         return ExitCode.OK;
       }
-      const done = await execute(cluster, groupId, moves);
-      show(done, asFile);
-      if (done.length < moves.length) return ExitCode.FAILED;
-      complain(`The offsets of ${done.length} partitions are committed.`);
+      const done = await execute(cluster, groupId, resets);
+      printResets(done, asFile);
+      if (done.length < resets.length) return ExitCode.FAILED;
+      complain(
+        `Reset the offsets of ${counted(done.length, "partition")}.`,
+      );
       return ExitCode.OK;
     });
   },

@@ -20,15 +20,15 @@ import { table } from "../format/table.ts";
 
 const LATEST = -1;
 
-const DELETED_OPTION = { summary: "Shows what is deleted, but not for good, as well." } as const;
-const VERSION_OPTION = { value: "N", summary: "One version (the latest)." } as const;
+const DELETED_OPTION = { summary: "Include soft-deleted subjects and versions" } as const;
+const VERSION_OPTION = { value: "N", summary: "Version to show (default: latest)" } as const;
 const SCHEMA_OPTIONS = {
   ...SCHEMA_FILE_OPTIONS,
   reference: {
     value: "NAME=SUBJECT:VERSION",
     letter: "r",
     repeated: true,
-    summary: "Another schema that this one uses, by the name it has there.",
+    summary: "Schema that this one references",
   },
 } as const;
 
@@ -43,13 +43,13 @@ function asJson({ timestampMs, isDeleted, ...schema }: StoredSchema): string {
 
 export const schemaList: Command = {
   name: "schema list",
-  summary: "Lists the subjects of the schema registry.",
+  summary: "List the subjects in the schema registry",
   usage: "schema list [PREFIX] [OPTION]...",
   options: { ...CONNECT_OPTIONS, deleted: DELETED_OPTION, json: JSON_OPTION },
   run: (args) =>
     withRegistry(args, async (registry) => {
       if (args.positional.length > 1) {
-        throw new ArgumentError(`unknown argument ${args.positional[1]}`);
+        throw new ArgumentError(`unexpected argument ${args.positional[1]}`);
       }
       const [prefix = ""] = args.positional;
       const withDeleted = args.has("deleted");
@@ -72,8 +72,8 @@ export const schemaList: Command = {
     }),
 };
 
-/** Throws `RegistryError`. */
-function chosen(state: RegistryState, name: string, version: number): StoredSchema {
+/** Finds a schema by subject and version, or by ID. Throws `RegistryError`. */
+function findSchema(state: RegistryState, name: string, version: number): StoredSchema {
   const schema = state.version(name, version, true);
   if (schema !== null) return schema;
   if (state.has(name, true)) throw versionNotFound(version);
@@ -84,14 +84,14 @@ function chosen(state: RegistryState, name: string, version: number): StoredSche
 
 export const schemaShow: Command = {
   name: "schema show",
-  summary: "Writes the text of a schema.",
+  summary: "Print a schema",
   usage: "schema show SUBJECT|ID [--version N] [OPTION]...",
   options: { ...CONNECT_OPTIONS, version: VERSION_OPTION, json: JSON_OPTION },
   run: (args) =>
     withRegistry(args, async (registry) => {
-      const name = onlyArgument(args, "the subject or id");
+      const name = onlyArgument(args, "subject or schema ID");
       const version = versionFrom(args);
-      const schema = await registry.readAll(({ state }) => chosen(state, name, version));
+      const schema = await registry.readAll(({ state }) => findSchema(state, name, version));
       if (args.has("json")) printLine(asJson(schema));
       else if (Deno.stdout.isTerminal()) printLine(schema.text.replaceAll("\r\n", "\n"));
       else print(`${schema.text}\n`); // A file must receive the exact schema.
@@ -100,8 +100,8 @@ export const schemaShow: Command = {
 };
 
 function referenceFrom(text: string): Reference {
-  const [name, place] = keyValue(text, "reference");
-  const [, subject, version] = /^(.+):(\d+)$/.exec(place) ?? [];
+  const [name, target] = keyValue(text, "reference");
+  const [, subject, version] = /^(.+):(\d+)$/.exec(target) ?? [];
   if (subject !== undefined) return { name, subject, version: Number(version) };
   throw new ArgumentError(`--reference: "${text}" is not of the form NAME=SUBJECT:VERSION`);
 }
@@ -110,9 +110,9 @@ function referenceFrom(text: string): Reference {
 async function schemaFrom(args: Arguments): Promise<readonly [subject: string, SchemaRequest]> {
   const [subject, path, surplus] = args.positional;
   if (path === undefined) {
-    throw new ArgumentError(`the ${subject === undefined ? "subject" : "file"} is missing`);
+    throw new ArgumentError(`missing argument: ${subject === undefined ? "subject" : "file"}`);
   }
-  if (surplus !== undefined) throw new ArgumentError(`${surplus} is one argument too many`);
+  if (surplus !== undefined) throw new ArgumentError(`unexpected argument ${surplus}`);
   const references = args.texts("reference").map(referenceFrom);
   const { type, text } = await readSchemaFile(args, path);
   return [subject, { type, text, references, metadata: null, ruleSet: null }];
@@ -120,12 +120,12 @@ async function schemaFrom(args: Arguments): Promise<readonly [subject: string, S
 
 export const schemaRegister: Command = {
   name: "schema register",
-  summary: "Registers a schema as the next version of a subject.",
+  summary: "Register a schema as the next version of a subject",
   usage: "schema register SUBJECT FILE [OPTION]...",
   options: {
     ...CONNECT_OPTIONS,
     ...SCHEMA_OPTIONS,
-    force: { summary: "Registers what is not compatible as well." },
+    force: { summary: "Skip the compatibility check" },
   },
   run: async (args) => {
     const [subject, request] = await schemaFrom(args);
@@ -135,7 +135,7 @@ export const schemaRegister: Command = {
         const options = { normalize, force: args.has("force") };
         return new Registration(state, parser).register(subject, request, options);
       });
-      printLine(`The schema is version ${version} of ${subject}, with id ${id}.`);
+      printLine(`Registered version ${version} of ${subject} with schema ID ${id}.`);
       return ExitCode.OK;
     });
   },
@@ -143,10 +143,10 @@ export const schemaRegister: Command = {
 
 export const schemaCheck: Command = {
   name: "schema check",
-  summary: "Says whether a schema may be the next version of a subject, and why not.",
+  summary: "Check whether a schema is compatible with a subject",
   usage: "schema check SUBJECT FILE [OPTION]...",
   options: { ...CONNECT_OPTIONS, ...SCHEMA_OPTIONS },
-  notes: "The exit code is 1 where it may not.",
+  notes: "If the schema is incompatible, the command prints the reasons and exits with code 1.",
   run: async (args) => {
     const [subject, request] = await schemaFrom(args);
     return await withRegistry(args, async (registry) => {
@@ -159,10 +159,10 @@ export const schemaCheck: Command = {
         ];
       });
       if (reasons.length === 0) {
-        printLine(`The schema may follow those of ${subject} (${level}).`);
+        printLine(`The schema is compatible with ${subject} (${level}).`);
         return ExitCode.OK;
       }
-      printLine(`The schema may not follow those of ${subject} (${level}):`);
+      printLine(`The schema is incompatible with ${subject} (${level}):`);
       for (const reason of reasons) printLine(reason);
       return ExitCode.FAILED;
     });
@@ -171,17 +171,17 @@ export const schemaCheck: Command = {
 
 export const schemaDelete: Command = {
   name: "schema delete",
-  summary: "Deletes a subject of the schema registry, or one version of it.",
+  summary: "Delete a subject or one of its versions",
   usage: "schema delete SUBJECT [OPTION]...",
   options: {
     ...CONNECT_OPTIONS,
-    version: { value: "N", summary: "Deletes this version only." },
-    permanent: { summary: "Deletes for good what was deleted before." },
+    version: { value: "N", summary: "Version to delete (default: all)" },
+    permanent: { summary: "Permanently delete a soft-deleted subject or version" },
   },
-  notes: "What is deleted can still be read by its id, so that older records stay readable.",
+  notes: "A soft-deleted schema can still be fetched by ID, so existing records remain readable.",
   run: (args) =>
     withRegistry(args, async (registry) => {
-      const subject = onlyArgument(args, "the subject");
+      const subject = onlyArgument(args, "subject");
       const version = args.integer("version", 1);
       const permanent = args.has("permanent");
       const deleted = await registry.change<number | number[]>(({ state }) =>
@@ -189,10 +189,10 @@ export const schemaDelete: Command = {
           ? deleteSubject(state, subject, permanent)
           : deleteVersion(state, subject, version, permanent)
       );
-      const what = Array.isArray(deleted)
-        ? `${subject} (${deleted.length} versions)`
-        : `Version ${deleted} of ${subject}`;
-      printLine(`${what} is deleted${permanent ? " for good" : ""}.`);
+      const description = Array.isArray(deleted)
+        ? `subject ${subject} (${deleted.length} versions)`
+        : `version ${deleted} of ${subject}`;
+      printLine(`${permanent ? "Permanently deleted" : "Deleted"} ${description}.`);
       return ExitCode.OK;
     }),
 };

@@ -6,7 +6,7 @@ import { lines, run } from "../testing/run.ts";
 const order = (...fields: unknown[]) => JSON.stringify({ type: "record", name: "Order", fields });
 const ID = { name: "id", type: "long" };
 
-/** A node, the schema commands on it, and files with schemas. */
+/** Starts a node and returns helpers to run schema commands and write schema files. */
 async function withSchemas() {
   const node = await TestBroker.start();
   const schema = (...args: string[]) => run("schema", ...args, "-b", `127.0.0.1:${node.port}`);
@@ -19,18 +19,18 @@ async function withSchemas() {
   return { schema, file, on, [Symbol.asyncDispose]: () => node[Symbol.asyncDispose]() };
 }
 
-Deno.test("schema: registered, listed, shown, checked, deleted", async () => {
-  await using made = await withSchemas();
-  const { schema, file } = made;
+Deno.test("schema: registers, lists, shows, checks and deletes schemas", async () => {
+  await using fixture = await withSchemas();
+  const { schema, file } = fixture;
   const first = await file("order.avsc", order(ID));
   assertEquals(
     (await schema("register", "orders-value", first)).out,
-    "The schema is version 1 of orders-value, with id 1.\n",
+    "Registered version 1 of orders-value with schema ID 1.\n",
   );
   const without = await file("without.avsc", order(ID, { name: "by", type: "string" }));
-  const refused = await schema("check", "orders-value", without);
-  assertEquals(refused.code, 1);
-  assertStringIncludes(refused.out, "READER_FIELD_MISSING_DEFAULT_VALUE");
+  const incompatible = await schema("check", "orders-value", without);
+  assertEquals(incompatible.code, 1);
+  assertStringIncludes(incompatible.out, "READER_FIELD_MISSING_DEFAULT_VALUE");
   assertEquals((await schema("register", "orders-value", without)).code, 1);
 
   const withDefault = await file(
@@ -46,22 +46,22 @@ Deno.test("schema: registered, listed, shown, checked, deleted", async () => {
   assertEquals((await schema("delete", "orders-value", "--permanent")).code, 1);
   assertEquals(
     (await schema("delete", "orders-value")).out,
-    "orders-value (2 versions) is deleted.\n",
+    "Deleted subject orders-value (2 versions).\n",
   );
   assertEquals(lines((await schema("list")).out).length, 1);
   assertEquals((await schema("delete", "orders-value", "--permanent")).code, 0);
-  const gone = await schema("show", "orders-value");
-  assertEquals([gone.code, gone.err], [1, "takhin: Subject 'orders-value' not found.\n"]);
+  const deleted = await schema("show", "orders-value");
+  assertEquals([deleted.code, deleted.err], [1, "takhin: Subject 'orders-value' not found.\n"]);
 });
 
-Deno.test("schema: a file without a known ending needs its type", async () => {
+Deno.test("schema: a file with an unknown extension requires --type", async () => {
   const { code, err } = await run("schema", "register", "orders-value", "order.txt");
   assertEquals([code, err.includes("--type avro")], [2, true]);
 });
 
-Deno.test("produce and consume: records are written and shown by their schemas", async () => {
-  await using made = await withSchemas();
-  const { schema, file, on } = made;
+Deno.test("produce and consume: --schema serializes and decodes records", async () => {
+  await using fixture = await withSchemas();
+  const { schema, file, on } = fixture;
   await schema("register", "orders-value", await file("order.avsc", order(ID)));
   await on("topic", "create", "orders", "-p", "1");
   const input = await file("records", '{"id":9223372036854775807}\n{"id":"x"}\n{"id":7}\n');
@@ -75,12 +75,15 @@ Deno.test("produce and consume: records are written and shown by their schemas",
   const shown = lines((await on("consume", "orders", "--schema", "--json", "-n", "1")).out);
   assertStringIncludes(shown[0], '"value":{"id":9223372036854775807}');
   const unknown = await on("produce", "orders", "--schema", "none", "-f", input);
-  assertEquals([unknown.code, unknown.err.includes("neither a subject nor an id none")], [2, true]);
+  assertEquals([unknown.code, unknown.err.includes("subject or schema ID none not found")], [
+    2,
+    true,
+  ]);
 });
 
 Deno.test("schema register: a file is the same schema in any encoding, with any line endings and name", async () => {
-  await using made = await withSchemas();
-  const { schema, file } = made;
+  await using fixture = await withSchemas();
+  const { schema, file } = fixture;
   const sources = {
     avsc: order({ name: "city", type: "string", default: "Zürich" }).replaceAll(",", ",\n"),
     json: '{\n"type":"string",\n"default":"Zürich"\n}',

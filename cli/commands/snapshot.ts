@@ -1,4 +1,4 @@
-/** `snapshot create|verify|restore`: topics as they are at one moment, kept in a folder. */
+/** `snapshot create|verify|restore`: point-in-time backups of topics in a directory. */
 import type { ClusterClient } from "../../client/cluster.ts";
 import { restoreSnapshot } from "../../cluster/backup/restore.ts";
 import { StoppedNode } from "../../cluster/backup/stopped_node.ts";
@@ -25,10 +25,10 @@ import { complain, printLine, Progress } from "../format/output.ts";
 import { BrokerSource } from "../connection/snapshot_source.ts";
 import { VERSION } from "../../lib/version.ts";
 
-/** How long a broker is let alone before its files are looked at again, in milliseconds. */
-const PAUSE_MS = 10;
+/** The backoff before a running broker's files are checked again. */
+const BACKOFF_MS = 10;
 
-/** The id of a node where `--node-id` says none, as of one that starts without any configuration. */
+/** The default of `--node-id`. It matches a node that starts without any configuration. */
 const DEFAULT_NODE_ID = 1;
 
 const EXPECTED_ERRORS = [
@@ -38,8 +38,8 @@ const EXPECTED_ERRORS = [
   DirectoryUnusableError,
 ];
 
-/** Runs a command; what is to be expected of folders and brokers is said in one line. */
-async function tellingFailures(run: () => Promise<number>): Promise<number> {
+/** Runs a command and reports expected file system and broker errors on one line. */
+async function reportingFailures(run: () => Promise<number>): Promise<number> {
   try {
     return await run();
   } catch (error) {
@@ -54,13 +54,13 @@ async function tellingFailures(run: () => Promise<number>): Promise<number> {
   }
 }
 
-/** Runs long work that says what it does next, which a terminal shows. */
-async function showingSteps<T>(run: (onStep: (step: string) => void) => Promise<T>): Promise<T> {
-  let shown = "";
-  const progress = new Progress(() => shown);
+/** Runs a long operation and shows its current step on a terminal. */
+async function withProgress<T>(run: (onStep: (step: string) => void) => Promise<T>): Promise<T> {
+  let currentStep = "";
+  const progress = new Progress(() => currentStep);
   try {
     return await run((step) => {
-      shown = step;
+      currentStep = step;
       progress.tick();
     });
   } finally {
@@ -91,38 +91,41 @@ function bytesText({ linkedBytes, copiedBytes }: { linkedBytes: number; copiedBy
   return `${sizeText(linkedBytes)} linked, ${sizeText(copiedBytes)} copied`;
 }
 
-/** Which topics are meant; null for all. Throws `ArgumentError`. */
-function chosenTopics(args: Arguments): string[] | null {
+/** Returns the selected topics, or null for all. Throws `ArgumentError`. */
+function selectedTopics(args: Arguments): string[] | null {
   const text = args.text("topics");
   if ((text !== undefined) === args.has("all-topics")) {
-    throw new ArgumentError("one of --topics and --all-topics says which topics are meant");
+    throw new ArgumentError("specify either --topics or --all-topics");
   }
   return text === undefined ? null : listFrom(text);
 }
 
-/** The folders of the node whose topics are meant. */
-function nodeFolders(args: Arguments): NodeSettings {
+/** Returns the settings, including the log directories, of the node to back up. */
+function nodeSettingsFrom(args: Arguments): NodeSettings {
   const values = configFrom(args);
   const given = args.text("log-dirs");
   if (given !== undefined) values["log.dirs"] = given;
   return nodeSettings(new BrokerConfig(checkBrokerConfigs(Object.entries(values))));
 }
 
-/** Whose the folders are. Throws `SnapshotError` where one is no data folder. */
+/**
+ * Reads the node and cluster ID of the directories. Throws `SnapshotError` if one is not a data
+ * directory.
+ */
 function ownerOf({ logDirs, metadataLogDir }: NodeSettings): MetaProperties {
   const owners = [...logDirs, metadataLogDir].map((logDir) => {
     const found = readMetaProperties(systemFiles, logDir);
     if (found !== null) return found;
     throw new SnapshotError(
-      `${logDir} is no data folder, there is no meta.properties in it; name those of the broker ` +
-        "with --log-dirs, or its configuration with --config",
+      `${logDir} is not a data directory: meta.properties not found; specify the broker's ` +
+        "log directories with --log-dirs, or its configuration with --config",
     );
   });
   return owners[0];
 }
 
-/** Locks the folders of a stopped node. Null where a running one holds a lock. */
-function lockFolders({ logDirs, metadataLogDir }: NodeSettings): FileLock[] | null {
+/** Locks the directories of a stopped node. Returns null if a running node holds a lock. */
+function lockDirectories({ logDirs, metadataLogDir }: NodeSettings): FileLock[] | null {
   const locks: FileLock[] = [];
   try {
     for (const logDir of new Set([...logDirs, metadataLogDir])) {
@@ -136,44 +139,46 @@ function lockFolders({ logDirs, metadataLogDir }: NodeSettings): FileLock[] | nu
   }
 }
 
-/** Throws `SnapshotError` where the broker that answers is not the one of the folders. */
+/** Throws `SnapshotError` if the broker and the directories belong to different clusters. */
 async function requireSameCluster(cluster: ClusterClient, owner: MetaProperties): Promise<void> {
   const { clusterId } = await cluster.metadata([]);
   if (clusterId === owner.clusterId) return;
   throw new SnapshotError(
-    `the broker belongs to cluster ${clusterId}, the folders to ${owner.clusterId}; name the ` +
-      "broker's own folders with --log-dirs, or another broker with --bootstrap-server",
+    `the broker belongs to cluster ${clusterId}, but the log directories belong to ` +
+      `${owner.clusterId}; check --log-dirs and --bootstrap-server`,
   );
 }
 
-/** Finds out from whom the topics are known, and takes the snapshot. */
+/** Takes the snapshot from the running broker or, if the node is stopped, from its directories. */
 async function create(args: Arguments): Promise<number> {
-  const chosen = chosenTopics(args);
-  const folder = args.text("to");
-  if (folder === undefined) throw new ArgumentError("--to is missing, a folder for the snapshot");
+  const chosen = selectedTopics(args);
+  const directory = args.text("to");
+  if (directory === undefined) {
+    throw new ArgumentError("--to is required: the directory to write the snapshot to");
+  }
   const isOnline = args.text("bootstrap-server") !== undefined;
   if (isOnline && args.has("offline")) {
-    throw new ArgumentError("--offline asks no broker: leave --bootstrap-server out");
+    throw new ArgumentError("--offline and --bootstrap-server are mutually exclusive");
   }
-  const settings = nodeFolders(args);
+  const settings = nodeSettingsFrom(args);
   const owner = ownerOf(settings);
-  const locks = isOnline ? null : lockFolders(settings);
+  const locks = isOnline ? null : lockDirectories(settings);
   if (locks === null && args.has("offline")) {
     throw new SnapshotError(
-      `${settings.logDirs.join(", ")}: a running node uses it; stop it, or leave --offline out`,
+      `${settings.logDirs.join(", ")}: in use by a running node; stop it, or omit --offline`,
     );
   }
   const { nodeId } = owner;
   if (locks === null) {
     return await withCluster(args, async (cluster) => {
       await requireSameCluster(cluster, owner);
-      return await takeFrom(new BrokerSource(cluster, nodeId, chosen), settings, owner, folder);
+      return await takeFrom(new BrokerSource(cluster, nodeId, chosen), settings, owner, directory);
     });
   }
   try {
-    complain("The node is stopped: its folders say where logs end.");
+    complain("The node is stopped; reading end offsets from its log directories.");
     const node = new StoppedNode({ ...settings, files: systemFiles, nodeId, chosen });
-    return await takeFrom(node, settings, owner, folder);
+    return await takeFrom(node, settings, owner, directory);
   } finally {
     for (const lock of locks) lock.release();
   }
@@ -183,51 +188,53 @@ async function takeFrom(
   source: SnapshotSource,
   { logDirs }: NodeSettings,
   { clusterId, nodeId }: MetaProperties,
-  folder: string,
+  directory: string,
 ): Promise<number> {
   const createdAt = new Date(systemClock.now()).toISOString();
-  const created = await showingSteps((onStep) =>
+  const created = await withProgress((onStep) =>
     createSnapshot({
       files: systemFiles,
       source,
       logDirs,
-      folder,
+      folder: directory,
       about: { createdAt, clusterId, nodeId, programVersion: VERSION },
-      pause: () => new Promise((resolve) => setTimeout(resolve, PAUSE_MS)),
+      pause: () => new Promise((resolve) => setTimeout(resolve, BACKOFF_MS)),
       onStep,
     })
   );
-  printLine(`Snapshot ${folder}: ${summaryOf(created.topics)}; ${bytesText(created)}.`);
+  printLine(`Snapshot ${directory}: ${summaryOf(created.topics)}; ${bytesText(created)}.`);
   return ExitCode.OK;
 }
 
 export const snapshotCreate: Command = {
   name: "snapshot create",
-  summary: "Takes a snapshot of topics at one moment, while their broker serves.",
-  usage: "snapshot create (--topics NAME,... | --all-topics) --to FOLDER [OPTION]...",
+  summary: "Take a point-in-time snapshot of topics without stopping the broker",
+  usage: "snapshot create (--topics NAME,... | --all-topics) --to DIR [OPTION]...",
   options: {
-    topics: { value: "NAME,...", summary: "The topics." },
-    "all-topics": { summary: "All topics, __consumer_offsets and other internal ones too." },
-    to: { value: "FOLDER", summary: "Where the snapshot goes; empty, or not there yet." },
+    topics: { value: "NAME,...", summary: "Topics to include" },
+    "all-topics": { summary: "Include all topics, also internal ones like __consumer_offsets" },
+    to: { value: "DIR", summary: "Snapshot directory; must be empty or not exist (required)" },
     ...CONNECT_OPTIONS,
     "log-dirs": {
-      value: "FOLDER,...",
-      summary: "The broker's data folders (log.dirs of its configuration).",
+      value: "DIR,...",
+      summary: "Log directories of the broker (default: its log.dirs)",
     },
     ...CONFIG_OPTIONS,
-    offline: { summary: "Only takes it where the broker is stopped." },
+    offline: { summary: "Fail unless the broker is stopped" },
   },
   notes: [
-    "It is run on the broker's machine, and finds the data folders as `start` does. Where no node",
-    "holds them, and no --bootstrap-server is given, the folders of a stopped node are read.",
-    "Segments that are not written any more are linked where FOLDER is on their file system.",
+    "Run this on the broker's machine. It finds the log directories the same way as `takhin " +
+    "start`.",
+    "If the node is stopped and --bootstrap-server is not set, it reads the directories " +
+    "directly.",
+    "Closed segments are hard-linked instead of copied if DIR is on the same file system.",
   ].join("\n"),
-  run: (args) => tellingFailures(() => create(args)),
+  run: (args) => reportingFailures(() => create(args)),
 };
 
-/** Verifies a snapshot. What is wrong is told; null then. */
-function verified(folder: string, onPartition: (line: string) => void) {
-  const snapshot = verifySnapshot(systemFiles, folder, ({ name }, partition, records) => {
+/** Verifies a snapshot. If it is invalid, prints the problems and returns null. */
+function verifyAndReport(directory: string, onPartition: (line: string) => void) {
+  const snapshot = verifySnapshot(systemFiles, directory, ({ name }, partition, records) => {
     const { startOffset, endOffset } = partition;
     const bounds = `offsets ${startOffset} to ${endOffset}`;
     onPartition(`${name}-${partition.partition}  ${bounds}  ${records} records`);
@@ -238,39 +245,41 @@ function verified(folder: string, onPartition: (line: string) => void) {
 
 export const snapshotVerify: Command = {
   name: "snapshot verify",
-  summary: "Checks that all of a snapshot is there and as it was taken.",
-  usage: "snapshot verify FOLDER",
+  summary: "Verify that a snapshot is complete and not corrupt",
+  usage: "snapshot verify DIR",
   options: {},
   run: (args) =>
-    tellingFailures(() => {
-      const folder = onlyArgument(args, "the snapshot's folder");
-      const snapshot = verified(folder, printLine);
+    reportingFailures(() => {
+      const directory = onlyArgument(args, "snapshot directory");
+      const snapshot = verifyAndReport(directory, printLine);
       if (snapshot === null) return Promise.resolve(ExitCode.FAILED);
       const { createdAt, topics } = snapshot.manifest;
-      printLine(`The snapshot of ${createdAt} is whole: ${summaryOf(topics)}.`);
+      printLine(`The snapshot of ${createdAt} is valid: ${summaryOf(topics)}.`);
       return Promise.resolve(ExitCode.OK);
     }),
 };
 
 async function restore(args: Arguments): Promise<number> {
-  const snapshotFolder = onlyArgument(args, "the snapshot's folder");
-  const dataFolder = args.text("to");
-  if (dataFolder === undefined) throw new ArgumentError("--to is missing, the new data folder");
+  const snapshotDirectory = onlyArgument(args, "snapshot directory");
+  const dataDirectory = args.text("to");
+  if (dataDirectory === undefined) {
+    throw new ArgumentError("--to is required: the new data directory");
+  }
   const nodeId = args.integer("node-id", 0) ?? DEFAULT_NODE_ID;
   const clusterId = args.text("cluster-id") ?? randomUuid(systemRandom);
   const names = args.text("topics");
-  const { snapshot, restored, topics } = await showingSteps(async (onStep) => {
-    const snapshot = verified(snapshotFolder, (line) => onStep(`verified ${line}`));
-    if (snapshot === null) throw new SnapshotError("the snapshot is damaged; nothing is restored");
+  const { snapshot, restored, topics } = await withProgress(async (onStep) => {
+    const snapshot = verifyAndReport(snapshotDirectory, (line) => onStep(`verified ${line}`));
+    if (snapshot === null) throw new SnapshotError("the snapshot is corrupt; nothing was restored");
     const topics = restoredTopics(snapshot.manifest.topics, names);
     const restored = await restoreSnapshot({
       files: systemFiles,
       clock: systemClock,
       random: systemRandom,
-      snapshotFolder,
+      snapshotFolder: snapshotDirectory,
       topics,
       nextProducerId: Math.max(snapshot.manifest.nextProducerId, snapshot.producerIdMax + 1),
-      dataFolder,
+      dataFolder: dataDirectory,
       nodeId,
       clusterId,
       onStep,
@@ -279,7 +288,9 @@ async function restore(args: Arguments): Promise<number> {
   });
   const { createdAt } = snapshot.manifest;
   printLine(`Restored the snapshot of ${createdAt}: ${summaryOf(topics)}; ${bytesText(restored)}.`);
-  printLine(`${dataFolder} is that of node ${nodeId} of cluster ${clusterId} now.`);
+  printLine(
+    `${dataDirectory} is now the data directory of node ${nodeId} in cluster ${clusterId}.`,
+  );
   return ExitCode.OK;
 }
 
@@ -288,26 +299,30 @@ function restoredTopics(
   names: string | undefined,
 ): readonly SnapshotTopic[] {
   if (names === undefined) return topics;
-  return listFrom(names).map((wanted) => {
-    const topic = topics.find(({ name }) => name === wanted);
+  return listFrom(names).map((requested) => {
+    const topic = topics.find(({ name }) => name === requested);
     if (topic !== undefined) return topic;
-    throw new SnapshotError(`there is no topic ${wanted} in the snapshot`);
+    throw new SnapshotError(`topic ${requested} not found in the snapshot`);
   });
 }
 
 export const snapshotRestore: Command = {
   name: "snapshot restore",
-  summary: "Makes a new data folder of a snapshot, on which a broker starts.",
-  usage: "snapshot restore FOLDER --to DATA_FOLDER [OPTION]...",
+  summary: "Restore a snapshot into a new data directory",
+  usage: "snapshot restore DIR --to DATA_DIR [OPTION]...",
   options: {
-    to: { value: "DATA_FOLDER", summary: "The new data folder; empty, or not there yet." },
-    topics: { value: "NAME,...", summary: "Only these topics of the snapshot." },
-    "node-id": { value: "N", summary: `The node's id (${DEFAULT_NODE_ID}).` },
-    "cluster-id": { value: "ID", summary: "The cluster's id (a new one)." },
+    to: {
+      value: "DATA_DIR",
+      summary: "New data directory; must be empty or not exist (required)",
+    },
+    topics: { value: "NAME,...", summary: "Topics to restore (default: all)" },
+    "node-id": { value: "N", summary: `ID of the restored node (default: ${DEFAULT_NODE_ID})` },
+    "cluster-id": { value: "ID", summary: "ID of the restored cluster (default: a new random ID)" },
   },
   notes: [
-    "The snapshot is verified first. Topics keep their ids, configs and offsets; with",
-    "__consumer_offsets among them, groups have the offsets that they had committed.",
+    "The snapshot is verified first. Topics keep their IDs, configs and offsets. If " +
+    "__consumer_offsets",
+    "is restored too, groups keep their committed offsets.",
   ].join("\n"),
-  run: (args) => tellingFailures(() => restore(args)),
+  run: (args) => reportingFailures(() => restore(args)),
 };

@@ -1,4 +1,4 @@
-/** `start`: runs a node, or several, until it is told to stop. */
+/** `start`: runs a node or a local cluster until it receives a stop signal. */
 import { type Command, ExitCode } from "../command.ts";
 import { usableConfig } from "../config/options.ts";
 import { valuesOf } from "../config/sources.ts";
@@ -9,18 +9,18 @@ import { inputEnded, stopRequested } from "../node/signals.ts";
 
 export const start: Command = {
   name: "start",
-  summary: "Runs a node (broker and controller in one), or several.",
-  usage: "start [--nodes N] [--port PORT] [--data FOLDER] [--config FILE] [--set KEY=VALUE]...",
+  summary: "Start a node (broker and controller) or a local cluster",
+  usage: "start [--nodes N] [--port PORT] [--data DIR] [--config FILE] [--set KEY=VALUE]...",
   options: START_OPTIONS,
-  notes:
-    "Keys are Kafka's broker configs (`config list` shows them); an environment variable such " +
-    "as\nTAKHIN_LOG_DIRS sets log.dirs. Without any: PLAINTEXT on 127.0.0.1:9092, data in ./data.",
+  notes: "Configuration keys are Kafka's broker configs; see `takhin config list`. You can also " +
+    "set them\nin the environment: TAKHIN_LOG_DIRS sets log.dirs. By default, the node " +
+    "listens on\nPLAINTEXT://127.0.0.1:9092 and stores its data in ./data.",
   async run(args) {
     const stop = stopRequested(() => Deno.exit(ExitCode.FAILED));
     const count = nodeCount(args);
     const given = startConfig(args);
     if (count > 1) {
-      // What a node is made of would only take memory in the process that supervises them.
+      // Imported lazily, so that the supervisor process does not load the broker's modules.
       const { runNodes } = await import("../node/run_cluster.ts");
       return await runNodes(
         valuesOf(given),
@@ -29,7 +29,8 @@ export const start: Command = {
         stop,
       );
     }
-    // A file size limit is a disk that fails: the write says so, and the signal would end the node.
+    // Ignore SIGXFSZ, which would kill the node. The write fails instead and is handled as a disk
+    // failure.
     if (Deno.build.os !== "windows") Deno.addSignalListener("SIGXFSZ", () => {});
     const { runNode } = await import("../node/run_node.ts");
     const end = args.has("until-input-ends") ? Promise.race([stop, inputEnded()]) : stop;
@@ -40,7 +41,7 @@ export const start: Command = {
   },
 };
 
-/** Runs the program where this is its command. */
+/** The entry point for `start`, which avoids loading the other commands. */
 export function main(args: readonly string[]): Promise<number> {
   return runProgram([start], args);
 }

@@ -19,7 +19,6 @@ import {
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { complain, counted, printLine } from "../format/output.ts";
 
-/** How long the controller may take, in milliseconds. */
 const TIMEOUT_MS = 30_000;
 
 export const TOPIC_RESOURCE = 2;
@@ -27,14 +26,14 @@ const TOPIC_CONFIG_SOURCE = 1;
 const SET = 0;
 const DELETE = 1;
 
-/** Leaves the number of partitions or replicas to the broker. */
+/** Selects the broker's default partition count or replication factor. */
 const BROKER_DEFAULT = -1;
 
 const CONFIG_OPTION = {
   value: "KEY=VALUE",
   letter: "c",
   repeated: true,
-  summary: "Sets a config of the topic.",
+  summary: "Topic config to set",
 } as const;
 
 function configsFrom(args: Arguments): [key: string, value: string][] {
@@ -43,27 +42,27 @@ function configsFrom(args: Arguments): [key: string, value: string][] {
 
 export const topicCreate: Command = {
   name: "topic create",
-  summary: "Creates a topic.",
+  summary: "Create a topic",
   usage: "topic create NAME [OPTION]...",
   options: {
     ...CONNECT_OPTIONS,
     partitions: {
       value: "N",
       letter: "p",
-      summary: "Number of partitions (the broker's num.partitions).",
+      summary: "Number of partitions (default: the broker's num.partitions)",
     },
     "replication-factor": {
       value: "N",
       letter: "r",
-      summary: "Replicas per partition (the broker's default).",
+      summary: "Replication factor (default: default.replication.factor)",
     },
     config: CONFIG_OPTION,
-    "if-not-exists": { summary: "Does nothing if the topic exists." },
+    "if-not-exists": { summary: "Succeed if the topic already exists" },
   },
   run: (args) =>
     withCluster(args, async (cluster) => {
-      const name = onlyArgument(args, "the topic's name");
-      const answer = await cluster.ask(CreateTopics, {
+      const name = onlyArgument(args, "topic name");
+      const response = await cluster.ask(CreateTopics, {
         topics: [{
           name,
           numPartitions: args.integer("partitions", 1) ?? BROKER_DEFAULT,
@@ -72,20 +71,20 @@ export const topicCreate: Command = {
         }],
         timeoutMs: TIMEOUT_MS,
       });
-      const [{ errorCode, errorMessage, numPartitions }] = answer.topics;
+      const [{ errorCode, errorMessage, numPartitions }] = response.topics;
       if (errorCode === ErrorCode.TOPIC_ALREADY_EXISTS && args.has("if-not-exists")) {
-        printLine(`Topic ${name} exists already.`);
+        printLine(`Topic ${name} already exists.`);
         return ExitCode.OK;
       }
       requireNoError(errorCode, errorMessage);
-      printLine(`Topic ${name} is created, with ${counted(numPartitions, "partition")}.`);
+      printLine(`Created topic ${name} with ${counted(numPartitions, "partition")}.`);
       return ExitCode.OK;
     }),
 };
 
 export const topicList: Command = {
   name: "topic list",
-  summary: "Lists the topics.",
+  summary: "List topics",
   usage: "topic list [OPTION]...",
   options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
   run(args) {
@@ -108,7 +107,7 @@ export const topicList: Command = {
   },
 };
 
-/** Of the configs that DescribeConfigs returns, those that were set for the topic itself. */
+/** Returns the topic-level overrides in a DescribeConfigs result. */
 export function ownConfigsOf(
   configs: readonly { name: string; value: string | null; configSource: number }[],
 ): Record<string, string> {
@@ -118,11 +117,14 @@ export function ownConfigsOf(
   );
 }
 
-async function ownConfigs(cluster: ClusterClient, name: string): Promise<Record<string, string>> {
-  const answer = await cluster.ask(DescribeConfigs, {
+async function describeOverrides(
+  cluster: ClusterClient,
+  name: string,
+): Promise<Record<string, string>> {
+  const response = await cluster.ask(DescribeConfigs, {
     resources: [{ resourceType: TOPIC_RESOURCE, resourceName: name, configurationKeys: null }],
   });
-  const [{ errorCode, errorMessage, configs }] = answer.results;
+  const [{ errorCode, errorMessage, configs }] = response.results;
   requireNoError(errorCode, errorMessage);
   return ownConfigsOf(configs);
 }
@@ -141,13 +143,16 @@ function printTopic(topic: TopicMetadata, configs: Record<string, string>, asJso
   for (const [key, value] of Object.entries(configs)) printLine(`  ${key}=${value}`);
   for (const { partition, leader, leaderEpoch, replicas, inSync } of partitions) {
     printLine(
-      `  partition ${partition}  leader ${leader} (epoch ${leaderEpoch})  ` +
-        `replicas ${replicas.join(",")}  in sync ${inSync.join(",")}`,
+      `  partition ${partition}  leader ${leader} (epoch ${leaderEpoch})  replicas ` +
+        `${replicas.join(",")}  ISR ${inSync.join(",")}`,
     );
   }
 }
 
-/** Does something with each topic. If one fails, says so and goes on with the others. */
+/**
+ * Calls `run` for each topic. Reports a Kafka error and continues with the next topic. Returns the
+ * exit code.
+ */
 async function forEach<T extends { readonly name: string | null }>(
   topics: readonly T[],
   run: (topic: T) => void | Promise<void>,
@@ -167,41 +172,41 @@ async function forEach<T extends { readonly name: string | null }>(
 
 export const topicDescribe: Command = {
   name: "topic describe",
-  summary: "Shows partitions, leaders and configs of topics.",
+  summary: "Show the partitions, leaders, ISR and configs of topics",
   usage: "topic describe NAME... [OPTION]...",
   options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
   run: (args) =>
     withCluster(args, async (cluster) => {
-      if (args.positional.length === 0) throw new ArgumentError("the topic's name is missing");
+      if (args.positional.length === 0) throw new ArgumentError("missing argument: topic name");
       const { topics } = await cluster.metadata(args.positional);
       return await forEach(topics, async (topic) => {
         requireNoError(topic.errorCode);
-        printTopic(topic, await ownConfigs(cluster, topic.name!), args.has("json"));
+        printTopic(topic, await describeOverrides(cluster, topic.name!), args.has("json"));
       });
     }),
 };
 
 export const topicDelete: Command = {
   name: "topic delete",
-  summary: "Deletes topics and their records.",
+  summary: "Delete topics and all their records",
   usage: "topic delete NAME... [OPTION]...",
   options: {
     ...CONNECT_OPTIONS,
-    "if-exists": { summary: "Does nothing if the topic does not exist." },
+    "if-exists": { summary: "Succeed if a topic does not exist" },
   },
   run: (args) =>
     withCluster(args, async (cluster) => {
-      if (args.positional.length === 0) throw new ArgumentError("the topic's name is missing");
-      const answer = await cluster.ask(DeleteTopics, {
+      if (args.positional.length === 0) throw new ArgumentError("missing argument: topic name");
+      const response = await cluster.ask(DeleteTopics, {
         topics: args.positional.map((name) => ({ name })),
         topicNames: [],
         timeoutMs: TIMEOUT_MS,
       });
-      return await forEach(answer.responses, ({ name, errorCode, errorMessage }) => {
+      return await forEach(response.responses, ({ name, errorCode, errorMessage }) => {
         const missing = errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
         if (missing && args.has("if-exists")) return;
         requireNoError(errorCode, errorMessage);
-        printLine(`Topic ${name} is deleted.`);
+        printLine(`Deleted topic ${name}.`);
       });
     }),
 };
@@ -212,46 +217,46 @@ async function alterConfigs(cluster: ClusterClient, name: string, args: Argument
     .map((name) => ({ name, value: null, configOperation: DELETE }));
   const configs = [...set, ...deleted];
   if (configs.length === 0) return;
-  const answer = await cluster.ask(IncrementalAlterConfigs, {
+  const response = await cluster.ask(IncrementalAlterConfigs, {
     resources: [{ resourceType: TOPIC_RESOURCE, resourceName: name, configs }],
   });
-  requireNoError(answer.responses[0].errorCode, answer.responses[0].errorMessage);
+  requireNoError(response.responses[0].errorCode, response.responses[0].errorMessage);
 }
 
 export const topicAlter: Command = {
   name: "topic alter",
-  summary: "Adds partitions to a topic, sets or removes its configs.",
+  summary: "Add partitions to a topic or change its configs",
   usage: "topic alter NAME [OPTION]...",
   options: {
     ...CONNECT_OPTIONS,
-    partitions: { value: "N", letter: "p", summary: "The new number of partitions." },
+    partitions: { value: "N", letter: "p", summary: "New total number of partitions" },
     config: CONFIG_OPTION,
     "delete-config": {
       value: "KEY",
       repeated: true,
-      summary: "Sets a config back to its default.",
+      summary: "Topic config to reset to its default",
     },
   },
   run: (args) =>
     withCluster(args, async (cluster) => {
-      const name = onlyArgument(args, "the topic's name");
+      const name = onlyArgument(args, "topic name");
       const count = args.integer("partitions", 1);
-      const nothing = count === undefined && args.texts("config").length === 0 &&
+      const hasNoChanges = count === undefined && args.texts("config").length === 0 &&
         args.texts("delete-config").length === 0;
-      if (nothing) {
+      if (hasNoChanges) {
         throw new ArgumentError(
-          "there is nothing to alter; give --partitions, --config or --delete-config",
+          "nothing to alter; specify --partitions, --config or --delete-config",
         );
       }
       await alterConfigs(cluster, name, args);
       if (count !== undefined) {
-        const answer = await cluster.ask(CreatePartitions, {
+        const response = await cluster.ask(CreatePartitions, {
           topics: [{ name, count, assignments: null }],
           timeoutMs: TIMEOUT_MS,
         });
-        requireNoError(answer.results[0].errorCode, answer.results[0].errorMessage);
+        requireNoError(response.results[0].errorCode, response.results[0].errorMessage);
       }
-      printLine(`Topic ${name} is altered.`);
+      printLine(`Altered topic ${name}.`);
       return ExitCode.OK;
     }),
 };

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import { TestBroker } from "../../tests/support/test_broker.ts";
 import { lines, type Run, run } from "../testing/run.ts";
 
-/** A node, and the topic commands on it. */
+/** Starts a node and returns a runner for topic commands. */
 async function withTopics() {
   const node = await TestBroker.start({ "num.partitions": "2" });
   const topic = (...args: string[]): Promise<Run> =>
@@ -10,16 +10,16 @@ async function withTopics() {
   return { topic, node, [Symbol.asyncDispose]: () => node[Symbol.asyncDispose]() };
 }
 
-/** The object that `topic describe --json` writes. */
+/** Returns the parsed output of `topic describe --json`. */
 async function described(topic: (...args: string[]) => Promise<Run>, name: string) {
   return JSON.parse((await topic("describe", name, "--json")).out);
 }
 
-Deno.test("topic: created, listed, described, altered, deleted", async () => {
-  await using made = await withTopics();
-  const { topic } = made;
+Deno.test("topic: creates, lists, describes, alters and deletes topics", async () => {
+  await using fixture = await withTopics();
+  const { topic } = fixture;
   const created = await topic("create", "orders", "-p", "3", "-r", "1", "-c", "retention.ms=7000");
-  assertEquals(created, { code: 0, out: "Topic orders is created, with 3 partitions.\n", err: "" });
+  assertEquals(created, { code: 0, out: "Created topic orders with 3 partitions.\n", err: "" });
   await topic("create", "audit");
   assertEquals((await topic("list")).out, "audit\norders\n");
 
@@ -30,7 +30,7 @@ Deno.test("topic: created, listed, described, altered, deleted", async () => {
   assertEquals(partitions.length, 3);
   assertMatch(
     partitions[0],
-    /^ {2}partition 0 {2}leader 1 \(epoch \d+\) {2}replicas 1 {2}in sync 1$/,
+    /^ {2}partition 0 {2}leader 1 \(epoch \d+\) {2}replicas 1 {2}ISR 1$/,
   );
 
   const altered = await topic(
@@ -40,26 +40,26 @@ Deno.test("topic: created, listed, described, altered, deleted", async () => {
     "--config=segment.ms=60000",
     "--delete-config=retention.ms",
   );
-  assertEquals(altered, { code: 0, out: "Topic orders is altered.\n", err: "" });
+  assertEquals(altered, { code: 0, out: "Altered topic orders.\n", err: "" });
   const after = await described(topic, "orders");
   assertEquals([after.configs, after.partitions.length], [{ "segment.ms": "60000" }, 5]);
 
   const deleted = await topic("delete", "orders", "audit");
   assertEquals(deleted.code, 0);
-  assertEquals(lines(deleted.out), ["Topic orders is deleted.", "Topic audit is deleted."]);
+  assertEquals(lines(deleted.out), ["Deleted topic orders.", "Deleted topic audit."]);
   assertEquals(await topic("list"), { code: 0, out: "", err: "" });
 });
 
-Deno.test("topic: without numbers the broker's defaults count", async () => {
-  await using made = await withTopics();
-  await made.topic("create", "t");
-  const { partitions } = await described(made.topic, "t");
+Deno.test("topic create: uses the broker's default partition count and replication factor", async () => {
+  await using fixture = await withTopics();
+  await fixture.topic("create", "t");
+  const { partitions } = await described(fixture.topic, "t");
   assertEquals(partitions.map(({ replicas }: { replicas: number[] }) => replicas), [[1], [1]]);
 });
 
-Deno.test("topic: JSON for programs, one object a line", async () => {
-  await using made = await withTopics();
-  const { topic } = made;
+Deno.test("topic: --json prints one object per line", async () => {
+  await using fixture = await withTopics();
+  const { topic } = fixture;
   await topic("create", "b", "-p", "1", "-c", "cleanup.policy=compact");
   await topic("create", "a");
   const listed = lines((await topic("list", "--json")).out).map((line) => JSON.parse(line));
@@ -72,9 +72,9 @@ Deno.test("topic: JSON for programs, one object a line", async () => {
   assert(Number.isInteger(leaderEpoch));
 });
 
-Deno.test("topic: what fails is one line with Kafka's error, and exit code 1", async () => {
-  await using made = await withTopics();
-  const { topic } = made;
+Deno.test("topic: a failure prints Kafka's error on one line and exits with 1", async () => {
+  await using fixture = await withTopics();
+  const { topic } = fixture;
   await topic("create", "t");
   const cases: [args: string[], error: string][] = [
     [["create", "t"], "TOPIC_ALREADY_EXISTS"],
@@ -96,36 +96,36 @@ Deno.test("topic: what fails is one line with Kafka's error, and exit code 1", a
   assertEquals((await topic("list")).out, "t\n");
 });
 
-Deno.test("topic: an unknown one is named once, and the others are shown and deleted", async () => {
-  await using made = await withTopics();
-  const { topic } = made;
+Deno.test("topic: describe and delete report an unknown topic once and continue", async () => {
+  await using fixture = await withTopics();
+  const { topic } = fixture;
   for (const name of ["a", "b"]) await topic("create", name);
   const unknown =
     "takhin: UNKNOWN_TOPIC_OR_PARTITION: topic nix: This server does not host this topic-partition.\n";
   const shown = await topic("describe", "a", "nix", "b", "--json");
   assertEquals([shown.code, lines(shown.out).length, shown.err], [1, 2, unknown]);
   const deleted = await topic("delete", "a", "nix", "b");
-  assertEquals([deleted.code, deleted.out], [1, "Topic a is deleted.\nTopic b is deleted.\n"]);
+  assertEquals([deleted.code, deleted.out], [1, "Deleted topic a.\nDeleted topic b.\n"]);
   assertEquals(deleted.err.match(/nix/g)?.length, 1, deleted.err);
   assertEquals(deleted.err.match(/UNKNOWN_TOPIC_OR_PARTITION/g)?.length, 1, deleted.err);
 });
 
-Deno.test("topic: one of a thing is named in the singular", async () => {
-  await using made = await withTopics();
-  const { out } = await made.topic("create", "t", "-p", "1");
-  assertEquals(out, "Topic t is created, with 1 partition.\n");
+Deno.test("topic create: uses the singular for one partition", async () => {
+  await using fixture = await withTopics();
+  const { out } = await fixture.topic("create", "t", "-p", "1");
+  assertEquals(out, "Created topic t with 1 partition.\n");
 });
 
-Deno.test("topic: --if-not-exists and --if-exists make commands that can be repeated", async () => {
-  await using made = await withTopics();
-  const { topic } = made;
-  for (const said of ["is created", "exists"]) {
+Deno.test("topic: --if-not-exists and --if-exists make the commands idempotent", async () => {
+  await using fixture = await withTopics();
+  const { topic } = fixture;
+  for (const expected of ["Created topic", "exists"]) {
     const { code, out } = await topic("create", "t", "--if-not-exists");
     assertEquals(code, 0);
-    assert(out.includes(said), out);
+    assert(out.includes(expected), out);
   }
-  for (const said of ["Topic t is deleted.\n", ""]) {
+  for (const expected of ["Deleted topic t.\n", ""]) {
     const { code, out } = await topic("delete", "t", "--if-exists");
-    assertEquals([code, out], [0, said]);
+    assertEquals([code, out], [0, expected]);
   }
 });

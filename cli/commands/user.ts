@@ -1,4 +1,4 @@
-/** `user list|add|remove`: who can log in by SCRAM. */
+/** `user list|add|remove`: manages SCRAM credentials. */
 import {
   DescribeUserScramCredentials,
 } from "../../protocol/messages/50_describe_user_scram_credentials.ts";
@@ -15,10 +15,12 @@ import { type Command, ExitCode, JSON_OPTION, noArguments, onlyArgument } from "
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { printLine } from "../format/output.ts";
 
-/** The longest password that is read, in bytes. */
 const PASSWORD_BYTES_MAX = 4096;
 
-/** The first line of a file, or of standard input. Throws `ArgumentError` where there is none. */
+/**
+ * Reads the first line of a file or of standard input. Throws `ArgumentError` if it is empty or too
+ * long.
+ */
 async function readPassword(path: string | undefined): Promise<string> {
   const source = path === undefined ? Deno.stdin : await Deno.open(path).catch((error) => {
     throw new ArgumentError(`--password-file: ${error.message}`);
@@ -30,7 +32,10 @@ async function readPassword(path: string | undefined): Promise<string> {
   }
   const [password] = text.split(/\r?\n/);
   if (password !== "" && password.length <= PASSWORD_BYTES_MAX) return password;
-  throw new ArgumentError("the password is expected as a line of standard input, or of a file");
+  throw new ArgumentError(
+    `expected a password of 1 to ${PASSWORD_BYTES_MAX} characters on the first line of ` +
+      "standard input or --password-file",
+  );
 }
 
 function changeBy({ security }: ClientConfig): UserChange {
@@ -39,7 +44,7 @@ function changeBy({ security }: ClientConfig): UserChange {
 
 export const userList: Command = {
   name: "user list",
-  summary: "Lists the users who can log in by SCRAM.",
+  summary: "List SCRAM users",
   usage: "user list [OPTION]...",
   options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
   run(args) {
@@ -63,18 +68,21 @@ export const userList: Command = {
 
 export const userAdd: Command = {
   name: "user add",
-  summary: "Makes a user, or gives one another password: the first line of standard input.",
+  summary: "Create a SCRAM user or change a user's password",
   usage: "user add NAME [OPTION]...",
   options: {
     ...CONNECT_OPTIONS,
-    "password-file": { value: "FILE", summary: "Reads the password from a file." },
+    "password-file": {
+      value: "FILE",
+      summary: "File with the password on line 1 (default: standard input)",
+    },
   },
   async run(args) {
-    const name = onlyArgument(args, "the user's name");
+    const name = onlyArgument(args, "username");
     const password = await readPassword(args.text("password-file"));
     return await withCluster(args, async (cluster, config) => {
       await setPassword(cluster, name, password, changeBy(config));
-      printLine(`User ${name} can log in.`);
+      printLine(`Set the password of user ${name}.`);
       return ExitCode.OK;
     });
   },
@@ -82,14 +90,14 @@ export const userAdd: Command = {
 
 export const userRemove: Command = {
   name: "user remove",
-  summary: "Remove a user's passwords and end their connections and sessions.",
+  summary: "Remove a SCRAM user and close their connections and sessions",
   usage: "user remove NAME [OPTION]...",
   options: CONNECT_OPTIONS,
   run(args) {
-    const name = onlyArgument(args, "the user's name");
+    const name = onlyArgument(args, "username");
     return withCluster(args, async (cluster, config) => {
       await removeUser(cluster, name, changeBy(config));
-      printLine(`User ${name} cannot log in any more.`);
+      printLine(`Removed user ${name}.`);
       return ExitCode.OK;
     });
   },

@@ -1,4 +1,4 @@
-/** `version`: which program this is. */
+/** `version`: prints the Takhin and Deno versions. */
 import { VERSION } from "../../lib/version.ts";
 import type { Command } from "../command.ts";
 import { ExitCode, noArguments } from "../command.ts";
@@ -6,7 +6,7 @@ import { printLine } from "../format/output.ts";
 
 export const version: Command = {
   name: "version",
-  summary: "Shows the versions of Takhin and of its runtime.",
+  summary: "Print the Takhin and Deno versions",
   usage: "version",
   options: {},
   run(args) {

@@ -13,8 +13,8 @@ const ranked = (...values: string[]): Weakens => (earlier, later) =>
 const cleared: Weakens = (_, later) => later === "";
 
 const dropsEntries: Weakens = (earlier, later) => {
-  const kept = later.split(/\s*,\s*/);
-  return earlier !== "" && earlier.split(/\s*,\s*/).some((entry) => !kept.includes(entry));
+  const remaining = later.split(/\s*,\s*/);
+  return earlier !== "" && earlier.split(/\s*,\s*/).some((entry) => !remaining.includes(entry));
 };
 
 const dropsProtection: Weakens = (earlier, later) =>

@@ -62,13 +62,13 @@ export function keyOfVariable(variable: string, listenerValues: readonly string[
 /** The prefixed keys that differ from a variable only in their separators. */
 function matchingKeys(variable: string, listeners: readonly string[]): ListenerKey[] {
   const loose = (name: string): string => name.toUpperCase().replace(/[._-]+/g, "_");
-  const wanted = loose(variable);
-  const bases = KEY_NAMES.filter((base) => wanted.endsWith(`_${loose(base)}`));
+  const normalized = loose(variable);
+  const bases = KEY_NAMES.filter((base) => normalized.endsWith(`_${loose(base)}`));
   return [...new Set(listeners)]
     .flatMap((listener) =>
       [null, ...MECHANISM_PREFIXES].flatMap((mechanism) =>
         bases.map((base): ListenerKey => ({ listener, mechanism, base }))
       )
     )
-    .filter((key) => loose(environmentName(listenerKeyName(key))) === wanted);
+    .filter((key) => loose(environmentName(listenerKeyName(key))) === normalized);
 }

@@ -1,4 +1,4 @@
-/** Reading a configuration file, Kafka's `.properties` or YAML, into keys with their lines. */
+/** Parses a `.properties` or YAML configuration file into entries with line numbers. */
 import { ConfigError } from "../../config/parse.ts";
 import { propertyEntries } from "../../lib/text/properties.ts";
 import { decodeText, TextEncodingError } from "../../lib/text/text_encoding.ts";
@@ -7,7 +7,7 @@ import { parseYaml, yamlKeyLines, type YamlValue } from "../../lib/text/yaml.ts"
 export interface FileEntry {
   readonly key: string;
   readonly value: string;
-  /** Counted from 1. */
+  /** 1-based. */
   readonly line: number;
 }
 
@@ -18,8 +18,8 @@ export interface ConfigFile {
 }
 
 /**
- * Reads the file that an option (`--config`) names. Throws `ConfigError`, which names file and line
- * and what to do.
+ * Reads the file that an option such as `--config` specifies. Throws `ConfigError` with the path
+ * and line.
  */
 export function readConfigFile(path: string, option: string): ConfigFile {
   const fail = (problem: string): never => {
@@ -32,7 +32,7 @@ export function readConfigFile(path: string, option: string): ConfigFile {
   } catch (error) {
     if (error instanceof TextEncodingError) fail(`cannot read ${path}: ${error.message}`);
     const isMissing = error instanceof Deno.errors.NotFound;
-    fail(`cannot read ${path}: ${isMissing ? "there is no such file" : reason(error)}`);
+    fail(`cannot read ${path}: ${isMissing ? "no such file" : reason(error)}`);
   }
   const format = formatOf(path, text);
   try {
@@ -42,13 +42,13 @@ export function readConfigFile(path: string, option: string): ConfigFile {
     if (!(error instanceof SyntaxError)) throw error;
     if (format === "properties") return fail(`${path}, ${error.message}`);
     const hint = PROPERTY_LINE.test(text)
-      ? "; with key=value lines its name must end in .properties"
+      ? "; if it has key=value lines, its name must end in .properties"
       : "";
-    return fail(`${path} is not YAML: ${error.message.split("\n")[0]}${hint}`);
+    return fail(`${path} is not valid YAML: ${error.message.split("\n")[0]}${hint}`);
   }
 }
 
-/** The file's text. Comments may be in any encoding: nothing depends on them. */
+/** Decodes the file. Invalid bytes are tolerated in comments, which have no effect. */
 function textOf(bytes: Uint8Array): string {
   let text: string;
   try {
@@ -61,10 +61,10 @@ function textOf(bytes: Uint8Array): string {
   throw new TextEncodingError("it contains NUL characters; save the file as UTF-8 text");
 }
 
-const [TAB, NEWLINE, RETURN, BLANK, QUESTION_MARK] = new TextEncoder().encode("\t\n\r ?");
-const COMMENT_SIGNS = new TextEncoder().encode("#!");
+const [TAB, NEWLINE, RETURN, SPACE, QUESTION_MARK] = new TextEncoder().encode("\t\n\r ?");
+const COMMENT_MARKERS = new TextEncoder().encode("#!");
 
-/** The same bytes, with question marks in comments for everything that is not ASCII. */
+/** Replaces non-ASCII bytes in comments with question marks. */
 function withPlainComments(bytes: Uint8Array): Uint8Array {
   let isStart = true;
   let isComment = false;
@@ -72,18 +72,18 @@ function withPlainComments(bytes: Uint8Array): Uint8Array {
     if (byte === NEWLINE || byte === RETURN) {
       isStart = true;
       isComment = false;
-    } else if (isStart && byte !== TAB && byte !== BLANK) {
+    } else if (isStart && byte !== TAB && byte !== SPACE) {
       isStart = false;
-      isComment = COMMENT_SIGNS.includes(byte);
+      isComment = COMMENT_MARKERS.includes(byte);
     }
     return isComment && byte > 0x7f ? QUESTION_MARK : byte;
   });
 }
 
-/** The first line that says anything, where it is `key=value`. */
+/** Matches if the first line that is not blank or a comment is `key=value`. */
 const PROPERTY_LINE = /^(?:[ \t]*(?:[#!].*)?(?:\r\n|\n|\r))*[ \t]*[\w.-]+[ \t]*=/;
 
-/** By the name's ending, else by the first line: `key=value`, as Kafka's files have, or YAML. */
+/** Detects the format from the file extension or, failing that, from the first entry. */
 function formatOf(path: string, text: string): ConfigFile["format"] {
   if (/\.properties$/i.test(path)) return "properties";
   if (/\.ya?ml$/i.test(path)) return "yaml";
@@ -94,7 +94,7 @@ function yamlEntries(text: string): FileEntry[] {
   const document = parseYaml(text);
   if (document === null) return [];
   if (typeof document !== "object" || Array.isArray(document)) {
-    throw new SyntaxError('it must hold "key: value" lines, with a blank after the colon');
+    throw new SyntaxError('expected "key: value" lines, with a space after the colon');
   }
   const lines = yamlKeyLines(text);
   return [...flatten("", document)].map(([key, value]) => ({
@@ -104,7 +104,7 @@ function yamlEntries(text: string): FileEntry[] {
   }));
 }
 
-/** The line of a key, or of the nearest mapping around it whose line is known. */
+/** Returns the line of a key, or of the nearest enclosing mapping with a known line. */
 function lineOf(key: string, lines: ReadonlyMap<string, number>): number {
   for (let path = key; path !== ""; path = path.slice(0, Math.max(0, path.lastIndexOf(".")))) {
     const line = lines.get(path);
@@ -113,18 +113,18 @@ function lineOf(key: string, lines: ReadonlyMap<string, number>): number {
   return 1;
 }
 
-/** `log: {dirs: x}` says the same as `log.dirs: x`; a list is joined by commas. */
+/** Flattens `log: {dirs: x}` to `log.dirs: x`, and joins lists with commas. */
 function* flatten(
   prefix: string,
   map: { [key: string]: YamlValue },
 ): Generator<[key: string, value: string]> {
   for (const [name, value] of Object.entries(map)) {
     const key = prefix === "" ? name : `${prefix}.${name}`;
-    // A lone tilde is YAML's null, not somebody's home folder.
+    // A lone tilde is YAML's null, not the home directory.
     if (value === null || value === "~") yield [key, ""];
     else if (typeof value === "string") yield [key, value];
     else if (!Array.isArray(value)) yield* flatten(key, value);
     else if (value.every((item) => typeof item === "string")) yield [key, value.join(",")];
-    else throw new SyntaxError(`${key}: a list may only hold plain values`);
+    else throw new SyntaxError(`${key}: a list can only contain scalar values`);
   }
 }

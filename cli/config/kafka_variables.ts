@@ -56,10 +56,10 @@ export function checkKafkaVariables(
 ): void {
   const variables = Object.entries(environment)
     .filter(([name, value]) => isKafkaVariable(name) && value.trim() !== "");
-  const asOwn = (name: string): string => name.replace(KAFKA_PREFIX, ENVIRONMENT_PREFIX);
+  const toTakhinName = (name: string): string => name.replace(KAFKA_PREFIX, ENVIRONMENT_PREFIX);
   const listenerValues = [
     ...LISTENER_KEYS.map((key) => config.given.get(key) ?? ""),
-    ...variables.filter(([name]) => LISTENER_KEYS.map(environmentName).includes(asOwn(name)))
+    ...variables.filter(([name]) => LISTENER_KEYS.map(environmentName).includes(toTakhinName(name)))
       .map(([, value]) => value),
   ];
   const unsafe: string[] = [];
@@ -78,13 +78,13 @@ export function checkKafkaVariables(
       unsafe.push(`${name} (set ${replacement})`);
       continue;
     }
-    const key = isKafkaKey(name) ? keyOfVariable(asOwn(name), listenerValues) : null;
+    const key = isKafkaKey(name) ? keyOfVariable(toTakhinName(name), listenerValues) : null;
     if (key === null || [config.given.get(key)?.trim(), config.value(key)].includes(value)) {
       continue;
     }
     const isKnown = brokerConfigKey(key) !== undefined;
     if (securesBroker(name, key, value)) {
-      unsafe.push(`${name} (${isKnown ? `rename it to ${asOwn(name)}` : "not supported"})`);
+      unsafe.push(`${name} (${isKnown ? `rename it to ${toTakhinName(name)}` : "not supported"})`);
     } else if (isKnown) ignored.push(name);
   }
   if (unsafe.length > 0) {
@@ -98,7 +98,7 @@ export function checkKafkaVariables(
   warn(`${ignored.sort().join(", ")}: ignored; Takhin reads only ${ENVIRONMENT_PREFIX} variables`);
 }
 
-/** `KAFKA_LOG_LEVEL` does not stand for `takhin.log.level`, although `TAKHIN_LOG_LEVEL` does. */
+/** `KAFKA_LOG_LEVEL` does not map to `takhin.log.level`, although `TAKHIN_LOG_LEVEL` does. */
 function isKafkaKey(name: string): boolean {
   return !Object.hasOwn(BROKER_CONFIGS, `takhin.${decodeVariable(name.replace(KAFKA_PREFIX, ""))}`);
 }

@@ -1,4 +1,4 @@
-/** Names of broker keys as people write them: in the environment, and misspelt. */
+/** Environment variable names and spelling suggestions for broker config keys. */
 import { BROKER_CONFIGS } from "../../config/broker/mod.ts";
 import { nearest } from "../../lib/text/spelling.ts";
 import { TOPIC_SYNONYMS, type TopicConfigName } from "../../config/topic/topic_configs.ts";
@@ -12,11 +12,13 @@ export function environmentName(key: string): string {
     name.toUpperCase().replaceAll("_", "__").replaceAll("-", "___").replaceAll(".", "_");
 }
 
-/** `; did you mean num.partitions?`, or nothing where no broker key is near. */
+/**
+ * Returns a hint such as `; did you mean num.partitions?`, or an empty string if no key is similar.
+ */
 export function suggestion(key: string): string {
   const [, prefix = "", name] = /^(listener\.name\.[^.]+\.)?(.*)$/s.exec(key)!;
-  const near = Object.hasOwn(TOPIC_SYNONYMS, key) && !Object.hasOwn(BROKER_CONFIGS, key)
+  const closest = Object.hasOwn(TOPIC_SYNONYMS, key) && !Object.hasOwn(BROKER_CONFIGS, key)
     ? TOPIC_SYNONYMS[key as TopicConfigName]![0].name
     : nearest(name, Object.keys(BROKER_CONFIGS));
-  return near === null ? "" : `; did you mean ${prefix}${near}?`;
+  return closest === null ? "" : `; did you mean ${prefix}${closest}?`;
 }

@@ -1,13 +1,13 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { environmentName, suggestion } from "./keys.ts";
 
-Deno.test("config keys: every key has a variable of its own", () => {
+Deno.test("config keys: environmentName() maps a key to its TAKHIN_ variable", () => {
   assertEquals(environmentName("log.dirs"), "TAKHIN_LOG_DIRS");
   assertEquals(environmentName("takhin.log.level"), "TAKHIN_LOG_LEVEL");
 });
 
-Deno.test("config keys: what is nearly a key is answered with it", () => {
-  const meant: Record<string, string> = {
+Deno.test("config keys: suggestion() proposes the closest key", () => {
+  const cases: Record<string, string> = {
     "NUM.PARTITIONS": "num.partitions",
     "num_partitions": "num.partitions",
     "Num-Partitions": "num.partitions",
@@ -18,10 +18,10 @@ Deno.test("config keys: what is nearly a key is answered with it", () => {
     "retention.ms": "log.retention.ms",
     "cleanup.policy": "log.cleanup.policy",
   };
-  for (const [key, near] of Object.entries(meant)) {
-    assertEquals(suggestion(key), `; did you mean ${near}?`, key);
+  for (const [key, closest] of Object.entries(cases)) {
+    assertEquals(suggestion(key), `; did you mean ${closest}?`, key);
   }
-  for (const strange of ["x", "zookeeper.connect", "constructor", ""]) {
-    assertEquals(suggestion(strange), "", strange);
+  for (const unrelated of ["x", "zookeeper.connect", "constructor", ""]) {
+    assertEquals(suggestion(unrelated), "", unrelated);
   }
 });

@@ -1,4 +1,4 @@
-/** The options by which a command is given a node's configuration. */
+/** The options that provide a node's configuration. */
 import { checkNodeConfig, type IgnoredKey } from "../../broker/configs/node_config.ts";
 import { checkStart } from "../../server/start_broker.ts";
 import { BrokerConfig } from "../../config/broker_config.ts";
@@ -14,22 +14,22 @@ export const CONFIG_OPTIONS = {
   config: {
     value: "FILE",
     letter: "c",
-    summary: "Reads the configuration from a YAML or Kafka .properties file.",
+    summary: "Configuration file in YAML or Kafka .properties format",
   },
   set: {
     value: "KEY=VALUE",
     letter: "s",
     repeated: true,
-    summary: "Sets one key; wins over file and environment.",
+    summary: "Set a config, overriding file and environment",
   },
 } as const satisfies Options;
 
 /**
- * The values that arguments, environment and file give; warnings go to standard error.
- * Throws `ConfigError` and `ArgumentError`.
+ * Collects the values from the arguments, environment and file, and prints warnings to standard
+ * error. Throws `ConfigError` or `ArgumentError`.
  */
 export function givenConfig(args: Arguments): GivenConfig {
-  noArguments(args, "; a configuration file is named with --config");
+  noArguments(args, "; use --config to specify a configuration file");
   return gatherConfig({
     file: args.text("config"),
     settings: args.texts("set").map((text) => keyValue(text, "set")),
@@ -38,14 +38,14 @@ export function givenConfig(args: Arguments): GivenConfig {
   });
 }
 
-/** The same, as keys with their values. */
+/** Like `givenConfig`, but returns the values without their origins. */
 export function configFrom(args: Arguments): Record<string, string> {
   return valuesOf(givenConfig(args));
 }
 
 /**
- * The configuration as a whole, if a node can start with it. Throws `ConfigError`, which names the
- * place of the value that stands in the way.
+ * Validates that a node can start with the configuration. Throws `ConfigError` with the origin of
+ * the invalid value.
  */
 export function usableConfig(
   given: GivenConfig,
@@ -59,11 +59,11 @@ export function usableConfig(
     );
     return checkNodeConfig(valuesOf(given), addedListeners).config;
   } catch (error) {
-    throw withPlace(error, given);
+    throw locateError(error, given);
   }
 }
 
-function withPlace(error: unknown, given: GivenConfig): unknown {
+function locateError(error: unknown, given: GivenConfig): unknown {
   const origin = error instanceof ConfigError ? given.get(error.key)?.origin : undefined;
   return origin === undefined ? error : placed(origin, error as ConfigError);
 }
@@ -80,6 +80,6 @@ export async function requireUsable(given: GivenConfig): Promise<readonly Ignore
   try {
     return await checkStart({ config: valuesOf(given), logger });
   } catch (error) {
-    throw withPlace(error, given);
+    throw locateError(error, given);
   }
 }

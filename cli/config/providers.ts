@@ -1,7 +1,7 @@
 /**
- * Values that are kept outside of the configuration, such as passwords (KIP-297): `${file:/path:key}` of a
- * properties file, `${dir:/path:name}` for all of a file in a folder, `${env:NAME}` for a variable. The words
- * before the colon are the names in `config.providers`.
+ * Config providers (KIP-297), for externalized values such as passwords. `${file:/path:key}` reads
+ * a key of a properties file, `${dir:/path:name}` a whole file in a directory, and `${env:NAME}` an
+ * environment variable. The prefixes are the names in `config.providers`.
  */
 import { ConfigError } from "../../config/parse.ts";
 import { joinPath } from "../../lib/fs/files.ts";
@@ -10,26 +10,29 @@ import { parseProperties } from "../../lib/text/properties.ts";
 const PREFIX = "config.providers.";
 const REFERENCE = /\$\{([^}:]*):(?:([^}]*?):)?([^}:]*)\}/g;
 
-/** Finds a value, or undefined. Throws what `Deno.readTextFileSync` throws. */
+/**
+ * Returns the value, or undefined if it does not exist. Propagates errors of
+ * `Deno.readTextFileSync`.
+ */
 type Provider = (
   path: string,
   key: string,
   environment: Readonly<Record<string, string>>,
 ) => string | undefined;
 
-/** Kafka's classes, by the last part of their names. */
+/** Kafka's providers, by simple class name. */
 const PROVIDERS: Readonly<Record<string, Provider>> = {
   FileConfigProvider: (path, key) => new Map(parseProperties(Deno.readTextFileSync(path))).get(key),
   DirectoryConfigProvider: (path, key) => Deno.readTextFileSync(joinPath(path, key)),
   EnvVarConfigProvider: (_, key, environment) => environment[key],
 };
 
-/** Whether a key says what a provider is; the list of their names is a key as others are. */
+/** Whether a key configures a provider. `config.providers` itself is an ordinary key. */
 export const isProviderKey = (key: string): boolean => key.startsWith(PREFIX);
 
 /**
- * Makes what puts values in the place of their references. Throws `ConfigError` for a provider that there
- * is not; so does what it returns for a value that there is not.
+ * Returns a function that replaces references with their values. Throws `ConfigError` for an
+ * unknown provider; the returned function throws it for a missing value.
  */
 export function referenceResolver(
   valueOf: (key: string) => string | undefined,
@@ -48,18 +51,18 @@ export function referenceResolver(
   return (key, value) =>
     value.replace(
       REFERENCE,
-      (reference, name: string, path: string | undefined, wanted: string) => {
+      (reference, name: string, path: string | undefined, variable: string) => {
         const provider = providers.get(name);
         if (provider === undefined) return reference;
         let found: string | undefined;
-        let reason = "there is no such value";
+        let reason = "value not found";
         try {
-          found = provider(path ?? "", wanted, environment);
+          found = provider(path ?? "", variable, environment);
         } catch (error) {
           reason = (error as Error).message;
         }
         if (found !== undefined) return found;
-        throw new ConfigError(key, `${key}: cannot find ${reference}: ${reason}`);
+        throw new ConfigError(key, `${key}: cannot resolve ${reference}: ${reason}`);
       },
     );
 }

@@ -19,11 +19,14 @@ const URL = "http://127.0.0.1:1/jwks";
 const JWKS = { "sasl.oauthbearer.jwks.endpoint.url": URL };
 const UNSIGNED = 'unsecuredLoginStringClaim_sub="x"';
 
-/** A listener with one mechanism. `own` gets the prefix of that mechanism. */
-function listener(mechanism: string, options: string | null, own: Configs = {}): Configs {
+/** A listener with one mechanism. The keys in `overrides` get that mechanism's prefix. */
+function listener(mechanism: string, options: string | null, overrides: Configs = {}): Configs {
   const prefix = `listener.name.sasl_plaintext.${mechanism.toLowerCase()}.`;
   const jaas = `${LOGIN_MODULES[mechanism][0]} required ${options};`;
-  const keys = Object.entries({ ...options === null ? {} : { "sasl.jaas.config": jaas }, ...own });
+  const keys = Object.entries({
+    ...options === null ? {} : { "sasl.jaas.config": jaas },
+    ...overrides,
+  });
   return {
     "listeners": "SASL_PLAINTEXT://127.0.0.1:0",
     "inter.broker.listener.name": "SASL_PLAINTEXT",
@@ -32,8 +35,9 @@ function listener(mechanism: string, options: string | null, own: Configs = {}):
   };
 }
 
-const oauth = (options: string | null, own?: Configs) => listener("OAUTHBEARER", options, own);
-const plain = (own: Configs) => listener("PLAIN", 'user_a="hunter2"', own);
+const oauth = (options: string | null, overrides?: Configs) =>
+  listener("OAUTHBEARER", options, overrides);
+const plain = (overrides: Configs) => listener("PLAIN", 'user_a="hunter2"', overrides);
 const strimzi = (options: string) =>
   oauth(`${UNSIGNED} oauth.client.secret="hunter2" ${options}`, { [HANDLER]: STRIMZI_VALIDATOR });
 const strimziJwks = (options: string) =>

@@ -1,6 +1,6 @@
 /**
- * Where a node's configuration comes from: a file, `TAKHIN_` environment variables, `--set`; later
- * ones win. Every value remembers its place, so that a message about it can name it.
+ * Merges a node's configuration from a file, `TAKHIN_` environment variables and `--set`, in
+ * increasing order of precedence. Each value records its origin for use in error messages.
  */
 import { brokerConfigKey } from "../../config/broker_config.ts";
 import { canonicalValue, ConfigError } from "../../config/parse.ts";
@@ -21,7 +21,7 @@ export interface ConfigSources {
   readonly warn: (message: string) => void;
 }
 
-/** The place of a value: a file and its line, a variable, or `--set`. */
+/** Where a value was set: a file and line, an environment variable, or `--set`. */
 export interface Origin {
   readonly source: "file" | "environment" | "flag";
   readonly name: string;
@@ -33,7 +33,7 @@ export interface GivenValue {
   readonly origin: Origin;
 }
 
-/** The values that were given, by key. */
+/** The explicitly set values, by key. */
 export type GivenConfig = ReadonlyMap<string, GivenValue>;
 
 interface GivenEntry extends GivenValue {
@@ -45,7 +45,9 @@ export function originText({ name, line }: Origin): string {
   return line === undefined ? name : `${name}:${line}`;
 }
 
-/** Collects all values. Throws `ConfigError`, which names the place and what to do. */
+/**
+ * Collects the values from all sources. Throws `ConfigError` with the origin of the invalid value.
+ */
 export function gatherConfig(sources: ConfigSources): GivenConfig {
   const given = new Map<string, GivenEntry>();
   const { environment, warn } = sources;
@@ -79,7 +81,7 @@ export function valuesOf(given: GivenConfig): Record<string, string> {
   return Object.fromEntries([...given].map(([key, { value }]) => [key, value]));
 }
 
-/** The same error, its message beginning with the place of the value. */
+/** Returns a copy of the error with the value's origin prefixed to its message. */
 export function placed(origin: Origin, error: ConfigError): ConfigError {
   return new ConfigError(error.key, `${originText(origin)}: ${error.message}`);
 }
@@ -98,7 +100,7 @@ function fromFile({ file, warn }: ConfigSources): GivenEntry[] {
         `ignore${suggestion(key) || "; correct or remove it"}`;
       throw placed(origin, new ConfigError(key, problem));
     }
-    // Kafka ignores them too: the file may be one that other programs read.
+    // Kafka also ignores unknown keys, because other programs may read the same file.
     warn(`${originText(origin)}: unknown key ${key} is ignored${suggestion(key)}`);
     return [];
   });
@@ -146,16 +148,18 @@ function fromEnvironment(
 
 const QUOTED = /^\s*["'“”‘’].*["'“”‘’]\s*$/s;
 
-/** What people take for syntax, but is part of the value. */
-function misunderstanding(value: string): string | null {
-  if (QUOTED.test(value)) return "the quotes are part of the value; leave them out";
+/**
+ * Returns a hint if the value contains quotes or a comment that the user probably meant as syntax.
+ */
+function syntaxHint(value: string): string | null {
+  if (QUOTED.test(value)) return "the quotes are part of the value; remove them";
   if (/\s#/.test(value)) {
-    return "what follows # is part of the value; put the comment on a line of its own";
+    return "the text after # is part of the value; move the comment to a separate line";
   }
   return null;
 }
 
-/** Checks a value and writes out the home folder in it. */
+/** Validates a value and expands `~` in paths. */
 function acceptedValue(
   { key: name, value: given, origin }: GivenEntry,
   home: string | undefined,
@@ -165,7 +169,7 @@ function acceptedValue(
   const fail = (problem: string): never => {
     throw placed(origin, new ConfigError(name, `${name}: ${problem}`));
   };
-  const cause = misunderstanding(given);
+  const cause = syntaxHint(given);
   let value = given;
   try {
     if (key.isPath) value = expandHome(given, home);

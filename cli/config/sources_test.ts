@@ -9,13 +9,13 @@ interface Sources {
   readonly set?: Record<string, string>;
 }
 
-/** What sources give, and what they warn of; `PATH` stands for the file's path. */
+/** Returns the merged values and warnings. Replaces the file's path with `PATH` in messages. */
 function collect({ file, environment = {}, set = {} }: Sources) {
-  const folder = Deno.makeTempDirSync({ prefix: "takhin_" });
-  const path = file === undefined ? undefined : `${folder}/${file[0]}`;
+  const directory = Deno.makeTempDirSync({ prefix: "takhin_" });
+  const path = file === undefined ? undefined : `${directory}/${file[0]}`;
   if (path !== undefined) Deno.writeTextFileSync(path, file![1]);
   const warnings: string[] = [];
-  const local = (text: string) => text.replaceAll(path ?? folder, "PATH");
+  const local = (text: string) => text.replaceAll(path ?? directory, "PATH");
   try {
     const settings = Object.entries(set);
     const warn = (message: string) => warnings.push(local(message));
@@ -27,17 +27,17 @@ function collect({ file, environment = {}, set = {} }: Sources) {
     if (error instanceof Error) error.message = local(error.message);
     throw error;
   } finally {
-    Deno.removeSync(folder, { recursive: true });
+    Deno.removeSync(directory, { recursive: true });
   }
 }
 
 const yaml = (text: string) => collect({ file: ["node.yaml", text] }).values;
 
-function refused(sources: Sources): string {
+function rejectionOf(sources: Sources): string {
   return assertThrows(() => collect(sources), ConfigError).message;
 }
 
-Deno.test("config sources: the environment wins over the file, --set over both", () => {
+Deno.test("config sources: the environment overrides the file, and --set overrides both", () => {
   const file: [string, string] = [
     "node.yaml",
     "node.id: 1\nlog.dirs: /file\nnum.partitions: 1\n",
@@ -52,7 +52,7 @@ Deno.test("config sources: the environment wins over the file, --set over both",
   assertEquals(collect({}).values, {});
 });
 
-Deno.test("config sources: in YAML keys may be nested, and lists are lists", () => {
+Deno.test("config sources: YAML supports nested keys and lists", () => {
   const expected = {
     "node.id": "7",
     "log.dirs": "/a,/b",
@@ -76,7 +76,7 @@ Deno.test("config sources: in YAML keys may be nested, and lists are lists", () 
   assertEquals(yaml("broker.rack:\n"), { "broker.rack": "" });
 });
 
-Deno.test("config sources: values keep the text that was written", () => {
+Deno.test("config sources: YAML scalars are not converted", () => {
   const text = 'node.id: 007\nbroker.rack: 1e3\nmetadata.log.dir: yes\nlog.dirs: "0x10"\n';
   assertEquals(yaml(text), {
     "node.id": "007",
@@ -86,17 +86,17 @@ Deno.test("config sources: values keep the text that was written", () => {
   });
 });
 
-Deno.test("config sources: an unknown key in YAML is refused, with what may have been meant", () => {
-  const message = refused({ file: ["node.yaml", "log.dir: /a\nnum.partition: 3\n"] });
+Deno.test("config sources: an unknown key in YAML is rejected with a suggestion", () => {
+  const message = rejectionOf({ file: ["node.yaml", "log.dir: /a\nnum.partition: 3\n"] });
   assert(
     message.includes("PATH:2: unknown key num.partition; did you mean num.partitions?"),
     message,
   );
   assert(message.includes("config list"), message);
-  const nested = refused({ file: ["node.yaml", "log: { drs: /a }\n"] });
+  const nested = rejectionOf({ file: ["node.yaml", "log: { drs: /a }\n"] });
   assert(nested.includes("unknown key log.drs; did you mean log.dir"), nested);
-  const strange = refused({ file: ["node.yaml", "completely.different.thing: 1\n"] });
-  assert(!strange.includes("did you mean"), strange);
+  const unrelated = rejectionOf({ file: ["node.yaml", "completely.different.thing: 1\n"] });
+  assert(!unrelated.includes("did you mean"), unrelated);
 });
 
 Deno.test("config sources: an unknown key in .properties is a warning, as in Kafka", () => {
@@ -107,70 +107,71 @@ Deno.test("config sources: an unknown key in .properties is a warning, as in Kaf
   });
 });
 
-Deno.test("config sources: unknown keys of environment and --set are refused", () => {
-  const environment = refused({ environment: { TAKHIN_NUM_PARTITION: "1" } });
+Deno.test("config sources: unknown keys in the environment and --set are rejected", () => {
+  const environment = rejectionOf({ environment: { TAKHIN_NUM_PARTITION: "1" } });
   assert(environment.includes("TAKHIN_NUM_PARTITION"), environment);
   assert(environment.includes("did you mean num.partitions?"), environment);
-  const set = refused({ set: { "log.dirz": "/a" } });
+  const set = rejectionOf({ set: { "log.dirz": "/a" } });
   assert(set.includes("--set: unknown key log.dirz; did you mean log.dir"), set);
 });
 
-Deno.test("config sources: other programs' variables are left alone", () => {
+Deno.test("config sources: variables without the TAKHIN_ prefix are ignored", () => {
   const environment = { PATH: "/bin", KAFKA_LOG_DIRS: "/a", takhin_log_dirs: "/b" };
   assertEquals(collect({ environment }).values, {});
 });
 
-Deno.test("config sources: a file that cannot be read or is none is told", () => {
+Deno.test("config sources: an unreadable or malformed file is reported", () => {
   const missing = assertThrows(() => {
     gatherConfig({ file: "/does/not/exist", settings: [], environment: {}, warn() {} });
   }, ConfigError);
   assert(missing.message.startsWith("--config: cannot read /does/not/exist"), missing.message);
-  const broken = refused({ file: ["node.yaml", "a: [1\nb: }"] });
-  assert(broken.startsWith("--config: PATH is not YAML"), broken);
+  const broken = rejectionOf({ file: ["node.yaml", "a: [1\nb: }"] });
+  assert(broken.startsWith("--config: PATH is not valid YAML"), broken);
   assertEquals(broken.split("\n").length, 1);
-  const list = refused({ file: ["node.yaml", "- node.id\n"] });
-  assert(list.includes('PATH is not YAML: it must hold "key: value" lines'), list);
-  const deep = refused({ file: ["node.yaml", "log.dirs: [[/a]]\n"] });
-  assert(deep.includes("log.dirs: a list may only hold plain values"), deep);
+  const list = rejectionOf({ file: ["node.yaml", "- node.id\n"] });
+  assert(list.includes('PATH is not valid YAML: expected "key: value" lines'), list);
+  const deep = rejectionOf({ file: ["node.yaml", "log.dirs: [[/a]]\n"] });
+  assert(deep.includes("log.dirs: a list can only contain scalar values"), deep);
 });
 
-Deno.test("config sources: a bad value is told with its place, and with what led to it", () => {
-  const properties = (line: string) => refused({ file: ["a.properties", `node.id=1\n${line}\n`] });
-  const wrong = "Invalid value";
+Deno.test("config sources: an invalid value is reported with its origin and likely cause", () => {
+  const properties = (line: string) =>
+    rejectionOf({ file: ["a.properties", `node.id=1\n${line}\n`] });
+  const invalid = "Invalid value";
   const cases: [message: string, begin: string, cause: string][] = [
-    [properties("num.partitions=0"), `PATH:2: ${wrong} 0`, "Value must be at least 1"],
-    [properties('num.partitions="3"'), `PATH:2: ${wrong} "3"`, "leave them out"],
-    [properties("num.partitions=3 # three"), `PATH:2: ${wrong} 3 #`, "on a line of its own"],
-    [properties('log.dirs="/data"'), "PATH:2: log.dirs: ", "leave them out"],
-    [refused({ set: { "num.partitions": "x" } }), `--set: ${wrong} x`, "Not a number"],
+    [properties("num.partitions=0"), `PATH:2: ${invalid} 0`, "Value must be at least 1"],
+    [properties('num.partitions="3"'), `PATH:2: ${invalid} "3"`, "remove them"],
+    [properties("num.partitions=3 # three"), `PATH:2: ${invalid} 3 #`, "to a separate line"],
+    [properties('log.dirs="/data"'), "PATH:2: log.dirs: ", "remove them"],
+    [rejectionOf({ set: { "num.partitions": "x" } }), `--set: ${invalid} x`, "Not a number"],
     [
-      refused({ environment: { TAKHIN_NUM_PARTITIONS: "'3'" } }),
-      `TAKHIN_NUM_PARTITIONS: ${wrong} '3'`,
-      "leave them out",
+      rejectionOf({ environment: { TAKHIN_NUM_PARTITIONS: "'3'" } }),
+      `TAKHIN_NUM_PARTITIONS: ${invalid} '3'`,
+      "remove them",
     ],
   ];
-  for (const [message, begin, cause] of cases) {
-    assert(message.startsWith(begin) && message.includes(cause), message);
+  for (const [message, prefix, cause] of cases) {
+    assert(message.startsWith(prefix) && message.includes(cause), message);
   }
 });
 
-Deno.test("config sources: quotes and comments within a text are warned of", () => {
+Deno.test("config sources: quotes and comments inside a string value cause a warning", () => {
   const text = 'broker.rack="r1"\nmetadata.log.dir=/data # fast disk\n';
   const { values, warnings } = collect({ file: ["server.properties", text] });
   assertEquals(values["broker.rack"], '"r1"');
   assertEquals(warnings, [
-    "PATH:1: broker.rack: the quotes are part of the value; leave them out",
-    "PATH:2: metadata.log.dir: what follows # is part of the value; put the comment on a line of " +
-    "its own",
+    "PATH:1: broker.rack: the quotes are part of the value; remove them",
+    "PATH:2: metadata.log.dir: the text after # is part of the value; move the comment to a " +
+    "separate line",
   ]);
 });
 
-Deno.test("config sources: a value that --set replaces need not be a good one", () => {
+Deno.test("config sources: a value that --set overrides is not validated", () => {
   const file: [string, string] = ["node.yaml", "num.partitions: many\n"];
   assertEquals(collect({ file, set: { "num.partitions": "3" } }).values, { "num.partitions": "3" });
 });
 
-Deno.test("config sources: ~ is the home folder, wherever a path comes from", () => {
+Deno.test("config sources: ~ expands to the home directory in every source", () => {
   const HOME = "/home/ada";
   const names = (value: string) => [
     collect({ environment: { HOME }, set: { "log.dirs": value } }).values["log.dirs"],
@@ -187,7 +188,7 @@ Deno.test("config sources: ~ is the home folder, wherever a path comes from", ()
   }
 });
 
-Deno.test("config sources: every key that names a file or folder knows the home folder", () => {
+Deno.test("config sources: ~ is expanded for every path key, and for no other key", () => {
   const named = Object.entries(BROKER_CONFIGS)
     .filter(([name, { type }]) =>
       type !== "int" && /(\.dirs?|\.location|\.file|class\.path|kinit\.cmd)$/.test(name)
@@ -201,20 +202,20 @@ Deno.test("config sources: every key that names a file or folder knows the home 
   assertEquals(other.values, { "broker.rack": "~/x" });
 });
 
-Deno.test("config sources: without a home folder ~ is refused, and YAML's lone ~ is no value", () => {
-  const message = refused({ set: { "log.dirs": "~/data" } });
+Deno.test("config sources: ~ is rejected if HOME is unset, and a lone ~ in YAML is null", () => {
+  const message = rejectionOf({ set: { "log.dirs": "~/data" } });
   assertEquals(
     message,
     "--set: log.dirs: ~ is the home folder, but HOME is not set; write the whole path",
   );
   const file: [string, string] = ["node.yaml", "log.dirs: ~\n"];
-  const empty = refused({ file, environment: { HOME: "/home/ada" } });
+  const empty = rejectionOf({ file, environment: { HOME: "/home/ada" } });
   assert(empty.startsWith("PATH:1: ") && empty.includes("must not be empty"), empty);
 });
 
-Deno.test("config sources: values may be kept elsewhere: in files, folders and variables", () => {
-  const folder = Deno.makeTempDirSync({ prefix: "takhin_" });
-  Deno.writeTextFileSync(`${folder}/secrets.properties`, "password=a:b\n");
+Deno.test("config sources: providers resolve values from files, directories and variables", () => {
+  const directory = Deno.makeTempDirSync({ prefix: "takhin_" });
+  Deno.writeTextFileSync(`${directory}/secrets.properties`, "password=a:b\n");
   const classes = "org.apache.kafka.common.config.provider";
   const lines = (password: string) =>
     [
@@ -227,17 +228,20 @@ Deno.test("config sources: values may be kept elsewhere: in files, folders and v
   const environment = { WORD: "w" };
   const password = (text: string) =>
     collect({ file: ["a.properties", lines(text)], environment }).values["ssl.key.password"];
-  assertEquals(password(`<\${file:${folder}/secrets.properties:password}\${env:WORD}>`), "<a:bw>");
-  assertEquals(password(`\${dir:${folder}:secrets.properties}`), "password=a:b\n");
+  assertEquals(
+    password(`<\${file:${directory}/secrets.properties:password}\${env:WORD}>`),
+    "<a:bw>",
+  );
+  assertEquals(password(`\${dir:${directory}:secrets.properties}`), "password=a:b\n");
   assertEquals(password("${other:x}"), "${other:x}");
   assertEquals(
-    refused({ file: ["a.properties", lines("${env:NONE}")], environment }),
-    "PATH:5: ssl.key.password: cannot find ${env:NONE}: there is no such value",
+    rejectionOf({ file: ["a.properties", lines("${env:NONE}")], environment }),
+    "PATH:5: ssl.key.password: cannot resolve ${env:NONE}: value not found",
   );
   assertEquals(
-    refused({ set: { "config.providers": "a" } }),
+    rejectionOf({ set: { "config.providers": "a" } }),
     "config.providers.a.class must be one of FileConfigProvider, DirectoryConfigProvider, " +
       "EnvVarConfigProvider",
   );
-  Deno.removeSync(folder, { recursive: true });
+  Deno.removeSync(directory, { recursive: true });
 });

@@ -1,6 +1,6 @@
 /**
- * `--command-config FILE`: a Kafka client's properties, as for Kafka's own tools. Keys without effect are
- * accepted, but for those that would protect a connection.
+ * `--command-config FILE`: reads Kafka client properties, as Kafka's own tools do. Keys that have
+ * no effect are accepted, unless they are security settings.
  */
 import { parseAddress } from "../../client/cluster.ts";
 import { BROKER_CONFIGS } from "../../config/broker/mod.ts";
@@ -15,20 +15,20 @@ import { nearest } from "../../lib/text/spelling.ts";
 import { checkDuplicates } from "../config/duplicates.ts";
 import { type FileEntry, readConfigFile } from "../config/file.ts";
 
-/** The properties that have an effect. */
+/** The supported client properties. */
 export interface ClientConfig {
   readonly bootstrapServers?: string;
   readonly clientId?: string;
   readonly requestTimeoutMs?: number;
-  /** Of `produce`. */
+  /** `compression.type`, for `produce` and `import`. */
   readonly compression?: CompressionId;
   /** `isolation.level`, for `consume` and `export`. */
   readonly readsCommitted?: boolean;
-  /** How connections are protected, and who logs in; absent where nothing of it is set. */
+  /** The TLS and SASL settings. Absent for a plaintext connection. */
   readonly security?: SecurityEntries;
 }
 
-/** Keys with their values and places. */
+/** Security properties with their file and line numbers. */
 export interface SecurityEntries {
   readonly path: string;
   readonly entries: ReadonlyMap<string, FileEntry>;
@@ -36,8 +36,8 @@ export interface SecurityEntries {
 
 const INT_MAX = 2 ** 31 - 1;
 
-/** The keys that have an effect. Each throws an `Error` that says what is wrong with a value. */
-const HONOURED: Readonly<Record<string, (value: string) => ClientConfig>> = {
+/** Parsers for the supported keys. Each throws an `Error` that explains an invalid value. */
+const SUPPORTED_KEYS: Readonly<Record<string, (value: string) => ClientConfig>> = {
   "bootstrap.servers"(bootstrapServers) {
     bootstrapServers.split(",").forEach(parseAddress);
     return { bootstrapServers };
@@ -51,14 +51,14 @@ const HONOURED: Readonly<Record<string, (value: string) => ClientConfig>> = {
   "compression.type"(value) {
     const compression = compressionId(value);
     if (compression !== undefined) return { compression };
-    throw new Error(`"${value}" is none of none, gzip, snappy, lz4, zstd`);
+    throw new Error(`"${value}" is not one of none, gzip, snappy, lz4, zstd`);
   },
   "isolation.level": (value) => ({ readsCommitted: value.toLowerCase() === "read_committed" }),
 };
 
 const PROTOCOL = "security.protocol";
 
-/** Keys that say how a connection is protected, or who the client is. */
+/** Matches the keys that configure encryption or authentication. */
 const SECURITY = /^(ssl|sasl|security)\./;
 
 const JAAS_FILE = "java.security.auth.login.config";
@@ -74,55 +74,57 @@ function unknownKeyProblem(
 ): string | null {
   if (brokerConfigKey(key) !== undefined || CLIENT_SECURITY_KEYS.includes(key)) return null;
   const plain = key.toLowerCase().replace(/[_-]/g, ".");
-  const meant = nearest(key, [...Object.keys(BROKER_CONFIGS), ...CLIENT_SECURITY_KEYS]);
+  const closest = nearest(key, [...Object.keys(BROKER_CONFIGS), ...CLIENT_SECURITY_KEYS]);
   if (protocol === undefined) {
-    const setsProtocol = meant === PROTOCOL || /(?:^|\.)protocol$/.test(plain);
+    const setsProtocol = closest === PROTOCOL || /(?:^|\.)protocol$/.test(plain);
     if (!setsProtocol || !mentionsSecureProtocol(value)) return null;
     return `unknown key, so the connection would be plaintext; write ${PROTOCOL}`;
   }
   const isUsed = (name: string): boolean =>
     (/^(?:ssl|tls)\./.test(name) && protocol.endsWith("SSL")) ||
     (name.startsWith("sasl.") && protocol.startsWith("SASL"));
-  if (!isUsed(plain) && !isUsed(meant ?? "")) return null;
-  return meant === null
+  if (!isUsed(plain) && !isUsed(closest ?? "")) return null;
+  return closest === null
     ? "unknown security setting; use the keys of Kafka's Java client"
-    : `unknown security setting; did you mean ${meant}?`;
+    : `unknown security setting; did you mean ${closest}?`;
 }
 
-/** Reads a client's properties. Throws `ConfigError`, which names file, line and key. */
+/** Reads a client properties file. Throws `ConfigError` with the path, line and key. */
 export function readClientConfig(path: string, warn: (message: string) => void): ClientConfig {
   const file = readConfigFile(path, "--command-config");
   checkDuplicates(file, warn);
   const entries = new Map(file.entries.map((entry) => [entry.key, entry]));
   const protocol = entries.get(PROTOCOL)?.value.trim().toUpperCase();
-  const protecting = new Map(
+  const securityEntries = new Map(
     [...entries].filter(([key]) => SECURITY.test(key) || key === JAAS_FILE),
   );
   let config: ClientConfig = protocol === undefined || protocol === "PLAINTEXT"
     ? {}
-    : { security: { path: file.path, entries: protecting } };
+    : { security: { path: file.path, entries: securityEntries } };
   for (const { key, value, line } of entries.values()) {
-    const place = `${file.path}:${line}: `;
+    const location = `${file.path}:${line}: `;
     const fail = (problem: string): never => {
-      throw new ConfigError(key, `${place}${key}: ${problem}`);
+      throw new ConfigError(key, `${location}${key}: ${problem}`);
     };
     const problem = unknownKeyProblem(key, value, protocol);
     if (problem !== null) fail(problem);
     if (SECURITY.test(key)) {
-      // A client for PLAINTEXT acts on none of them, and whoever set them may not know.
-      if (protocol === undefined) fail(`it has no effect as long as ${PROTOCOL} is not set`);
+      // A PLAINTEXT client ignores these keys, which the user may not realize.
+      if (protocol === undefined) fail(`it has no effect unless ${PROTOCOL} is set`);
       continue;
     }
-    if (Object.hasOwn(HONOURED, key)) {
+    if (Object.hasOwn(SUPPORTED_KEYS, key)) {
       try {
-        config = { ...config, ...HONOURED[key](value.trim()) };
+        config = { ...config, ...SUPPORTED_KEYS[key](value.trim()) };
       } catch (error) {
         fail((error as Error).message);
       }
       continue;
     }
-    const meant = nearest(key, [...Object.keys(HONOURED), PROTOCOL]);
-    if (meant !== null) warn(`${place}unknown key ${key} is ignored; did you mean ${meant}?`);
+    const closest = nearest(key, [...Object.keys(SUPPORTED_KEYS), PROTOCOL]);
+    if (closest !== null) {
+      warn(`${location}unknown key ${key} is ignored; did you mean ${closest}?`);
+    }
   }
   return config;
 }

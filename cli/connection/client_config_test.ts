@@ -6,7 +6,7 @@ import { compressionId } from "../../protocol/records/compression/compression.ts
 import { readClientConfig } from "./client_config.ts";
 import { lines, run } from "../testing/run.ts";
 
-/** Has something done with a file that goes with the call. */
+/** Calls `use` with a temporary file that contains the text. */
 async function withFile<T>(text: string, use: (path: string) => T | Promise<T>): Promise<T> {
   const path = await Deno.makeTempFile({ prefix: "takhin_", suffix: ".properties" });
   try {
@@ -17,7 +17,7 @@ async function withFile<T>(text: string, use: (path: string) => T | Promise<T>):
   }
 }
 
-/** What a file gives, and what it warns of; `PATH` stands for its path. */
+/** Returns the parsed config and warnings. Replaces the file's path with `PATH` in messages. */
 function read(text: string) {
   return withFile(text, (path) => {
     const warnings: string[] = [];
@@ -26,14 +26,14 @@ function read(text: string) {
   });
 }
 
-function refused(text: string): Promise<string> {
+function rejectionOf(text: string): Promise<string> {
   return withFile(text, (path) => {
     const { message } = assertThrows(() => readClientConfig(path, () => {}), ConfigError);
     return message.replace(path, "PATH");
   });
 }
 
-Deno.test("--command-config: what the client honours is read, other keys are accepted", async () => {
+Deno.test("--command-config: reads supported keys and accepts others", async () => {
   const text = "bootstrap.servers=a:1,b:2\nclient.id = audit \nrequest.timeout.ms=5000\n" +
     "compression.type=zstd\ngroup.id=g\nacks=all\nclient.rack=r\ndelivery.timeout.ms=1\n";
   assertEquals(await read(text), {
@@ -52,13 +52,13 @@ Deno.test("--command-config: what the client honours is read, other keys are acc
   ]);
 });
 
-Deno.test("--command-config: what would protect the connection is never passed over", async () => {
+Deno.test("--command-config: security settings are never silently ignored", async () => {
   const cases = [
     ["client.id=a\nssl.truststore.location=/a", "ssl.truststore.location"],
     ["sasl.jaas.config=secret", "sasl.jaas.config"],
   ];
   for (const [text, key] of cases) {
-    const message = await refused(text);
+    const message = await rejectionOf(text);
     const line = text.split("\n").length;
     assert(message.startsWith(`PATH:${line}: ${key}: it has no effect`), message);
     assert(!message.includes("secret"), message);
@@ -67,14 +67,14 @@ Deno.test("--command-config: what would protect the connection is never passed o
   assertEquals(await read(plaintext), { config: {}, warnings: [] });
 });
 
-Deno.test("--command-config: a bad value is told with file, line and key", async () => {
+Deno.test("--command-config: an invalid value is reported with its file, line and key", async () => {
   const cases = [
     ["bootstrap.servers=nowhere", '"nowhere" is not of the form host:port'],
     ["request.timeout.ms=5s", '"5s" is not a number of milliseconds'],
-    ["compression.type=rar", '"rar" is none of none, gzip'],
+    ["compression.type=rar", '"rar" is not one of none, gzip'],
   ];
   for (const [text, problem] of cases) {
-    const message = await refused(`# a\n${text}`);
+    const message = await rejectionOf(`# a\n${text}`);
     assert(message.startsWith(`PATH:2: ${text.split("=")[0]}: ${problem}`), message);
   }
   const { code, err } = await run("topic", "list", "--command-config", "/does/not/exist");
@@ -82,10 +82,10 @@ Deno.test("--command-config: a bad value is told with file, line and key", async
   assert(err.includes("--command-config: cannot read /does/not/exist"), err);
 });
 
-Deno.test("--command-config: commands find the cluster by it, unless an option says where", async () => {
-  const answer = () => ({ brokers: [], topics: [{ name: "t", partitions: [] }] });
-  await using named = FakeBroker.listen().on(Metadata, answer);
-  await using other = FakeBroker.listen().on(Metadata, answer);
+Deno.test("--command-config: provides bootstrap.servers, unless --bootstrap-server overrides it", async () => {
+  const respond = () => ({ brokers: [], topics: [{ name: "t", partitions: [] }] });
+  await using named = FakeBroker.listen().on(Metadata, respond);
+  await using other = FakeBroker.listen().on(Metadata, respond);
   const text = `bootstrap.servers=${named.address}\nclient.id=audit\n`;
   await withFile(text, async (path) => {
     const list = ["topic", "list", "--command-config", path];
@@ -109,7 +109,7 @@ Deno.test("--command-config: an unknown key must not leave a connection plaintex
   ];
   for (const text of cases) {
     const lines = text.split("\n");
-    const message = await refused(text);
+    const message = await rejectionOf(text);
     assert(message.startsWith(`PATH:${lines.length}: ${lines.at(-1)!.split("=")[0]}`), message);
   }
   const { config } = await read(

@@ -1,4 +1,4 @@
-/** Connections as a client's properties ask for them: with TLS, and as somebody. */
+/** Opens connections with the TLS and SASL settings of a client properties file. */
 import { BrokerConfig, brokerConfigKey } from "../../config/broker_config.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError } from "../../config/parse.ts";
@@ -13,17 +13,17 @@ import type { SecurityEntries } from "./client_config.ts";
 
 const PROTOCOLS = ["SSL", "SASL_PLAINTEXT", "SASL_SSL"];
 
-/** Throws `ConfigError`, which names file, line and key. */
+/** Throws `ConfigError` with the path, line and key. */
 export async function securedConnect({ path, entries }: SecurityEntries): Promise<Connect> {
   const valueOf = (key: string) => entries.get(key)?.value.trim();
   const protocol = valueOf("security.protocol")!.toUpperCase();
   try {
     if (!PROTOCOLS.includes(protocol)) {
       const key = "security.protocol";
-      throw new ConfigError(key, `${key}: it is none of PLAINTEXT, ${PROTOCOLS.join(", ")}`);
+      throw new ConfigError(key, `${key}: expected one of PLAINTEXT, ${PROTOCOLS.join(", ")}`);
     }
     const mechanism = protocol.startsWith("SASL_") ? valueOf("sasl.mechanism") ?? "GSSAPI" : null;
-    // These keys of clients are those of listeners, with the same meaning.
+    // These client keys have the same names and meanings as the listener keys.
     const given = [...entries].filter(([key]) => brokerConfigKey(key) !== undefined)
       .map(([key, { value }]): [string, string] => [key, value]);
     const config = ListenerConfig.ofClient(new BrokerConfig(new Map(given)));
@@ -34,7 +34,7 @@ export async function securedConnect({ path, entries }: SecurityEntries): Promis
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     const line = entries.get(error.key)?.line;
-    const place = line === undefined ? path : `${path}:${line}`;
-    throw new ConfigError(error.key, `${place}: ${error.message}`);
+    const location = line === undefined ? path : `${path}:${line}`;
+    throw new ConfigError(error.key, `${location}: ${error.message}`);
   }
 }

@@ -5,7 +5,7 @@ import { run } from "../testing/run.ts";
 
 const MODULE = "org.apache.kafka.common.security.scram.ScramLoginModule";
 
-Deno.test("--command-config: commands come under TLS, as the user that the file names", async () => {
+Deno.test("--command-config: commands connect with TLS and authenticate as the configured user", async () => {
   await using node = await TestBroker.start({
     "listeners": "SASL_SSL://127.0.0.1:0",
     "inter.broker.listener.name": "SASL_SSL",
@@ -29,11 +29,14 @@ Deno.test("--command-config: commands come under TLS, as the user that the file 
   };
   try {
     assertEquals(await list("pw", "tls/ca.crt"), { code: 0, out: "", err: "" });
-    const wrong = await list("x", "tls/ca.crt");
-    assert(wrong.code !== 0 && wrong.err.includes("invalid credentials"), wrong.err);
-    const strange = await list("pw", "tls/stranger.pem");
-    assert(strange.code !== 0 && strange.err.includes("cannot connect"), strange.err);
-    assert(strange.err.includes("add its CA to the truststore"), strange.err);
+    const badPassword = await list("x", "tls/ca.crt");
+    assert(
+      badPassword.code !== 0 && badPassword.err.includes("invalid credentials"),
+      badPassword.err,
+    );
+    const untrusted = await list("pw", "tls/stranger.pem");
+    assert(untrusted.code !== 0 && untrusted.err.includes("cannot connect"), untrusted.err);
+    assert(untrusted.err.includes("add its CA to the truststore"), untrusted.err);
   } finally {
     await Deno.remove(path);
   }

@@ -1,4 +1,4 @@
-/** The options by which every client command finds its cluster. */
+/** The connection options that all client commands share. */
 import type { MonitoredCluster } from "../../client/availability.ts";
 import { BrokerMonitor } from "../../client/broker_monitor.ts";
 import { ClusterClient } from "../../client/cluster.ts";
@@ -11,23 +11,23 @@ export const CONNECT_OPTIONS = {
   "bootstrap-server": {
     value: "HOST:PORT",
     letter: "b",
-    summary: "Where the cluster is reached (127.0.0.1:9092).",
+    summary: "Broker to connect to (default: 127.0.0.1:9092)",
   },
   "command-config": {
     value: "FILE",
-    summary: "Reads a Kafka client's properties, such as bootstrap.servers.",
+    summary: "Kafka client properties file, such as for TLS and SASL",
   },
 } as const satisfies Options;
 
 const BOOTSTRAP_SERVERS = "127.0.0.1:9092";
 
-/** Makes clients of the cluster that the options name, and says how they are set up. */
+/** Creates clients for the cluster that the options specify, and exposes their configuration. */
 export interface ClusterOpener {
   readonly open: () => ClusterClient;
   readonly config: ClientConfig;
 }
 
-/** An option wins over the file, and both over `bootstrapServers`. */
+/** `--bootstrap-server` overrides the properties file, which overrides `bootstrapServers`. */
 export async function clusterOpener(
   args: Arguments,
   bootstrapServers = BOOTSTRAP_SERVERS,
@@ -56,7 +56,7 @@ export async function withMonitoredCluster<T>(
   return await run({ cluster, monitor: new BrokerMonitor({ open }) });
 }
 
-/** Runs something with a client of `clusterOpener`, which is closed afterwards. */
+/** Calls `run` with a cluster client, and closes the client afterward. */
 export async function withCluster<T>(
   args: Arguments,
   run: (cluster: ClusterClient, config: ClientConfig) => Promise<T>,

@@ -1,4 +1,4 @@
-/** How commands that ask a node by HTTP log in there. */
+/** Credentials for commands that call a node's HTTP API. */
 import { ArgumentError, type Arguments, type Options } from "../../lib/text/args.ts";
 import type { HttpRequest } from "../../lib/net/http_client.ts";
 
@@ -8,15 +8,15 @@ const RESPONSE_BYTES_MAX = 256 * 1024 * 1024;
 export const HTTP_LOGIN_OPTIONS = {
   "api-key-file": {
     value: "FILE",
-    summary: "Holds an API key, where the node asks for a login by HTTP (api-key create).",
+    summary: "File with an API key, if the node requires authentication",
   },
   "ca-file": {
     value: "FILE",
-    summary: "CA certificates (PEM) for an https:// address (default: the public CAs).",
+    summary: "CA certificates (PEM) for https:// (default: public CAs)",
   },
 } as const satisfies Options;
 
-/** The URL of an address, which may have `https://` before it. */
+/** Converts an address to a URL. The scheme defaults to `http://`. */
 export const httpUrl = (address: string) =>
   /^https?:/.test(address) ? address : `http://${address}`;
 

@@ -1,4 +1,7 @@
-/** The cluster's schema registry, read and written by Kafka's protocol: no other address or login is needed. */
+/**
+ * Accesses the schema registry through the Kafka protocol, so it needs no separate address or
+ * credentials.
+ */
 import type { Arguments } from "../../lib/text/args.ts";
 import { afterSockets, systemClock } from "../../lib/async/clock.ts";
 import { Pacer } from "../../lib/async/pacer.ts";
@@ -9,7 +12,7 @@ import { InputError, PROGRAM } from "../command.ts";
 import { clusterOpener } from "./connect.ts";
 import { complain } from "../format/output.ts";
 
-/** Leaves the number of replicas to the cluster. */
+/** Selects the cluster's default replication factor. */
 const BROKER_DEFAULT = -1;
 
 const log = {
@@ -21,7 +24,7 @@ const log = {
     complain(`${PROGRAM}: ${message} ${JSON.stringify(fields)}`),
 };
 
-/** Runs something with the registry. What it refuses becomes an `InputError`. */
+/** Calls `run` with the registry. Converts a `RegistryError` to an `InputError`. */
 export async function withRegistry<T>(
   args: Arguments,
   run: (registry: Registry) => Promise<T>,
@@ -44,7 +47,7 @@ export async function withRegistry<T>(
   }
 }
 
-/** The same for whoever reads and writes records by their schemas. */
+/** Like `withRegistry`, for commands that serialize or deserialize records. */
 export function withSerdes<T>(args: Arguments, run: (serdes: Serdes) => Promise<T>): Promise<T> {
   return withRegistry(args, (registry) => run(new Serdes(registry, () => systemClock.monotonic())));
 }

@@ -1,4 +1,4 @@
-/** The topics of a running broker as the source of a snapshot, asked for by Kafka's APIs. */
+/** A snapshot source that queries a running broker through the Kafka protocol. */
 import { type ClusterClient, requireNoError, type TopicMetadata } from "../../client/cluster.ts";
 import { EARLIEST, LATEST } from "../../client/consumer/reader.ts";
 import { ErrorCode, errorMessage, isRetriable } from "../../protocol/errors.ts";
@@ -18,7 +18,7 @@ const CONSUMER_REPLICA_ID = -1;
 const READ_COMMITTED = 1;
 
 export class BrokerSource implements SnapshotSource {
-  /** `chosen` are the names of the topics; null for all. */
+  /** `selectedTopics` is null to select all topics. */
   constructor(
     private readonly cluster: ClusterClient,
     private readonly nodeId: number,
@@ -38,15 +38,17 @@ export class BrokerSource implements SnapshotSource {
 
   private leaderEpochs({ name, errorCode, partitions }: TopicMetadata): number[] {
     if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
-      throw new SnapshotError(`there is no topic ${name}`);
+      throw new SnapshotError(`topic ${name} not found`);
     }
     requireNoError(errorCode, `topic ${name}: ${errorMessage(errorCode)}`);
     const epochs: number[] = [];
     for (const { partitionIndex, leaderId, leaderEpoch } of partitions) {
       if (leaderId < 0) throw new ChangedMeanwhileError(`${name}-${partitionIndex} has no leader`);
       if (leaderId !== this.nodeId) {
-        const elsewhere = `${name}-${partitionIndex} is led by node ${leaderId}`;
-        throw new SnapshotError(`${elsewhere}, whose folders are not those of node ${this.nodeId}`);
+        const elsewhere = `${name}-${partitionIndex} is led by broker ${leaderId}`;
+        throw new SnapshotError(
+          `${elsewhere}, but the log directories belong to broker ${this.nodeId}`,
+        );
       }
       epochs[partitionIndex] = leaderEpoch;
     }
@@ -78,22 +80,27 @@ export class BrokerSource implements SnapshotSource {
   }
 
   async nextProducerId(): Promise<number> {
-    const answer = await this.cluster.ask(InitProducerId, {
+    const response = await this.cluster.ask(InitProducerId, {
       transactionalId: null,
       transactionTimeoutMs: 0,
     });
-    requireNoError(answer.errorCode);
-    return answer.producerId + 1;
+    requireNoError(response.errorCode);
+    return response.producerId + 1;
   }
 
-  /** One request for all partitions: the broker answers it without doing anything in between. */
+  /**
+   * Uses one request for all partitions. The broker handles it without yielding, so the offsets are
+   * consistent.
+   */
   private async offsets(
     topics: readonly SourceTopic[],
     timestamp: number,
   ): Promise<PartitionOffsets> {
     const node = (await this.cluster.nodes()).find(({ id }) => id === this.nodeId);
-    if (node === undefined) throw new ChangedMeanwhileError(`node ${this.nodeId} is not there`);
-    const answer = await this.cluster.askNode(node, ListOffsets, {
+    if (node === undefined) {
+      throw new ChangedMeanwhileError(`broker ${this.nodeId} is not available`);
+    }
+    const response = await this.cluster.askNode(node, ListOffsets, {
       replicaId: CONSUMER_REPLICA_ID,
       isolationLevel: READ_COMMITTED,
       topics: topics.map(({ name, leaderEpochs }) => ({
@@ -102,12 +109,12 @@ export class BrokerSource implements SnapshotSource {
       })),
     });
     const offsets = new Map<string, number>();
-    for (const { name, partitions } of answer.topics) {
+    for (const { name, partitions } of response.topics) {
       for (const { partitionIndex, errorCode, offset } of partitions) {
         const partition = `${name}-${partitionIndex}`;
-        const why = `${partition}: ${errorMessage(errorCode)}`;
-        if (isRetriable(errorCode)) throw new ChangedMeanwhileError(why);
-        requireNoError(errorCode, why);
+        const reason = `${partition}: ${errorMessage(errorCode)}`;
+        if (isRetriable(errorCode)) throw new ChangedMeanwhileError(reason);
+        requireNoError(errorCode, reason);
         offsets.set(partition, offset);
       }
     }

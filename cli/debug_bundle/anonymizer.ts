@@ -1,11 +1,14 @@
-/** Replaces names and addresses by numbers, the same ones everywhere, so that texts still fit together. */
+/**
+ * Replaces names and addresses with numbered aliases. Aliases are consistent, so files can still be
+ * correlated.
+ */
 
 export type NameKind = "topic" | "group" | "client" | "host" | "user";
 
 const TEXT = /"((?:[^"\\\n]|\\.)*)"/.source;
 
-/** Where names stand in JSON and in metrics. */
-const PLACES: readonly (readonly [kind: NameKind, place: RegExp])[] = [
+/** Patterns that locate names in JSON and metrics. */
+const NAME_PATTERNS: readonly (readonly [kind: NameKind, place: RegExp])[] = [
   ["topic", new RegExp(`"(?:topic|topicName)": ?${TEXT}`, "g")],
   ["topic", new RegExp(`"type":"TopicRecord","data":\\{"name":${TEXT}`, "g")],
   ["topic", new RegExp(`[{,]topic=${TEXT}`, "g")],
@@ -19,33 +22,36 @@ const PLACES: readonly (readonly [kind: NameKind, place: RegExp])[] = [
   ["user", new RegExp(`"(?:principal|owner|user)": ?"(?:User:)?((?:[^"\\\\\n]|\\\\.)*)"`, "g")],
 ];
 
-/** These are nobody's names, or stand for all. */
+/** Wildcards and well-known names, which identify no one. */
 const COMMON = /^(?:\*|\d*|localhost|__.*|kafka-cluster|ANONYMOUS|(?:\d+\.){3}\d+)$/;
 
-/** IPv4 addresses, and IPv6 ones, whole or with `::`. */
+/** Matches IPv4 addresses, and IPv6 addresses in full or `::` form. */
 const ADDRESS =
   /\b(?:\d{1,3}\.){3}\d{1,3}\b|(?<![\w:])(?:(?=[\da-f:]*::)[\da-f:]{3,39}|(?:[\da-f]{1,4}:){7}[\da-f]{1,4})(?![\w:])/gi;
 
-/** These say nothing of anybody. */
-const KEPT_ADDRESSES = /^(?:127\.0\.0\.1|0\.0\.0\.0|::1|::)$/;
+/** Loopback and wildcard addresses, which identify no one. */
+const LOCAL_ADDRESSES = /^(?:127\.0\.0\.1|0\.0\.0\.0|::1|::)$/;
 
-/** What the name of a topic may consist of; so do most other names. */
+/** The legal characters of a topic name. Most other names use them too. */
 const WORD = /[\w.-]+/g;
 const ONE_WORD = /^[\w.-]+$/;
 
-/** A partition's folder or name: a topic, a number, and what a folder on its way out has behind it. */
+/**
+ * Matches a partition or its directory: topic, index, and an optional delete, stray or future
+ * suffix.
+ */
 const PARTITION = /^(.+)(-\d+(?:\.\w+-(?:delete|stray|future))?)$/;
 
 export class Anonymizer {
   private readonly words = new Map<string, string>();
-  /** Names with other characters; the longest first. */
+  /** Names that contain other characters, longest first. */
   private readonly others: (readonly [name: string, number: string])[] = [];
   private readonly counts = new Map<string, number>();
 
-  /** Finds names in a text, by what stands before them. */
+  /** Registers the names in a text, recognizing them by the preceding field name. */
   learnFrom(text: string): void {
-    for (const [kind, place] of PLACES) {
-      for (const [, name] of text.matchAll(place)) this.learn(kind, [name]);
+    for (const [kind, pattern] of NAME_PATTERNS) {
+      for (const [, name] of text.matchAll(pattern)) this.learn(kind, [name]);
     }
   }
 
@@ -70,20 +76,20 @@ export class Anonymizer {
     const known = this.words.get(word);
     if (known !== undefined) return known;
     const [, topic = "", rest = ""] = PARTITION.exec(word) ?? [];
-    const ofTopic = this.words.get(topic);
-    if (ofTopic !== undefined) return ofTopic + rest;
-    // The end of a sentence.
+    const topicAlias = this.words.get(topic);
+    if (topicAlias !== undefined) return topicAlias + rest;
+    // The period may end a sentence.
     return word.endsWith(".") ? `${this.ofWord(word.slice(0, -1))}.` : word;
   }
 
   private ofAddress(address: string): string {
-    if (KEPT_ADDRESSES.test(address)) return address;
+    if (LOCAL_ADDRESSES.test(address)) return address;
     let known = this.words.get(address);
     if (known === undefined) this.words.set(address, known = this.next("address"));
     return known;
   }
 
-  /** The text without addresses, and without all names that are known by now. */
+  /** Replaces all addresses and all names learned so far. */
   text(text: string): string {
     const rest = this.others.reduce(
       (changed, [name, number]) => changed.replaceAll(name, number),

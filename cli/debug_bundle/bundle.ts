@@ -1,23 +1,26 @@
-/** An archive of parts, each within a time and a size; what fails is noted, and the next one begins. */
+/**
+ * Writes an archive of parts, each with a time and size limit. A failed part is recorded and does
+ * not stop the others.
+ */
 import { TAR_END, tarEntry } from "../../lib/fs/tar.ts";
 
-/** How long one part may take, in milliseconds. */
+/** The timeout for collecting one part. */
 export const PART_MS_MAX = 10_000;
 
 export interface Part {
-  /** The name of its file. */
+  /** The file name in the archive. */
   readonly name: string;
-  /** What is beyond this is left out, whole lines only, in bytes. */
+  /** The size limit. The part is truncated at a line boundary. */
   readonly bytesMax: number;
-  /** Gives the text in pieces. What takes long ends when `signal` is aborted. */
+  /** Yields the text in chunks. Slow operations must stop when `signal` is aborted. */
   readonly collect: (signal: AbortSignal) => AsyncIterable<string> | Iterable<string>;
 }
 
-/** What became of a part. */
+/** The outcome of collecting a part. */
 export interface PartReport {
   readonly name: string;
   readonly bytes: number;
-  /** Why it ends where it does; null where it is whole. */
+  /** Why the part is truncated, or null if it is complete. */
   readonly incomplete: string | null;
 }
 
@@ -26,7 +29,7 @@ const encoder = new TextEncoder();
 export class Bundle {
   readonly reports: PartReport[] = [];
 
-  /** `change` has the last word on each text. */
+  /** `transform` is applied to the text of each part before it is written. */
   constructor(
     private readonly write: (bytes: Uint8Array) => Promise<void>,
     private readonly change: (text: string) => string,
@@ -34,7 +37,7 @@ export class Bundle {
   ) {}
 
   async add(part: Part): Promise<void> {
-    const { text, incomplete } = await collected(part);
+    const { text, incomplete } = await collectPart(part);
     const content = encoder.encode(this.change(text));
     this.reports.push({ name: part.name, bytes: content.length, incomplete });
     if (content.length > 0) await this.put(part.name, content);
@@ -44,36 +47,36 @@ export class Bundle {
     await this.write(tarEntry({ name, content, modifiedMs: this.now() }));
   }
 
-  /** Closes the archive with a list of what is in it; `facts` stand above that. */
-  async end(facts: Readonly<Record<string, unknown>>): Promise<void> {
-    const manifest = JSON.stringify({ ...facts, parts: this.reports }, null, 2);
+  /** Writes the manifest, with `metadata` before the list of parts, and ends the archive. */
+  async end(metadata: Readonly<Record<string, unknown>>): Promise<void> {
+    const manifest = JSON.stringify({ ...metadata, parts: this.reports }, null, 2);
     await this.put("manifest.json", encoder.encode(`${manifest}\n`));
     await this.write(TAR_END);
   }
 }
 
-async function collected(
+async function collectPart(
   { collect, bytesMax }: Part,
 ): Promise<{ text: string; incomplete: string | null }> {
-  const pieces: string[] = [];
+  const chunks: string[] = [];
   let length = 0;
   const abort = new AbortController();
-  const late = Promise.withResolvers<string>();
+  const timeout = Promise.withResolvers<string>();
   const timer = setTimeout(() => {
-    late.resolve(`it took longer than ${PART_MS_MAX / 1000} seconds`);
+    timeout.resolve(`timed out after ${PART_MS_MAX / 1000} seconds`);
     abort.abort();
   }, PART_MS_MAX);
   const gather = async () => {
-    for await (const piece of collect(abort.signal)) {
+    for await (const chunk of collect(abort.signal)) {
       if (abort.signal.aborted) break;
-      if (length + piece.length > bytesMax) return `it has more than ${bytesMax} bytes`;
-      pieces.push(piece);
-      length += piece.length;
+      if (length + chunk.length > bytesMax) return `exceeded the limit of ${bytesMax} bytes`;
+      chunks.push(chunk);
+      length += chunk.length;
     }
     return null;
   };
   const failed = (error: unknown) => error instanceof Error ? error.message : String(error);
-  const incomplete = await Promise.race([gather().catch(failed), late.promise]);
+  const incomplete = await Promise.race([gather().catch(failed), timeout.promise]);
   clearTimeout(timer);
-  return { text: pieces.join(""), incomplete };
+  return { text: chunks.join(""), incomplete };
 }

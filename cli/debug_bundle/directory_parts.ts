@@ -1,4 +1,6 @@
-/** What lies in the data folders, by name and size, and the last lines of the log. */
+/**
+ * Bundle parts read from disk: file listings, state files, the metadata log and recent log lines.
+ */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
@@ -7,34 +9,34 @@ import { metadataLines } from "./metadata_lines.ts";
 
 const MIB = 1024 * 1024;
 
-/** Small files that say in which state a folder is. */
+/** Small files that describe the state of a log directory. */
 const STATE_FILES = /^(?:.*-checkpoint|meta\.properties|quorum-state|\.kafka_cleanshutdown)$/;
 const STATE_FILE_BYTES_MAX = 64 * 1024;
 
-function* fileLines(files: FileSystem, folder: string): Generator<string> {
-  for (const { name, isDirectory } of files.list(folder)) {
-    const path = joinPath(folder, name);
+function* fileLines(files: FileSystem, directory: string): Generator<string> {
+  for (const { name, isDirectory } of files.list(directory)) {
+    const path = joinPath(directory, name);
     if (isDirectory) yield* fileLines(files, path);
     else {
       const status = files.status(path);
-      if (status === null) continue; // It went while we looked.
+      if (status === null) continue; // The file was deleted after the listing.
       const modified = new Date(status.modifiedMs).toISOString();
       yield `${status.size} ${modified} ${path}\n`;
     }
   }
 }
 
-function* stateTexts(files: FileSystem, folder: string): Generator<string> {
-  for (const { name, isDirectory } of files.list(folder)) {
-    const path = joinPath(folder, name);
+function* stateTexts(files: FileSystem, directory: string): Generator<string> {
+  for (const { name, isDirectory } of files.list(directory)) {
+    const path = joinPath(directory, name);
     if (isDirectory || !STATE_FILES.test(name)) continue;
     const size = files.status(path)?.size ?? 0;
-    if (size > STATE_FILE_BYTES_MAX) yield `== ${path}: ${size} bytes, left out\n`;
+    if (size > STATE_FILE_BYTES_MAX) yield `== ${path}: ${size} bytes, omitted\n`;
     else yield `== ${path}\n${new TextDecoder().decode(files.readFile(path))}\n`;
   }
 }
 
-/** Whole lines of a log file since a time, the newest first. */
+/** Yields the lines of a log file since `sinceMs`, newest first. */
 function* linesOf(files: FileSystem, path: string, sinceMs: number): Generator<string> {
   const lines = new TextDecoder().decode(files.readFile(path)).trimEnd().split("\n");
   for (let i = lines.length - 1; i >= 0; i--) {
@@ -45,16 +47,16 @@ function* linesOf(files: FileSystem, path: string, sinceMs: number): Generator<s
 }
 
 export function folderParts(files: FileSystem, config: BrokerConfig, sinceMs: number): Part[] {
-  const folders = config.logDirs;
+  const directories = config.logDirs;
   const metadata = joinPath(
-    config.text("metadata.log.dir") ?? folders[0],
+    config.text("metadata.log.dir") ?? directories[0],
     `${CLUSTER_METADATA_TOPIC}-0`,
   );
-  const ofEach = (lines: typeof fileLines) => () =>
-    folders.flatMap((folder) => [...lines(files, folder)]);
+  const forAllDirectories = (lines: typeof fileLines) => () =>
+    directories.flatMap((directory) => [...lines(files, directory)]);
   return [
-    { name: "files.txt", bytesMax: 10 * MIB, collect: ofEach(fileLines) },
-    { name: "states.txt", bytesMax: MIB, collect: ofEach(stateTexts) },
+    { name: "files.txt", bytesMax: 10 * MIB, collect: forAllDirectories(fileLines) },
+    { name: "states.txt", bytesMax: MIB, collect: forAllDirectories(stateTexts) },
     {
       name: "metadata_log.jsonl",
       bytesMax: 20 * MIB,
@@ -66,7 +68,9 @@ export function folderParts(files: FileSystem, config: BrokerConfig, sinceMs: nu
       *collect() {
         const path = config.text("takhin.log.file");
         if (!path) {
-          throw new Error("there is no takhin.log.file; add `journalctl -u takhin` yourself");
+          throw new Error(
+            "takhin.log.file is not set; attach the output of `journalctl -u takhin` instead",
+          );
         }
         for (let age = 0; age < config.number("takhin.log.files.max"); age++) {
           const file = age === 0 ? path : `${path}.${age}`;

@@ -1,4 +1,4 @@
-/** What the cluster tells by Kafka's own requests: topics, groups, producers, the quorum. */
+/** Bundle parts collected through the Kafka protocol: topics, groups, producers and the quorum. */
 import type { ClusterClient, Node } from "../../client/cluster.ts";
 import { committedOffsets } from "../../client/admin/group_offsets.ts";
 import { describeGroup, listAvailableGroups } from "../../client/admin/groups.ts";
@@ -16,8 +16,7 @@ import type { Part } from "./bundle.ts";
 
 const BYTES_MAX = 20 * 1024 * 1024;
 
-/** How many topics are asked about at one time. */
-const TOPICS_AT_ONCE = 100;
+const TOPICS_PER_REQUEST = 100;
 
 function line(value: unknown): string {
   return `${
@@ -30,17 +29,19 @@ function line(value: unknown): string {
 
 async function* topicConfigs(cluster: ClusterClient): AsyncGenerator<string> {
   const { topics } = await cluster.metadata(null);
-  for (const some of pieces(topics, TOPICS_AT_ONCE)) {
-    const resources = some.map(({ name }) => ({
+  for (const chunk of pieces(topics, TOPICS_PER_REQUEST)) {
+    const resources = chunk.map(({ name }) => ({
       resourceType: ConfigResourceType.TOPIC,
       resourceName: name!,
     }));
     const { results } = await cluster.ask(DescribeConfigs, { resources });
     for (const { resourceName: topic, configs } of results) {
-      // What a topic may have are declared keys without secrets; others tell no value.
-      const own = configs.filter(({ configSource }) => configSource === ConfigSource.TOPIC_CONFIG);
-      if (own.length > 0) {
-        yield line({ topic, configs: own.map(({ name, value }) => [name, value]) });
+      // Topic configs contain no secrets, and the broker returns no value for an unknown key.
+      const overrides = configs.filter(({ configSource }) =>
+        configSource === ConfigSource.TOPIC_CONFIG
+      );
+      if (overrides.length > 0) {
+        yield line({ topic, configs: overrides.map(({ name, value }) => [name, value]) });
       }
     }
   }
@@ -51,8 +52,8 @@ async function* activeProducers(cluster: ClusterClient): AsyncGenerator<string> 
     const indexes = partitions.map(({ partitionIndex }) => partitionIndex);
     for (const [, led] of await cluster.leaders(name!, indexes)) {
       const topics = [{ name: name!, partitionIndexes: led }];
-      const answer = await cluster.askLeader(name!, led[0], DescribeProducers, { topics });
-      for (const partition of answer.topics.flatMap((topic) => topic.partitions)) {
+      const response = await cluster.askLeader(name!, led[0], DescribeProducers, { topics });
+      for (const partition of response.topics.flatMap((topic) => topic.partitions)) {
         if (partition.activeProducers.length > 0) yield line({ topic: name, ...partition });
       }
     }
@@ -66,7 +67,7 @@ async function* groupDescriptions(cluster: ClusterClient): AsyncGenerator<string
   });
   if (unavailableCoordinators.length > 0) yield line({ unavailableCoordinators });
   for (const { groupId } of groups) {
-    // Whoever commits may write anything beside an offset: that is left out.
+    // Offset metadata is omitted, because clients can store arbitrary data in it.
     const committed = await committedOffsets(cluster, groupId);
     const offsets = Array.from(
       committed.values(),
@@ -76,16 +77,16 @@ async function* groupDescriptions(cluster: ClusterClient): AsyncGenerator<string
   }
 }
 
-/** The parts; `cluster` is asked as they are collected. */
+/** Returns the parts. `cluster` is not queried until they are collected. */
 export function kafkaParts(cluster: ClusterClient): Part[] {
   const part = (name: string, collect: Part["collect"]): Part => ({
     name: `kafka/${name}.jsonl`,
     bytesMax: BYTES_MAX,
     collect,
   });
-  const ofNodes = async function* (ask: (node: Node) => Promise<unknown>) {
+  const queryAllNodes = async function* (query: (node: Node) => Promise<unknown>) {
     for (const node of await cluster.nodes()) {
-      yield line({ node: node.id, ...await ask(node) as object });
+      yield line({ node: node.id, ...await query(node) as object });
     }
   };
   return [
@@ -102,9 +103,12 @@ export function kafkaParts(cluster: ClusterClient): Part[] {
     part("topic_configs", () => topicConfigs(cluster)),
     part(
       "log_dirs",
-      () => ofNodes((node) => cluster.askNode(node, DescribeLogDirs, { topics: null })),
+      () => queryAllNodes((node) => cluster.askNode(node, DescribeLogDirs, { topics: null })),
     ),
-    part("transactions", () => ofNodes((node) => cluster.askNode(node, ListTransactions, {}))),
+    part(
+      "transactions",
+      () => queryAllNodes((node) => cluster.askNode(node, ListTransactions, {})),
+    ),
     part("producers", () => activeProducers(cluster)),
     part("groups", () => groupDescriptions(cluster)),
   ];

@@ -1,4 +1,4 @@
-/** The machine and the configuration: there whether the node answers or not. */
+/** Bundle parts for the host and the configuration. They are available even if the node is down. */
 import { cpus, loadavg, release, totalmem, uptime } from "node:os";
 import { BrokerConfig, brokerConfigKey } from "../../config/broker_config.ts";
 import { readProcFile } from "../../lib/os/proc_file.ts";
@@ -8,7 +8,7 @@ import type { Part } from "./bundle.ts";
 
 const BYTES_MAX = 1024 * 1024;
 
-/** Of these, none names a user, a command or a variable. */
+/** None of these files contains user names, command lines or environment variables. */
 const FILES = [
   ...["/proc/meminfo", "/proc/loadavg", "/proc/self/mountinfo", "/proc/self/limits"],
   ...["/proc/self/cgroup", "/proc/pressure/cpu", "/proc/pressure/io", "/proc/pressure/memory"],
@@ -17,14 +17,16 @@ const FILES = [
   ) => `/sys/fs/cgroup/${name}`),
 ];
 
-/** Keys that are declared and no passwords, with where their values come from; of others the name. */
+/**
+ * Yields each configured key with its origin. The values of passwords and unknown keys are hidden.
+ */
 function* configLines(given: GivenConfig): Generator<string> {
   const values = new Map(Array.from(given, ([name, { value }]) => [name, value]));
   const config = new BrokerConfig(values);
   for (const [name, { origin }] of given) {
     const key = brokerConfigKey(name);
-    const isOpen = key !== undefined && key.type !== "password";
-    const value = isOpen ? config.value(name) : "(hidden)";
+    const isPublic = key !== undefined && key.type !== "password";
+    const value = isPublic ? config.value(name) : "(hidden)";
     yield `${JSON.stringify({ name, value, from: originText(origin) })}\n`;
   }
 }
@@ -37,7 +39,7 @@ export function machineParts(given: GivenConfig): Part[] {
       bytesMax: BYTES_MAX,
       *collect() {
         const [processor] = cpus();
-        const facts = {
+        const info = {
           takhin: VERSION,
           deno: Deno.version.deno,
           target: Deno.build.target,
@@ -48,7 +50,7 @@ export function machineParts(given: GivenConfig): Part[] {
           uptimeSeconds: Math.round(uptime()),
           load: loadavg(),
         };
-        yield `${JSON.stringify(facts, null, 2)}\n`;
+        yield `${JSON.stringify(info, null, 2)}\n`;
         for (const path of FILES) {
           const text = readProcFile(path);
           if (text !== null) yield `\n== ${path}\n${text}`;

@@ -1,4 +1,4 @@
-/** The metadata log as JSON, but for what lets somebody log in. */
+/** Dumps the metadata log as JSON, without credentials. */
 import { brokerConfigKey } from "../../config/broker_config.ts";
 import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
@@ -11,7 +11,7 @@ import {
 import { readRecords } from "../../protocol/records/read.ts";
 import { batchesInFile } from "../../storage/segment/batches_in_file.ts";
 
-/** Records with credentials, and what names them. */
+/** Record types that contain or identify credentials. */
 const SECRET: readonly MetadataRecord["type"][] = [
   "UserScramCredentialRecord",
   "RemoveUserScramCredentialRecord",
@@ -19,22 +19,22 @@ const SECRET: readonly MetadataRecord["type"][] = [
   "RemoveDelegationTokenRecord",
 ];
 
-/** Values of brokers' keys that are passwords, or that nobody has declared. */
+/** Hides the values of broker configs that are passwords or unknown keys. */
 function withoutSecrets(record: MetadataRecord): MetadataRecord {
   if (record.type !== "ConfigRecord" || record.data.value === null) return record;
   const { resourceType, name } = record.data;
   const key = brokerConfigKey(name);
-  const isOpen = resourceType !== ConfigResourceType.BROKER ||
+  const isPublic = resourceType !== ConfigResourceType.BROKER ||
     (key !== undefined && key.type !== "password");
-  return isOpen ? record : { ...record, data: { ...record.data, value: "(hidden)" } };
+  return isPublic ? record : { ...record, data: { ...record.data, value: "(hidden)" } };
 }
 
-/** A line for each record of a folder's snapshots and segments. */
-export function* metadataLines(files: FileSystem, folder: string): Generator<string> {
-  const names = files.list(folder).map(({ name }) => name).sort();
+/** Yields one line for each record in the directory's snapshots and segments. */
+export function* metadataLines(files: FileSystem, directory: string): Generator<string> {
+  const names = files.list(directory).map(({ name }) => name).sort();
   for (const name of names.filter((each) => /\.(?:checkpoint|log)$/.test(each))) {
     yield `${JSON.stringify({ file: name })}\n`;
-    for (const { batch } of batchesInFile(files, joinPath(folder, name))) {
+    for (const { batch } of batchesInFile(files, joinPath(directory, name))) {
       if (batch.isControl) continue;
       for (const { offset, value } of readRecords(batch)) {
         const record = decodeMetadataRecord(value!);

@@ -1,27 +1,27 @@
 /**
- * The lines of a stream as kafka-console-producer takes them: they end with LF, CR or both, and a
- * byte-order mark is no part of the first. They stay bytes, so that what is no text comes through.
+ * Splits a stream into lines as kafka-console-producer does: a line ends with LF, CR or CRLF, and a
+ * leading byte-order mark is removed. Lines stay bytes, so binary data is preserved.
  */
 import { concatenate } from "../../lib/bytes.ts";
 import { chunkDecoder } from "../../lib/text/text_chunk_decoders.ts";
 import { byteOrderMark, isPartialMark } from "../../lib/text/text_encoding.ts";
 import { InputError } from "../command.ts";
 
-/** The longest line that is taken as one record, in bytes. */
+/** The maximum length of a line, and therefore of a record. */
 export const LINE_BYTES_MAX = 64 * 1024 * 1024;
 
 const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 
 export interface InputLine {
-  /** From 1 on. */
+  /** 1-based. */
   readonly number: number;
-  /** Without its end; null where it is longer than a line may be. */
+  /** The line without its terminator, or null if it is too long. */
   readonly bytes: Uint8Array | null;
 }
 
-/** A line that has begun, in the pieces in which it came. */
-class OpenLine {
+/** Accumulates the chunks of an incomplete line. */
+class PartialLine {
   private pieces: Uint8Array[] = [];
   private length = 0;
 
@@ -31,13 +31,13 @@ class OpenLine {
     return this.length === 0;
   }
 
-  add(piece: Uint8Array): void {
-    this.length += piece.length;
+  add(chunk: Uint8Array): void {
+    this.length += chunk.length;
     if (this.length > this.bytesMax) this.pieces = [];
-    else if (piece.length > 0) this.pieces.push(piece);
+    else if (chunk.length > 0) this.pieces.push(chunk);
   }
 
-  /** Ends the line and begins the next one. */
+  /** Returns the line, or null if it is too long, and starts the next one. */
   take(): Uint8Array | null {
     const bytes = this.length > this.bytesMax ? null : concatenate(this.pieces);
     this.pieces = [];
@@ -46,7 +46,7 @@ class OpenLine {
   }
 }
 
-/** The next place of a byte at or after `from`; the length where there is none. */
+/** Returns the index of `byte` at or after `from`, or the length if it is not found. */
 function find(bytes: Uint8Array, byte: number, from: number): number {
   const at = bytes.indexOf(byte, from);
   return at < 0 ? bytes.length : at;
@@ -56,11 +56,11 @@ export async function* inputLines(
   stream: AsyncIterable<Uint8Array>,
   bytesMax = LINE_BYTES_MAX,
 ): AsyncGenerator<InputLine> {
-  const line = new OpenLine(bytesMax);
+  const line = new PartialLine(bytesMax);
   let number = 0;
-  /** After CR, an LF belongs to the same end, also where it comes with the next piece. */
+  /** An LF after a CR is part of the same terminator, even if it arrives in the next chunk. */
   let endsWithReturn = false;
-  for await (const bytes of unmarked(stream)) {
+  for await (const bytes of stripByteOrderMark(stream)) {
     let start = 0;
     let feed = find(bytes, LINE_FEED, 0);
     let carriage = find(bytes, CARRIAGE_RETURN, 0);
@@ -84,7 +84,7 @@ export async function* inputLines(
 }
 
 /** Removes a byte-order mark, and converts the encoding that it names to UTF-8. Other input is left as it is. */
-async function* unmarked(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+async function* stripByteOrderMark(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const encoder = new TextEncoder();
   let head: Uint8Array | null = new Uint8Array(0);
   let convert = (bytes: Uint8Array, _isLast: boolean) => bytes;

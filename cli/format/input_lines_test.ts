@@ -4,22 +4,22 @@ import { type InputLine, inputLines } from "./input_lines.ts";
 
 const bytesOf = (text: string) => new TextEncoder().encode(text);
 
-async function* pieces(bytes: Uint8Array, size: number): AsyncGenerator<Uint8Array> {
+async function* chunks(bytes: Uint8Array, size: number): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += size) yield bytes.slice(at, at + size);
 }
 
-/** The lines of an input that comes in pieces of `size` bytes. */
+/** Splits an input that arrives in chunks of `size` bytes. */
 async function linesOf(input: string | Uint8Array, size: number, bytesMax?: number) {
   const bytes = typeof input === "string" ? bytesOf(input) : input;
   const lines: InputLine[] = [];
-  for await (const line of inputLines(pieces(bytes, size), bytesMax)) lines.push(line);
+  for await (const line of inputLines(chunks(bytes, size), bytesMax)) lines.push(line);
   assertEquals(lines.map(({ number }) => number), lines.map((_, i) => i + 1));
   return lines.map(({ bytes }) => bytes === null ? null : new TextDecoder().decode(bytes));
 }
 
 const SIZES = [1, 2, 3, 1000];
 
-Deno.test("lines end with LF, CR or both, whatever pieces they come in", async () => {
+Deno.test("inputLines: splits at LF, CR and CRLF for any chunk size", async () => {
   const cases: [string, string[]][] = [
     ["a\nb\n", ["a", "b"]],
     ["a\r\nb\r\n", ["a", "b"]],
@@ -35,7 +35,7 @@ Deno.test("lines end with LF, CR or both, whatever pieces they come in", async (
   }
 });
 
-Deno.test("lines: a byte-order mark is no part of the first", async () => {
+Deno.test("inputLines: removes a leading byte-order mark", async () => {
   for (const size of SIZES) {
     assertEquals(await linesOf("\ufeffk1\tv1\r\nk2\tv2\r\n", size), ["k1\tv1", "k2\tv2"]);
     assertEquals(await linesOf("\ufeff", size), []);
@@ -44,7 +44,7 @@ Deno.test("lines: a byte-order mark is no part of the first", async () => {
   }
 });
 
-Deno.test("lines: UTF-16 with a byte-order mark becomes UTF-8", async () => {
+Deno.test("inputLines: converts UTF-16 with a byte-order mark to UTF-8", async () => {
   const text = "\ufeffcafé\r\n👩\r\n";
   const units = new Uint8Array(
     [...text].flatMap((c) =>
@@ -55,7 +55,7 @@ Deno.test("lines: UTF-16 with a byte-order mark becomes UTF-8", async () => {
   await assertRejects(() => linesOf(units.slice(0, 5), 1000), InputError, "save it as UTF-8");
 });
 
-Deno.test("lines: one that is too long is told apart, the others come", async () => {
+Deno.test("inputLines: yields null for an oversized line and continues", async () => {
   for (const size of SIZES) {
     assertEquals(await linesOf("a\n12345\nb\n1234\n12345", size, 4), [
       "a",

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts"
 import { InputError } from "../command.ts";
 import { formatOffset, parseOffsets } from "./offset_file.ts";
 
-Deno.test("offset file: what Kafka's tool exports is read", () => {
+Deno.test("offset file: parses the export of Kafka's tool", () => {
   const text = '"audit-with-a-very-long-name-of-topic",0,4\norders,10,9007199254740991\n\n';
   assertEquals(parseOffsets(text, "g"), [
     { topic: "audit-with-a-very-long-name-of-topic", partition: 0, offset: 4 },
@@ -12,7 +12,7 @@ Deno.test("offset file: what Kafka's tool exports is read", () => {
   assertEquals(parseOffsets("", "g"), []);
 });
 
-Deno.test("offset file: of several groups the one that is asked for is read", () => {
+Deno.test("offset file: reads only the requested group", () => {
   const text = 'other,t,0,1\n"g, ""the"" group",t,0,2\n"g, ""the"" group",t,1,3\nother,t,1,4\n';
   assertEquals(parseOffsets(text, 'g, "the" group'), [
     { topic: "t", partition: 0, offset: 2 },
@@ -21,8 +21,8 @@ Deno.test("offset file: of several groups the one that is asked for is read", ()
   assertEquals(parseOffsets(text, "g"), []);
 });
 
-Deno.test("offset file: a line that is wrong is told with its number", () => {
-  const wrong = [
+Deno.test("offset file: reports an invalid line with its number", () => {
+  const invalid = [
     "t,0",
     "t,0,1,2,3",
     "t,zero,1",
@@ -35,7 +35,7 @@ Deno.test("offset file: a line that is wrong is told with its number", () => {
     "topic 0 1",
     "Total",
   ];
-  for (const line of wrong) {
+  for (const line of invalid) {
     const { message } = assertThrows(() => parseOffsets(`a,0,1\n\n${line}`, "g"), InputError);
     assert(
       message.startsWith(`line 3: "${line}" is not of the form topic,partition,offset`),
@@ -43,10 +43,10 @@ Deno.test("offset file: a line that is wrong is told with its number", () => {
     );
   }
   const twice = assertThrows(() => parseOffsets("t,0,1\nt,1,1\nt,0,2", "g"), InputError);
-  assertEquals(twice.message, "line 3: partition 0 of t is there twice");
+  assertEquals(twice.message, "line 3: duplicate entry for partition 0 of t");
 });
 
-Deno.test("offset file: what spreadsheets save is read", () => {
+Deno.test("offset file: parses files saved by spreadsheets", () => {
   const expected = [
     { topic: "orders", partition: 0, offset: 12 },
     { topic: "orders", partition: 1, offset: 7 },
@@ -65,12 +65,12 @@ Deno.test("offset file: what spreadsheets save is read", () => {
   for (const file of files) assertEquals(parseOffsets(file, "g"), expected, file);
 });
 
-Deno.test("offset file: numbers that a spreadsheet has rounded are refused", () => {
+Deno.test("offset file: rejects numbers that a spreadsheet has rounded", () => {
   const { message } = assertThrows(() => parseOffsets("t;0;1.23457E+11", "g"), InputError);
   assert(message.includes("a spreadsheet has rounded its numbers"), message);
 });
 
-Deno.test("offset file: lines are written as Kafka's tool writes them", () => {
+Deno.test("offset file: formats lines like Kafka's tool", () => {
   const line = (topic: string) => formatOffset({ topic, partition: 3, offset: 12 });
   assertEquals(line("orders"), "orders,3,12");
   assertEquals(line("x".repeat(24)), `${"x".repeat(24)},3,12`);

@@ -1,9 +1,9 @@
-/** Writing to standard output and error: whole, and quiet where nobody reads any more. */
+/** Writes to standard output and standard error, handling partial writes and closed pipes. */
 import { printableLines } from "../../lib/text/printable.ts";
 
 const encoder = new TextEncoder();
 
-/** Whoever read our output has gone: there is nobody left to work for. */
+/** The reader closed the pipe, so the command should stop. */
 export class OutputClosedError extends Error {
   override name = "OutputClosedError";
 }
@@ -26,17 +26,17 @@ export function printLine(text: string): void {
   print(`${printableLines(text)}\n`);
 }
 
-/** One line on standard error. */
+/** Prints a line to standard error. */
 export function complain(text: string): void {
   writeAll(Deno.stderr, encoder.encode(`${printableLines(text)}\n`));
 }
 
-/** A number with its noun: `1 record`, `2 records`. */
+/** Formats a count with its noun: `1 record`, `2 records`. */
 export function counted(count: number, noun: string, plural = `${noun}s`): string {
   return `${count} ${count === 1 ? noun : plural}`;
 }
 
-/** Output of many small pieces, written in large ones. */
+/** Buffers small writes to standard output. */
 export class BufferedOutput {
   private readonly buffer = new Uint8Array(64 * 1024);
   private used = 0;
@@ -59,7 +59,7 @@ export class BufferedOutput {
   }
 }
 
-/** Shows on a terminal how far long work has come. */
+/** Shows the progress of a long operation if standard error is a terminal. */
 export class Progress {
   private static readonly INTERVAL_MS = 1000;
   private lastMs = performance.now();
@@ -67,7 +67,7 @@ export class Progress {
 
   constructor(private readonly describe: () => string) {}
 
-  /** To be called often; shows a line at most once a second. */
+  /** Updates the progress line at most once per second. Safe to call frequently. */
   tick(): void {
     if (!Deno.stderr.isTerminal()) return;
     const now = performance.now();
@@ -77,7 +77,7 @@ export class Progress {
     writeAll(Deno.stderr, encoder.encode(`\r${this.describe()}\x1b[K`));
   }
 
-  /** Ends the line, if any was shown. */
+  /** Clears the progress line, if one was shown. */
   end(): void {
     if (this.shown) writeAll(Deno.stderr, encoder.encode("\r\x1b[K"));
   }

@@ -2,7 +2,7 @@
 import { utf8Text } from "../../client/record_files/write_compact.ts";
 import type { Arguments } from "../../lib/text/args.ts";
 
-/** Bytes for a person: text, or base64 in brackets, or `null`. */
+/** Formats bytes for display: as text, as base64 in brackets, or as `null`. */
 export function displayText(bytes: Uint8Array | null): string {
   if (bytes === null) return "null";
   return utf8Text(bytes) ?? `[base64 ${bytes.toBase64()}]`;
@@ -17,7 +17,7 @@ const ESCAPED: { readonly [letter: string]: string } = {
   "\\": "\\",
 };
 
-/** `--key-separator`, in which `\t`, `\x1f` and their kind stand for what a shell hardly lets one type. */
+/** Returns `--key-separator` with escapes such as `\t` and `\x1f` decoded. */
 export function separatorFrom(args: Arguments): string | undefined {
   return args.text("key-separator")?.replace(
     SEPARATOR_ESCAPE,

@@ -4,14 +4,14 @@ import { displayText, separatorFrom } from "./record_text.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-Deno.test("key separator: escapes stand for what is hard to type", () => {
+Deno.test("separatorFrom() decodes escape sequences", () => {
   const separator = (text: string) => separatorFrom(new Arguments([], { "key-separator": text }));
   const cases = [["\\t", "\t"], ["\\x1f", "\x1f"], ["\\\\t", "\\t"], ["::", "::"], ["\\|", "\\|"]];
   for (const [given, expected] of cases) assertEquals(separator(given), expected);
   assertEquals(separatorFrom(new Arguments([], {})), undefined);
 });
 
-Deno.test("records as text: bytes that are no text are base64 in brackets", () => {
+Deno.test("displayText() shows binary data as base64 in brackets", () => {
   assertEquals(displayText(bytes("a b")), "a b");
   assertEquals(displayText(Uint8Array.of(0xff)), "[base64 /w==]");
   assertEquals(displayText(null), "null");

@@ -4,10 +4,10 @@ import { decodeText, TextEncodingError } from "../../lib/text/text_encoding.ts";
 import { SCHEMA_TYPES, type SchemaType } from "../../services/registry/schemas/parsed_schema.ts";
 
 export const SCHEMA_FILE_OPTIONS = {
-  type: { value: "TYPE", summary: "avro, json or protobuf (default: from the file extension)." },
+  type: { value: "TYPE", summary: "avro, json or protobuf (default: by file extension)" },
   encoding: {
     value: "NAME",
-    summary: "Text encoding of the file, such as windows-1252 or gbk (default: detect Unicode).",
+    summary: "Text encoding, such as gbk (default: detect Unicode)",
   },
 } as const;
 
@@ -47,7 +47,7 @@ export async function readSchemaFile(args: Arguments, path: string): Promise<Sch
     const [likely] = error instanceof TextEncodingError ? error.candidates : [];
     const hint = likely === undefined
       ? ""
-      : `, or name its encoding: --encoding ${likely.encoding}`;
+      : `, or specify its encoding: --encoding ${likely.encoding}`;
     throw new ArgumentError(`cannot read ${path}: ${(error as Error).message}${hint}`);
   }
 }

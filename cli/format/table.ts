@@ -1,12 +1,12 @@
-/** Tables for people: columns as wide as their widest cell. */
+/** Formats human-readable tables with aligned columns. */
 import { printable } from "../../lib/text/printable.ts";
 
-/** Null is a cell without a value, shown as a dash. */
+/** Null is shown as a dash. */
 export type Cell = string | number | null;
 
 const GAP = "  ";
 
-/** The lines of a table, its header first. Columns of numbers stand on the right. */
+/** Returns the lines of a table, header first. Numeric columns are right-aligned. */
 export function table(
   header: readonly string[],
   rows: readonly (readonly Cell[])[],

@@ -1,7 +1,7 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { table } from "./table.ts";
 
-Deno.test("table: columns are as wide as their widest cell, numbers stand on the right", () => {
+Deno.test("table: columns fit their widest cell, and numbers are right-aligned", () => {
   const rows = [["orders", 7, null], ["a", 1234567, "x y"]];
   assertEquals(table(["TOPIC", "LAG", "HOST"], rows), [
     "TOPIC       LAG  HOST",
@@ -10,7 +10,7 @@ Deno.test("table: columns are as wide as their widest cell, numbers stand on the
   ]);
 });
 
-Deno.test("table: a value that is missing among numbers stands where they do", () => {
+Deno.test("table: a missing value in a numeric column is right-aligned", () => {
   assertEquals(table(["N", "M"], [[10, null], [null, null]]), [
     " N  M",
     "10  -",

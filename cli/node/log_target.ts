@@ -1,4 +1,4 @@
-/** Where a program's log lines go: to standard output, and to a file where that is asked for. */
+/** Writes log lines to standard output and, if configured, to a file. */
 import { fstatSync } from "node:fs";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
@@ -8,7 +8,7 @@ import { complain, print } from "../format/output.ts";
 
 export type WriteLine = (line: string, level: LogLevel) => void;
 
-/** What systemd's journal takes for a line's priority, at its beginning (`sd-daemon(3)`). */
+/** The line prefixes that the systemd journal reads as priorities (`sd-daemon(3)`). */
 const PRIORITIES: Partial<Record<LogLevel, string>> = {
   fatal: "<2>",
   error: "<3>",
@@ -18,7 +18,9 @@ const PRIORITIES: Partial<Record<LogLevel, string>> = {
   trace: "<7>",
 };
 
-/** Whether the journal reads our standard output: it says which stream it has made. */
+/**
+ * Whether standard output is connected to the journal, whose stream `JOURNAL_STREAM` identifies.
+ */
 export function isJournal(
   stream = Deno.env.get("JOURNAL_STREAM"),
   output: () => { dev: bigint; ino: bigint } = () => fstatSync(1, { bigint: true }),
@@ -29,20 +31,20 @@ export function isJournal(
 }
 
 export function logTarget(config: BrokerConfig, hasPriorities = isJournal()): WriteLine {
-  const show: WriteLine = hasPriorities
+  const writeStdout: WriteLine = hasPriorities
     ? (line, level) => print(`${PRIORITIES[level] ?? ""}${line}`)
     : print;
   const path = config.text("takhin.log.file");
-  if (!path) return show;
+  if (!path) return writeStdout;
   const file = new RotatingFile({
     files: systemFiles,
     path,
     bytesMax: config.number("takhin.log.file.bytes.max"),
     filesMax: config.number("takhin.log.files.max"),
-    onFailure: ({ message }) => complain(`takhin: takhin.log.file cannot be written: ${message}`),
+    onFailure: ({ message }) => complain(`takhin: failed to write takhin.log.file: ${message}`),
   });
   return (line, level) => {
-    show(line, level);
+    writeStdout(line, level);
     file.write(line);
   };
 }

@@ -1,4 +1,4 @@
-/** The log of a node, or of several. */
+/** The logger of a node or a local cluster. */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { type LogLevel, makeLogOutput, type RootLog } from "../../lib/logging/log_output.ts";
 import { logTarget, type WriteLine } from "./log_target.ts";
@@ -7,14 +7,14 @@ export interface NodeLog {
   readonly logger: RootLog;
   readonly level: LogLevel;
   readonly format: "text" | "json";
-  /** Where its lines go. */
+  /** Writes a formatted line to the log targets. */
   readonly write: WriteLine;
 }
 
-/** The log that a configuration asks for, where it wants it. */
+/** Creates the logger with the configured level, format and targets. */
 export function nodeLog(config: BrokerConfig): NodeLog {
-  const wanted = config.text("takhin.log.format");
-  const text = wanted === "text" || (wanted === "auto" && Deno.stdout.isTerminal());
+  const configured = config.text("takhin.log.format");
+  const text = configured === "text" || (configured === "auto" && Deno.stdout.isTerminal());
   const format = text ? "text" : "json";
   const level = config.text("takhin.log.level") as LogLevel;
   const write = logTarget(config);

@@ -1,4 +1,4 @@
-/** `start --nodes N`: a whole cluster on this machine, each node a process of its own. */
+/** `start --nodes N`: runs a local cluster with one process per node. */
 import { checkNodeConfig } from "../../broker/configs/node_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { systemClock } from "../../lib/async/clock.ts";
@@ -25,7 +25,10 @@ import { complain } from "../format/output.ts";
 import { ownProgram } from "./self_command.ts";
 import { onRenewalAsked } from "./signals.ts";
 
-/** Nodes tell by a line of this level that they are ready, whoever wants to see it. */
+/**
+ * Nodes signal readiness with a log line at this level, so they must log it regardless of the
+ * configured level.
+ */
 const READY_LEVEL = "info";
 
 const REPLACED_REASON =
@@ -34,23 +37,23 @@ const REPLACED_REASON =
 
 const rank = (level: LogLevel) => LOG_LEVELS.indexOf(level);
 
-/** Shows a line of a node's log, with the node's id. */
+/** Forwards a node's log line, tagged with its node ID. */
 function relay({ level, format, write }: NodeLog, nodeId: number, line: string): void {
   if (!line.startsWith("{")) return complain(`node ${nodeId}: ${line}`);
-  const own = JSON.parse(line).level as LogLevel;
-  if (!logsAt(level, own)) return;
-  const named = `{"node":${nodeId},${line.slice(1)}`;
-  write(format === "json" ? `${named}\n` : textLine(named), own);
+  const lineLevel = JSON.parse(line).level as LogLevel;
+  if (!logsAt(level, lineLevel)) return;
+  const tagged = `{"node":${nodeId},${line.slice(1)}`;
+  write(format === "json" ? `${tagged}\n` : textLine(tagged), lineLevel);
 }
 
-/** Where the first node serves HTTP, if the configuration does not say; the others follow. */
+/** The default HTTP ports of the first node. The other nodes use higher ports. */
 const HTTP_PORTS = {
   "takhin.http.address": 8080,
   "takhin.registry.address": 8081,
   "takhin.proxy.address": 8082,
 };
 
-/** The configuration with addresses for HTTP, unless it has one or somebody else is there. */
+/** Adds a default for each HTTP address that is not configured, if its ports are free. */
 function withHttp(common: Configs, count: number): Configs {
   const free = Object.entries(HTTP_PORTS).filter(([key, first]) => {
     const ports = Array.from({ length: count }, (_, i) => first + i * HTTP_PORT_STEP);
@@ -60,7 +63,7 @@ function withHttp(common: Configs, count: number): Configs {
   return { ...Object.fromEntries(defaults), ...common };
 }
 
-/** The environment without what is for this process alone. */
+/** Returns the environment without the variables that apply only to the supervisor. */
 function nodeEnvironment(): Record<string, string> {
   const entries = Object.entries(Deno.env.toObject());
   return Object.fromEntries(
@@ -70,7 +73,10 @@ function nodeEnvironment(): Record<string, string> {
   );
 }
 
-/** Runs the cluster until `stop` fulfils. Returns the exit code; failures that can be mended are told. */
+/**
+ * Runs the cluster until `stop` resolves. Reports operator errors on one line, and returns the exit
+ * code.
+ */
 export async function runNodes(
   common: Configs,
   count: number,
@@ -82,7 +88,7 @@ export async function runNodes(
     ...withHttp(common, count),
     "takhin.log.level": level,
     "takhin.log.format": "json",
-    "takhin.log.file": "", // This process writes it for all of them.
+    "takhin.log.file": "", // The supervisor writes the log file for all nodes.
   };
   const options = { files: systemFiles, random: systemRandom };
   let code: number = ExitCode.USAGE;
@@ -131,7 +137,7 @@ async function supervise(
     onError: (nodeId, line) => complain(`node ${nodeId}: ${line}`),
   });
   onRenewalAsked(() => supervisor.renew());
-  // Asked to stop once more, this process ends at once, and so do they.
+  // A second stop signal exits this process immediately, and the nodes must not outlive it.
   addEventListener("unload", () => void supervisor.kill());
   try {
     const ready = supervisor.start().then(() => {

@@ -1,4 +1,4 @@
-/** A single node, until it is told to stop. */
+/** Runs a single node until it receives a stop signal. */
 import type { Broker } from "../../server/broker.ts";
 import { NoQuorumError } from "../../server/catch_up.ts";
 import { ListenError } from "../../broker/network/server.ts";
@@ -22,10 +22,10 @@ import { complain } from "../format/output.ts";
 import { onRenewalAsked } from "./signals.ts";
 import { VERSION } from "../../lib/version.ts";
 
-/** Where metrics and health are served unless the config says. */
+/** The default address for metrics and health checks. */
 const HTTP_ADDRESS = "127.0.0.1:8080";
 
-/** Says who runs where, as one log line. */
+/** Logs the node's identity and addresses on one line. */
 function announce(broker: Broker, config: BrokerConfig, logger: LogOutput): void {
   logger.info("takhin is ready", {
     version: VERSION,
@@ -38,47 +38,50 @@ function announce(broker: Broker, config: BrokerConfig, logger: LogOutput): void
   });
 }
 
-/** A node that runs, or null where it was asked to stop while its logs were recovered. */
-async function startUnless(
+/** Starts the node. Returns null if a stop is requested during log recovery. */
+async function startUnlessStopped(
   stop: Promise<string>,
   options: StartOptions,
   onReload: () => void,
 ): Promise<Broker | null> {
-  const giveUp = new AbortController();
-  stop.then(() => giveUp.abort());
+  const abort = new AbortController();
+  stop.then(() => abort.abort());
   let broker: Broker | null = null;
   onRenewalAsked(() => {
     broker?.renewKeys();
     onReload();
   });
   try {
-    return broker = await startNode({ ...options, signal: giveUp.signal });
+    return broker = await startNode({ ...options, signal: abort.signal });
   } catch (error) {
     if (error instanceof JobAbortedError) return null;
     throw error;
   }
 }
 
-/** Whether the failure is one that whoever starts the node can mend; its message says how. */
+/** Whether the operator can fix the failure. The error message explains how. */
 function isOperatorError(error: unknown): error is Error {
   return error instanceof ConfigError || error instanceof DirectoryUnusableError ||
     error instanceof MalformedFileError || error instanceof ListenError ||
     error instanceof DamagedLogError || error instanceof NoQuorumError;
 }
 
-/** A single node would begin anew beside what the nodes of a cluster have here. */
+/**
+ * Rejects the data directory of a local cluster, in which a single node would start empty and
+ * ignore the existing data.
+ */
 function requireNoCluster(config: BrokerConfig): void {
-  for (const folder of config.logDirs) {
-    const known = knownCluster(systemFiles, folder);
-    if (known === null || isOfSingleNode(systemFiles, folder)) continue;
-    const what = `${folder} belongs to a cluster of ${known.count} nodes`;
-    throw new ConfigError("log.dirs", `log.dirs: ${what}; start it with --nodes ${known.count}`);
+  for (const directory of config.logDirs) {
+    const known = knownCluster(systemFiles, directory);
+    if (known === null || isOfSingleNode(systemFiles, directory)) continue;
+    const problem = `${directory} belongs to a cluster of ${known.count} nodes`;
+    throw new ConfigError("log.dirs", `log.dirs: ${problem}; start it with --nodes ${known.count}`);
   }
 }
 
 /**
- * Runs a node until it is told to stop. Returns the exit code; failures that can be mended are told.
- * `reread` reads the configuration again.
+ * Runs a node until `stop` resolves. Reports operator errors on one line, and returns the exit
+ * code. `reread` reloads the configuration.
  */
 export async function runNode(
   given: GivenConfig,
@@ -90,7 +93,7 @@ export async function runNode(
     const config = usableConfig(given);
     requireNoCluster(config);
     const { logger } = nodeLog(config);
-    const broker = await startUnless(stop, {
+    const broker = await startUnlessStopped(stop, {
       config: valuesOf(given),
       logger,
       httpAddress: HTTP_ADDRESS,

@@ -1,10 +1,13 @@
-/** The command line that runs this program once more, whichever of its forms is running. */
+/**
+ * Builds the command line that launches this program again, whether it runs from source, a bundle
+ * or an executable.
+ */
 import project from "../../deno.json" with { type: "json" };
 
-/** What `deno task takhin` gives Deno, before the module. */
+/** The Deno flags of `deno task takhin`. */
 const TASK_FLAGS = project.tasks.takhin.split(" ").filter((part) => part.startsWith("--"));
 
-/** The flags that a bundled program has beside it (`npm/build.js`); the task's where it has none. */
+/** Reads the flags stored next to a bundle (`npm/build.js`), or falls back to the task's flags. */
 function denoFlags(): string[] {
   try {
     return JSON.parse(Deno.readTextFileSync(new URL("flags.json", Deno.mainModule)));
@@ -14,7 +17,7 @@ function denoFlags(): string[] {
   }
 }
 
-/** Program and arguments; a command of it and its options follow. */
+/** Returns the executable and its arguments. The caller appends a command and its options. */
 export function ownProgram(): string[] {
   if (Deno.build.standalone) return [Deno.execPath()];
   return [Deno.execPath(), "run", ...denoFlags(), Deno.mainModule];

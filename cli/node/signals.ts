@@ -1,18 +1,20 @@
-/** How a program that runs until it is told to stop is told so. */
+/** Handles the signals that stop or reload a long-running process. */
 import { systemClock } from "../../lib/async/clock.ts";
 import { onLauncherGone } from "../../lib/os/launcher.ts";
 
-/** A terminal's Ctrl-C reaches this program, and so does what `npx` makes of it: so soon it is the same. */
+/**
+ * Ctrl-C arrives twice under `npx`, which forwards it. Signals within this interval count as one.
+ */
 const SAME_SIGNAL_MS = 500;
 
 const STOP_SIGNALS: readonly Deno.Signal[] = ["SIGINT", "SIGTERM"];
 
-/** From a terminal it says that this is gone; to whoever runs without one, that files have changed. */
+/** On a terminal, SIGHUP means that the terminal closed. Otherwise it requests a reload. */
 const HANGUP: Deno.Signal = "SIGHUP";
 
 const isOnTerminal = () => Deno.build.os !== "windows" && Deno.stdin.isTerminal();
 
-/** Calls `run` each time the process is to look at its files again. */
+/** Calls `run` each time SIGHUP requests a reload. */
 export function onRenewalAsked(run: () => void): void {
   if (Deno.build.os !== "windows" && !isOnTerminal()) Deno.addSignalListener(HANGUP, run);
 }
@@ -29,25 +31,25 @@ export function onInterrupt(run: () => void): Disposable {
   };
 }
 
-/** Fulfils when the process is to stop, with the reason. Asked once more, it calls `endNow`. */
-export function stopRequested(endNow: () => void): Promise<string> {
+/** Resolves with the reason when a stop is requested. A second stop signal calls `exitNow`. */
+export function stopRequested(exitNow: () => void): Promise<string> {
   return new Promise((resolve) => {
-    let askedMs = Infinity;
-    onLauncherGone(Deno.ppid, () => resolve("npx has ended"), systemClock);
+    let requestedMs = Infinity;
+    onLauncherGone(Deno.ppid, () => resolve("npx exited"), systemClock);
     const signals = isOnTerminal() ? [...STOP_SIGNALS, HANGUP] : STOP_SIGNALS;
     for (const signal of signals) {
       Deno.addSignalListener(signal, () => {
         const nowMs = systemClock.monotonic();
-        if (nowMs - askedMs > SAME_SIGNAL_MS) endNow();
-        askedMs = Math.min(askedMs, nowMs);
+        if (nowMs - requestedMs > SAME_SIGNAL_MS) exitNow();
+        requestedMs = Math.min(requestedMs, nowMs);
         resolve(signal);
       });
     }
   });
 }
 
-/** Fulfils when standard input has ended, with that as the reason. */
+/** Resolves with a stop reason when standard input is closed. */
 export async function inputEnded(): Promise<string> {
   for await (const _ of Deno.stdin.readable);
-  return "standard input has ended";
+  return "standard input closed";
 }

@@ -1,4 +1,4 @@
-/** What `start` is told: the options, and the configuration that they come to. */
+/** The options of `start`, and how they map to the configuration. */
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { ArgumentError, type Arguments, type Options } from "../../lib/text/args.ts";
 import { NODES_MAX, withPort } from "../../server/local_cluster/node_configs.ts";
@@ -7,28 +7,28 @@ import { type GivenConfig, type GivenValue, valuesOf } from "../config/sources.t
 
 export const START_OPTIONS = {
   ...CONFIG_OPTIONS,
-  port: { value: "PORT", letter: "p", summary: "The port for clients (9092)." },
-  data: { value: "FOLDER", letter: "d", summary: "Where the data is kept (./data)." },
+  port: { value: "PORT", letter: "p", summary: "Port for clients (default: 9092)" },
+  data: { value: "DIR", letter: "d", summary: "Data directory (default: ./data)" },
   nodes: {
     value: "N",
     letter: "n",
-    summary: "Runs a cluster of N nodes on this machine, on N ports in a row.",
+    summary: "Run a local cluster of N nodes on consecutive ports (default: 1)",
   },
   "until-input-ends": {
-    summary: "Stops when standard input ends, as when its starter is gone.",
+    summary: "Stop when standard input closes, such as when the parent exits",
   },
 } as const satisfies Options;
 
 const PORT_MAX = 65535;
 
-/** How many nodes are wanted. */
+/** Returns the value of `--nodes`. Throws `ArgumentError`. */
 export function nodeCount(args: Arguments): number {
   const count = args.integer("nodes", 1) ?? 1;
   if (count <= NODES_MAX) return count;
-  throw new ArgumentError(`--nodes: one machine runs at most ${NODES_MAX}`);
+  throw new ArgumentError(`--nodes: a local cluster can have at most ${NODES_MAX} nodes`);
 }
 
-/** The values of file, environment and options, those of their own winning over `--set`. */
+/** Merges the file, environment and options. `--data` and `--port` override `--set`. */
 export function startConfig(args: Arguments): GivenConfig {
   const given = new Map(givenConfig(args));
   const set = (key: string, value: string, name: string) => {
@@ -39,7 +39,9 @@ export function startConfig(args: Arguments): GivenConfig {
   if (data !== undefined) set("log.dirs", data, "--data");
   const port = args.integer("port", 0);
   if (port === undefined) return given;
-  if (port > PORT_MAX) throw new ArgumentError(`--port: ${port} is more than ${PORT_MAX}`);
+  if (port > PORT_MAX) {
+    throw new ArgumentError(`--port: ${port} is greater than the maximum of ${PORT_MAX}`);
+  }
   const [first, ...rest] = new BrokerConfig(new Map(Object.entries(valuesOf(given))))
     .list("listeners");
   set("listeners", [withPort(first, port), ...rest].join(","), "--port");

@@ -26,20 +26,26 @@ export const WRITE_OPTIONS = {
   compression: {
     value: "CODEC",
     letter: "z",
-    summary: "Compress with gzip, snappy, lz4 or zstd (default: none).",
+    summary: "Compression: gzip, snappy, lz4 or zstd (default: none)",
   },
   schema: {
     value: "SUBJECT|ID",
-    summary: "Serialize JSON values with this schema from the registry.",
+    summary: "Serialize JSON values with this schema from the registry",
   },
-  "key-schema": { value: "SUBJECT|ID", summary: "The same for keys." },
-  message: { value: "NAME", summary: "Full name of the Protobuf message of values." },
-  "key-message": { value: "NAME", summary: "The same for keys." },
+  "key-schema": {
+    value: "SUBJECT|ID",
+    summary: "Serialize JSON keys with this schema from the registry",
+  },
+  message: { value: "NAME", summary: "Full name of the Protobuf message type of values" },
+  "key-message": {
+    value: "NAME",
+    summary: "Full name of the Protobuf message type of keys",
+  },
   "schema-id-in": {
     value: "WHERE",
-    summary: "Put schema IDs in a prefix (default) or a header.",
+    summary: "Where to put schema IDs: prefix or header (default: prefix)",
   },
-  resume: { value: "TOKEN", summary: "Write only the records that an earlier run did not." },
+  resume: { value: "TOKEN", summary: "Resume an earlier run, writing only the missing records" },
 } as const satisfies Options;
 
 /** The options that are the same for every pass over the input. */

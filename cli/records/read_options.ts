@@ -6,7 +6,7 @@ import type { ClientConfig } from "../connection/client_config.ts";
 
 export const ISOLATION_OPTION: Option = {
   value: "LEVEL",
-  summary: "committed or uncommitted records (default: committed).",
+  summary: "Isolation level: committed or uncommitted (default: committed)",
 };
 
 /** The value of an option with a fixed set of values. Throws `ArgumentError`. */
@@ -17,8 +17,8 @@ export function choice<T extends string>(
 ): T | undefined {
   const text = args.text(name);
   if (text === undefined) return undefined;
-  const chosen = choices.find((each) => each === text.toLowerCase());
-  if (chosen !== undefined) return chosen;
+  const selected = choices.find((each) => each === text.toLowerCase());
+  if (selected !== undefined) return selected;
   throw new ArgumentError(`--${name}: "${text}" is not one of ${choices.join(", ")}`);
 }
 
@@ -35,12 +35,15 @@ export function openTransactionWarning(partitions: readonly number[]): string {
   return `stopped at an open transaction in ${where}; use --isolation uncommitted to read past it`;
 }
 
-/** The partitions that were asked for, or all. Throws `ArgumentError` for one that there is not. */
+/**
+ * Returns the partitions selected by `--partition`, or all. Throws `ArgumentError` for an unknown
+ * partition.
+ */
 export function chosenPartitions(args: Arguments, { name, partitions }: TopicMetadata): number[] {
   const all = partitions.map(({ partitionIndex }) => partitionIndex).sort((a, b) => a - b);
-  const chosen = args.texts("partition");
-  if (chosen.length === 0) return all;
-  return [...new Set(chosen)].map((text) => {
+  const selected = args.texts("partition");
+  if (selected.length === 0) return all;
+  return [...new Set(selected)].map((text) => {
     const partition = all.find((index) => String(index) === text);
     if (partition !== undefined) return partition;
     throw new ArgumentError(`--partition: ${name} has no partition ${text}`);

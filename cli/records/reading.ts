@@ -1,4 +1,4 @@
-/** Reading partitions of a topic, once to their end or on and on. */
+/** Reads the partitions of a topic, either to their current end or continuously. */
 import { type ClusterClient, mayPass } from "../../client/cluster.ts";
 import type { FetchedBatches, FetchPosition, Isolation } from "../../client/consumer/fetch.ts";
 import { Fetcher } from "../../client/consumer/fetcher.ts";
@@ -29,7 +29,7 @@ export interface ReadingOptions {
   readonly prepare?: (record: CompactRecord) => Promise<CompactRecord>;
 }
 
-/** Reads partitions of a topic until enough records have come, over all of them. */
+/** Reads partitions of a topic until the total record limit is reached. */
 export class Reading {
   count = 0;
   /** The partitions in which `read` stopped at an open transaction. */
@@ -46,7 +46,7 @@ export class Reading {
     return this.count >= this.options.max;
   }
 
-  /** Where reading begins, and where the partition ends at present. */
+  /** Resolves the start offset and the partition's current end offset. */
   private async range(partition: number, position: StartPosition) {
     const { cluster, topic } = this;
     const start = await resolvePosition(
@@ -60,7 +60,7 @@ export class Reading {
     if (start <= end) return { start, end };
     throw new KafkaError(
       "OFFSET_OUT_OF_RANGE",
-      `partition ${partition} of ${topic} ends at ${end}, before ${start}`,
+      `offset ${start} is past the end offset ${end} of ${topic}-${partition}`,
     );
   }
 
@@ -90,7 +90,7 @@ export class Reading {
     throw unreadableError(this.topic, partition, { offset, lastOffset: offset, reason });
   }
 
-  /** Reads one partition up to its present end. Throws if any record before that cannot be read. */
+  /** Reads one partition up to its current end. Throws if any record before that cannot be read. */
   async read(partition: number, position: StartPosition): Promise<void> {
     if (this.isEnough) return;
     const { cluster, topic, options: { isolation, onProgress } } = this;
@@ -111,7 +111,9 @@ export class Reading {
     if (end < range.end && !this.isEnough) this.blocked.push(partition);
   }
 
-  /** Reads partitions side by side, on and on, however long the broker is away meanwhile. */
+  /**
+   * Reads partitions concurrently and continuously, retrying through broker outages of any length.
+   */
   async follow(partitions: readonly number[], position: StartPosition): Promise<void> {
     const { cluster, topic, options: { isolation, onProgress, warn } } = this;
     using fetcher = new Fetcher({
@@ -132,7 +134,7 @@ export class Reading {
       const { fetched, outOfRange } = await fetcher.poll();
       if (this.isOutageReported && !fetcher.isRetrying) {
         this.isOutageReported = false;
-        warn("the broker answers again");
+        warn("reconnected to the broker");
       }
       for (const each of outOfRange) await this.resetOffset(fetcher, each);
       for (const each of fetched) {
@@ -143,7 +145,7 @@ export class Reading {
   }
 
   private reportOutage(error: Error): void {
-    if (!this.isOutageReported) this.options.warn(`${error.message}; waiting until it is back`);
+    if (!this.isOutageReported) this.options.warn(`${error.message}; retrying`);
     this.isOutageReported = true;
   }
 
@@ -155,7 +157,7 @@ export class Reading {
       const end = await resolvePosition(this.cluster, topic, partition, "end");
       if (offset >= start && offset <= end) return;
       this.options.warn(
-        `partition ${partition} has no offset ${offset} any more; it goes on at ${start}`,
+        `offset ${offset} of partition ${partition} is out of range; resuming at ${start}`,
       );
       fetcher.seek(position, start);
     } catch (error) {

@@ -9,8 +9,8 @@ import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { Reading } from "./reading.ts";
 
-/** A client whose pauses before it tries again are over at once. */
-function impatientClient(bootstrapServers: string): ClusterClient {
+/** Creates a client without retry backoff. */
+function clientWithoutBackoff(bootstrapServers: string): ClusterClient {
   const clock: Clock = {
     ...systemClock,
     schedule: (delayMs, run) => systemClock.schedule(delayMs === 250 ? 0 : delayMs, run),
@@ -18,7 +18,7 @@ function impatientClient(bootstrapServers: string): ClusterClient {
   return new ClusterClient({ bootstrapServers, clock });
 }
 
-/** A broker with a topic `t` of one partition with the offsets from `start()` to 100. */
+/** A broker with a single-partition topic `t` whose offsets range from `start()` to 100. */
 function brokerWithTopic(start: () => number): FakeBroker {
   const broker = FakeBroker.listen();
   return broker
@@ -33,10 +33,10 @@ function brokerWithTopic(start: () => number): FakeBroker {
 }
 
 async function follow(broker: FakeBroker, max: number) {
-  using cluster = impatientClient(broker.address);
+  using cluster = clientWithoutBackoff(broker.address);
   const values: string[] = [];
-  const told: string[] = [];
-  const reading = new Reading(
+  const warnings: string[] = [];
+  const reader = new Reading(
     cluster,
     "t",
     {
@@ -44,14 +44,14 @@ async function follow(broker: FakeBroker, max: number) {
       isolation: "committed",
       onRecord: (_, { value }) => values.push(new TextDecoder().decode(value!)),
       onProgress() {},
-      warn: (message) => told.push(message),
+      warn: (message) => warnings.push(message),
     },
   );
-  await reading.follow([0], "beginning");
-  return { values, told };
+  await reader.follow([0], "beginning");
+  return { values, told: warnings };
 }
 
-Deno.test("following: a broker that is away for long is waited for", async () => {
+Deno.test("follow() retries through a long broker outage", async () => {
   let failures = 0;
   await using broker = brokerWithTopic(() => 0);
   broker.on(Fetch, ({ topics: [{ partitions: [{ fetchOffset }] }] }) => {
@@ -64,12 +64,12 @@ Deno.test("following: a broker that is away for long is waited for", async () =>
     });
     return { responses: [{ partitions: [{ partitionIndex: 0, highWatermark: 2, records }] }] };
   });
-  const { values, told } = await follow(broker, 2);
+  const { values, told: warnings } = await follow(broker, 2);
   assertEquals([values, failures], [["a", "b"], 50]);
-  assertEquals(told.length, 2, "once when it has gone, once when it is back");
+  assertEquals(warnings.length, 2, "expected one warning for the outage and one for the recovery");
 });
 
-Deno.test("following: where retention has passed the reader it goes on at the start", async () => {
+Deno.test("follow() resumes at the log start offset if retention deletes its position", async () => {
   let start = 0;
   await using broker = brokerWithTopic(() => start);
   broker.on(Fetch, ({ topics: [{ partitions: [{ fetchOffset }] }] }) => {
@@ -82,7 +82,7 @@ Deno.test("following: where retention has passed the reader it goes on at the st
     const records = batchOf([`at ${fetchOffset}`], { baseOffset: fetchOffset });
     return { responses: [{ partitions: [{ ...partition, records }] }] };
   });
-  const { values, told } = await follow(broker, 2);
+  const { values, told: warnings } = await follow(broker, 2);
   assertEquals(values, ["at 0", "at 50"]);
-  assertEquals(told, ["partition 0 has no offset 1 any more; it goes on at 50"]);
+  assertEquals(warnings, ["offset 1 of partition 0 is out of range; resuming at 50"]);
 });

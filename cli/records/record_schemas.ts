@@ -21,7 +21,7 @@ async function schemaNamed(
     if (!(error instanceof RegistryError)) throw error;
     const byId = /^\d+$/.test(name) ? await serdes.schemaById(Number(name)) : null;
     if (byId !== null) return byId;
-    throw new ArgumentError(`--${option}: the registry has neither a subject nor an id ${name}`);
+    throw new ArgumentError(`--${option}: subject or schema ID ${name} not found in the registry`);
   }
 }
 

@@ -1,4 +1,4 @@
-/** Runs the program within the test's own process, and keeps what it writes. */
+/** Runs the program inside the test process and captures its output. */
 import { main } from "../mod.ts";
 
 export interface Run {
@@ -8,33 +8,36 @@ export interface Run {
 }
 
 export interface RunOptions {
-  /** Whether output and errors go to a terminal. */
+  /** Whether standard output and standard error act as a terminal. */
   readonly isTerminal?: boolean;
-  /** Told of every piece of output; what it throws, writing throws. */
+  /** Called with each chunk of standard output. If it throws, the write throws. */
   readonly onOutput?: (bytes: Uint8Array) => void;
 }
 
 type Stream = typeof Deno.stdout | typeof Deno.stderr;
 
-/** Has a stream's bytes kept instead of written, until `restore`. */
-function capture(stream: Stream, { isTerminal = false }: RunOptions, see: (b: Uint8Array) => void) {
-  const pieces: Uint8Array[] = [];
+/** Captures the writes to a stream until `restore` is called. */
+function capture(
+  stream: Stream,
+  { isTerminal = false }: RunOptions,
+  onWrite: (b: Uint8Array) => void,
+) {
+  const chunks: Uint8Array[] = [];
   const original = { writeSync: stream.writeSync, isTerminal: stream.isTerminal };
   Object.assign(stream, {
     isTerminal: () => isTerminal,
     writeSync(bytes: Uint8Array) {
-      see(bytes);
-      pieces.push(bytes.slice());
+      onWrite(bytes);
+      chunks.push(bytes.slice());
       return bytes.length;
     },
   });
   return {
     restore: () => void Object.assign(stream, original),
-    text: () => new TextDecoder().decode(new Uint8Array(pieces.flatMap((piece) => [...piece]))),
+    text: () => new TextDecoder().decode(new Uint8Array(chunks.flatMap((chunk) => [...chunk]))),
   };
 }
 
-/** Runs the program with these arguments. */
 export function run(...args: string[]): Promise<Run> {
   return runWith({}, ...args);
 }
@@ -51,7 +54,7 @@ export async function runWith(options: RunOptions, ...args: string[]): Promise<R
   }
 }
 
-/** What was written, line by line. */
+/** Splits output into its non-empty lines. */
 export function lines(text: string): string[] {
   return text.split("\n").filter((line) => line !== "");
 }

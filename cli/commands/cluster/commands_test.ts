@@ -20,8 +20,8 @@ interface FakePartition {
 }
 
 /**
- * A broker that speaks for a cluster: nodes 1 to `count`, of which some are down, and the partitions of a
- * topic `t`. What is asked for happens at once.
+ * A fake broker that simulates a cluster with nodes 1 to `count`, some of them down, and one topic
+ * `t`. Reassignments and elections complete immediately.
  */
 function fakeCluster(count: number, partitions: FakePartition[], down: readonly number[] = []) {
   const ids = Array.from({ length: count }, (_, i) => i + 1);
@@ -79,9 +79,9 @@ function fakeCluster(count: number, partitions: FakePartition[], down: readonly 
       return {};
     })
     .on(ElectLeaders, ({ topicPartitions }) => ({
-      replicaElectionResults: topicPartitions!.map(({ topic, partitions: wanted }) => ({
+      replicaElectionResults: topicPartitions!.map(({ topic, partitions: requested }) => ({
         topic,
-        partitionResult: wanted.map((partitionId) => {
+        partitionResult: requested.map((partitionId) => {
           partitions[partitionId].leader = partitions[partitionId].replicas[0];
           return { partitionId, errorCode: ErrorCode.NONE };
         }),
@@ -94,10 +94,10 @@ function fakeCluster(count: number, partitions: FakePartition[], down: readonly 
   return { broker, cluster, [Symbol.asyncDispose]: () => broker[Symbol.asyncDispose]() };
 }
 
-const led = (...replicas: number[]): FakePartition => ({ replicas, leader: replicas[0] });
+const onBrokers = (...replicas: number[]): FakePartition => ({ replicas, leader: replicas[0] });
 
 Deno.test("cluster status: a voter that does not fetch is listed, and another directory does not hide it", async () => {
-  await using made = fakeCluster(3, []);
+  await using fixture = fakeCluster(3, []);
   const fetched = (
     replicaId: number,
     lastFetchTimestamp: number,
@@ -110,19 +110,19 @@ Deno.test("cluster status: a voter that does not fetch is listed, and another di
     currentVoters: [fetched(1, 60_000), fetched(2, 10_000), fetched(3, 59_500)],
     observers: [2, 3].map((id) => fetched(id, 59_900, "AAAAAAAAAAAAAAAAAAAABw")),
   };
-  made.broker.on(DescribeQuorum, () => ({ topics: [{ partitions: [quorum] }] }));
-  const status = JSON.parse((await made.cluster("status", "--json")).out);
+  fixture.broker.on(DescribeQuorum, () => ({ topics: [{ partitions: [quorum] }] }));
+  const status = JSON.parse((await fixture.cluster("status", "--json")).out);
   const roles = status.nodes.map(({ role }: { role: string }) => role);
   assertEquals(roles, ["controller", "observer", "voter"]);
   assertEquals(status.votersNotFetching, [{ id: 2, directoryId: DIRECTORY }]);
-  const { out } = await made.cluster("status");
+  const { out } = await fixture.cluster("status");
   assertStringIncludes(out, `voters not fetching: 1 of 3\n  node 2  directory ${DIRECTORY}\n`);
 });
 
-Deno.test("cluster status: nodes, controller, and partitions that lack something", async () => {
-  const partitions = [led(1, 2), led(3, 1), { replicas: [2], leader: -1 }];
-  await using made = fakeCluster(4, partitions, [2]);
-  const { code, out } = await made.cluster("status");
+Deno.test("cluster status: shows nodes, the controller, and offline and under-replicated partitions", async () => {
+  const partitions = [onBrokers(1, 2), onBrokers(3, 1), { replicas: [2], leader: -1 }];
+  await using fixture = fakeCluster(4, partitions, [2]);
+  const { code, out } = await fixture.cluster("status");
   assertEquals(code, 0);
   const [head, header, ...rest] = lines(out);
   assertEquals(head, `cluster ${DIRECTORY}  controller 1 (epoch 7)  4 nodes  3 partitions`);
@@ -136,95 +136,104 @@ Deno.test("cluster status: nodes, controller, and partitions that lack something
   ]);
   assertEquals(rest.slice(4), [
     "offline partitions: 1",
-    "  t-2  leader none  replicas 2  in sync none",
+    "  t-2  leader none  replicas 2  ISR none",
     "under-replicated partitions: 1",
-    "  t-0  leader 1  replicas 1,2  in sync 1",
+    "  t-0  leader 1  replicas 1,2  ISR 1",
   ]);
-  const json = JSON.parse((await made.cluster("status", "--json")).out);
+  const json = JSON.parse((await fixture.cluster("status", "--json")).out);
   assertEquals([json.controller, json.partitions, json.nodes.length], [1, 3, 4]);
   assertEquals(json.offline, [
     { topic: "t", partition: 2, leader: null, replicas: [2], inSync: [] },
   ]);
 });
 
-Deno.test("cluster status: without a controller, what was known last", async () => {
-  await using made = fakeCluster(3, [led(1, 2)]);
-  made.broker.on(DescribeQuorum, () => ({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }));
-  const { code, out, err } = await made.cluster("status");
+Deno.test("cluster status: shows the last known state if there is no active controller", async () => {
+  await using fixture = fakeCluster(3, [onBrokers(1, 2)]);
+  fixture.broker.on(DescribeQuorum, () => ({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }));
+  const { code, out, err } = await fixture.cluster("status");
   assertEquals([code, lines(out)[0]], [
     0,
     `cluster ${DIRECTORY}  no controller  3 nodes  1 partition`,
   ]);
-  assertStringIncludes(err, "most controllers do not answer");
-  assertEquals(JSON.parse((await made.cluster("status", "--json")).out).controller, null);
-  const added = await made.cluster("add-voter", "4", "10.0.0.4:9093");
-  assertStringIncludes(added.err, "most controllers do not answer; start them first");
+  assertStringIncludes(err, "no active controller");
+  assertEquals(JSON.parse((await fixture.cluster("status", "--json")).out).controller, null);
+  const added = await fixture.cluster("add-voter", "4", "10.0.0.4:9093");
+  assertStringIncludes(
+    added.err,
+    "no active controller; start a majority of the controllers first",
+  );
 });
 
-Deno.test("cluster rebalance: shows what would change, and does it", async () => {
-  const partitions = [led(1), led(1), led(1), led(1)];
-  await using made = fakeCluster(2, partitions);
-  const dry = await made.cluster("rebalance", "--dry-run");
-  assertEquals(lines(dry.out).at(-1), "Would change: 2 partitions, 2 replicas to copy.");
+Deno.test("cluster rebalance: previews the reassignments with --dry-run, and applies them without it", async () => {
+  const partitions = [onBrokers(1), onBrokers(1), onBrokers(1), onBrokers(1)];
+  await using fixture = fakeCluster(2, partitions);
+  const dry = await fixture.cluster("rebalance", "--dry-run");
+  assertEquals(lines(dry.out).at(-1), "Would reassign 2 partitions (2 new replicas).");
   assertEquals(partitions.filter(({ replicas }) => replicas[0] === 2), []);
-  const { code, out } = await made.cluster("rebalance");
+  const { code, out } = await fixture.cluster("rebalance");
   assertEquals([code, lines(out).length], [0, 3], out);
   assertEquals(partitions.filter(({ replicas }) => replicas[0] === 2).length, 2);
-  const again = await made.cluster("rebalance");
-  assertEquals(again.out, "Changed: 0 partitions, 0 replicas to copy; 0 leaders elected.\n");
+  const again = await fixture.cluster("rebalance");
+  assertEquals(
+    again.out,
+    "Reassigned 0 partitions (0 new replicas) and elected 0 preferred leaders.\n",
+  );
 });
 
-Deno.test("cluster rebalance: has the first replicas lead again", async () => {
+Deno.test("cluster rebalance: elects preferred leaders", async () => {
   const partitions = [{ replicas: [1, 2], leader: 2 }, { replicas: [2, 1], leader: 2 }];
-  await using made = fakeCluster(2, partitions);
-  const { out } = await made.cluster("rebalance");
-  assertEquals(out, "Changed: 0 partitions, 0 replicas to copy; 1 leader elected.\n");
+  await using fixture = fakeCluster(2, partitions);
+  const { out } = await fixture.cluster("rebalance");
+  assertEquals(out, "Reassigned 0 partitions (0 new replicas) and elected 1 preferred leader.\n");
   assertEquals(partitions.map(({ leader }) => leader), [1, 2]);
 });
 
-Deno.test("cluster rebalance: leaves alone what is on a node that is down", async () => {
-  const partitions = [led(1, 3), led(1), led(1), { replicas: [3], leader: -1 }];
-  await using made = fakeCluster(3, partitions, [3]);
-  const { err } = await made.cluster("rebalance");
-  assertStringIncludes(err, "what is on nodes that are down stays there: 3");
-  assertStringIncludes(err, "offline partitions cannot be copied and stay as they are: t-3");
+Deno.test("cluster rebalance: does not move replicas of a broker that is down", async () => {
+  const partitions = [onBrokers(1, 3), onBrokers(1), onBrokers(1), { replicas: [3], leader: -1 }];
+  await using fixture = fakeCluster(3, partitions, [3]);
+  const { err } = await fixture.cluster("rebalance");
+  assertStringIncludes(err, "skipping replicas on brokers that are down: 3");
+  assertStringIncludes(err, "skipping offline partitions: t-3");
   assertEquals([partitions[0].replicas.includes(3), partitions[3].replicas], [true, [3]]);
 });
 
-Deno.test("cluster drain: brings what a node has to the others, where there are enough", async () => {
-  const partitions = [led(1, 3), led(3, 2), led(2, 1)];
-  await using made = fakeCluster(3, partitions);
-  assertEquals((await made.cluster("drain", "3")).code, 0);
+Deno.test("cluster drain: moves all replicas to other brokers, or fails if there are too few", async () => {
+  const partitions = [onBrokers(1, 3), onBrokers(3, 2), onBrokers(2, 1)];
+  await using fixture = fakeCluster(3, partitions);
+  assertEquals((await fixture.cluster("drain", "3")).code, 0);
   assertEquals(partitions.map(({ replicas }) => replicas.toSorted()), [[1, 2], [1, 2], [1, 2]]);
   partitions[0].replicas = [1, 2, 3];
-  const none = await made.cluster("drain", "1");
+  const none = await fixture.cluster("drain", "1");
   assertEquals(none.code, 1);
-  assertStringIncludes(none.err, "add a node first");
-  const unknown = await made.cluster("drain", "9");
-  assertEquals([unknown.code, unknown.err], [1, "takhin: there is no node 9, only 1,2,3\n"]);
+  assertStringIncludes(none.err, "add a broker first");
+  const unknown = await fixture.cluster("drain", "9");
+  assertEquals([unknown.code, unknown.err], [
+    1,
+    "takhin: broker 9 not found; the brokers are 1,2,3\n",
+  ]);
 });
 
-Deno.test("cluster add-voter, remove-voter: with the directory id that the quorum knows", async () => {
-  await using made = fakeCluster(4, []);
-  const added = await made.cluster("add-voter", "4", "10.0.0.4:9093");
-  assertEquals(added.out, "Node 4 has a vote.\n");
-  const [{ voterId, voterDirectoryId, listeners: [{ name, host, port }] }] = made.broker
+Deno.test("cluster add-voter, remove-voter: use the directory ID that the quorum reports", async () => {
+  await using fixture = fakeCluster(4, []);
+  const added = await fixture.cluster("add-voter", "4", "10.0.0.4:9093");
+  assertEquals(added.out, "Added node 4 as a voter.\n");
+  const [{ voterId, voterDirectoryId, listeners: [{ name, host, port }] }] = fixture.broker
     .requestsOf(AddRaftVoter);
   assertEquals([voterId, voterDirectoryId], [4, DIRECTORY]);
   assertEquals([name, host, port], ["CTL", "10.0.0.4", 9093]);
-  assertEquals((await made.cluster("add-voter", "3", "10.0.0.3:9093")).code, 1);
-  assertEquals((await made.cluster("add-voter", "4")).code, 2);
+  assertEquals((await fixture.cluster("add-voter", "3", "10.0.0.3:9093")).code, 1);
+  assertEquals((await fixture.cluster("add-voter", "4")).code, 2);
 
-  assertEquals((await made.cluster("remove-voter", "2")).code, 0);
-  assertEquals(made.broker.requestsOf(RemoveRaftVoter)[0].voterId, 2);
-  assertEquals((await made.cluster("remove-voter", "4")).err, "takhin: node 4 has no vote\n");
-  assertEquals((await made.cluster("remove-voter", "four")).code, 2);
+  assertEquals((await fixture.cluster("remove-voter", "2")).code, 0);
+  assertEquals(fixture.broker.requestsOf(RemoveRaftVoter)[0].voterId, 2);
+  assertEquals((await fixture.cluster("remove-voter", "4")).err, "takhin: node 4 is not a voter\n");
+  assertEquals((await fixture.cluster("remove-voter", "four")).code, 2);
 });
 
-Deno.test("cluster unregister: only a node that is down", async () => {
-  await using made = fakeCluster(3, [], [3]);
-  assertEquals((await made.cluster("unregister", "3")).out, "Node 3 is forgotten.\n");
-  const running = await made.cluster("unregister", "2");
-  assertStringIncludes(running.err, "node 2 is running and would register again; stop it first");
-  assertEquals(made.broker.requestsOf(UnregisterBroker).length, 1);
+Deno.test("cluster unregister: rejects a running broker", async () => {
+  await using fixture = fakeCluster(3, [], [3]);
+  assertEquals((await fixture.cluster("unregister", "3")).out, "Unregistered broker 3.\n");
+  const running = await fixture.cluster("unregister", "2");
+  assertStringIncludes(running.err, "broker 2 is running and would register again; stop it first");
+  assertEquals(fixture.broker.requestsOf(UnregisterBroker).length, 1);
 });

@@ -1,16 +1,16 @@
-/** Which replica of each partition is to lead, so that nodes lead as many as the others. Pure planning. */
+/** Chooses preferred leaders so that leadership is balanced across brokers. Performs no I/O. */
 import type { PlacedPartition } from "./placement.ts";
 
-/** A partition goes from the node that it is at, its leader, to another of its replicas. */
-interface Step {
+/** Transfers the leadership of a partition to another of its replicas. */
+interface LeaderTransfer {
   readonly index: number;
   readonly to: number;
 }
 
 /**
- * Puts other replicas first where that evens out how many partitions each of `nodeIds` leads; other nodes
- * keep what they have. With `mayChange`, only partitions for which it is true are touched. Returns all
- * partitions, in their order.
+ * Reorders replicas to balance the number of partitions that each of `nodeIds` leads. Other brokers
+ * keep their leaderships, as do partitions for which `mayChange` is false. Returns all partitions
+ * in their original order.
  */
 export function evenLeaders(
   partitions: readonly PlacedPartition[],
@@ -26,20 +26,20 @@ export function evenLeaders(
     counts.set(leader, counts.get(leader)! + 1);
     if (mayChange(partition)) led.get(leader)!.add(index);
   });
-  const apply = ({ index, to }: Step) => {
+  const apply = ({ index, to }: LeaderTransfer) => {
     const partition = result[index];
     const [from, ...rest] = partition.replicas;
     led.get(from)!.delete(index);
     led.get(to)!.add(index);
-    // The two change places: the others stay as they are.
+    // Swap the old and new leader, and leave the other replicas in position.
     const others = rest.map((id) => id === to ? from : id);
     result[index] = { ...partition, replicas: [to, ...others] };
   };
   for (;;) {
-    const full = [...nodeIds].sort((a, b) => counts.get(b)! - counts.get(a)!);
-    const found = full
+    const byLeaderCount = [...nodeIds].sort((a, b) => counts.get(b)! - counts.get(a)!);
+    const found = byLeaderCount
       .values()
-      .map((from) => ({ from, path: pathToLess(from, result, led, counts) }))
+      .map((from) => ({ from, path: findTransferPath(from, result, led, counts) }))
       .find(({ path }) => path !== null);
     if (found === undefined) return result;
     const { from, path } = found;
@@ -51,23 +51,23 @@ export function evenLeaders(
 }
 
 /**
- * The shortest way to hand a partition on, over others where need be, to a node that leads at least two
- * less; null where there is none. Without such ways no other choice of leaders is more even.
+ * Finds the shortest chain of leadership transfers from `from` to a broker that leads at least two
+ * fewer partitions, or returns null. If no broker has such a chain, the balance is optimal.
  */
-function pathToLess(
+function findTransferPath(
   from: number,
   partitions: readonly PlacedPartition[],
   led: ReadonlyMap<number, ReadonlySet<number>>,
   counts: ReadonlyMap<number, number>,
-): Step[] | null {
-  const paths = new Map<number, Step[]>([[from, []]]);
-  const wanted = counts.get(from)! - 2;
-  for (const [node, path] of paths) { // It grows while it is gone through.
+): LeaderTransfer[] | null {
+  const paths = new Map<number, LeaderTransfer[]>([[from, []]]);
+  const targetCountMax = counts.get(from)! - 2;
+  for (const [node, path] of paths) { // Breadth-first search: the map grows during iteration.
     for (const index of led.get(node)!) {
       for (const to of partitions[index].replicas) {
         if (paths.has(to) || !counts.has(to)) continue;
         const longer = [...path, { index, to }];
-        if (counts.get(to)! <= wanted) return longer;
+        if (counts.get(to)! <= targetCountMax) return longer;
         paths.set(to, longer);
       }
     }

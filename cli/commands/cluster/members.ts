@@ -1,4 +1,7 @@
-/** `cluster add-voter|remove-voter|unregister`: who belongs to the cluster and its metadata quorum. */
+/**
+ * `cluster add-voter|remove-voter|unregister`: changes the membership of the cluster and its
+ * metadata quorum.
+ */
 import { type ClusterClient, parseAddress, requireNoError } from "../../../client/cluster.ts";
 import { ArgumentError } from "../../../lib/text/args.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
@@ -12,61 +15,65 @@ import { printLine } from "../../format/output.ts";
 import { nodeId } from "./node_id.ts";
 import { latestReplica, type Quorum, readNodes, readQuorum } from "./state.ts";
 
-/** How long the quorum may take, in milliseconds. */
 const TIMEOUT_MS = 30_000;
 
 async function requireQuorum(cluster: ClusterClient): Promise<Quorum> {
   const quorum = await readQuorum(cluster);
   if (quorum !== null) return quorum;
-  throw new InputError("most controllers do not answer; start them first");
+  throw new InputError("no active controller; start a majority of the controllers first");
 }
 
-/** The quorum, with a member that has no vote in it. Has the quorum name its voters' disks if it does not yet. */
+/**
+ * Finds an observer of the quorum. Upgrades `kraft.version` to 1 if the quorum does not track
+ * directory IDs yet.
+ */
 async function requireObserver(cluster: ClusterClient, id: number) {
-  for (let isRaised = false;; isRaised = true) {
+  for (let isUpgraded = false;; isUpgraded = true) {
     const { observers, nodes } = await requireQuorum(cluster);
     const observer = latestReplica(observers, id);
     if (observer === undefined) {
-      throw new InputError(`node ${id} does not follow the metadata log, or has a vote already`);
+      throw new InputError(
+        `node ${id} is not an observer: it is not fetching the metadata log, or is already a ` +
+          "voter",
+      );
     }
-    if (isRaised || observer.replicaDirectoryId !== ZERO_UUID) return { observer, nodes };
-    const answer = await cluster.ask(UpdateFeatures, {
+    if (isUpgraded || observer.replicaDirectoryId !== ZERO_UUID) return { observer, nodes };
+    const response = await cluster.ask(UpdateFeatures, {
       timeoutMs: TIMEOUT_MS,
       featureUpdates: [{ feature: "kraft.version", maxVersionLevel: 1 }],
     });
-    requireNoError(answer.errorCode, answer.errorMessage);
+    requireNoError(response.errorCode, response.errorMessage);
   }
 }
 
 export const clusterAddVoter: Command = {
   name: "cluster add-voter",
-  summary: "Gives a controller a vote in the metadata quorum.",
+  summary: "Add a controller to the metadata quorum",
   usage: "cluster add-voter NODE HOST:PORT [OPTION]...",
   options: CONNECT_OPTIONS,
-  notes:
-    "HOST:PORT is where the node listens for controllers. It has to run already, and to follow the\n" +
-    "metadata log: `cluster status` shows it as an observer. If the quorum's voters are fixed, its\n" +
-    "kraft.version is raised to 1 before, which cannot be undone.",
+  notes: "HOST:PORT is the node's controller listener. The node must be running and shown as an " +
+    "observer\nby `takhin cluster status`. A static quorum is first upgraded to " +
+    "kraft.version 1, which cannot\nbe undone.",
   run(args) {
     const [id, address, ...more] = args.positional;
     if (address === undefined || more.length > 0) {
-      throw new ArgumentError("give the node's id and its address for controllers");
+      throw new ArgumentError("expected a node ID and the HOST:PORT of its controller listener");
     }
     const voterId = nodeId(id);
     const { host, port } = parseAddress(address);
     return withCluster(args, async (cluster) => {
       const { observer, nodes } = await requireObserver(cluster, voterId);
-      // All controllers are reached by listeners of the same name.
+      // All controllers use the same listener name.
       const name = nodes.flatMap(({ listeners }) => listeners)[0]?.name ?? "CONTROLLER";
-      const answer = await cluster.ask(AddRaftVoter, {
+      const response = await cluster.ask(AddRaftVoter, {
         clusterId: null,
         timeoutMs: TIMEOUT_MS,
         voterId,
         voterDirectoryId: observer.replicaDirectoryId,
         listeners: [{ name, host, port }],
       });
-      requireNoError(answer.errorCode, answer.errorMessage);
-      printLine(`Node ${id} has a vote.`);
+      requireNoError(response.errorCode, response.errorMessage);
+      printLine(`Added node ${id} as a voter.`);
       return ExitCode.OK;
     });
   },
@@ -74,23 +81,23 @@ export const clusterAddVoter: Command = {
 
 export const clusterRemoveVoter: Command = {
   name: "cluster remove-voter",
-  summary: "Takes a controller's vote in the metadata quorum away.",
+  summary: "Remove a controller from the metadata quorum",
   usage: "cluster remove-voter NODE [OPTION]...",
   options: CONNECT_OPTIONS,
-  notes: "Needs kraft.version 1.",
+  notes: "Requires a dynamic quorum (kraft.version 1).",
   run(args) {
-    const voterId = nodeId(onlyArgument(args, "the node's id"));
+    const voterId = nodeId(onlyArgument(args, "node ID"));
     return withCluster(args, async (cluster) => {
       const { currentVoters } = await requireQuorum(cluster);
       const voter = currentVoters.find(({ replicaId }) => replicaId === voterId);
-      if (voter === undefined) throw new InputError(`node ${voterId} has no vote`);
-      const answer = await cluster.ask(RemoveRaftVoter, {
+      if (voter === undefined) throw new InputError(`node ${voterId} is not a voter`);
+      const response = await cluster.ask(RemoveRaftVoter, {
         clusterId: null,
         voterId,
         voterDirectoryId: voter.replicaDirectoryId,
       });
-      requireNoError(answer.errorCode, answer.errorMessage);
-      printLine(`Node ${voterId} has no vote any more.`);
+      requireNoError(response.errorCode, response.errorMessage);
+      printLine(`Removed node ${voterId} from the voters.`);
       return ExitCode.OK;
     });
   },
@@ -98,19 +105,21 @@ export const clusterRemoveVoter: Command = {
 
 export const clusterUnregister: Command = {
   name: "cluster unregister",
-  summary: "Has the cluster forget a node that does not come back.",
+  summary: "Unregister a broker that has been permanently removed",
   usage: "cluster unregister NODE [OPTION]...",
   options: CONNECT_OPTIONS,
   run(args) {
-    const brokerId = nodeId(onlyArgument(args, "the node's id"));
+    const brokerId = nodeId(onlyArgument(args, "node ID"));
     return withCluster(args, async (cluster) => {
       const { nodes } = await readNodes(cluster);
       if (nodes.find(({ id }) => id === brokerId)?.isUp) {
-        throw new InputError(`node ${brokerId} is running and would register again; stop it first`);
+        throw new InputError(
+          `broker ${brokerId} is running and would register again; stop it first`,
+        );
       }
-      const answer = await cluster.ask(UnregisterBroker, { brokerId });
-      requireNoError(answer.errorCode, answer.errorMessage);
-      printLine(`Node ${brokerId} is forgotten.`);
+      const response = await cluster.ask(UnregisterBroker, { brokerId });
+      requireNoError(response.errorCode, response.errorMessage);
+      printLine(`Unregistered broker ${brokerId}.`);
       return ExitCode.OK;
     });
   },

@@ -56,14 +56,14 @@ export function printMinIsrOneTopics(topics: readonly string[] | null): void {
 
 export const clusterSetMinIsr: Command = {
   name: "cluster set-min-isr",
-  summary: "Set min.insync.replicas for the cluster and its internal topics.",
+  summary: "Set min.insync.replicas for the cluster and its internal topics",
   usage: "cluster set-min-isr N [--dry-run] [OPTION]...",
-  options: { ...CONNECT_OPTIONS, "dry-run": { summary: "Only show what would change." } },
+  options: { ...CONNECT_OPTIONS, "dry-run": { summary: "Show the changes without applying them" } },
   notes: "The cluster-wide value overrides the configuration files. Use 2 with three replicas.\n" +
     "Other topics with a topic-level value keep it; remove one with\n" +
     "`takhin topic alter NAME --delete-config min.insync.replicas`.",
   run(args) {
-    const text = onlyArgument(args, "the minimum number of in-sync replicas");
+    const text = onlyArgument(args, "minimum number of in-sync replicas");
     if (!/^[1-9]\d{0,3}$/.test(text)) {
       throw new ArgumentError(`invalid minimum "${text}": expected an integer from 1 to 9999`);
     }

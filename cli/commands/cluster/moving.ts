@@ -1,4 +1,4 @@
-/** Having a cluster move replicas and change leaders, and waiting until it has. */
+/** Runs partition reassignments and preferred leader elections. */
 import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { ElectLeaders } from "../../../protocol/messages/43_elect_leaders.ts";
@@ -9,13 +9,12 @@ import { pieces } from "../../chunks.ts";
 import type { PlacedPartition } from "./placement.ts";
 import { nameOf, readPartitions } from "./state.ts";
 
-/** How long the controller may take for an answer, in milliseconds. */
 const TIMEOUT_MS = 30_000;
 
-/** So many partitions go into a request: a controller takes no decision of any length. */
+/** Limits the request size, because the controller bounds the number of records per operation. */
 const PARTITIONS_PER_REQUEST = 500;
 
-/** How often the cluster is asked how far it is, in milliseconds. */
+/** The interval between checks of reassignment progress. */
 const POLL_MS = 500;
 
 const PREFERRED = 0;
@@ -24,12 +23,12 @@ const byTopic = <T extends PlacedPartition>(
   partitions: readonly T[],
 ) => [...Map.groupBy(partitions, ({ topic }) => topic)];
 
-/** Partitions whose replicas are being moved. */
+/** Returns the partitions that have a reassignment in progress. */
 export async function movingPartitions(cluster: ClusterClient): Promise<Set<string>> {
-  const answer = await cluster.ask(ListPartitionReassignments, { timeoutMs: TIMEOUT_MS });
-  requireNoError(answer.errorCode, answer.errorMessage);
+  const response = await cluster.ask(ListPartitionReassignments, { timeoutMs: TIMEOUT_MS });
+  requireNoError(response.errorCode, response.errorMessage);
   return new Set(
-    answer.topics.flatMap(({ name: topic, partitions }) =>
+    response.topics.flatMap(({ name: topic, partitions }) =>
       partitions.map(({ partitionIndex, replicas }) =>
         nameOf({ topic, partition: partitionIndex, replicas })
       )
@@ -37,60 +36,65 @@ export async function movingPartitions(cluster: ClusterClient): Promise<Set<stri
   );
 }
 
-/** Has the replicas moved; fulfils once all are where they are to be. */
+/** Reassigns the partitions and resolves when all reassignments have completed. */
 export async function move(
   cluster: ClusterClient,
   partitions: readonly PlacedPartition[],
 ): Promise<void> {
-  for (const piece of pieces(partitions, PARTITIONS_PER_REQUEST)) {
-    const answer = await cluster.ask(AlterPartitionReassignments, {
+  for (const chunk of pieces(partitions, PARTITIONS_PER_REQUEST)) {
+    const response = await cluster.ask(AlterPartitionReassignments, {
       timeoutMs: TIMEOUT_MS,
-      topics: byTopic(piece).map(([name, own]) => ({
+      topics: byTopic(chunk).map(([name, selected]) => ({
         name,
-        partitions: own.map(({ partition, replicas }) => {
+        partitions: selected.map(({ partition, replicas }) => {
           return { partitionIndex: partition, replicas: [...replicas] };
         }),
       })),
     });
-    requireNoError(answer.errorCode, answer.errorMessage);
-    for (const { partitions } of answer.responses) {
+    requireNoError(response.errorCode, response.errorMessage);
+    for (const { partitions } of response.responses) {
       for (const { errorCode, errorMessage } of partitions) requireNoError(errorCode, errorMessage);
     }
   }
-  const own = new Set(partitions.map(nameOf));
-  let left = own.size;
-  const progress = new Progress(() => `${counted(left, "partition")} left to move`);
+  const selected = new Set(partitions.map(nameOf));
+  let remaining = selected.size;
+  const progress = new Progress(() => `${counted(remaining, "partition")} left to reassign`);
   for (;;) {
     const moving = await cluster.retrying(() => movingPartitions(cluster));
-    left = own.intersection(moving).size;
-    if (left === 0) break;
+    remaining = selected.intersection(moving).size;
+    if (remaining === 0) break;
     progress.tick();
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
   progress.end();
 }
 
-/** Has the first replica of each partition lead it, where another one does. Returns how many changed. */
+/**
+ * Elects the preferred replica of each partition if it is in the ISR but not the leader. Returns
+ * the number of leader changes.
+ */
 export async function electPreferred(cluster: ClusterClient): Promise<number> {
   const partitions = await readPartitions(cluster);
-  const others = partitions.filter(({ leader, replicas, inSync }) =>
+  const candidates = partitions.filter(({ leader, replicas, inSync }) =>
     leader !== replicas[0] && inSync.includes(replicas[0])
   );
   let elected = 0;
-  for (const piece of pieces(others, PARTITIONS_PER_REQUEST)) {
-    const answer = await cluster.ask(ElectLeaders, {
+  for (const chunk of pieces(candidates, PARTITIONS_PER_REQUEST)) {
+    const response = await cluster.ask(ElectLeaders, {
       electionType: PREFERRED,
-      topicPartitions: byTopic(piece).map(([topic, own]) => {
-        return { topic, partitions: own.map(({ partition }) => partition) };
+      topicPartitions: byTopic(chunk).map(([topic, selected]) => {
+        return { topic, partitions: selected.map(({ partition }) => partition) };
       }),
       timeoutMs: TIMEOUT_MS,
     });
-    requireNoError(answer.errorCode);
-    for (const { topic, partitionResult } of answer.replicaElectionResults) {
+    requireNoError(response.errorCode);
+    for (const { topic, partitionResult } of response.replicaElectionResults) {
       for (const { partitionId, errorCode, errorMessage } of partitionResult) {
         if (errorCode === 0) elected++;
         else if (errorCode !== ErrorCode.ELECTION_NOT_NEEDED) {
-          complain(`${topic}-${partitionId} keeps its leader: ${errorMessage}`);
+          complain(
+            `failed to elect the preferred leader of ${topic}-${partitionId}: ${errorMessage}`,
+          );
         }
       }
     }

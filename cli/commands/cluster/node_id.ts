@@ -1,7 +1,7 @@
 import { ArgumentError } from "../../../lib/text/args.ts";
 
-/** Reads the id of a node. Throws `ArgumentError`. */
+/** Parses a node ID. Throws `ArgumentError`. */
 export function nodeId(text: string): number {
   if (/^\d{1,9}$/.test(text)) return Number(text);
-  throw new ArgumentError(`"${text}" is not the id of a node`);
+  throw new ArgumentError(`"${text}" is not a valid node ID`);
 }

@@ -1,12 +1,12 @@
 /**
- * Which replicas belong on which nodes. Pure planning: the fewest moves after which every node has as many
- * replicas as the others, and a partition's replicas are in as many racks as there can be.
+ * Plans replica placement: the fewest moves that balance replica counts across brokers and spread
+ * each partition over as many racks as possible. Performs no I/O.
  */
 
 export interface PlacedPartition {
   readonly topic: string;
   readonly partition: number;
-  /** Node ids; the first is to lead. */
+  /** Broker IDs. The first is the preferred leader. */
   readonly replicas: readonly number[];
 }
 
@@ -15,27 +15,27 @@ export interface PlacementNode {
   readonly rack: string | null;
 }
 
-/** A partition cannot keep its number of replicas. */
+/** There are too few brokers for a partition's replication factor. */
 export class PlacementError extends Error {
   override name = "PlacementError";
 }
 
-/** A partition whose replicas are about to change. */
-interface Placed {
+/** A partition whose replica list can be modified during planning. */
+interface MutablePartition {
   readonly topic: string;
   readonly partition: number;
   replicas: number[];
 }
 
-/** What each node has, kept up to date while replicas move. */
+/** Tracks the replicas of each broker during planning. */
 class Placement {
-  readonly partitions: readonly Placed[];
+  readonly partitions: readonly MutablePartition[];
   private readonly racks: ReadonlyMap<number, string | null>;
-  private readonly held = new Map<number, Set<Placed>>();
-  /** How many replicas of a topic a node has, by `topic/node`. */
+  private readonly held = new Map<number, Set<MutablePartition>>();
+  /** Replica counts, keyed by `topic/node`. */
   private readonly topicLoads = new Map<string, number>();
 
-  /** `nodes` are those that give and take replicas; what `others` have stays there. */
+  /** Replicas move only between `nodes`. Replicas on `others` stay in place. */
   constructor(
     partitions: readonly PlacedPartition[],
     readonly nodes: readonly PlacementNode[],
@@ -49,12 +49,12 @@ class Placement {
     }
   }
 
-  private note(partition: Placed, id: number): void {
+  private note(partition: MutablePartition, id: number): void {
     this.held.get(id)?.add(partition);
     this.addTopicLoad(partition, id, 1);
   }
 
-  private addTopicLoad({ topic }: Placed, id: number, by: number): void {
+  private addTopicLoad({ topic }: MutablePartition, id: number, by: number): void {
     const key = `${topic}/${id}`;
     this.topicLoads.set(key, (this.topicLoads.get(key) ?? 0) + by);
   }
@@ -63,34 +63,37 @@ class Placement {
     return this.held.get(id)!.size;
   }
 
-  topicLoad({ topic }: Placed, id: number): number {
+  topicLoad({ topic }: MutablePartition, id: number): number {
     return this.topicLoads.get(`${topic}/${id}`) ?? 0;
   }
 
-  heldBy(id: number): ReadonlySet<Placed> {
+  heldBy(id: number): ReadonlySet<MutablePartition> {
     return this.held.get(id)!;
   }
 
-  /** In how many racks the replicas are, if one is on `to` instead of `from`. */
-  racksOf({ replicas }: Placed, from?: number, to?: number): number {
+  /** Counts the partition's racks, assuming that the replica on `from` moves to `to`. */
+  racksOf({ replicas }: MutablePartition, from?: number, to?: number): number {
     return new Set(replicas.map((id) => this.racks.get(id === from ? to! : id))).size;
   }
 
-  /** Whether a replica may move without bringing the partition into fewer racks. */
-  mayMove(partition: Placed, from: number, to: number): boolean {
+  /** Whether a replica can move without reducing the partition's rack count. */
+  mayMove(partition: MutablePartition, from: number, to: number): boolean {
     return !partition.replicas.includes(to) &&
       this.racksOf(partition, from, to) >= this.racksOf(partition);
   }
 
-  move(partition: Placed, from: number, to: number): void {
+  move(partition: MutablePartition, from: number, to: number): void {
     partition.replicas = partition.replicas.map((id) => id === from ? to : id);
     this.held.get(from)?.delete(partition);
     this.addTopicLoad(partition, from, -1);
     this.note(partition, to);
   }
 
-  /** Where a replica is best: in a rack of its own, then where there are few, then few of its topic. */
-  bestNode(partition: Placed, from: number): number | undefined {
+  /**
+   * Picks the best target broker. Prefers a new rack, then the fewest replicas, then the fewest
+   * replicas of this topic.
+   */
+  bestNode(partition: MutablePartition, from: number): number | undefined {
     const rank = (id: number) => [
       -this.racksOf(partition, from, id),
       this.load(id),
@@ -107,13 +110,13 @@ class Placement {
   }
 }
 
-/** Compares lists of numbers as words are. */
+/** Compares lists of numbers lexicographically. */
 function isBefore(a: readonly number[], b: readonly number[]): boolean {
   const at = a.findIndex((value, i) => value !== b[i]);
   return at >= 0 && a[at] < b[at];
 }
 
-/** Has replicas spread over more racks where a partition shares one without need. */
+/** Moves replicas that share a rack to unused racks. */
 function spreadOverRacks(placement: Placement): void {
   for (const partition of placement.partitions) {
     for (;;) {
@@ -131,9 +134,9 @@ function spreadOverRacks(placement: Placement): void {
   }
 }
 
-/** The partition that may best move from one node to another: the one whose topic gains the most by it. */
-function movable(placement: Placement, from: number, to: number): Placed | undefined {
-  let best: Placed | undefined;
+/** Picks the partition whose move between two brokers most improves the balance of its topic. */
+function movable(placement: Placement, from: number, to: number): MutablePartition | undefined {
+  let best: MutablePartition | undefined;
   let bestGain = -Infinity;
   for (const partition of placement.heldBy(from)) {
     const gain = placement.topicLoad(partition, from) - placement.topicLoad(partition, to);
@@ -144,16 +147,18 @@ function movable(placement: Placement, from: number, to: number): Placed | undef
   return best;
 }
 
-/** Moves one replica from a full node to one with less, over a third where racks leave no other way. */
-function relieve(placement: Placement, from: number, byLoad: readonly number[]): boolean {
-  const emptier = byLoad.filter((id) => placement.load(id) <= placement.load(from) - 2);
-  for (const to of emptier) {
+/**
+ * Moves one replica to a less loaded broker, through a third broker if rack constraints require it.
+ */
+function offloadReplica(placement: Placement, from: number, byLoad: readonly number[]): boolean {
+  const lessLoaded = byLoad.filter((id) => placement.load(id) <= placement.load(from) - 2);
+  for (const to of lessLoaded) {
     const partition = movable(placement, from, to);
     if (partition === undefined) continue;
     placement.move(partition, from, to);
     return true;
   }
-  for (const to of emptier) {
+  for (const to of lessLoaded) {
     for (const between of byLoad) {
       if (between === from || between === to) continue;
       const first = movable(placement, from, between);
@@ -167,22 +172,22 @@ function relieve(placement: Placement, from: number, byLoad: readonly number[]):
   return false;
 }
 
-/** Evens out how many replicas the nodes have. Each step makes them more even, so that it ends. */
-function evenOut(placement: Placement): void {
+/** Balances replica counts. Terminates because every step reduces the imbalance. */
+function balanceReplicas(placement: Placement): void {
   for (;;) {
     const byLoad = placement.nodes
       .map(({ id }) => id)
       .sort((a, b) => placement.load(a) - placement.load(b) || a - b);
-    if (!byLoad.toReversed().some((from) => relieve(placement, from, byLoad))) return;
+    if (!byLoad.toReversed().some((from) => offloadReplica(placement, from, byLoad))) return;
   }
 }
 
-/** Stands for a replica that has no place yet. */
-const NOWHERE = -1;
+/** Placeholder broker ID of a replica that is not assigned yet. */
+const UNASSIGNED = -1;
 
 /**
- * Gives partitions that have fewer replicas so many, or one on each node where there are not enough. Returns the
- * partitions that change.
+ * Raises the replication factor of each partition to `replicas`, capped at the number of brokers.
+ * Returns the changed partitions.
  */
 export function replicated(
   partitions: readonly PlacedPartition[],
@@ -192,20 +197,23 @@ export function replicated(
   const placement = new Placement(partitions, nodes);
   for (const partition of placement.partitions) {
     while (partition.replicas.length < Math.min(replicas, nodes.length)) {
-      partition.replicas.push(NOWHERE);
-      placement.move(partition, NOWHERE, placement.bestNode(partition, NOWHERE)!);
+      partition.replicas.push(UNASSIGNED);
+      placement.move(partition, UNASSIGNED, placement.bestNode(partition, UNASSIGNED)!);
     }
   }
   return changed(partitions, placement.partitions);
 }
 
-/** Those of `after` whose replicas are others than in `before`, which has the same partitions in order. */
+/**
+ * Returns the partitions whose replicas changed. Both lists must have the same partitions in the
+ * same order.
+ */
 export const changed = (before: readonly PlacedPartition[], after: readonly PlacedPartition[]) =>
   after.filter(({ replicas }, i) => `${replicas}` !== `${before[i].replicas}`);
 
 /**
- * Spreads replicas evenly over the nodes; those on `others` stay where they are. Returns the partitions
- * that change.
+ * Balances replicas across `nodes`, leaving replicas on `others` in place. Returns the changed
+ * partitions.
  */
 export function rebalanced(
   partitions: readonly PlacedPartition[],
@@ -214,13 +222,13 @@ export function rebalanced(
 ): PlacedPartition[] {
   const placement = new Placement(partitions, nodes, others);
   spreadOverRacks(placement);
-  evenOut(placement);
+  balanceReplicas(placement);
   return changed(partitions, placement.partitions);
 }
 
 /**
- * Brings the replicas of a node to the others, which `nodes` are. Returns the partitions that change.
- * Throws `PlacementError` where there are too few nodes.
+ * Moves all replicas of broker `leaving` to `nodes`. Returns the changed partitions. Throws
+ * `PlacementError` if there are too few brokers.
  */
 export function drained(
   partitions: readonly PlacedPartition[],
@@ -234,8 +242,8 @@ export function drained(
     if (to === undefined) {
       const { topic, replicas } = partition;
       throw new PlacementError(
-        `${topic} has ${replicas.length} replicas, and without node ${leaving} there are too few ` +
-          "nodes for them; add a node first",
+        `cannot drain broker ${leaving}: too few brokers would remain for replication factor ` +
+          `${replicas.length} of topic ${topic}; add a broker first`,
       );
     }
     placement.move(partition, leaving, to);

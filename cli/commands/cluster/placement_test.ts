@@ -15,7 +15,10 @@ interface Layout {
   readonly partitions: PlacedPartition[];
 }
 
-/** Clusters of up to seven nodes in up to `racks` racks, with partitions anywhere on them. */
+/**
+ * Generates clusters of up to seven brokers in up to `racks` racks, with randomly placed
+ * partitions.
+ */
 function layouts(racks: number): fc.Arbitrary<Layout> {
   return fc.integer({ min: 1, max: 7 }).chain((count) => {
     const ids = Array.from({ length: count }, (_, i) => i + 1);
@@ -35,7 +38,7 @@ function layouts(racks: number): fc.Arbitrary<Layout> {
 
 const nameOf = ({ topic, partition }: PlacedPartition) => `${topic}-${partition}`;
 
-/** All partitions as they are after the changes. */
+/** Applies the changes to the partitions. */
 function after(partitions: readonly PlacedPartition[], changes: readonly PlacedPartition[]) {
   const changed = new Map(changes.map((each) => [nameOf(each), each]));
   return partitions.map((each) => changed.get(nameOf(each)) ?? each);
@@ -54,14 +57,14 @@ function racksOf({ replicas }: PlacedPartition, nodes: readonly PlacementNode[])
   return new Set(replicas.map((id) => nodes.find((node) => node.id === id)!.rack)).size;
 }
 
-function movesOf(before: readonly PlacedPartition[], now: readonly PlacedPartition[]): number {
-  const news = now.map(({ replicas }, i) =>
+function movesOf(before: readonly PlacedPartition[], planned: readonly PlacedPartition[]): number {
+  const added = planned.map(({ replicas }, i) =>
     replicas.filter((id) => !before[i].replicas.includes(id)).length
   );
-  return news.reduce((sum, count) => sum + count, 0);
+  return added.reduce((sum, count) => sum + count, 0);
 }
 
-/** No plan that evens out the nodes can do with fewer moves than this. */
+/** A lower bound on the moves of any plan that balances the brokers. */
 function fewestMoves(loads: readonly number[]): number {
   const total = loads.reduce((sum, load) => sum + load, 0);
   const low = Math.floor(total / loads.length);
@@ -70,54 +73,58 @@ function fewestMoves(loads: readonly number[]): number {
   return Math.max(above, below);
 }
 
-Deno.test("placement: nodes of one rack have as many replicas as the others, with the fewest moves", () => {
+Deno.test("placement: balances the brokers of one rack with the fewest moves", () => {
   fc.assert(fc.property(layouts(1), ({ nodes, partitions }) => {
-    const now = after(partitions, rebalanced(partitions, nodes));
-    assert(spread(loadsOf(now, nodes)) <= 1);
-    assertEquals(movesOf(partitions, now), fewestMoves(loadsOf(partitions, nodes)));
+    const planned = after(partitions, rebalanced(partitions, nodes));
+    assert(spread(loadsOf(planned, nodes)) <= 1);
+    assertEquals(movesOf(partitions, planned), fewestMoves(loadsOf(partitions, nodes)));
   }));
 });
 
-Deno.test("placement: partitions keep their replicas' number, and use all racks they can", () => {
+Deno.test("placement: keeps the replication factor and uses as many racks as possible", () => {
   fc.assert(fc.property(layouts(4), ({ nodes, partitions }) => {
-    const now = after(partitions, rebalanced(partitions, nodes));
+    const planned = after(partitions, rebalanced(partitions, nodes));
     const rackCount = new Set(nodes.map(({ rack }) => rack)).size;
-    for (const [i, partition] of now.entries()) {
+    for (const [i, partition] of planned.entries()) {
       const { replicas } = partition;
       assertEquals(new Set(replicas).size, partitions[i].replicas.length);
       assertEquals(racksOf(partition, nodes), Math.min(rackCount, replicas.length));
     }
-    assertEquals(rebalanced(now, nodes), [], "what is balanced stays as it is");
+    assertEquals(rebalanced(planned, nodes), [], "a balanced placement must not change");
   }));
 });
 
-Deno.test("placement: what nodes have that take no part stays there", () => {
+Deno.test("placement: does not move replicas of excluded brokers", () => {
   fc.assert(fc.property(layouts(3), ({ nodes, partitions }) => {
     const [absent, ...present] = nodes;
-    const now = after(partitions, rebalanced(partitions, present, [absent]));
+    const planned = after(partitions, rebalanced(partitions, present, [absent]));
     const has = ({ replicas }: PlacedPartition) => replicas.indexOf(absent.id);
-    assertEquals(now.map(has), partitions.map(has));
+    assertEquals(planned.map(has), partitions.map(has));
   }));
 });
 
-Deno.test("placement: a drained node has nothing left, and nothing else moves", () => {
+Deno.test("placement: draining empties the broker and moves no other replicas", () => {
   fc.assert(fc.property(layouts(3), ({ nodes, partitions }) => {
     const [leaving, ...others] = nodes;
     const mayLeave = partitions.every(({ replicas }) => replicas.length <= others.length);
     if (!mayLeave) {
-      assertThrows(() => drained(partitions, leaving.id, others), PlacementError, "too few nodes");
+      assertThrows(
+        () => drained(partitions, leaving.id, others),
+        PlacementError,
+        "too few brokers",
+      );
       return;
     }
-    const now = after(partitions, drained(partitions, leaving.id, others));
+    const planned = after(partitions, drained(partitions, leaving.id, others));
     const [left] = loadsOf(partitions, nodes);
-    assertEquals([loadsOf(now, nodes)[0], movesOf(partitions, now)], [0, left]);
+    assertEquals([loadsOf(planned, nodes)[0], movesOf(partitions, planned)], [0, left]);
   }));
 });
 
-Deno.test("placement: partitions get the replicas that they lack, and keep those that they have", () => {
+Deno.test("placement: raising the replication factor keeps the existing replicas", () => {
   fc.assert(fc.property(layouts(3), ({ nodes, partitions }) => {
-    const now = after(partitions, replicated(partitions, 3, nodes));
-    for (const [i, { replicas }] of now.entries()) {
+    const planned = after(partitions, replicated(partitions, 3, nodes));
+    for (const [i, { replicas }] of planned.entries()) {
       const before = partitions[i].replicas;
       assertEquals(replicas.slice(0, before.length), before);
       assertEquals(new Set(replicas).size, Math.max(before.length, Math.min(3, nodes.length)));
@@ -125,32 +132,33 @@ Deno.test("placement: partitions get the replicas that they lack, and keep those
   }));
 });
 
-Deno.test("placement: no other choice of leaders is more even", () => {
+Deno.test("placement: the leader balance is optimal", () => {
   fc.assert(fc.property(layouts(1), ({ nodes, partitions }) => {
     const ids = nodes.map(({ id }) => id);
-    const now = evenLeaders(partitions, ids);
-    const most = Math.max(...countsBy(now.map(({ replicas }) => replicas[0]), nodes));
-    for (const [i, { replicas }] of now.entries()) {
+    const planned = evenLeaders(partitions, ids);
+    const most = Math.max(...countsBy(planned.map(({ replicas }) => replicas[0]), nodes));
+    for (const [i, { replicas }] of planned.entries()) {
       assertEquals(replicas.toSorted(), partitions[i].replicas.toSorted());
     }
-    // By Hall's theorem: some set of nodes has to lead all partitions that have replicas only there.
+    // Hall's theorem: a set of brokers must lead every partition whose replicas are all in that
+    // set.
     let bound = 0;
     for (let set = 1; set < 1 << ids.length; set++) {
       const inSet = (id: number) => (set >> ids.indexOf(id) & 1) === 1;
-      const own = partitions.filter(({ replicas }) => replicas.every(inSet)).length;
-      bound = Math.max(bound, Math.ceil(own / ids.filter(inSet).length));
+      const confined = partitions.filter(({ replicas }) => replicas.every(inSet)).length;
+      bound = Math.max(bound, Math.ceil(confined / ids.filter(inSet).length));
     }
     assertEquals(most, bound);
   }));
 });
 
-Deno.test("placement: only the leaders of chosen partitions change, and as few as needed", () => {
+Deno.test("placement: changes only the leaders of selected partitions, and as few as possible", () => {
   const partitions = Array.from({ length: 6 }, (_, partition) => {
     return { topic: "t", partition, replicas: [1, 2, 3] };
   });
-  const now = evenLeaders(partitions, [1, 2, 3]);
-  assertEquals(now.filter(({ replicas }) => replicas[0] === 1).length, 2);
-  assertEquals(evenLeaders(now, [1, 2, 3]), now);
+  const planned = evenLeaders(partitions, [1, 2, 3]);
+  assertEquals(planned.filter(({ replicas }) => replicas[0] === 1).length, 2);
+  assertEquals(evenLeaders(planned, [1, 2, 3]), planned);
   const last = evenLeaders(partitions, [1, 2, 3], ({ partition }) => partition === 5);
   assertEquals(last.map(({ replicas }) => replicas[0]), [1, 1, 1, 1, 1, 2]);
 });

@@ -1,4 +1,4 @@
-/** `cluster rebalance` and `cluster drain`: replicas and leaders go where they belong. */
+/** `cluster rebalance` and `cluster drain`: redistribute replicas and leaders. */
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { applyMinIsr, planConfiguredMinIsr } from "../../../client/admin/min_isr.ts";
 import type { Arguments } from "../../../lib/text/args.ts";
@@ -22,16 +22,16 @@ import { type ClusterNode, nameOf, readNodes, readPartitions } from "./state.ts"
 
 const OPTIONS = {
   ...CONNECT_OPTIONS,
-  "dry-run": { summary: "Only shows what would change." },
+  "dry-run": { summary: "Show the changes without applying them" },
 } as const;
 
-/** Says what all partitions are to be like, in the same order. */
+/** Returns the target assignment of all partitions, in the same order. */
 type Plan = (
   partitions: readonly PlacedPartition[],
   nodes: readonly ClusterNode[],
 ) => readonly PlacedPartition[];
 
-/** Puts changed partitions in the place of those that they were. */
+/** Replaces each partition with its changed version, if there is one. */
 function withChanges(
   partitions: readonly PlacedPartition[],
   changes: readonly PlacedPartition[],
@@ -40,32 +40,37 @@ function withChanges(
   return partitions.map((each) => byName.get(nameOf(each)) ?? each);
 }
 
-/** Shows and does what is planned. */
-async function carryOut(args: Arguments, cluster: ClusterClient, plan: Plan): Promise<void> {
+/** Prints the plan and, unless this is a dry run, executes it. */
+async function executePlan(args: Arguments, cluster: ClusterClient, plan: Plan): Promise<void> {
   const moving = await movingPartitions(cluster);
   if (moving.size > 0) {
-    throw new InputError(`${counted(moving.size, "partition is", "partitions are")} moving; wait`);
+    throw new InputError(
+      `${counted(moving.size, "reassignment is", "reassignments are")} in progress; retry ` +
+        "after completion",
+    );
   }
   const { nodes } = await readNodes(cluster);
   const all = await readPartitions(cluster);
   const partitions = all.filter(({ leader }) => leader !== null);
   const offline = all.filter(({ leader }) => leader === null);
   if (offline.length > 0) {
-    complain(`offline partitions cannot be copied and stay as they are: ${offline.map(nameOf)}`);
+    complain(`skipping offline partitions: ${offline.map(nameOf)}`);
   }
   const changes = changed(partitions, plan(partitions, nodes));
   const before = new Map(partitions.map((each) => [nameOf(each), each.replicas]));
-  let copies = 0;
+  let newReplicas = 0;
   for (const change of changes) {
     const old = before.get(nameOf(change))!;
-    copies += change.replicas.filter((id) => !old.includes(id)).length;
+    newReplicas += change.replicas.filter((id) => !old.includes(id)).length;
     printLine(`${nameOf(change)}  ${old} -> ${change.replicas}`);
   }
-  const what = `${counted(changes.length, "partition")}, ${counted(copies, "replica")} to copy`;
-  if (args.has("dry-run")) return printLine(`Would change: ${what}.`);
+  const summary = `${counted(changes.length, "partition")} (${
+    counted(newReplicas, "new replica")
+  })`;
+  if (args.has("dry-run")) return printLine(`Would reassign ${summary}.`);
   await move(cluster, changes);
   const elected = await electPreferred(cluster);
-  printLine(`Changed: ${what}; ${counted(elected, "leader")} elected.`);
+  printLine(`Reassigned ${summary} and elected ${counted(elected, "preferred leader")}.`);
 }
 
 /** Must run after the replicas are copied: until then, a higher minimum would block acks=all. */
@@ -88,37 +93,36 @@ async function raiseMinIsr(args: Arguments, cluster: ClusterClient): Promise<voi
 
 export const clusterRebalance: Command = {
   name: "cluster rebalance",
-  summary: "Spreads replicas and leaders evenly over the nodes, with the fewest moves.",
+  summary: "Balance replicas and leaders across brokers with the fewest moves",
   usage: "cluster rebalance [--replication-factor N] [--dry-run] [OPTION]...",
   options: {
     ...OPTIONS,
     "replication-factor": {
       value: "N",
       letter: "r",
-      summary: "Add replicas to partitions that have fewer than N.",
+      summary: "Add replicas to partitions that have fewer than N",
     },
   },
-  notes:
-    "Replicas of a partition go to different racks where there are enough. It waits until all is\n" +
-    "copied; interrupted, the cluster goes on, and another run does the rest.\n" +
-    "With --replication-factor, min.insync.replicas is then raised to the value in the brokers'\n" +
-    "configuration files, for the cluster and its internal topics.",
+  notes: "The replicas of a partition are placed in different racks if possible. The command " +
+    "waits for the\nreassignments to complete. If you interrupt it, they continue; run it " +
+    "again to finish.\nWith --replication-factor, min.insync.replicas is then raised to the " +
+    "value in the brokers'\nconfiguration files, for the cluster and its internal topics.",
   run(args) {
     noArguments(args);
     const replicas = args.integer("replication-factor", 1) ?? 1;
     return withCluster(args, async (cluster) => {
-      await carryOut(args, cluster, (partitions, nodes) => {
+      await executePlan(args, cluster, (partitions, nodes) => {
         const [up, down] = [nodes.filter(({ isUp }) => isUp), nodes.filter(({ isUp }) => !isUp)];
         if (down.length > 0) {
-          complain(`what is on nodes that are down stays there: ${down.map(({ id }) => id)}`);
+          complain(`skipping replicas on brokers that are down: ${down.map(({ id }) => id)}`);
         }
         if (up.length < replicas) {
           complain(
             `replication factor ${replicas} needs ${replicas} running brokers, found ${up.length}; run this again once they are up`,
           );
         }
-        const enough = withChanges(partitions, replicated(partitions, replicas, up));
-        const placed = withChanges(enough, rebalanced(enough, up, down));
+        const expanded = withChanges(partitions, replicated(partitions, replicas, up));
+        const placed = withChanges(expanded, rebalanced(expanded, up, down));
         return evenLeaders(placed, up.map(({ id }) => id));
       });
       if (replicas > 1) await raiseMinIsr(args, cluster);
@@ -129,15 +133,17 @@ export const clusterRebalance: Command = {
 
 export const clusterDrain: Command = {
   name: "cluster drain",
-  summary: "Moves all replicas off a node, so that it can go.",
+  summary: "Move all replicas off a broker before removing it",
   usage: "cluster drain NODE [--dry-run] [OPTION]...",
   options: OPTIONS,
   run(args) {
-    const leaving = nodeId(onlyArgument(args, "the node's id"));
+    const leaving = nodeId(onlyArgument(args, "node ID"));
     return withCluster(args, async (cluster) => {
-      await carryOut(args, cluster, (partitions, nodes) => {
+      await executePlan(args, cluster, (partitions, nodes) => {
         if (!nodes.some(({ id }) => id === leaving)) {
-          throw new InputError(`there is no node ${leaving}, only ${nodes.map(({ id }) => id)}`);
+          throw new InputError(
+            `broker ${leaving} not found; the brokers are ${nodes.map(({ id }) => id)}`,
+          );
         }
         const others = nodes.filter(({ id, isUp }) => isUp && id !== leaving);
         const changes = orInputError(() => drained(partitions, leaving, others));
@@ -151,7 +157,7 @@ export const clusterDrain: Command = {
   },
 };
 
-/** A plan that cannot be made is the asker's to mend. */
+/** Reports an impossible plan as a user error, without a stack trace. */
 function orInputError<T>(run: () => T): T {
   try {
     return run();

@@ -17,8 +17,8 @@ const WARNING =
   "then the highest offset. See docs/disaster-recovery.md.";
 
 async function recover(directory: string, isApplied: boolean): Promise<number> {
-  const world = { files: systemFiles, clock: systemClock, random: systemRandom };
-  const recovery = new MetadataRecovery(world, directory);
+  const environment = { files: systemFiles, clock: systemClock, random: systemRandom };
+  const recovery = new MetadataRecovery(environment, directory);
   try {
     const { nodeId, known: { epoch, endOffset, voters } } = recovery;
     printLine(`Node ${nodeId} has the metadata log up to epoch ${epoch}, offset ${endOffset}.`);
@@ -42,14 +42,14 @@ async function recover(directory: string, isApplied: boolean): Promise<number> {
 
 export const clusterRecover: Command = {
   name: "cluster recover",
-  summary: "Make one controller the only voter after most controllers have lost their disks.",
-  usage: "cluster recover FOLDER [--apply]",
+  summary: "Make one controller the only voter after losing most controller disks",
+  usage: "cluster recover DIR [--apply]",
   options: {
-    apply: { summary: "Perform the recovery (default: only show the node's metadata state)." },
+    apply: { summary: "Perform the recovery (default: only show the node's metadata state)" },
   },
-  notes: `FOLDER is the data directory of a stopped controller.\n\n${WARNING}`,
+  notes: `DIR is the data directory of a stopped controller.\n\n${WARNING}`,
   async run(args) {
-    const directory = systemFiles.absolutePath(onlyArgument(args, "the node's data directory"));
+    const directory = systemFiles.absolutePath(onlyArgument(args, "data directory"));
     if (!systemFiles.exists(directory)) throw new ArgumentError(`${directory} does not exist`);
     try {
       const lock = lockDirectory(systemFiles, lockFile, directory);
@@ -59,9 +59,9 @@ export const clusterRecover: Command = {
         lock.release();
       }
     } catch (error) {
-      const isOperators = error instanceof DirectoryUnusableError ||
+      const isOperatorError = error instanceof DirectoryUnusableError ||
         error instanceof MalformedFileError;
-      throw isOperators ? new InputError(error.message) : error;
+      throw isOperatorError ? new InputError(error.message) : error;
     }
   },
 };

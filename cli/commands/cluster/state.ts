@@ -1,10 +1,10 @@
-/** A cluster as its commands see it, by Kafka's own requests. */
+/** Reads cluster state through the Kafka protocol. */
 import { type ClusterClient, mayPass, requireNoError } from "../../../client/cluster.ts";
 import { DescribeQuorum } from "../../../protocol/messages/55_describe_quorum.ts";
 import { DescribeCluster } from "../../../protocol/messages/60_describe_cluster.ts";
 import type { PlacedPartition, PlacementNode } from "./placement.ts";
 
-/** A quorum that can has a new leader by then, in milliseconds. */
+/** A healthy quorum elects a leader within this time. */
 const LEADER_MS_MAX = 5_000;
 
 /** A healthy voter fetches twice per second. After this many milliseconds it counts as stalled. */
@@ -13,23 +13,23 @@ const FETCH_AGE_MS_MAX = 3_000;
 export interface ClusterNode extends PlacementNode {
   readonly host: string;
   readonly port: number;
-  /** Whether the controller gets its heartbeats. */
+  /** Whether the broker is unfenced, meaning that the controller receives its heartbeats. */
   readonly isUp: boolean;
 }
 
 export interface ClusterPartition extends PlacedPartition {
-  /** Null where nobody leads it. */
+  /** Null if the partition has no leader. */
   readonly leader: number | null;
   readonly inSync: readonly number[];
 }
 
-/** All brokers that are registered, those that are down too. */
+/** Returns all registered brokers, including fenced ones. */
 export async function readNodes(
   cluster: ClusterClient,
 ): Promise<{ clusterId: string; nodes: ClusterNode[] }> {
-  const answer = await cluster.ask(DescribeCluster, { includeFencedBrokers: true });
-  requireNoError(answer.errorCode, answer.errorMessage);
-  const nodes = answer.brokers
+  const response = await cluster.ask(DescribeCluster, { includeFencedBrokers: true });
+  requireNoError(response.errorCode, response.errorMessage);
+  const nodes = response.brokers
     .map(({ brokerId: id, host, port, rack, isFenced }) => ({
       id,
       host,
@@ -38,10 +38,10 @@ export async function readNodes(
       isUp: !isFenced,
     }))
     .sort((a, b) => a.id - b.id);
-  return { clusterId: answer.clusterId, nodes };
+  return { clusterId: response.clusterId, nodes };
 }
 
-/** All partitions of all topics, in order. */
+/** Returns all partitions, sorted by topic and index. */
 export async function readPartitions(cluster: ClusterClient): Promise<ClusterPartition[]> {
   const { topics } = await cluster.metadata(null);
   const byName = topics.toSorted((a, b) => a.name! < b.name! ? -1 : 1);
@@ -58,8 +58,8 @@ export async function readPartitions(cluster: ClusterClient): Promise<ClusterPar
   );
 }
 
-/** The metadata quorum as its leader knows it. */
-async function askQuorum(cluster: ClusterClient) {
+/** Describes the metadata quorum from its leader's point of view. */
+async function describeQuorum(cluster: ClusterClient) {
   const { errorCode, errorMessage, topics, nodes } = await cluster.ask(DescribeQuorum, {
     topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }],
   });
@@ -69,7 +69,7 @@ async function askQuorum(cluster: ClusterClient) {
   return { ...quorum, nodes };
 }
 
-export type Quorum = Awaited<ReturnType<typeof askQuorum>>;
+export type Quorum = Awaited<ReturnType<typeof describeQuorum>>;
 
 export type ReplicaState = Quorum["currentVoters"][number];
 
@@ -94,16 +94,16 @@ export function latestReplica(
 }
 
 /**
- * The metadata quorum, or null where it has no leader: nodes wait for one before they answer. Throws what
- * else is wrong.
+ * Describes the metadata quorum, or returns null if it has no leader. This needs a timeout, because
+ * brokers hold the request until there is a leader. Throws non-retriable errors.
  */
 export async function readQuorum(cluster: ClusterClient): Promise<Quorum | null> {
   const limit = Promise.withResolvers<null>();
   const timer = setTimeout(() => limit.resolve(null), LEADER_MS_MAX);
-  const asked = askQuorum(cluster);
-  asked.catch(() => {}); // It may fail when nobody waits any more.
+  const request = describeQuorum(cluster);
+  request.catch(() => {}); // The request may fail after the timeout, when it is no longer awaited.
   try {
-    return await Promise.race([asked, limit.promise]);
+    return await Promise.race([request, limit.promise]);
   } catch (error) {
     if (mayPass(error)) return null;
     throw error;

@@ -1,4 +1,4 @@
-/** `cluster status`: who is there, who leads, and what is not as it should be. */
+/** `cluster status`: shows the nodes, the active controller and unhealthy partitions. */
 import type { BrokerMonitor } from "../../../client/broker_monitor.ts";
 import { type Command, ExitCode, JSON_OPTION, noArguments } from "../../command.ts";
 import { CONNECT_OPTIONS, withMonitoredCluster } from "../../connection/connect.ts";
@@ -17,19 +17,19 @@ import {
   stalledVoters,
 } from "./state.ts";
 
-/** More partitions than this are only counted: the others are in the JSON form. */
+/** Further partitions are only counted; the JSON output has all of them. */
 const SHOWN_MAX = 20;
 
 const NO_QUORUM = { leaderId: -1, currentVoters: [], observers: [] };
 
 interface NodeStatus extends ClusterNode {
-  /** Of the metadata quorum; an observer follows its log without a vote. */
+  /** The role in the metadata quorum. An observer replicates the log but does not vote. */
   readonly role: "controller" | "voter" | "observer" | null;
-  /** Records of the metadata log that the node does not have yet; null where that is not known. */
+  /** The node's lag on the metadata log in records, or null if unknown. */
   readonly metadataLag: number | null;
   readonly leads: number;
   readonly replicas: number;
-  /** Replicas that do not have all that is committed. */
+  /** The number of this node's replicas that are not in the ISR. */
   readonly behind: number;
 }
 
@@ -46,14 +46,14 @@ function statusOf(
   const state = isFetching ? voter : latestReplica([...currentVoters, ...observers], id);
   const end = currentVoters.find(({ replicaId }) => replicaId === leaderId)?.logEndOffset ?? -1;
   const isKnown = state !== undefined && state.logEndOffset >= 0 && end >= 0;
-  const own = partitions.filter(({ replicas }) => replicas.includes(id));
+  const hosted = partitions.filter(({ replicas }) => replicas.includes(id));
   return {
     ...node,
     role: id === leaderId ? "controller" : !state ? null : state === voter ? "voter" : "observer",
     metadataLag: isKnown ? end - state.logEndOffset : null,
     leads: partitions.filter(({ leader }) => leader === id).length,
-    replicas: own.length,
-    behind: own.filter(({ inSync }) => !inSync.includes(id)).length,
+    replicas: hosted.length,
+    behind: hosted.filter(({ inSync }) => !inSync.includes(id)).length,
   };
 }
 
@@ -67,7 +67,7 @@ async function unresponsive(
 }
 
 function printNodes(states: readonly NodeStatus[]): void {
-  const header = "NODE,ADDRESS,RACK,STATE,METADATA,METADATA LAG,LEADS,REPLICAS,BEHIND";
+  const header = "NODE,ADDRESS,RACK,STATE,QUORUM-ROLE,METADATA-LAG,LEADERS,REPLICAS,OUT-OF-SYNC";
   const rows = states.map((node) => [
     node.id,
     `${node.host}:${node.port}`,
@@ -82,14 +82,13 @@ function printNodes(states: readonly NodeStatus[]): void {
   table(header.split(","), rows).forEach(printLine);
 }
 
-function printPartitions(what: string, partitions: readonly ClusterPartition[]): void {
-  printLine(`${what}: ${partitions.length === 0 ? "none" : partitions.length}`);
+function printPartitions(label: string, partitions: readonly ClusterPartition[]): void {
+  printLine(`${label}: ${partitions.length === 0 ? "none" : partitions.length}`);
   for (const partition of partitions.slice(0, SHOWN_MAX)) {
     const { leader, replicas, inSync } = partition;
     printLine(
-      `  ${nameOf(partition)}  leader ${leader ?? "none"}  replicas ${replicas}  in sync ${
-        inSync.length === 0 ? "none" : inSync
-      }`,
+      `  ${nameOf(partition)}  leader ${leader ?? "none"}  replicas ${replicas}  ISR ` +
+        `${inSync.length === 0 ? "none" : inSync}`,
     );
   }
   const more = partitions.length - SHOWN_MAX;
@@ -98,18 +97,20 @@ function printPartitions(what: string, partitions: readonly ClusterPartition[]):
 
 export const clusterStatus: Command = {
   name: "cluster status",
-  summary: "Shows the nodes, the controller, and partitions that lack replicas.",
+  summary: "Show nodes, the controller, and offline or under-replicated partitions",
   usage: "cluster status [OPTION]...",
   options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
-  notes: "METADATA LAG: records of the metadata log that a node does not have yet.\n" +
-    "BEHIND: replicas on a node that are not in sync.",
+  notes:
+    "Columns:\n  QUORUM-ROLE   Active controller, voter or observer\n  METADATA-LAG  Metadata " +
+    "log records that the node has not replicated yet\n  LEADERS       Partitions that the " +
+    "node leads\n  OUT-OF-SYNC   Replicas on the node that are not in the ISR",
   run(args) {
     noArguments(args);
     return withMonitoredCluster(args, async ({ cluster, monitor }) => {
       const { clusterId, nodes: registered } = await readNodes(cluster);
       const assigned = await readPartitions(cluster);
       const minIsrOneTopics = await readMinIsrOneTopics(cluster, assigned);
-      // Last, since nothing is answered behind it on the connection where it waits for a leader.
+      // Sent last, because it blocks later responses on the connection while it waits for a leader.
       const quorum = await readQuorum(cluster);
       // Without a controller, dead brokers are not fenced and remain leaders in the metadata.
       const dead = quorum === null ? await unresponsive(monitor, registered) : [];
@@ -147,7 +148,9 @@ export const clusterStatus: Command = {
       ];
       printLine(`${parts.join("  ")}\n`);
       if (quorum === null) {
-        complain("most controllers do not answer; what follows is what was known last");
+        complain(
+          "no active controller: most controllers are unreachable; showing the last known state",
+        );
       }
       printNodes(states);
       printLine("");

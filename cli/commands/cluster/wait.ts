@@ -52,13 +52,13 @@ async function waitUntilInSync(check: NodeSyncCheck, timeoutSeconds: number): Pr
 
 export const clusterWait: Command = {
   name: "cluster wait",
-  summary: "Wait until nodes are in the ISR of all their partitions.",
+  summary: "Wait until nodes are in the ISR of all their partitions",
   usage: "cluster wait [NODE]... [--timeout SECONDS] [OPTION]...",
   options: {
     ...CONNECT_OPTIONS,
     timeout: {
       value: "SECONDS",
-      summary: `Exit with code 1 after this time (default: ${TIMEOUT_SECONDS_DEFAULT}).`,
+      summary: `Exit with code 1 after this time (default: ${TIMEOUT_SECONDS_DEFAULT})`,
     },
   },
   notes:
