@@ -63,7 +63,7 @@ Deno.test("command line: the help of a command group lists only its subcommands"
 });
 
 Deno.test("command line: a usage error prints one line and exits with 2", async () => {
-  const cases: [args: string[], about: string][] = [
+  const cases: [args: string[], expected: string][] = [
     [["nonsense"], "unknown command nonsense"],
     [["version", "--nonsense"], "--nonsense"],
     [["topic", "create", "t", "-x"], "-x"],

@@ -15,6 +15,7 @@ import {
   ResourceType,
   resourceTypeText,
 } from "../../security/acl.ts";
+import { pieces } from "../chunks.ts";
 import { type Command, ExitCode, JSON_OPTION, noArguments } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { counted, printLine } from "../format/output.ts";
@@ -138,7 +139,14 @@ export const aclList: Command = {
   },
 };
 
-const NOTES = `Operations: ${OPERATIONS.map(toKebabCase).join(", ")}.`;
+const OPERATIONS_PER_LINE = 5;
+const NOTES = [
+  "USER is a username or a principal such as User:alice. OPERATION is one of:",
+  ...Array.from(
+    pieces(OPERATIONS.map(toKebabCase), OPERATIONS_PER_LINE),
+    (names) => `  ${names.join(", ")}`,
+  ),
+].join("\n");
 
 export const aclAdd: Command = {
   name: "acl add",

@@ -57,7 +57,11 @@ Deno.test("api-key: a key authenticates a command to a node that requires HTTP a
   });
   const http = new URL(node.broker.httpUrl!).host;
   const rejected = await run("client", "list", "--http", http);
-  assertEquals([rejected.code, /401.*needs a login/.test(rejected.err)], [1, true], rejected.err);
+  assertEquals(
+    [rejected.code, /401.*Authentication required/.test(rejected.err)],
+    [1, true],
+    rejected.err,
+  );
   const path = await Deno.makeTempFile();
   const created = await run(
     "api-key",

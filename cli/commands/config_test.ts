@@ -21,14 +21,14 @@ Deno.test("config check: a valid configuration exits with 0 and has no side effe
 });
 
 Deno.test("config check: an invalid value prints one line with the key and exits with 2", async () => {
-  const cases: [text: string, about: string][] = [
+  const cases: [text: string, expected: string][] = [
     ["num.partition: 1", "did you mean num.partitions?"],
     ["num.partitions: 0", "num.partitions"],
     ["listeners: PLAINTEXT://host", "listeners"],
     ["process.roles: broker", "controller.quorum.bootstrap.servers"],
     ["listeners: SSL://:9093", "ssl.keystore.location"],
     ["takhin.encryption.keys.file: /does/not/exist", "takhin.encryption.keys.file"],
-    ["takhin.encryption.keys: a=short", "entry 1 (a) is not a key of 32 bytes"],
+    ["takhin.encryption.keys: a=short", "entry 1 (a) is not a base64-encoded 32-byte key"],
   ];
   for (const [text, expected] of cases) {
     const { code, out, err } = await withFile("node.yaml", text, "config", "check");
@@ -83,7 +83,7 @@ Deno.test("config show --json: prints all keys but no secrets", async () => {
   assert(!out.includes("sesame"));
   const shown = lines(out).map((line) => JSON.parse(line));
   assertEquals(shown.length, Object.keys(BROKER_CONFIGS).length + 1);
-  const named = (wanted: string) => shown.find(({ name }) => name === wanted);
+  const named = (key: string) => shown.find(({ name }) => name === key);
   const byDefault = { secret: false, source: "default", place: null, line: null };
   assertEquals(named("num.partitions"), { name: "num.partitions", value: "1", ...byDefault });
   assertEquals(named("log.dirs"), { name: "log.dirs", value: null, ...byDefault });

@@ -79,7 +79,7 @@ export const consume: Command = {
     offset: {
       value: "OFFSET",
       letter: "o",
-      summary: "beginning, end, N, or -N from the end (default: beginning)",
+      summary: "Start at beginning, end, N, or -N from end (default: beginning)",
     },
     time: { value: "TIME", summary: "Start at this time: ISO 8601 or Unix milliseconds" },
     follow: {

@@ -95,7 +95,7 @@ export const debugBundle: Command = {
     to: { value: "FILE", summary: "Archive to write (default: takhin-debug-TIME.tar.gz)" },
     since: {
       value: "DURATION",
-      summary: "How much log to include, such as 90m or 7d (default: 24h)",
+      summary: "Age of the oldest log line, such as 90m or 7d (default: 24h)",
     },
     interval: { value: "SECONDS", summary: "Time between the two metrics samples (default: 5)" },
     anonymize: { summary: "Replace topic, group, client and host names with numbers" },

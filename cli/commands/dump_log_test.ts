@@ -130,7 +130,7 @@ Deno.test("dump-log: prints encrypted records only with --keys", async () => {
   assertMatch(lines(opened.out)[2], /^\| offset: 0 timestamp: \d+ headers: \[\] key: /);
   const { code, err } = await dump("--keys", directory.file("other"));
   assertEquals(code, 2);
-  assertMatch(err, /entry 1 \(a\) is not a key/);
+  assertMatch(err, /entry 1 \(a\) is not a base64-encoded 32-byte key/);
 });
 
 Deno.test("dump-log: prints batches in the format of Kafka's DumpLogSegments", async () => {

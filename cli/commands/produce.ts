@@ -128,11 +128,11 @@ export const produce: Command = {
     ...WRITE_OPTIONS,
   },
   notes: [
-    "Each line is one record, written with acks=all. Rejected lines are reported, the others " +
-    "are\nwritten, and the exit code is 1.\n",
-    "A JSON record has the fields key, value, headers, timestamp and partition, as printed " +
-    "by\n`takhin consume --json`. A key or value is a string, or any other JSON, which is " +
-    "written verbatim.",
+    "Each line is one record, written with acks=all. If a line is rejected, it is reported, the",
+    "others are written, and the exit code is 1.",
+    "",
+    "A JSON record has the fields key, value, headers, timestamp and partition, as printed by",
+    "`consume --json`. A key or value is a string, or any other JSON, which is written verbatim.",
     'Use keyBase64 and valueBase64 for binary data, and "value": null for a tombstone.',
     "Exports and the JSON output of kcat and rpk are also accepted.",
   ].join("\n"),

@@ -129,7 +129,7 @@ Deno.test("group reset-offsets: --from-file reads the output of --export", async
 
 Deno.test("group reset-offsets: reports an invalid offset file", async () => {
   await using fixture = withGroup();
-  const cases: [text: string, about: string][] = [
+  const cases: [text: string, expected: string][] = [
     ["orders,0,8\norders,one,2\n", 'line 2: "orders,one,2" is not of the form'],
     ["orders,2,8\n", "UNKNOWN_TOPIC_OR_PARTITION: orders has no partition 2"],
     ["nix,0,8\n", "UNKNOWN_TOPIC_OR_PARTITION: topic nix"],
@@ -221,7 +221,7 @@ Deno.test("group reset-offsets: a planning failure prints one line and exits wit
   await using fixture = withGroup({
     groups: { g: {}, gone: { committed: { deleted: { 0: 1 } } } },
   });
-  const cases: [group: string, args: string[], about: string][] = [
+  const cases: [group: string, args: string[], expected: string][] = [
     ["g", ["--all-topics", "--to-latest"], "group g has no committed offsets"],
     ["g", ["-t", "audit", "--shift", "1"], "cannot shift audit-0: it has no committed offset"],
     ["g", ["-t", "nix", "--to-latest"], "UNKNOWN_TOPIC_OR_PARTITION: topic nix"],
@@ -237,7 +237,7 @@ Deno.test("group reset-offsets: a planning failure prints one line and exits wit
 Deno.test("group reset-offsets: rejects invalid arguments before connecting", async () => {
   await using fixture = withGroup();
   const all = "--all-topics";
-  const cases: [args: string[], about: string][] = [
+  const cases: [args: string[], expected: string][] = [
     [
       [all],
       "specify one of --to-earliest, --to-latest, --to-time, --shift, --to-offset, --from-file",

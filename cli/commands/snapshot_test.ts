@@ -118,10 +118,10 @@ Deno.test("snapshot: a failure prints one line and leaves no files behind", asyn
   }
   const within = await fixture.create("--all-topics", "--to", `${fixture.node.folder}/snapshot`);
   assertEquals(within.code, 1);
-  assertStringIncludes(within.err, "where only logs may");
+  assertStringIncludes(within.err, "is inside the log directory");
   const none = await run("snapshot", "verify", fixture.path("."));
   assertEquals(none.code, 1);
-  assertStringIncludes(none.err, "is no snapshot");
+  assertStringIncludes(none.err, "is not a snapshot");
 });
 
 Deno.test("snapshot: restore fails for a topic that is not in the snapshot", async () => {

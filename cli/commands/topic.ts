@@ -54,7 +54,7 @@ export const topicCreate: Command = {
     "replication-factor": {
       value: "N",
       letter: "r",
-      summary: "Replication factor (default: default.replication.factor)",
+      summary: "Replication factor (default: the broker's default)",
     },
     config: CONFIG_OPTION,
     "if-not-exists": { summary: "Succeed if the topic already exists" },

@@ -138,7 +138,7 @@ Deno.test("config sources: an invalid value is reported with its origin and like
   const properties = (line: string) =>
     rejectionOf({ file: ["a.properties", `node.id=1\n${line}\n`] });
   const invalid = "Invalid value";
-  const cases: [message: string, begin: string, cause: string][] = [
+  const cases: [message: string, prefix: string, cause: string][] = [
     [properties("num.partitions=0"), `PATH:2: ${invalid} 0`, "Value must be at least 1"],
     [properties('num.partitions="3"'), `PATH:2: ${invalid} "3"`, "remove them"],
     [properties("num.partitions=3 # three"), `PATH:2: ${invalid} 3 #`, "to a separate line"],
@@ -206,7 +206,7 @@ Deno.test("config sources: ~ is rejected if HOME is unset, and a lone ~ in YAML 
   const message = rejectionOf({ set: { "log.dirs": "~/data" } });
   assertEquals(
     message,
-    "--set: log.dirs: ~ is the home folder, but HOME is not set; write the whole path",
+    "--set: log.dirs: cannot expand ~ because HOME is not set; use the full path",
   );
   const file: [string, string] = ["node.yaml", "log.dirs: ~\n"];
   const empty = rejectionOf({ file, environment: { HOME: "/home/ada" } });

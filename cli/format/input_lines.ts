@@ -22,7 +22,7 @@ export interface InputLine {
 
 /** Accumulates the chunks of an incomplete line. */
 class PartialLine {
-  private pieces: Uint8Array[] = [];
+  private chunks: Uint8Array[] = [];
   private length = 0;
 
   constructor(private readonly bytesMax: number) {}
@@ -33,14 +33,14 @@ class PartialLine {
 
   add(chunk: Uint8Array): void {
     this.length += chunk.length;
-    if (this.length > this.bytesMax) this.pieces = [];
-    else if (chunk.length > 0) this.pieces.push(chunk);
+    if (this.length > this.bytesMax) this.chunks = [];
+    else if (chunk.length > 0) this.chunks.push(chunk);
   }
 
   /** Returns the line, or null if it is too long, and starts the next one. */
   take(): Uint8Array | null {
-    const bytes = this.length > this.bytesMax ? null : concatenate(this.pieces);
-    this.pieces = [];
+    const bytes = this.length > this.bytesMax ? null : concatenate(this.chunks);
+    this.chunks = [];
     this.length = 0;
     return bytes;
   }

@@ -48,7 +48,7 @@ async function follow(broker: FakeBroker, max: number) {
     },
   );
   await reader.follow([0], "beginning");
-  return { values, told: warnings };
+  return { values, warnings };
 }
 
 Deno.test("follow() retries through a long broker outage", async () => {
@@ -64,7 +64,7 @@ Deno.test("follow() retries through a long broker outage", async () => {
     });
     return { responses: [{ partitions: [{ partitionIndex: 0, highWatermark: 2, records }] }] };
   });
-  const { values, told: warnings } = await follow(broker, 2);
+  const { values, warnings } = await follow(broker, 2);
   assertEquals([values, failures], [["a", "b"], 50]);
   assertEquals(warnings.length, 2, "expected one warning for the outage and one for the recovery");
 });
@@ -82,7 +82,7 @@ Deno.test("follow() resumes at the log start offset if retention deletes its pos
     const records = batchOf([`at ${fetchOffset}`], { baseOffset: fetchOffset });
     return { responses: [{ partitions: [{ ...partition, records }] }] };
   });
-  const { values, told: warnings } = await follow(broker, 2);
+  const { values, warnings } = await follow(broker, 2);
   assertEquals(values, ["at 0", "at 50"]);
   assertEquals(warnings, ["offset 1 of partition 0 is out of range; resuming at 50"]);
 });

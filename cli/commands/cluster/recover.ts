@@ -42,7 +42,7 @@ async function recover(directory: string, isApplied: boolean): Promise<number> {
 
 export const clusterRecover: Command = {
   name: "cluster recover",
-  summary: "Make one controller the only voter after losing most controller disks",
+  summary: "Make one controller the only voter after a permanent loss of quorum",
   usage: "cluster recover DIR [--apply]",
   options: {
     apply: { summary: "Perform the recovery (default: only show the node's metadata state)" },

@@ -18,7 +18,7 @@ async function pendingReason(check: NodeSyncCheck): Promise<string | null> {
   try {
     return await check.pendingReason();
   } catch (error) {
-    // Refused connections and controller elections are expected while a node restarts.
+    // Connection failures and controller elections are expected while a node restarts.
     if (mayPass(error)) return error.message;
     throw error;
   }
