@@ -22,7 +22,7 @@ function stateOf({ files }: TestVoter) {
   return readElectionState(files, DIRECTORY)!;
 }
 
-/** A log that begins with the control records of dynamic voters. */
+/** Returns a disk whose log starts with the control records of a dynamic quorum. */
 function filesWithVoters(...voterIds: number[]): MemoryFiles {
   const voters = voterIds.map((voterId) => ({
     voterId,
@@ -49,7 +49,7 @@ function filesWithVoters(...voterIds: number[]): MemoryFiles {
   return files;
 }
 
-Deno.test("the only voter elects itself, and says so in the log before anything else", async () => {
+Deno.test("the only voter elects itself and first appends a LeaderChange record", async () => {
   const voter = await TestVoter.started();
   assertEquals(voter.node.leaderAndEpoch, { leaderId: 1, epoch: 1 });
   assertEquals([voter.node.logEndOffset, voter.node.highWatermark], [1, 1]);
@@ -62,14 +62,14 @@ Deno.test("the only voter elects itself, and says so in the log before anything 
   voter.node.abandon();
 });
 
-Deno.test("before it is elected a voter knows no leader and takes no records", () => {
+Deno.test("before the election, a voter knows no leader and rejects appends", () => {
   const voter = new TestVoter();
   assertEquals(voter.node.leaderAndEpoch, { leaderId: -1, epoch: 0 });
   assertEquals(assertThrows(() => voter.append("a"), KafkaError).errorName, "NOT_CONTROLLER");
   voter.node.abandon();
 });
 
-Deno.test("the election is on the device before the voter leads", async () => {
+Deno.test("the election state is fsynced before the voter becomes the leader", async () => {
   const voter = await TestVoter.started();
   voter.files.crash();
   assertEquals(stateOf(voter), {
@@ -83,7 +83,7 @@ Deno.test("the election is on the device before the voter leads", async () => {
   assertEquals(voter.batches.length, 1);
 });
 
-Deno.test("every start begins a new epoch, with a leader's record of its own", async () => {
+Deno.test("every restart starts a new epoch with a LeaderChange record", async () => {
   const files = new MemoryFiles();
   for (const epoch of [1, 2, 3]) {
     const voter = await TestVoter.started(files);
@@ -95,7 +95,7 @@ Deno.test("every start begins a new epoch, with a leader's record of its own", a
   assertEquals(files.readText(`${DIRECTORY}/leader-epoch-checkpoint`), "0\n3\n1 0\n2 1\n3 2\n");
 });
 
-Deno.test("the epoch does not go back where the election state is lost", async () => {
+Deno.test("the epoch does not decrease if quorum-state is lost", async () => {
   const first = await TestVoter.started();
   await first.node.close();
   const second = await TestVoter.started(first.files);
@@ -107,7 +107,7 @@ Deno.test("the epoch does not go back where the election state is lost", async (
   third.node.abandon();
 });
 
-Deno.test("the epoch does not go back where the log is older than the election state", async () => {
+Deno.test("the epoch does not decrease if the log is older than quorum-state", async () => {
   const files = new MemoryFiles();
   files.makeDirectory(DIRECTORY);
   const state = { leaderId: -1, leaderEpoch: 9, votedId: 1, dataVersion: 0, voterIds: [1] };
@@ -117,7 +117,7 @@ Deno.test("the epoch does not go back where the log is older than the election s
   voter.node.abandon();
 });
 
-Deno.test("the epoch does not go back where only a snapshot is left", async () => {
+Deno.test("the epoch does not decrease if only a snapshot remains", async () => {
   const files = new MemoryFiles();
   const id = { endOffset: 100, epoch: 6 };
   files.put(snapshotPath(DIRECTORY, id), snapshotBytes([bytes("a"), bytes("b")], TIME));
@@ -140,7 +140,7 @@ Deno.test("the epoch does not go back where only a snapshot is left", async () =
   again.node.abandon();
 });
 
-Deno.test("what a snapshot holds is not told again from the log", async () => {
+Deno.test("records that a snapshot covers are not redelivered from the log", async () => {
   const voter = await TestVoter.started();
   await voter.append("a", "b").committed;
   await voter.append("c").committed;
@@ -158,7 +158,7 @@ Deno.test("what a snapshot holds is not told again from the log", async () => {
   again.node.abandon();
 });
 
-Deno.test("a damaged election state stops the start with its path", async () => {
+Deno.test("a corrupt quorum-state fails startup with an error that includes its path", async () => {
   const files = new MemoryFiles();
   files.putText(`${DIRECTORY}/quorum-state`, "\0\0\0");
   const voter = new TestVoter(files);
@@ -166,18 +166,18 @@ Deno.test("a damaged election state stops the start with its path", async () => 
   voter.node.abandon();
 });
 
-Deno.test("a log of a quorum with other static voters is refused", async () => {
+Deno.test("a single node rejects a log that has other static voters", async () => {
   const files = new MemoryFiles();
   files.makeDirectory(DIRECTORY);
   const state = { leaderId: 2, leaderEpoch: 4, votedId: -1, dataVersion: 0, voterIds: [1, 2, 3] };
   await writeElectionState(files, DIRECTORY, state);
   const voter = new TestVoter(files);
-  await assertRejects(() => voter.node.start(), DirectoryUnusableError, "voters 2, 3 besides");
+  await assertRejects(() => voter.node.start(), DirectoryUnusableError, "other voters (2, 3)");
   assertEquals(readElectionState(files, DIRECTORY)!.leaderEpoch, 4);
   voter.node.abandon();
 });
 
-Deno.test("with dynamic voters state and leader's record are of the newer form", async () => {
+Deno.test("with dynamic voters, quorum-state and the LeaderChange record use version 1", async () => {
   const voter = await TestVoter.started(filesWithVoters(1));
   assertEquals(voter.node.kraftVersionLevel, 1);
   assertEquals(voter.node.leaderAndEpoch.epoch, 2);
@@ -192,8 +192,8 @@ Deno.test("with dynamic voters state and leader's record are of the newer form",
   again.node.abandon();
 });
 
-Deno.test("a log of a quorum with other dynamic voters is refused", async () => {
+Deno.test("a single node rejects a log that has other dynamic voters", async () => {
   const voter = new TestVoter(filesWithVoters(1, 2));
-  await assertRejects(() => voter.node.start(), DirectoryUnusableError, "voters 2 besides");
+  await assertRejects(() => voter.node.start(), DirectoryUnusableError, "other voters (2)");
   voter.node.abandon();
 });

@@ -1,8 +1,9 @@
 /**
- * Runs the consensus core over a metadata log: tells it what happens, and does what it says, in that order.
+ * Runs the Raft core on the metadata log: feeds it events and applies its effects in order.
  *
- * Writing `quorum-state`, truncating the log and installing a snapshot fsync off the event loop. Until such a
- * write completes, later effects and all events wait, so no message reveals state that is not yet on disk.
+ * Writing `quorum-state`, truncating the log and installing a snapshot fsync off the event loop.
+ * Until such a write completes, later effects and all events wait, so no message reveals state that
+ * is not yet on disk.
  */
 import type { Clock, Timer } from "../lib/async/clock.ts";
 import { type FileSystem, isOutOfDescriptors } from "../lib/fs/files.ts";
@@ -27,14 +28,16 @@ import { MetadataQuorumLog } from "./log/quorum_log.ts";
 import type { ReplicatedLog } from "./log/replicated_log.ts";
 import { copySnapshot, SnapshotTransferError } from "./transport/snapshot_exchange.ts";
 
-/** Kafka's defaults, in milliseconds. A voter that is alone waits for nobody. */
+/**
+ * Kafka's defaults, in milliseconds. They apply only to a single voter, which never waits for them.
+ */
 const TIMEOUTS = { electionTimeoutMs: 1000, fetchTimeoutMs: 2000 };
 
-/** How much of the log goes into an answer of a voter that has no peers, in bytes. */
+/** The maximum fetch response size on a voter without configured peers, in bytes. */
 const FETCH_BYTES_MAX = 1024 * 1024;
 
-/** After how long records are asked for again that were not right, in milliseconds. */
-const REFUSED_MS = 500;
+/** The backoff before refetching after invalid records, in milliseconds. */
+const INVALID_RECORDS_BACKOFF_MS = 500;
 
 /** Requests are rejected while this many events are waiting for the disk. */
 const POSTPONED_MAX = 1000;
@@ -42,28 +45,28 @@ const POSTPONED_MAX = 1000;
 export interface DriverOptions {
   readonly self: ReplicaKey;
   readonly log: ReplicatedLog;
-  /** Absent where this node is the only voter. */
+  /** Absent if this node is the only voter. */
   readonly peers?: QuorumPeers;
   readonly addresses: MemberAddresses;
-  /** Who votes where the log does not say it. */
+  /** The voters to use if the log contains no voter set. */
   readonly fixedVoterIds: readonly number[];
-  /** Where others reach this node. */
+  /** This node's advertised controller endpoints. */
   readonly ownEndpoints: readonly Endpoint[];
-  /** What the member knew when it ended; null where it is new. */
+  /** The election state from the previous run, or null for a new log. */
   readonly stored: ElectionState | null;
   /** Saves the election state, and resolves once it is fsynced. */
   readonly persist: (state: ElectionState) => Promise<void>;
   readonly files: FileSystem;
-  /** The metadata log's folder. */
+  /** The metadata log directory. */
   readonly directory: string;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: LogOutput;
-  /** Told who leads before anybody else. Returns whether others are to know it already. */
+  /** Called first on a leader change. Returns whether to deliver the change to listeners now. */
   readonly onLeader: (leader: KnownLeader) => boolean;
   /** Called after each step. */
   readonly onStep: () => void;
-  /** Told why this member takes no part any more. */
+  /** Called if this member fails and leaves the quorum. */
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -73,9 +76,9 @@ export class QuorumDriver {
   private readonly requests = new OpenRequests();
   private readonly installs = new OneAtATime();
   private syncing: Promise<void> | null = null;
-  /** Everything before it is on the device. */
+  /** The log is fsynced up to this offset. */
   private syncedOffset: number;
-  /** Whether the core waits to hear what is on the device, even if nothing new is. */
+  /** Whether the core is waiting for a `flushed` event, even if there is nothing to fsync. */
   private isAwaited = false;
   /** The disk write that all events wait for, or null. It never rejects. */
   private writing: Promise<void> | null = null;
@@ -84,7 +87,10 @@ export class QuorumDriver {
   private ticking: { readonly atMs: number; readonly timer: Timer } | null = null;
   private state: "running" | "stopped" | "failed" = "running";
 
-  /** With other voters, all of the log is to be on the device: this member says how much it has. */
+  /**
+   * If there are peers, the caller must have fsynced the log, because this member reports its end
+   * offset.
+   */
   constructor(private readonly options: DriverOptions) {
     const { self, log, peers, addresses, random, stored, clock } = options;
     const { electionTimeoutMs, fetchTimeoutMs } = peers ?? TIMEOUTS;
@@ -107,12 +113,12 @@ export class QuorumDriver {
     return this.quorumLog.voters;
   }
 
-  /** Fulfils once nothing is on the way to the device any more. */
+  /** Resolves once no disk write or fsync is in progress. */
   async settled(): Promise<void> {
     while (this.syncing !== null || this.writing !== null) await (this.writing ?? this.syncing);
   }
 
-  /** What is appended is still committed; nothing else happens any more. */
+  /** Stops participating in the quorum. Pending fsyncs can still commit appended records. */
   stop(): void {
     if (this.state === "running") this.state = "stopped";
     this.ticking?.timer.cancel();
@@ -125,7 +131,9 @@ export class QuorumDriver {
     this.options.onFailure(error);
   }
 
-  /** Lets the core know what has happened, and does what it says. `records` came with the event. */
+  /**
+   * Passes an event to the core and applies its effects. `records` are those of a fetch response.
+   */
   step(event: QuorumEvent, records: Uint8Array | null = null): void {
     this.whenWritten(() => {
       if (this.state === "stopped" && event.kind !== "flushed") return;
@@ -157,7 +165,7 @@ export class QuorumDriver {
 
   private carryOutAll(effects: readonly QuorumEffect[], records: Uint8Array | null): void {
     for (const [i, effect] of effects.entries()) {
-      // Of two states in a row the first is of no use to anybody.
+      // Of two consecutive states, only the second needs to be written.
       if (effect.kind === "persist" && effects[i + 1]?.kind === "persist") continue;
       // A stopped member only notifies its listeners.
       if (this.state !== "running" && effect.kind !== "commit" && effect.kind !== "leader") {
@@ -207,12 +215,12 @@ export class QuorumDriver {
   }
 
   private async send(to: number, request: PeerRequest): Promise<void> {
-    const { peers, addresses, ownEndpoints, logger } = this.options;
+    const { peers, addresses, ownEndpoints: localEndpoints, logger } = this.options;
     let answer: PeerAnswer | null = null;
     try {
-      answer = await askPeer(peers!, to, request, ownEndpoints);
+      answer = await askPeer(peers!, to, request, localEndpoints);
     } catch (error) {
-      logger.debug("a voter does not answer", { voter: to, error: String(error) });
+      logger.debug("request to voter failed", { voter: to, error: String(error) });
       if (error instanceof PeerGoneError) this.step({ kind: "disconnected", from: to });
     }
     if (answer?.leaderAddress) addresses.note(answer.response.leaderId, answer.leaderAddress);
@@ -220,7 +228,10 @@ export class QuorumDriver {
     this.step({ kind: "response", from: to, request, response }, answer?.records);
   }
 
-  /** Answers another member. Rejects with BROKER_NOT_AVAILABLE where this one takes no part any more. */
+  /**
+   * Handles a peer's request. Rejects with BROKER_NOT_AVAILABLE if this member is stopped or
+   * backlogged.
+   */
   answer(request: PeerRequest): Promise<PeerAnswer> {
     if (this.state !== "running" || this.postponed.length >= POSTPONED_MAX) {
       return Promise.reject(new KafkaError("BROKER_NOT_AVAILABLE"));
@@ -243,13 +254,16 @@ export class QuorumDriver {
       this.isAwaited = true;
       return;
     }
-    logger.warn("the leader of the metadata quorum sent records that are left out", { problem });
-    clock.schedule(REFUSED_MS, () => this.step({ kind: "flushed", endOffset: this.syncedOffset }));
+    logger.warn("rejected invalid records from the metadata quorum leader", { problem });
+    clock.schedule(
+      INVALID_RECORDS_BACKOFF_MS,
+      () => this.step({ kind: "flushed", endOffset: this.syncedOffset }),
+    );
   }
 
   private truncate(endOffset: number): void {
     const { log, logger } = this.options;
-    logger.info("cutting what the metadata quorum has not committed", {
+    logger.info("truncating uncommitted records from the metadata log", {
       endOffset,
       records: log.endOffset - endOffset,
     });
@@ -262,7 +276,7 @@ export class QuorumDriver {
     this.holdUntil(changed, () => this.step(done));
   }
 
-  /** Gets a snapshot from the leader, and goes on from there if that still leads by then. */
+  /** Fetches the leader's snapshot and installs it, unless the leader changes first. */
   private async install(id: LogEnd): Promise<void> {
     const { peers, self, files, directory, log, logger } = this.options;
     const { leader } = this.quorum;
@@ -273,23 +287,23 @@ export class QuorumDriver {
         throw new SnapshotTransferError("the leader has changed");
       }
     };
-    const onPart = () => {
+    const onChunk = () => {
       requireSameLeader();
       this.step({ kind: "installing" });
     };
     try {
       const source = { peers: peers!, leader, self, id };
-      const copied = await copySnapshot(source, files, directory, onPart);
+      const copied = await copySnapshot(source, files, directory, onChunk);
       // The log must not change during another write, and postponed events may change the leader.
       while (this.writing !== null) await this.writing;
       requireSameLeader();
-      logger.info("going on from the leader's snapshot of the metadata", { ...id });
+      logger.info("installing metadata snapshot from the leader", { ...id });
       this.changeLog(log.restartFrom(copied), { kind: "installed", isWhole: true });
       await this.writing;
     } catch (error) {
       const isRetriable = error instanceof SnapshotTransferError || isOutOfDescriptors(error);
       if (!isRetriable) return this.fail(error);
-      logger.warn("the leader's snapshot of the metadata cannot be fetched", {
+      logger.warn("failed to fetch metadata snapshot from the leader", {
         ...id,
         error: String(error),
       });
@@ -297,7 +311,7 @@ export class QuorumDriver {
     }
   }
 
-  /** One sync at a time; what is appended meanwhile shares the next. */
+  /** Runs one fsync at a time. Records that are appended in the meantime share the next one. */
   private syncSoon(): void {
     if (this.mustSync) this.syncing ??= this.syncAll();
   }
@@ -309,7 +323,7 @@ export class QuorumDriver {
   private async syncAll(): Promise<void> {
     const { log } = this.options;
     try {
-      // A turn's appends go to the device together.
+      // Let the caller's other synchronous appends share this fsync.
       await Promise.resolve();
       while (this.mustSync && this.state !== "failed" && this.writing === null) {
         this.isAwaited = false;

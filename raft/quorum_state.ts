@@ -1,6 +1,6 @@
 /**
- * The election state of a voter (`quorum-state`): the epoch it is in, who leads it, for whom it
- * voted. Kept as Kafka keeps it, a JSON form of QuorumStateData, and always synced.
+ * The `quorum-state` file: a voter's epoch, leader and vote. As in Kafka, it is QuorumStateData in
+ * JSON, and every write is fsynced.
  */
 import { type FileSystem, joinPath } from "../lib/fs/files.ts";
 import { replaceFile } from "../lib/fs/replace_file.ts";
@@ -14,17 +14,17 @@ export interface ElectionState {
   readonly leaderId: number;
   readonly leaderEpoch: number;
   readonly votedId: number;
-  /** With dynamic voters (KIP-853) only. */
+  /** Set only with dynamic voters (KIP-853). */
   readonly votedDirectoryId?: string;
 }
 
 export interface StoredElectionState extends ElectionState {
-  /** 0 with static voters, whose ids are stored along; 1 with dynamic ones. */
+  /** 0 with static voters, whose ids are stored in `voterIds`; 1 with dynamic voters. */
   readonly dataVersion: number;
   readonly voterIds: readonly number[] | null;
 }
 
-/** Reads the state of a metadata log's folder, or null where there is none yet. */
+/** Reads the state from a metadata log directory, or returns null if the file does not exist. */
 export function readElectionState(
   files: FileSystem,
   directory: string,
@@ -46,8 +46,8 @@ export function readElectionState(
     };
   } catch (error) {
     throw new MalformedFileError(
-      `Cannot read ${path}: ${(error as Error).message}; restore the file, or remove it if this ` +
-        "node is the only voter, which finds its epoch in the log",
+      `Cannot read ${path}: ${(error as Error).message}; restore the file, or remove it if ` +
+        "this node is the only voter (the epoch is then recovered from the log)",
     );
   }
 }

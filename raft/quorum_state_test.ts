@@ -7,10 +7,10 @@ import { DIRECTORY_ID, METADATA_DIRECTORY as DIRECTORY } from "./testing/test_vo
 
 const PATH = `${DIRECTORY}/quorum-state`;
 
-/** What a voter has noted after an election with static voters. */
+/** The state after an election with static voters. */
 const STATIC = { leaderId: 1, leaderEpoch: 1, votedId: -1, dataVersion: 0, voterIds: [1] };
 
-Deno.test("the state that Apache Kafka wrote is read, and written the same byte for byte", async () => {
+Deno.test("Apache Kafka's quorum-state round-trips byte for byte", async () => {
   const archive = await readTestArchive("kafka_4_3_1/logs.tar.gz");
   const bytes = archive.get("kafka/__cluster_metadata-0/quorum-state")!;
   const files = new MemoryFiles();
@@ -22,7 +22,7 @@ Deno.test("the state that Apache Kafka wrote is read, and written the same byte 
   assertEquals(files.readFile(PATH), bytes);
 });
 
-Deno.test("with dynamic voters the vote names a directory, and no voters are noted", async () => {
+Deno.test("with dynamic voters, quorum-state stores the voted directory id and no voter ids", async () => {
   const files = new MemoryFiles();
   files.makeDirectory(DIRECTORY);
   const state = {
@@ -42,26 +42,26 @@ Deno.test("with dynamic voters the vote names a directory, and no voters are not
   assertEquals(readElectionState(files, DIRECTORY), state);
 });
 
-Deno.test("a folder without a state has none", () => {
+Deno.test("readElectionState returns null if the file does not exist", () => {
   const files = new MemoryFiles();
   files.makeDirectory(DIRECTORY);
   assertEquals(readElectionState(files, DIRECTORY), null);
 });
 
-Deno.test("the state is on the device when it is written, the old one until then", async () => {
+Deno.test("a written quorum-state survives a crash, and a failed write keeps the old one", async () => {
   const files = new MemoryFiles();
   files.makeDirectory(DIRECTORY);
   await writeElectionState(files, DIRECTORY, STATIC);
   files.crash();
   assertEquals(readElectionState(files, DIRECTORY)!.leaderEpoch, 1);
-  files.failure = (operation) => operation === "sync" ? new Error("the disk is gone") : null;
+  files.failure = (operation) => operation === "sync" ? new Error("disk failure") : null;
   const write = () => writeElectionState(files, DIRECTORY, { ...STATIC, leaderEpoch: 2 });
-  await assertRejects(write, Error, "the disk is gone");
+  await assertRejects(write, Error, "disk failure");
   assertEquals(readElectionState(files, DIRECTORY)!.leaderEpoch, 1);
 });
 
-Deno.test("a damaged state is refused, with its path and what may be done", () => {
-  const damaged: Record<string, string> = {
+Deno.test("a corrupt quorum-state is rejected with its path and repair instructions", () => {
+  const corrupt: Record<string, string> = {
     "": "JSON",
     "\0\0\0\0": "JSON",
     '{"leaderId":1,"leaderEpoch":1': "JSON",
@@ -76,7 +76,7 @@ Deno.test("a damaged state is refused, with its path and what may be done", () =
     '{"leaderId":1,"votedDirectoryId":"x","data_version":0}': "votedDirectoryId is not in version",
     '{"leaderId":1,"currentVoters":[{"id":1}],"data_version":0}': "id is not declared",
   };
-  for (const [text, problem] of Object.entries(damaged)) {
+  for (const [text, problem] of Object.entries(corrupt)) {
     const files = new MemoryFiles();
     files.putText(PATH, text);
     const read = () => readElectionState(files, DIRECTORY);

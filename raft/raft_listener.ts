@@ -1,21 +1,24 @@
-/** What whoever follows the metadata log is told. */
+/** The callbacks and types through which the metadata log is consumed. */
 import type { BatchView } from "../protocol/records/batch.ts";
 import { readRecords } from "../protocol/records/read.ts";
 import type { SnapshotId } from "./log/snapshot.ts";
 
 export interface LeaderAndEpoch {
-  /** -1 where no leader is known. */
+  /** -1 if the leader is unknown. */
   readonly leaderId: number;
   readonly epoch: number;
 }
 
-/** Another node that leads or led, and when it was asked what it last answered, on the monotonic clock. */
+/**
+ * A remote leader, and the send time of the last fetch that it responded to, on the monotonic
+ * clock.
+ */
 export interface HeardLeader {
   readonly leaderId: number;
   readonly heardMs: number;
 }
 
-/** Records that are committed, in order; control records are left out. */
+/** A batch of committed records. Control batches are not delivered. */
 export interface CommittedBatch {
   readonly baseOffset: number;
   readonly lastOffset: number;
@@ -23,21 +26,20 @@ export interface CommittedBatch {
   readonly values: readonly Uint8Array[];
   /** The size of the batch in the log. */
   readonly sizeBytes: number;
-  /** When it was appended, in milliseconds since 1970. */
+  /** The append time, as Unix time in milliseconds. */
   readonly timestampMs: number;
 }
 
-/** Has methods for what it wants to be told. */
 export interface RaftListener {
-  /** Everything before the snapshot's end, instead of its records. */
+  /** Replaces all records below the snapshot's end offset. */
   handleSnapshot?(id: SnapshotId, values: readonly Uint8Array[]): void;
-  /** The next batch comes once the promise is fulfilled, if there is one. */
+  /** If it returns a promise, the next batch is delivered once that resolves. */
   handleCommit?(batch: CommittedBatch): void | Promise<void>;
-  /** A leader comes after all that earlier ones have committed. */
+  /** A new leader is reported after all records that earlier leaders committed. */
   handleLeaderChange?(leader: LeaderAndEpoch): void;
 }
 
-/** What a batch of the log that is no control batch is delivered as; views of its bytes. */
+/** Converts a data batch for delivery. The values are views of the batch's bytes. */
 export function committedBatch(batch: BatchView): CommittedBatch {
   return {
     baseOffset: batch.baseOffset,

@@ -1,9 +1,9 @@
 /**
- * A voter of the metadata quorum (KIP-595) and its log, `__cluster_metadata-0`.
+ * A member of the metadata quorum (KIP-595) and its log, `__cluster_metadata-0`.
  *
- * Whoever is above sees a replicated log: leaders change, records that a leader appended are committed some
- * time later or never, committed ones are delivered in order. Who leads and what is committed is decided by
- * the core (`consensus/`), which `quorum_driver.ts` runs.
+ * Callers see a replicated log: leaders change, appended records are committed later or never, and
+ * committed records are delivered in order. Elections and commits are decided by the core
+ * (`consensus/`), which `quorum_driver.ts` runs.
  */
 import { type Clock, every, type Timer } from "../lib/async/clock.ts";
 import type { FileSystem } from "../lib/fs/files.ts";
@@ -37,26 +37,26 @@ import { readSnapshotRequest, snapshotAnswer } from "./transport/snapshot_exchan
 import type { SnapshotWriter } from "./log/snapshot_writer.ts";
 import type { VoterChanges } from "./membership/voter_changes.ts";
 
-/** How often old snapshots and segments are deleted that need not be kept, in milliseconds. */
+/** How often retention is applied to snapshots and segments, in milliseconds. */
 const CLEAN_INTERVAL_MS = 60_000;
 
 export interface RaftNodeOptions {
   readonly nodeId: number;
   readonly directoryId: string;
-  /** The metadata log's own folder. */
+  /** The metadata log directory. */
   readonly directory: string;
   readonly files: FileSystem;
   readonly clock: Clock;
   readonly logEnvironment: LogEnvironment;
   readonly config: MetadataLogConfig;
   readonly logger: LogOutput;
-  /** The other voters; absent where there are none. */
+  /** Absent if this node is the only voter and has no controller listener. */
   readonly peers?: QuorumPeers;
   /** Called once if the member fails after `start` has resolved. */
   readonly onFatal?: (error: unknown) => void;
 }
 
-/** What DescribeQuorum tells of a replica. */
+/** A replica's progress, as DescribeQuorum reports it. */
 export interface ReplicaProgress {
   readonly replicaId: number;
   readonly directoryId: string;
@@ -71,25 +71,28 @@ export class RaftNode {
   private readonly files: RaftLog;
   private readonly log: ReplicatedLog;
   private readonly elections: ElectionStore;
-  /** Null until the start. */
+  /** Null before `start`. */
   private driver: QuorumDriver | null = null;
   private addresses: MemberAddresses | null = null;
   private fixedVoterIds: readonly number[] = [];
-  /** Null also where no other node can be met. */
+  /** Null before `start`, or if there are no peers. */
   private membership: Membership | null = null;
   private isStarted = false;
   private isClosed = false;
   private failure: { readonly error: unknown } | null = null;
   private cleaning: Timer | null = null;
 
-  /** Opens the log. Throws `MalformedFileError` where it, or what a snapshot stands for, is damaged. */
+  /** Opens the log. Throws `MalformedFileError` if the log or a required snapshot is corrupt. */
   constructor(private readonly options: RaftNodeOptions) {
     this.files = new RaftLog(options);
     this.log = new ReplicatedLog(this.files, this.history, this.delivery);
     this.elections = new ElectionStore(options, this.history);
   }
 
-  /** Whether this node leads, and all listeners know: what they do is based on all that is committed. */
+  /**
+   * Whether this node is the leader and its listeners have been notified, so they have all
+   * committed records.
+   */
   private get leads(): boolean {
     const { told } = this.delivery;
     const quorum = this.driver?.quorum;
@@ -102,27 +105,29 @@ export class RaftNode {
     return { leaderId: leaderId === this.options.nodeId && !this.leads ? -1 : leaderId, epoch };
   }
 
-  /** The last other node that led and has answered this one; null where there was none. */
+  /** The last remote leader that responded to this node, or null. */
   get heardLeader(): HeardLeader | null {
     return this.driver?.quorum.fetching.heardLeader ?? null;
   }
 
-  /** Up to when this node certainly knew all that was decided, on the monotonic clock. */
+  /**
+   * The latest time at which this node is known to have had all committed records, on the monotonic
+   * clock.
+   */
   get informedMs(): number {
     return this.driver?.quorum.informedMs(this.options.clock.monotonic()) ?? -Infinity;
   }
 
-  /** Everything before it is committed. */
+  /** All records below this offset are committed. */
   get highWatermark(): number {
     return this.driver?.quorum.highWatermark ?? 0;
   }
 
-  /** The offset that the next appended record gets. */
   get logEndOffset(): number {
     return this.log.endOffset;
   }
 
-  /** All that is committed, as far back as the log goes. */
+  /** Yields the committed batches from the log start offset. */
   *committedBatches(): Generator<BatchView> {
     const { files: { start }, highWatermark } = this;
     for (const batch of this.files.batches(start.endOffset)) {
@@ -131,17 +136,17 @@ export class RaftNode {
     }
   }
 
-  /** All that the log has after the snapshot that the start began from, committed or not. */
+  /** Yields all batches after the snapshot that was loaded at startup, committed or not. */
   storedBatches(): Generator<BatchView> {
     return this.files.batches();
   }
 
-  /** The finalised kraft.version: 1 with dynamic voters. */
+  /** The finalized kraft.version, which is 1 with dynamic voters. */
   get kraftVersionLevel(): number {
     return this.history.latest.kraftVersion;
   }
 
-  /** Who votes as far as this node knows. */
+  /** The latest voter set that this node knows. */
   get voters(): readonly ReplicaKey[] {
     return this.driver?.voters ?? [];
   }
@@ -151,12 +156,15 @@ export class RaftNode {
     return this.driver?.quorum.isAlone ?? false;
   }
 
-  /** Changes who votes, where this node leads; null where other controllers cannot reach it. */
+  /** Changes the voter set on the leader. Null if this node has no controller listener. */
   get voterChanges(): VoterChanges | null {
     return this.membership?.changes ?? null;
   }
 
-  /** Fulfils once this node votes, if it is to: at once unless its disk was replaced, or it joins. */
+  /**
+   * Resolves once this node is a voter, if it should be one. It waits only if the node is joining
+   * or its disk was replaced.
+   */
   async takePlace(): Promise<void> {
     await this.membership?.settle();
     if (this.failure !== null) throw this.failure.error;
@@ -167,10 +175,13 @@ export class RaftNode {
   }
 
   /**
-   * Reads the log and begins to take part in the quorum. Fulfils once the listeners know all that follows
-   * from the log alone: for the only voter that it leads, and everything that it has.
-   * Others reach this node at `endpoints`, unless the configuration says where they reach it as a voter.
-   * Throws `MalformedFileError` for a damaged file, `DirectoryUnusableError` for other voters' log.
+   * Replays the log and joins the quorum. Resolves once the listeners have everything that the
+   * local log alone determines; for the only voter, that is all records and its election.
+   * `endpoints` are the advertised endpoints, unless `controller.quorum.voters` has an address for
+   * this node.
+   *
+   * Throws `MalformedFileError` for a corrupt file, and `DirectoryUnusableError` for another
+   * quorum's log.
    */
   async start(endpoints: readonly Endpoint[] = []): Promise<void> {
     const { options } = this;
@@ -179,52 +190,53 @@ export class RaftNode {
     const restored = this.files.takeRestored();
     this.log.replay(restored);
     this.fixedVoterIds = this.findFixedVoters(stored?.voterIds ?? []);
-    // What a killed process wrote need not be on the device: it would count for a majority.
+    // A killed process may have left unsynced records, which must be durable before they count
+    // toward a majority.
     if (peers !== undefined) await this.files.sync();
-    const own = peers?.voters.find(({ id, host }) => id === nodeId && host !== "");
+    const configured = peers?.voters.find(({ id, host }) => id === nodeId && host !== "");
     const joinMarker = new JoinMarker(files, directory);
     // The only configured voter has no quorum to join.
-    const mustJoin = own !== undefined && peers!.voters.length > 1;
+    const mustJoin = configured !== undefined && peers!.voters.length > 1;
     if (mustJoin && this.log.endOffset === 0) await joinMarker.set();
-    const ownEndpoints = endpoints.map((each) =>
-      each.name === peers?.listenerName ? { ...each, ...own } : each
+    const localEndpoints = endpoints.map((each) =>
+      each.name === peers?.listenerName ? { ...each, ...configured } : each
     );
     const addresses = this.addresses = new MemberAddresses({
       nodeId,
-      own: ownEndpoints,
+      own: localEndpoints,
       voters: peers?.voters ?? [],
       bootstrapServers: peers?.bootstrapServers ?? [],
       listenerName: peers?.listenerName ?? "",
       history: this.history,
     });
-    const { log, fixedVoterIds } = this;
+    const { log, fixedVoterIds: staticVoterIds } = this;
     const driver = this.driver = new QuorumDriver({
       self: this.self,
       log,
       peers,
       addresses,
-      fixedVoterIds,
-      ownEndpoints,
+      fixedVoterIds: staticVoterIds,
+      ownEndpoints: localEndpoints,
       files,
       directory,
       clock,
       random,
       logger,
       stored: stored && electionStateOf(stored),
-      persist: (state) => this.elections.save(state, fixedVoterIds),
+      persist: (state) => this.elections.save(state, staticVoterIds),
       onLeader: (leader) => this.membership?.noteLeader(leader) ?? true,
       onStep: () => this.membership?.advance(),
       onFailure: (error) => this.noteFailure(error),
     });
     if (peers !== undefined) {
-      const self = { replica: this.self, endpoints: ownEndpoints };
+      const self = { replica: this.self, endpoints: localEndpoints };
       this.membership = new Membership({
         self,
         log,
         driver,
         addresses,
         peers,
-        fixedVoterIds,
+        fixedVoterIds: staticVoterIds,
         joinMarker,
         clock,
         logger,
@@ -250,7 +262,7 @@ export class RaftNode {
     });
   }
 
-  /** The name of this member. Whoever has the log of the only voter has its disk, too. */
+  /** This member's replica key. A single voter adopts the directory id in its log. */
   private get self(): ReplicaKey {
     const { nodeId: id, directoryId, peers } = this.options;
     const [voter] = this.history.latest.voters ?? [];
@@ -258,16 +270,16 @@ export class RaftNode {
     return { id, directoryId: isOnly ? voter.voterDirectoryId : directoryId };
   }
 
-  /** Fulfils once nothing is under way any more that this node does by itself. */
+  /** Resolves once all pending disk writes and listener deliveries are complete. */
   private async settled(): Promise<void> {
     await this.driver?.settled();
     await this.delivery.settled();
   }
 
   /**
-   * Appends records as one batch, as the leader of the present epoch. `baseOffset` is where the
-   * first will be; `committed` fulfils once they are. Throws NOT_CONTROLLER on a node that does not
-   * lead; `committed` rejects with it where the node ceases to before it knows.
+   * Appends records as one batch in the current epoch. `committed` resolves once they are
+   * committed, and rejects with NOT_CONTROLLER if this node loses leadership first. Throws
+   * NOT_CONTROLLER if this node is not the leader.
    */
   append(values: readonly Uint8Array[]): { baseOffset: number; committed: Promise<void> } {
     const { driver } = this;
@@ -284,35 +296,35 @@ export class RaftNode {
     return this.delivery.reached(endOffset);
   }
 
-  /** Where a member's listener for controllers is, by its id, as far as that is known. */
+  /** Returns the address of a member's controller listener, if it is known. */
   addressOf(id: number): Address | undefined {
     return this.addresses?.of(id);
   }
 
-  /** Answers another member of the quorum. `endpoints` are the asker's, where it says them. */
+  /** Handles a peer's request. `endpoints` are the sender's, if the request includes them. */
   async answer(request: PeerRequest, endpoints: readonly Endpoint[] = []): Promise<PeerAnswer> {
     if (this.driver === null) throw new KafkaError("BROKER_NOT_AVAILABLE");
     const answer = await this.driver.answer(request);
     const address = endpoints.find(({ name }) => name === this.options.peers?.listenerName);
     const { leaderId } = answer.response;
-    const isBelieved = request.kind === "beginEpoch" && request.leaderId === leaderId;
-    if (isBelieved && address !== undefined) this.addresses?.note(leaderId, address);
+    const isAccepted = request.kind === "beginEpoch" && request.leaderId === leaderId;
+    if (isAccepted && address !== undefined) this.addresses?.note(leaderId, address);
     return answer;
   }
 
-  /** Gives another member a part of a snapshot (FetchSnapshot, 59). */
+  /** Handles FetchSnapshot (59). */
   answerFetchSnapshot(request: FetchSnapshotRequest): FetchSnapshotResponse {
-    const asked = readSnapshotRequest(request);
+    const range = readSnapshotRequest(request);
     const quorum = this.driver?.quorum;
     const known = quorum?.leader ?? { epoch: 0, leaderId: -1 };
-    if (!quorum?.isLeader || asked.epoch !== known.epoch) {
-      return snapshotAnswer(asked, known, ErrorCode.NOT_LEADER_OR_FOLLOWER);
+    if (!quorum?.isLeader || range.epoch !== known.epoch) {
+      return snapshotAnswer(range, known, ErrorCode.NOT_LEADER_OR_FOLLOWER);
     }
-    this.driver?.step({ kind: "shared", replica: asked.replica });
-    const part = this.files.readSnapshotPart(asked.id, asked.position, asked.bytesMax);
-    const isBeyond = part !== null && asked.position >= part.sizeBytes;
+    this.driver?.step({ kind: "snapshotChunkSent", replica: range.replica });
+    const chunk = this.files.readSnapshotPart(range.id, range.position, range.bytesMax);
+    const isBeyond = chunk !== null && range.position >= chunk.sizeBytes;
     const problem = isBeyond ? ErrorCode.POSITION_OUT_OF_RANGE : ErrorCode.SNAPSHOT_NOT_FOUND;
-    return snapshotAnswer(asked, known, part === null || isBeyond ? problem : part);
+    return snapshotAnswer(range, known, chunk === null || isBeyond ? problem : chunk);
   }
 
   /** A disk operation or a listener failed, so this member no longer takes part in the quorum. */
@@ -333,7 +345,10 @@ export class RaftNode {
     this.options.onFatal?.(error);
   }
 
-  /** What the leader knows of voters and observers (DescribeQuorum, 55); null on other nodes. */
+  /**
+   * Returns the progress of the voters and observers for DescribeQuorum (55), or null if this node
+   * is not the leader.
+   */
   describe(): { voters: ReplicaProgress[]; observers: ReplicaProgress[] } | null {
     const { clock } = this.options;
     const nowMs = clock.monotonic();
@@ -351,16 +366,16 @@ export class RaftNode {
   }
 
   /**
-   * Begins a snapshot of everything before `id.endOffset`; null where there is one already.
-   * `lastContainedLogTimestamp` is the time of the last batch in it, in milliseconds since 1970.
-   * Throws `RangeError` for an id that is not the end of a committed batch.
+   * Starts a snapshot of all records below `id.endOffset`, or returns null if it already exists.
+   * `lastContainedLogTimestamp` is the timestamp of its last batch, as Unix time in milliseconds.
+   * Throws `RangeError` if `id` is not the end of a committed batch.
    */
   createSnapshot(id: SnapshotId, lastContainedLogTimestamp: number): SnapshotWriter | null {
     const quorum = this.history.before(id.endOffset);
     return this.files.createSnapshot(id, lastContainedLogTimestamp, quorum);
   }
 
-  /** Lets another voter lead, if there are others, and closes the log in order. */
+  /** Resigns if there are other voters, and closes the log cleanly. */
   async close(): Promise<void> {
     if (this.driver?.quorum.isAlone === false) this.driver.step({ kind: "resign" });
     this.stopTimers();
@@ -368,7 +383,7 @@ export class RaftNode {
     await this.files.close();
   }
 
-  /** Lets go without writing: what a crash would do, for tests. */
+  /** Releases resources without writing, to simulate a crash in tests. */
   abandon(): void {
     // Disk operations that are still in progress now fail, which is not worth reporting.
     this.isStarted = false;

@@ -7,33 +7,33 @@ import { DIRECTORY_ID, METADATA_DIRECTORY as DIRECTORY, TestVoter } from "./test
 
 const LOG = `${DIRECTORY}/00000000000000000000.log`;
 
-Deno.test("appended records are committed in order, told first and then answered", async () => {
+Deno.test("appended records are committed in order, and delivered before they are acknowledged", async () => {
   const voter = await TestVoter.started();
   const order: string[] = [];
   voter.node.addListener({
     handleCommit: ({ baseOffset, lastOffset, epoch, values }) =>
-      void order.push(`told ${baseOffset}-${lastOffset} of ${epoch}: ${values.length}`),
+      void order.push(`delivered ${baseOffset}-${lastOffset} of ${epoch}: ${values.length}`),
   });
   const first = voter.append("a", "b");
   const second = voter.append("c");
   assertEquals([first.baseOffset, second.baseOffset, voter.node.logEndOffset], [1, 3, 4]);
   assertEquals(voter.node.highWatermark, 1);
   await Promise.all([
-    first.committed.then(() => order.push("first answered")),
-    second.committed.then(() => order.push("second answered")),
+    first.committed.then(() => order.push("first acknowledged")),
+    second.committed.then(() => order.push("second acknowledged")),
   ]);
   assertEquals(order, [
-    "told 1-2 of 1: 2",
-    "told 3-3 of 1: 1",
-    "first answered",
-    "second answered",
+    "delivered 1-2 of 1: 2",
+    "delivered 3-3 of 1: 1",
+    "first acknowledged",
+    "second acknowledged",
   ]);
   assertEquals(voter.node.highWatermark, 4);
   assertEquals(voter.committed, ["a", "b", "c"]);
   voter.node.abandon();
 });
 
-Deno.test("nothing is committed before it is on the device, and one sync serves many", async () => {
+Deno.test("records are committed only after an fsync, which concurrent appends share", async () => {
   const voter = await TestVoter.started();
   const syncs: string[][] = [];
   voter.files.failure = (operation, path) => {
@@ -48,7 +48,7 @@ Deno.test("nothing is committed before it is on the device, and one sync serves 
   assertEquals(voter.batches.length, 4);
 });
 
-Deno.test("records that are appended during a sync are committed by the next", async () => {
+Deno.test("records appended during an fsync are committed by the next one", async () => {
   const voter = await TestVoter.started();
   let later: Promise<void> | null = null;
   voter.files.failure = (operation, path) => {
@@ -62,23 +62,23 @@ Deno.test("records that are appended during a sync are committed by the next", a
   voter.node.abandon();
 });
 
-Deno.test("what a commit leads to may be appended at once", async () => {
+Deno.test("a listener can append from handleCommit", async () => {
   const voter = await TestVoter.started();
-  let answer: Promise<void> | null = null;
+  let followUp: Promise<void> | null = null;
   voter.node.addListener({
-    handleCommit: () => void (answer ??= voter.append("answer").committed),
+    handleCommit: () => void (followUp ??= voter.append("follow-up").committed),
   });
-  await voter.append("question").committed;
-  await answer!;
-  assertEquals(voter.committed, ["question", "answer"]);
+  await voter.append("first").committed;
+  await followUp!;
+  assertEquals(voter.committed, ["first", "follow-up"]);
   voter.node.abandon();
 });
 
-Deno.test("a voter whose disk fails resigns, and promises nothing any more", async () => {
+Deno.test("a voter whose disk fails resigns and rejects appends", async () => {
   const voter = await TestVoter.started();
   await voter.append("a").committed;
-  voter.files.failure = (operation) => operation === "sync" ? new Error("the disk is gone") : null;
-  await assertRejects(() => voter.append("b").committed, KafkaError, "the disk is gone");
+  voter.files.failure = (operation) => operation === "sync" ? new Error("disk failure") : null;
+  await assertRejects(() => voter.append("b").committed, KafkaError, "disk failure");
   assertEquals(voter.node.leaderAndEpoch, { leaderId: -1, epoch: 1 });
   assertEquals(voter.committed, ["a"]);
   assertEquals(voter.told.at(-1), { leader: -1, epoch: 1 });
@@ -86,17 +86,17 @@ Deno.test("a voter whose disk fails resigns, and promises nothing any more", asy
   voter.node.abandon();
 });
 
-Deno.test("a start whose disk fails is rejected, and nobody is told to lead", async () => {
+Deno.test("a disk failure during startup rejects start and announces no leader", async () => {
   const voter = new TestVoter();
   voter.files.failure = (operation, path) =>
-    operation === "sync" && path === LOG ? new Error("the disk is gone") : null;
-  await assertRejects(() => voter.node.start(), KafkaError, "the disk is gone");
+    operation === "sync" && path === LOG ? new Error("disk failure") : null;
+  await assertRejects(() => voter.node.start(), KafkaError, "disk failure");
   assertEquals([voter.node.leaderAndEpoch.leaderId, voter.errors], [-1, []]);
   assertEquals(voter.told.filter((each) => "leader" in each && each.leader >= 0), []);
   voter.node.abandon();
 });
 
-Deno.test("what was committed is told again after a restart", async () => {
+Deno.test("committed records are redelivered after a restart", async () => {
   const voter = await TestVoter.started();
   await voter.append("a", "b").committed;
   await voter.append("c").committed;
@@ -111,7 +111,7 @@ Deno.test("what was committed is told again after a restart", async () => {
   again.node.abandon();
 });
 
-Deno.test("closing settles what was appended just before", async () => {
+Deno.test("close commits pending appends", async () => {
   const voter = await TestVoter.started();
   const { committed } = voter.append("last");
   await Promise.all([committed, voter.node.close()]);
@@ -121,7 +121,7 @@ Deno.test("closing settles what was appended just before", async () => {
   again.node.abandon();
 });
 
-Deno.test("a batch that a crash tore is cut off and reported", async () => {
+Deno.test("a batch torn by a crash is truncated with a warning", async () => {
   const voter = await TestVoter.started();
   await voter.append("a").committed;
   const torn = voter.files.readFile(LOG);
@@ -133,8 +133,8 @@ Deno.test("a batch that a crash tore is cut off and reported", async () => {
   again.node.abandon();
 });
 
-// A power loss may take what was not synced, tear the last write or leave all of it.
-Deno.test("a power loss takes nothing that was committed", async () => {
+// A power failure may drop unsynced data, tear the last write or leave everything intact.
+Deno.test("committed records survive a power failure", async () => {
   for (let seed = 1; seed <= 40; seed++) {
     const random = new SeededRandom(seed);
     let files = new MemoryFiles();
@@ -142,7 +142,7 @@ Deno.test("a power loss takes nothing that was committed", async () => {
     let known: string[] = [];
     for (let round = 0; round < 3; round++) {
       const voter = await TestVoter.started(files);
-      assert(voter.node.leaderAndEpoch.epoch > epoch, `seed ${seed}: the epoch grows`);
+      assert(voter.node.leaderAndEpoch.epoch > epoch, `seed ${seed}: the epoch must increase`);
       epoch = voter.node.leaderAndEpoch.epoch;
       assertEquals(voter.committed.slice(0, known.length), known, `seed ${seed}`);
       for (let i = 0; i < 5; i++) {
@@ -160,7 +160,7 @@ Deno.test("a power loss takes nothing that was committed", async () => {
   }
 });
 
-Deno.test("a log is replayed in pieces, whole", async () => {
+Deno.test("a log larger than the read size is replayed completely", async () => {
   const voter = await TestVoter.started();
   const value = "x".repeat(60_000);
   for (let i = 0; i < 40; i++) await voter.append(`${i}:${value}`).committed;
@@ -173,7 +173,7 @@ Deno.test("a log is replayed in pieces, whole", async () => {
   again.node.abandon();
 });
 
-Deno.test("DescribeQuorum is told of one voter that has caught up", async () => {
+Deno.test("describe reports a single voter as caught up", async () => {
   const voter = await TestVoter.started();
   await voter.append("a").committed;
   const now = voter.clock.now();
@@ -190,7 +190,7 @@ Deno.test("DescribeQuorum is told of one voter that has caught up", async () => 
   voter.node.abandon();
 });
 
-Deno.test("Apache Kafka's own metadata log is taken over in a new epoch", async () => {
+Deno.test("Apache Kafka's metadata log is loaded and continued in a new epoch", async () => {
   const files = new MemoryFiles();
   const prefix = "kafka/__cluster_metadata-0/";
   for (const [path, content] of await readTestArchive("kafka_4_3_1/logs.tar.gz")) {
@@ -205,7 +205,7 @@ Deno.test("Apache Kafka's own metadata log is taken over in a new epoch", async 
   assertEquals(commits[0].commit, [1, 9]);
   assertEquals(commits.at(-1)!.commit[1], 182);
   assertEquals(commits.reduce((sum, { values }) => sum + values.length, 0), 182);
-  // What Kafka wrote stays as it is; one batch of a new leader follows.
+  // Kafka's batches are unchanged, and one LeaderChange batch follows them.
   assertEquals(files.readFile(LOG).subarray(0, before.length), before);
   assertEquals(voter.batches.at(-1)!.baseOffset, 183);
   await voter.node.close();

@@ -2,12 +2,12 @@ import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { SeededRandom } from "../lib/testing/seeded_random.ts";
 import { TestQuorum } from "./testing/test_quorum.ts";
 
-Deno.test("three voters elect one of them, and all are told what it writes", async () => {
+Deno.test("three voters elect a leader and all commit its records", async () => {
   const quorum = await TestQuorum.started(new SeededRandom(1));
   const leader = await quorum.elected();
   const written = quorum.write(leader, "a", "b");
   await quorum.until(
-    "all have it",
+    "all members have the records",
     () => quorum.members.every(({ values }) => values.length === 2),
   );
   assertEquals(await written, true);
@@ -18,11 +18,11 @@ Deno.test("three voters elect one of them, and all are told what it writes", asy
   for (const { node } of quorum.members) node!.abandon();
 });
 
-Deno.test("a killed leader is replaced at once, and follows when it is back", async () => {
+Deno.test("a killed leader is replaced quickly and rejoins as a follower", async () => {
   const quorum = await TestQuorum.started(new SeededRandom(2));
   const first = await quorum.elected();
   await quorum.run(100);
-  // Nobody else gets to know of this.
+  // The next write reaches no follower.
   for (const { id } of quorum.members) quorum.cut.add(`${id}>${first.id}`).add(`${first.id}>${id}`);
   void quorum.write(first, "lost");
   await quorum.run(10);
@@ -33,7 +33,7 @@ Deno.test("a killed leader is replaced at once, and follows when it is back", as
   assert(quorum.clock.now() - killedMs < 1000, `after ${quorum.clock.now() - killedMs} ms`);
   const written = quorum.write(second, "kept");
   await quorum.start(first);
-  await quorum.until("it has followed", () => first.values.length > 0);
+  await quorum.until("it has caught up", () => first.values.length > 0);
   assertEquals([await written, first.values], [true, ["kept"]]);
   assertEquals(first.node!.logEndOffset, second.node!.logEndOffset);
   const logOf = ({ files }: typeof first) =>
@@ -42,11 +42,11 @@ Deno.test("a killed leader is replaced at once, and follows when it is back", as
   for (const { node } of quorum.members) node!.abandon();
 });
 
-Deno.test("a voter that is far behind goes on from the leader's snapshot", async () => {
+Deno.test("a voter behind the leader's log start offset catches up from a snapshot", async () => {
   const quorum = await TestQuorum.started(new SeededRandom(3));
   const leader = await quorum.elected();
-  const late = quorum.members.find((member) => member !== leader)!;
-  quorum.crash(late);
+  const lagging = quorum.members.find((member) => member !== leader)!;
+  quorum.crash(lagging);
   for (const value of ["a", "b", "c"]) {
     const written = quorum.write(leader, value);
     await quorum.until(`${value} is committed`, () => leader.values.includes(value));
@@ -54,25 +54,25 @@ Deno.test("a voter that is far behind goes on from the leader's snapshot", async
     await leader.snapshot();
   }
   void quorum.write(leader, "d");
-  await quorum.start(late);
-  await quorum.until("it has followed", () => late.values.includes("d"));
-  assertEquals([late.values, late.problems], [["a", "b", "c", "d"], []]);
-  assertEquals(late.files.paths.filter((path) => path.endsWith(".checkpoint")).length, 1);
-  quorum.crash(late);
-  await quorum.start(late);
-  await quorum.until("it has followed again", () => late.values.includes("d"));
-  assertEquals(late.values, ["a", "b", "c", "d"]);
+  await quorum.start(lagging);
+  await quorum.until("it has caught up", () => lagging.values.includes("d"));
+  assertEquals([lagging.values, lagging.problems], [["a", "b", "c", "d"], []]);
+  assertEquals(lagging.files.paths.filter((path) => path.endsWith(".checkpoint")).length, 1);
+  quorum.crash(lagging);
+  await quorum.start(lagging);
+  await quorum.until("it has caught up again", () => lagging.values.includes("d"));
+  assertEquals(lagging.values, ["a", "b", "c", "d"]);
   for (const { node } of quorum.members) node!.abandon();
 });
 
-Deno.test("a leader that is stopped in order hands over at once", async () => {
+Deno.test("a leader that shuts down gracefully is replaced immediately", async () => {
   const quorum = await TestQuorum.started(new SeededRandom(4));
   const first = await quorum.elected();
   await quorum.run(100);
   const stoppedMs = quorum.clock.now();
   const closing = first.node!.close();
   await quorum.until(
-    "another one leads",
+    "a successor is elected",
     () => quorum.leader !== undefined && quorum.leader !== first,
   );
   assert(quorum.clock.now() - stoppedMs < 200, `after ${quorum.clock.now() - stoppedMs} ms`);
@@ -80,7 +80,7 @@ Deno.test("a leader that is stopped in order hands over at once", async () => {
   for (const { node } of quorum.members) node!.abandon();
 });
 
-Deno.test("somebody leads within a second after a kill, also where two stand at the same time", async () => {
+Deno.test("a leader is elected within a second of a kill, even after a split vote", async () => {
   for (let seed = 1; seed <= 30; seed++) {
     const quorum = await TestQuorum.started(new SeededRandom(seed));
     const first = await quorum.elected();

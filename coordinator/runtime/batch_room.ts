@@ -1,35 +1,40 @@
-/** What fits a batch, known before it is built. */
+/** Estimates whether records fit in a batch before it is built. */
 import type { EncodedRecord } from "../../protocol/coordinator_record.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { BATCH_HEADER_BYTES } from "../../protocol/records/batch.ts";
 import { Compression, type CompressionId } from "../../protocol/records/compression/compression.ts";
 import type { RecordFormat } from "./runtime_environment.ts";
 
-/** What a record takes in a batch besides key and value, in bytes, at most. */
+/** The maximum size of a record in a batch, excluding its key and value, in bytes. */
 const RECORD_OVERHEAD_BYTES_MAX = 32;
 
-/** What codecs add to records that cannot be made smaller, at most: Snappy a sixth of them. */
-const GROWTH_SHARE = 0.2;
+/** An upper bound on how much a codec expands incompressible data. Snappy adds up to a sixth. */
+const GROWTH_FRACTION = 0.2;
 const GROWTH_BYTES = 64;
 
-/** How much one command may record, in bytes before compression: the event loop waits for it. */
+/**
+ * The maximum uncompressed size of one command's records, in bytes. Encoding them blocks the event
+ * loop.
+ */
 const COMMAND_BYTES_MAX = 16 * 1024 * 1024;
 
-/** How many bytes of records surely fit a batch, whatever their compression comes to. */
+/** Returns how many bytes of records always fit in a batch, however badly they compress. */
 export function certainRoom(batchBytesMax: number, compression: CompressionId): number {
-  const room = batchBytesMax - BATCH_HEADER_BYTES;
-  return compression === Compression.NONE ? room : room * (1 - GROWTH_SHARE) - GROWTH_BYTES;
+  const capacity = batchBytesMax - BATCH_HEADER_BYTES;
+  return compression === Compression.NONE
+    ? capacity
+    : capacity * (1 - GROWTH_FRACTION) - GROWTH_BYTES;
 }
 
-/** Records in their encoded form, and what they take in a batch before compression, at most. */
+/** Encoded records, and an upper bound on their uncompressed size in a batch. */
 export interface EncodedTogether {
   readonly encoded: readonly EncodedRecord[];
   readonly bytes: number;
 }
 
 /**
- * Encodes records that belong together. Throws MESSAGE_TOO_LARGE beyond `COMMAND_BYTES_MAX`, and as
- * soon as keys and values alone have no room in a batch that is not compressed.
+ * Encodes records that must share a batch. Throws MESSAGE_TOO_LARGE once their keys and values
+ * exceed the batch size or, with compression, `COMMAND_BYTES_MAX`.
  */
 export function encodeTogether<T>(
   records: readonly T[],
@@ -46,7 +51,7 @@ export function encodeTogether<T>(
     if (content > contentMax) {
       throw new KafkaError(
         "MESSAGE_TOO_LARGE",
-        `${records.length} records have more than ${contentMax} bytes together`,
+        `The total size of ${records.length} records exceeds the maximum of ${contentMax} bytes`,
       );
     }
     encoded.push(each);
@@ -58,7 +63,7 @@ function contentOf({ key, value }: EncodedRecord): number {
   return key.length + (value?.length ?? 0);
 }
 
-/** Encodes records from `from` on, as many as have `bytesMax` bytes together, but one at least. */
+/** Encodes records starting at index `from`, up to `bytesMax` bytes but at least one record. */
 export function encodeSome<T>(
   records: readonly T[],
   from: number,

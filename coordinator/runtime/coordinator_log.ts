@@ -1,4 +1,4 @@
-/** The log under a shard, as the runtime sees it: a partition while this node leads it in one epoch. */
+/** The runtime's view of a shard's log: one partition, during one leader epoch of this broker. */
 import type { Partition, PartitionWatcher } from "../../cluster/replicas/partition.ts";
 import { NO_LEADER_EPOCH } from "../../cluster/replicas/partition.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
@@ -6,50 +6,57 @@ import type { ProducedBy, TransactionContext } from "../../storage/producer/prod
 import type { VerificationGuard } from "../../storage/producer/transaction_verification.ts";
 
 /**
- * Whether enough replicas are in sync was asked before the state changed: what has changed it is appended
- * whatever became of them since, and committed once there are enough.
+ * The ISR size is checked before the state changes. After that, the records must be appended even
+ * if the ISR has shrunk, and they are committed once it is large enough again.
  */
 const ACKS = 1;
 
 export interface CoordinatorLog {
-  /** A topic that was deleted and made anew is another one. */
+  /** Distinguishes a topic from a deleted one with the same name. */
   readonly topicId: string;
-  /** In which epoch this node leads the partition. */
   readonly leaderEpoch: number;
   readonly startOffset: number;
-  /** The offset that the next record gets. */
+  /** The log end offset. */
   readonly endOffset: number;
-  /** Everything before it is committed: no leader after this one is without it. */
+  /** The high watermark. Every future leader has all records below it. */
   readonly committedOffset: number;
-  /** The largest batch that the partition takes, in bytes. */
+  /** The maximum batch size that the partition accepts, in bytes. */
   readonly batchBytesMax: number;
-  /** Whether enough replicas are in sync for anything to be appended. */
+  /**
+   * Whether the partition accepts writes, which requires `min.insync.replicas` replicas in the ISR.
+   */
   readonly isWritable: boolean;
-  /** Whether another node may serve the partition by now, and this one would not know. */
+  /** Whether another broker may have become the leader without this one knowing. */
   readonly isCutOff: boolean;
   /** True once the node has been isolated for so long that pending writes should fail. */
   readonly isIsolated: boolean;
   /**
-   * Appends one batch; `transaction` says how one of a producer comes to be written. Returns the offset
-   * after it. Throws `KafkaError`, NOT_LEADER_OR_FOLLOWER once the epoch is over.
+   * Appends one batch and returns the offset after it. `transaction` is set for a producer's
+   * transactional batch. Throws `KafkaError`: NOT_LEADER_OR_FOLLOWER if the leader epoch has ended.
    */
   append(batch: Uint8Array, transaction?: TransactionContext): number;
   /** See `PartitionLog.beginVerification`. */
   beginVerification(producer: ProducedBy, bumpsEpoch: boolean): VerificationGuard | null;
-  /** Whole batches from the one that holds `offset` on, about `bytesMax` bytes; empty at the end. */
+  /**
+   * Reads about `bytesMax` bytes of complete batches, starting with the one that contains `offset`.
+   * The result is empty at the log end.
+   */
   read(offset: number, bytesMax: number): Uint8Array;
-  /** Calls `listener` whenever more may be committed, until the result is called or the epoch is over. */
+  /**
+   * Calls `listener` whenever the high watermark may have advanced in this epoch. Returns a
+   * function that unsubscribes.
+   */
   watch(listener: () => void): () => void;
 }
 
-/** The log of a partition of the coordinator's topic, or undefined where this node does not lead it. */
+/** Returns the log of a coordinator partition, or undefined if this broker is not its leader. */
 export function ledLog(partition: Partition | undefined): CoordinatorLog | undefined {
   if (partition === undefined || !partition.isLeader || partition.log.isOffline) return undefined;
-  return new LedLog(partition);
+  return new LeaderLog(partition);
 }
 
-/** The log may move to another directory meanwhile. */
-class LedLog implements CoordinatorLog {
+/** Looks up the partition's log on every access, because it may move to another log directory. */
+class LeaderLog implements CoordinatorLog {
   readonly topicId: string;
   readonly leaderEpoch: number;
 
@@ -89,7 +96,8 @@ class LedLog implements CoordinatorLog {
   }
 
   get isIsolated(): boolean {
-    // A coordinator gives up its pending writes exactly when a Produce request with acks=all would.
+    // A coordinator fails its pending writes exactly when a Produce request with acks=all would
+    // fail.
     const result = this.partition.replicationResult(this.committedOffset + 1);
     return result === ErrorCode.NOT_LEADER_OR_FOLLOWER;
   }

@@ -1,6 +1,6 @@
 /**
- * The shards of one coordinator, one for each partition of its topic that this node leads: loaded
- * when it begins to lead, given up when it no longer does.
+ * Manages a coordinator's shards, one for each partition of its topic that this broker leads. A
+ * shard is loaded when the broker becomes the leader and unloaded when it loses leadership.
  */
 import type { ImageChanges } from "../../cluster/image/apply.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
@@ -21,21 +21,21 @@ import type {
 
 export interface CoordinatorRuntimeOptions<T, S extends CoordinatorShard<T>>
   extends RuntimeEnvironment<T, S> {
-  /** The topic whose partitions hold the state. */
+  /** The internal topic that stores the state. */
   readonly topic: string;
-  /** The log of a partition of it, while this node leads that. */
+  /** Returns a partition's log, or undefined if this broker is not its leader. */
   readonly ledLog: (partition: number) => CoordinatorLog | undefined;
 }
 
 export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
   private readonly runtimes = new Map<number, PartitionRuntime<T, S>>();
-  /** Logs are loaded one after the other. */
+  /** Partitions are loaded one at a time. */
   private loading: Promise<void> = Promise.resolve();
   private closed = false;
 
   constructor(private readonly options: CoordinatorRuntimeOptions<T, S>) {}
 
-  /** The partition whose shard a key belongs to, or undefined while the topic does not exist. */
+  /** Returns the partition that owns a key, or undefined if the topic does not exist. */
   partitionOf(key: string): number | undefined {
     const count = this.partitionCount(this.options.image());
     return count === 0 ? undefined : hashOf(key) % count;
@@ -45,12 +45,12 @@ export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
     return image.topicsByName.get(this.options.topic)?.partitions.length ?? 0;
   }
 
-  /** Loads what this node leads at the start. */
+  /** Loads the partitions that this broker leads at startup. */
   start(): void {
     this.followLeaders();
   }
 
-  /** Follows a new image of the metadata, which the replicas have followed already. */
+  /** Applies a new metadata image. The replica manager must have applied it first. */
   onImage(image: MetadataImage, changes: ImageChanges): void {
     this.followLeaders();
     for (const runtime of this.runtimes.values()) runtime.onImage(image, changes);
@@ -67,7 +67,7 @@ export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
   private followLeader(partition: number): void {
     const log = this.options.ledLog(partition);
     const known = this.runtimes.get(partition);
-    if (log !== undefined && known?.goesOnIn(log) === true) return;
+    if (log !== undefined && known?.tryContinueWith(log) === true) return;
     if (known !== undefined) this.giveUp(partition);
     if (log !== undefined) this.load(partition, log);
   }
@@ -82,7 +82,8 @@ export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
     const runtime = new PartitionRuntime(partition, log, this.options, (failed) => {
       if (this.runtimes.get(partition) !== failed) return;
       this.runtimes.delete(partition);
-      // In a later turn: what made the append fail may be on its way here as a new image.
+      // Defer the reload, because a metadata image that explains the failure may be about to
+      // arrive.
       this.options.defer(() => {
         if (!this.closed && !this.runtimes.has(partition)) this.followLeader(partition);
       });
@@ -91,19 +92,22 @@ export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
     this.loading = this.loading.then(() => runtime.load());
   }
 
-  /** The shard of a key at work. Throws NOT_COORDINATOR where this node does not have it, or is cut off. */
+  /**
+   * Throws NOT_COORDINATOR if this broker does not own the partition or may have lost its
+   * leadership.
+   */
   private runtimeOf(partition: number | undefined): PartitionRuntime<T, S> {
     const runtime = partition === undefined ? undefined : this.runtimes.get(partition);
     if (runtime === undefined || runtime.isCutOff) throw new KafkaError("NOT_COORDINATOR");
     return runtime;
   }
 
-  /** Runs a command on the shard of `key`: see `PartitionRuntime.write`. */
+  /** Runs a command on the shard that owns `key`. See `PartitionRuntime.write`. */
   async write<R>(key: string, command: (shard: S) => CoordinatorResult<T, R>): Promise<R> {
     return await this.runtimeOf(this.partitionOf(key)).write(command);
   }
 
-  /** Begins to ask about a producer's transaction: see `PartitionRuntime.beginVerification`. */
+  /** Starts verifying a producer's transaction. See `PartitionRuntime.beginVerification`. */
   beginVerification(
     key: string,
     producer: ProducedBy,
@@ -112,7 +116,7 @@ export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
     return this.runtimeOf(this.partitionOf(key)).beginVerification(producer, bumpsEpoch);
   }
 
-  /** Runs a command within a transaction: see `PartitionRuntime.writeTransactional`. */
+  /** Runs a command within a transaction. See `PartitionRuntime.writeTransactional`. */
   async writeTransactional<R>(
     key: string,
     producer: ProducerIdAndEpoch,
@@ -123,40 +127,40 @@ export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
     return await runtime.writeTransactional(producer, guard, command);
   }
 
-  /** Ends a transaction in a partition: see `PartitionRuntime.completeTransaction`. */
+  /** Ends a transaction in a partition. See `PartitionRuntime.completeTransaction`. */
   async completeTransaction(partition: number, marker: TransactionMarker): Promise<void> {
     await this.runtimeOf(partition).completeTransaction(marker);
   }
 
-  /** Asks the shard of `key`: see `PartitionRuntime.read`. */
-  async read<R>(key: string, question: (shard: S) => R): Promise<R> {
-    return await this.runtimeOf(this.partitionOf(key)).read(question);
+  /** Queries the shard that owns `key`. See `PartitionRuntime.read`. */
+  async read<R>(key: string, query: (shard: S) => R): Promise<R> {
+    return await this.runtimeOf(this.partitionOf(key)).read(query);
   }
 
-  /** Asks the shard of `key` what takes long: see `PartitionRuntime.readInSteps`. */
-  async readInSteps<R>(key: string, question: (shard: S) => Steps<R>): Promise<R> {
-    return await this.runtimeOf(this.partitionOf(key)).readInSteps(question);
+  /** Runs a long query on the shard that owns `key`. See `PartitionRuntime.readInSteps`. */
+  async readInSteps<R>(key: string, query: (shard: S) => Steps<R>): Promise<R> {
+    return await this.runtimeOf(this.partitionOf(key)).readInSteps(query);
   }
 
   /**
-   * Asks every shard of this node; those that cannot be served are left out. Throws
-   * COORDINATOR_LOAD_IN_PROGRESS while one is loading.
+   * Queries all shards on this broker, skipping unavailable ones. Throws
+   * COORDINATOR_LOAD_IN_PROGRESS if any is loading.
    */
-  async readAll<R>(question: (shard: S) => Steps<R>): Promise<R[]> {
-    const answers: R[] = [];
+  async readAll<R>(query: (shard: S) => Steps<R>): Promise<R[]> {
+    const results: R[] = [];
     await Promise.all(Array.from(this.runtimes.values(), async (runtime) => {
       try {
-        answers.push(await runtime.readInSteps(question, true));
+        results.push(await runtime.readInSteps(query, true));
       } catch (error) {
         if (!(error instanceof KafkaError && error.errorName === "NOT_COORDINATOR")) throw error;
       }
     }));
-    return answers;
+    return results;
   }
 
   /**
-   * Serves nothing more, appends what is still to be appended, gives its answers a turn of the event
-   * loop to leave, and gives up all shards.
+   * Stops serving, appends pending records, waits one event loop iteration for their responses to
+   * be sent, and unloads all shards.
    */
   async close(): Promise<void> {
     this.closed = true;
@@ -165,7 +169,7 @@ export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
     this.abandon();
   }
 
-  /** Gives up all shards at once. */
+  /** Unloads all shards immediately. */
   abandon(): void {
     this.closed = true;
     for (const partition of [...this.runtimes.keys()]) this.giveUp(partition);

@@ -16,7 +16,7 @@ const TOPIC = "__registers";
 const TOPIC_ID = "dTUmRe_tSbeOeVGLK5nQPg";
 const NODE = 1;
 
-/** A node with a replica of each partition of the coordinator's topic. */
+/** A broker with a replica of each partition of the coordinator's topic. */
 class Node {
   readonly environment = new TestEnvironment();
   readonly partitions: Partition[] = [];
@@ -34,7 +34,7 @@ class Node {
     });
   }
 
-  /** The controller has decided: each partition has this leader, in this epoch. */
+  /** Applies a metadata image with the given partition leaders and leader epoch. */
   decide(leaders: readonly number[], leaderEpoch: number, topicId = TOPIC_ID): void {
     const topic = metadataRecord("TopicRecord", 0, { name: TOPIC, topicId });
     const records = leaders.map((leader, partitionId) =>
@@ -52,17 +52,17 @@ class Node {
     const all = [...(leaders.length === 0 ? [] : [topic]), ...records];
     const { image, changes } = applyRecords(EMPTY_IMAGE, all, leaderEpoch, 0);
     this.image = image;
-    image.topicsByName.get(TOPIC)?.partitions.forEach((decided, index) => {
+    image.topicsByName.get(TOPIC)?.partitions.forEach((partitionImage, index) => {
       if (this.partitions[index]?.topicId !== topicId) {
         const { log } = new TestLog();
         this.partitions[index] = new Partition(TOPIC, topicId, index, log, new TestHost(NODE));
       }
-      this.partitions[index].applyImage(decided);
+      this.partitions[index].applyImage(partitionImage);
     });
     this.runtime.onImage(image, changes);
   }
 
-  /** What is appended gets to the file and so is committed, as a turn of the event loop ends. */
+  /** Flushes, and so commits, the appended records, as at the end of an event loop iteration. */
   async settle(): Promise<void> {
     await this.environment.settle();
     this.flush();
@@ -86,7 +86,7 @@ async function errorOf(promise: Promise<unknown>): Promise<string> {
   return (await assertRejects(() => promise, KafkaError)).errorName;
 }
 
-Deno.test("coordinator runtime: keys are hashed as Java hashes strings, without the sign", () => {
+Deno.test("coordinator runtime: a key's hash is the absolute value of Java's String.hashCode", () => {
   const hashes = {
     "": 0,
     "a": 97,
@@ -95,33 +95,33 @@ Deno.test("coordinator runtime: keys are hashed as Java hashes strings, without 
     "gruppe-ä": 673522898,
     "𝄞": 1772394,
     "sticky": 892259863, // Java's is -892259863.
-    "polygenelubricants": 0, // Java's is the smallest integer, which has no absolute value.
+    "polygenelubricants": 0, // Java's is Integer.MIN_VALUE, which Kafka maps to 0.
   };
   assertEquals(Object.fromEntries(Object.keys(hashes).map((key) => [key, hashOf(key)])), hashes);
 });
 
-Deno.test("coordinator runtime: without the topic no key has a partition, and nothing is served", async () => {
+Deno.test("coordinator runtime: without the topic, keys have no partition and reads fail", async () => {
   const node = new Node();
   assertEquals(node.runtime.partitionOf("a"), undefined);
   assertEquals(await errorOf(node.runtime.read("a", () => 1)), "NOT_COORDINATOR");
   assertEquals(await node.runtime.readAll(names), []);
 });
 
-Deno.test("coordinator runtime: every partition that is led here has a shard of its own", async () => {
+Deno.test("coordinator runtime: each partition that this broker leads has a separate shard", async () => {
   const node = new Node();
   node.decide([NODE, NODE, 2], 0);
   await node.settle();
   assertEquals(["c", "a", "b"].map((key) => node.runtime.partitionOf(key)), [0, 1, 2]);
-  const answers = ["a", "c"].map((key) => node.runtime.write(key, set(key, 1)));
+  const responses = ["a", "c"].map((key) => node.runtime.write(key, set(key, 1)));
   assertEquals(await errorOf(node.runtime.write("b", set("b", 1))), "NOT_COORDINATOR");
   await node.settle();
-  await Promise.all(answers);
+  await Promise.all(responses);
   const all = node.runtime.readAll(names);
-  await node.settle(); // They share the turns of the event loop from the first step on.
+  await node.settle(); // Even the first step of each query is deferred.
   assertEquals(await all, [["c"], ["a"]]);
 });
 
-Deno.test("coordinator runtime: a partition that is led elsewhere is given up, and loaded anew later", async () => {
+Deno.test("coordinator runtime: a shard is unloaded on losing leadership and reloaded on regaining it", async () => {
   const node = new Node();
   node.decide([NODE], 0);
   await node.settle();
@@ -138,7 +138,7 @@ Deno.test("coordinator runtime: a partition that is led elsewhere is given up, a
   assertEquals(node.environment.shards.length, 2);
 });
 
-Deno.test("coordinator runtime: leading on in the next epoch loads nothing, since nobody else has led", async () => {
+Deno.test("coordinator runtime: a shard is not reloaded if the broker stays leader in the next epoch", async () => {
   const node = new Node();
   node.decide([NODE], 0);
   await node.settle();
@@ -153,7 +153,7 @@ Deno.test("coordinator runtime: leading on in the next epoch loads nothing, sinc
   assertEquals(node.environment.shards.map(({ context }) => context.leaderEpoch), [1, 3]);
 });
 
-Deno.test("coordinator runtime: a topic that was made anew has shards of its own", async () => {
+Deno.test("coordinator runtime: a recreated topic gets new shards", async () => {
   const node = new Node();
   node.decide([NODE], 0);
   await node.settle();
@@ -165,7 +165,7 @@ Deno.test("coordinator runtime: a topic that was made anew has shards of its own
   assertEquals(await node.runtime.read("a", (shard) => shard.values.size), 0);
 });
 
-Deno.test("coordinator runtime: shards follow the metadata", async () => {
+Deno.test("coordinator runtime: shards receive new metadata images", async () => {
   const node = new Node();
   node.decide([NODE], 0);
   await node.settle();
@@ -173,7 +173,7 @@ Deno.test("coordinator runtime: shards follow the metadata", async () => {
   assertEquals(node.environment.shards[0].images.length, 1);
 });
 
-Deno.test("coordinator runtime: the topic's shards go with the topic", async () => {
+Deno.test("coordinator runtime: deleting the topic unloads its shards", async () => {
   const node = new Node();
   node.decide([NODE], 0);
   await node.settle();
@@ -181,13 +181,13 @@ Deno.test("coordinator runtime: the topic's shards go with the topic", async () 
   assertEquals(node.environment.shards[0].unloadedWith?.errorName, "NOT_COORDINATOR");
 });
 
-Deno.test("coordinator runtime: after a failed append the state is loaded anew from what is committed", async () => {
+Deno.test("coordinator runtime: a failed append reloads the state from the log", async () => {
   const node = new Node();
   node.decide([NODE], 0);
   await node.settle();
-  const kept = node.runtime.write("a", set("a", 1));
+  const committed = node.runtime.write("a", set("a", 1));
   await node.settle();
-  await kept;
+  await committed;
   const [partition] = node.partitions;
   const append = partition.append.bind(partition);
   partition.append = () => {
@@ -200,7 +200,7 @@ Deno.test("coordinator runtime: after a failed append the state is loaded anew f
   assertEquals(await node.runtime.read("a", (shard) => shard.values.get("a")), 1);
 });
 
-Deno.test("coordinator runtime: replicas that go before the end of the turn cost no state", async () => {
+Deno.test("coordinator runtime: an ISR shrink between a command and its append does not unload the shard", async () => {
   const node = new Node();
   node.decide([NODE], 0);
   await node.settle();
@@ -212,16 +212,16 @@ Deno.test("coordinator runtime: replicas that go before the end of the turn cost
   assertEquals(await errorOf(node.runtime.write("a", set("a", 2))), "NOT_ENOUGH_REPLICAS");
 });
 
-Deno.test("coordinator runtime: closing appends what was recorded, answers it, and serves nothing more", async () => {
+Deno.test("coordinator runtime: close completes pending writes and rejects new requests", async () => {
   const node = new Node();
   node.decide([NODE], 0);
   await node.settle();
-  const answer = node.runtime.write("a", set("a", 1));
+  const response = node.runtime.write("a", set("a", 1));
   const closed = node.runtime.close();
   node.flush();
   await node.settle();
   await closed;
-  assertEquals(await answer, undefined);
+  assertEquals(await response, undefined);
   assertEquals(node.partitions[0].log.logEndOffset, 1);
   assertEquals(await errorOf(node.runtime.read("a", () => 1)), "NOT_COORDINATOR");
 });

@@ -1,7 +1,7 @@
 /**
- * A coordinator on three nodes: leaders change, are cut off and die with what they have not got committed,
- * while clients write and ask at whichever node they take for the coordinator. What they are told lasts,
- * and the live state is always what a replay of the log comes to.
+ * A model of a coordinator on three brokers. Leaders change, become isolated and crash with
+ * uncommitted records, while clients read and write on any broker. Everything that a client
+ * observes must be durable, and the live state must always equal a replay of the log.
  */
 import { EMPTY_IMAGE } from "../../cluster/image/metadata_image.ts";
 import { applyRecords } from "../../cluster/image/apply.ts";
@@ -23,40 +23,40 @@ const KEY = "key";
 const IMAGE = imageOf([topicImage(TOPIC, "id", [[0, 1, 2]])]);
 const { changes: NO_CHANGES } = applyRecords(EMPTY_IMAGE, [], 0, 0);
 
-/** What clients may be told instead of an answer. */
-const REFUSALS: readonly ErrorName[] = [
+/** The errors that clients may receive. */
+const EXPECTED_ERRORS: readonly ErrorName[] = [
   "NOT_COORDINATOR",
   "COORDINATOR_LOAD_IN_PROGRESS",
   "REQUEST_TIMED_OUT",
 ];
 
-/** What a run has to have seen to be worth something. */
-const HAPPENS = [...REFUSALS, "written", "asked", "batch dropped"];
+/** The outcomes that the runs must cover. */
+const REQUIRED_OUTCOMES = [...EXPECTED_ERRORS, "written", "read", "batch dropped"];
 
 type Event =
-  | { kind: "write" | "ask" | "fetch" | "learn" | "elect" | "crash"; node: number }
-  | { kind: "pass time"; ms: number };
+  | { kind: "write" | "read" | "fetch" | "learn" | "elect" | "crash"; node: number }
+  | { kind: "advance time"; ms: number };
 
-/** Stands for whichever node leads. */
+/** A placeholder for the current leader. */
 const LEADER = -1;
 
-const about = (kind: Exclude<Event["kind"], "pass time">, weight: number) => {
+const eventOf = (kind: Exclude<Event["kind"], "advance time">, weight: number) => {
   const nodes = fc.nat(NODES - 1);
-  const node = kind === "write" || kind === "ask" ? fc.oneof(nodes, fc.constant(LEADER)) : nodes;
+  const node = kind === "write" || kind === "read" ? fc.oneof(nodes, fc.constant(LEADER)) : nodes;
   return { weight, arbitrary: fc.record({ kind: fc.constant(kind), node }) };
 };
 const history: fc.Arbitrary<Event[]> = fc.array(
   fc.oneof(
-    about("write", 20),
-    about("ask", 10),
-    about("fetch", 30),
-    about("learn", 8),
-    about("elect", 2),
-    about("crash", 1),
+    eventOf("write", 20),
+    eventOf("read", 10),
+    eventOf("fetch", 30),
+    eventOf("learn", 8),
+    eventOf("elect", 2),
+    eventOf("crash", 1),
     {
       weight: 2,
       arbitrary: fc.record({
-        kind: fc.constant("pass time" as const),
+        kind: fc.constant("advance time" as const),
         ms: fc.constantFrom(10, 6000),
       }),
     },
@@ -93,7 +93,7 @@ class Node {
     this.start();
   }
 
-  /** Once all is appended, the state at work is what the log says. */
+  /** Checks that, once all records are appended, the live state equals a replay of the log. */
   async check(): Promise<void> {
     await this.environment.settle();
     const shard = this.environment.shards.at(-1);
@@ -118,7 +118,7 @@ class Node {
 class Model {
   private readonly replicas = new SimulatedReplicas(NODES);
   private readonly nodes = Array.from({ length: NODES }, (_, id) => new Node(id, this.replicas));
-  /** Names that a client knows to be there: because it wrote them, or was told of them. */
+  /** The names that a client has written or read, which must never be lost. */
   private readonly lasting = new Set<string>();
   private written = 0;
   private open = 0;
@@ -133,19 +133,19 @@ class Model {
     await this.heal();
   }
 
-  private count(what: string): void {
-    this.counts.set(what, (this.counts.get(what) ?? 0) + 1);
+  private count(outcome: string): void {
+    this.counts.set(outcome, (this.counts.get(outcome) ?? 0) + 1);
   }
 
   private apply(event: Event): void {
-    if (event.kind === "pass time") return this.pass(event.ms);
+    if (event.kind === "advance time") return this.pass(event.ms);
     const { decided } = this.replicas;
     const id = event.node === LEADER ? decided.leader : event.node;
     const node = this.nodes[id];
     switch (event.kind) {
       case "write":
         return this.write(node);
-      case "ask":
+      case "read":
         return this.ask(node, decided.leader === id && this.replicas.knowsLeader(id));
       case "fetch":
         return this.replicas.fetch(id, 2);
@@ -177,25 +177,28 @@ class Model {
     const before = isLeader ? [...this.lasting] : [];
     this.follow(
       runtime.read(KEY, (shard) => [...shard.values.keys()]).then((names) => {
-        for (const name of before) assert(names.includes(name), `the leader does not know ${name}`);
+        for (const name of before) assert(names.includes(name), `the leader is missing ${name}`);
         for (const name of names) this.lasting.add(name);
-        this.count("asked");
+        this.count("read");
       }),
     );
   }
 
   private failure: unknown = null;
 
-  private follow(answer: Promise<void>): void {
+  private follow(response: Promise<void>): void {
     this.open++;
-    answer.catch((error) => {
+    response.catch((error) => {
       const name = error instanceof KafkaError ? error.errorName : null;
-      if (name !== null && REFUSALS.includes(name)) this.count(name);
+      if (name !== null && EXPECTED_ERRORS.includes(name)) this.count(name);
       else this.failure ??= error;
     }).finally(() => this.open--);
   }
 
-  /** With all connected again, everybody has an answer, and all nodes have what clients know of. */
+  /**
+   * Heals the network, then checks that all requests completed and all brokers have every durable
+   * name.
+   */
   private async heal(): Promise<void> {
     for (const node of this.nodes) node.learn();
     for (let round = 0; round < this.written + 3; round++) {
@@ -205,7 +208,7 @@ class Model {
     this.pass(6000);
     for (const node of this.nodes) await node.check();
     if (this.failure !== null) throw this.failure;
-    assertEquals(this.open, 0, "somebody is not answered");
+    assertEquals(this.open, 0, "a request never completed");
     const states = this.nodes.map((node) => node.replay());
     for (const state of states) {
       for (const name of this.lasting) assert(state.has(name), `${name} is lost`);
@@ -220,22 +223,24 @@ const holds = (counts = new Map<string, number>()) =>
 
 const RUNS = { numRuns: 300, seed: 18137 };
 
-Deno.test("whoever leads, and whatever is lost, coordinators keep to what they said", async () => {
+Deno.test("failover model: acknowledged writes and observed reads survive leader changes", async () => {
   const counts = new Map<string, number>();
   await fc.assert(holds(counts), RUNS);
   console.log(Object.fromEntries([...counts].sort(([a], [b]) => a < b ? -1 : 1)));
-  for (const what of HAPPENS) assert((counts.get(what) ?? 0) > 20, `${what} was hardly seen`);
+  for (const outcome of REQUIRED_OUTCOMES) {
+    assert((counts.get(outcome) ?? 0) > 20, `${outcome} occurred too rarely`);
+  }
 });
 
-/** Replaces a method while something runs. */
-function planted<T extends object, K extends keyof T>(prototype: T, name: K, fault: T[K]) {
+/** Replaces a method for the duration of a test. */
+function injected<T extends object, K extends keyof T>(prototype: T, name: K, fault: T[K]) {
   return async (run: () => Promise<void>) => {
-    const right = prototype[name];
+    const original = prototype[name];
     prototype[name] = fault;
     try {
       await run();
     } finally {
-      prototype[name] = right;
+      prototype[name] = original;
     }
   };
 }
@@ -250,7 +255,7 @@ const { prototype: runtime } = PartitionRuntime as unknown as { readonly prototy
 const { load } = runtime;
 
 const FAULTS = {
-  "a new coordinator serves without what is not committed yet": planted(
+  "a new coordinator loads only up to the high watermark": injected(
     runtime,
     "load",
     async function (this: InnerRuntime) {
@@ -261,17 +266,17 @@ const FAULTS = {
       this.writer.nextOffset = log.endOffset;
     },
   ),
-  "answers do not wait until they are committed": planted(
+  "responses do not wait for the commit": injected(
     WaitingAnswers.prototype,
     "add",
     (_offset, done) => done(null),
   ),
-  "a state outlives the epochs of others": planted(
+  "a shard is reused after another broker was the leader": injected(
     PartitionRuntime.prototype,
-    "goesOnIn",
+    "tryContinueWith",
     () => true,
   ),
-  "what a former leader appended counts as committed": planted(
+  "a former leader treats its pending writes as committed": injected(
     WaitingAnswers.prototype,
     "end",
     function (this: WaitingAnswers) {
@@ -281,9 +286,9 @@ const FAULTS = {
 };
 
 for (const [fault, during] of Object.entries(FAULTS)) {
-  Deno.test(`the model of a failover notices when ${fault}`, () =>
+  Deno.test(`failover model: detects an injected bug: ${fault}`, () =>
     during(async () => {
       const { failed } = await fc.check(holds(), { ...RUNS, endOnFailure: true });
-      assert(failed, "nothing was noticed");
+      assert(failed, "the bug was not detected");
     }));
 }

@@ -1,6 +1,6 @@
 /**
- * Reads the log of a shard from its beginning and replays it, a piece at a time, so that the event
- * loop stays free between the pieces.
+ * Loads a shard by replaying its log from the start, in chunks, yielding to the event loop between
+ * them.
  */
 import { atOnce, type Steps } from "../../lib/async/pacer.ts";
 import { Reader } from "../../protocol/codec/reader.ts";
@@ -20,31 +20,33 @@ import { RecordCursor } from "../../protocol/records/record_cursor.ts";
 import type { CoordinatorLog } from "./coordinator_log.ts";
 import { type CoordinatorShard, NO_PRODUCER_ID } from "./shard.ts";
 
-/** How many records are replayed before something else may come in between. */
-const RECORDS_AT_ONCE = 256;
+/** The number of records to replay between yields. */
+const RECORDS_PER_STEP = 256;
 
-/** Reads a record whose key and value lie at these places of the reader's bytes. */
+/** Decodes a record from the given key and value spans of the reader's bytes. */
 export type RecordDecoder<T> = (reader: Reader, at: RecordSpans) => T;
 
-/** What is replayed, and how. */
 export interface ReplayOptions<T> {
   readonly shard: CoordinatorShard<T>;
   readonly decode: RecordDecoder<T>;
-  /** Told of records that a newer Kafka wrote; they are passed over, as in Kafka (KIP-915). */
+  /**
+   * Called for each record type or version from a newer Kafka. As in Kafka, these are skipped
+   * (KIP-915).
+   */
   readonly onUnknown: (error: UnknownCoordinatorRecordError) => void;
 }
 
 export interface LoadOptions<T> extends ReplayOptions<T> {
   readonly log: CoordinatorLog;
-  /** How much is read at a time, in bytes; a larger batch is read whole. */
+  /** The read size, in bytes. A larger batch is still read completely. */
   readonly bufferBytes: number;
-  /** Whether the shard is still wanted. */
+  /** Returns false to cancel the load. */
   readonly isWanted: () => boolean;
 }
 
 /**
- * Replays everything up to the log's end. Returns how many records there were, or null where the
- * shard was given up meanwhile. Throws where the log cannot be read.
+ * Replays the log to its end. Returns the number of records, or null if the load was canceled.
+ * Throws if the log cannot be read.
  */
 export function* loadShard<T>(options: LoadOptions<T>): Steps<number | null> {
   const { log, bufferBytes, isWanted } = options;
@@ -53,7 +55,7 @@ export function* loadShard<T>(options: LoadOptions<T>): Steps<number | null> {
     const bytes = log.read(offset, bufferBytes);
     if (bytes.length === 0) break;
     const next = yield* replay.pieceInSteps(bytes, offset);
-    if (next === offset) throw new Error(`Nothing can be read at offset ${offset}`);
+    if (next === offset) throw new Error(`Failed to read a complete batch at offset ${offset}`);
     offset = next;
     yield;
     if (!isWanted()) return null;
@@ -62,13 +64,12 @@ export function* loadShard<T>(options: LoadOptions<T>): Steps<number | null> {
 }
 
 /**
- * Replays a log piece by piece. Batches of a commit or two are common, so what walks over the bytes
- * is made once for all of them.
+ * Replays a log chunk by chunk. Batches with only one or two offset commits are common, so the
+ * cursor and reader are reused across batches.
  */
 export class LogReplay<T> {
-  /** How many records there were so far. */
+  /** The number of records so far. */
   records = 0;
-  /** How many records were replayed since something else could come in between. */
   private unbroken = 0;
   private readonly cursor = new RecordCursor();
   private reader = new Reader(new Uint8Array(0));
@@ -76,14 +77,14 @@ export class LogReplay<T> {
   constructor(private readonly options: ReplayOptions<T>) {}
 
   /**
-   * Replays the whole batches in `bytes`, records from offset `from` on. Returns the offset after
-   * them, `from` where there is no whole batch.
+   * Replays the complete batches in `bytes`, skipping records below offset `from`. Returns the
+   * offset after them, or `from` if there is no complete batch.
    */
   piece(bytes: Uint8Array, from: number): number {
     return atOnce(this.pieceInSteps(bytes, from));
   }
 
-  /** The same in steps. */
+  /** Like `replayChunk`, but yields periodically. */
   *pieceInSteps(bytes: Uint8Array, from: number): Steps<number> {
     const batch = new BatchView(bytes);
     let next = from;
@@ -95,7 +96,7 @@ export class LogReplay<T> {
         while (this.cursor.next()) {
           const offset = batch.baseOffset + this.cursor.offsetDelta;
           if (offset >= from) this.replayRecord(offset, producerId);
-          if (++this.unbroken < RECORDS_AT_ONCE) continue;
+          if (++this.unbroken < RECORDS_PER_STEP) continue;
           this.unbroken = 0;
           yield;
         }
@@ -132,7 +133,7 @@ export class LogReplay<T> {
     }
   }
 
-  /** The end of a transaction. Compaction leaves a batch without its marker behind. */
+  /** Replays a transaction marker. Compaction can leave a control batch without its record. */
   private replayMarker(producerId: number): void {
     const { cursor } = this;
     if (!cursor.next()) return;

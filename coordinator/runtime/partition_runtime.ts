@@ -1,11 +1,10 @@
 /**
- * One shard at work: its log is replayed, commands run on its state one after the other, what they
- * record is appended together once a turn of the event loop, and answers leave when everything they
- * rest on is committed.
+ * Runs one shard. It replays the log, runs commands on the state one at a time, appends their
+ * records as one batch per event loop iteration, and responds once the records that a response
+ * depends on are committed.
  *
- * State is changed before it is committed. So every answer, to a question as well, and every refusal
- * waits for what was appended before it; and when an append fails, the whole state is given up and
- * loaded anew.
+ * The state changes before its records are committed. So every response, including reads and
+ * errors, waits for all earlier appends, and a failed append discards the state and reloads it.
  */
 import type { ImageChanges } from "../../cluster/image/apply.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
@@ -27,12 +26,14 @@ import {
 import { CoordinatorTimers } from "./timers.ts";
 import { type OnCommitted, WaitingAnswers } from "./waiting_answers.ts";
 
-/** How long timed work is put off while nothing can be recorded, in milliseconds. */
-const TIMED_RETRY_MS = 500;
+/** How long a timer is postponed while the log is not writable, in milliseconds. */
+const TIMER_RETRY_MS = 500;
 
 type State = "loading" | "active" | "failed" | "stopped" | "closed";
 
-/** A failure as `KafkaError`; what is none is a mistake of ours and told in the log. */
+/**
+ * Converts an error to `KafkaError`. Any other error is a bug, which becomes UNKNOWN_SERVER_ERROR.
+ */
 function asKafkaError(error: unknown): KafkaError {
   return error instanceof KafkaError
     ? error
@@ -51,18 +52,20 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
     readonly partition: number,
     private log: CoordinatorLog,
     private readonly environment: RuntimeEnvironment<T, S>,
-    /** Told when an append has failed: the partition is closed and has to be loaded anew. */
+    /**
+     * Called after a failed append. The runtime is then closed and the partition must be reloaded.
+     */
     private readonly onFailed: (runtime: PartitionRuntime<T, S>) => void,
   ) {
     const { clock, random, logger, image, makeShard, commitTimeoutMs } = environment;
     const currentLog = () => this.log;
     this.waiting = new WaitingAnswers(clock, commitTimeoutMs);
     this.timers = new CoordinatorTimers(clock, (key, command) => {
-      if (!this.log.isWritable) return this.timers.schedule(key, TIMED_RETRY_MS, command);
+      if (!this.log.isWritable) return this.timers.schedule(key, TIMER_RETRY_MS, command);
       this.write(() => command()).catch((error) => {
-        // Whoever leads the partition now does it.
+        // The new leader will run this timer.
         if (error instanceof KafkaError && error.errorName === "NOT_COORDINATOR") return;
-        logger.warn("timed work of a coordinator failed", { partition, key, error: String(error) });
+        logger.warn("coordinator timer failed", { partition, key, error: String(error) });
       });
     });
     this.shard = makeShard({
@@ -93,10 +96,11 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
   }
 
   /**
-   * Whether it serves under this log, which has the same leader: as before, or in the next epoch, since
-   * nobody else has led in between.
+   * Switches to `log` if the state is still valid for it, and returns whether it is. That holds in
+   * the same leader epoch and in the next one, because no other broker can have been the leader in
+   * between.
    */
-  goesOnIn(log: CoordinatorLog): boolean {
+  tryContinueWith(log: CoordinatorLog): boolean {
     if (log.topicId !== this.log.topicId) return false;
     if (log.leaderEpoch === this.leaderEpoch) return true;
     if (this.state !== "active" || log.leaderEpoch !== this.leaderEpoch + 1) return false;
@@ -123,7 +127,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
     this.waiting.failPending(error);
   }
 
-  /** Whether another node may serve the partition by now: this one can only say what was. */
+  /** Whether another broker may be the leader by now, so that this state may be stale. */
   get isCutOff(): boolean {
     return this.log.isCutOff;
   }
@@ -132,11 +136,14 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
     return this.state === "active";
   }
 
-  /** Replays the log and begins to serve. Does not throw: a log that cannot be read serves nothing. */
+  /**
+   * Replays the log and starts serving. Never throws: if the log is unreadable, the shard stays
+   * unavailable.
+   */
   async load(): Promise<void> {
     if (this.state !== "loading") return;
     const { log, shard, environment: { logger, format, clock, pacer, loadBufferBytes } } = this;
-    const begin = clock.monotonic();
+    const startMs = clock.monotonic();
     try {
       const records = await pacer.run(loadShard({
         log,
@@ -145,7 +152,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
         bufferBytes: loadBufferBytes(),
         isWanted: () => this.state === "loading",
         onUnknown: (error) => {
-          logger.warn("record of a coordinator is passed over", {
+          logger.warn("skipping unknown coordinator record", {
             partition: this.partition,
             error: error.message,
           });
@@ -157,13 +164,13 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
       this.state = "active";
       shard.onLoaded();
       if (records > 0) {
-        const took = Math.round(clock.monotonic() - begin);
-        logger.debug("coordinator loaded", { partition: this.partition, records, ms: took });
+        const elapsedMs = Math.round(clock.monotonic() - startMs);
+        logger.debug("coordinator loaded", { partition: this.partition, records, ms: elapsedMs });
       }
     } catch (error) {
-      if (this.state !== "loading") return; // What is given up need not be readable.
+      if (this.state !== "loading") return; // Read errors after an unload are expected.
       this.state = "failed";
-      logger.error("coordinator cannot be loaded; its keys are not served", {
+      logger.error("failed to load coordinator; its partition is unavailable", {
         partition: this.partition,
         error: error instanceof Error ? error.stack : String(error),
       });
@@ -178,29 +185,33 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
   }
 
   /**
-   * Has `ask` look at the state, and `go` deal with what it says. A refusal rests on what is not
-   * committed as an answer does, and waits as one.
+   * Runs `operation` on the state and passes its result to `onResult`. An error may depend on
+   * uncommitted state just like a response, so it also waits for the commit.
    */
   private asked<A, R>(
-    ask: (shard: S) => A,
-    go: (answer: A, resolve: (response: R) => void, reject: (error: KafkaError) => void) => void,
+    operation: (shard: S) => A,
+    onResult: (
+      outcome: A,
+      resolve: (response: R) => void,
+      reject: (error: KafkaError) => void,
+    ) => void,
   ): Promise<R> {
     return new Promise((resolve, reject) => {
       this.requireActive();
-      let answer: A;
+      let outcome: A;
       try {
-        answer = ask(this.shard);
-      } catch (refusal) {
-        return this.whenCommitted((error) => reject(error ?? refusal));
+        outcome = operation(this.shard);
+      } catch (rejection) {
+        return this.whenCommitted((error) => reject(error ?? rejection));
       }
-      go(answer, resolve, reject);
+      onResult(outcome, resolve, reject);
     });
   }
 
   /**
-   * Runs a command; its answer comes once its records are committed.
-   * Throws what the command throws, COORDINATOR_LOAD_IN_PROGRESS, NOT_COORDINATOR,
-   * MESSAGE_TOO_LARGE, REQUEST_TIMED_OUT, or why the append failed.
+   * Runs a command and resolves once its records are committed. Rejects with the command's error,
+   * COORDINATOR_LOAD_IN_PROGRESS, NOT_COORDINATOR, MESSAGE_TOO_LARGE, REQUEST_TIMED_OUT or the
+   * append error.
    */
   write<R>(command: (shard: S) => CoordinatorResult<T, R>): Promise<R> {
     return this.asked(command, (result, resolve, reject) => {
@@ -221,16 +232,16 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
     });
   }
 
-  /** See `PartitionLog.beginVerification`. Throws as `write` does. */
+  /** See `PartitionLog.beginVerification`. Throws like `write`. */
   beginVerification(producer: ProducedBy, bumpsEpoch: boolean): VerificationGuard | null {
     this.requireActive();
     return this.log.beginVerification(producer, bumpsEpoch);
   }
 
   /**
-   * Runs a command whose records belong to a producer's transaction: they are appended at once, as a
-   * batch of its own, and replayed only then, since the log may refuse the producer. Throws as `write`
-   * does, and what the log says of the producer.
+   * Runs a command within a producer's transaction. Its records are appended immediately as a
+   * separate batch and only then replayed, because the log may reject the producer. Rejects like
+   * `write`, or with the log's producer validation error.
    */
   writeTransactional<R>(
     producer: ProducerIdAndEpoch,
@@ -244,8 +255,8 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
   }
 
   /**
-   * Ends a producer's transaction in this partition: the marker is appended and replayed. Throws as
-   * `write` does, and what the log says of the producer or the coordinator.
+   * Appends and replays a transaction marker. Rejects like `write`, or if the log rejects the
+   * producer or coordinator epoch.
    */
   completeTransaction(marker: TransactionMarker): Promise<void> {
     return new Promise((resolve, reject) => {
@@ -263,40 +274,41 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
     });
   }
 
-  /** Asks a question; the answer comes once everything that it may rest on is committed. */
-  read<R>(question: (shard: S) => R): Promise<R> {
-    return this.asked(question, (answer, resolve, reject) => {
-      this.whenCommitted((error) => error === null ? resolve(answer) : reject(error));
+  /** Runs a query and resolves once all records that it may have seen are committed. */
+  read<R>(query: (shard: S) => R): Promise<R> {
+    return this.asked(query, (outcome, resolve, reject) => {
+      this.whenCommitted((error) => error === null ? resolve(outcome) : reject(error));
     });
   }
 
   /**
-   * Asks a question whose answer takes long. It is answered in steps, and the state may change between
-   * them: each part of the answer was true at some time meanwhile. `isOneOfMany` where all shards are asked.
+   * Runs a long query incrementally. The state may change between steps, so the result is not a
+   * consistent snapshot. Set `isOneOfMany` when querying all shards, to defer the first step.
    */
-  async readInSteps<R>(question: (shard: S) => Steps<R>, isOneOfMany = false): Promise<R> {
+  async readInSteps<R>(query: (shard: S) => Steps<R>, isOneOfMany = false): Promise<R> {
     this.requireActive();
-    let answer: () => R;
+    let outcome: () => R;
     try {
       const { pacer } = this.environment;
-      const steps = question(this.shard);
+      const steps = query(this.shard);
       const found = await (isOneOfMany ? pacer.runLater(steps) : pacer.run(steps));
-      answer = () => found;
-    } catch (refusal) {
-      answer = () => {
-        throw refusal;
+      outcome = () => found;
+    } catch (rejection) {
+      outcome = () => {
+        throw rejection;
       };
     }
-    return await this.read(answer);
+    return await this.read(outcome);
   }
 
-  /** See `ShardContext.workOff`. */
+  /** See `ShardContext.writeInBackground`. */
   private async workOff(parts: Iterable<readonly T[]>): Promise<void> {
     try {
-      await this.environment.pacer.runLater(this.appendParts(parts)); // All shards begin at once.
+      // All shards may start at the same time.
+      await this.environment.pacer.runLater(this.appendParts(parts));
     } catch (error) {
       const { partition, environment: { logger } } = this;
-      logger.warn("long work of a coordinator failed", { partition, error: String(error) });
+      logger.warn("coordinator background write failed", { partition, error: String(error) });
     }
   }
 
@@ -308,10 +320,10 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
     }
   }
 
-  /** The state is ahead of the log and cannot be used any more. */
+  /** Discards the state, which is now ahead of the log. */
   private fail(error: unknown): void {
     if (this.state === "closed") return;
-    this.environment.logger.error("append of a coordinator failed; its state is loaded anew", {
+    this.environment.logger.error("failed to append coordinator records; reloading state", {
       partition: this.partition,
       error: error instanceof KafkaError ? error.message : (error as Error)?.stack ?? String(error),
     });
@@ -329,15 +341,15 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
     if (this.state === "active") this.shard.onImage(image, changes);
   }
 
-  /** Appends what is still to be appended; from now on nothing is served. */
+  /** Appends pending records and stops serving. */
   stop(): void {
     this.writer.flush();
     if (this.state !== "closed") this.state = "stopped";
   }
 
   /**
-   * Gives the state up; whoever waits is answered with `error`. The shard hears of it before the
-   * commands that are not committed fail, so that it does not deal with each failure for itself.
+   * Discards the state and fails all waiters with `error`. The shard is notified before its
+   * uncommitted commands fail, so that it need not handle each failure separately.
    */
   unload(error: KafkaError): void {
     if (this.state === "closed") return;

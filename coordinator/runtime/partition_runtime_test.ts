@@ -8,37 +8,37 @@ import { load, loaded, watched } from "./testing/loaded_runtime.ts";
 import { MemoryLog } from "./testing/memory_log.ts";
 import { type Entry, type RegisterShard, set } from "./testing/register_shard.ts";
 
-/** Where a batch says how many offsets it spans, in bytes from its beginning. */
+/** The byte position of lastOffsetDelta in a batch. */
 const LAST_OFFSET_DELTA = 23;
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-Deno.test("runtime: a command's records are replayed at once, its answer comes when they are committed", async () => {
+Deno.test("runtime: a write is replayed immediately and completes once committed", async () => {
   const { runtime, environment, log, shard } = await loaded();
   log.autoCommit = false;
-  const answer = watched(runtime.write((s) => ({ ...set("a", 1)(s), response: 7 })));
+  const result = watched(runtime.write((s) => ({ ...set("a", 1)(s), response: 7 })));
   assertEquals(shard.values.get("a"), 1);
   assertEquals(shard.replayed, [["a", 0, -1]]);
   await environment.settle();
-  assertEquals([log.endOffset, answer.value], [1, undefined]);
+  assertEquals([log.endOffset, result.value], [1, undefined]);
   log.commit();
   await environment.settle();
-  assertEquals(answer.value, 7);
+  assertEquals(result.value, 7);
 });
 
-Deno.test("runtime: a question sees what is not committed yet, and is answered when it is", async () => {
+Deno.test("runtime: a read sees uncommitted state and completes once that is committed", async () => {
   const { runtime, environment, log } = await loaded();
   log.autoCommit = false;
   runtime.write(set("a", 1));
-  const answer = watched(runtime.read((shard) => shard.values.get("a")));
+  const result = watched(runtime.read((shard) => shard.values.get("a")));
   await environment.settle();
-  assertEquals(answer.value, undefined);
+  assertEquals(result.value, undefined);
   log.commit();
   await environment.settle();
-  assertEquals(answer.value, 1);
+  assertEquals(result.value, 1);
 });
 
-Deno.test("runtime: an answer that promises nothing waits for nobody's commit", async () => {
+Deno.test("runtime: an ephemeral response does not wait for earlier commits", async () => {
   const { runtime, environment, log } = await loaded();
   log.autoCommit = false;
   runtime.write(set("a", 1));
@@ -46,58 +46,58 @@ Deno.test("runtime: an answer that promises nothing waits for nobody's commit", 
   assertEquals(await runtime.write(() => ({ records: [], response: 5, fleeting: true })), 5);
 });
 
-Deno.test("runtime: with too few replicas nothing is recorded, nothing is lost, and timed work waits", async () => {
+Deno.test("runtime: below the minimum ISR, writes are rejected, reads succeed and timers wait", async () => {
   const { runtime, environment, log, shard, failed } = await loaded();
   log.isWritable = false;
-  const refused = watched(runtime.write(set("a", 1)));
+  const rejected = watched(runtime.write(set("a", 1)));
   const { timers } = shard.context;
   timers.schedule("b", 100, () => ({ records: [{ name: "b", value: 1 }], response: undefined }));
   environment.clock.advance(1000);
   await environment.settle();
-  assertEquals([refused.error, [...shard.values.keys()]], ["NOT_ENOUGH_REPLICAS", []]);
+  assertEquals([rejected.error, [...shard.values.keys()]], ["NOT_ENOUGH_REPLICAS", []]);
   assertEquals(await runtime.read(({ values }) => values.size), 0);
   log.isWritable = true;
   environment.clock.advance(500);
   assertEquals([[...shard.values.keys()], failed.length], [["b"], 0]);
 });
 
-Deno.test("runtime: without anything under way, an answer comes at once", async () => {
+Deno.test("runtime: a response is immediate if no write is in flight", async () => {
   const { runtime } = await loaded();
   assertEquals(await runtime.read((shard) => shard.values.size), 0);
   assertEquals(await runtime.write(() => ({ records: [], response: 5 })), 5);
 });
 
-Deno.test("runtime: what a command throws is its answer, and nothing is changed", async () => {
+Deno.test("runtime: a command that throws fails and leaves the state unchanged", async () => {
   const { runtime, shard } = await loaded();
-  const refuse = () => {
+  const reject = () => {
     throw new KafkaError("UNKNOWN_MEMBER_ID");
   };
-  const error = await assertRejects(() => runtime.write(refuse), KafkaError);
+  const error = await assertRejects(() => runtime.write(reject), KafkaError);
   assertEquals([error.errorName, shard.replayed], ["UNKNOWN_MEMBER_ID", []]);
 });
 
-Deno.test("runtime: a refusal leaves when what it rests on is committed, as an answer does", async () => {
+Deno.test("runtime: an error waits for earlier records to be committed", async () => {
   const { runtime, environment, log } = await loaded();
   log.autoCommit = false;
-  const refuse = (): never => {
+  const reject = (): never => {
     throw new KafkaError("PRODUCER_FENCED");
   };
   const written = watched(runtime.write(set("a", 1)));
-  const refusals = [watched(runtime.write(refuse)), watched(runtime.read(refuse))];
+  const rejections = [watched(runtime.write(reject)), watched(runtime.read(reject))];
   await environment.settle();
-  assertEquals(refusals.map(({ error }) => error), [undefined, undefined]);
+  assertEquals(rejections.map(({ error }) => error), [undefined, undefined]);
   log.commit();
   await environment.settle();
-  assertEquals(refusals.map(({ error }) => error), ["PRODUCER_FENCED", "PRODUCER_FENCED"]);
+  assertEquals(rejections.map(({ error }) => error), ["PRODUCER_FENCED", "PRODUCER_FENCED"]);
   assertEquals(written.error, undefined);
 });
 
-Deno.test("runtime: answers that wait too long are told so, those after them may still come", async () => {
+Deno.test("runtime: a write that times out does not fail later writes", async () => {
   const { runtime, environment, log } = await loaded();
   log.autoCommit = false;
-  const told: (KafkaError | null)[] = [];
+  const errors: (KafkaError | null)[] = [];
   const first = watched(
-    runtime.write((s) => ({ ...set("a", 1)(s), onCommitted: (error) => told.push(error) })),
+    runtime.write((s) => ({ ...set("a", 1)(s), onCommitted: (error) => errors.push(error) })),
   );
   environment.clock.advance(3000);
   const second = watched(runtime.write(set("b", 2)));
@@ -108,10 +108,10 @@ Deno.test("runtime: answers that wait too long are told so, those after them may
   log.commit();
   await environment.settle();
   assertEquals(second.error, undefined);
-  assertEquals(told.map((error) => error?.errorName), ["REQUEST_TIMED_OUT"]);
+  assertEquals(errors.map((error) => error?.errorName), ["REQUEST_TIMED_OUT"]);
 });
 
-Deno.test("runtime: after a failed append everything is given up and everybody told", async () => {
+Deno.test("runtime: a failed append unloads the shard and fails all pending writes", async () => {
   const { runtime, environment, log, shard, failed } = await loaded();
   log.autoCommit = false;
   const before = watched(runtime.write(set("a", 1)));
@@ -125,21 +125,21 @@ Deno.test("runtime: after a failed append everything is given up and everybody t
   assertEquals(after.errorName, "NOT_COORDINATOR");
 });
 
-Deno.test("runtime: a state machine that breaks over a record is given up as well", async () => {
+Deno.test("runtime: a shard that throws during replay is unloaded", async () => {
   const { runtime, environment, log, failed } = await loaded();
   await assertRejects(() => runtime.write(set("broken", 1)), TypeError);
   await environment.settle();
   assertEquals([failed, log.endOffset], [[runtime], 0]);
 });
 
-Deno.test("runtime: loading replays everything, in pieces", async () => {
+Deno.test("runtime: loading replays the entire log in chunks", async () => {
   const first = await loaded();
-  const answers = [];
+  const results = [];
   for (let i = 0; i < 30; i++) {
-    answers.push(first.runtime.write(set(`name ${i % 7}`, i % 5 === 4 ? null : i)));
+    results.push(first.runtime.write(set(`name ${i % 7}`, i % 5 === 4 ? null : i)));
     await first.environment.settle();
   }
-  await Promise.all(answers);
+  await Promise.all(results);
   const second = load(first.log);
   second.environment.endTurn();
   await Promise.resolve();
@@ -153,23 +153,23 @@ Deno.test("runtime: loading replays everything, in pieces", async () => {
   assertEquals([...second.shard.values], [...first.shard.values]);
   assertEquals(second.shard.replayed, first.shard.replayed);
   assertEquals(second.shard.loaded, true);
-  const answer = second.runtime.write(set("more", 1));
+  const result = second.runtime.write(set("more", 1));
   await second.environment.settle();
-  await answer;
+  await result;
   assertEquals(second.shard.replayed.at(-1), ["more", 30, -1]);
 });
 
-Deno.test("runtime: loading begins at the log's start, within a batch as well", async () => {
+Deno.test("runtime: loading starts at the log start offset, even inside a batch", async () => {
   const { runtime, environment, log } = await loaded();
-  const answers = [1, 2, 3].map((i) => runtime.write(set(`${i}`, i)));
+  const results = [1, 2, 3].map((i) => runtime.write(set(`${i}`, i)));
   await environment.settle();
-  await Promise.all(answers);
+  await Promise.all(results);
   log.startOffset = 1;
   const { shard } = await loaded(log);
   assertEquals([...shard.values.keys()], ["2", "3"]);
 });
 
-Deno.test("runtime: records of transactions come with their producer, markers end them", async () => {
+Deno.test("runtime: transactional records are replayed with their producer id and ended by markers", async () => {
   const log = new MemoryLog();
   const entry = { key: bytes("a"), value: bytes("1"), timestamp: 0 };
   const marker = (type: number) => ({
@@ -187,7 +187,7 @@ Deno.test("runtime: records of transactions come with their producer, markers en
   assertEquals(shard.transactions, [[77, true], [77, false]]);
 });
 
-Deno.test("runtime: a batch whose marker was compacted away ends nothing", async () => {
+Deno.test("runtime: a control batch whose marker was compacted away ends no transaction", async () => {
   const log = new MemoryLog();
   const batch = buildBatch([], {
     producerId: 77,
@@ -203,7 +203,7 @@ Deno.test("runtime: a batch whose marker was compacted away ends nothing", async
   assertEquals(shard.replayed, [["a", 1, -1]]);
 });
 
-Deno.test("runtime: batches may be compressed or not, whatever stands before them", async () => {
+Deno.test("runtime: loading handles any mix of compressed and uncompressed batches", async () => {
   const log = new MemoryLog();
   const { NONE, GZIP, ZSTD } = Compression;
   for (const compression of [NONE, GZIP, GZIP, NONE, ZSTD, NONE]) {
@@ -215,7 +215,7 @@ Deno.test("runtime: batches may be compressed or not, whatever stands before the
   assertEquals(shard.replayed.map((each) => [...each]), expected);
 });
 
-Deno.test("runtime: records of a newer Kafka, and records without a key, are passed over", async () => {
+Deno.test("runtime: loading skips unknown records and records without a key", async () => {
   const log = new MemoryLog();
   log.append(buildBatch([
     { key: bytes("from the future"), value: bytes("1"), timestamp: 0 },
@@ -224,10 +224,10 @@ Deno.test("runtime: records of a newer Kafka, and records without a key, are pas
   ]));
   const { shard, environment } = await loaded(log);
   assertEquals([...shard.values], [["a", 1]]);
-  assertEquals(environment.lines.includes("record of a coordinator is passed over"), true);
+  assertEquals(environment.lines.includes("skipping unknown coordinator record"), true);
 });
 
-Deno.test("runtime: a log that cannot be read is not served, and its error is in the log", async () => {
+Deno.test("runtime: a failed load is logged and leaves the shard unavailable", async () => {
   const log = new MemoryLog();
   log.append(
     buildBatch([{ key: bytes("broken"), value: null, timestamp: 0 }]),
@@ -235,10 +235,10 @@ Deno.test("runtime: a log that cannot be read is not served, and its error is in
   const { runtime, environment } = await loaded(log);
   const error = await assertRejects(() => runtime.read(() => 1), KafkaError);
   assertEquals(error.errorName, "NOT_COORDINATOR");
-  assertEquals(environment.lines, ["coordinator cannot be loaded; its keys are not served"]);
+  assertEquals(environment.lines, ["failed to load coordinator; its partition is unavailable"]);
 });
 
-Deno.test("runtime: given up while it loads, it stays given up", async () => {
+Deno.test("runtime: a shard that is unloaded while loading stays unloaded", async () => {
   const first = await loaded();
   for (let i = 0; i < 20; i++) first.runtime.write(set(`${i}`, i));
   await first.environment.settle();
@@ -253,7 +253,7 @@ Deno.test("runtime: given up while it loads, it stays given up", async () => {
   assertEquals(second.environment.lines, []);
 });
 
-Deno.test("runtime: timers run commands, and end with the state", async () => {
+Deno.test("runtime: timers run commands and are canceled on unload", async () => {
   const { runtime, environment, shard, log } = await loaded();
   const { timers } = shard.context;
   timers.schedule("a", 100, () => ({ records: [{ name: "a", value: 1 }], response: undefined }));
@@ -267,51 +267,51 @@ Deno.test("runtime: timers run commands, and end with the state", async () => {
   assertEquals([[...shard.values.keys()], log.endOffset], [["a"], 1]);
 });
 
-Deno.test("runtime: a state that is given up hears of it before its open commands fail", async () => {
+Deno.test("runtime: an unloaded shard is notified before its pending commands fail", async () => {
   const { runtime, environment, shard, log } = await loaded();
   log.autoCommit = false;
-  const heard: unknown[] = [];
-  const answer = watched(runtime.write(() => ({
+  const observed: unknown[] = [];
+  const result = watched(runtime.write(() => ({
     ...set("a", 1)(shard),
     onCommitted: (error) => {
-      heard.push([error?.errorName, shard.unloadedWith?.errorName]);
+      observed.push([error?.errorName, shard.unloadedWith?.errorName]);
       shard.context.timers.schedule("a", 100, () => ({ records: [], response: undefined }));
     },
   })));
   await environment.settle();
   runtime.unload(new KafkaError("NOT_COORDINATOR"));
   await environment.settle();
-  assertEquals(heard, [["NOT_COORDINATOR", "NOT_COORDINATOR"]]);
-  assertEquals([answer.error, shard.context.timers.size], ["NOT_COORDINATOR", 0]);
+  assertEquals(observed, [["NOT_COORDINATOR", "NOT_COORDINATOR"]]);
+  assertEquals([result.error, shard.context.timers.size], ["NOT_COORDINATOR", 0]);
 });
 
-Deno.test("runtime: timed work that fails is told in the log", async () => {
+Deno.test("runtime: a failed timer is logged", async () => {
   const { environment, shard } = await loaded();
   shard.context.timers.schedule("a", 100, () => {
     throw new KafkaError("UNKNOWN_SERVER_ERROR");
   });
   environment.clock.advance(100);
   await environment.settle();
-  assertEquals(environment.lines, ["timed work of a coordinator failed"]);
+  assertEquals(environment.lines, ["coordinator timer failed"]);
 });
 
-/** Twenty parts of one record each. */
+/** Yields twenty chunks of one record each. */
 function* parts(): Generator<Entry[], void> {
   for (let i = 0; i < 20; i++) yield [{ name: `${i}`, value: i }];
 }
 
-Deno.test("runtime: long work is recorded part by part, and commands run in between", async () => {
+Deno.test("runtime: commands run between the chunks of a background write", async () => {
   const { runtime, environment, shard, log } = await loaded();
   shard.context.workOff(parts());
-  const answer = runtime.write(set("between", 1));
+  const result = runtime.write(set("between", 1));
   await environment.settle();
-  await answer;
+  await result;
   const names = shard.replayed.map(([name]) => name);
   assert(names.indexOf("between") < names.indexOf("19"), names.join());
   assertEquals([shard.values.size, log.endOffset], [21, 21]);
 });
 
-Deno.test("runtime: long work begins in a later turn, since all shards may have some at the same time", async () => {
+Deno.test("runtime: a background write starts in a later event loop iteration", async () => {
   const { environment, shard } = await loaded();
   shard.context.workOff(parts());
   assertEquals(shard.replayed.length, 0);
@@ -319,7 +319,7 @@ Deno.test("runtime: long work begins in a later turn, since all shards may have 
   assertEquals(shard.replayed.length, 20);
 });
 
-Deno.test("runtime: long work ends with the state", async () => {
+Deno.test("runtime: a background write stops on unload", async () => {
   const { runtime, environment, shard } = await loaded();
   shard.context.workOff(parts());
   runtime.unload(new KafkaError("NOT_COORDINATOR"));
@@ -328,28 +328,28 @@ Deno.test("runtime: long work ends with the state", async () => {
   assertEquals(environment.lines, []);
 });
 
-Deno.test("runtime: a question in steps lets commands in, and waits for what it may rest on", async () => {
+Deno.test("runtime: an incremental read lets commands run and waits for their commit", async () => {
   const { runtime, environment, log } = await loaded();
   log.autoCommit = false;
-  function* question(shard: RegisterShard): Steps<number | undefined> {
+  function* query(shard: RegisterShard): Steps<number | undefined> {
     for (let i = 0; i < 20; i++) yield;
     return shard.values.get("a");
   }
-  const answer = watched(runtime.readInSteps(question));
+  const result = watched(runtime.readInSteps(query));
   runtime.write(set("a", 5));
   await environment.settle();
-  assertEquals(answer.value, undefined);
+  assertEquals(result.value, undefined);
   log.commit();
   await environment.settle();
-  assertEquals(answer.value, 5);
+  assertEquals(result.value, 5);
 });
 
-Deno.test("runtime: stopping appends what is still to be appended and takes nothing more", async () => {
+Deno.test("runtime: stop appends pending records and rejects new writes", async () => {
   const { runtime, log, environment } = await loaded();
-  const answer = runtime.write(set("a", 1));
+  const result = runtime.write(set("a", 1));
   runtime.stop();
   assertEquals(log.endOffset, 1);
-  assertEquals(await answer, undefined);
+  assertEquals(await result, undefined);
   const after = await assertRejects(() => runtime.write(set("b", 1)), KafkaError);
   assertEquals(after.errorName, "NOT_COORDINATOR");
   await environment.settle();

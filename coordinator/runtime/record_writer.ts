@@ -1,6 +1,6 @@
 /**
- * What the commands of a shard record: replayed, gathered for a turn of the event loop, and appended
- * as one batch.
+ * Replays a shard's new records, accumulates them for one event loop iteration and appends them as
+ * one batch.
  */
 import type { EncodedRecord } from "../../protocol/coordinator_record.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -11,18 +11,18 @@ import type { CoordinatorLog } from "./coordinator_log.ts";
 import type { RuntimeEnvironment } from "./runtime_environment.ts";
 import { type CoordinatorShard, NO_PRODUCER_ID, type ProducerIdAndEpoch } from "./shard.ts";
 
-/** What the writer needs to know of the partition whose records it writes. */
+/** The shard and log that a `RecordWriter` writes to. */
 export interface WrittenShard<T> {
   readonly log: CoordinatorLog;
   readonly shard: CoordinatorShard<T>;
-  /** Throws where the shard serves nothing. */
+  /** Throws if the shard is not active. */
   readonly requireActive: () => void;
-  /** Told when the state is ahead of the log: it cannot be used any more. */
+  /** Called if the state is ahead of the log and must be discarded. */
   readonly onFailed: (error: unknown) => void;
 }
 
 export class RecordWriter<T, S extends CoordinatorShard<T>> {
-  /** The offset of the next record, counting those that are not appended yet. */
+  /** The offset of the next record, including records that are not yet appended. */
   nextOffset = 0;
   private batch: BatchBuilder | null = null;
   private flushScheduled = false;
@@ -32,14 +32,17 @@ export class RecordWriter<T, S extends CoordinatorShard<T>> {
     private readonly environment: RuntimeEnvironment<T, S>,
   ) {}
 
-  /** Replays records, and appends them in one batch. Throws before anything is changed. */
+  /**
+   * Replays records and appends them atomically. If they are rejected, it throws before changing
+   * the state.
+   */
   append(records: readonly T[]): void {
     if (records.length === 0) return;
     this.requireWritable();
     this.appendTogether(records, this.encodeTogether(records));
   }
 
-  /** What the log would refuse is not replayed first: the state would have to be loaded anew. */
+  /** Check before replaying, because an append that fails afterward forces a reload. */
   private requireWritable(): void {
     if (!this.written.log.isWritable) throw new KafkaError("NOT_ENOUGH_REPLICAS");
   }
@@ -49,13 +52,16 @@ export class RecordWriter<T, S extends CoordinatorShard<T>> {
     return encodeTogether(records, format, this.written.log.batchBytesMax, compression());
   }
 
-  /** The same in as many batches as are needed. Where it throws, some may be recorded. */
+  /**
+   * Like `append`, but splits the records across batches as needed. If it throws, some may have
+   * been written.
+   */
   appendSeparably(records: readonly T[]): void {
     for (let from = 0; from < records.length;) {
       this.requireWritable();
-      const together = encodeSome(records, from, this.environment.format, this.certainRoom);
-      const to = from + together.encoded.length;
-      this.appendTogether(records.slice(from, to), together);
+      const chunk = encodeSome(records, from, this.environment.format, this.certainRoom);
+      const to = from + chunk.encoded.length;
+      this.appendTogether(records.slice(from, to), chunk);
       from = to;
     }
   }
@@ -64,12 +70,12 @@ export class RecordWriter<T, S extends CoordinatorShard<T>> {
     return certainRoom(this.written.log.batchBytesMax, this.environment.compression());
   }
 
-  /** What may be too large for a batch with others has one of its own. */
+  /** Records that might not fit in a shared batch get a separate one. */
   private appendTogether(records: readonly T[], { encoded, bytes }: EncodedTogether): void {
     const { written: { shard, requireActive, onFailed }, environment } = this;
-    const room = this.certainRoom;
-    if (bytes > room) return this.appendApart(records, encoded);
-    if (this.batch !== null && this.batch.recordBytes + bytes > room) this.flush();
+    const capacity = this.certainRoom;
+    if (bytes > capacity) return this.appendApart(records, encoded);
+    if (this.batch !== null && this.batch.recordBytes + bytes > capacity) this.flush();
     requireActive(); // The flush may have failed.
     const timestamp = environment.clock.now();
     try {
@@ -86,7 +92,7 @@ export class RecordWriter<T, S extends CoordinatorShard<T>> {
     this.scheduleFlush();
   }
 
-  /** Appends records of a producer's transaction at once, since the log may refuse the producer. */
+  /** Appends transactional records immediately, because the log may reject the producer. */
   appendTransactional(
     records: readonly T[],
     producer: ProducerIdAndEpoch,
@@ -99,7 +105,7 @@ export class RecordWriter<T, S extends CoordinatorShard<T>> {
     this.appendApart(records, encoded, options, transaction);
   }
 
-  /** Appends records as a batch of their own, which the log may refuse: nothing is changed then. */
+  /** Appends records as a separate batch. The state is unchanged if the log rejects it. */
   private appendApart(
     records: readonly T[],
     encoded: readonly EncodedRecord[],
@@ -117,7 +123,7 @@ export class RecordWriter<T, S extends CoordinatorShard<T>> {
     });
   }
 
-  /** Appends a batch behind what is recorded so far, and replays it once the log has taken it. */
+  /** Appends a batch after the pending records, and replays it once the log has accepted it. */
   appendAtOnce(
     batch: Uint8Array,
     transaction: TransactionContext | undefined,
@@ -150,7 +156,7 @@ export class RecordWriter<T, S extends CoordinatorShard<T>> {
     else defer(run);
   }
 
-  /** Appends what was recorded since the last time, as one batch. */
+  /** Appends the pending records as one batch. */
   flush(): void {
     const { batch, written: { log, onFailed } } = this;
     if (batch === null) return;
@@ -158,14 +164,14 @@ export class RecordWriter<T, S extends CoordinatorShard<T>> {
     try {
       const end = log.append(batch.build());
       if (end !== this.nextOffset) {
-        throw new Error(`The log ends at ${end}, not ${this.nextOffset}`);
+        throw new Error(`Unexpected log end offset ${end}: expected ${this.nextOffset}`);
       }
     } catch (error) {
       onFailed(error);
     }
   }
 
-  /** Forgets what is not appended. */
+  /** Drops the pending records. */
   abandon(): void {
     this.batch = null;
   }

@@ -1,4 +1,4 @@
-/** What a coordinator's runtime is given: the form of its records, its state machine, the world. */
+/** The dependencies of a coordinator runtime: its record format, state machine and environment. */
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
@@ -9,14 +9,14 @@ import type { EncodedRecord, RecordSpans } from "../../protocol/coordinator_reco
 import type { CompressionId } from "../../protocol/records/compression/compression.ts";
 import type { CoordinatorShard, ShardContext } from "./shard.ts";
 
-/** How the records of a coordinator's topic are written and read. */
+/** Encodes and decodes the records of a coordinator's topic. */
 export interface RecordFormat<T> {
   encode(record: T): EncodedRecord;
-  /** Reads a record whose key and value lie at these places of the reader's bytes. */
+  /** Decodes a record from the given key and value spans of the reader's bytes. */
   decodeAt(reader: Reader, at: RecordSpans): T;
 }
 
-/** What the partitions of one coordinator share. */
+/** Shared by all partitions of one coordinator. */
 export interface RuntimeEnvironment<T, S extends CoordinatorShard<T>> {
   readonly format: RecordFormat<T>;
   readonly makeShard: (context: ShardContext<T>) => S;
@@ -24,15 +24,18 @@ export interface RuntimeEnvironment<T, S extends CoordinatorShard<T>> {
   readonly random: Random;
   readonly logger: LogOutput;
   readonly image: () => MetadataImage;
-  /** Runs something in a later turn of the event loop, after what has arrived by then. */
+  /** Runs a callback in a later event loop iteration, after pending I/O. */
   readonly defer: (run: () => void) => void;
-  /** Does what takes long, in steps. */
+  /** Runs long operations incrementally. */
   readonly pacer: Pacer;
-  /** How long records are gathered before they are appended, in milliseconds; up to 0: a turn. */
+  /**
+   * How long to accumulate records before an append, in milliseconds. 0 or less means one event
+   * loop iteration.
+   */
   readonly appendLingerMs: () => number;
   readonly compression: () => CompressionId;
-  /** How long an answer may wait for its records to be committed, in milliseconds. */
+  /** How long a response may wait for its records to be committed, in milliseconds. */
   readonly commitTimeoutMs: () => number;
-  /** How much is read at a time while loading, in bytes. */
+  /** The read size while loading, in bytes. */
   readonly loadBufferBytes: () => number;
 }

@@ -1,8 +1,9 @@
 /**
- * What a coordinator is to the runtime: a state machine over the records of one partition.
+ * The interface between the runtime and a coordinator, which is a state machine over one
+ * partition's records.
  *
- * A command looks at the state and says which records change it; replaying these records changes it,
- * now and after every restart alike.
+ * A command reads the state and returns records. Replaying those records changes the state, in the
+ * same way now and after a restart.
  */
 import type { ImageChanges } from "../../cluster/image/apply.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
@@ -12,52 +13,50 @@ import type { KafkaError } from "../../protocol/errors.ts";
 import type { CoordinatorTimers } from "./timers.ts";
 import type { OnCommitted } from "./waiting_answers.ts";
 
-/** What a command comes to. */
+/** The result of a command. */
 export interface CoordinatorResult<T, R = void> {
-  /** To be replayed at once and appended together: all of them are kept, or none. */
+  /** Replayed immediately and appended atomically. */
   readonly records: readonly T[];
-  /** The answer; it leaves once the records, and all before them, are committed. */
+  /** Sent once these records and all earlier ones are committed. */
   readonly response: R;
   /**
-   * Called once the records are committed (null), or were refused and not replayed (why): for those
-   * who are answered by a callback of their own.
+   * Called with null once the records are committed, or with the error if the write fails. It is
+   * for commands that respond through a callback.
    */
   readonly onCommitted?: (error: KafkaError | null) => void;
   /**
-   * The records need not be kept together: what does not fit one batch goes into several. Set where
-   * each record stands for itself (expired offsets).
+   * Allows the records to be split across batches. Set it if they are independent, such as expired
+   * offsets.
    */
   readonly separable?: true;
   /**
-   * The answer promises nothing that has to last (a heartbeat's): without records it leaves at once,
-   * whatever is still to be committed before it.
+   * Marks a response that needs no durability, such as a heartbeat's. If there are no records, it
+   * is sent without waiting for earlier commits.
    */
   readonly fleeting?: true;
 }
 
-/** What the runtime gives to a shard. */
+/** The services that the runtime provides to a shard. */
 export interface ShardContext<T> {
-  /** Which partition of the coordinator's topic this is the state of. */
+  /** The shard's partition of the coordinator's topic. */
   readonly partition: number;
-  /** In which epoch this node leads it. */
   readonly leaderEpoch: number;
-  /** The cluster's metadata as it is known now. */
+  /** Returns the current cluster metadata. */
   readonly image: () => MetadataImage;
-  /** Wall-clock time, in milliseconds since 1970. */
+  /** Returns Unix time in milliseconds. */
   readonly now: () => number;
   readonly random: Random;
   readonly logger: LogOutput;
   readonly timers: CoordinatorTimers<T>;
   /**
-   * Calls `done` once all that is recorded so far is committed (null), or with why that cannot be said:
-   * REQUEST_TIMED_OUT where it takes long, NOT_COORDINATOR where the state is given up or the node
-   * is isolated.
+   * Calls `done` with null once all records so far are committed. The error is REQUEST_TIMED_OUT on
+   * a timeout, and NOT_COORDINATOR if the shard is unloaded or the broker is isolated.
    */
   readonly whenCommitted: (done: OnCommitted) => void;
   /**
-   * Does work that records much, in parts: each part's records are replayed at once, before the next
-   * part is asked for, and other commands may run in between. The records stand for themselves, and
-   * nobody waits for them. What fails is told in the log.
+   * Writes many independent records in chunks. Each chunk is replayed before the next is requested,
+   * and other commands may run in between. Nothing waits for the commit, and failures are only
+   * logged.
    */
   readonly workOff: (parts: Iterable<readonly T[]>) => void;
 }
@@ -65,39 +64,38 @@ export interface ShardContext<T> {
 /** The state machine of one partition. */
 export interface CoordinatorShard<T> {
   /**
-   * Applies a record. `offset` is where it stands in the log; `producerId` is that of the transaction
-   * it belongs to, or -1. Records that make no sense are passed over: they are in the log to stay.
+   * Applies the record at `offset`. `producerId` identifies its transaction, or is -1. Inconsistent
+   * records must be skipped, because they stay in the log and would fail every load.
    */
   replay(record: T, offset: number, producerId: number): void;
 
-  /** A transaction of this producer has ended. */
+  /** Applies a producer's transaction marker. */
   replayEndTransaction(producerId: number, committed: boolean): void;
 
-  /** Everything is replayed; commands and timers may begin. */
+  /** Called after the log is replayed, before any command or timer runs. */
   onLoaded(): void;
 
-  /** The state is given up; whoever still waits is to be answered with `error`. */
+  /** Called when the state is discarded. Held requests must fail with `error`. */
   onUnloaded(error: KafkaError): void;
 
   /** Called repeatedly while the node is isolated. Held requests must fail, but the state must stay. */
   onIsolated?(error: KafkaError): void;
 
-  /** The cluster's metadata has changed. */
+  /** Called when the cluster metadata changes. */
   onImage(image: MetadataImage, changes: ImageChanges): void;
 }
 
 export const NO_PRODUCER_ID = -1;
 
-/** A producer as it names itself. */
 export interface ProducerIdAndEpoch {
   readonly producerId: number;
   readonly producerEpoch: number;
 }
 
-/** What ends a producer's transaction (WriteTxnMarkers, 27). */
+/** A commit or abort marker (WriteTxnMarkers, 27). */
 export interface TransactionMarker extends ProducerIdAndEpoch {
   readonly committed: boolean;
   readonly coordinatorEpoch: number;
-  /** The transaction version of the client, which says how epochs are compared. */
+  /** The client's transaction version, which determines how epochs are validated. */
   readonly transactionVersion: number;
 }

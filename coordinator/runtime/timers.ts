@@ -1,12 +1,11 @@
 /**
- * The timers of one shard, by key. What is due runs as a command of the shard, so that it sees and
- * changes the state like any other.
+ * A shard's timers, by key. An expired timer runs as a command, so it reads and changes the state
+ * like any other.
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import { Deadline } from "../../lib/async/deadline.ts";
 import type { CoordinatorResult } from "./shard.ts";
 
-/** Something to be done later. */
 export type TimedCommand<T> = () => CoordinatorResult<T>;
 
 interface Pending<T> {
@@ -23,7 +22,7 @@ export class CoordinatorTimers<T> {
     private readonly run: (key: string, command: TimedCommand<T>) => void,
   ) {}
 
-  /** How many timers are set. */
+  /** The number of pending timers. */
   get size(): number {
     return this.pending.size;
   }
@@ -32,7 +31,7 @@ export class CoordinatorTimers<T> {
     return this.pending.has(key);
   }
 
-  /** Runs `command` in `delayMs` milliseconds, instead of what was set under this key. */
+  /** Runs `command` after `delayMs`, replacing any timer with the same key. */
   schedule(key: string, delayMs: number, command: TimedCommand<T>): void {
     let pending = this.pending.get(key);
     if (pending === undefined) {
@@ -43,7 +42,7 @@ export class CoordinatorTimers<T> {
     pending.deadline.set(delayMs);
   }
 
-  /** The same, where nothing is set under this key yet. */
+  /** Like `schedule`, but does nothing if the key already has a timer. */
   scheduleIfAbsent(key: string, delayMs: number, command: TimedCommand<T>): void {
     if (!this.pending.has(key)) this.schedule(key, delayMs, command);
   }

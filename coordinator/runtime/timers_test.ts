@@ -13,7 +13,7 @@ function setUp() {
   return { clock, ran, timers, command };
 }
 
-Deno.test("timers: a command runs when its time has come, once", () => {
+Deno.test("timers: a command runs once, at its deadline", () => {
   const { clock, ran, timers, command } = setUp();
   timers.schedule("a", 100, command);
   clock.advance(99);
@@ -23,7 +23,7 @@ Deno.test("timers: a command runs when its time has come, once", () => {
   assertEquals([ran, timers.has("a"), timers.size], [["a"], false, 0]);
 });
 
-Deno.test("timers: one that is put off runs at its last deadline, with its last command", () => {
+Deno.test("timers: a postponed timer runs its latest command at its latest deadline", () => {
   const { clock, ran, timers, command } = setUp();
   timers.schedule("a", 100, () => {
     throw new Error("it was replaced");
@@ -38,7 +38,7 @@ Deno.test("timers: one that is put off runs at its last deadline, with its last 
   assertEquals(ran, ["a"]);
 });
 
-Deno.test("timers: one that is brought forward runs earlier", () => {
+Deno.test("timers: a timer can be rescheduled to an earlier deadline", () => {
   const { clock, ran, timers, command } = setUp();
   timers.schedule("a", 1000, command);
   timers.schedule("a", 10, command);
@@ -48,7 +48,7 @@ Deno.test("timers: one that is brought forward runs earlier", () => {
   assertEquals(ran, ["a"]);
 });
 
-Deno.test("timers: what is set already is not set again by scheduleIfAbsent", () => {
+Deno.test("timers: scheduleIfAbsent keeps an existing timer", () => {
   const { clock, ran, timers, command } = setUp();
   timers.scheduleIfAbsent("a", 10, command);
   timers.scheduleIfAbsent("a", 5000, command);
@@ -56,7 +56,7 @@ Deno.test("timers: what is set already is not set again by scheduleIfAbsent", ()
   assertEquals(ran, ["a"]);
 });
 
-Deno.test("timers: what is cancelled does not run", () => {
+Deno.test("timers: a canceled timer does not run", () => {
   const { clock, ran, timers, command } = setUp();
   for (const key of ["a", "b", "c"]) timers.schedule(key, 10, command);
   timers.cancel("a");
@@ -67,7 +67,7 @@ Deno.test("timers: what is cancelled does not run", () => {
   assertEquals([ran, timers.size], [[], 0]);
 });
 
-Deno.test("timers: a command may set its own timer again", () => {
+Deno.test("timers: a command can reschedule its own timer", () => {
   const { clock, ran, timers } = setUp();
   const command = () => {
     timers.schedule("a", 10, command);

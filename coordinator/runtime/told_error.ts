@@ -1,7 +1,7 @@
-/** What clients are told for errors of the log (`CoordinatorOperationExceptionHelper`). */
+/** Maps log errors to the errors that clients receive (`CoordinatorOperationExceptionHelper`). */
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
 
-const TOLD_AS: Partial<Record<ErrorName, ErrorName>> = {
+const CLIENT_ERRORS: Partial<Record<ErrorName, ErrorName>> = {
   UNKNOWN_TOPIC_OR_PARTITION: "COORDINATOR_NOT_AVAILABLE",
   NOT_ENOUGH_REPLICAS: "COORDINATOR_NOT_AVAILABLE",
   REQUEST_TIMED_OUT: "COORDINATOR_NOT_AVAILABLE",
@@ -10,12 +10,13 @@ const TOLD_AS: Partial<Record<ErrorName, ErrorName>> = {
   MESSAGE_TOO_LARGE: "UNKNOWN_SERVER_ERROR",
   RECORD_LIST_TOO_LARGE: "UNKNOWN_SERVER_ERROR",
   INVALID_FETCH_SIZE: "UNKNOWN_SERVER_ERROR",
-  // The coordinator of a transaction could not be asked. Clients try again without looking for this one.
+  // The transaction coordinator was unreachable. This error makes clients retry without a
+  // FindCoordinator request.
   NETWORK_EXCEPTION: "COORDINATOR_LOAD_IN_PROGRESS",
 };
 
-/** The error that stands for one of the log's; any other stands for itself. */
+/** Returns the client error for a log error. Other errors are returned unchanged. */
 export function toldAs(error: KafkaError): KafkaError {
-  const name = TOLD_AS[error.errorName];
+  const name = CLIENT_ERRORS[error.errorName];
   return name === undefined ? error : new KafkaError(name);
 }

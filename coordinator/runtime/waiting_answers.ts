@@ -1,26 +1,26 @@
-/** Answers that wait until everything they rest on is committed, in the order of the log. */
+/** Responses that wait, in log order, for their records to be committed (`DeferredEventQueue`). */
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 
-/** Told that it is committed (null), or why nobody can say so. */
+/** Called with null after the commit, or with an error if the outcome is unknown. */
 export type OnCommitted = (error: KafkaError | null) => void;
 
-interface Waiting {
-  /** Everything before this offset has to be committed. */
+interface Waiter {
+  /** The high watermark to wait for. */
   readonly offset: number;
   readonly deadline: number;
   readonly done: OnCommitted;
 }
 
 export class WaitingAnswers {
-  /** Ascending by offset; those before `first` are answered. */
-  private waiting: Waiting[] = [];
+  /** In ascending offset order. Entries before `first` are complete. */
+  private waiting: Waiter[] = [];
   private first = 0;
   private timer: Timer | null = null;
 
   constructor(
     private readonly clock: Clock,
-    /** How long an answer may wait, in milliseconds; then it is REQUEST_TIMED_OUT. */
+    /** How long a response may wait before it fails with REQUEST_TIMED_OUT, in milliseconds. */
     private readonly timeoutMs: () => number,
   ) {}
 
@@ -33,15 +33,15 @@ export class WaitingAnswers {
     if (this.timer === null) this.scheduleTimeout();
   }
 
-  /** Everything before `offset` is committed. */
+  /** Completes the waiters up to the high watermark `offset`. */
   settle(offset: number): void {
     this.answer(null, (waiting) => waiting.offset <= offset);
   }
 
-  private answer(error: KafkaError | null, isDue: (waiting: Waiting) => boolean): void {
+  private answer(error: KafkaError | null, isDue: (waiting: Waiter) => boolean): void {
     while (!this.areNone && isDue(this.waiting[this.first])) this.waiting[this.first++].done(error);
     if (this.first <= this.waiting.length / 2) return;
-    this.waiting.splice(0, this.first); // Seldom, since it moves all that are left.
+    this.waiting.splice(0, this.first); // Done rarely, because it moves all remaining entries.
     this.first = 0;
   }
 
@@ -64,7 +64,7 @@ export class WaitingAnswers {
     this.answer(error, () => left-- > 0);
   }
 
-  /** Whoever waits is told `error`; nobody waits any more. */
+  /** Fails all waiters and cancels the timer. */
   end(error: KafkaError): void {
     this.timer?.cancel();
     this.answer(error, () => true);

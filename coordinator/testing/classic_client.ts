@@ -1,4 +1,7 @@
-/** A consumer of the classic protocol, for tests: it says a real subscription and keeps what it is told. */
+/**
+ * A classic-protocol consumer for tests. It sends a real subscription and tracks its member id,
+ * generation and assignment.
+ */
 import { encode } from "../../protocol/codec/codec.ts";
 import { Writer } from "../../protocol/codec/writer.ts";
 import { ConsumerProtocolAssignment } from "../../protocol/data/consumer_protocol_assignment.ts";
@@ -23,7 +26,7 @@ export interface ClassicTraits {
   readonly rackId?: string | null;
   readonly sessionTimeoutMs?: number;
   readonly rebalanceTimeoutMs?: number;
-  /** In which version the subscription is said. */
+  /** The version of ConsumerProtocolSubscription. */
   readonly subscriptionVersion?: number;
   readonly joinVersion?: number;
 }
@@ -67,7 +70,7 @@ export function assignedTopics(bytes: Uint8Array): Partitions {
 export class ClassicClient {
   memberId: string;
   generation = -1;
-  /** What it works on. */
+  /** The partitions that it is consuming. */
   owned: Partitions = {};
 
   constructor(private readonly test: TestConsumerGroups, readonly traits: ClassicTraits = {}) {
@@ -79,28 +82,28 @@ export class ClassicClient {
     return { clientId: "classic", clientHost: "/127.0.0.1", version: joinVersion };
   }
 
-  /** Throws what the coordinator throws. */
+  /** Sends one JoinGroup request. Propagates the coordinator's errors. */
   ask(fields: Partial<JoinGroupRequest> = {}): Asked<JoinGroupResponse> {
-    const { traits } = this;
-    const { topics = ["topic"], protocols = ["range"], subscriptionVersion = 3 } = traits;
-    const metadata = subscriptionBytes(topics, this.owned, subscriptionVersion, traits.rackId);
-    const asked = new Asked<JoinGroupResponse>();
+    const { traits: options } = this;
+    const { topics = ["topic"], protocols = ["range"], subscriptionVersion = 3 } = options;
+    const metadata = subscriptionBytes(topics, this.owned, subscriptionVersion, options.rackId);
+    const pending = new Asked<JoinGroupResponse>();
     const request: JoinGroupRequest = {
       groupId: GROUP_ID,
       memberId: this.memberId,
-      groupInstanceId: traits.instanceId ?? null,
+      groupInstanceId: options.instanceId ?? null,
       protocolType: "consumer",
       protocols: protocols.map((name) => ({ name, metadata })),
-      sessionTimeoutMs: traits.sessionTimeoutMs ?? 10_000,
-      rebalanceTimeoutMs: traits.rebalanceTimeoutMs ?? 60_000,
+      sessionTimeoutMs: options.sessionTimeoutMs ?? 10_000,
+      rebalanceTimeoutMs: options.rebalanceTimeoutMs ?? 60_000,
       reason: null,
       ...fields,
     };
-    this.test.runtime.run(this.test.classic.join(this.origin, request, asked.answer));
-    return asked;
+    this.test.runtime.run(this.test.classic.join(this.origin, request, pending.answer));
+    return pending;
   }
 
-  /** Joins, in two steps where it has no id; the answer may take its time. */
+  /** Joins, retrying once on MEMBER_ID_REQUIRED. The response may still be pending. */
   join(fields: Partial<JoinGroupRequest> = {}): Asked<JoinGroupResponse> {
     const first = this.ask(fields);
     if (first.isWaiting || errorName(first.response.errorCode!) !== "MEMBER_ID_REQUIRED") {
@@ -110,7 +113,7 @@ export class ClassicClient {
     return this.ask(fields);
   }
 
-  /** Joins a group that answers at once, and takes over the generation. */
+  /** Joins a group that responds immediately, and adopts the generation. */
   joined(fields: Partial<JoinGroupRequest> = {}): JoinGroupResponse {
     return this.take(this.join(fields).response);
   }
@@ -121,9 +124,9 @@ export class ClassicClient {
     return response;
   }
 
-  /** Throws what the coordinator throws. */
+  /** Sends a SyncGroup request. Propagates the coordinator's errors. */
   sync(fields: Partial<SyncGroupRequest> = {}): Asked<SyncGroupResponse> {
-    const asked = new Asked<SyncGroupResponse>();
+    const pending = new Asked<SyncGroupResponse>();
     const request: SyncGroupRequest = {
       groupId: GROUP_ID,
       memberId: this.memberId,
@@ -135,16 +138,16 @@ export class ClassicClient {
       ...fields,
     };
     const origin = { ...this.origin, version: 5 };
-    this.test.runtime.run(this.test.classic.sync(origin, request, asked.answer));
-    return asked;
+    this.test.runtime.run(this.test.classic.sync(origin, request, pending.answer));
+    return pending;
   }
 
-  /** Asks for its assignment, works on it, and returns it. */
+  /** Syncs, then adopts and returns the assignment. */
   synced(fields: Partial<SyncGroupRequest> = {}): Partitions {
     return this.owned = assignedTopics(this.sync(fields).response.assignment!);
   }
 
-  /** The error that it is told, or NONE. */
+  /** Returns the heartbeat's error, or NONE. */
   heartbeat(fields: { memberId?: string; generationId?: number } = {}): ErrorName {
     const request = {
       groupId: GROUP_ID,
@@ -162,7 +165,7 @@ export class ClassicClient {
     }
   }
 
-  /** Leaves, or makes others leave. Returns the errors, in order. */
+  /** Leaves the group or removes other members. Returns each member's error, in order. */
   leave(
     members: readonly (readonly [memberId: string, instanceId: string | null])[] = [
       [this.memberId, this.traits.instanceId ?? null],

@@ -1,16 +1,19 @@
-/** Faults that are planted into consumer groups one at a time, to see that the model test sees them. */
+/**
+ * Bugs that are injected into consumer groups, one at a time, to verify that the model tests detect
+ * them.
+ */
 import { type GroupRecord, groupRecords } from "../../protocol/group_records/mod.ts";
 import { ConsumerGroup } from "../group/consumer/consumer_group.ts";
 import type { TestConsumerGroups } from "./test_consumer_groups.ts";
 
 export interface ConsumerFault {
-  /** What goes wrong, to follow "when". */
+  /** Describes the bug in the test name. */
   readonly name: string;
-  /** Called whenever groups are started, before they have any state. */
+  /** Called whenever the groups are created, before they have any state. */
   readonly plant: (test: TestConsumerGroups) => void;
 }
 
-/** Replays something else in place of a record, or nothing. */
+/** Replaces or drops records during replay. */
 function changingRecords(
   change: (record: GroupRecord) => GroupRecord | null,
 ): (test: TestConsumerGroups) => void {
@@ -23,7 +26,7 @@ function changingRecords(
   };
 }
 
-/** Keeps timers of one kind from being set. */
+/** Suppresses the timers of one kind. */
 function withoutTimers(kind: string): (test: TestConsumerGroups) => void {
   return ({ runtime: { context: { timers } } }) => {
     const schedule = Object.getPrototypeOf(timers).schedule;
@@ -33,7 +36,7 @@ function withoutTimers(kind: string): (test: TestConsumerGroups) => void {
   };
 }
 
-/** Changes every group when it comes into being. */
+/** Modifies every consumer group when it is created. */
 function changingGroups(
   change: (group: ConsumerGroup) => void,
 ): (test: TestConsumerGroups) => void {
@@ -48,20 +51,20 @@ function changingGroups(
 
 export const CONSUMER_FAULTS: readonly ConsumerFault[] = [
   {
-    name: "partitions that are to be given up count as free",
+    name: "partitions pending revocation are treated as unowned",
     plant: changingGroups((group) => {
       group.isOwned = (topicId, partition) =>
         [...group.members.values()].some((m) => m.assigned.get(topicId)?.has(partition) === true);
     }),
   },
   {
-    name: "every partition counts as free",
+    name: "every partition is treated as unowned",
     plant: changingGroups((group) => {
       group.isOwned = () => false;
     }),
   },
   {
-    name: "members are taken at their word before they have given anything up",
+    name: "revocations are acknowledged before members release the partitions",
     plant({ groups }) {
       const heartbeat = groups.heartbeat.bind(groups);
       groups.heartbeat = (origin, request) =>
@@ -69,21 +72,21 @@ export const CONSUMER_FAULTS: readonly ConsumerFault[] = [
     },
   },
   {
-    name: "silent members are never removed",
+    name: "sessions never expire",
     plant: withoutTimers("consumer-session"),
   },
   {
-    name: "patterns are never matched",
+    name: "regular expressions are never resolved",
     plant: withoutTimers("consumer-patterns"),
   },
   {
-    name: "nobody tells the groups of new topics and partitions",
+    name: "groups are not notified of new topics and partitions",
     plant({ groups }) {
       groups.onImage = () => {};
     },
   },
   {
-    name: "the group epoch falls behind",
+    name: "the group epoch stops increasing",
     plant: changingRecords((record) => {
       if (record.type !== "ConsumerGroupMetadata" || record.value === null) return record;
       return { ...record, value: { ...record.value, epoch: Math.min(record.value.epoch, 4) } };
@@ -96,7 +99,7 @@ export const CONSUMER_FAULTS: readonly ConsumerFault[] = [
     ),
   },
   {
-    name: "two members are to have the same partition",
+    name: "the target assignment gives one partition to two members",
     plant: changingRecords((record) => {
       if (record.type !== "ConsumerGroupTargetAssignmentMember" || record.value === null) {
         return record;
@@ -109,7 +112,7 @@ export const CONSUMER_FAULTS: readonly ConsumerFault[] = [
     }),
   },
   {
-    name: "what a member wants is not read back from the log",
+    name: "subscriptions are not restored from the log",
     plant(test) {
       const { compact } = test;
       test.compact = () => {
@@ -132,7 +135,7 @@ export const CONSUMER_FAULTS: readonly ConsumerFault[] = [
     },
   },
   {
-    name: "members are done when they are in the epoch, with or without their partitions",
+    name: "members are marked stable before they have all their partitions",
     plant: changingRecords((record) => {
       if (record.type !== "ConsumerGroupCurrentMemberAssignment" || record.value === null) {
         return record;

@@ -1,20 +1,23 @@
-/** What holds for a consumer group at any time, whatever happened to it. */
+/** The invariants of a consumer group. */
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { ConsumerGroup } from "../group/consumer/consumer_group.ts";
 import type { ConsumerMember } from "../group/consumer/member.ts";
 import type { Group } from "../group/group.ts";
 import { GROUP_ID, type TestConsumerGroups } from "./test_consumer_groups.ts";
 
-/** An application's consumer, of either protocol. */
+/** A model consumer of either protocol. */
 export interface Worker {
   readonly alive: boolean;
   readonly memberId: string;
-  /** The partitions that it works on, by topic id. */
+  /** The partitions that it is consuming, by topic id. */
   readonly owned: ReadonlyMap<string, ReadonlySet<number>>;
   wantsTopic(name: string): boolean;
 }
 
-/** Checks after every event. Remembers how far epochs were while the group was a consumer group. */
+/**
+ * Checks the invariants after every event. Epochs are tracked only while the group is a consumer
+ * group.
+ */
 export class ConsumerInvariants {
   private epochs = { group: 0, assignment: 0 };
   private memberEpochs = new Map<string, number>();
@@ -33,16 +36,16 @@ export class ConsumerInvariants {
 
   private checkEpochs(group: ConsumerGroup): void {
     const { groupEpoch, assignmentEpoch } = group;
-    assert(groupEpoch >= this.epochs.group, "the group epoch went back");
-    assert(assignmentEpoch >= this.epochs.assignment, "the assignment epoch went back");
-    assert(assignmentEpoch <= groupEpoch, "an assignment for an epoch to come");
+    assert(groupEpoch >= this.epochs.group, "the group epoch decreased");
+    assert(assignmentEpoch >= this.epochs.assignment, "the assignment epoch decreased");
+    assert(assignmentEpoch <= groupEpoch, "the assignment epoch exceeds the group epoch");
     this.epochs = { group: groupEpoch, assignment: assignmentEpoch };
     const now = new Map<string, number>();
     for (const { memberId, memberEpoch } of group.members.values()) {
-      assert(memberEpoch <= assignmentEpoch, "a member beyond the assignment");
+      assert(memberEpoch <= assignmentEpoch, "a member epoch exceeds the assignment epoch");
       const before = this.memberEpochs.get(memberId) ?? 0;
       const isAway = before < 0 || memberEpoch === -2;
-      assert(isAway || memberEpoch >= before, "a member's epoch went back");
+      assert(isAway || memberEpoch >= before, "a member epoch decreased");
       now.set(memberId, memberEpoch);
     }
     this.memberEpochs = now;
@@ -51,7 +54,7 @@ export class ConsumerInvariants {
 
 const keyOf = (topicId: string, partition: number) => `${topicId}/${partition}`;
 
-/** No partition is worked on by two consumers that are members. */
+/** Checks that no two members are consuming the same partition. */
 function checkOwners(group: Group | undefined, consumers: readonly Worker[]): void {
   const owners = new Map<string, string>();
   for (const consumer of consumers) {
@@ -66,7 +69,7 @@ function checkOwners(group: Group | undefined, consumers: readonly Worker[]): vo
   }
 }
 
-/** The same in the group's own state, where partitions that are to be given up count as well. */
+/** Checks that the group assigns no partition twice, including partitions pending revocation. */
 function checkAssignments(group: ConsumerGroup): void {
   const held = new Set<string>();
   for (const { assigned, pendingRevocation } of group.members.values()) {
@@ -82,7 +85,7 @@ function checkAssignments(group: ConsumerGroup): void {
   }
 }
 
-/** Everything of a group that records bring, in an order that does not depend on theirs. */
+/** Returns a group's persistent state in a form that does not depend on record order. */
 export function stateOf(test: TestConsumerGroups): unknown {
   if (test.store.find(GROUP_ID) === undefined) return null;
   const group = test.group();
@@ -104,7 +107,7 @@ export function stateOf(test: TestConsumerGroups): unknown {
   };
 }
 
-/** A member that is read from a record has fields of it that one that was just decided has not. */
+/** Normalizes a member, because one decoded from a record has extra fields. */
 function plain(member: ConsumerMember): unknown {
   const { classic } = member;
   if (classic === null) return member;
@@ -112,20 +115,24 @@ function plain(member: ConsumerMember): unknown {
   return { ...member, classic: { sessionTimeoutMs: classic.sessionTimeoutMs, protocols } };
 }
 
-/** Every partition of every topic that somebody wants is worked on by one who wants it. */
+/** Checks that every partition of every subscribed topic is owned by exactly one subscriber. */
 export function checkComplete(
   test: TestConsumerGroups,
   consumers: readonly Worker[],
 ): void {
   const alive = consumers.filter((consumer) => consumer.alive);
   for (const name of test.topicNames()) {
-    const wanting = alive.filter((consumer) => consumer.wantsTopic(name));
-    const owned = wanting.flatMap((consumer) => [...consumer.owned.get(test.topicId(name)) ?? []]);
+    const subscribers = alive.filter((consumer) => consumer.wantsTopic(name));
+    const owned = subscribers.flatMap((
+      consumer,
+    ) => [...consumer.owned.get(test.topicId(name)) ?? []]);
     const all = Array.from({ length: test.partitionCount(name) }, (_, p) => p);
-    assertEquals(owned.sort((a, b) => a - b), wanting.length === 0 ? [] : all, name);
+    assertEquals(owned.sort((a, b) => a - b), subscribers.length === 0 ? [] : all, name);
   }
   const known = new Set(test.topicNames().map((name) => test.topicId(name)));
   for (const { owned } of alive) {
-    for (const topicId of owned.keys()) assert(known.has(topicId), "a topic that is gone is owned");
+    for (const topicId of owned.keys()) {
+      assert(known.has(topicId), "a deleted topic is still owned");
+    }
   }
 }

@@ -1,4 +1,4 @@
-/** Metadata images for tests of coordinators. */
+/** Metadata images for coordinator tests. */
 import {
   type BrokerImage,
   EMPTY_IMAGE,
@@ -38,7 +38,7 @@ function brokerImage(id: number, rack: string | null): BrokerImage {
   };
 }
 
-/** A topic whose partitions have these replicas. */
+/** Returns a topic with the given replicas for each partition. */
 export function topicImage(
   name: string,
   id: string,
@@ -47,7 +47,7 @@ export function topicImage(
   return { id, name, partitions: replicas.map(partitionImage) };
 }
 
-/** An image with these topics, and a broker in each of the racks, the first with id 0. */
+/** Returns an image with the given topics and one broker per entry of `racks`, numbered from 0. */
 export function imageOf(
   topics: readonly TopicImage[],
   racks: readonly (string | null)[] = [],

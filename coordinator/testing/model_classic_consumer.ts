@@ -1,7 +1,7 @@
 /**
- * An application's consumer of the classic protocol as the model test plays it. In a classic group it
- * is an eager one: it stops working before it joins a rebalance, and assigns to all where it leads. In a
- * consumer group it may keep what it has while it joins, as the cooperative ones do.
+ * A classic-protocol consumer for the model tests. In a classic group it rebalances eagerly: it
+ * revokes all partitions before joining, and computes the assignment if it is the leader. In a
+ * consumer group it can keep its partitions while joining, like a cooperative consumer.
  */
 import { type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import type { JoinGroupResponse } from "../../protocol/messages/11_join_group.ts";
@@ -11,7 +11,7 @@ import { assignedTopics, assignmentBytes, ClassicClient } from "./classic_client
 import type { Worker } from "./consumer_invariants.ts";
 import { GROUP_ID, type TestConsumerGroups } from "./test_consumer_groups.ts";
 
-/** What it has to do next, or waits for. */
+/** The next request to send, or the response being awaited. */
 type Stage = "join" | "joining" | "sync" | "syncing" | "heartbeat";
 
 export class ModelClassicConsumer implements Worker {
@@ -21,22 +21,22 @@ export class ModelClassicConsumer implements Worker {
   private joining: Asked<JoinGroupResponse> | null = null;
   private syncing: Asked<SyncGroupResponse> | null = null;
   private inConsumerGroup = false;
-  /** The members it assigns to; empty where it does not lead. */
+  /** The members to assign to. Empty unless this consumer is the leader. */
   private roster: readonly string[] = [];
-  /** How many partitions it has assigned. */
+  /** The number of partitions in the last assignment that it computed. */
   private dealt = 0;
 
   constructor(
     private readonly test: TestConsumerGroups,
-    /** Whether it goes on working while it joins a consumer group. */
+    /** Whether it keeps its partitions while joining a consumer group. */
     private readonly keeps: boolean,
     private readonly topics: readonly string[],
-    private readonly count: (what: string) => void,
+    private readonly count: (outcome: string) => void,
   ) {
     this.client = this.start();
   }
 
-  /** Starts, or starts again as another process. */
+  /** Starts or restarts as a new process. */
   start(): ClassicClient {
     this.alive = true;
     this.stage = "join";
@@ -72,13 +72,13 @@ export class ModelClassicConsumer implements Worker {
     if (client.memberId !== "") client.leave();
   }
 
-  /** The coordinator has gone while it waited: it asks another one, from the beginning. */
+  /** Simulates losing the coordinator: a rebalance in progress restarts with JoinGroup. */
   disconnect(): void {
     this.joining = this.syncing = null;
     if (this.stage !== "heartbeat") this.stage = "join";
   }
 
-  /** Does what is next. */
+  /** Sends the next request. */
   step(): void {
     if (!this.alive) return;
     this.takeAnswers();
@@ -100,8 +100,9 @@ export class ModelClassicConsumer implements Worker {
   }
 
   /**
-   * A consumer group lets a member that it has removed in again by its old id, as Kafka does: one that
-   * does not know of it has for a moment what others have by now. This is left out here.
+   * As in Kafka, a consumer group lets a removed member rejoin with its old id. A member that is
+   * unaware of its removal then briefly owns reassigned partitions, so the model excludes this
+   * case.
    */
   private get mayKeep(): boolean {
     const group = this.test.store.find(GROUP_ID);
@@ -113,7 +114,7 @@ export class ModelClassicConsumer implements Worker {
     this.syncing = this.client.sync({ assignments: this.deal() });
   }
 
-  /** Partitions go around among all members. */
+  /** Assigns the partitions round-robin. */
   private deal() {
     const partitions = this.test.topicNames().flatMap((topic) =>
       Array.from({ length: this.test.partitionCount(topic) }, (_, partition) => [topic, partition])
@@ -139,7 +140,7 @@ export class ModelClassicConsumer implements Worker {
     return test.topicNames().reduce((sum, topic) => sum + test.partitionCount(topic), 0);
   }
 
-  /** Takes over what has been answered by now. */
+  /** Handles the responses that have arrived. */
   takeAnswers(): void {
     const { joining, syncing } = this;
     if (joining !== null && !joining.isWaiting) {
@@ -164,8 +165,8 @@ export class ModelClassicConsumer implements Worker {
     this.inConsumerGroup = (response.leader ?? "") === "";
     this.count(`classic: joined a ${this.inConsumerGroup ? "consumer" : "classic"} group`);
     if (!this.inConsumerGroup) this.client.owned = {};
-    const leads = response.leader === memberId;
-    this.roster = leads ? response.members!.map((member) => member.memberId!) : [];
+    const isLeader = response.leader === memberId;
+    this.roster = isLeader ? response.members!.map((member) => member.memberId!) : [];
     this.stage = "sync";
   }
 
@@ -190,7 +191,7 @@ export class ModelClassicConsumer implements Worker {
         this.client.owned = {};
         return;
       default:
-        throw new Error(`a classic consumer is told ${error}`);
+        throw new Error(`a classic consumer received unexpected error ${error}`);
     }
   }
 }

@@ -1,6 +1,6 @@
 /**
- * An application's consumer as the model test plays it: it heartbeats, takes over what it is told,
- * and says what it owns. It may be slow, lose answers, crash, and come back.
+ * A KIP-848 consumer for the model tests. It heartbeats, applies its assignments and reports the
+ * partitions that it owns. It can be slow, lose responses, crash and restart.
  */
 import { KafkaError } from "../../protocol/errors.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
@@ -10,14 +10,16 @@ import {
   type TestConsumerGroups,
 } from "./test_consumer_groups.ts";
 
-/** What a consumer wants; no pattern is the empty one. */
+/** An empty `pattern` means no regular expression. */
 export interface Wants {
   readonly names: readonly string[];
   readonly pattern: string;
 }
 
-/** How a heartbeat goes: an answer may get lost, and what it says may have to wait. */
-export type Delivery = "taken" | "late" | "lost";
+/**
+ * Whether a heartbeat response is applied immediately, applied before the next heartbeat, or lost.
+ */
+export type Delivery = "applied" | "late" | "lost";
 
 export const REBALANCE_TIMEOUT_MS = 30_000;
 
@@ -37,17 +39,17 @@ export class ModelConsumer {
   alive = true;
   memberId: string;
   memberEpoch = 0;
-  /** What it works on: told by the coordinator, and not told otherwise since. */
+  /** The partitions that it is consuming. */
   owned: Owned = NOTHING;
   private told: Owned | null = null;
-  /** Whether the next heartbeat says everything: at first, and after an answer got lost. */
+  /** Whether the next heartbeat is a full request, as it is initially and after a lost response. */
   private saysAll = true;
 
   constructor(
     private readonly test: TestConsumerGroups,
     readonly instanceId: string | null,
     public wants: Wants,
-    private readonly count: (what: string) => void,
+    private readonly count: (outcome: string) => void,
   ) {
     this.memberId = randomUuid(test.runtime.context.random);
   }
@@ -56,14 +58,14 @@ export class ModelConsumer {
     return this.memberEpoch > 0;
   }
 
-  /** Whether it wants a topic, in words that need no coordinator. */
+  /** Evaluates the subscription independently of the coordinator. */
   wantsTopic(name: string): boolean {
     const { names, pattern } = this.wants;
     return names.includes(name) || (pattern !== "" && new RegExp(`^(?:${pattern})$`).test(name));
   }
 
-  subscribe(wants: Wants): void {
-    this.wants = wants;
+  subscribe(subscription: Wants): void {
+    this.wants = subscription;
     this.saysAll = true;
   }
 
@@ -71,21 +73,21 @@ export class ModelConsumer {
     if (!this.alive) return;
     this.takeOver();
     try {
-      const answer = this.test.heartbeat(this.request());
+      const response = this.test.heartbeat(this.request());
       if (delivery === "lost") {
-        this.count("heartbeat: answer lost");
+        this.count("heartbeat: response lost");
         this.saysAll = true;
         return;
       }
       this.saysAll = false;
-      this.memberEpoch = answer.memberEpoch!;
-      const assigned = assignedIn(answer);
+      this.memberEpoch = response.memberEpoch!;
+      const assigned = assignedIn(response);
       if (assigned === null) return;
       this.told = new Map(
         Object.entries(assigned).map(([topicId, partitions]) => [topicId, new Set(partitions)]),
       );
-      this.count(`heartbeat: told ${compare(this.owned, this.told)}`);
-      if (delivery === "taken") this.takeOver();
+      this.count(`heartbeat: assigned ${compare(this.owned, this.told)}`);
+      if (delivery === "applied") this.takeOver();
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
       this.refused(error);
@@ -126,7 +128,7 @@ export class ModelConsumer {
     }));
   }
 
-  /** Works on what it was told, and stops working on anything else. */
+  /** Replaces the owned partitions with the pending assignment. */
   private takeOver(): void {
     if (this.told === null) return;
     this.owned = this.told;
@@ -145,10 +147,12 @@ export class ModelConsumer {
     this.forget();
   }
 
-  /** Says goodbye; a static member does so for a while unless it is `forGood`. */
-  leave(forGood: boolean): void {
+  /**
+   * Leaves the group. A static member leaves temporarily (epoch -2) unless `permanently` is set.
+   */
+  leave(permanently: boolean): void {
     const { memberId, instanceId, isMember } = this;
-    const memberEpoch = instanceId === null || forGood ? -1 : -2;
+    const memberEpoch = instanceId === null || permanently ? -1 : -2;
     this.crash();
     if (!isMember) return;
     try {
@@ -158,7 +162,7 @@ export class ModelConsumer {
     }
   }
 
-  /** Starts again, as another process with another member id. */
+  /** Restarts as a new process with a new member id. */
   start(): void {
     this.alive = true;
     this.memberId = randomUuid(this.test.runtime.context.random);

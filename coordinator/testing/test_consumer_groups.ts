@@ -1,6 +1,6 @@
 /**
- * Consumer groups for tests: on a clock and metadata that the test owns, with members to play. Beside
- * them are classic groups, so that groups may turn from one protocol to the other.
+ * A consumer group fixture whose clock and metadata the test controls. It includes classic groups,
+ * so that groups can migrate between the protocols.
  */
 import type { ImageChanges } from "../../cluster/image/apply.ts";
 import {
@@ -27,7 +27,7 @@ import { connectProtocols } from "../group/migration/migration.ts";
 import { imageOf, topicImage } from "./images.ts";
 import { TestRuntime } from "./test_runtime.ts";
 
-/** What a test says of a heartbeat; the rest is left out of the request. */
+/** The heartbeat fields that a test sets. The others get their defaults. */
 export type HeartbeatFields =
   & Partial<ConsumerGroupHeartbeatRequest>
   & { readonly memberId: string };
@@ -53,7 +53,10 @@ export class TestConsumerGroups {
   private readonly topics = new Map<string, TopicImage>();
   private racks: readonly (string | null)[] = [];
 
-  /** `onStart` is called whenever groups begin without state: a test may change them there. */
+  /**
+   * `onStart` is called whenever the groups are created with empty state, so that a test can modify
+   * them.
+   */
   constructor(
     config: Readonly<Record<string, string>> = {},
     seed = 1,
@@ -64,7 +67,7 @@ export class TestConsumerGroups {
     this.start();
   }
 
-  /** Groups without any state, on the same clock. */
+  /** Recreates the groups with empty state, keeping the clock. */
   private start(): void {
     const { runtime } = this;
     runtime.context.timers.cancelAll();
@@ -84,20 +87,23 @@ export class TestConsumerGroups {
     this.onStart(this);
   }
 
-  /** Leaves of the records what the cleaner would: the last one of each key that is no tombstone. */
+  /**
+   * Compacts the records like the log cleaner: keeps the last record of each key unless it is a
+   * tombstone.
+   */
   compact(): void {
     const { records } = this.runtime;
     const last = new Map(
       records.map((record) => [`${record.type} ${JSON.stringify(record.key)}`, record]),
     );
-    const kept = records.filter((record) => record.value !== null && isLast(record));
+    const retained = records.filter((record) => record.value !== null && isLast(record));
     function isLast(record: GroupRecord): boolean {
       return last.get(`${record.type} ${JSON.stringify(record.key)}`) === record;
     }
-    records.splice(0, records.length, ...kept);
+    records.splice(0, records.length, ...retained);
   }
 
-  /** Loads everything anew from the bytes of the records. */
+  /** Reloads the state by encoding, decoding and replaying all records. */
   restart(): void {
     this.start();
     for (const record of this.runtime.records) {
@@ -108,7 +114,7 @@ export class TestConsumerGroups {
     this.groups.onLoaded();
   }
 
-  /** Moves time on, and with it whatever is to be done by then. */
+  /** Advances the clock and runs the timers that are due. */
   advance(ms: number): void {
     this.runtime.clock.advance(ms);
   }
@@ -131,7 +137,7 @@ export class TestConsumerGroups {
     return this.topics.get(name)?.partitions.length ?? 0;
   }
 
-  /** Makes a topic, or gives it more partitions. Partition p is on the broker p of all, in turn. */
+  /** Creates a topic or adds partitions to it. Partitions are placed on the brokers round-robin. */
   setTopic(name: string, partitions: number): void {
     const id = this.topics.get(name)?.id ?? randomUuid(this.runtime.context.random);
     const brokers = Math.max(1, this.racks.length);
@@ -146,7 +152,7 @@ export class TestConsumerGroups {
     this.tell({ removedTopics: new Map([[topic.id, topic]]) });
   }
 
-  /** Configs of a group (`IncrementalAlterConfigs` on GROUP). */
+  /** Sets a group's configs (`IncrementalAlterConfigs` on GROUP). */
   setGroupConfigs(groupId: string, values: Readonly<Record<string, string>>): void {
     const key = configResourceKey(ConfigResourceType.GROUP, groupId);
     this.groupConfigs.set(key, new Map(Object.entries(values)));
@@ -162,7 +168,7 @@ export class TestConsumerGroups {
 
   // Members.
 
-  /** Sends a heartbeat, to `GROUP_ID` where the fields do not say another group. */
+  /** Sends a heartbeat, by default for `GROUP_ID`. */
   heartbeat(
     fields: HeartbeatFields,
     origin: Partial<RequestOrigin> = {},
@@ -194,14 +200,14 @@ export class TestConsumerGroups {
     });
   }
 
-  /** The group in whatever state; throws where there is none. */
+  /** Returns a consumer group. Throws if it does not exist or is of another type. */
   group(groupId: string = GROUP_ID): ConsumerGroup {
     const group: Group = this.store.require(groupId);
     if (group instanceof ConsumerGroup) return group;
     throw new Error(`${groupId} is a ${group.kind} group`);
   }
 
-  /** The same for a classic group. */
+  /** Returns a classic group. Throws if it does not exist or is of another type. */
   classicGroup(groupId: string = GROUP_ID): ClassicGroup {
     const group: Group = this.store.require(groupId);
     if (group instanceof ClassicGroup) return group;
@@ -209,7 +215,7 @@ export class TestConsumerGroups {
   }
 }
 
-/** Partitions of an answer's assignment by topic id, or null where it has none. */
+/** Returns a response's assignment by topic id, or null if it has none. */
 export function assignedIn(
   response: ConsumerGroupHeartbeatResponse,
 ): Record<string, readonly number[]> | null {

@@ -1,6 +1,6 @@
 /**
- * A runtime for tests of state machines: runs commands on a clock that the test moves, replays what
- * they record, and keeps the records, so that a test can replay them into another state.
+ * A runtime for state machine tests. It runs commands on a manual clock, replays their records, and
+ * retains them so that a test can replay them into a new state.
  */
 import { EMPTY_IMAGE, type MetadataImage } from "../../cluster/image/metadata_image.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
@@ -13,19 +13,19 @@ import { CoordinatorTimers } from "../runtime/timers.ts";
 export class TestRuntime<T> {
   readonly clock = new ManualClock();
   readonly context: ShardContext<T>;
-  /** Everything that was recorded, in order; its index is its offset. */
+  /** All records, indexed by offset. */
   readonly records: T[] = [];
   image: MetadataImage = EMPTY_IMAGE;
-  /** What the state under test does with a record. */
+  /** Applies a record to the state under test. */
   replay: (record: T, offset: number, producerId: number) => void = () => {};
-  /** Set: the next records are refused with it, as ones that are too large for a batch. */
+  /** If set, the next write is rejected with this error, as if it were too large for a batch. */
   refuseNext: KafkaError | null = null;
-  /** Set: what is recorded is committed only when `commit` is called. */
+  /** If set, records are committed only when `commit` is called. */
   holdCommits = false;
   private held: ((error: KafkaError | null) => void)[] = [];
-  /** How many of the records are committed. */
+  /** The number of committed records. */
   private committed = 0;
-  /** Where the batches end that are not. */
+  /** The end offsets of the uncommitted batches. */
   private ends: number[] = [];
 
   constructor(seed = 1) {
@@ -47,13 +47,13 @@ export class TestRuntime<T> {
     };
   }
 
-  /** Takes in what a command came to. Returns its response; throws where the records are refused. */
+  /** Applies a command's result and returns its response. Throws if the records are rejected. */
   run<R>({ records, response, onCommitted }: CoordinatorResult<T, R>): R {
-    const refusal = this.refuseNext;
-    if (refusal !== null && records.length > 0) {
+    const rejection = this.refuseNext;
+    if (rejection !== null && records.length > 0) {
       this.refuseNext = null;
-      onCommitted?.(refusal);
-      throw refusal;
+      onCommitted?.(rejection);
+      throw rejection;
     }
     for (const record of records) {
       this.records.push(record);
@@ -71,34 +71,34 @@ export class TestRuntime<T> {
     return response;
   }
 
-  /** Timed work whose records are refused only fails. */
+  /** Ignores a rejected write, because a timer has no caller to report it to. */
   private runTimed(result: CoordinatorResult<T>): void {
-    const refusal = this.refuseNext;
+    const rejection = this.refuseNext;
     try {
       this.run(result);
     } catch (error) {
-      if (error !== refusal) throw error;
+      if (error !== rejection) throw error;
     }
   }
 
-  /** Whether something is recorded that is not committed. */
+  /** Whether any records are uncommitted. */
   get isHolding(): boolean {
     return this.committed < this.records.length;
   }
 
-  /** Commits everything that was held back. */
+  /** Commits all held records. */
   commit(): void {
     for (const done of this.held.splice(0)) done(null);
   }
 
-  /** The same, but too late for those who waited for it. */
+  /** Commits all held records, but fails their waiters with REQUEST_TIMED_OUT. */
   commitLate(): void {
     for (const done of this.held.splice(0)) done(new KafkaError("REQUEST_TIMED_OUT"));
   }
 
   /**
-   * The node dies: its timers are gone, and nobody hears of what it did not get committed. The next leader
-   * may have some of that.
+   * Simulates a crash: cancels the timers and drops the waiters. A random prefix of the uncommitted
+   * batches survives on the next leader.
    */
   crash(): void {
     this.held = [];

@@ -1,6 +1,6 @@
 /**
- * The transaction coordinator: the transactional ids on the partitions of `__transaction_state` that
- * this node leads.
+ * The transaction coordinator, which manages the transactional ids in the `__transaction_state`
+ * partitions that this broker leads.
  */
 import { TRANSACTION_STATE_TOPIC } from "../../config/internal_topics.ts";
 import type { ImageChanges } from "../../cluster/image/apply.ts";
@@ -34,11 +34,14 @@ import { NEEDS_PRODUCER_ID } from "./transitions.ts";
 
 export { TRANSACTION_STATE_TOPIC };
 
-/** With too few replicas in sync, a transaction's end is noted later: tried again after so many milliseconds. */
+/** The backoff before retrying the write that completes a transaction, in milliseconds. */
 const COMPLETE_RETRY_MS = 500;
 
-/** The shard may go on: replicas are missing, or this node was cut off for a moment. */
-const PASSING: ReadonlySet<string> = new Set(["COORDINATOR_NOT_AVAILABLE", "NOT_COORDINATOR"]);
+/**
+ * The errors after which the shard may recover: the ISR is too small, or the broker was briefly
+ * isolated.
+ */
+const RETRIABLE: ReadonlySet<string> = new Set(["COORDINATOR_NOT_AVAILABLE", "NOT_COORDINATOR"]);
 
 export interface TransactionCoordinatorOptions {
   readonly config: BrokerConfig;
@@ -48,14 +51,14 @@ export interface TransactionCoordinatorOptions {
   readonly random: Random;
   readonly logger: LogOutput;
   readonly pacer: Pacer;
-  /** Runs something in a later turn of the event loop. */
+  /** Runs a callback in a later event loop iteration. */
   readonly defer: (run: () => void) => void;
-  /** A producer id that nobody else gets. */
+  /** Allocates a unique producer id. */
   readonly newProducerId: () => Promise<number>;
   readonly writeMarker: WriteMarker;
 }
 
-function asTold(error: unknown): unknown {
+function translateError(error: unknown): unknown {
   return error instanceof KafkaError ? toldAs(error) : error;
 }
 
@@ -81,8 +84,8 @@ export class TransactionCoordinator {
       makeShard: (context) =>
         new TransactionShard(context, {
           settings: this.settings,
-          onPrepared: (shard, id, decided) => this.inBackground(this.finish(shard, id, decided)),
-          onTimedOut: (id, known) => this.inBackground(this.abort(id, known)),
+          onPrepared: (shard, id, prepared) => this.inBackground(this.finish(shard, id, prepared)),
+          onTimedOut: (id, current) => this.inBackground(this.abort(id, current)),
         }),
       appendLingerMs: () => 0,
       compression: () => Compression.NONE,
@@ -91,7 +94,10 @@ export class TransactionCoordinator {
     });
   }
 
-  /** The partition of `__transaction_state` that an id lives in; undefined while there is none. */
+  /**
+   * Returns the `__transaction_state` partition that owns an id, or undefined if the topic does not
+   * exist.
+   */
   partitionOf(transactionalId: string): number | undefined {
     return this.runtime.partitionOf(transactionalId);
   }
@@ -104,51 +110,54 @@ export class TransactionCoordinator {
     this.runtime.onImage(image, changes);
   }
 
-  /** What nobody waits for: where the shard is given up meanwhile, the next one begins it anew. */
+  /**
+   * Runs work that no request waits for. If the shard is unloaded meanwhile, the next coordinator
+   * restarts it.
+   */
   private inBackground(work: Promise<void>): void {
     work.catch((error) => {
       const isUnloaded = error instanceof KafkaError && error.errorName === "NOT_COORDINATOR";
       if (isUnloaded) return;
-      this.options.logger.warn("work on a transaction failed", { error: String(error) });
+      this.options.logger.warn("failed to complete or abort transaction", { error: String(error) });
     });
   }
 
-  /** Has the markers of a decided transaction written, and notes that it is complete. */
+  /** Writes the markers of a prepared transaction, then records that it is complete. */
   private async finish(
     shard: TransactionShard,
     transactionalId: string,
-    decided: TransactionMetadata,
+    prepared: TransactionMetadata,
   ): Promise<void> {
-    const isWanted = () => shard.isDecided(transactionalId, decided);
+    const isWanted = () => shard.isDecided(transactionalId, prepared);
     const isWritten = await this.sender.send(
       transactionalId,
-      decided,
+      prepared,
       shard.coordinatorEpoch,
       isWanted,
     );
     if (!isWritten) return;
     while (isWanted()) {
       try {
-        await this.write(transactionalId, (shard) => shard.complete(transactionalId, decided));
+        await this.write(transactionalId, (shard) => shard.complete(transactionalId, prepared));
       } catch (error) {
-        const isPassing = error instanceof KafkaError && PASSING.has(error.errorName);
-        if (!isPassing || !isWanted()) throw error;
+        const isRetriable = error instanceof KafkaError && RETRIABLE.has(error.errorName);
+        if (!isRetriable || !isWanted()) throw error;
         await pause(this.options.clock, COMPLETE_RETRY_MS);
       }
     }
   }
 
-  /** Ends a transaction whose time is over. */
-  private async abort(transactionalId: string, known: TransactionMetadata): Promise<void> {
+  /** Aborts a transaction that has timed out. */
+  private async abort(transactionalId: string, current: TransactionMetadata): Promise<void> {
     await this.withProducerId((newProducerId) =>
       this.write(
         transactionalId,
-        (shard) => shard.abortTimedOut(transactionalId, known, newProducerId),
+        (shard) => shard.abortTimedOut(transactionalId, current, newProducerId),
       )
     );
   }
 
-  /** Runs a command, a second time with another producer id where it needs one. */
+  /** Runs a command, and runs it again with a new producer id if it needs one. */
   private async withProducerId<R>(
     run: (newProducerId: number | null) => Promise<R | typeof NEEDS_PRODUCER_ID>,
   ): Promise<R> {
@@ -156,7 +165,7 @@ export class TransactionCoordinator {
     if (first !== NEEDS_PRODUCER_ID) return first;
     const second = await run(await this.options.newProducerId());
     if (second !== NEEDS_PRODUCER_ID) return second;
-    throw new Error("A command asks for a second producer id");
+    throw new Error("A command requested a second producer id");
   }
 
   private async write<R>(
@@ -166,34 +175,34 @@ export class TransactionCoordinator {
     try {
       return await this.runtime.write(transactionalId, command);
     } catch (error) {
-      throw asTold(error);
+      throw translateError(error);
     }
   }
 
   private async read<R>(
     transactionalId: string,
-    question: (shard: TransactionShard) => R,
+    query: (shard: TransactionShard) => R,
   ): Promise<R> {
     try {
-      return await this.runtime.read(transactionalId, question);
+      return await this.runtime.read(transactionalId, query);
     } catch (error) {
-      throw asTold(error);
+      throw translateError(error);
     }
   }
 
   /**
-   * InitProducerId (22): the next epoch of the producer with this id; what an earlier one left open is
-   * aborted. Throws `KafkaError`.
+   * InitProducerId (22): bumps the producer epoch, first aborting any ongoing transaction. Throws
+   * `KafkaError`.
    */
   async initProducer(transactionalId: string, request: InitRequest): Promise<ProducerIdAndEpoch> {
-    const answer = await this.withProducerId((newProducerId) =>
+    const result = await this.withProducerId((newProducerId) =>
       this.write(
         transactionalId,
         (shard) => shard.initProducer(transactionalId, request, newProducerId),
       )
     );
-    if (answer === "aborted") throw new KafkaError("CONCURRENT_TRANSACTIONS");
-    return answer;
+    if (result === "aborted") throw new KafkaError("CONCURRENT_TRANSACTIONS");
+    return result;
   }
 
   /** AddPartitionsToTxn (24), AddOffsetsToTxn (25). Throws `KafkaError`. */
@@ -209,7 +218,10 @@ export class TransactionCoordinator {
     );
   }
 
-  /** The partitions of the producer's open transaction. Throws `KafkaError` where it has none. */
+  /**
+   * Returns the partitions in the producer's transaction. Throws `KafkaError` if the producer is
+   * not the owner or the transaction is ending.
+   */
   verifyPartitions(
     transactionalId: string,
     producer: ProducerIdAndEpoch,
@@ -221,8 +233,8 @@ export class TransactionCoordinator {
   }
 
   /**
-   * EndTxn (26): fulfils once the decision is certain, with what the producer goes on as; its markers
-   * follow. Throws `KafkaError`.
+   * EndTxn (26): resolves to the producer's next id and epoch once the prepare record is committed.
+   * The markers are written afterward. Throws `KafkaError`.
    */
   endTransaction(transactionalId: string, request: EndRequest): Promise<ProducerIdAndEpoch> {
     return this.withProducerId((newProducerId): Promise<MaybeProducer> =>
@@ -233,12 +245,15 @@ export class TransactionCoordinator {
     );
   }
 
-  /** ListTransactions (66): those of this node. Throws COORDINATOR_LOAD_IN_PROGRESS. */
+  /**
+   * ListTransactions (66): lists the transactions on this broker. Throws
+   * COORDINATOR_LOAD_IN_PROGRESS.
+   */
   async list(filter: TransactionFilter): Promise<ListedTransaction[]> {
     return (await this.runtime.readAll((shard) => shard.list(filter))).flat();
   }
 
-  /** DescribeTransactions (65): one transactional id, or why it cannot be described. */
+  /** DescribeTransactions (65): describes one transactional id, or returns its error code. */
   async describe(transactionalId: string): Promise<DescribedTransaction> {
     try {
       return await this.read(transactionalId, (shard) => shard.describe(transactionalId));
@@ -248,13 +263,13 @@ export class TransactionCoordinator {
     }
   }
 
-  /** Stops in order: what was recorded is appended. */
+  /** Shuts down gracefully, appending pending records. */
   async close(): Promise<void> {
     this.sender.close();
     await this.runtime.close();
   }
 
-  /** Lets go of everything at once, as a crash would. */
+  /** Releases everything immediately, as a crash would. */
   abandon(): void {
     this.sender.close();
     this.runtime.abandon();

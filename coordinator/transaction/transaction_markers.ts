@@ -1,6 +1,6 @@
 /**
- * Brings the decision of a transaction to its partitions (`TransactionMarkerChannelManager`): markers
- * are written until every partition has one or is gone, however long that takes.
+ * Writes a transaction's commit or abort markers (`TransactionMarkerChannelManager`), retrying
+ * indefinitely until every partition has its marker or is deleted.
  */
 import { type Clock, pause } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
@@ -14,15 +14,15 @@ import {
   TransactionStatus,
 } from "./transaction_metadata.ts";
 
-/** How long is waited before the markers of partitions that failed are written again, in milliseconds. */
+/** The backoff before retrying failed partitions, in milliseconds. */
 const RETRY_MS = 100;
 
-/** A marker and where it is to be written, as WriteTxnMarkers (27) carries it. */
+/** A marker and its target partitions, as in WriteTxnMarkers (27). */
 export interface AddressedMarker extends TransactionMarker {
   readonly partitions: TopicPartitions;
 }
 
-/** What became of a marker in one partition. */
+/** The result of writing a marker to one partition. */
 export interface MarkerResult {
   readonly topic: string;
   readonly partition: number;
@@ -32,14 +32,14 @@ export interface MarkerResult {
 /** Writes a marker to the partitions' leaders. Never rejects. */
 export type WriteMarker = (marker: AddressedMarker) => Promise<readonly MarkerResult[]>;
 
-/** The partition needs no marker: it has it, or it takes none. */
+/** The results that need no retry: the partition has the marker or does not support markers. */
 const DONE: ReadonlySet<ErrorName> = new Set([
   "NONE",
   "UNSUPPORTED_FOR_MESSAGE_FORMAT",
   "UNSUPPORTED_VERSION",
 ]);
 
-/** Another producer or coordinator has taken over: nothing more is to be written. */
+/** A newer producer or coordinator epoch exists, so sending must stop. */
 const FENCED: ReadonlySet<ErrorName> = new Set([
   "INVALID_PRODUCER_EPOCH",
   "TRANSACTION_COORDINATOR_FENCED",
@@ -47,7 +47,6 @@ const FENCED: ReadonlySet<ErrorName> = new Set([
 
 export interface MarkerSenderOptions {
   readonly write: WriteMarker;
-  /** Whether a partition exists. */
   readonly exists: (topic: string, partition: number) => boolean;
   readonly clock: Clock;
   readonly logger: LogOutput;
@@ -59,17 +58,17 @@ export class MarkerSender {
   constructor(private readonly options: MarkerSenderOptions) {}
 
   /**
-   * Writes the markers of a decided transaction. Fulfils with true once all are written, with false
-   * where it is not wanted any more or somebody else has taken over.
+   * Writes the markers of a prepared transaction. Resolves to true once all are written, or to
+   * false if the send is canceled or fenced.
    */
   async send(
     transactionalId: string,
-    decided: TransactionMetadata,
+    prepared: TransactionMetadata,
     coordinatorEpoch: number,
     isWanted: () => boolean,
   ): Promise<boolean> {
-    const { producerId, producerEpoch, status, clientVersion } = decided;
-    let partitions = this.existing(decided.partitions);
+    const { producerId, producerEpoch, status, clientVersion } = prepared;
+    let partitions = this.existing(prepared.partitions);
     while (partitions.size > 0) {
       const results = await this.options.write({
         producerId,
@@ -83,11 +82,14 @@ export class MarkerSender {
       const failed = results.filter(({ errorCode }) => !DONE.has(errorName(errorCode)));
       const fenced = failed.find(({ errorCode }) => FENCED.has(errorName(errorCode)));
       if (fenced !== undefined) {
-        this.options.logger.warn("markers of a transaction are given up", {
-          transactionalId,
-          partition: `${fenced.topic}-${fenced.partition}`,
-          error: errorName(fenced.errorCode),
-        });
+        this.options.logger.warn(
+          "canceled sending transaction markers: the producer or coordinator is fenced",
+          {
+            transactionalId,
+            partition: `${fenced.topic}-${fenced.partition}`,
+            error: errorName(fenced.errorCode),
+          },
+        );
         return false;
       }
       partitions = this.existing(failed.reduce(
@@ -106,8 +108,8 @@ export class MarkerSender {
     const { exists } = this.options;
     const found = new Map<string, Set<number>>();
     for (const [topic, indexes] of partitions) {
-      const there = new Set([...indexes].filter((index) => exists(topic, index)));
-      if (there.size > 0) found.set(topic, there);
+      const present = new Set([...indexes].filter((index) => exists(topic, index)));
+      if (present.size > 0) found.set(topic, present);
     }
     return found;
   }

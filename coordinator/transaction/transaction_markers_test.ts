@@ -15,7 +15,7 @@ const PARTITIONS = [{ topic: "a", partition: 0 }, { topic: "a", partition: 1 }, 
   partition: 0,
 }];
 
-function decided(status: TransactionStatus): TransactionMetadata {
+function prepared(status: TransactionStatus): TransactionMetadata {
   return {
     ...newTransaction(1000, 60_000, 0),
     producerEpoch: 7,
@@ -25,11 +25,11 @@ function decided(status: TransactionStatus): TransactionMetadata {
   };
 }
 
-/** A sender whose partitions fail as the test says; what it writes is kept. */
+/** A sender with scripted partition errors, which records the markers that it writes. */
 class Fixture {
   readonly clock = new ManualClock();
   readonly written: AddressedMarker[] = [];
-  /** By partition, the errors of the next writes. */
+  /** The errors for the next writes, by partition. */
   readonly errors = new Map<string, ErrorName[]>();
   readonly missing = new Set<string>();
   isWanted = true;
@@ -51,10 +51,10 @@ class Fixture {
   });
 
   send(status: TransactionStatus = TransactionStatus.PREPARE_COMMIT): Promise<boolean> {
-    return this.sender.send("id", decided(status), 3, () => this.isWanted);
+    return this.sender.send("id", prepared(status), 3, () => this.isWanted);
   }
 
-  /** What was written to, write by write. */
+  /** The partitions of each write. */
   get rounds(): string[] {
     return this.written.map(({ partitions }) =>
       [...partitions].map(([topic, indexes]) => `${topic}:${[...indexes]}`).join(" ")
@@ -62,12 +62,12 @@ class Fixture {
   }
 }
 
-/** Lets what waits for promises go on. */
+/** Runs pending microtasks. */
 async function settle(): Promise<void> {
   for (let i = 0; i < 20; i++) await Promise.resolve();
 }
 
-Deno.test("markers: each partition of the transaction gets one, as it was decided", async () => {
+Deno.test("markers: every partition of the transaction gets the commit or abort marker", async () => {
   for (const committed of [true, false]) {
     const test = new Fixture();
     const { PREPARE_COMMIT, PREPARE_ABORT } = TransactionStatus;
@@ -84,7 +84,7 @@ Deno.test("markers: each partition of the transaction gets one, as it was decide
   }
 });
 
-Deno.test("markers: partitions that fail are written again, the others are not", async () => {
+Deno.test("markers: only failed partitions are retried", async () => {
   const test = new Fixture();
   test.errors.set("a-1", ["NOT_LEADER_OR_FOLLOWER", "KAFKA_STORAGE_ERROR"]);
   test.errors.set("b-0", ["REQUEST_TIMED_OUT"]);
@@ -99,7 +99,7 @@ Deno.test("markers: partitions that fail are written again, the others are not",
   assertEquals(test.rounds, ["a:0,1 b:0", "a:1 b:0", "a:1"]);
 });
 
-Deno.test("markers: partitions that are gone need none, whenever they go", async () => {
+Deno.test("markers: partitions deleted before or during the send are skipped", async () => {
   const test = new Fixture();
   test.missing.add("a-0");
   test.errors.set("b-0", ["UNKNOWN_TOPIC_OR_PARTITION"]);
@@ -111,20 +111,20 @@ Deno.test("markers: partitions that are gone need none, whenever they go", async
   test.clock.advance(100);
   assertEquals(await sent, true);
   assertEquals(test.rounds[0], "a:1 b:0");
-  const alone = new Fixture();
-  for (const name of ["a-0", "a-1", "b-0"]) alone.missing.add(name);
-  assertEquals(await alone.send(), true);
-  assertEquals(alone.rounds, []);
+  const allDeleted = new Fixture();
+  for (const name of ["a-0", "a-1", "b-0"]) allDeleted.missing.add(name);
+  assertEquals(await allDeleted.send(), true);
+  assertEquals(allDeleted.rounds, []);
 });
 
-Deno.test("markers: a partition that takes none holds nobody up", async () => {
+Deno.test("markers: a partition that does not support markers is not retried", async () => {
   const test = new Fixture();
   test.errors.set("a-0", ["UNSUPPORTED_FOR_MESSAGE_FORMAT"]);
   assertEquals(await test.send(), true);
   assertEquals(test.rounds.length, 1);
 });
 
-Deno.test("markers: who is fenced gives up", async () => {
+Deno.test("markers: the send stops if the producer or coordinator is fenced", async () => {
   for (const error of ["INVALID_PRODUCER_EPOCH", "TRANSACTION_COORDINATOR_FENCED"] as const) {
     const test = new Fixture();
     test.errors.set("a-0", [error]);
@@ -134,7 +134,7 @@ Deno.test("markers: who is fenced gives up", async () => {
   }
 });
 
-Deno.test("markers: what is not wanted any more is not written again", async () => {
+Deno.test("markers: a canceled or closed send is not retried", async () => {
   const test = new Fixture();
   test.errors.set("a-0", ["NOT_LEADER_OR_FOLLOWER"]);
   const sent = test.send();
@@ -145,9 +145,9 @@ Deno.test("markers: what is not wanted any more is not written again", async () 
   assertEquals(test.rounds.length, 1);
   const closed = new Fixture();
   closed.errors.set("a-0", ["NOT_LEADER_OR_FOLLOWER"]);
-  const under = closed.send();
+  const inFlight = closed.send();
   await settle();
   closed.sender.close();
   closed.clock.advance(100);
-  assertEquals(await under, false);
+  assertEquals(await inFlight, false);
 });

@@ -1,10 +1,10 @@
 /**
- * What the coordinator knows of one transactional id: the producer that owns it and its present
- * transaction. Values are never changed; a transition makes a new one (`transitions.ts`).
+ * The coordinator's state for one transactional id: its producer and current transaction. Values
+ * are immutable; each transition creates a new one (`transitions.ts`).
  */
 import { NO_PRODUCER_EPOCH, NO_PRODUCER_ID } from "../../protocol/records/batch.ts";
 
-/** States of a transaction, as `__transaction_state` numbers them (`TransactionState`). */
+/** Transaction states, with their ids in `__transaction_state` (`TransactionState`). */
 export const TransactionStatus = {
   EMPTY: 0,
   ONGOING: 1,
@@ -15,7 +15,7 @@ export const TransactionStatus = {
 } as const;
 export type TransactionStatus = typeof TransactionStatus[keyof typeof TransactionStatus];
 
-/** The names under which DescribeTransactions (65) and ListTransactions (66) tell them. */
+/** The state names in DescribeTransactions (65) and ListTransactions (66). */
 const STATUS_NAMES = [
   "Empty",
   "Ongoing",
@@ -25,30 +25,40 @@ const STATUS_NAMES = [
   "CompleteAbort",
 ] as const;
 
-/** Names of states in which no transaction is ever found here, but which a filter may name. */
-const PASSING_STATUS_NAMES = ["Dead", "PrepareEpochFence"];
+/** Kafka's transient states. They never occur here, but are valid in a filter. */
+const TRANSIENT_STATUS_NAMES = ["Dead", "PrepareEpochFence"];
 
 export function statusName(status: TransactionStatus): string {
   return STATUS_NAMES[status];
 }
 
-/** Whether a filter may name this state. */
+/** Whether a name is valid in a state filter. */
 export function isStatusName(name: string): boolean {
-  return (STATUS_NAMES as readonly string[]).includes(name) || PASSING_STATUS_NAMES.includes(name);
+  return (STATUS_NAMES as readonly string[]).includes(name) ||
+    TRANSIENT_STATUS_NAMES.includes(name);
 }
 
-/** The largest epoch that fences a producer; none is ever given to one (`isEpochExhausted`). */
+/**
+ * The maximum epoch. It is used only for fencing and is never given to a producer
+ * (`isEpochExhausted`).
+ */
 export const PRODUCER_EPOCH_MAX = 0x7fff;
 
-/** Whether a producer cannot be fenced twice any more: it needs another id. */
+/**
+ * Whether the epoch cannot be bumped and still leave one for fencing, so the producer needs a new
+ * id.
+ */
 export function isEpochExhausted(epoch: number): boolean {
   return epoch >= PRODUCER_EPOCH_MAX - 1;
 }
 
-/** The time limit of a transaction that nothing but its owner ends (KIP-939). */
+/**
+ * The timeout of a two-phase commit transaction, which the coordinator never aborts on its own
+ * (KIP-939).
+ */
 export const NO_TIMEOUT_MS = 0x7fffffff;
 
-/** The transaction version from which on the epoch grows with every transaction (KIP-890). */
+/** The first transaction version that bumps the epoch after every transaction (KIP-890). */
 export const EPOCH_BUMP_VERSION = 2;
 
 /** Partitions by topic. */
@@ -56,27 +66,27 @@ export type TopicPartitions = ReadonlyMap<string, ReadonlySet<number>>;
 
 export interface TransactionMetadata {
   readonly producerId: number;
-  /** The id before a change that the epoch's end made necessary, else the same, or -1. */
+  /** The producer id before a rotation due to epoch exhaustion. Otherwise the current id, or -1. */
   readonly previousProducerId: number;
-  /** The id with which the producer goes on once the transaction is complete, or -1. */
+  /** The producer id to switch to once the transaction is complete, or -1. */
   readonly nextProducerId: number;
-  /** -1 for a producer that has not got its first epoch. */
+  /** -1 until the producer is initialized. */
   readonly producerEpoch: number;
-  /** The epoch that the producer had before, where a retry may still name it, or -1; not kept. */
+  /** The previous epoch, which a retry may still use, or -1. It is not persisted. */
   readonly lastProducerEpoch: number;
   readonly timeoutMs: number;
   readonly status: TransactionStatus;
   readonly partitions: TopicPartitions;
-  /** When the first partition was added, in milliseconds since 1970, or -1. */
+  /** When the first partition was added, as Unix time in milliseconds, or -1. */
   readonly startMs: number;
   readonly lastUpdateMs: number;
-  /** The transaction version that the client spoke when the state changed last. */
+  /** The client's transaction version at the last state change. */
   readonly clientVersion: number;
 }
 
 export const NO_PARTITIONS: TopicPartitions = new Map();
 
-/** A producer that asks for its first epoch. */
+/** Returns the initial state of a new transactional id. */
 export function newTransaction(
   producerId: number,
   timeoutMs: number,
@@ -97,18 +107,18 @@ export function newTransaction(
   };
 }
 
-/** Whether the transaction is decided and waits for its markers. */
+/** Whether the transaction is in PrepareCommit or PrepareAbort, waiting for its markers. */
 export function isPrepared({ status }: TransactionMetadata): boolean {
   return status === TransactionStatus.PREPARE_COMMIT || status === TransactionStatus.PREPARE_ABORT;
 }
 
-/** Whether no transaction is open: the id may expire. */
+/** Whether no transaction is in progress, so that the id may expire. */
 export function isAtRest({ status }: TransactionMetadata): boolean {
   return status !== TransactionStatus.ONGOING &&
     status !== TransactionStatus.PREPARE_COMMIT && status !== TransactionStatus.PREPARE_ABORT;
 }
 
-/** Whether an open transaction has taken longer than its producer allowed. */
+/** Whether an ongoing transaction has exceeded its timeout. */
 export function isTimedOut(
   { status, timeoutMs, startMs }: TransactionMetadata,
   nowMs: number,
@@ -123,7 +133,7 @@ export function countPartitions(partitions: TopicPartitions): number {
   return count;
 }
 
-/** Whether all of `wanted` are among `known`. */
+/** Whether `known` contains all of `wanted`. */
 export function hasPartitions(known: TopicPartitions, wanted: TopicPartitions): boolean {
   for (const [topic, partitions] of wanted) {
     const of = known.get(topic);
@@ -133,7 +143,7 @@ export function hasPartitions(known: TopicPartitions, wanted: TopicPartitions): 
   return true;
 }
 
-/** Both sets of partitions as one. */
+/** Returns the union of two sets of partitions. */
 export function joinPartitions(known: TopicPartitions, added: TopicPartitions): TopicPartitions {
   const joined = new Map(known);
   for (const [topic, partitions] of added) {
@@ -142,7 +152,7 @@ export function joinPartitions(known: TopicPartitions, added: TopicPartitions): 
   return joined;
 }
 
-/** Partitions by topic, from a list. */
+/** Groups partitions by topic. */
 export function partitionsByTopic(
   partitions: Iterable<{ readonly topic: string; readonly partition: number }>,
 ): TopicPartitions {

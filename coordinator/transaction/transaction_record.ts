@@ -1,4 +1,7 @@
-/** The records of `__transaction_state`: one for each transactional id, the newest of which counts. */
+/**
+ * The records of `__transaction_state`, keyed by transactional id. The latest record for a key is
+ * its state.
+ */
 import type { Reader } from "../../protocol/codec/reader.ts";
 import type { EncodedRecord, RecordSpans } from "../../protocol/coordinator_record.ts";
 import { UnknownCoordinatorRecordError } from "../../protocol/coordinator_record.ts";
@@ -6,18 +9,17 @@ import { NO_PRODUCER_EPOCH } from "../../protocol/records/batch.ts";
 import { transactionRecords } from "../../protocol/transaction_records/mod.ts";
 import { type TransactionMetadata, TransactionStatus } from "./transaction_metadata.ts";
 
-/** The version of the value that `transaction.version` 1 brings. */
+/** The value version that `transaction.version` 1 introduces. */
 const FLEXIBLE_VERSION = 1;
 
-/** What is to be known of a transactional id from now on; null: nothing any more. */
+/** The new state of a transactional id. Null `metadata` is a tombstone. */
 export interface TransactionRecord {
   readonly transactionalId: string;
   readonly metadata: TransactionMetadata | null;
-  /** The version that the value is written in. */
   readonly valueVersion: number;
 }
 
-/** Writes and reads the records as Kafka does (`TransactionLog`). */
+/** Encodes and decodes the records in Kafka's format (`TransactionLog`). */
 export const transactionFormat = {
   encode({ transactionalId, metadata, valueVersion }: TransactionRecord): EncodedRecord {
     const key = { transactionalId };
@@ -52,7 +54,7 @@ export const transactionFormat = {
     if (value === null) return { transactionalId, metadata: null, valueVersion };
     const status = value.transactionStatus;
     if (!(status >= TransactionStatus.EMPTY && status <= TransactionStatus.COMPLETE_ABORT)) {
-      throw new UnknownCoordinatorRecordError(`Transaction state ${status} is not known`);
+      throw new UnknownCoordinatorRecordError(`Unknown transaction state id ${status}`);
     }
     const partitions = status === TransactionStatus.EMPTY ? [] : value.transactionPartitions ?? [];
     const metadata: TransactionMetadata = {

@@ -1,4 +1,4 @@
-/** The configs that transactions go by. Values are read when they are asked for. */
+/** The transaction configs. Each access reads the current value. */
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 
@@ -8,7 +8,7 @@ export class TransactionSettings {
     private readonly image: () => MetadataImage,
   ) {}
 
-  /** The finalised level of the feature `transaction.version` (KIP-890). */
+  /** The finalized level of the `transaction.version` feature (KIP-890). */
   get transactionVersion(): number {
     return this.image().features.get("transaction.version") ?? 0;
   }
@@ -21,12 +21,12 @@ export class TransactionSettings {
     return this.config.boolean("transaction.two.phase.commit.enable");
   }
 
-  /** How often is looked for transactions whose time is over, in milliseconds. */
+  /** How often to check for timed-out transactions, in milliseconds. */
   get abortCheckIntervalMs(): number {
     return this.config.number("transaction.abort.timed.out.transaction.cleanup.interval.ms");
   }
 
-  /** How often is looked for ids that nobody uses any more, in milliseconds. */
+  /** How often to check for expired transactional ids, in milliseconds. */
   get expirationCheckIntervalMs(): number {
     return this.config.number("transaction.remove.expired.transaction.cleanup.interval.ms");
   }

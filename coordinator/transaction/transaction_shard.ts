@@ -1,10 +1,9 @@
 /**
- * The state machine of one partition of `__transaction_state`: the transactional ids that it
- * coordinates.
+ * The state machine for the transactional ids in one `__transaction_state` partition.
  *
- * A transaction that is decided is told to `onPrepared` once its record is committed; who hears it
- * has the markers written and then runs `complete`. After a restart all that are decided are told
- * again: markers may be written twice, which ends nothing twice.
+ * Once a PrepareCommit or PrepareAbort record is committed, `onPrepared` is called; its handler
+ * writes the markers and then runs `complete`. After a reload it is called again for every prepared
+ * transaction, so markers may be written twice, which is harmless.
  */
 import type { Steps } from "../../lib/async/pacer.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
@@ -42,15 +41,15 @@ import {
   requireOwner,
 } from "./transitions.ts";
 
-const ABORT_TIMER = "transactions whose time is over";
-const EXPIRATION_TIMER = "expiration of transactional ids";
+const ABORT_TIMER = "abort timed-out transactions";
+const EXPIRATION_TIMER = "expire transactional ids";
 
-/** How many ids expire in one go: what is more follows with the next look. */
+/** The maximum number of ids to expire per check. The rest wait for the next check. */
 const EXPIRED_IDS_MAX = 10_000;
 
 type Result<R = void> = CoordinatorResult<TransactionRecord, R>;
 
-/** What a question comes to that may need another producer id first. */
+/** The result of a command that may need a new producer id first. */
 export type MaybeProducer = ProducerIdAndEpoch | typeof NEEDS_PRODUCER_ID;
 
 export interface InitRequest {
@@ -60,18 +59,21 @@ export interface InitRequest {
 
 export interface EndRequest extends ProducerIdAndEpoch {
   readonly committed: boolean;
-  /** The transaction version that the client speaks. */
+  /** The client's transaction version. */
   readonly clientVersion: number;
 }
 
-/** Which transactions ListTransactions (66) is asked for. */
+/** The filters of a ListTransactions (66) request. */
 export interface TransactionFilter {
-  /** Names of states; none: all. */
+  /** State names. An empty set matches all states. */
   readonly states: ReadonlySet<string>;
   readonly producerIds: ReadonlySet<number>;
-  /** Open for longer than this, in milliseconds; negative: all. */
+  /**
+   * Matches transactions that have run longer than this, in milliseconds. A negative value matches
+   * all.
+   */
   readonly durationMs: number;
-  /** Whether an id is wanted. */
+  /** The filter on transactional ids. */
   readonly matches: (transactionalId: string) => boolean;
 }
 
@@ -87,14 +89,14 @@ export type DescribedTransaction = NonNullable<
 
 export interface TransactionShardOptions {
   readonly settings: TransactionSettings;
-  /** Told of a transaction that is decided, from then on and after each restart until it is complete. */
+  /** Called once a transaction is prepared, and again after each reload until it is complete. */
   readonly onPrepared: (
     shard: TransactionShard,
     transactionalId: string,
-    decided: TransactionMetadata,
+    prepared: TransactionMetadata,
   ) => void;
-  /** Told of a transaction whose time is over: to be ended by `abortTimedOut`. */
-  readonly onTimedOut: (transactionalId: string, known: TransactionMetadata) => void;
+  /** Called for a transaction that has timed out. The handler must run `abortTimedOut`. */
+  readonly onTimedOut: (transactionalId: string, current: TransactionMetadata) => void;
 }
 
 export class TransactionShard implements CoordinatorShard<TransactionRecord> {
@@ -106,14 +108,14 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
     private readonly options: TransactionShardOptions,
   ) {}
 
-  /** In which epoch this node leads the partition. */
+  /** The partition's leader epoch. */
   get coordinatorEpoch(): number {
     return this.context.leaderEpoch;
   }
 
-  /** Whether this is still what is known of a transactional id. */
-  isDecided(transactionalId: string, decided: TransactionMetadata): boolean {
-    return !this.unloaded && this.transactions.get(transactionalId) === decided;
+  /** Whether the shard is loaded and `prepared` is still the id's current state. */
+  isDecided(transactionalId: string, prepared: TransactionMetadata): boolean {
+    return !this.unloaded && this.transactions.get(transactionalId) === prepared;
   }
 
   replay({ transactionalId, metadata }: TransactionRecord): void {
@@ -122,13 +124,13 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
   }
 
   replayEndTransaction(): void {
-    // The records of transactions are in no transaction themselves.
+    // Transaction log records are never themselves transactional.
   }
 
-  /** What is decided in the log may still be lost with this leader: it counts once it is committed. */
+  /** A loaded prepare record may still be uncommitted, so its markers must wait for the commit. */
   onLoaded(): void {
-    for (const [transactionalId, known] of this.transactions) {
-      if (isPrepared(known)) this.tellWhenCommitted(transactionalId);
+    for (const [transactionalId, current] of this.transactions) {
+      if (isPrepared(current)) this.tellWhenCommitted(transactionalId);
     }
     this.scheduleAborts();
     this.scheduleExpiration();
@@ -139,7 +141,7 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
   }
 
   onImage(): void {
-    // Partitions that are gone are noticed when their markers are written.
+    // Deleted partitions are detected when their markers are written.
   }
 
   private recordOf(
@@ -151,17 +153,17 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
   }
 
   private require(transactionalId: string): TransactionMetadata {
-    const known = this.transactions.get(transactionalId);
-    if (known !== undefined) return known;
+    const current = this.transactions.get(transactionalId);
+    if (current !== undefined) return current;
     throw new KafkaError(
       "INVALID_PRODUCER_ID_MAPPING",
-      `Nothing is known of the transactional id ${transactionalId}`,
+      `Transactional id ${transactionalId} not found`,
     );
   }
 
   /**
-   * InitProducerId (22). An open transaction is aborted first, and CONCURRENT_TRANSACTIONS thrown once
-   * that is certain: `response.aborted`.
+   * InitProducerId (22). If a transaction is ongoing, aborts it and responds with "aborted", which
+   * the caller reports as CONCURRENT_TRANSACTIONS.
    */
   initProducer(
     transactionalId: string,
@@ -170,82 +172,87 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
   ): Result<MaybeProducer | "aborted"> {
     const nowMs = this.context.now();
     const found = this.transactions.get(transactionalId);
-    if (found === undefined && newProducerId === null) return nothing(NEEDS_PRODUCER_ID);
-    const known = found ?? newTransaction(newProducerId!, timeoutMs, nowMs);
-    requireNotPrepared(known);
-    requireExpected(known, expected);
-    if (known.status === TransactionStatus.ONGOING) {
+    if (found === undefined && newProducerId === null) return withoutRecords(NEEDS_PRODUCER_ID);
+    const current = found ?? newTransaction(newProducerId!, timeoutMs, nowMs);
+    requireNotPrepared(current);
+    requireExpected(current, expected);
+    if (current.status === TransactionStatus.ONGOING) {
       const { settings } = this.options;
-      const fenced = fence(known, settings.transactionVersion, newProducerId, nowMs);
-      if (fenced === NEEDS_PRODUCER_ID) return nothing(fenced);
+      const fenced = fence(current, settings.transactionVersion, newProducerId, nowMs);
+      if (fenced === NEEDS_PRODUCER_ID) return withoutRecords(fenced);
       return this.decide(transactionalId, fenced, "aborted");
     }
-    const next = initProducer(known, { timeoutMs, expected, newProducerId, nowMs });
-    if (next === NEEDS_PRODUCER_ID) return nothing(next);
+    const next = initProducer(current, { timeoutMs, expected, newProducerId, nowMs });
+    if (next === NEEDS_PRODUCER_ID) return withoutRecords(next);
     return { records: [this.recordOf(transactionalId, next)], response: next };
   }
 
-  /** AddPartitionsToTxn (24), AddOffsetsToTxn (25). Throws as `addPartitions`. */
+  /**
+   * AddPartitionsToTxn (24), AddOffsetsToTxn (25). Throws like `addPartitions` in `transitions.ts`.
+   */
   addPartitions(
     transactionalId: string,
     producer: ProducerIdAndEpoch,
     partitions: TopicPartitions,
     clientVersion: number,
   ): Result {
-    const known = this.require(transactionalId);
-    const next = addPartitions(known, producer, partitions, clientVersion, this.context.now());
-    if (next === null) return nothing(undefined);
+    const current = this.require(transactionalId);
+    const next = addPartitions(current, producer, partitions, clientVersion, this.context.now());
+    if (next === null) return withoutRecords(undefined);
     return { records: [this.recordOf(transactionalId, next)], response: undefined };
   }
 
-  /** Which of these partitions are in the transaction. Throws as `addPartitions`. */
+  /** Returns the partitions in the transaction. Throws like `addPartitions`. */
   verifyPartitions(
     transactionalId: string,
     producer: ProducerIdAndEpoch,
   ): TopicPartitions {
-    const known = this.require(transactionalId);
-    requireOwner(known, producer);
-    if (isPrepared(known)) throw new KafkaError("CONCURRENT_TRANSACTIONS");
-    return known.partitions;
+    const current = this.require(transactionalId);
+    requireOwner(current, producer);
+    if (isPrepared(current)) throw new KafkaError("CONCURRENT_TRANSACTIONS");
+    return current.partitions;
   }
 
-  /** EndTxn (26): answers with what the producer goes on as, once the decision is certain. */
+  /**
+   * EndTxn (26): responds with the producer's next id and epoch once the prepare record is
+   * committed.
+   */
   endTransaction(
     transactionalId: string,
     { clientVersion, ...request }: EndRequest,
     newProducerId: number | null,
   ): Result<MaybeProducer> {
-    const known = this.require(transactionalId);
+    const current = this.require(transactionalId);
     const options = { ...request, newProducerId, nowMs: this.context.now() };
     const bumps = clientVersion >= EPOCH_BUMP_VERSION;
     const end = bumps ? endTransactionWithBump : endTransaction;
-    const next = end(known, options);
-    if (next === NEEDS_PRODUCER_ID) return nothing(next);
-    if ("ended" in next) return nothing(next.ended);
-    const goesOnAs = bumps
+    const next = end(current, options);
+    if (next === NEEDS_PRODUCER_ID) return withoutRecords(next);
+    if ("ended" in next) return withoutRecords(next.ended);
+    const nextProducer = bumps
       ? complete(next, options.nowMs)
       : { producerId: NO_PRODUCER_ID, producerEpoch: NO_PRODUCER_EPOCH };
-    return this.decide(transactionalId, next, goesOnAs);
+    return this.decide(transactionalId, next, nextProducer);
   }
 
   private decide<R>(
     transactionalId: string,
-    decided: TransactionMetadata,
+    prepared: TransactionMetadata,
     response: R,
   ): Result<R> {
     return {
-      records: [this.recordOf(transactionalId, decided)],
+      records: [this.recordOf(transactionalId, prepared)],
       response,
       onCommitted: (error) => this.tellPrepared(transactionalId, error),
     };
   }
 
-  /** What was decided is not certain yet where its commit is late. */
+  /** If the commit timed out, its outcome is still unknown, so this waits for it again. */
   private tellPrepared(transactionalId: string, error: KafkaError | null): void {
     if (this.unloaded) return;
-    const known = this.transactions.get(transactionalId);
-    if (known === undefined || !isPrepared(known)) return;
-    if (error === null) return this.options.onPrepared(this, transactionalId, known);
+    const current = this.transactions.get(transactionalId);
+    if (current === undefined || !isPrepared(current)) return;
+    if (error === null) return this.options.onPrepared(this, transactionalId, current);
     this.tellWhenCommitted(transactionalId);
   }
 
@@ -253,10 +260,13 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
     this.context.whenCommitted((error) => this.tellPrepared(transactionalId, error));
   }
 
-  /** The markers of a decided transaction are all written. One that is decided otherwise stays. */
-  complete(transactionalId: string, decided: TransactionMetadata): Result {
-    if (this.transactions.get(transactionalId) !== decided) return nothing(undefined);
-    const next = complete(decided, this.context.now());
+  /**
+   * Completes a transaction after its markers are written. Does nothing if its state has changed
+   * since.
+   */
+  complete(transactionalId: string, prepared: TransactionMetadata): Result {
+    if (this.transactions.get(transactionalId) !== prepared) return withoutRecords(undefined);
+    const next = complete(prepared, this.context.now());
     return { records: [this.recordOf(transactionalId, next)], response: undefined };
   }
 
@@ -264,25 +274,25 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
     const { timers } = this.context;
     timers.schedule(ABORT_TIMER, this.options.settings.abortCheckIntervalMs, () => {
       this.scheduleAborts();
-      for (const [transactionalId, known] of this.transactions) {
-        if (!isTimedOut(known, this.context.now())) continue;
-        this.options.onTimedOut(transactionalId, known);
+      for (const [transactionalId, current] of this.transactions) {
+        if (!isTimedOut(current, this.context.now())) continue;
+        this.options.onTimedOut(transactionalId, current);
       }
-      return nothing(undefined);
+      return withoutRecords(undefined);
     });
   }
 
-  /** Aborts a transaction whose time is over, unless something has happened to it meanwhile. */
+  /** Aborts a timed-out transaction, unless its state has changed since. */
   abortTimedOut(
     transactionalId: string,
     timedOut: TransactionMetadata,
     newProducerId: number | null,
   ): Result<MaybeProducer | null> {
-    if (this.transactions.get(transactionalId) !== timedOut) return nothing(null);
+    if (this.transactions.get(transactionalId) !== timedOut) return withoutRecords(null);
     const version = this.options.settings.transactionVersion;
     const fenced = fence(timedOut, version, newProducerId, this.context.now());
-    if (fenced === NEEDS_PRODUCER_ID) return nothing(fenced);
-    this.context.logger.info("transaction aborted: its time is over", {
+    if (fenced === NEEDS_PRODUCER_ID) return withoutRecords(fenced);
+    this.context.logger.info("aborting transaction due to timeout", {
       transactionalId,
       producerId: timedOut.producerId,
       timeoutMs: timedOut.timeoutMs,
@@ -301,8 +311,8 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
   private expired(): TransactionRecord[] {
     const latest = this.context.now() - this.options.settings.idExpirationMs;
     const records: TransactionRecord[] = [];
-    for (const [transactionalId, known] of this.transactions) {
-      if (!isAtRest(known) || known.lastUpdateMs > latest) continue;
+    for (const [transactionalId, current] of this.transactions) {
+      if (!isAtRest(current) || current.lastUpdateMs > latest) continue;
       records.push(this.recordOf(transactionalId, null));
       if (records.length === EXPIRED_IDS_MAX) break;
     }
@@ -328,17 +338,17 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
 
   /** DescribeTransactions (65). Throws TRANSACTIONAL_ID_NOT_FOUND. */
   describe(transactionalId: string): DescribedTransaction {
-    const known = this.transactions.get(transactionalId);
-    if (known === undefined) throw new KafkaError("TRANSACTIONAL_ID_NOT_FOUND");
+    const current = this.transactions.get(transactionalId);
+    if (current === undefined) throw new KafkaError("TRANSACTIONAL_ID_NOT_FOUND");
     return {
       errorCode: ErrorCode.NONE,
       transactionalId,
-      transactionState: statusName(known.status),
-      transactionTimeoutMs: known.timeoutMs,
-      transactionStartTimeMs: known.startMs,
-      producerId: known.producerId,
-      producerEpoch: known.producerEpoch,
-      topics: Array.from(known.partitions, ([topic, partitions]) => ({
+      transactionState: statusName(current.status),
+      transactionTimeoutMs: current.timeoutMs,
+      transactionStartTimeMs: current.startMs,
+      producerId: current.producerId,
+      producerEpoch: current.producerEpoch,
+      topics: Array.from(current.partitions, ([topic, partitions]) => ({
         topic,
         partitions: [...partitions],
       })),
@@ -346,6 +356,6 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
   }
 }
 
-function nothing<R>(response: R): Result<R> {
+function withoutRecords<R>(response: R): Result<R> {
   return { records: [], response };
 }

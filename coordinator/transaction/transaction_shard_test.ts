@@ -14,7 +14,7 @@ const HOUR_MS = 60 * 60 * 1000;
 const ORDERS = partitionsByTopic([{ topic: "orders", partition: 2 }]);
 const ALL = { states: new Set<string>(), producerIds: new Set<number>(), durationMs: -1 };
 
-/** A shard with an owner's requests to it; new producer ids count up from 1000. */
+/** A shard with helpers that send a producer's requests. New producer ids start at 1000. */
 class Fixture {
   readonly runtime = new TestRuntime<TransactionRecord>();
   readonly prepared: [id: string, decided: TransactionMetadata][] = [];
@@ -42,7 +42,7 @@ class Fixture {
     return shard;
   }
 
-  /** The node has died and come back: the state is what the records say. */
+  /** Simulates a crash and reloads the state from the records. */
   restart(): void {
     this.runtime.crash();
     this.shard.onUnloaded();
@@ -102,7 +102,7 @@ class Fixture {
 
 const errorOf = (run: () => unknown) => assertThrows(run, KafkaError).errorName;
 
-Deno.test("transactions: from the first epoch to a complete transaction", () => {
+Deno.test("transactions: a transaction goes from Empty to CompleteCommit", () => {
   const test = new Fixture();
   const producer = test.init();
   assertEquals([producer.producerId, producer.producerEpoch], [1000, 0]);
@@ -117,7 +117,7 @@ Deno.test("transactions: from the first epoch to a complete transaction", () => 
   assertEquals(test.state(), "CompleteCommit");
 });
 
-Deno.test("transactions: a decision is told once it is certain, not before", () => {
+Deno.test("transactions: onPrepared is called only after the prepare record is committed", () => {
   const test = new Fixture();
   const producer = test.begin();
   test.runtime.holdCommits = true;
@@ -127,7 +127,7 @@ Deno.test("transactions: a decision is told once it is certain, not before", () 
   assertEquals(test.prepared.length, 1);
 });
 
-Deno.test("transactions: a decision whose commit is late is told when it comes", () => {
+Deno.test("transactions: onPrepared waits again if the commit times out", () => {
   const test = new Fixture();
   const producer = test.begin();
   test.runtime.holdCommits = true;
@@ -138,7 +138,7 @@ Deno.test("transactions: a decision whose commit is late is told when it comes",
   assertEquals(test.prepared.length, 1);
 });
 
-Deno.test("transactions: a decision in the log of a new leader is told once it is committed", () => {
+Deno.test("transactions: a new leader calls onPrepared once a loaded prepare record is committed", () => {
   const test = new Fixture();
   test.end(test.begin());
   test.runtime.holdCommits = true;
@@ -149,13 +149,13 @@ Deno.test("transactions: a decision in the log of a new leader is told once it i
   assertEquals(test.prepared.length, 1);
 });
 
-Deno.test("transactions: a new owner aborts what the one before left open, and then gets his epoch", () => {
+Deno.test("transactions: a new producer aborts the ongoing transaction and fences the old producer", () => {
   const test = new Fixture();
   const zombie = test.begin();
-  const answer = test.runtime.run(
+  const result = test.runtime.run(
     test.shard.initProducer("app", { timeoutMs: 1000, expected: null }, null),
   );
-  assertEquals(answer, "aborted");
+  assertEquals(result, "aborted");
   assertEquals(test.state(), "PrepareAbort");
   assertEquals(errorOf(() => test.init()), "CONCURRENT_TRANSACTIONS");
   test.complete();
@@ -166,7 +166,7 @@ Deno.test("transactions: a new owner aborts what the one before left open, and t
   assertEquals(errorOf(() => test.end(zombie)), "PRODUCER_FENCED");
 });
 
-Deno.test("transactions: after a crash those that are decided are told again, the others stay as they are", () => {
+Deno.test("transactions: a restart resumes prepared transactions and leaves the others unchanged", () => {
   const test = new Fixture();
   const decided = test.begin("decided");
   test.end(decided, false, "decided");
@@ -185,7 +185,7 @@ Deno.test("transactions: after a crash those that are decided are told again, th
   assertEquals(test.state("decided"), "CompleteAbort");
 });
 
-Deno.test("transactions: what was decided but not kept has not happened", () => {
+Deno.test("transactions: a transaction stays Ongoing if its prepare record is lost", () => {
   const test = new Fixture();
   const producer = test.begin();
   test.runtime.holdCommits = true;
@@ -195,7 +195,7 @@ Deno.test("transactions: what was decided but not kept has not happened", () => 
   assertEquals(test.prepared, []);
 });
 
-Deno.test("transactions: markers of an earlier decision complete no later one", () => {
+Deno.test("transactions: the markers of an earlier transaction do not complete a later one", () => {
   const test = new Fixture();
   const next = test.end(test.begin());
   const [, old] = test.prepared[0];
@@ -206,7 +206,7 @@ Deno.test("transactions: markers of an earlier decision complete no later one", 
   assertEquals(test.state(), "PrepareAbort");
 });
 
-Deno.test("transactions: one whose time is over is aborted, unless it has ended meanwhile", () => {
+Deno.test("transactions: a timed-out transaction is aborted unless it has ended meanwhile", () => {
   const test = new Fixture();
   const producer = test.begin();
   test.begin("ended");
@@ -221,11 +221,11 @@ Deno.test("transactions: one whose time is over is aborted, unless it has ended 
   assertEquals([test.state(), test.state("ended")], ["PrepareAbort", "PrepareCommit"]);
   assertEquals(errorOf(() => test.end(producer)), "CONCURRENT_TRANSACTIONS");
   test.complete();
-  // As in Kafka: the epoch is the one before, as if the end were asked for again.
+  // As in Kafka, a request with the previous epoch is treated as a retry of EndTxn.
   assertEquals(errorOf(() => test.end(producer)), "INVALID_TXN_STATE");
 });
 
-Deno.test("transactions: ids that nobody uses expire, open transactions never", () => {
+Deno.test("transactions: idle ids expire, but ids with an ongoing transaction do not", () => {
   const test = new Fixture();
   test.init("idle");
   const open = test.runtime.run(
@@ -239,20 +239,20 @@ Deno.test("transactions: ids that nobody uses expire, open transactions never", 
   assertEquals(test.list(), ["open"]);
 });
 
-Deno.test("transactions: partitions are verified for the owner of an open transaction", () => {
+Deno.test("transactions: verification succeeds only for the owner of an ongoing transaction", () => {
   const test = new Fixture();
   const producer = test.begin();
   assertEquals(test.shard.verifyPartitions("app", producer), ORDERS);
   const other = { ...producer, producerEpoch: 9 };
   assertEquals(errorOf(() => test.shard.verifyPartitions("app", other)), "PRODUCER_FENCED");
-  const nobody = () => test.shard.verifyPartitions("who", producer);
-  assertEquals(errorOf(nobody), "INVALID_PRODUCER_ID_MAPPING");
+  const unknownId = () => test.shard.verifyPartitions("who", producer);
+  assertEquals(errorOf(unknownId), "INVALID_PRODUCER_ID_MAPPING");
   test.end(producer);
   const late = () => test.shard.verifyPartitions("app", producer);
   assertEquals(errorOf(late), "PRODUCER_FENCED");
 });
 
-Deno.test("transactions: they are listed by state, producer, age and id", () => {
+Deno.test("transactions: list filters by state, producer id, duration and transactional id", () => {
   const test = new Fixture();
   test.begin("a-open");
   test.init("b-empty");
@@ -261,12 +261,12 @@ Deno.test("transactions: they are listed by state, producer, age and id", () => 
   assertEquals(test.list({ producerIds: new Set([1001]) }), ["b-empty"]);
   assertEquals(test.list({ matches: (id) => id.startsWith("b") }), ["b-empty"]);
   test.runtime.clock.advance(5000);
-  // As in Kafka, an id without a transaction is as old as can be.
+  // As in Kafka, an id without a transaction matches every duration filter.
   assertEquals(test.list({ durationMs: 4999 }), ["a-open", "b-empty"]);
   assertEquals(test.list({ durationMs: 5000 }), ["b-empty"]);
 });
 
-Deno.test("transactions: one is described with its partitions", () => {
+Deno.test("transactions: describe includes the partitions", () => {
   const test = new Fixture();
   const startMs = test.runtime.context.now();
   test.begin();
@@ -282,7 +282,7 @@ Deno.test("transactions: one is described with its partitions", () => {
   });
 });
 
-Deno.test("transactions: with the last epoch the next transaction has another producer id", () => {
+Deno.test("transactions: the producer id is rotated when the epoch is exhausted", () => {
   const test = new Fixture();
   let producer = test.begin();
   for (let epoch = 0; epoch < 0x7ffe; epoch++) {
@@ -297,7 +297,7 @@ Deno.test("transactions: with the last epoch the next transaction has another pr
   assertEquals(test.shard.describe("app").producerId, 1001);
 });
 
-Deno.test("transactions: records have the version that transaction.version stands for", () => {
+Deno.test("transactions: the record version follows transaction.version", () => {
   const versions = [0, 1, 2].map((level) => {
     const test = new Fixture(level);
     test.init();

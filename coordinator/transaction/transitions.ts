@@ -1,7 +1,7 @@
 /**
- * How the state of a transactional id changes (`TransactionMetadata`, `TransactionCoordinator`;
- * KIP-98, KIP-360, KIP-890). Pure: what is known and what is asked go in, what is to be known comes
- * out, or a `KafkaError`.
+ * The state transitions of a transactional id (`TransactionMetadata`, `TransactionCoordinator`;
+ * KIP-98, KIP-360, KIP-890). Each is a pure function that takes the current state and a request,
+ * and returns the next state or throws `KafkaError`.
  */
 import { KafkaError } from "../../protocol/errors.ts";
 import { NO_PRODUCER_EPOCH, NO_PRODUCER_ID } from "../../protocol/records/batch.ts";
@@ -14,33 +14,34 @@ import {
   joinPartitions,
   NO_PARTITIONS,
   PRODUCER_EPOCH_MAX,
+  statusName,
   type TopicPartitions,
   type TransactionMetadata,
   TransactionStatus,
 } from "./transaction_metadata.ts";
 
-/** Another producer id is needed before it can be said what happens. */
+/** Returned if the caller must allocate a new producer id and call again. */
 export const NEEDS_PRODUCER_ID = Symbol("needs a producer id");
 
 export interface InitOptions {
   readonly timeoutMs: number;
-  /** Whom the producer takes itself for (KIP-360), or null. */
+  /** The producer's current id and epoch from its request (KIP-360), or null. */
   readonly expected: ProducerIdAndEpoch | null;
-  /** An id that nobody has, or null where none has been asked for. */
+  /** An unused producer id, or null if none has been allocated yet. */
   readonly newProducerId: number | null;
   readonly nowMs: number;
 }
 
 /**
- * InitProducerId (22) where no transaction is open: the next epoch, or a new id where there is none.
- * Throws PRODUCER_FENCED, CONCURRENT_TRANSACTIONS.
+ * InitProducerId (22) with no transaction in progress: bumps the epoch, or rotates the producer id
+ * if the epoch is exhausted. Throws PRODUCER_FENCED if the expected epoch is stale.
  */
 export function initProducer(
   current: TransactionMetadata,
   { timeoutMs, expected, newProducerId, nowMs }: InitOptions,
 ): TransactionMetadata | typeof NEEDS_PRODUCER_ID {
   const { producerId, producerEpoch } = current;
-  const begun = {
+  const initialized = {
     ...current,
     previousProducerId: producerId,
     status: TransactionStatus.EMPTY,
@@ -51,28 +52,32 @@ export function initProducer(
   };
   if (isEpochExhausted(producerEpoch)) {
     if (expected !== null && expected.producerEpoch !== producerEpoch) {
-      throw new KafkaError("UNKNOWN_SERVER_ERROR", `Producer ${producerId} has no epoch left`);
+      throw new KafkaError(
+        "UNKNOWN_SERVER_ERROR",
+        `Cannot allocate any more producer epochs for producerId ${producerId}`,
+      );
     }
     if (newProducerId === null) return NEEDS_PRODUCER_ID;
     const lastProducerEpoch = expected === null ? NO_PRODUCER_EPOCH : producerEpoch;
-    return { ...begun, producerId: newProducerId, producerEpoch: 0, lastProducerEpoch };
+    return { ...initialized, producerId: newProducerId, producerEpoch: 0, lastProducerEpoch };
   }
   const next = producerEpoch + 1;
   if (expected === null) {
-    return { ...begun, producerEpoch: next, lastProducerEpoch: NO_PRODUCER_EPOCH };
+    return { ...initialized, producerEpoch: next, lastProducerEpoch: NO_PRODUCER_EPOCH };
   }
   if (producerEpoch === NO_PRODUCER_EPOCH || expected.producerEpoch === producerEpoch) {
-    return { ...begun, producerEpoch: next, lastProducerEpoch: producerEpoch };
+    return { ...initialized, producerEpoch: next, lastProducerEpoch: producerEpoch };
   }
-  // The answer to the same request got lost.
-  if (expected.producerEpoch === current.lastProducerEpoch) return begun;
+  // This is a retry after a lost response.
+  if (expected.producerEpoch === current.lastProducerEpoch) return initialized;
   throw new KafkaError(
     "PRODUCER_FENCED",
-    `Epoch ${expected.producerEpoch} is neither ${producerEpoch} nor the one before it`,
+    `Expected producer epoch ${expected.producerEpoch} does not match current producer epoch ` +
+      `${producerEpoch} or previous producer epoch ${current.lastProducerEpoch}`,
   );
 }
 
-/** Throws PRODUCER_FENCED where a producer that names itself is not the one that is known. */
+/** Throws PRODUCER_FENCED if the request's producer id is not the current one. */
 export function requireExpected(
   current: TransactionMetadata,
   expected: ProducerIdAndEpoch | null,
@@ -81,18 +86,26 @@ export function requireExpected(
   const { producerId, producerEpoch } = expected;
   if (producerId === current.producerId) return;
   const isRetry = producerId === current.previousProducerId && isEpochExhausted(producerEpoch);
-  if (!isRetry) throw new KafkaError("PRODUCER_FENCED", `Producer ${producerId} was replaced`);
+  if (!isRetry) {
+    throw new KafkaError(
+      "PRODUCER_FENCED",
+      `Producer ${producerId} has been fenced by a newer producer with the same transactional id`,
+    );
+  }
 }
 
 /**
- * Throws CONCURRENT_TRANSACTIONS while markers are written. This is asked before the epoch and the producer
- * id, since the producer goes on with those that the transaction leaves once it is complete.
+ * Throws CONCURRENT_TRANSACTIONS while markers are being written. Check this before the producer id
+ * and epoch, because the producer may already be using those that apply after completion.
  */
 export function requireNotPrepared(current: TransactionMetadata): void {
   if (isPrepared(current)) throw new KafkaError("CONCURRENT_TRANSACTIONS");
 }
 
-/** Throws INVALID_PRODUCER_ID_MAPPING or PRODUCER_FENCED for a producer that does not own the id. */
+/**
+ * Throws INVALID_PRODUCER_ID_MAPPING or PRODUCER_FENCED if the producer does not own the
+ * transactional id.
+ */
 export function requireOwner(
   current: TransactionMetadata,
   { producerId, producerEpoch }: ProducerIdAndEpoch,
@@ -100,20 +113,22 @@ export function requireOwner(
   if (current.producerId !== producerId) {
     throw new KafkaError(
       "INVALID_PRODUCER_ID_MAPPING",
-      `Producer ${current.producerId} has the transactional id, not ${producerId}`,
+      `Producer id ${producerId} is not currently assigned to the transactional id: expected ` +
+        `${current.producerId}`,
     );
   }
   if (current.producerEpoch !== producerEpoch) {
     throw new KafkaError(
       "PRODUCER_FENCED",
-      `Producer ${producerId} has epoch ${current.producerEpoch}, not ${producerEpoch}`,
+      `Epoch ${producerEpoch} of producer ${producerId} does not match current producer ` +
+        `epoch ${current.producerEpoch}`,
     );
   }
 }
 
 /**
- * AddPartitionsToTxn (24): the transaction with these partitions as well; null where it has them.
- * Throws as `requireOwner`, and CONCURRENT_TRANSACTIONS.
+ * AddPartitionsToTxn (24): adds partitions to the transaction, or returns null if it already has
+ * them all. Throws like `requireOwner`, or CONCURRENT_TRANSACTIONS.
  */
 export function addPartitions(
   current: TransactionMetadata,
@@ -143,21 +158,26 @@ export interface EndOptions extends ProducerIdAndEpoch {
   readonly nowMs: number;
 }
 
-/** The transaction is decided as asked already: the producer goes on as `next` says. */
+/**
+ * The result of a retried EndTxn that has already completed, with the producer's next id and epoch.
+ */
 export interface AlreadyEnded {
   readonly ended: ProducerIdAndEpoch;
 }
 
 type EndResult = TransactionMetadata | typeof NEEDS_PRODUCER_ID | AlreadyEnded;
 
-function wrongState({ status }: TransactionMetadata, committed: boolean): never {
+function throwInvalidState({ status }: TransactionMetadata, committed: boolean): never {
   const wanted = committed ? "committed" : "aborted";
-  throw new KafkaError("INVALID_TXN_STATE", `A transaction in state ${status} cannot be ${wanted}`);
+  throw new KafkaError(
+    "INVALID_TXN_STATE",
+    `Invalid transaction state: a transaction in state ${statusName(status)} cannot be ${wanted}`,
+  );
 }
 
 /**
- * EndTxn (26) of a client that speaks transaction version 0 or 1: the epoch stays.
- * Throws as `requireOwner`, CONCURRENT_TRANSACTIONS, INVALID_TXN_STATE.
+ * EndTxn (26) for transaction versions 0 and 1, which keep the epoch. Throws like `requireOwner`,
+ * or CONCURRENT_TRANSACTIONS or INVALID_TXN_STATE.
  */
 export function endTransaction(
   current: TransactionMetadata,
@@ -169,7 +189,7 @@ export function endTransaction(
   if (status === TransactionStatus.ONGOING) return prepare(current, committed, nowMs);
   const complete = committed ? TransactionStatus.COMPLETE_COMMIT : TransactionStatus.COMPLETE_ABORT;
   if (status === complete) return { ended: { producerId: NO_PRODUCER_ID, producerEpoch: -1 } };
-  wrongState(current, committed);
+  throwInvalidState(current, committed);
 }
 
 function preparedStatus(committed: boolean): TransactionStatus {
@@ -192,9 +212,9 @@ function prepare(
 }
 
 /**
- * EndTxn (26) of a client that speaks transaction version 2: every end brings the next epoch, and a
- * transaction that never began may be aborted, since the client may not know (KIP-890).
- * Throws as `endTransaction`.
+ * EndTxn (26) for transaction version 2, which always bumps the epoch. An empty transaction can be
+ * aborted, because the client may not know whether it started (KIP-890). Throws like
+ * `endTransaction`.
  */
 export function endTransactionWithBump(
   current: TransactionMetadata,
@@ -203,22 +223,24 @@ export function endTransactionWithBump(
   requireNotPrepared(current);
   const { status } = current;
   const isRetryAfterBump = current.producerEpoch === producerEpoch + 1;
-  const isRetryAfterChange = current.previousProducerId === producerId &&
+  const isRetryAfterRotation = current.previousProducerId === producerId &&
     producerEpoch === PRODUCER_EPOCH_MAX - 1 && current.producerEpoch === 0;
-  const isRetry = isRetryAfterBump || isRetryAfterChange;
-  if (current.producerId !== producerId && !isRetryAfterChange) {
+  const isRetry = isRetryAfterBump || isRetryAfterRotation;
+  if (current.producerId !== producerId && !isRetryAfterRotation) {
     throw new KafkaError(
       "INVALID_PRODUCER_ID_MAPPING",
-      `Producer ${current.producerId} has the transactional id, not ${producerId}`,
+      `Producer id ${producerId} is not currently assigned to the transactional id: expected ` +
+        `${current.producerId}`,
     );
   }
-  const isPresent = producerEpoch === current.producerEpoch;
+  const isCurrentEpoch = producerEpoch === current.producerEpoch;
   const isComplete = status === TransactionStatus.COMPLETE_COMMIT ||
     status === TransactionStatus.COMPLETE_ABORT;
-  if (!isPresent && !(isComplete && isRetry)) {
+  if (!isCurrentEpoch && !(isComplete && isRetry)) {
     throw new KafkaError(
       "PRODUCER_FENCED",
-      `Producer ${producerId} has epoch ${current.producerEpoch}, not ${producerEpoch}`,
+      `Epoch ${producerEpoch} of producer ${producerId} does not match current producer ` +
+        `epoch ${current.producerEpoch}`,
     );
   }
   if (status === TransactionStatus.ONGOING) {
@@ -232,7 +254,7 @@ export function endTransactionWithBump(
   } else if (!committed) {
     return prepareWithBump(current, false, newProducerId, nowMs, nowMs);
   }
-  wrongState(current, committed);
+  throwInvalidState(current, committed);
 }
 
 function prepareWithBump(
@@ -259,8 +281,8 @@ function prepareWithBump(
 }
 
 /**
- * Aborts an open transaction in a new epoch, so that its producer can do nothing more: another one
- * asks for the transactional id, or its time is over.
+ * Aborts an ongoing transaction and bumps the epoch to fence its producer, either after a timeout
+ * or because a new producer is initializing.
  */
 export function fence(
   current: TransactionMetadata,
@@ -278,16 +300,16 @@ export function fence(
   };
 }
 
-/** All markers are written: the transaction is over. */
+/** Completes a transaction after all its markers are written. */
 export function complete(current: TransactionMetadata, nowMs: number): TransactionMetadata {
   const { producerId, nextProducerId, producerEpoch, status, clientVersion } = current;
-  const isChanged = clientVersion >= EPOCH_BUMP_VERSION && nextProducerId !== NO_PRODUCER_ID;
+  const isRotated = clientVersion >= EPOCH_BUMP_VERSION && nextProducerId !== NO_PRODUCER_ID;
   return {
     ...current,
     previousProducerId: producerId,
     nextProducerId: NO_PRODUCER_ID,
-    producerId: isChanged ? nextProducerId : producerId,
-    producerEpoch: isChanged ? 0 : producerEpoch,
+    producerId: isRotated ? nextProducerId : producerId,
+    producerEpoch: isRotated ? 0 : producerEpoch,
     status: status === TransactionStatus.PREPARE_COMMIT
       ? TransactionStatus.COMPLETE_COMMIT
       : TransactionStatus.COMPLETE_ABORT,

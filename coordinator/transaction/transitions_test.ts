@@ -41,7 +41,7 @@ const PARTITIONS = partitionsByTopic([
   { topic: "b", partition: 1 },
 ]);
 
-function known(fields: Partial<TransactionMetadata> = {}): TransactionMetadata {
+function metadata(fields: Partial<TransactionMetadata> = {}): TransactionMetadata {
   return { ...newTransaction(PRODUCER, 60_000, NOW), producerEpoch: 5, ...fields };
 }
 
@@ -49,7 +49,7 @@ function errorOf(run: () => unknown): string {
   return assertThrows(run, KafkaError).errorName;
 }
 
-/** What an operation comes to: the state it leads to, an error, or what is answered at once. */
+/** Summarizes a transition's result: its next state, its error or an immediate response. */
 function outcomeOf(
   run: () => TransactionMetadata | typeof NEEDS_PRODUCER_ID | { readonly ended: unknown } | null,
 ): string {
@@ -65,7 +65,7 @@ function outcomeOf(
 
 const init = { timeoutMs: 30_000, expected: null, newProducerId: null, nowMs: LATER };
 
-Deno.test("init: a new producer begins with epoch 0, every further one with the next", () => {
+Deno.test("init: the first producer gets epoch 0 and each later one bumps it", () => {
   const first = initProducer(newTransaction(PRODUCER, 60_000, NOW), init);
   if (first === NEEDS_PRODUCER_ID) throw new Error();
   assertEquals([first.producerId, first.producerEpoch, first.lastProducerEpoch], [PRODUCER, 0, -1]);
@@ -75,9 +75,9 @@ Deno.test("init: a new producer begins with epoch 0, every further one with the 
   assertEquals([second.producerEpoch, second.startMs], [1, -1]);
 });
 
-Deno.test("init: a producer that names its epoch gets the next, and the same one when it asks again", () => {
+Deno.test("init: the expected epoch is bumped once, and a retry returns the same epoch", () => {
   const expected = { producerId: PRODUCER, producerEpoch: 5 };
-  const next = initProducer(known(), { ...init, expected });
+  const next = initProducer(metadata(), { ...init, expected });
   if (next === NEEDS_PRODUCER_ID) throw new Error();
   assertEquals([next.producerEpoch, next.lastProducerEpoch], [6, 5]);
   const again = initProducer(next, { ...init, expected });
@@ -87,20 +87,20 @@ Deno.test("init: a producer that names its epoch gets the next, and the same one
   assertEquals(errorOf(() => initProducer(next, stale)), "PRODUCER_FENCED");
 });
 
-Deno.test("init: a producer that is not the one that is known is fenced", () => {
+Deno.test("init: a producer with a different producer id is fenced", () => {
   const of = (producerId: number, producerEpoch: number) => ({ producerId, producerEpoch });
-  requireExpected(known(), null);
-  requireExpected(known(), of(PRODUCER, 3)); // The epoch is looked at later.
-  requireExpected(newTransaction(PRODUCER, 1, NOW), of(77, 3)); // Nothing was known of it.
-  assertEquals(errorOf(() => requireExpected(known(), of(77, 3))), "PRODUCER_FENCED");
-  // Its answer got lost when its id was changed.
-  const changed = known({ producerId: NEXT_PRODUCER, previousProducerId: PRODUCER });
+  requireExpected(metadata(), null);
+  requireExpected(metadata(), of(PRODUCER, 3)); // The epoch is checked later.
+  requireExpected(newTransaction(PRODUCER, 1, NOW), of(77, 3)); // The transactional id is new.
+  assertEquals(errorOf(() => requireExpected(metadata(), of(77, 3))), "PRODUCER_FENCED");
+  // The response that rotated the producer id was lost.
+  const changed = metadata({ producerId: NEXT_PRODUCER, previousProducerId: PRODUCER });
   requireExpected(changed, of(PRODUCER, LAST_EPOCH));
   assertEquals(errorOf(() => requireExpected(changed, of(PRODUCER, 7))), "PRODUCER_FENCED");
 });
 
-Deno.test("init: after the last epoch comes another id", () => {
-  const last = known({ producerEpoch: LAST_EPOCH });
+Deno.test("init: the producer id is rotated when the epoch is exhausted", () => {
+  const last = metadata({ producerEpoch: LAST_EPOCH });
   assertEquals(initProducer(last, init), NEEDS_PRODUCER_ID);
   const plain = initProducer(last, { ...init, newProducerId: NEXT_PRODUCER });
   if (plain === NEEDS_PRODUCER_ID) throw new Error();
@@ -117,11 +117,11 @@ Deno.test("init: after the last epoch comes another id", () => {
   assertEquals([again.producerId, again.producerEpoch], [NEXT_PRODUCER, 0]);
 });
 
-Deno.test("partitions: the first ones begin the transaction, further ones join it", () => {
-  const begun = addPartitions(known(), known(), PARTITIONS, 2, LATER)!;
-  assertEquals([begun.status, begun.startMs, begun.clientVersion], [ONGOING, LATER, 2]);
+Deno.test("partitions: the first add starts the transaction and later adds extend it", () => {
+  const started = addPartitions(metadata(), metadata(), PARTITIONS, 2, LATER)!;
+  assertEquals([started.status, started.startMs, started.clientVersion], [ONGOING, LATER, 2]);
   const more = partitionsByTopic([{ topic: "a", partition: 0 }, { topic: "c", partition: 0 }]);
-  const joined = addPartitions(begun, begun, more, 2, LATER + 9)!;
+  const joined = addPartitions(started, started, more, 2, LATER + 9)!;
   assertEquals([joined.startMs, joined.lastUpdateMs], [LATER, LATER + 9]);
   assertEquals(
     [...joined.partitions].map(([topic, partitions]) => [topic, [...partitions]]),
@@ -130,22 +130,25 @@ Deno.test("partitions: the first ones begin the transaction, further ones join i
   assertEquals(addPartitions(joined, joined, more, 2, LATER), null);
 });
 
-Deno.test("partitions: only the owner adds them, and not to a transaction that is decided", () => {
+Deno.test("partitions: only the owner can add partitions, and not to a prepared transaction", () => {
   const add = (state: TransactionMetadata, producerId: number, producerEpoch: number) => () =>
     addPartitions(state, { producerId, producerEpoch }, PARTITIONS, 0, LATER);
-  assertEquals(errorOf(add(known(), 7, 5)), "INVALID_PRODUCER_ID_MAPPING");
-  assertEquals(errorOf(add(known(), PRODUCER, 4)), "PRODUCER_FENCED");
-  assertEquals(errorOf(add(known(), PRODUCER, 6)), "PRODUCER_FENCED");
+  assertEquals(errorOf(add(metadata(), 7, 5)), "INVALID_PRODUCER_ID_MAPPING");
+  assertEquals(errorOf(add(metadata(), PRODUCER, 4)), "PRODUCER_FENCED");
+  assertEquals(errorOf(add(metadata(), PRODUCER, 6)), "PRODUCER_FENCED");
   for (const status of [PREPARE_COMMIT, PREPARE_ABORT]) {
-    assertEquals(errorOf(add(known({ status }), PRODUCER, 5)), "CONCURRENT_TRANSACTIONS");
-    // The producer may have been told already that it goes on under another id.
-    assertEquals(errorOf(add(known({ status }), NEXT_PRODUCER, 0)), "CONCURRENT_TRANSACTIONS");
+    assertEquals(errorOf(add(metadata({ status }), PRODUCER, 5)), "CONCURRENT_TRANSACTIONS");
+    // The producer may already have received its rotated id.
+    assertEquals(errorOf(add(metadata({ status }), NEXT_PRODUCER, 0)), "CONCURRENT_TRANSACTIONS");
   }
 });
 
 const WAITS = "CONCURRENT_TRANSACTIONS";
 
-/** What EndTxn does in each state: abort and commit, of the epoch before and the present one. */
+/**
+ * EndTxn results by state. The columns are abort and then commit, each with the previous and the
+ * current epoch.
+ */
 const ENDS = {
   withoutBump: [
     [EMPTY, "PRODUCER_FENCED", "INVALID_TXN_STATE", "PRODUCER_FENCED", "INVALID_TXN_STATE"],
@@ -166,10 +169,10 @@ const ENDS = {
 } as const;
 
 for (const [name, table] of Object.entries(ENDS)) {
-  Deno.test(`end ${name}: each state takes what Kafka's table says`, () => {
+  Deno.test(`end ${name}: every state matches Kafka's transition table`, () => {
     const end = name === "withBump" ? endTransactionWithBump : endTransaction;
     const rows = table.map(([status]) => {
-      const state = known({ status, partitions: PARTITIONS, startMs: NOW });
+      const state = metadata({ status, partitions: PARTITIONS, startMs: NOW });
       const ends = [[false, 4], [false, 5], [true, 4], [true, 5]] as const;
       return [
         status,
@@ -197,9 +200,9 @@ const ending = {
   newProducerId: null,
   nowMs: LATER,
 };
-const ongoing = known({ status: ONGOING, partitions: PARTITIONS, startMs: NOW });
+const ongoing = metadata({ status: ONGOING, partitions: PARTITIONS, startMs: NOW });
 
-Deno.test("end: the epoch stays with the first versions, and grows with the third", () => {
+Deno.test("end: transaction versions 0 and 1 keep the epoch, and version 2 bumps it", () => {
   const plain = endTransaction(ongoing, ending) as TransactionMetadata;
   assertEquals([plain.producerEpoch, plain.partitions, plain.startMs], [5, PARTITIONS, NOW]);
   const bumped = endTransactionWithBump(ongoing, ending) as TransactionMetadata;
@@ -208,7 +211,7 @@ Deno.test("end: the epoch stays with the first versions, and grows with the thir
   assertEquals([done.status, done.producerEpoch, done.partitions.size], [COMPLETE_COMMIT, 6, 0]);
 });
 
-Deno.test("end: with the last epoch the producer goes on under another id", () => {
+Deno.test("end: the producer id is rotated when the epoch is exhausted", () => {
   const last = { ...ongoing, producerEpoch: LAST_EPOCH };
   const end = { ...ending, producerEpoch: LAST_EPOCH };
   assertEquals(endTransactionWithBump(last, end), NEEDS_PRODUCER_ID);
@@ -216,17 +219,17 @@ Deno.test("end: with the last epoch the producer goes on under another id", () =
     ...end,
     newProducerId: NEXT_PRODUCER,
   }) as TransactionMetadata;
-  // Its markers fence whoever goes on with the old one.
+  // The markers fence any further writes with the old producer id.
   assertEquals([prepared.producerId, prepared.producerEpoch], [PRODUCER, PRODUCER_EPOCH_MAX]);
   assertEquals(prepared.nextProducerId, NEXT_PRODUCER);
   const done = complete(prepared, LATER);
   assertEquals([done.producerId, done.producerEpoch, done.nextProducerId], [NEXT_PRODUCER, 0, -1]);
-  // A client that has not heard of it asks again.
+  // The client retries after a lost response.
   const again = endTransactionWithBump(done, end);
   assertEquals(again, { ended: done });
 });
 
-Deno.test("fence: an open transaction is aborted in an epoch that nobody has", () => {
+Deno.test("fence: an ongoing transaction is aborted with a bumped epoch", () => {
   const plain = fence(ongoing, 1, null, LATER) as TransactionMetadata;
   assertEquals([plain.status, plain.producerEpoch, plain.lastProducerEpoch], [
     PREPARE_ABORT,
@@ -242,7 +245,8 @@ Deno.test("fence: an open transaction is aborted in an epoch that nobody has", (
   assertEquals(atEnd.producerEpoch, PRODUCER_EPOCH_MAX);
 });
 
-Deno.test("complete: the decision says which end it is", () => {
-  const of = (status: TransactionStatus) => complete(known({ status, startMs: NOW }), LATER).status;
+Deno.test("complete: the prepared state determines the final state", () => {
+  const of = (status: TransactionStatus) =>
+    complete(metadata({ status, startMs: NOW }), LATER).status;
   assertEquals([of(PREPARE_COMMIT), of(PREPARE_ABORT)], [COMPLETE_COMMIT, COMPLETE_ABORT]);
 });

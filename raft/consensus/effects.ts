@@ -1,81 +1,92 @@
-/** What happens to a member of a quorum, and what its driver is to do about it, in order. */
+/**
+ * The inputs (events) and outputs (effects) of the Raft core. The driver applies effects in order.
+ */
 import type { LogEnd, PeerRequest, PeerResponse, ReplicaKey } from "./messages.ts";
 
-/** What a member must not forget: `quorum-state`. */
+/** Raft's persistent state, stored in `quorum-state`. */
 export interface ElectionState {
   readonly epoch: number;
-  /** -1 where none is known. */
+  /** -1 if the leader is unknown. */
   readonly leaderId: number;
-  /** Who got this member's vote in the epoch. */
+  /** The candidate that this replica voted for in the epoch. */
   readonly voted: ReplicaKey | null;
 }
 
-/** Stands for a request that waits for its answer; the driver's own. */
+/** An opaque id that the driver assigns to a request awaiting its response. */
 export type ReplyToken = number;
 
 export type QuorumEvent =
   /** `Quorum.deadlineMs` has passed. */
   | { readonly kind: "tick" }
   | { readonly kind: "request"; readonly request: PeerRequest; readonly token: ReplyToken }
-  /** An answer; null where there will be none. */
+  /** `response` is null if the request failed or timed out. */
   | {
     readonly kind: "response";
     readonly from: number;
     readonly request: PeerRequest;
     readonly response: PeerResponse | null;
   }
-  /** The other end of the connection to a node has gone, as that of a process that was killed. */
+  /** A peer closed the connection, for example because its process was killed. */
   | { readonly kind: "disconnected"; readonly from: number }
   /**
-   * Everything before `endOffset` of the own log is on the device. Also to be said after `appendFetched`
-   * and `truncate`, whatever they came to: the next fetch waits for it.
+   * The local log is fsynced up to `endOffset`. The driver must also send this after every
+   * `appendFetched` and `truncate`, whatever their result, because the next fetch waits for it.
    */
   | { readonly kind: "flushed"; readonly endOffset: number }
-  /** As a leader, records were appended to the own log. */
+  /** The leader appended records to its log. */
   | { readonly kind: "appended" }
-  /** Another part of a snapshot has come: its leader lives. */
+  /** A snapshot chunk arrived, which shows that the leader is alive. */
   | { readonly kind: "installing" }
-  /** A snapshot was fetched and is in place, and the log begins at its end; or that has failed. */
+  /**
+   * A snapshot transfer ended. If it succeeded, the log now starts at the snapshot's end offset.
+   */
   | { readonly kind: "installed"; readonly isWhole: boolean }
-  /** As a leader, a part of a snapshot was given to a replica: it follows. */
-  | { readonly kind: "shared"; readonly replica: ReplicaKey }
-  /** The member is to give up leading, if it does: its disk fails, or it is about to stop. */
+  /** The leader sent a snapshot chunk to a replica, which shows that the replica is alive. */
+  | { readonly kind: "snapshotChunkSent"; readonly replica: ReplicaKey }
+  /** The leader must resign, because its disk is failing or it is shutting down. */
   | { readonly kind: "resign" };
 
 export type QuorumEffect =
-  /** To be on the device before anything that follows is done. */
+  /** The state must be fsynced before any later effect is applied. */
   | { readonly kind: "persist"; readonly state: ElectionState }
   | { readonly kind: "send"; readonly to: number; readonly request: PeerRequest }
   | { readonly kind: "reply"; readonly token: ReplyToken; readonly response: PeerResponse }
-  /** The first record of a leader's epoch, with those who voted for it. */
+  /** Append the LeaderChange record that starts the leader's epoch. */
   | {
     readonly kind: "appendLeaderChange";
     readonly epoch: number;
     readonly grantingVoters: readonly ReplicaKey[];
   }
-  /** The records that came with an answer to a fetch are to be appended, and flushed. */
+  /** Append and fsync the records of the fetch response. */
   | { readonly kind: "appendFetched" }
-  /** The log is to end here; what is behind it contradicts the leader's. */
+  /** Truncate the log to `endOffset`, because later records diverge from the leader's log. */
   | { readonly kind: "truncate"; readonly endOffset: number }
   | { readonly kind: "fetchSnapshot"; readonly from: number; readonly end: LogEnd }
-  /** Everything before `highWatermark` is committed. */
+  /** The high watermark advanced. */
   | { readonly kind: "commit"; readonly highWatermark: number }
-  /** Who leads; a member says it of itself once its first record is committed. */
+  /** The leader changed. A new leader announces itself only once its first record is committed. */
   | { readonly kind: "leader"; readonly leaderId: number; readonly epoch: number };
 
-/** The own log, as far as the core looks at it. The driver changes it as the effects say, at once. */
+/**
+ * The core's read-only view of the local log. The driver must reflect effects in it synchronously.
+ */
 export interface QuorumLog {
-  /** Where it begins, and the epoch of what lies before: that is in snapshots only. */
+  /**
+   * The log start offset, and the epoch of the record before it. Earlier records exist only in
+   * snapshots.
+   */
   readonly start: LogEnd;
-  /** The end of the newest snapshot, or `start`. What is in a snapshot is committed. */
+  /** The end of the latest snapshot, or `start`. A snapshot contains only committed records. */
   readonly snapshotEnd: LogEnd;
   readonly endOffset: number;
   readonly lastEpoch: number;
-  /** The end of the newest epoch in the log that is not newer than `epoch`. */
+  /** Returns the end of the largest epoch in the log that is less than or equal to `epoch`. */
   endOf(epoch: number): LogEnd;
-  /** By the newest record that names them, committed or not; and where that record ends. */
+  /**
+   * The latest voter set, committed or not. `votersEndOffset` is the offset after its VotersRecord.
+   */
   readonly voters: readonly ReplicaKey[];
   readonly votersEndOffset: number;
-  /** Who voted before that record. */
+  /** The voter set before that record. */
   readonly formerVoters: readonly ReplicaKey[];
 }

@@ -1,17 +1,22 @@
-/** When a voter stands for election. */
+/** Computes election deadlines. The fractions below are of the election timeout, unless noted. */
 import type { Random } from "../../lib/random.ts";
 
-/** Within this part of the election time-out a voter stands that has just started, or has seen its leader go. */
-const PROMPT_SHARE = 0.2;
-/** Within this part of it a voter stands again that was not elected: another one may have been so at the same time. */
-const AGAIN_SHARE = 0.5;
-/** So long a voter waits to hear whether it would be elected: asking again disturbs nobody (KIP-996). */
-const PRE_VOTE_SHARE = 0.3;
-/** Within this part of it all hear that a leader has resigned, and would not refuse their vote any more. */
-const HEARD_SHARE = 0.05;
+/** The maximum delay before an election after startup or after the leader disconnects. */
+const EARLY_FRACTION = 0.2;
+/** The maximum backoff after a lost election. It is random because the vote may have been split. */
+const BACKOFF_FRACTION = 0.5;
+/**
+ * How long a pre-vote waits for responses. It is short because a retry is not disruptive (KIP-996).
+ */
+const PRE_VOTE_FRACTION = 0.3;
+/**
+ * The time for all voters to learn that the leader resigned, so that they no longer reject the
+ * vote.
+ */
+const RESIGNATION_FRACTION = 0.05;
 
-/** Followers whose leader has answered them at the same time miss it at different ones, within this part. */
-const SPREAD_SHARE = 0.1;
+/** Jitter, as a fraction of the fetch timeout, so that followers do not time out simultaneously. */
+const JITTER_FRACTION = 0.1;
 
 export interface ElectionTimes {
   readonly electionTimeoutMs: number;
@@ -30,43 +35,52 @@ export class ElectionTimer {
     this.random = random;
   }
 
-  /** When a leader counts as gone that has just answered, or is known from now on. */
+  /** The fetch deadline for a leader that has just responded or been discovered. */
   unheard(nowMs: number): number {
-    return nowMs + this.fetchTimeoutMs * (1 - SPREAD_SHARE * this.random.fraction());
+    return nowMs + this.fetchTimeoutMs * (1 - JITTER_FRACTION * this.random.fraction());
   }
 
-  /** Where nothing is known of a leader: at random, so that seldom two stand. */
+  /** The election deadline while no leader is known, randomized to avoid split votes. */
   next(nowMs: number): number {
     return nowMs + this.timeoutMs * (1 + this.random.fraction());
   }
 
-  /** The connection to the leader broke, or the voter has just started, as all others may have. */
+  /**
+   * An early deadline, for when the leader disconnects or this voter (and perhaps all voters) just
+   * started.
+   */
   prompt(nowMs: number): number {
-    return nowMs + this.timeoutMs * PROMPT_SHARE * this.random.fraction();
+    return nowMs + this.timeoutMs * EARLY_FRACTION * this.random.fraction();
   }
 
-  /** When a candidacy is given up; `kind` says whether it is one in earnest. */
+  /** When a pre-vote (`prospective`) or an election (`candidate`) times out. */
   candidacy(kind: "prospective" | "candidate", nowMs: number): number {
-    return kind === "candidate" ? this.next(nowMs) : nowMs + this.timeoutMs * PRE_VOTE_SHARE;
+    return kind === "candidate" ? this.next(nowMs) : nowMs + this.timeoutMs * PRE_VOTE_FRACTION;
   }
 
-  /** When a candidate gives up that has a rival: the vote that would decide may be that of the leader who is gone. */
+  /**
+   * A shorter deadline for a candidate with a rival, because the deciding vote may be the dead
+   * leader's.
+   */
   split(nowMs: number): number {
-    return nowMs + this.timeoutMs * PRE_VOTE_SHARE;
+    return nowMs + this.timeoutMs * PRE_VOTE_FRACTION;
   }
 
-  /** When one stands again that was not elected. */
+  /** When to retry after a lost pre-vote or election. */
   again(kind: "prospective" | "candidate", nowMs: number): number {
     if (kind === "prospective") return this.prompt(nowMs);
-    return nowMs + this.timeoutMs * AGAIN_SHARE * this.random.fraction();
+    return nowMs + this.timeoutMs * BACKOFF_FRACTION * this.random.fraction();
   }
 
-  /** The leader has resigned, and named its successors in this order. */
+  /**
+   * The deadline after EndQuorumEpoch, staggered by this voter's position among the preferred
+   * successors.
+   */
   afterResignation(successors: readonly number[], id: number, nowMs: number): number {
-    return nowMs + this.timeoutMs * (Math.max(0, successors.indexOf(id)) + HEARD_SHARE);
+    return nowMs + this.timeoutMs * (Math.max(0, successors.indexOf(id)) + RESIGNATION_FRACTION);
   }
 
-  /** For the one that has resigned: the others come first. */
+  /** The deadline for the leader that resigned, late enough that the other voters go first. */
   afterOwnResignation(nowMs: number): number {
     return this.next(nowMs) + this.timeoutMs;
   }

@@ -1,6 +1,6 @@
 /**
- * The fetches of a replica, one at a time, and what follows from their answers. Each says what the replica
- * has on its device, which the leader counts.
+ * A replica's fetch loop, with one request in flight at a time. The fetch offset reports how much
+ * of the log the replica has fsynced, which the leader counts toward a majority.
  */
 import type { HeardLeader } from "../raft_listener.ts";
 import type { Random } from "../../lib/random.ts";
@@ -14,30 +14,42 @@ import {
   type ReplicaKey,
 } from "./messages.ts";
 
-/** How long until a fetch that failed is tried again, as a part of the fetch time-out. */
-const RETRY_SHARE = 0.05;
+/** The backoff after a failed fetch, as a fraction of the fetch timeout. */
+const RETRY_BACKOFF_FRACTION = 0.05;
 
 export interface FetchingOptions {
   readonly self: ReplicaKey;
   readonly log: QuorumLog;
   readonly random: Random;
-  /** `controller.quorum.fetch.timeout.ms`: a leader that does not answer for so long counts as gone. */
+  /**
+   * `controller.quorum.fetch.timeout.ms`: a leader that does not respond for this long is presumed
+   * dead.
+   */
   readonly fetchTimeoutMs: number;
-  /** Stand for nodes that may know who leads, beside the voters that the log names. */
+  /**
+   * Placeholder ids of bootstrap servers, which are queried for the leader in addition to the
+   * voters.
+   */
   readonly bootstrapIds?: readonly number[];
   readonly nowMs: number;
 }
 
 export class Fetching {
   private underWay: FetchRequest | null = null;
-  /** Whether the log is being changed by what was fetched. */
+  /** Whether the last fetch response is still being applied to the log. */
   private isStoring = false;
-  /** When the next fetch may be sent. */
+  /** The earliest time for the next fetch. */
   private nextMs: number;
   private sentMs = 0;
-  /** The last leader that has answered, and since when it lives for certain: when it was asked. */
+  /**
+   * The last leader that responded, and the send time of that fetch: the leader was alive at that
+   * time.
+   */
   heardLeader: HeardLeader | null = null;
-  /** The same, with all that it had committed by then: since when this member knows what was decided. */
+  /**
+   * The send time of a fetch and the high watermark that it returned. Once the local high watermark
+   * reaches that offset, this replica has every record that was committed at that time.
+   */
   private informed = { sentMs: -Infinity, committed: 0 };
   informedMs = -Infinity;
 
@@ -49,7 +61,7 @@ export class Fetching {
     return this.underWay === null && !this.isStoring ? this.nextMs : Infinity;
   }
 
-  /** Asks the leader for what comes next; where none is known, another voter, who may know one. */
+  /** Fetches from the leader or, if the leader is unknown, from a random peer that may know it. */
   ask({ epoch, leaderId }: ElectionState, highWatermark: number, nowMs: number): QuorumEffect[] {
     const { self, log } = this.options;
     const to = leaderId >= 0 ? leaderId : this.anybodyElse();
@@ -77,38 +89,38 @@ export class Fetching {
     return all[Math.floor(random.fraction() * all.length)];
   }
 
-  /** The leader has answered, and has committed everything before `highWatermark`. */
+  /** Records a fetch response that carried the leader's `highWatermark`. */
   noteAnswer(leaderId: number, highWatermark: number, committed: number): void {
     const { sentMs } = this;
     this.heardLeader = { leaderId, heardMs: sentMs };
-    // While more comes in all the time, one answer after the other counts.
+    // Keep the target until it is reached, or a steady stream of records would keep moving it.
     if (this.informed.sentMs <= this.informedMs) {
       this.informed = { sentMs, committed: highWatermark };
     }
     this.noteCommitted(committed);
   }
 
-  /** Everything before `highWatermark` is known to be committed. */
+  /** Records that the local high watermark advanced. */
   noteCommitted(highWatermark: number): void {
     if (highWatermark >= this.informed.committed) this.informedMs = this.informed.sentMs;
   }
 
-  /** Whether a request is the one under way, which is over then. */
+  /** Completes the in-flight fetch. Returns false if `request` is not that fetch. */
   end(request: PeerRequest): boolean {
     if (request !== this.underWay) return false;
     this.underWay = null;
     return true;
   }
 
-  /** There is somebody else to ask, or nobody: what is under way is of no concern any more. */
+  /** Abandons the in-flight fetch after a role or leader change. */
   restart(nowMs: number): void {
     this.underWay = null;
     this.nextMs = nowMs;
   }
 
   /**
-   * What is to be done with what the leader has sent; the next fetch waits until it is stored. Throws where
-   * the leader lacks something that is committed.
+   * Returns the effect that applies a fetch response; the next fetch waits until it completes.
+   * Throws if the leader lacks committed records.
    */
   store(from: number, outcome: FetchOutcome, committed: number, nowMs: number): QuorumEffect {
     this.isStoring = true;
@@ -134,6 +146,6 @@ export class Fetching {
   }
 
   retryLater(nowMs: number): void {
-    this.nextMs = nowMs + this.options.fetchTimeoutMs * RETRY_SHARE;
+    this.nextMs = nowMs + this.options.fetchTimeoutMs * RETRY_BACKOFF_FRACTION;
   }
 }

@@ -1,36 +1,38 @@
 /**
- * What a leader knows of those who fetch from it: how far each is, and so what is committed, and whether a
- * majority still follows.
+ * The leader's view of each replica's progress, from which it derives the high watermark and
+ * whether a majority is still fetching.
  */
 import { isAmong, isSameReplica, type ReplicaKey } from "./messages.ts";
 
-/** How far a replica is, as DescribeQuorum tells it (KIP-836). */
+/** A replica's progress, as DescribeQuorum reports it (KIP-836). */
 export interface Progress {
   readonly replica: ReplicaKey;
-  /** -1 where it has not fetched from this leader yet; so are the times. */
+  /** This and the timestamps are -1 if the replica has not fetched from this leader yet. */
   readonly endOffset: number;
-  /** When it last asked. */
   readonly lastFetchMs: number;
-  /** When it last had all that there was. */
+  /** When the replica last had the leader's entire log. */
   readonly caughtUpMs: number;
 }
 
-interface Known extends Progress {
-  /** Where the leader's log ended when it last asked. */
+interface ReplicaState extends Progress {
+  /** The leader's log end offset at the replica's last fetch. */
   readonly leaderEnd: number;
 }
 
-/** How many replicas are remembered that are no voters: who asks is not known beforehand. */
+/**
+ * The maximum number of tracked replicas. Any node can fetch as an observer, so the set must be
+ * bounded.
+ */
 const OBSERVERS_MAX = 1000;
 
-/** After so long without a fetch a replica that is no voter is not told of any more, in milliseconds. */
+/** An observer that has not fetched for this long is no longer reported, in milliseconds. */
 const OBSERVER_MS_MAX = 300_000;
 
 export class Followers {
-  /** By id and directory, in the order of their last fetch. */
-  private readonly progress = new Map<string, Known>();
-  /** By id alone: the one that asked last. */
-  private readonly latest = new Map<number, Known>();
+  /** Keyed by id and directory id, ordered by last fetch. */
+  private readonly progress = new Map<string, ReplicaState>();
+  /** The replica that fetched most recently under each id. */
+  private readonly latest = new Map<number, ReplicaState>();
 
   constructor(private readonly self: ReplicaKey, private readonly beganMs: number) {}
 
@@ -38,29 +40,34 @@ export class Followers {
     return `${id} ${directoryId}`;
   }
 
-  /** A voter without a directory is known by its id alone. */
-  private of(voter: ReplicaKey): Known | undefined {
+  /** A static voter has no directory id, so it is looked up by id alone. */
+  private of(voter: ReplicaKey): ReplicaState | undefined {
     return voter.directoryId === ""
       ? this.latest.get(voter.id)
       : this.progress.get(this.key(voter));
   }
 
   /**
-   * Takes in a fetch; `endOffset` is null where the replica's log is not the leader's up to there. That
-   * ends at `leaderEnd`.
+   * Records a fetch. `endOffset` is null if the replica's log does not match the leader's.
+   * `leaderEnd` is the leader's log end offset.
    */
   note(replica: ReplicaKey, endOffset: number | null, leaderEnd: number, nowMs: number): void {
     const key = this.key(replica);
-    const known = this.progress.get(key);
+    const previous = this.progress.get(key);
     const isBehind = endOffset === null || endOffset < leaderEnd;
-    const wasReached = endOffset !== null && known !== undefined && endOffset >= known.leaderEnd;
-    const caughtUpMs = !isBehind ? nowMs : wasReached ? known.lastFetchMs : known?.caughtUpMs ?? -1;
-    const now: Known = {
+    const wasReached = endOffset !== null && previous !== undefined &&
+      endOffset >= previous.leaderEnd;
+    const caughtUpMs = !isBehind
+      ? nowMs
+      : wasReached
+      ? previous.lastFetchMs
+      : previous?.caughtUpMs ?? -1;
+    const now: ReplicaState = {
       replica,
       leaderEnd,
       caughtUpMs,
       lastFetchMs: nowMs,
-      endOffset: endOffset ?? known?.endOffset ?? 0,
+      endOffset: endOffset ?? previous?.endOffset ?? 0,
     };
     this.progress.delete(key);
     this.progress.set(key, now);
@@ -82,23 +89,28 @@ export class Followers {
     return this.of(voter)?.lastFetchMs ?? this.beganMs;
   }
 
-  /** Up to where a majority of the voters has the log; `ownOffset` is what is on the own device. */
-  majorityOffset(voters: readonly ReplicaKey[], ownOffset: number): number {
+  /**
+   * Returns the largest offset that a majority of voters has. `syncedOffset` is the leader's
+   * fsynced offset.
+   */
+  majorityOffset(voters: readonly ReplicaKey[], syncedOffset: number): number {
     const ends = voters.map((voter) =>
-      isSameReplica(voter, this.self) ? ownOffset : this.endOffsetOf(voter)
+      isSameReplica(voter, this.self) ? syncedOffset : this.endOffsetOf(voter)
     );
     return ends.toSorted((a, b) => b - a)[ends.length >> 1] ?? 0;
   }
 
-  /** Since when no majority has been heard of, the leader counted where it is a voter. */
+  /**
+   * Returns the latest time by which a majority had fetched. The leader counts if it is a voter.
+   */
   majorityHeardMs(voters: readonly ReplicaKey[], nowMs: number): number {
-    const heard = voters.map((voter) =>
+    const fetchTimes = voters.map((voter) =>
       isSameReplica(voter, this.self) ? nowMs : this.lastFetchMsOf(voter)
     );
-    return heard.toSorted((a, b) => b - a)[heard.length >> 1] ?? nowMs;
+    return fetchTimes.toSorted((a, b) => b - a)[fetchTimes.length >> 1] ?? nowMs;
   }
 
-  /** The other voters, the most complete log first. */
+  /** Returns the other voters, most up-to-date first. */
   successors(voters: readonly ReplicaKey[]): number[] {
     return voters
       .filter((voter) => !isSameReplica(voter, this.self))
@@ -106,10 +118,10 @@ export class Followers {
       .map(({ id }) => id);
   }
 
-  /** How far the voters are, the leader among them, and those who only follow. */
+  /** Returns the progress of the voters and observers, including the leader. */
   describe(voters: readonly ReplicaKey[], leaderEnd: number, nowMs: number) {
     const self = { endOffset: leaderEnd, lastFetchMs: nowMs, caughtUpMs: nowMs };
-    const unheard = { endOffset: -1, lastFetchMs: -1, caughtUpMs: -1 };
+    const unknown = { endOffset: -1, lastFetchMs: -1, caughtUpMs: -1 };
     const observers = [...this.progress.values()].filter(({ replica, lastFetchMs }) =>
       !isAmong(voters, replica) && nowMs - lastFetchMs < OBSERVER_MS_MAX
     );
@@ -117,7 +129,7 @@ export class Followers {
       voters: voters.map((voter): Progress =>
         isSameReplica(voter, this.self)
           ? { ...self, replica: this.self }
-          : this.of(voter) ?? { ...unheard, replica: voter }
+          : this.of(voter) ?? { ...unknown, replica: voter }
       ),
       observers: isAmong(voters, this.self)
         ? observers

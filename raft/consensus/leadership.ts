@@ -1,14 +1,17 @@
-/** The leader's part: what a majority has is committed, and replicas are told what is new. */
+/** The leader role: advances the high watermark and serves fetches. */
 import type { QuorumEffect, QuorumLog, ReplyToken } from "./effects.ts";
 import { Followers } from "./followers.ts";
 import { HeldFetches } from "./delayed_fetches.ts";
 import { outcomeFor } from "./log_divergence.ts";
 import { type FetchRequest, isSameReplica, type ReplicaKey } from "./messages.ts";
 
-/** How long a leader does without a majority, as a part of the fetch time-out. */
-const MAJORITY_SHARE = 1.5;
-/** How often voters that do not fetch are told who leads, likewise. */
-const BEGIN_SHARE = 0.5;
+/** The check-quorum timeout, as a multiple of the fetch timeout. */
+const CHECK_QUORUM_FACTOR = 1.5;
+/**
+ * How often BeginQuorumEpoch is resent to voters that do not fetch, as a fraction of the fetch
+ * timeout.
+ */
+const BEGIN_EPOCH_FRACTION = 0.5;
 
 export interface LeadershipOptions {
   readonly self: ReplicaKey;
@@ -20,7 +23,7 @@ export interface LeadershipOptions {
 
 export class Leadership {
   readonly kind = "leader";
-  /** Where its epoch begins in the log. */
+  /** The epoch start offset. */
   readonly startOffset: number;
   private readonly followers: Followers;
   private readonly held = new HeldFetches();
@@ -39,15 +42,19 @@ export class Leadership {
   }
 
   /**
-   * Why the voters cannot be changed at present; null where they can, one at a time: the last change must be
-   * committed, and a record of this leader's own epoch (KIP-853).
+   * Returns why the voter set cannot change now, or null if it can. The previous change and a
+   * record from this leader's epoch must both be committed (KIP-853).
    */
   voterChangeProblem(committed: number): string | null {
-    if (committed <= this.startOffset) return "the leader has committed nothing in its epoch yet";
-    return committed < this.options.log.votersEndOffset ? "another change is under way" : null;
+    if (committed <= this.startOffset) {
+      return "Request timed out waiting for leader to establish HWM and fence previous voter changes";
+    }
+    return committed < this.options.log.votersEndOffset
+      ? "Request timed out waiting for voters to commit the latest voter change"
+      : null;
   }
 
-  /** Tells the other voters that it leads no more, and who should stand: the most complete log first. */
+  /** Sends EndQuorumEpoch to the other voters, listing the most up-to-date successors first. */
   farewell(): QuorumEffect[] {
     const { epoch, self, log } = this.options;
     const successors = this.followers.successors(log.voters);
@@ -56,37 +63,38 @@ export class Leadership {
   }
 
   /**
-   * Up to where all is committed, with `flushed` of the own log on the device. What earlier leaders appended
-   * is only safe once a record of this epoch is (Raft, 5.4.2): before that, nothing is.
+   * Returns the high watermark, given the leader's fsynced offset. Records from earlier epochs are
+   * committed only once a record from this epoch is (Raft, section 5.4.2), so it returns 0 until
+   * then.
    */
   committedWith(flushed: number): number {
     const offset = this.followers.majorityOffset(this.options.log.voters, flushed);
     return offset > this.startOffset ? offset : 0;
   }
 
-  /** Takes in how far a replica is. */
+  /** Updates a replica's progress from its fetch. */
   note(request: FetchRequest, nowMs: number): void {
     const { log } = this.options;
     const agrees = outcomeFor(log, request).kind === "records";
     const endOffset = agrees ? request.fetchOffset : null;
-    // Negative ids are those of tools, which read and follow nobody.
+    // Negative ids belong to tools, which are not replicas.
     if (request.replica.id >= 0) {
       this.followers.note(request.replica, endOffset, log.endOffset, nowMs);
     }
   }
 
-  /** How far the voters are, and those who only follow. */
+  /** Returns the progress of the voters and observers. */
   describe(nowMs: number) {
     const { voters, endOffset } = this.options.log;
     return this.followers.describe(voters, endOffset, nowMs);
   }
 
-  /** A replica is there, but its log is not: it takes a snapshot. */
+  /** Records that a replica is alive while it fetches a snapshot. */
   noteAlive(replica: ReplicaKey, nowMs: number): void {
     this.followers.note(replica, null, this.options.log.endOffset, nowMs);
   }
 
-  /** Answers a fetch at once where there is something new for it, else later. */
+  /** Responds immediately if there is new data for the replica, and delays the fetch otherwise. */
   answer(
     request: FetchRequest,
     token: ReplyToken,
@@ -102,13 +110,13 @@ export class Leadership {
     return replaced === null ? [] : [this.reply(replaced.request, replaced.token, committed)];
   }
 
-  /** Answers those for whom there is something new now. */
+  /** Completes the delayed fetches for which there is now new data. */
   answerOutdated(committed: number): QuorumEffect[] {
     const outdated = this.held.takeOutdated(this.options.log.endOffset, committed);
     return outdated.map(({ request, token }) => this.reply(request, token, committed));
   }
 
-  /** Whoever still waits for an answer, at the end. */
+  /** Removes all delayed fetches when leadership ends. */
   takeHeld(): ReplyToken[] {
     return this.held.takeAll().map(({ token }) => token);
   }
@@ -124,29 +132,30 @@ export class Leadership {
     };
   }
 
-  /** Answers who has waited for long enough, and tells voters that do not fetch who leads. */
+  /** Completes expired fetches and sends BeginQuorumEpoch to voters that are not fetching. */
   tend(committed: number, nowMs: number): QuorumEffect[] {
     const effects = this.held.takeLate(nowMs)
       .map(({ request, token }) => this.reply(request, token, committed));
     if (nowMs < this.tendMs) return effects;
     const { log, epoch, self, fetchTimeoutMs } = this.options;
     const sinceMs = this.tendMs;
-    this.tendMs = nowMs + fetchTimeoutMs * BEGIN_SHARE;
+    this.tendMs = nowMs + fetchTimeoutMs * BEGIN_EPOCH_FRACTION;
     for (const voter of log.voters) {
-      const hears = isSameReplica(voter, self) || this.followers.lastFetchMsOf(voter) > sinceMs;
-      if (hears) continue;
+      const isFetching = isSameReplica(voter, self) ||
+        this.followers.lastFetchMsOf(voter) > sinceMs;
+      if (isFetching) continue;
       const request = { kind: "beginEpoch", epoch, leaderId: self.id } as const;
       effects.push({ kind: "send", to: voter.id, request });
     }
     return effects;
   }
 
-  /** Whether no majority has been heard of for so long that there may be another leader. */
-  isAbandoned(nowMs: number): boolean {
-    return nowMs - this.majorityHeardMs(nowMs) > this.options.fetchTimeoutMs * MAJORITY_SHARE;
+  /** Check quorum: whether a majority has not fetched for so long that another leader may exist. */
+  hasLostMajority(nowMs: number): boolean {
+    return nowMs - this.majorityHeardMs(nowMs) > this.options.fetchTimeoutMs * CHECK_QUORUM_FACTOR;
   }
 
-  /** When a majority was last heard of. */
+  /** Returns the latest time by which a majority had fetched. */
   majorityHeardMs(nowMs: number): number {
     return this.followers.majorityHeardMs(this.options.log.voters, nowMs);
   }

@@ -1,8 +1,11 @@
-/** Where the logs of a leader and of a replica that fetches agree (KIP-595, KIP-101). */
+/** Detects where a follower's log diverges from the leader's (KIP-595, KIP-101). */
 import type { QuorumLog } from "./effects.ts";
 import type { FetchOutcome, FetchRequest, LogEnd } from "./messages.ts";
 
-/** What a leader with this log has for a replica: records where both agree, else what it has to do first. */
+/**
+ * Validates a fetch against the leader's log: the replica gets records, a diverging epoch or a
+ * snapshot id.
+ */
 export function outcomeFor(log: QuorumLog, { lastEpoch, fetchOffset }: FetchRequest): FetchOutcome {
   const { start } = log;
   const isOtherStart = start.endOffset > 0 && fetchOffset === start.endOffset &&
@@ -15,7 +18,7 @@ export function outcomeFor(log: QuorumLog, { lastEpoch, fetchOffset }: FetchRequ
   return agrees ? { kind: "records", offset: fetchOffset } : { kind: "diverging", end };
 }
 
-/** Where a replica is to cut its log, whose leader's newest epoch of those that it has ends at `end`. */
+/** Returns the offset to which a follower truncates, given the diverging epoch from the leader. */
 export function cutBefore(log: QuorumLog, end: LogEnd): number {
   return Math.min(log.endOf(end.epoch).endOffset, end.endOffset);
 }

@@ -1,18 +1,18 @@
 /**
- * What the members of a quorum say to each other (KIP-595), as the core sees it. Kafka's requests carry
- * these fields: Vote (52), BeginQuorumEpoch (53), EndQuorumEpoch (54) and Fetch (1).
+ * The core's form of the Raft RPCs (KIP-595): Vote (52), BeginQuorumEpoch (53), EndQuorumEpoch (54)
+ * and Fetch (1).
  */
 
 /**
- * A replica: its disk belongs to its identity (KIP-853). The directory is empty where it is not known, as that
- * of static voters is not.
+ * Identifies a replica by node id and directory id (KIP-853). The directory id is empty if it is
+ * unknown, as for static voters.
  */
 export interface ReplicaKey {
   readonly id: number;
   readonly directoryId: string;
 }
 
-/** As far as is known: without a directory, the id decides. */
+/** Compares only the ids if either directory id is unknown. */
 export function isSameReplica(a: ReplicaKey, b: ReplicaKey): boolean {
   const isKnown = a.directoryId !== "" && b.directoryId !== "";
   return a.id === b.id && (!isKnown || a.directoryId === b.directoryId);
@@ -22,7 +22,7 @@ export function isAmong(voters: readonly ReplicaKey[], replica: ReplicaKey): boo
   return voters.some((voter) => isSameReplica(voter, replica));
 }
 
-/** The end of a log, or of one epoch in it: which log has more is decided by the epoch first. */
+/** The end of a log or of one of its epochs. Logs are compared by epoch first, then by offset. */
 export interface LogEnd {
   readonly epoch: number;
   readonly endOffset: number;
@@ -32,11 +32,11 @@ export interface VoteRequest {
   readonly kind: "vote";
   readonly epoch: number;
   readonly candidate: ReplicaKey;
-  /** Who is asked: a voter whose disk was replaced is somebody else. */
+  /** The intended recipient. A node whose disk was replaced is a different replica. */
   readonly voter: ReplicaKey;
   readonly lastEpoch: number;
   readonly endOffset: number;
-  /** Asks only whether there would be a vote (KIP-996); changes nothing. */
+  /** A pre-vote checks whether the vote would be granted, without casting it (KIP-996). */
   readonly preVote: boolean;
 }
 
@@ -50,7 +50,7 @@ export interface EndEpochRequest {
   readonly kind: "endEpoch";
   readonly epoch: number;
   readonly leaderId: number;
-  /** Who should stand for election, the most complete log first. */
+  /** The preferred candidates, most up-to-date first. */
   readonly successors: readonly number[];
 }
 
@@ -65,19 +65,19 @@ export interface FetchRequest {
 
 export type PeerRequest = VoteRequest | BeginEpochRequest | EndEpochRequest | FetchRequest;
 
-/** What every answer tells of the quorum, as its sender knows it; -1 where it knows no leader. */
+/** The sender's epoch and leader, which every response carries. `leaderId` is -1 if unknown. */
 export interface KnownLeader {
   readonly epoch: number;
   readonly leaderId: number;
 }
 
-/** What a leader has for a replica that fetches. */
+/** The leader's result for a fetch. */
 export type FetchOutcome =
-  /** Records from `offset` on, or none; the driver reads them. */
+  /** The records from `offset` on, if any. The driver reads them. */
   | { readonly kind: "records"; readonly offset: number }
-  /** Their logs part within or before this epoch. */
+  /** The logs diverge in or before this epoch. */
   | { readonly kind: "diverging"; readonly end: LogEnd }
-  /** The log begins later: what is missing is in the snapshot that ends here. */
+  /** The fetch offset is below the log start offset, so the replica must fetch this snapshot. */
   | { readonly kind: "snapshot"; readonly end: LogEnd };
 
 export type PeerResponse =
@@ -85,7 +85,7 @@ export type PeerResponse =
   & (
     | { readonly kind: "vote"; readonly isGranted: boolean }
     | { readonly kind: "beginEpoch" | "endEpoch" }
-    /** Without an outcome the asked one does not lead in the epoch of the request. */
+    /** `outcome` is null if the recipient is not the leader in the request's epoch. */
     | {
       readonly kind: "fetch";
       readonly highWatermark: number;

@@ -1,7 +1,8 @@
 /**
- * Who has a say in a quorum: whoever does not vote in it cannot depose a leader by a high epoch, nor lead. With
- * dynamic voters the asker's log may be newer, and name it as a voter. As long as a member hears from a leader
- * that is of no concern, since the quorum works; without one, an election must not fail for that (KIP-853).
+ * Filters requests from non-voters, which must not depose a leader with a higher epoch or become
+ * the leader. With dynamic voters, the sender may have a newer log in which it is a voter. Ignoring
+ * it is harmless while there is a live leader, but without one it could block the election
+ * (KIP-853).
  */
 import {
   isAmong,
@@ -29,20 +30,20 @@ function isVoter(request: PeerRequest, voters: readonly ReplicaKey[]): boolean {
   }
 }
 
-/** Whether a request may change what a member takes for the epoch and for the leader. */
+/** Whether a request is allowed to change this replica's epoch or leader. */
 export function hasSay(
   request: PeerRequest,
   { leader, voters, hasLeader }: Listening,
 ): boolean {
   if (isVoter(request, voters)) return true;
   if (request.kind === "fetch") return request.epoch <= leader.epoch;
-  // A leader that was taken out of the quorum leads until it says that it does not.
+  // A leader that was removed from the voter set remains the leader until it resigns.
   if (request.kind === "endEpoch" && request.leaderId === leader.leaderId) return true;
-  const areVotersFixed = voters.every(({ directoryId }) => directoryId === "");
-  return !areVotersFixed && !hasLeader;
+  const areVotersStatic = voters.every(({ directoryId }) => directoryId === "");
+  return !areVotersStatic && !hasLeader;
 }
 
-/** The answer to a request that changes nothing. */
+/** Returns the response to a rejected request. */
 export function refusalOf({ kind }: PeerRequest, known: KnownLeader): PeerResponse {
   if (kind === "vote") return { kind, isGranted: false, ...known };
   if (kind === "fetch") return { kind, highWatermark: -1, outcome: null, ...known };

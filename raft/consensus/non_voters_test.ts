@@ -6,54 +6,54 @@ const VOTERS: ReplicaKey[] = [1, 2, 3].map((id) => ({ id, directoryId: `disk ${i
 const STATIC = VOTERS.map(({ id }) => ({ id, directoryId: "" }));
 const LEADER: KnownLeader = { epoch: 5, leaderId: 1 };
 
-/** Requests of a replica that would each change who leads, if they were heard. */
+/** Returns one request of each kind, each of which would change the leader if it were accepted. */
 function requestsOf(replica: ReplicaKey, epoch: number): PeerRequest[] {
-  const place = { lastEpoch: epoch - 1, endOffset: 1e6 };
+  const logEnd = { lastEpoch: epoch - 1, endOffset: 1e6 };
   const { id: leaderId } = replica;
   return [
-    { kind: "vote", epoch, candidate: replica, voter: VOTERS[0], preVote: false, ...place },
+    { kind: "vote", epoch, candidate: replica, voter: VOTERS[0], preVote: false, ...logEnd },
     { kind: "beginEpoch", epoch, leaderId },
     { kind: "endEpoch", epoch, leaderId, successors: [] },
     { kind: "fetch", epoch, replica, lastEpoch: 0, fetchOffset: 0, highWatermark: 0 },
   ];
 }
 
-function heard(replica: ReplicaKey, listening: Listening, epoch = 1000): string[] {
-  return requestsOf(replica, epoch).filter((request) => hasSay(request, listening))
+function accepted(replica: ReplicaKey, view: Listening, epoch = 1000): string[] {
+  return requestsOf(replica, epoch).filter((request) => hasSay(request, view))
     .map(({ kind }) => kind);
 }
 
 const ALL = ["vote", "beginEpoch", "endEpoch", "fetch"];
-const stranger: ReplicaKey = { id: 9, directoryId: "disk 9" };
+const nonVoter: ReplicaKey = { id: 9, directoryId: "disk 9" };
 
-Deno.test("quorum: a stranger changes nothing, however high its epoch", () => {
+Deno.test("quorum: requests from a non-voter are rejected, however high its epoch", () => {
   for (const voters of [VOTERS, STATIC]) {
-    const listening = { voters, leader: LEADER, hasLeader: true };
-    assertEquals(heard(stranger, listening), []);
-    assertEquals(heard(VOTERS[1], listening), ALL);
+    const view = { voters, leader: LEADER, hasLeader: true };
+    assertEquals(accepted(nonVoter, view), []);
+    assertEquals(accepted(VOTERS[1], view), ALL);
   }
-  assertEquals(heard(stranger, { voters: STATIC, leader: LEADER, hasLeader: false }), []);
+  assertEquals(accepted(nonVoter, { voters: STATIC, leader: LEADER, hasLeader: false }), []);
 });
 
-Deno.test("quorum: whoever follows only may fetch, in an epoch that there is", () => {
-  const listening = { voters: VOTERS, leader: LEADER, hasLeader: true };
-  assertEquals(heard(stranger, listening, 5), ["fetch"]);
+Deno.test("quorum: an observer may fetch in the current epoch", () => {
+  const view = { voters: VOTERS, leader: LEADER, hasLeader: true };
+  assertEquals(accepted(nonVoter, view, 5), ["fetch"]);
 });
 
-Deno.test("quorum: without a leader, a voter that a newer log may name can be elected (KIP-853)", () => {
-  const listening = { voters: VOTERS, leader: LEADER, hasLeader: false };
-  assertEquals(heard(stranger, listening), ["vote", "beginEpoch", "endEpoch"]);
+Deno.test("quorum: without a leader, a replica that may be a voter in a newer log can be elected (KIP-853)", () => {
+  const view = { voters: VOTERS, leader: LEADER, hasLeader: false };
+  assertEquals(accepted(nonVoter, view), ["vote", "beginEpoch", "endEpoch"]);
 });
 
-Deno.test("quorum: a leader that was taken out of the quorum can resign", () => {
+Deno.test("quorum: a leader that was removed from the voter set can resign", () => {
   const leader = { epoch: 5, leaderId: 9 };
-  assertEquals(heard(stranger, { voters: VOTERS, leader, hasLeader: true }, 5), [
+  assertEquals(accepted(nonVoter, { voters: VOTERS, leader, hasLeader: true }, 5), [
     "endEpoch",
     "fetch",
   ]);
 });
 
-Deno.test("quorum: a replaced disk has no say under the voter's id", () => {
-  const listening = { voters: VOTERS, leader: LEADER, hasLeader: true };
-  assertEquals(heard({ id: 2, directoryId: "new disk" }, listening).includes("vote"), false);
+Deno.test("quorum: a replaced disk cannot request votes under the old voter's id", () => {
+  const view = { voters: VOTERS, leader: LEADER, hasLeader: true };
+  assertEquals(accepted({ id: 2, directoryId: "new disk" }, view).includes("vote"), false);
 });

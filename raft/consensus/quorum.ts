@@ -1,9 +1,10 @@
 /**
- * A member of a quorum (KIP-595, with pre-vote as in KIP-996): who leads, what is committed, what is to be
- * cut. Pure: time, randomness and the log are parameters, and what is to be done about an event is returned.
+ * The Raft state machine of one replica (KIP-595, with pre-vote from KIP-996): elections, commits
+ * and truncation. It is pure: time, randomness and the log are parameters, and each event returns
+ * its effects.
  *
- * Replicas pull: followers fetch from the leader, which learns from it how far they are. Nothing counts
- * before it is on the device, votes and records alike.
+ * Replication is pull-based: the leader learns each follower's progress from its fetches. Votes and
+ * records count only once they are fsynced.
  */
 import type { ElectionState, QuorumEffect, QuorumEvent, QuorumLog } from "./effects.ts";
 import { ElectionTimer } from "./election_timer.ts";
@@ -24,9 +25,12 @@ import { hasSay, refusalOf } from "./non_voters.ts";
 import { Candidacy, mayStand, wouldVote } from "./voting.ts";
 
 export interface QuorumOptions extends FetchingOptions {
-  /** `controller.quorum.election.timeout.ms`: after once to twice of it a voter stands for election. */
+  /**
+   * `controller.quorum.election.timeout.ms`. The actual timeout is random, between one and two
+   * times this.
+   */
   readonly electionTimeoutMs: number;
-  /** What `quorum-state` says; null for a new log. */
+  /** The content of `quorum-state`, or null for a new log. */
   readonly stored: ElectionState | null;
 }
 
@@ -34,9 +38,9 @@ export class Quorum {
   private state: ElectionState;
   private role: Role;
   private committed = 0;
-  /** Everything before it is on the own device. */
+  /** The local log is fsynced up to this offset. */
   private flushed: number;
-  /** Up to where the leader had committed when it last told. */
+  /** The high watermark in the leader's last fetch response. */
   private leaderMark = 0;
   readonly fetching: Fetching;
   private readonly elections: ElectionTimer;
@@ -57,7 +61,7 @@ export class Quorum {
     return this.state.epoch;
   }
 
-  /** Who leads as far as this member knows: -1 for nobody. */
+  /** The current epoch and its leader, or -1 if the leader is unknown. */
   get leader(): KnownLeader {
     return { epoch: this.state.epoch, leaderId: this.state.leaderId };
   }
@@ -66,35 +70,37 @@ export class Quorum {
     return this.role.kind === "leader";
   }
 
-  /** Everything before it is committed. */
+  /** All records below this offset are committed. */
   get highWatermark(): number {
     return this.committed;
   }
 
-  /** When `tick` is due, in milliseconds of the clock whose time the events carry. */
+  /** When the next `tick` is due, on the clock that is passed to `step`. */
   get deadlineMs(): number {
     return Math.min(this.role.deadlineMs, this.asks ? this.fetching.deadlineMs : Infinity);
   }
 
-  /** Up to when this member certainly knew all that was decided, as a leader or from one. */
+  /** Returns the latest time at which this replica is known to have had all committed records. */
   informedMs(nowMs: number): number {
     const { role, fetching } = this;
     return role.kind === "leader" ? role.majorityHeardMs(nowMs) : fetching.informedMs;
   }
 
-  /** How far the voters are, and those who only follow; null where this member does not lead. */
+  /**
+   * Returns the progress of the voters and observers, or null if this replica is not the leader.
+   */
   describe(nowMs: number) {
     return this.role.kind === "leader" ? this.role.describe(nowMs) : null;
   }
 
-  /** Why the voters cannot be changed at present; null where they can. */
+  /** Why the voter set cannot change now, or null if it can. */
   get voterChangeProblem(): string | null {
     return this.role.kind === "leader"
       ? this.role.voterChangeProblem(this.committed)
-      : "this node does not lead the quorum";
+      : "This node is not the leader of the metadata quorum";
   }
 
-  /** Takes in what has happened at `nowMs`. Returns what is to be done, in this order. */
+  /** Handles an event at `nowMs`. Returns the effects to apply, in order. */
   step(event: QuorumEvent, nowMs: number): QuorumEffect[] {
     this.effects = [];
     switch (event.kind) {
@@ -116,7 +122,7 @@ export class Quorum {
       case "appended":
         this.advance(nowMs);
         break;
-      case "shared":
+      case "snapshotChunkSent":
         if (this.role.kind === "leader") this.role.noteAlive(event.replica, nowMs);
         break;
       case "installing":
@@ -147,12 +153,11 @@ export class Quorum {
     return isAmong(this.log.voters, this.self);
   }
 
-  /** Whether it is the only voter. */
   get isAlone(): boolean {
     return this.log.voters.length === 1 && this.isVoter;
   }
 
-  /** Whether it wants to know what comes next; not before all that it has is on the device. */
+  /** Whether this replica should fetch. It must fsync its entire log first. */
   private get asks(): boolean {
     const { kind } = this.role;
     return (kind === "follower" || kind === "unattached") && this.flushed >= this.log.endOffset;
@@ -163,15 +168,15 @@ export class Quorum {
     this.effects.push({ kind: "persist", state });
   }
 
-  /** Says who leads, where that is news to whoever listens. */
+  /** Notifies the listeners of a leader change. */
   private announce(leaderId: number): void {
     this.effects.push({ kind: "leader", leaderId, epoch: this.epoch });
   }
 
   private giveUpRole(nowMs: number): void {
     if (this.role.kind === "leader") {
-      const nobody = { epoch: this.epoch, leaderId: -1 };
-      for (const token of this.role.takeHeld()) this.refuse(token, nobody);
+      const noLeader = { epoch: this.epoch, leaderId: -1 };
+      for (const token of this.role.takeHeld()) this.refuse(token, noLeader);
     }
     this.fetching.restart(nowMs);
   }
@@ -190,17 +195,17 @@ export class Quorum {
   }
 
   private becomeFollower({ epoch, leaderId }: KnownLeader, nowMs: number): void {
-    const isNews = epoch !== this.epoch || leaderId !== this.state.leaderId;
+    const hasChanged = epoch !== this.epoch || leaderId !== this.state.leaderId;
     this.giveUpRole(nowMs);
     const voted = epoch === this.epoch ? this.state.voted : null;
-    if (isNews) this.remember({ epoch, leaderId, voted });
+    if (hasChanged) this.remember({ epoch, leaderId, voted });
     const deadlineMs = this.elections.unheard(nowMs);
     this.role = { kind: "follower", deadlineMs, hasFetched: false };
-    if (isNews) this.announce(leaderId);
+    if (hasChanged) this.announce(leaderId);
   }
 
-  /** Asks all voters for their vote, or (`prospective`) whether they would give it. */
-  private stand(kind: "prospective" | "candidate", nowMs: number): void {
+  /** Requests votes from all voters, or pre-votes if `kind` is `prospective`. */
+  private startElection(kind: "prospective" | "candidate", nowMs: number): void {
     this.giveUpRole(nowMs);
     if (kind === "candidate") {
       if (this.state.leaderId >= 0) this.announce(-1);
@@ -216,18 +221,21 @@ export class Quorum {
     const isWon = candidacy.isWon(this.log);
     if (isWon === null) return;
     if (!isWon) this.standDown(candidacy, nowMs);
-    else if (candidacy.kind === "prospective") this.stand("candidate", nowMs);
-    else this.lead(candidacy.grantedBy(this.log.voters), nowMs);
+    else if (candidacy.kind === "prospective") this.startElection("candidate", nowMs);
+    else this.becomeLeader(candidacy.grantedBy(this.log.voters), nowMs);
   }
 
-  /** Not elected. A leader that is known may well be there for the others: it is asked again. */
+  /**
+   * After a lost pre-vote, the known leader may still be alive, so this replica resumes fetching
+   * from it.
+   */
   private standDown({ kind }: Candidacy, nowMs: number): void {
     const isKnown = kind === "prospective" && this.state.leaderId >= 0;
     if (isKnown) this.becomeFollower(this.state, nowMs);
     else this.becomeUnattached(this.epoch, nowMs, this.elections.again(kind, nowMs));
   }
 
-  private lead(grantingVoters: readonly ReplicaKey[], nowMs: number): void {
+  private becomeLeader(grantingVoters: readonly ReplicaKey[], nowMs: number): void {
     const { self, log, epoch } = this;
     this.remember({ epoch, leaderId: self.id, voted: self });
     const { fetchTimeoutMs } = this.options;
@@ -242,7 +250,7 @@ export class Quorum {
     this.becomeUnattached(this.epoch, nowMs, this.elections.afterOwnResignation(nowMs));
   }
 
-  /** Takes in what another member knows; a newer epoch ends whatever this one was about. */
+  /** Adopts a peer's epoch and leader. A higher epoch ends the current role. */
   private adopt({ epoch, leaderId }: KnownLeader, nowMs: number): void {
     if (epoch < this.epoch) return;
     const isNewLeader = leaderId >= 0 && leaderId !== this.self.id;
@@ -268,9 +276,10 @@ export class Quorum {
     this.adopt({ epoch, leaderId: kind === "beginEpoch" ? leaderId : -1 }, nowMs);
     if (kind === "endEpoch" && epoch === this.epoch && this.role.kind !== "leader") {
       const { successors } = request;
-      const standsMs = this.elections.afterResignation(successors, this.self.id, nowMs);
-      this.becomeUnattached(epoch, nowMs, standsMs);
-      // Who has not heard of it yet would name the same leader.
+      const electionMs = this.elections.afterResignation(successors, this.self.id, nowMs);
+      this.becomeUnattached(epoch, nowMs, electionMs);
+      // Back off, because peers that have not seen the resignation would still report the old
+      // leader.
       this.fetching.retryLater(nowMs);
     }
     this.reply(token, { kind, ...this.leader });
@@ -282,11 +291,11 @@ export class Quorum {
 
   private answerVote(request: VoteRequest, token: number, nowMs: number): void {
     const { epoch, candidate, voter, preVote } = request;
-    // Somebody whose disk was replaced has no vote under the old name.
-    const isMeant = isSameReplica(voter, this.self);
-    if (isMeant) this.adopt({ epoch, leaderId: -1 }, nowMs);
+    // A node whose disk was replaced must not vote as the old replica.
+    const isRecipient = isSameReplica(voter, this.self);
+    if (isRecipient) this.adopt({ epoch, leaderId: -1 }, nowMs);
     const { state, log } = this;
-    const isGranted = isMeant && epoch === this.epoch &&
+    const isGranted = isRecipient && epoch === this.epoch &&
       wouldVote({ state, log, hasLeader: hearsLeader(this.role) }, request);
     if (isGranted && !preVote && this.state.voted === null) {
       this.remember({ ...this.state, voted: candidate });
@@ -295,12 +304,13 @@ export class Quorum {
     this.reply(token, { kind: "vote", isGranted, ...this.leader });
     const isRival = !preVote && epoch === this.epoch;
     if (isRival && this.role.kind === "candidate") this.role.endBy(this.elections.split(nowMs));
-    // Both have lost their leader, and this member has more: with the other's vote it can lead at once.
-    const mayWin = isMeant && preVote && !isGranted && epoch === this.epoch && this.isVoter;
-    if (mayWin && hasLostLeader(this.role)) this.stand("prospective", nowMs);
+    // Both lost the leader and this log is more up-to-date, so this replica can win now with the
+    // sender's vote.
+    const mayWin = isRecipient && preVote && !isGranted && epoch === this.epoch && this.isVoter;
+    if (mayWin && hasLostLeader(this.role)) this.startElection("prospective", nowMs);
   }
 
-  /** Answers a fetch that is for a leader of another epoch, or of none. */
+  /** Rejects a fetch because this replica is not the leader in the request's epoch. */
   private refuse(token: number, known = this.leader): void {
     this.reply(token, { kind: "fetch", highWatermark: -1, outcome: null, ...known });
   }
@@ -314,7 +324,7 @@ export class Quorum {
     else this.effects.push(...role.answer(request, token, this.committed, nowMs));
   }
 
-  /** As a leader: commits what a majority has, and answers whoever waits for something new. */
+  /** On the leader, advances the high watermark and completes delayed fetches. */
   private advance(nowMs: number): void {
     const { role, committed } = this;
     if (role.kind !== "leader") return;
@@ -322,7 +332,7 @@ export class Quorum {
     if (committed <= role.startOffset && this.committed > role.startOffset) {
       this.announce(this.self.id);
     }
-    // A leader that was taken out of the quorum stays until that is committed.
+    // A leader that was removed from the voter set resigns once the removal is committed.
     const isDone = !this.isVoter && this.committed >= this.log.votersEndOffset;
     if (isDone && this.committed > role.startOffset) this.resign(nowMs);
     else this.effects.push(...role.answerOutdated(this.committed));
@@ -344,12 +354,12 @@ export class Quorum {
     const isFetch = this.fetching.end(request);
     if (response !== null) this.adopt(response, nowMs);
     else if (isFetch) this.fetching.retryLater(nowMs);
-    // What belongs to an epoch that has passed changes nothing any more.
+    // Ignore responses to requests from an earlier epoch.
     if (request.epoch !== this.epoch) return;
     const { role } = this;
     if (request.kind === "vote") {
       if (role.kind !== (request.preVote ? "prospective" : "candidate")) return;
-      // Who does not answer does not vote.
+      // A failed request counts as a rejected vote.
       role.note(from, response?.kind === "vote" && response.isGranted);
       this.countVotes(role, nowMs);
     } else if (response?.kind === "fetch" && isFetch) {
@@ -362,8 +372,8 @@ export class Quorum {
     { outcome, highWatermark }: PeerResponse & { kind: "fetch" },
     nowMs: number,
   ): void {
-    const isLeaders = this.role.kind === "follower" && from === this.state.leaderId;
-    if (!isLeaders || outcome === null) return this.fetching.retryLater(nowMs);
+    const isFromLeader = this.role.kind === "follower" && from === this.state.leaderId;
+    if (!isFromLeader || outcome === null) return this.fetching.retryLater(nowMs);
     this.leaderLives(nowMs);
     this.fetching.noteAnswer(from, highWatermark, this.committed);
     if (outcome.kind === "records") this.leaderMark = highWatermark;
@@ -386,12 +396,13 @@ export class Quorum {
   private passTime(nowMs: number): void {
     const { role } = this;
     if (role.kind === "leader") {
-      if (role.isAbandoned(nowMs)) this.resign(nowMs);
+      if (role.hasLostMajority(nowMs)) this.resign(nowMs);
       else this.effects.push(...role.tend(this.committed, nowMs));
     } else if (nowMs >= role.deadlineMs) {
       if (role instanceof Candidacy) this.standDown(role, nowMs);
-      else if (mayStand(this.self, this.log, this.committed)) this.stand("prospective", nowMs);
-      else this.becomeUnattached(this.epoch, nowMs);
+      else if (mayStand(this.self, this.log, this.committed)) {
+        this.startElection("prospective", nowMs);
+      } else this.becomeUnattached(this.epoch, nowMs);
     }
     if (this.asks && nowMs >= this.fetching.deadlineMs) {
       this.effects.push(...this.fetching.ask(this.state, this.committed, nowMs));

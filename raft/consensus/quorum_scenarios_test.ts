@@ -1,4 +1,4 @@
-/** Ways in which quorums have stood still, each with the fault that leads to it. */
+/** Known Raft liveness failures. Each scenario also runs with the injected bug that causes it. */
 import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { type Patch, patchAccessor, patchMethod } from "../../lib/testing/patches.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
@@ -8,11 +8,11 @@ import { SimulatedLog } from "./testing/simulated_log.ts";
 import { SimulatedQuorum } from "./testing/simulated_quorum.ts";
 
 interface InnerQuorum {
-  stand(kind: "prospective" | "candidate", nowMs: number): void;
+  startElection(kind: "prospective" | "candidate", nowMs: number): void;
 }
 
-/** Some voters, one of which leads. */
-function ledQuorum(members = 3) {
+/** Returns a quorum with an elected leader. */
+function quorumWithLeader(members = 3) {
   const quorum = new SimulatedQuorum({ random: new SeededRandom(5), members });
   quorum.slowShare = 0;
   quorum.run(5_000);
@@ -29,29 +29,29 @@ function ledQuorum(members = 3) {
 
 const SCENARIOS: readonly [name: string, fault: string, plant: Patch, run: () => void][] = [
   [
-    "a controller that reaches no other gives up (KAFKA-15489)",
-    "a leader does not look whether a majority follows",
-    patchMethod(Leadership, "isAbandoned", () => () => false),
+    "an isolated leader resigns (KAFKA-15489)",
+    "the leader skips check quorum",
+    patchMethod(Leadership, "hasLostMajority", () => () => false),
     () => {
-      const { quorum, leader, isolate } = ledQuorum();
+      const { quorum, leader, isolate } = quorumWithLeader();
       isolate(leader);
       quorum.run(5_000);
       assertEquals(leader.quorum!.isLeader, false);
     },
   ],
   [
-    "a voter that was cut off for long comes back without an election (KIP-996)",
-    "voters stand without asking whether they would be elected",
+    "a voter rejoins after a long network partition without forcing an election (KIP-996)",
+    "voters skip the pre-vote",
     patchMethod(
       Quorum as unknown as { readonly prototype: InnerQuorum },
-      "stand",
-      (stand) =>
+      "startElection",
+      (startElection) =>
         function (_kind: string, nowMs: number) {
-          stand.call(this, "candidate", nowMs);
+          startElection.call(this, "candidate", nowMs);
         },
     ),
     () => {
-      const { quorum, leader, others: [follower], isolate } = ledQuorum();
+      const { quorum, leader, others: [follower], isolate } = quorumWithLeader();
       const { epoch } = leader.quorum!;
       isolate(follower);
       quorum.run(10_000);
@@ -61,11 +61,11 @@ const SCENARIOS: readonly [name: string, fault: string, plant: Patch, run: () =>
     },
   ],
   [
-    "a leader that dies while it takes itself out can end that (KIP-853)",
-    "who is being taken out cannot be elected any more",
+    "a leader that crashes while removing itself can complete the removal (KIP-853)",
+    "a voter with an uncommitted removal cannot be elected",
     patchAccessor(SimulatedLog, "formerVoters", () => []),
     () => {
-      const { quorum, leader, others: [other], isolate } = ledQuorum(2);
+      const { quorum, leader, others: [other], isolate } = quorumWithLeader(2);
       isolate(leader);
       const { epoch } = leader.quorum!;
       leader.disk.log.append([{ epoch, value: null, voters: [other.disk.key] }]);
@@ -73,16 +73,16 @@ const SCENARIOS: readonly [name: string, fault: string, plant: Patch, run: () =>
       quorum.cut.clear();
       quorum.start(leader);
       quorum.run(20_000);
-      // The other one needs its vote, and does not get it, since it has less.
+      // The other voter needs the old leader's vote, but is denied it because its log is shorter.
       assertEquals([leader.quorum!.isLeader, other.quorum!.isLeader], [false, true]);
     },
   ],
 ];
 
-for (const [name, fault, plant, run] of SCENARIOS) {
+for (const [name, fault, inject, run] of SCENARIOS) {
   Deno.test(`quorum: ${name}`, run);
-  Deno.test(`quorum: it is seen when ${fault}`, () => {
-    const undo = plant();
+  Deno.test(`quorum: scenario detects an injected bug: ${fault}`, () => {
+    const undo = inject();
     try {
       assertThrows(run);
     } finally {

@@ -2,14 +2,14 @@ import { assert } from "../../lib/testing/assert.ts";
 import { runHistory } from "./testing/histories.ts";
 import type { PlantedFault } from "./testing/simulated_quorum.ts";
 
-/** How many histories run, and from which seed on: `QUORUM_RUNS=5000 QUORUM_SEED=7`. */
+/** The number of runs and the first seed, for example `QUORUM_RUNS=5000 QUORUM_SEED=7`. */
 const RUNS = Number(Deno.env.get("QUORUM_RUNS") ?? 200);
 const SEED = Number(Deno.env.get("QUORUM_SEED") ?? 1);
 
-/** Within so many histories a planted fault has to show. */
+/** An injected bug must be detected within this many runs. */
 const FAULT_RUNS_MAX = 5000;
 
-Deno.test("quorum: nothing committed is lost, whatever crashes, is cut off or replaced", () => {
+Deno.test("quorum: committed records survive crashes, network partitions and disk replacements", () => {
   let acknowledged = 0;
   for (let seed = SEED; seed < SEED + RUNS; seed++) {
     try {
@@ -20,27 +20,27 @@ Deno.test("quorum: nothing committed is lost, whatever crashes, is cut off or re
       });
     }
   }
-  assert(acknowledged > RUNS, "hardly anything was written");
+  assert(acknowledged > RUNS, "too few writes were acknowledged");
 });
 
 const FAULTS: readonly PlantedFault[] = [
-  "votes are forgotten by a crash",
-  "what is not synced counts",
-  "a leader goes on after a restart",
+  "votes are not persisted",
+  "unsynced records count toward a majority",
+  "a leader resumes its epoch after a restart",
   "a replaced disk keeps its vote",
-  "late answers count",
-  "earlier epochs are committed by counting",
+  "stale responses are accepted",
+  "earlier epochs are committed by counting replicas",
 ];
 
 for (const fault of FAULTS) {
-  Deno.test(`quorum: the simulation notices where ${fault}`, () => {
+  Deno.test(`quorum: simulation detects an injected bug: ${fault}`, () => {
     for (let seed = 1; seed <= FAULT_RUNS_MAX; seed++) {
       try {
         runHistory(seed, fault);
       } catch {
-        return; // Noticed.
+        return; // The bug was detected.
       }
     }
-    throw new Error(`not noticed in ${FAULT_RUNS_MAX} histories`);
+    throw new Error(`not detected in ${FAULT_RUNS_MAX} runs`);
   });
 }

@@ -13,7 +13,7 @@ const keyOf = (id: number): ReplicaKey => ({ id, directoryId: `disk ${id}` });
 const sentIn = (effects: readonly QuorumEffect[]) =>
   effects.flatMap((each) => each.kind === "send" ? [each] : []);
 
-/** Member 1 of a quorum, whose others are played by the test. */
+/** Member 1 of a quorum. The test plays the other members. */
 class TestMember {
   readonly log: SimulatedLog;
   readonly quorum: Quorum;
@@ -32,7 +32,7 @@ class TestMember {
     });
   }
 
-  /** Lets something happen; what the member appends is on its device at once. */
+  /** Handles an event, and fsyncs any appended records immediately. */
   step(event: QuorumEvent): QuorumEffect[] {
     const effects = this.quorum.step(event, this.nowMs);
     for (const effect of effects) {
@@ -46,7 +46,7 @@ class TestMember {
     return [...effects, ...this.step({ kind: "flushed", endOffset })];
   }
 
-  /** Lets time pass until the member has something to do. */
+  /** Advances time to the member's next deadline. */
   tick(): QuorumEffect[] {
     this.nowMs = Math.max(this.nowMs, this.quorum.deadlineMs);
     return this.step({ kind: "tick" });
@@ -62,17 +62,19 @@ class TestMember {
     return { kind: "fetch", epoch, replica: keyOf(id), lastEpoch, fetchOffset, highWatermark };
   }
 
-  /** Gets elected: the others would vote for it, and do. */
+  /** Returns a member that has won a pre-vote and an election. */
   static elected(members = 3): TestMember {
     const member = new TestMember(members);
     let effects: QuorumEffect[] = [];
     for (let round = 0; round < 10 && !member.quorum.isLeader; round++) {
-      const asked = sentIn(effects).filter(({ request }) => request.kind === "vote");
-      effects = asked.length === 0 ? member.tick() : asked.flatMap(({ to: from, request }) => {
-        const { epoch } = request;
-        const response = { kind: "vote", isGranted: true, epoch, leaderId: -1 } as const;
-        return member.step({ kind: "response", from, request, response });
-      });
+      const requests = sentIn(effects).filter(({ request }) => request.kind === "vote");
+      effects = requests.length === 0
+        ? member.tick()
+        : requests.flatMap(({ to: from, request }) => {
+          const { epoch } = request;
+          const response = { kind: "vote", isGranted: true, epoch, leaderId: -1 } as const;
+          return member.step({ kind: "response", from, request, response });
+        });
     }
     assert(member.quorum.isLeader);
     return member;
@@ -80,14 +82,14 @@ class TestMember {
 
   voteFor(candidate: number, preVote: boolean): PeerRequest {
     const { epoch } = this.quorum;
-    const place = { lastEpoch: 100, endOffset: 100 };
-    const [asking, voter] = [keyOf(candidate), keyOf(1)];
+    const logEnd = { lastEpoch: 100, endOffset: 100 };
+    const [candidateKey, voter] = [keyOf(candidate), keyOf(1)];
     return {
       kind: "vote",
       epoch: preVote ? epoch : epoch + 1,
-      candidate: asking,
+      candidate: candidateKey,
       voter,
-      ...place,
+      ...logEnd,
       preVote,
     };
   }
@@ -96,7 +98,7 @@ class TestMember {
 const leadersIn = (effects: readonly QuorumEffect[]) =>
   effects.flatMap((each) => each.kind === "leader" ? [each.leaderId] : []);
 
-Deno.test("quorum: a single voter leads at once, and has no timer", () => {
+Deno.test("quorum: a single voter becomes the leader immediately and sets no timer", () => {
   const member = new TestMember(1);
   assertEquals(member.quorum.deadlineMs, 0);
   const effects = member.step({ kind: "tick" });
@@ -121,51 +123,51 @@ Deno.test("quorum: a leader is announced once a majority has its first record", 
   assertEquals(member.quorum.highWatermark, endOffset);
 });
 
-Deno.test("quorum: nobody gets a vote beforehand from who hears a leader (KIP-996)", () => {
+Deno.test("quorum: a follower with a live leader rejects pre-votes (KIP-996)", () => {
   const member = new TestMember(3);
-  const ask = (preVote: boolean) => {
+  const send = (preVote: boolean) => {
     const [{ response }] = member.ask(member.voteFor(3, preVote));
     return response.kind === "vote" && response.isGranted;
   };
-  assertEquals(ask(true), true);
+  assertEquals(send(true), true);
   const begin = { kind: "beginEpoch", epoch: 1, leaderId: 2 } as const;
   const [{ request }] = sentIn(member.step({ kind: "request", request: begin, token: 1 }));
   const outcome = { kind: "records", offset: 0 } as const;
   const response = { kind: "fetch", epoch: 1, leaderId: 2, highWatermark: 0, outcome } as const;
   member.step({ kind: "response", from: 2, request, response });
-  assertEquals(ask(true), false);
+  assertEquals(send(true), false);
   assertEquals(member.quorum.leader, { epoch: 1, leaderId: 2 });
   member.step({ kind: "disconnected", from: 2 });
-  assertEquals(ask(true), true);
+  assertEquals(send(true), true);
 });
 
-Deno.test("quorum: a leader that no majority fetches from resigns", () => {
+Deno.test("quorum: a leader resigns if a majority stops fetching", () => {
   const member = TestMember.elected();
   member.ask(member.fetch(2));
-  const heardMs = member.nowMs;
+  const fetchedMs = member.nowMs;
   let effects: QuorumEffect[] = [];
   while (member.quorum.isLeader) effects = member.tick();
-  assert(member.nowMs - heardMs <= 2 * FETCH_MS, `after ${member.nowMs - heardMs} ms`);
+  assert(member.nowMs - fetchedMs <= 2 * FETCH_MS, `after ${member.nowMs - fetchedMs} ms`);
   assertEquals(leadersIn(effects), [-1]);
-  const told = sentIn(effects).flatMap(({ to, request }) =>
+  const resignations = sentIn(effects).flatMap(({ to, request }) =>
     request.kind === "endEpoch" ? [[to, request.successors]] : []
   );
-  assertEquals(told, [[2, [2, 3]], [3, [2, 3]]]);
+  assertEquals(resignations, [[2, [2, 3]], [3, [2, 3]]]);
 });
 
-Deno.test("quorum: a fetch waits until there is something new, and no longer than a while", () => {
+Deno.test("quorum: a fetch is delayed until there is new data or the maximum wait elapses", () => {
   const member = TestMember.elected();
   const { endOffset } = member.log;
   member.ask(member.fetch(2), 1);
   const upToDate = member.fetch(2, endOffset, endOffset);
   assertEquals(member.ask(upToDate, 2), []);
   member.log.append([{ epoch: member.quorum.epoch, value: "new" }]);
-  const answers = member.step({ kind: "appended" }).flatMap((each) =>
+  const responses = member.step({ kind: "appended" }).flatMap((each) =>
     each.kind === "reply"
       ? [[each.token, each.response.kind === "fetch" && each.response.outcome]]
       : []
   );
-  assertEquals(answers, [[2, { kind: "records", offset: endOffset }]]);
+  assertEquals(responses, [[2, { kind: "records", offset: endOffset }]]);
 
   assertEquals(member.ask(member.fetch(2, endOffset + 1, endOffset + 1), 3), []);
   const sinceMs = member.nowMs;
@@ -174,7 +176,7 @@ Deno.test("quorum: a fetch waits until there is something new, and no longer tha
   assertEquals(member.nowMs - sinceMs, 500);
 });
 
-Deno.test("quorum: who has lost its leader as well, and has more, stands instead of the one that asks", () => {
+Deno.test("quorum: a leaderless voter starts an election if a less up-to-date voter requests a pre-vote", () => {
   const member = new TestMember(3);
   const leader = { kind: "beginEpoch", epoch: 1, leaderId: 3 } as const;
   const fetched = (fetch: PeerRequest) =>
@@ -193,32 +195,32 @@ Deno.test("quorum: who has lost its leader as well, and has more, stands instead
   const [{ request: fetch }] = sentIn(member.step({ kind: "request", request: leader, token: 1 }));
   fetched(fetch);
   member.log.append([{ epoch: 1, value: null }]);
-  const asksIn = (effects: readonly QuorumEffect[]) =>
+  const voteRecipients = (effects: readonly QuorumEffect[]) =>
     sentIn(effects).filter(({ request }) => request.kind === "vote").map(({ to }) => to);
   const behind = { ...member.voteFor(2, true), lastEpoch: 1, endOffset: 0 } as PeerRequest;
-  const ask = () => member.step({ kind: "request", request: behind, token: 2 });
-  assertEquals(asksIn(ask()), [], "it hears the leader");
+  const send = () => member.step({ kind: "request", request: behind, token: 2 });
+  assertEquals(voteRecipients(send()), [], "the leader is still alive");
   member.step({ kind: "disconnected", from: 3 });
-  assertEquals(asksIn(ask()), [2, 3]);
+  assertEquals(voteRecipients(send()), [2, 3]);
 });
 
-Deno.test("quorum: a candidate with a rival does not wait long for the voter that is silent", () => {
+Deno.test("quorum: after a split vote, a candidate retries without waiting for an unresponsive voter", () => {
   const member = new TestMember(3);
   member.log.append([{ epoch: 0, value: null }]);
   const votesIn = (effects: QuorumEffect[]) =>
     sentIn(effects).filter(({ request }) => request.kind === "vote");
-  const standsAgain = () => {
+  const nextVoteRequest = () => {
     for (;;) {
       const [first] = votesIn(member.tick());
       if (first !== undefined) return first;
     }
   };
-  const { to: from, request } = standsAgain();
+  const { to: from, request } = nextVoteRequest();
   const response = { kind: "vote", isGranted: true, epoch: 0, leaderId: -1 } as const;
   assertEquals(votesIn(member.step({ kind: "response", from, request, response })).length, 2);
   const sinceMs = member.nowMs;
   const rival = { candidate: keyOf(2), voter: keyOf(1), lastEpoch: 0, endOffset: 1 };
   member.ask({ kind: "vote", epoch: 1, preVote: false, ...rival });
-  assertEquals(standsAgain().request.epoch, 1);
+  assertEquals(nextVoteRequest().request.epoch, 1);
   assert(member.nowMs - sinceMs < ELECTION_MS);
 });

@@ -1,4 +1,4 @@
-/** What a member of a quorum is at a time. */
+/** The Raft roles of a replica. */
 import type { ElectionState, QuorumLog } from "./effects.ts";
 import type { ElectionTimer } from "./election_timer.ts";
 import type { Leadership } from "./leadership.ts";
@@ -6,26 +6,26 @@ import type { ReplicaKey } from "./messages.ts";
 import type { Candidacy } from "./voting.ts";
 
 export type Role =
-  /** Knows no leader; at the deadline it asks whether it could be one. */
+  /** No leader is known. A voter starts a pre-vote at the deadline. */
   | { readonly kind: "unattached"; readonly deadlineMs: number }
   | Candidacy
-  /** At the deadline its leader counts as gone. */
+  /** The leader is presumed dead at the deadline. */
   | { readonly kind: "follower"; deadlineMs: number; hasFetched: boolean }
   | Leadership;
 
-/** Whether there is a leader for certain: the member leads, or its leader has answered. */
+/** Whether this replica is the leader or has successfully fetched from it. */
 export function hearsLeader(role: Role): boolean {
   return role.kind === "leader" || (role.kind === "follower" && role.hasFetched);
 }
 
-/** Whether the member had a leader, and does not hear it any more. */
+/** Whether this replica has lost contact with its leader. */
 export function hasLostLeader(role: Role): boolean {
   return role.kind === "prospective" || (role.kind === "follower" && !role.hasFetched);
 }
 
 /**
- * What a member knows when it starts. Who led does not go on: what it had in memory of its epoch is gone. It
- * counts as its own vote.
+ * Returns the election state at startup. A former leader does not resume its epoch, because its
+ * in-memory state is lost. It is treated as having voted for itself.
  */
 export function stateAtStart(
   stored: ElectionState | null,
@@ -38,14 +38,14 @@ export function stateAtStart(
   return stored.leaderId === self.id ? { ...stored, leaderId: -1, voted: self } : stored;
 }
 
-/** What a member is when it starts. The only voter stands at once. */
+/** Returns the role at startup. The only voter starts an election immediately. */
 export function roleAtStart(
   { leaderId }: ElectionState,
-  isAlone: boolean,
+  isOnlyVoter: boolean,
   elections: ElectionTimer,
   nowMs: number,
 ): Role {
   return leaderId >= 0
     ? { kind: "follower", deadlineMs: elections.unheard(nowMs), hasFetched: false }
-    : { kind: "unattached", deadlineMs: isAlone ? nowMs : elections.prompt(nowMs) };
+    : { kind: "unattached", deadlineMs: isOnlyVoter ? nowMs : elections.prompt(nowMs) };
 }

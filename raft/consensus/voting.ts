@@ -1,37 +1,37 @@
-/** Elections: who gets a vote, and what the votes of an election come to. */
+/** The rules for granting and counting votes. */
 import type { ElectionState, QuorumEffect, QuorumLog } from "./effects.ts";
 import { isAmong, isSameReplica, type ReplicaKey, type VoteRequest } from "./messages.ts";
 
-/** What decides about a vote. */
+/** The state on which a vote depends. */
 export interface Voter {
   readonly state: ElectionState;
   readonly log: QuorumLog;
-  /** Whether it hears from a leader, or is one. */
+  /** Whether this replica is the leader or has a live one. */
   readonly hasLeader: boolean;
 }
 
-/** Whether a candidate of the voter's own epoch gets its vote, or would get it (KIP-996). */
+/** Whether to grant a vote or pre-vote (KIP-996) to a candidate in the voter's current epoch. */
 export function wouldVote(
   { state, log, hasLeader }: Voter,
   { candidate, lastEpoch, endOffset, preVote }: VoteRequest,
 ): boolean {
-  const isComplete = lastEpoch > log.lastEpoch ||
+  const isUpToDate = lastEpoch > log.lastEpoch ||
     (lastEpoch === log.lastEpoch && endOffset >= log.endOffset);
-  if (preVote) return isComplete && !hasLeader;
+  if (preVote) return isUpToDate && !hasLeader;
   if (state.voted !== null) return isSameReplica(state.voted, candidate);
-  return isComplete && state.leaderId < 0;
+  return isUpToDate && state.leaderId < 0;
 }
 
 /**
- * Whether a member may stand for election. One that was taken out of the quorum still may as long as that is not
- * committed: it can be the only one that has the change (Raft, dissertation, 4.2.2).
+ * Whether a replica may start an election. A removed voter may until its removal is committed,
+ * because it could be the only one that has the change (Raft dissertation, section 4.2.2).
  */
 export function mayStand(self: ReplicaKey, log: QuorumLog, committed: number): boolean {
   return isAmong(log.voters, self) ||
     (committed < log.votersEndOffset && isAmong(log.formerVoters, self));
 }
 
-/** Standing for election, in earnest (`candidate`) or to see whether that would help. */
+/** An election (`candidate`) or pre-vote (`prospective`) in progress. */
 export class Candidacy {
   private readonly granted = new Set<number>();
   private readonly refused = new Set<number>();
@@ -44,11 +44,11 @@ export class Candidacy {
     this.granted.add(self.id);
   }
 
-  /** What asks all other voters. */
+  /** Sends a Vote request to every other voter. */
   ask(epoch: number, { voters, lastEpoch, endOffset }: QuorumLog): QuorumEffect[] {
     const preVote = this.kind === "prospective";
-    const asked = voters.filter((voter) => !isSameReplica(voter, this.self));
-    return asked.map((voter) => ({
+    const recipients = voters.filter((voter) => !isSameReplica(voter, this.self));
+    return recipients.map((voter) => ({
       kind: "send",
       to: voter.id,
       request: {
@@ -63,7 +63,7 @@ export class Candidacy {
     }));
   }
 
-  /** It is given up then, at the latest. */
+  /** Moves the deadline up to `deadlineMs`, if that is earlier. */
   endBy(deadlineMs: number): void {
     this.deadlineMs = Math.min(this.deadlineMs, deadlineMs);
   }
@@ -77,13 +77,13 @@ export class Candidacy {
   }
 
   /**
-   * Whether it is won; null while it is open. Who has nothing at all needs every vote: in a new quorum all have
-   * nothing, and in an old one where a majority has lost its disks, somebody has more.
+   * Whether the election is won, or null if it is undecided. A candidate with an empty log needs
+   * every vote: in a new quorum all logs are empty, but if a majority has lost its disks, a
+   * surviving voter rejects it.
    */
   isWon({ voters, endOffset }: QuorumLog): boolean | null {
     const needed = endOffset === 0 ? voters.length : (voters.length >> 1) + 1;
-    const among = (answers: ReadonlySet<number>) =>
-      voters.filter(({ id }) => answers.has(id)).length;
+    const among = (ids: ReadonlySet<number>) => voters.filter(({ id }) => ids.has(id)).length;
     if (among(this.granted) >= needed) return true;
     return among(this.refused) > voters.length - needed ? false : null;
   }

@@ -1,4 +1,7 @@
-/** Control batches of the metadata log: a new leader, the frame of a snapshot. */
+/**
+ * Builds the control batches of the metadata log: leader changes, voter sets, and snapshot headers
+ * and footers.
+ */
 import { encodeBytes } from "../../protocol/codec/codec.ts";
 import { controlRecordKey, ControlType } from "../../protocol/control_records/mod.ts";
 import { KRaftVersionRecord } from "../../protocol/control_records/kraft_version.ts";
@@ -23,21 +26,18 @@ function controlBatch(
   return buildBatch(keyed, { baseOffset, leaderEpoch, control: true });
 }
 
-/** A voter as control records name it. */
+/** A voter as it appears in control records. */
 export interface Voter {
   readonly voterId: number;
   readonly voterDirectoryId: string;
 }
 
-/**
- * The first batch of a new leader, with those who voted for it: all, unless it says otherwise. Version 1
- * carries directory ids (kraft.version 1).
- */
+/** Builds a new leader's first batch. Version 1 includes directory ids (kraft.version 1). */
 export function leaderChangeBatch(
   leaderId: number,
   voters: readonly Voter[],
   version: number,
-  place: ControlBatchPlace,
+  batchHeader: ControlBatchPlace,
   grantingVoters: readonly Voter[] = voters,
 ): Uint8Array {
   const listed = (named: readonly Voter[]) =>
@@ -51,14 +51,14 @@ export function leaderChangeBatch(
     grantingVoters: listed(grantingVoters),
   };
   const value = encodeBytes(LeaderChangeMessage, version, message);
-  return controlBatch([[ControlType.LEADER_CHANGE, value]], place);
+  return controlBatch([[ControlType.LEADER_CHANGE, value]], batchHeader);
 }
 
-/** Who votes from here on; with a kraft.version where that changes along. */
+/** Builds a batch that changes the voter set, and also kraft.version unless that is null. */
 export function votersBatch(
   voters: VotersRecord["voters"],
   kraftVersion: number | null,
-  place: ControlBatchPlace,
+  batchHeader: ControlBatchPlace,
 ): Uint8Array {
   const value = encodeBytes(VotersRecord, 0, { version: 0, voters });
   const level = kraftVersion === null
@@ -67,15 +67,16 @@ export function votersBatch(
   return controlBatch([
     ...level.map((bytes) => [ControlType.KRAFT_VERSION, bytes] as const),
     [ControlType.KRAFT_VOTERS, value],
-  ], place);
+  ], batchHeader);
 }
 
 /**
- * The first batch of a snapshot. `lastContainedLogTimestamp` is the time of the last batch of the log
- * that is in it, 0 where there is none. With dynamic voters the quorum stands here as well.
+ * Builds a snapshot's first batch. `lastContainedLogTimestamp` is the timestamp of the last log
+ * batch that the snapshot covers, or 0. With dynamic voters, the batch also contains kraft.version
+ * and the voter set.
  */
 export function snapshotHeaderBatch(
-  place: ControlBatchPlace,
+  batchHeader: ControlBatchPlace,
   lastContainedLogTimestamp: number,
   { kraftVersion, voters }: Quorum = { kraftVersion: 0, voters: null },
 ): Uint8Array {
@@ -91,10 +92,10 @@ export function snapshotHeaderBatch(
       records.push([ControlType.KRAFT_VOTERS, value]);
     }
   }
-  return controlBatch(records, place);
+  return controlBatch(records, batchHeader);
 }
 
-export function snapshotFooterBatch(place: ControlBatchPlace): Uint8Array {
+export function snapshotFooterBatch(batchHeader: ControlBatchPlace): Uint8Array {
   const value = encodeBytes(SnapshotFooterRecord, 0, { version: 0 });
-  return controlBatch([[ControlType.SNAPSHOT_FOOTER, value]], place);
+  return controlBatch([[ControlType.SNAPSHOT_FOOTER, value]], batchHeader);
 }

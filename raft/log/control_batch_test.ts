@@ -15,32 +15,32 @@ function kafkaBatches(path: string): BatchView[] {
 
 const bytesOf = (batch: BatchView) => batch.bytes.slice(batch.at, batch.end);
 
-Deno.test("a new leader's batch is the one that Apache Kafka writes, byte for byte", () => {
+Deno.test("a LeaderChange batch matches Apache Kafka's byte for byte", () => {
   const [first] = kafkaBatches("__cluster_metadata-0/00000000000000000000.log");
-  const place = { baseOffset: 0, leaderEpoch: 1, timestamp: first.baseTimestamp };
+  const batchHeader = { baseOffset: 0, leaderEpoch: 1, timestamp: first.baseTimestamp };
   const voter = { voterId: 1, voterDirectoryId: DIRECTORY_ID };
-  assertEquals(leaderChangeBatch(1, [voter], 0, place), bytesOf(first));
+  assertEquals(leaderChangeBatch(1, [voter], 0, batchHeader), bytesOf(first));
 });
 
-Deno.test("the frame of a snapshot is the one that Apache Kafka writes, byte for byte", () => {
+Deno.test("the snapshot header and footer match Apache Kafka's byte for byte", () => {
   const batches = kafkaBatches("bootstrap.checkpoint");
   const [header, footer] = [batches[0], batches.at(-1)!];
-  const placeOf = ({ baseOffset, leaderEpoch, baseTimestamp: timestamp }: BatchView) => ({
+  const batchHeaderOf = ({ baseOffset, leaderEpoch, baseTimestamp: timestamp }: BatchView) => ({
     baseOffset,
     leaderEpoch,
     timestamp,
   });
-  assertEquals(snapshotHeaderBatch(placeOf(header), 0), bytesOf(header));
-  assertEquals(snapshotFooterBatch(placeOf(footer)), bytesOf(footer));
+  assertEquals(snapshotHeaderBatch(batchHeaderOf(header), 0), bytesOf(header));
+  assertEquals(snapshotFooterBatch(batchHeaderOf(footer)), bytesOf(footer));
 });
 
-Deno.test("with dynamic voters a new leader's batch names their directories", () => {
+Deno.test("with dynamic voters, a LeaderChange batch includes directory ids", () => {
   const voters = [
     { voterId: 1, voterDirectoryId: DIRECTORY_ID },
     { voterId: 2, voterDirectoryId: "SBPLDKBhRv-bnLLGkySCcg" },
   ];
-  const place = { baseOffset: 5, leaderEpoch: 3, timestamp: 1000 };
-  const batch = new BatchView(leaderChangeBatch(2, voters, 1, place));
+  const batchHeader = { baseOffset: 5, leaderEpoch: 3, timestamp: 1000 };
+  const batch = new BatchView(leaderChangeBatch(2, voters, 1, batchHeader));
   assertEquals([batch.isControl, batch.isValid], [true, true]);
   assertEquals([batch.baseOffset, batch.lastOffset, batch.leaderEpoch], [5, 5, 3]);
   const [record] = readRecords(batch);

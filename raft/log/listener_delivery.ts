@@ -1,6 +1,6 @@
 /**
- * Tells the listeners of the metadata log one thing after the other: a snapshot, what is committed, who
- * leads. Whoever appended records waits here until they are committed and told.
+ * Delivers snapshots, committed batches and leader changes to the Raft listeners, one at a time and
+ * in order. Appends wait here until their records are committed and delivered.
  */
 import { OneAtATime } from "../../lib/async/serial_queue.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -16,27 +16,27 @@ interface Waiter {
 }
 
 export class Delivery {
-  /** Who leads as far as the listeners know. */
+  /** The last leader change that was delivered to the listeners. */
   told: LeaderAndEpoch = { leaderId: -1, epoch: 0 };
   private readonly listeners: RaftListener[] = [];
-  /** What the log has after the committed part, control batches left out. */
+  /** The data batches above the high watermark. */
   private uncommitted: CommittedBatch[] = [];
   private waiters: Waiter[] = [];
-  /** Everything before it has been told. */
+  /** All records below this offset have been delivered. */
   private toldEnd = 0;
   /** Set once a listener has thrown: it has missed records, so later ones must not be delivered. */
   private hasListenerFailed = false;
   private failure: { readonly error: unknown } | null = null;
   private readonly queue = new OneAtATime();
 
-  /** @param onFailure Told of what a listener throws. */
+  /** @param onFailure Called if a listener throws. */
   constructor(private readonly onFailure: (error: unknown) => void) {}
 
   addListener(listener: RaftListener): void {
     this.listeners.push(listener);
   }
 
-  /** Never in the caller's turn: a listener may append, and the caller is to end first. */
+  /** Never runs `work` synchronously: a listener may append, and the caller must finish first. */
   private later(work: () => Promise<void> | void): void {
     void this.queue.run(async () => {
       try {
@@ -69,33 +69,34 @@ export class Delivery {
     });
   }
 
-  /** Fulfils once all is told that there was to tell by now. */
+  /** Resolves once all queued deliveries are complete. */
   async settled(): Promise<void> {
     await this.queue.run(() => Promise.resolve());
   }
 
-  /** The log has a batch more. */
   noteAppended(batch: CommittedBatch): void {
     this.uncommitted.push(batch);
   }
 
-  /** The log has been cut. */
   noteTruncated(endOffset: number): void {
     this.uncommitted = this.uncommitted.filter(({ lastOffset }) => lastOffset < endOffset);
   }
 
-  /** Fulfils once the record at `offset` is committed and told; rejects where that is not known. */
+  /**
+   * Resolves once the record at `offset` is committed and delivered. Rejects if the outcome is
+   * unknown.
+   */
   committed(offset: number): Promise<void> {
     return this.waitFor(offset, true);
   }
 
-  /** Fulfils once everything before `endOffset` is committed and told, whoever leads. */
+  /** Resolves once all records below `endOffset` are committed and delivered, under any leader. */
   reached(endOffset: number): Promise<void> {
     if (this.toldEnd >= endOffset) return Promise.resolve();
     return this.waitFor(endOffset - 1, false);
   }
 
-  /** A snapshot stands for all that was before it, and the log begins at its end. */
+  /** Delivers a snapshot, which replaces all records below its end offset. */
   tellSnapshot({ id, values }: RestoredSnapshot): void {
     this.later(() => {
       if (this.hasListenerFailed) return;
@@ -104,7 +105,7 @@ export class Delivery {
     });
   }
 
-  /** Everything before `endOffset` is committed. */
+  /** Delivers the batches below the new high watermark, `endOffset`. */
   tellCommitted(endOffset: number): void {
     const count = this.uncommitted.findLastIndex(({ lastOffset }) => lastOffset < endOffset) + 1;
     const batches = this.uncommitted.splice(0, count);
@@ -132,8 +133,8 @@ export class Delivery {
   }
 
   /**
-   * Who appended as an earlier leader learns that with `reason`: another leader may have committed the
-   * records, or cut them.
+   * Delivers a leader change. Pending appends are rejected with `reason`, because the next leader
+   * may either commit or truncate them.
    */
   tellLeader(leader: LeaderAndEpoch, reason: unknown = new KafkaError("NOT_CONTROLLER")): void {
     this.later(() => {

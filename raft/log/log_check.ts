@@ -1,10 +1,10 @@
 /**
- * The check of the metadata log's files before it is opened. Opening cuts a log before the first batch
- * that is not whole and right, which is what a crash leaves at its end. Where right ones follow, it is
- * no crash that did the damage, unless it looks like one (`torn_tail.ts`), and cutting would take away
- * decisions that were committed: the operator has to know.
+ * Validates the metadata log's segments before the log is opened. Opening truncates a log at its
+ * first incomplete or invalid batch, which is correct after a crash. But if valid batches follow,
+ * the cause is corruption (except as described in `torn_tail.ts`). Truncating would then drop
+ * committed metadata, so the operator must decide.
  *
- * Unlike the log of a topic, this one has no gaps: every offset belongs to a batch.
+ * Unlike a topic's log, the metadata log has no gaps: every offset belongs to a batch.
  */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import {
@@ -19,17 +19,16 @@ import { LOG_SUFFIX, offsetFileName } from "../../storage/segment/file_names.ts"
 import { scanBatches } from "../../storage/segment/segment_scan.ts";
 import { isLostEnd } from "./torn_tail.ts";
 
-/** What the files hold. */
 export interface CheckedLog {
-  /** The offset after the last batch that is right; null where there are no segments. */
+  /** The offset after the last valid batch, or null if there are no segments. */
   readonly endOffset: number | null;
-  /** Base offsets of segments behind the end: they hold nothing that counts. */
-  readonly void: readonly number[];
-  /** Where right batches follow the end that a power loss has cut off: there the file is to end. */
-  readonly lostEnd: { readonly path: string; readonly position: number } | null;
+  /** The base offsets of segments past the log end, which contain no usable records. */
+  readonly unusableSegments: readonly number[];
+  /** The position at which to truncate if a power failure left a hole that valid batches follow. */
+  readonly tornTail: { readonly path: string; readonly position: number } | null;
 }
 
-/** The base offsets of a log's segments, ascending. */
+/** Returns the base offsets of a log's segments in ascending order. */
 export function segmentOffsets(files: FileSystem, directory: string): number[] {
   return files.list(directory)
     .filter(({ name }) => /^\d{20}\.log$/.test(name))
@@ -38,12 +37,12 @@ export function segmentOffsets(files: FileSystem, directory: string): number[] {
 }
 
 /**
- * Checks the segments from the one on that `fromOffset` lies in.
- * Throws `MalformedFileError`, with the remedy, where something right follows what is not.
+ * Validates the segments, starting with the one that contains `fromOffset`. Throws
+ * `MalformedFileError`, with repair instructions, if a valid batch follows corrupt or missing data.
  */
 export function checkLog(files: FileSystem, directory: string, fromOffset: number): CheckedLog {
   const all = segmentOffsets(files, directory);
-  if (all.length === 0) return { endOffset: null, void: [], lostEnd: null };
+  if (all.length === 0) return { endOffset: null, unusableSegments: [], tornTail: null };
   const first = Math.max(0, all.findLastIndex((base) => base <= fromOffset));
   const bases = all.slice(first);
   const pathOf = (base: number) => joinPath(directory, offsetFileName(base, LOG_SUFFIX));
@@ -55,45 +54,50 @@ export function checkLog(files: FileSystem, directory: string, fromOffset: numbe
       nextOffset = end.nextOffset;
       continue;
     }
-    const damage = { path: pathOf(base), position: end?.position ?? 0 };
+    const corruption = { path: pathOf(base), position: end?.position ?? 0 };
     nextOffset = end?.nextOffset ?? nextOffset;
     for (const [k, later] of rest.entries()) {
-      const found = findBatch(files, pathOf(later), k === 0 ? damage.position : 0, nextOffset);
+      const found = findBatch(files, pathOf(later), k === 0 ? corruption.position : 0, nextOffset);
       if (found === null) continue;
-      const isLost = end !== null && isLostEnd(files, rest.map(pathOf), end);
-      if (!isLost) throw damaged(damage, nextOffset, found, pathOf(later));
-      return { endOffset: nextOffset, void: rest.slice(1), lostEnd: damage };
+      const isTorn = end !== null && isLostEnd(files, rest.map(pathOf), end);
+      if (!isTorn) throw corruptionError(corruption, nextOffset, found, pathOf(later));
+      return { endOffset: nextOffset, unusableSegments: rest.slice(1), tornTail: corruption };
     }
-    // The segment that ends the log is cut when it is opened; what lies behind a gap is not.
-    return { endOffset: nextOffset, void: end === null ? rest : rest.slice(1), lostEnd: null };
+    // Opening the log truncates its last segment, but does not remove segments after a gap.
+    return {
+      endOffset: nextOffset,
+      unusableSegments: end === null ? rest : rest.slice(1),
+      tornTail: null,
+    };
   }
-  return { endOffset: nextOffset, void: [], lostEnd: null };
+  return { endOffset: nextOffset, unusableSegments: [], tornTail: null };
 }
 
-function damaged(
+function corruptionError(
   { path, position }: { path: string; position: number },
   nextOffset: number,
   found: number,
   foundIn: string,
 ): MalformedFileError {
-  const what = found > nextOffset && position === 0 && path === foundIn
+  const problem = found > nextOffset && position === 0 && path === foundIn
     ? `Offsets ${nextOffset} to ${found - 1} of the metadata log are missing before ${path}`
-    : `${path} is damaged at byte ${position}, where offset ${nextOffset} must begin, and the ` +
-      `metadata log goes on after it: offset ${found} is whole, in ${foundIn}`;
+    : `${path} is corrupt at byte ${position}, where offset ${nextOffset} should start, but a ` +
+      `valid batch at offset ${found} follows in ${foundIn}`;
   return new MalformedFileError(
-    `${what}. Restore the file from a copy. To give up every decision from offset ${nextOffset} ` +
-      `on instead, cut this file to ${position} bytes and remove the segments with larger offsets`,
+    `${problem}. Restore the file from a backup. To discard all metadata from offset ` +
+      `${nextOffset} on instead, truncate this file to ${position} bytes and delete the ` +
+      "segments with higher offsets",
   );
 }
 
 interface SegmentEnd {
   readonly position: number;
   readonly nextOffset: number;
-  /** Whether nothing follows. */
+  /** Whether the segment is valid to its end. */
   readonly isWhole: boolean;
 }
 
-/** Reads a segment up to the first batch that is not whole, right and next. */
+/** Reads a segment up to the first batch that is incomplete, invalid or out of sequence. */
 function checkSegment(files: FileSystem, path: string, baseOffset: number): SegmentEnd {
   const file = files.openRead(path);
   const size = file.size();
@@ -102,23 +106,26 @@ function checkSegment(files: FileSystem, path: string, baseOffset: number): Segm
   try {
     const bytes = { size, readInto: file.readAt.bind(file) };
     for (const { batch, position: at } of scanBatches(bytes, 0)) {
-      if (!isRight(batch) || batch.baseOffset !== nextOffset) break;
+      if (!isValidBatch(batch) || batch.baseOffset !== nextOffset) break;
       position = at + batch.size;
       nextOffset = batch.nextOffset;
     }
   } catch (error) {
-    if (!(error instanceof CorruptBatchError)) throw error; // It ends what is right of the segment.
+    if (!(error instanceof CorruptBatchError)) throw error; // The valid part ends here.
   } finally {
     file.close();
   }
   return { position, nextOffset, isWhole: position === size };
 }
 
-function isRight(batch: BatchView): boolean {
+function isValidBatch(batch: BatchView): boolean {
   return batch.size >= BATCH_HEADER_BYTES && batch.magic === MAGIC_V2 && batch.isValid;
 }
 
-/** The base offset of the first right batch from `position` on with offsets from `nextOffset` on. */
+/**
+ * Returns the base offset of the first valid batch at or after both `position` and `nextOffset`, or
+ * null.
+ */
 function findBatch(
   files: FileSystem,
   path: string,

@@ -8,7 +8,6 @@ import { METADATA_DIRECTORY as DIRECTORY } from "../testing/test_voter.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-/** A batch of `count` records. */
 function batch(baseOffset: number, count = 1, size = 20): Uint8Array {
   const value = bytes("x".repeat(size));
   const records = Array.from({ length: count }, () => ({ value, timestamp: 1 }));
@@ -37,104 +36,116 @@ function filesWith(segments: Readonly<Record<number, readonly Uint8Array[]>>): M
 }
 
 function check(files: MemoryFiles, from = 0) {
-  const { lostEnd, ...checked } = checkLog(files, DIRECTORY, from);
-  return lostEnd === null ? checked : { ...checked, lostEnd };
+  const { tornTail, ...checked } = checkLog(files, DIRECTORY, from);
+  return tornTail === null ? checked : { ...checked, tornTail };
 }
 
-function refusal(files: MemoryFiles, from = 0): string {
+function rejection(files: MemoryFiles, from = 0): string {
   return assertThrows(() => check(files, from), MalformedFileError).message;
 }
 
 const THREE = { 0: [batch(0, 3), batch(3)], 4: [batch(4, 2)], 6: [batch(6), batch(7)] };
 
-Deno.test("a log that is right from end to end has its end", () => {
-  assertEquals(check(filesWith({})), { endOffset: null, void: [] });
-  assertEquals(check(filesWith({ 0: [] })), { endOffset: 0, void: [] });
-  assertEquals(check(filesWith(THREE)), { endOffset: 8, void: [] });
-  assertEquals(check(filesWith({ ...THREE, 8: [] })), { endOffset: 8, void: [] });
-  assertEquals(check(filesWith({ 10: [batch(10)] }), 10), { endOffset: 11, void: [] });
+Deno.test("checkLog returns the end offset of an intact log", () => {
+  assertEquals(check(filesWith({})), { endOffset: null, unusableSegments: [] });
+  assertEquals(check(filesWith({ 0: [] })), { endOffset: 0, unusableSegments: [] });
+  assertEquals(check(filesWith(THREE)), { endOffset: 8, unusableSegments: [] });
+  assertEquals(check(filesWith({ ...THREE, 8: [] })), { endOffset: 8, unusableSegments: [] });
+  assertEquals(check(filesWith({ 10: [batch(10)] }), 10), { endOffset: 11, unusableSegments: [] });
 });
 
-Deno.test("what a crash leaves at the end is no damage", () => {
+Deno.test("checkLog does not treat a torn last batch as corruption", () => {
   for (const torn of [batch(8).slice(0, 30), batch(8).slice(0, 5), new Uint8Array(500)]) {
     const files = filesWith({ ...THREE, 6: [...THREE[6], torn] });
-    assertEquals(check(files), { endOffset: 8, void: [] });
+    assertEquals(check(files), { endOffset: 8, unusableSegments: [] });
   }
-  const unlikely = batch(8);
-  unlikely[40] ^= 1;
-  assertEquals(check(filesWith({ ...THREE, 6: [...THREE[6], unlikely] })).endOffset, 8);
+  const badChecksum = batch(8);
+  badChecksum[40] ^= 1;
+  assertEquals(check(filesWith({ ...THREE, 6: [...THREE[6], badChecksum] })).endOffset, 8);
 });
 
-Deno.test("segments behind a torn end hold nothing", () => {
+Deno.test("checkLog marks the segments after a torn batch for removal", () => {
   const torn = [batch(4, 2).slice(0, 40)];
-  assertEquals(check(filesWith({ 0: THREE[0], 4: torn, 6: [] })), { endOffset: 4, void: [6] });
-  assertEquals(check(filesWith({ 0: THREE[0], 4: torn, 6: [new Uint8Array(100)] })).void, [6]);
-  // The batches of the segment before were lost as a whole.
-  assertEquals(check(filesWith({ 0: [batch(0, 3)], 4: [] })), { endOffset: 3, void: [4] });
+  assertEquals(check(filesWith({ 0: THREE[0], 4: torn, 6: [] })), {
+    endOffset: 4,
+    unusableSegments: [6],
+  });
+  assertEquals(
+    check(filesWith({ 0: THREE[0], 4: torn, 6: [new Uint8Array(100)] })).unusableSegments,
+    [6],
+  );
+  // The last batch of the previous segment was lost entirely.
+  assertEquals(check(filesWith({ 0: [batch(0, 3)], 4: [] })), {
+    endOffset: 3,
+    unusableSegments: [4],
+  });
 });
 
-Deno.test("damage that right batches follow is refused, with the place and the remedy", () => {
-  const damaged = batch(4, 2);
-  damaged[70] ^= 1;
-  const message = refusal(filesWith({ ...THREE, 4: [damaged] }));
+Deno.test("checkLog rejects corruption before valid batches, with its position and repair instructions", () => {
+  const corrupt = batch(4, 2);
+  corrupt[70] ^= 1;
+  const message = rejection(filesWith({ ...THREE, 4: [corrupt] }));
   assertEquals(
     message,
-    `${pathOf(4)} is damaged at byte 0, where offset 4 must begin, and the metadata log goes on ` +
-      `after it: offset 6 is whole, in ${pathOf(6)}. Restore the file from a copy. To give up ` +
-      "every decision from offset 4 on instead, cut this file to 0 bytes and remove the segments " +
-      "with larger offsets",
+    `${pathOf(4)} is corrupt at byte 0, where offset 4 should start, but a valid batch at ` +
+      `offset 6 follows in ${pathOf(6)}. Restore the file from a backup. To discard all ` +
+      "metadata from offset 4 on instead, truncate this file to 0 bytes and delete the " +
+      "segments with higher offsets",
   );
-  const within = [batch(0, 3), damaged.slice(0, 50), batch(5)];
+  const within = [batch(0, 3), corrupt.slice(0, 50), batch(5)];
   const position = batch(0, 3).length;
-  const inOne = refusal(filesWith({ 0: within }));
-  assert(inOne.includes(`is damaged at byte ${position}, where offset 3`), inOne);
-  assert(inOne.includes("offset 5 is whole"), inOne);
+  const inOne = rejection(filesWith({ 0: within }));
+  assert(inOne.includes(`is corrupt at byte ${position}, where offset 3`), inOne);
+  assert(inOne.includes("valid batch at offset 5"), inOne);
 });
 
-Deno.test("a segment that is missing is refused", () => {
-  const message = refusal(filesWith({ 0: THREE[0], 6: THREE[6] }));
+Deno.test("checkLog rejects a log with a missing segment", () => {
+  const message = rejection(filesWith({ 0: THREE[0], 6: THREE[6] }));
   assert(message.startsWith(`Offsets 4 to 5 of the metadata log are missing`), message);
-  const shortened = refusal(filesWith({ ...THREE, 0: [batch(0, 3)] }));
+  const shortened = rejection(filesWith({ ...THREE, 0: [batch(0, 3)] }));
   assert(shortened.startsWith(`Offsets 3 to 3 of the metadata log are missing`), shortened);
 });
 
-Deno.test("what the remedy leaves is a log that ends there", () => {
-  const damaged = batch(3);
-  damaged[70] ^= 1;
-  const files = filesWith({ ...THREE, 0: [batch(0, 3), damaged] });
-  const message = refusal(files);
-  const [, position] = /cut this file to (\d+) bytes/.exec(message)!;
+Deno.test("checkLog accepts the log after its repair instructions are followed", () => {
+  const corrupt = batch(3);
+  corrupt[70] ^= 1;
+  const files = filesWith({ ...THREE, 0: [batch(0, 3), corrupt] });
+  const message = rejection(files);
+  const [, position] = /truncate this file to (\d+) bytes/.exec(message)!;
   files.put(pathOf(0), files.readFile(pathOf(0)).slice(0, Number(position)));
   files.remove(pathOf(4));
   files.remove(pathOf(6));
-  assertEquals(check(files), { endOffset: 3, void: [] });
+  assertEquals(check(files), { endOffset: 3, unusableSegments: [] });
 });
 
-Deno.test("segments before the one of interest are not read", () => {
+Deno.test("checkLog skips the segments before the start offset", () => {
   const files = filesWith({ ...THREE, 0: [bytes("garbage")] });
-  assertEquals(check(files, 4), { endOffset: 8, void: [] });
-  assertEquals(check(files, 7), { endOffset: 8, void: [] });
-  refusal(files, 3);
+  assertEquals(check(files, 4), { endOffset: 8, unusableSegments: [] });
+  assertEquals(check(files, 7), { endOffset: 8, unusableSegments: [] });
+  rejection(files, 3);
 });
 
-Deno.test("a batch from before, where the end must be, is none that counts", () => {
-  assertEquals(check(filesWith({ 0: [batch(0, 3), batch(1)] })), { endOffset: 3, void: [] });
+Deno.test("checkLog ignores a trailing batch with an earlier offset", () => {
+  assertEquals(check(filesWith({ 0: [batch(0, 3), batch(1)] })), {
+    endOffset: 3,
+    unusableSegments: [],
+  });
 });
 
-Deno.test("a right batch is found wherever it begins in a large file", () => {
-  const damaged = batch(3, 1, 2_500_000);
-  damaged[70] ^= 1;
+Deno.test("checkLog finds a valid batch at any position in a large file", () => {
+  const corrupt = batch(3, 1, 2_500_000);
+  corrupt[70] ^= 1;
   for (const filler of [0, 1, 61, 1_048_576 - 30]) {
-    // Twos are what a header is looked for by.
+    // The scan looks for the magic byte, 2, so the filler is full of false candidates.
     const files = filesWith({
-      0: [batch(0, 3), damaged, new Uint8Array(filler).fill(2), batch(9)],
+      0: [batch(0, 3), corrupt, new Uint8Array(filler).fill(2), batch(9)],
     });
-    const message = refusal(files);
-    assert(message.includes("offset 9 is whole"), message);
+    const message = rejection(files);
+    assert(message.includes("valid batch at offset 9"), message);
   }
 });
 
-Deno.test("any one byte that is damaged before the last batch is refused, in it it is cut", () => {
+Deno.test("checkLog truncates a corrupt byte in the last batch and rejects one in any earlier batch", () => {
   fc.assert(fc.property(
     fc.array(fc.tuple(fc.integer({ min: 1, max: 4 }), fc.integer({ min: 0, max: 90 })), {
       minLength: 2,
@@ -154,33 +165,35 @@ Deno.test("any one byte that is damaged before the last batch is refused, in it 
       const at = Math.floor(where * log.length);
       log[at] ^= mask;
       const files = filesWith({ 0: [log] });
-      let begin = 0;
+      let batchStart = 0;
       for (const { length } of batches) {
-        if (at < begin + length) break;
-        begin += length;
+        if (at < batchStart + length) break;
+        batchStart += length;
       }
-      // The leader's epoch is not covered by the checksum.
-      const isEpoch = at - begin >= 12 && at - begin < 16;
+      // The CRC does not cover the leader epoch.
+      const isEpoch = at - batchStart >= 12 && at - batchStart < 16;
       if (isEpoch) assertEquals(check(files).endOffset, offset);
-      else if (at >= lastAt) assert(isCut(files, offset), `byte ${at} of ${log.length}`);
-      else refusal(files);
+      else if (at >= lastAt) assert(isTruncated(files, offset), `byte ${at} of ${log.length}`);
+      else rejection(files);
     },
   ));
 });
 
 /**
- * The end of the log is before the last batch. Its own base offset is not covered by the checksum:
- * one that became larger is a gap.
+ * Whether the log ends before its last batch. The CRC does not cover the base offset, so a corrupt,
+ * higher base offset is reported as an error instead.
  */
-function isCut(files: MemoryFiles, endOffset: number): boolean {
+function isTruncated(files: MemoryFiles, endOffset: number): boolean {
   try {
     return check(files).endOffset! < endOffset;
   } catch (error) {
-    return error instanceof MalformedFileError && error.message.includes("is whole");
+    return error instanceof MalformedFileError && error.message.includes("a valid batch at offset");
   }
 }
 
-/** A batch with a page that was never written, between others: in one segment, and at the end of it. */
+/**
+ * Returns a batch with unwritten pages, and two batches to follow it, the last one `laterMs` later.
+ */
 function withHole(laterMs: number) {
   const large = batch(3, 1, 20_000);
   large.fill(0, 4096, 12_288);
@@ -191,16 +204,19 @@ function withHole(laterMs: number) {
   return { large, after: [batch(4), late] };
 }
 
-Deno.test("the log ends at a page that a power loss has left out, whatever lies behind it", () => {
+Deno.test("checkLog ends the log at a page lost in a power failure, even if valid batches follow", () => {
   const { large, after } = withHole(5000);
-  const lostEnd = { path: pathOf(0), position: batch(0, 3).length };
-  const lost = { endOffset: 3, void: [], lostEnd };
+  const tornTail = { path: pathOf(0), position: batch(0, 3).length };
+  const lost = { endOffset: 3, unusableSegments: [], tornTail };
   assertEquals(check(filesWith({ 0: [batch(0, 3), large, ...after] })), lost);
-  assertEquals(check(filesWith({ 0: [batch(0, 3), large], 4: after })), { ...lost, void: [4] });
+  assertEquals(check(filesWith({ 0: [batch(0, 3), large], 4: after })), {
+    ...lost,
+    unusableSegments: [4],
+  });
 });
 
-Deno.test("what was synced long before the end is damage, though a page of it is zeros", () => {
+Deno.test("checkLog treats a zeroed page as corruption if it was fsynced long before the log end", () => {
   const { large, after } = withHole(60_000);
-  const message = refusal(filesWith({ 0: [batch(0, 3), large, ...after] }));
-  assert(message.includes("offset 4 is whole"), message);
+  const message = rejection(filesWith({ 0: [batch(0, 3), large, ...after] }));
+  assert(message.includes("valid batch at offset 4"), message);
 });

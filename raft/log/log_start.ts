@@ -1,7 +1,6 @@
 /**
- * What a node's metadata begins from: the newest snapshot that can be read, and the log after it.
- * Where neither snapshots nor log hold every decision any more, there is no start: it would be one
- * without topics that exist.
+ * Finds the state to load at startup: the latest readable snapshot and the log after it. Startup
+ * fails if they do not cover every metadata record, because the node would otherwise lose topics.
  */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { MalformedFileError } from "../../storage/text_formats.ts";
@@ -14,80 +13,82 @@ import {
   snapshotPath,
 } from "./snapshot.ts";
 
-/** A snapshot that was read. */
 export interface RestoredSnapshot extends Snapshot {
   readonly id: SnapshotId;
 }
 
 export interface LogStart {
   readonly snapshot: RestoredSnapshot | null;
-  /** Newer snapshots that cannot be read, with the reason; the log holds what they do. */
+  /** Newer snapshots that are unreadable, and why. The log still contains their records. */
   readonly damaged: readonly { readonly id: SnapshotId; readonly reason: string }[];
-  /** Where the log begins. One that ends before it has nothing that the snapshot has not. */
+  /**
+   * The snapshot's end offset if the log ends before it, because the snapshot then covers the
+   * entire log.
+   */
   readonly logStartOffset: number;
-  /** Base offsets of segments that hold nothing. */
+  /** The base offsets of segments that contain no usable records. */
   readonly voidSegments: readonly number[];
-  readonly lostEnd: CheckedLog["lostEnd"];
+  readonly tornTail: CheckedLog["tornTail"];
 }
 
 /**
- * Looks through the folder; changes nothing. Throws `MalformedFileError`, with the remedy, where
- * decisions are missing or damaged.
+ * Scans the directory without modifying it. Throws `MalformedFileError`, with repair instructions,
+ * if metadata is missing or corrupt.
  */
 export function findStart(files: FileSystem, directory: string): LogStart {
   const ids = listSnapshots(files, directory);
-  const { snapshot, damaged } = newestReadable(files, directory, ids);
+  const { snapshot, damaged: corrupt } = newestReadable(files, directory, ids);
   const endOfSnapshot = snapshot?.id.endOffset ?? 0;
   const firstSegment = segmentOffsets(files, directory).at(0);
   if (firstSegment !== undefined && firstSegment > endOfSnapshot) {
-    throw damaged.length > 0
-      ? unreadable(damaged[0].reason, directory)
+    throw corrupt.length > 0
+      ? unreadable(corrupt[0].reason, directory)
       : missing(directory, firstSegment, snapshot?.id);
   }
   const log = checkLog(files, directory, endOfSnapshot);
-  if (damaged.length > 0 && (log.endOffset ?? 0) < damaged[0].id.endOffset) {
-    throw unreadable(damaged[0].reason, directory);
+  if (corrupt.length > 0 && (log.endOffset ?? 0) < corrupt[0].id.endOffset) {
+    throw unreadable(corrupt[0].reason, directory);
   }
   const isBehind = (log.endOffset ?? 0) < endOfSnapshot;
   const oldest = ids.find(({ endOffset }) => endOffset >= (firstSegment ?? 0));
   const oldestEnd = Math.min(oldest?.endOffset ?? Infinity, endOfSnapshot);
   return {
     snapshot,
-    damaged,
+    damaged: corrupt,
     logStartOffset: isBehind ? endOfSnapshot : firstSegment === 0 ? 0 : oldestEnd,
-    voidSegments: log.void,
-    lostEnd: log.lostEnd,
+    voidSegments: log.unusableSegments,
+    tornTail: log.tornTail,
   };
 }
 
 function newestReadable(files: FileSystem, directory: string, ids: readonly SnapshotId[]) {
-  const damaged: { id: SnapshotId; reason: string }[] = [];
+  const corrupt: { id: SnapshotId; reason: string }[] = [];
   for (const id of ids.toReversed()) {
     try {
       const snapshot = readSnapshot(files, snapshotPath(directory, id));
-      return { snapshot: { id, ...snapshot }, damaged };
+      return { snapshot: { id, ...snapshot }, damaged: corrupt };
     } catch (error) {
       if (!(error instanceof MalformedFileError)) throw error;
-      damaged.push({ id, reason: error.message });
+      corrupt.push({ id, reason: error.message });
     }
   }
-  return { snapshot: null, damaged };
+  return { snapshot: null, damaged: corrupt };
 }
 
 function unreadable(reason: string, directory: string): MalformedFileError {
   return new MalformedFileError(
-    `${reason}, and no older snapshot in ${directory} has a log that goes on to where this one ` +
-      "ends. Restore the file from a copy: without it the cluster's metadata is not known",
+    `${reason}, and the older snapshots and segments in ${directory} do not cover its end ` +
+      "offset. Restore the file from a backup: the cluster metadata cannot be loaded without it",
   );
 }
 
 function missing(directory: string, firstOffset: number, newest?: SnapshotId): MalformedFileError {
   const found = newest === undefined
     ? "there is no snapshot"
-    : `the newest snapshot is ${snapshotPath(directory, newest)}`;
+    : `the latest snapshot is ${snapshotPath(directory, newest)}`;
   const log = joinPath(directory, "*.log");
   return new MalformedFileError(
-    `The metadata log, ${log}, begins at offset ${firstOffset}, but ${found}: decisions are ` +
-      "missing in between. Restore the .checkpoint file, or the segments, from a copy",
+    `The metadata log ${log} starts at offset ${firstOffset}, but ${found}, so metadata ` +
+      "records are missing. Restore the .checkpoint file or the segments from a backup",
   );
 }

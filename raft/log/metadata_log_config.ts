@@ -1,15 +1,17 @@
-/** The settings of the metadata log, typed. */
+/** The configuration of the metadata log. */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { DEFAULT_LOG_CONFIG, type LogConfig } from "../../storage/log/log_config.ts";
 
 export interface MetadataLogConfig {
-  /** What the log itself goes by. It deletes nothing by age or size: snapshots decide that. */
+  /**
+   * Segment settings. Retention is disabled here, because snapshots determine what can be deleted.
+   */
   readonly log: LogConfig;
-  /** Above this size of log and snapshots the oldest go, in bytes; below 0 there is no limit. */
+  /** The maximum combined size of the log and its snapshots, in bytes. Negative means unlimited. */
   readonly retentionBytes: number;
-  /** Above this age snapshots go, in milliseconds; below 0 there is no limit. */
+  /** The maximum age of a snapshot, in milliseconds. Negative means unlimited. */
   readonly retentionMs: number;
-  /** After how long a deleted snapshot's file is removed, in milliseconds. */
+  /** The delay before a deleted snapshot's file is removed, in milliseconds. */
   readonly deleteDelayMs: number;
 }
 

@@ -9,7 +9,7 @@ Deno.test("metadata log config: the defaults are Kafka's", () => {
   assertEquals(configOf({}), DEFAULT_METADATA_LOG_CONFIG);
 });
 
-Deno.test("metadata log config: it has keys of its own, and nothing goes by the log's", () => {
+Deno.test("metadata log config: uses the metadata.* keys and ignores the log.* keys", () => {
   const { log, ...rest } = configOf({
     "metadata.log.segment.bytes": "8388608",
     "metadata.log.segment.ms": "1000",
@@ -25,7 +25,7 @@ Deno.test("metadata log config: it has keys of its own, and nothing goes by the 
   assertEquals(rest, { retentionBytes: -1, retentionMs: 2000, deleteDelayMs: 3000 });
 });
 
-Deno.test("metadata log config: in tests segments may be smaller than the least", () => {
+Deno.test("metadata log config: the internal key allows segments below the minimum size", () => {
   const { log } = configOf({ "internal.metadata.log.segment.bytes": "100" });
   assertEquals(log.segmentBytes, 100);
 });

@@ -1,11 +1,11 @@
-/** The metadata log as the consensus core looks at it: its epochs, its snapshots, and whom it names as voters. */
+/** Exposes the metadata log's epochs, snapshots and voter sets to the Raft core. */
 import type { QuorumLog } from "../consensus/effects.ts";
 import type { LogEnd, ReplicaKey } from "../consensus/messages.ts";
 import type { Quorum, QuorumHistory } from "./voter_history.ts";
 import type { RaftLog } from "./raft_log.ts";
 
 export class MetadataQuorumLog implements QuorumLog {
-  /** @param staticVoters Who votes where the log names nobody. */
+  /** @param staticVoters The voters to use if the log contains no voter set. */
   constructor(
     private readonly log: RaftLog,
     private readonly history: QuorumHistory,

@@ -1,9 +1,8 @@
 /**
- * The metadata log with its snapshots (`KafkaRaftLog`): what a start begins from, new snapshots, and
- * the deletion of what old ones stand for.
+ * The metadata log and its snapshots (`KafkaRaftLog`): recovery, snapshot creation and retention.
  *
- * The log begins at offset 0 or where one of the snapshots ends, and reaches from every snapshot that
- * is kept to its end. Only what a snapshot that is kept stands for is ever deleted from it.
+ * The log starts at offset 0 or at a snapshot's end offset, and is contiguous from every retained
+ * snapshot to the log end. Retention deletes only records that a retained snapshot covers.
  */
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
@@ -31,17 +30,17 @@ import { SnapshotWriter } from "./snapshot_writer.ts";
 /** The topic id of the metadata log (`Uuid.METADATA_TOPIC_ID`). */
 export const METADATA_TOPIC_ID = "AAAAAAAAAAAAAAAAAAAAAQ";
 
-/** How much of the log is read at once when it is replayed, in bytes. */
+/** The read size during replay, in bytes. */
 const REPLAY_BYTES = 1024 * 1024;
 
 export interface SnapshotPart {
-  /** Of the whole file. */
+  /** The size of the entire snapshot file. */
   readonly sizeBytes: number;
   readonly bytes: Uint8Array;
 }
 
 export interface RaftLogOptions {
-  /** The metadata log's own folder. */
+  /** The metadata log directory. */
   readonly directory: string;
   readonly files: FileSystem;
   readonly clock: Clock;
@@ -55,22 +54,22 @@ export class RaftLog {
   /** Oldest first. */
   private snapshots: SnapshotId[];
   private readonly doomed = new Set<Timer>();
-  /** Where the log goes on after the snapshot that was restored. */
+  /** The first offset after the restored snapshot. */
   private readonly replayOffset: number;
   private restored: RestoredSnapshot | null;
 
   /**
-   * Opens the log in its folder.
-   * Throws `MalformedFileError`, with the remedy, where decisions are missing or damaged.
+   * Opens the log. Throws `MalformedFileError`, with repair instructions, if metadata is missing or
+   * corrupt.
    */
   constructor(private readonly options: RaftLogOptions) {
     const { files, directory, logger } = options;
     files.makeDirectory(directory);
     const start = findStart(files, directory);
     this.restored = start.snapshot;
-    if (start.lostEnd !== null) this.cut(start.lostEnd.path, start.lostEnd.position);
+    if (start.tornTail !== null) this.cut(start.tornTail.path, start.tornTail.position);
     for (const baseOffset of start.voidSegments) {
-      logger.warn("recovery: removing a segment that holds nothing that counts", { baseOffset });
+      logger.warn("recovery: deleting a segment past the log end offset", { baseOffset });
       for (const path of segmentPaths(directory, baseOffset)) files.remove(path);
     }
     this.log = loadLog(options.logEnvironment, {
@@ -78,7 +77,7 @@ export class RaftLog {
       directory,
       topicId: METADATA_TOPIC_ID,
       config: options.config.log,
-      // What is replayed is checked as well.
+      // Validate the records that will be replayed.
       clean: false,
       logStartOffset: start.logStartOffset,
       recoveryPoint: start.snapshot?.id.endOffset ?? 0,
@@ -87,7 +86,7 @@ export class RaftLog {
     });
     for (const path of listLeftovers(files, directory)) files.remove(path);
     for (const { id, reason } of start.damaged) {
-      logger.warn("recovery: a damaged snapshot is left out", { reason });
+      logger.warn("recovery: skipping a corrupt snapshot", { reason });
       this.markDeleted(id);
     }
     for (const id of listSnapshots(files, directory)) {
@@ -97,10 +96,15 @@ export class RaftLog {
     this.replayOffset = this.restored?.id.endOffset ?? this.log.logStartOffset;
   }
 
-  /** Ends a segment before a page that a power loss has left out; the next sync brings that to the device. */
+  /**
+   * Truncates a segment before a page that was lost in a power failure. The next fsync makes this
+   * durable.
+   */
   private cut(path: string, position: number): void {
     const { files, logger } = this.options;
-    logger.warn("recovery: the metadata log ends where a power loss has left a page out", { path });
+    logger.warn("recovery: truncating the metadata log at a page lost in a power failure", {
+      path,
+    });
     const file = files.openWrite(path);
     try {
       file.truncate(position);
@@ -109,14 +113,20 @@ export class RaftLog {
     }
   }
 
-  /** The snapshot that the log goes on from, once: it may be large. Null where there is none. */
+  /**
+   * Returns the snapshot that was loaded at startup, or null, and releases it because it may be
+   * large.
+   */
   takeRestored(): RestoredSnapshot | null {
     const { restored } = this;
     this.restored = null;
     return restored;
   }
 
-  /** Where the log begins, and the epoch of what lies before: that is in the oldest snapshot. */
+  /**
+   * The log start offset, and the epoch of the record before it, which is that of the oldest
+   * snapshot.
+   */
   get start(): SnapshotId {
     const { logStartOffset: endOffset } = this.log;
     return { endOffset, epoch: endOffset === 0 ? 0 : this.snapshots[0].epoch };
@@ -126,12 +136,15 @@ export class RaftLog {
     return this.log.logEndOffset;
   }
 
-  /** The epoch of the last record, or of what the snapshot holds; 0 for none. */
+  /** The epoch of the last record or of the latest snapshot, or 0 if there is neither. */
   get lastEpoch(): number {
     return Math.max(this.log.leaderEpochs.latestEpoch, this.latestSnapshot?.epoch ?? 0);
   }
 
-  /** The end of the newest epoch that is not newer than `epoch`; where there is none, `start`. */
+  /**
+   * Returns the end of the largest epoch that is less than or equal to `epoch`, or `start` if there
+   * is none.
+   */
   endOf(epoch: number): SnapshotId {
     const { leaderEpochs, logEndOffset } = this.log;
     const known = leaderEpochs.all;
@@ -148,29 +161,30 @@ export class RaftLog {
     this.log.appendAssigned(batch);
   }
 
-  /** Brings everything to the device, off the event loop. Returns up to where all is there then. */
+  /** Fsyncs the log off the event loop. Returns the offset up to which it is durable. */
   async sync(): Promise<number> {
     this.log.flush();
     return await this.log.sync();
   }
 
   /**
-   * Cuts the log at once so that it ends at `endOffset`; on the device it is cut when this fulfils, and
-   * nothing may be appended before. Throws `RangeError` where committed records would go.
+   * Truncates the log to `endOffset` immediately, and resolves once that is durable. The caller
+   * must not append until then. Throws `RangeError` if it would remove committed records.
    */
   async truncate(endOffset: number): Promise<void> {
     const { highWatermark } = this.log;
     if (endOffset < highWatermark) {
       throw new RangeError(
-        `The metadata log cannot end at ${endOffset}: all before ${highWatermark} is committed`,
+        `Attempt to truncate to offset ${endOffset}, which is below the current high ` +
+          `watermark ${highWatermark}`,
       );
     }
     await this.log.truncateTo(endOffset);
   }
 
   /**
-   * Whole batches from `offset` on, as many as fit, and one at least; null where there is none. They are
-   * copied, as the log may be cut before they are sent.
+   * Reads complete batches from `offset`, up to `bytesMax` but at least one, or returns null at the
+   * log end. The bytes are copied because the log may be truncated before they are sent.
    */
   read(offset: number, bytesMax: number): Uint8Array | null {
     const slice = this.log.read(offset, bytesMax, this.log.logEndOffset, true);
@@ -180,7 +194,7 @@ export class RaftLog {
     return bytes;
   }
 
-  /** A part of a snapshot's file; null where it is not there, or not any more. */
+  /** Reads a chunk of a snapshot file, or returns null if the snapshot does not exist. */
   readSnapshotPart(id: SnapshotId, position: number, bytesMax: number): SnapshotPart | null {
     const { files, directory } = this.options;
     if (!this.snapshots.some((known) => compareSnapshots(known, id) === 0)) return null;
@@ -196,30 +210,30 @@ export class RaftLog {
   }
 
   /**
-   * Goes on from the snapshot of another member, which `keep` puts into the folder: the log begins and ends
-   * where it does. Nothing may be appended before this fulfils.
+   * Replaces the log with a snapshot, which `install` moves into the directory. The log then starts
+   * and ends at the snapshot's end offset. The caller must not append until this resolves.
    */
-  async restartFrom(id: SnapshotId, keep: () => Promise<void>): Promise<void> {
-    // What is not committed may contradict the snapshot. After a crash it would count as older than that.
+  async restartFrom(id: SnapshotId, install: () => Promise<void>): Promise<void> {
+    // Uncommitted records may conflict with the snapshot, and after a crash they would pass for its
+    // prefix.
     await this.log.truncateTo(this.log.highWatermark);
-    await keep();
+    await install();
     await this.log.truncateFullyAndStartAt(id.endOffset);
     const older = this.snapshots;
     this.snapshots = [id];
     for (const each of older) this.markDeleted(each);
   }
 
-  /** Everything before it is committed. */
   raiseHighWatermark(offset: number): void {
     this.log.raiseHighWatermark(offset);
   }
 
-  /** All batches from an offset on; without, those after the snapshot that was restored. */
+  /** Yields the batches from an offset, by default those after the restored snapshot. */
   *batches(from = this.replayOffset): Generator<BatchView> {
     const { log } = this;
     let offset = from;
     while (offset < log.logEndOffset) {
-      // Between two reads, its beginning may have been deleted.
+      // The log start offset may have advanced since the previous read.
       const bytes = this.read(Math.max(offset, log.logStartOffset), REPLAY_BYTES);
       if (bytes === null) return;
       for (const batch of batchesOf(bytes)) {
@@ -230,8 +244,9 @@ export class RaftLog {
   }
 
   /**
-   * Begins a snapshot of everything before `id.endOffset`; null where there is one, or the log begins
-   * later. Throws `RangeError` for an id that is not the end of a batch, or not committed.
+   * Starts a snapshot of all records below `id.endOffset`. Returns null if it already exists or is
+   * below the log start offset. Throws `RangeError` if the offset is uncommitted or not batch
+   * aligned.
    */
   createSnapshot(
     id: SnapshotId,
@@ -239,8 +254,8 @@ export class RaftLog {
     quorum: Quorum,
   ): SnapshotWriter | null {
     const { files, directory, clock } = this.options;
-    const isThere = this.snapshots.some((other) => compareSnapshots(other, id) === 0);
-    if (isThere || id.endOffset < this.log.logStartOffset) return null;
+    const exists = this.snapshots.some((other) => compareSnapshots(other, id) === 0);
+    if (exists || id.endOffset < this.log.logStartOffset) return null;
     this.requireCommitted(id);
     return new SnapshotWriter({
       files,
@@ -266,18 +281,23 @@ export class RaftLog {
     const next = isCommitted ? log.read(endOffset, 1, log.logEndOffset, true) : null;
     if (next === null) {
       if (isCommitted) return;
-      throw new RangeError(`Offset ${endOffset} of epoch ${epoch} is not committed`);
+      throw new RangeError(
+        `Cannot create a snapshot: offset ${endOffset} of epoch ${epoch} is not committed`,
+      );
     }
     const batch = new Uint8Array(next.byteLength);
     next.copyTo(batch, 0);
     const { baseOffset } = new BatchView(batch);
     if (baseOffset === endOffset) return;
-    throw new RangeError(`Offset ${endOffset} lies within the batch that begins at ${baseOffset}`);
+    throw new RangeError(
+      `Cannot create snapshot at offset (${endOffset}) because it is not batch aligned. The ` +
+        `batch containing the requested offset has a base offset of (${baseOffset})`,
+    );
   }
 
   /**
-   * Deletes the oldest snapshots, and the segments before the oldest that stays, where they are more
-   * than the settings keep. The newest snapshot always stays, with the log after it.
+   * Applies retention: deletes the oldest snapshots, and the segments before the oldest remaining
+   * one. The latest snapshot and the log after it are always retained.
    */
   clean(): void {
     const { retentionBytes, retentionMs } = this.options.config;
@@ -285,36 +305,38 @@ export class RaftLog {
       if (retentionBytes >= 0) this.deleteWhile(() => this.size > retentionBytes, "size");
       if (retentionMs >= 0) this.deleteWhile((oldest) => this.ageOf(oldest) > retentionMs, "age");
     } catch (error) {
-      this.options.logger.error("metadata log cannot be cleaned", { error: String(error) });
+      this.options.logger.error("failed to clean the metadata log", { error: String(error) });
     }
   }
 
-  /** The size of segments and snapshots, in bytes. */
+  /** The combined size of the segments and snapshots, in bytes. */
   private get size(): number {
     const { files, directory } = this.options;
     const sizeOf = (id: SnapshotId) => files.status(snapshotPath(directory, id))?.size ?? 0;
     return this.snapshots.reduce((sum, id) => sum + sizeOf(id), this.log.size);
   }
 
-  /** How old the last decision in a snapshot is, in milliseconds. */
+  /** Returns the age of the last record that a snapshot covers, in milliseconds. */
   private ageOf(id: SnapshotId): number {
     const { files, directory, clock } = this.options;
     return clock.now() - readSnapshotTimestamp(files, snapshotPath(directory, id));
   }
 
-  private deleteWhile(isTooMuch: (oldest: SnapshotId) => boolean, reason: string): void {
-    while (this.snapshots.length >= 2 && isTooMuch(this.snapshots[0])) {
+  private deleteWhile(exceedsRetention: (oldest: SnapshotId) => boolean, reason: string): void {
+    while (this.snapshots.length >= 2 && exceedsRetention(this.snapshots[0])) {
       const [oldest, next] = this.snapshots;
-      // First the log begins at the next one; until then this one may still be needed.
+      // Advance the log start offset first, because the oldest snapshot is needed until then.
       this.log.raiseLogStart(next.endOffset);
       this.log.noteStartKept();
       this.snapshots = this.snapshots.slice(1);
       this.markDeleted(oldest);
-      this.options.logger.info("old metadata snapshot deleted", { ...oldest, reason });
+      this.options.logger.info("deleted old metadata snapshot", { ...oldest, reason });
     }
   }
 
-  /** A snapshot's file gets another name at once and is removed later: somebody may be reading it. */
+  /**
+   * Renames a snapshot file now and removes it after a delay, because it may still have readers.
+   */
   private markDeleted(id: SnapshotId): void {
     const { files, directory, clock, config, logger } = this.options;
     const path = snapshotPath(directory, id);
@@ -322,25 +344,25 @@ export class RaftLog {
     const timer = clock.schedule(config.deleteDelayMs, () => {
       this.doomed.delete(timer);
       files.removeInBackground(path + DELETED_SUFFIX).catch((error) => {
-        logger.warn("old metadata snapshot cannot be removed", { path, error: String(error) });
+        logger.warn("failed to delete old metadata snapshot", { path, error: String(error) });
       });
     });
     this.doomed.add(timer);
   }
 
-  /** The next start removes what is left to be. */
+  /** The next startup removes the remaining files. */
   private cancelRemovals(): void {
     for (const timer of this.doomed) timer.cancel();
     this.doomed.clear();
   }
 
-  /** Closes the log in order. */
+  /** Closes the log cleanly. */
   async close(): Promise<void> {
     this.cancelRemovals();
     await this.log.close();
   }
 
-  /** Lets go without writing: what a crash would do, for tests. */
+  /** Releases resources without writing, to simulate a crash in tests. */
   abandon(): void {
     this.cancelRemovals();
     this.log.abandon();

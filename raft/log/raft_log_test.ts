@@ -8,18 +8,21 @@ import { DEFAULT_METADATA_LOG_CONFIG, type MetadataLogConfig } from "./metadata_
 import { listLeftovers, listSnapshots, readSnapshot, snapshotPath } from "./snapshot.ts";
 import { DIRECTORY_ID, METADATA_DIRECTORY as DIRECTORY, TestVoter } from "../testing/test_voter.ts";
 
-/** Every batch is a segment of its own, and nothing is deleted. */
+/** One segment per batch, and no deletion. */
 const SMALL: MetadataLogConfig = {
   ...DEFAULT_METADATA_LOG_CONFIG,
   log: { ...DEFAULT_METADATA_LOG_CONFIG.log, segmentBytes: 100 },
 };
-/** As little as possible is kept. */
+/** Retains as little as possible. */
 const MINIMAL: MetadataLogConfig = { ...SMALL, retentionBytes: 0, retentionMs: -1 };
 
 const ends = ({ files }: TestVoter) =>
   listSnapshots(files, DIRECTORY).map(({ endOffset }) => endOffset);
 
-/** A voter that was stopped after `rounds` of two values and a snapshot, and one value more. */
+/**
+ * Returns the disk of a stopped voter that wrote `rounds` of two values and a snapshot, then one
+ * more value.
+ */
 async function stopped(
   rounds: number,
   config: MetadataLogConfig = SMALL,
@@ -36,7 +39,7 @@ async function stopped(
   return { files: voter.files, values };
 }
 
-Deno.test("a start goes on from the newest snapshot with what the log has after it", async () => {
+Deno.test("startup loads the latest snapshot and replays the log after it", async () => {
   const { files, values } = await stopped(2);
   const voter = await TestVoter.started(files, 1, SMALL);
   assertEquals(voter.told, [
@@ -49,27 +52,32 @@ Deno.test("a start goes on from the newest snapshot with what the log has after 
   voter.node.abandon();
 });
 
-Deno.test("a snapshot is not made twice, nor of what the log does not have", async () => {
+Deno.test("createSnapshot skips an existing snapshot and rejects uncommitted or unaligned offsets", async () => {
   const voter = await TestVoter.started(undefined, 1, MINIMAL);
   await voter.append("a", "b").committed;
   const id = await voter.snapshot();
   assertEquals(id, { endOffset: 3, epoch: 1 });
-  const begin = (endOffset: number, epoch = 1) =>
+  const create = (endOffset: number, epoch = 1) =>
     voter.node.createSnapshot({ endOffset, epoch }, 0);
-  assertEquals(begin(3), null);
-  assertThrows(() => begin(2), RangeError, "Offset 2 lies within the batch that begins at 1");
-  assertThrows(() => begin(4), RangeError, "Offset 4 of epoch 1 is not committed");
-  assertThrows(() => begin(3, 2), RangeError, "Offset 3 of epoch 2 is not committed");
+  assertEquals(create(3), null);
+  assertThrows(
+    () => create(2),
+    RangeError,
+    "offset (2) because it is not batch aligned. The batch containing the requested offset has " +
+      "a base offset of (1)",
+  );
+  assertThrows(() => create(4), RangeError, "offset 4 of epoch 1 is not committed");
+  assertThrows(() => create(3, 2), RangeError, "offset 3 of epoch 2 is not committed");
   const { committed } = voter.append("c");
-  assertThrows(() => begin(4), RangeError, "not committed");
+  assertThrows(() => create(4), RangeError, "not committed");
   await committed;
   await voter.snapshot();
-  // The log begins at 4 now.
-  assertEquals(begin(1), null);
+  // The log start offset is now 4.
+  assertEquals(create(1), null);
   voter.node.abandon();
 });
 
-Deno.test("what begun and half-removed snapshots left is gone after a start", async () => {
+Deno.test("startup removes partial and deleted snapshot files", async () => {
   const { files } = await stopped(1);
   files.putText(`${DIRECTORY}/00000000000000000004-0000000001.checkpoint.part`, "x");
   files.putText(`${DIRECTORY}/00000000000000000004-0000000001-77.checkpoint.part`, "x");
@@ -79,14 +87,14 @@ Deno.test("what begun and half-removed snapshots left is gone after a start", as
   voter.node.abandon();
 });
 
-Deno.test("a damaged snapshot is left out where an older one has a log that goes on", async () => {
+Deno.test("a corrupt snapshot is skipped if an older snapshot and the log cover it", async () => {
   const { files, values } = await stopped(3);
   const path = snapshotPath(DIRECTORY, { endOffset: 7, epoch: 1 });
   files.put(path, files.readFile(path).slice(0, -1));
   const voter = await TestVoter.started(files, 1, SMALL);
   assertEquals(voter.values, values);
   assertEquals(voter.told[0], { snapshot: [5, 1], values: values.slice(0, 4) });
-  assertEquals(voter.warnings, ["recovery: a damaged snapshot is left out"]);
+  assertEquals(voter.warnings, ["recovery: skipping a corrupt snapshot"]);
   assertEquals(ends(voter), [3, 5]);
   await voter.node.close();
   const again = await TestVoter.started(files, 1, SMALL);
@@ -94,7 +102,7 @@ Deno.test("a damaged snapshot is left out where an older one has a log that goes
   again.node.abandon();
 });
 
-Deno.test("without any snapshot that can be read, the log itself does where it is whole", async () => {
+Deno.test("if no snapshot is readable, startup replays the complete log", async () => {
   const { files, values } = await stopped(2);
   for (const endOffset of [3, 5]) {
     files.putText(snapshotPath(DIRECTORY, { endOffset, epoch: 1 }), "x");
@@ -104,25 +112,28 @@ Deno.test("without any snapshot that can be read, the log itself does where it i
   voter.node.abandon();
 });
 
-Deno.test("a damaged snapshot that nothing stands in for stops the start", async () => {
+Deno.test("a corrupt snapshot fails startup if nothing else covers it", async () => {
   const { files } = await stopped(3, MINIMAL);
   const path = snapshotPath(DIRECTORY, { endOffset: 7, epoch: 1 });
   files.put(path, files.readFile(path).slice(0, -1));
   const before = files.paths;
   const { message } = assertThrows(() => new TestVoter(files), MalformedFileError);
-  assert(message.startsWith(`Cannot read ${path}: it is not complete, and no older`), message);
-  assert(message.includes("Restore the file from a copy"), message);
+  assert(
+    message.startsWith(`Cannot read ${path}: the snapshot is incomplete, and the older`),
+    message,
+  );
+  assert(message.includes("Restore the file from a backup"), message);
   assertEquals(files.paths, before);
 });
 
-Deno.test("a damaged snapshot that reaches further than the log stops the start", async () => {
+Deno.test("a corrupt snapshot past the log end offset fails startup", async () => {
   const { files } = await stopped(1);
   const path = snapshotPath(DIRECTORY, { endOffset: 100, epoch: 1 });
   files.putText(path, "x");
   assertThrows(() => new TestVoter(files), MalformedFileError, path);
 });
 
-Deno.test("a log that begins after the snapshot stops the start", async () => {
+Deno.test("a gap between the snapshot and the log fails startup", async () => {
   const { files } = await stopped(3, MINIMAL);
   const newest = snapshotPath(DIRECTORY, { endOffset: 7, epoch: 1 });
   const content = files.readFile(newest);
@@ -130,15 +141,15 @@ Deno.test("a log that begins after the snapshot stops the start", async () => {
   const without = assertThrows(() => new TestVoter(files), MalformedFileError);
   assertEquals(
     without.message,
-    `The metadata log, ${DIRECTORY}/*.log, begins at offset 6, but there is no snapshot: ` +
-      "decisions are missing in between. Restore the .checkpoint file, or the segments, from a copy",
+    `The metadata log ${DIRECTORY}/*.log starts at offset 6, but there is no snapshot, so ` +
+      "metadata records are missing. Restore the .checkpoint file or the segments from a backup",
   );
   const older = snapshotPath(DIRECTORY, { endOffset: 5, epoch: 1 });
   files.put(older, content);
-  assertThrows(() => new TestVoter(files), MalformedFileError, `the newest snapshot is ${older}`);
+  assertThrows(() => new TestVoter(files), MalformedFileError, `the latest snapshot is ${older}`);
 });
 
-Deno.test("damage in the middle of the log stops the start, and changes nothing", async () => {
+Deno.test("corruption in the middle of the log fails startup and leaves the file unchanged", async () => {
   const voter = await TestVoter.started();
   for (const value of ["a", "b", "c"]) await voter.append(value).committed;
   await voter.node.close();
@@ -147,11 +158,11 @@ Deno.test("damage in the middle of the log stops the start, and changes nothing"
   content[voter.batches[2].at + 65] ^= 1;
   voter.files.put(log, content);
   const { message } = assertThrows(() => new TestVoter(voter.files), MalformedFileError);
-  assert(message.includes("where offset 2 must begin"), message);
+  assert(message.includes("where offset 2 should start"), message);
   assertEquals(voter.files.readFile(log), content);
 });
 
-Deno.test("damage before the newest snapshot does not concern a start", async () => {
+Deno.test("corruption before the latest snapshot does not affect startup", async () => {
   const { files, values } = await stopped(2);
   files.putText(`${DIRECTORY}/00000000000000000002.log`, "garbage");
   const voter = await TestVoter.started(files, 1, SMALL);
@@ -160,9 +171,9 @@ Deno.test("damage before the newest snapshot does not concern a start", async ()
   voter.node.abandon();
 });
 
-Deno.test("a segment that was begun before its predecessor was on the device is dropped", async () => {
+Deno.test("a segment that was rolled before its predecessor was fsynced is dropped", async () => {
   const { files, values } = await stopped(1);
-  // The batch with the last value was lost as a whole, and the next segment has begun.
+  // The last batch was lost entirely, but the next segment was already created.
   files.put(`${DIRECTORY}/00000000000000000003.log`, new Uint8Array(0));
   files.put(`${DIRECTORY}/00000000000000000004.log`, new Uint8Array(0));
   const voter = await TestVoter.started(files, 1, SMALL);
@@ -174,7 +185,7 @@ Deno.test("a segment that was begun before its predecessor was on the device is 
   again.node.abandon();
 });
 
-Deno.test("a log that ends before its snapshot begins anew where that ends", async () => {
+Deno.test("a log that ends before its snapshot restarts at the snapshot's end offset", async () => {
   const { files } = await stopped(1);
   for (const offset of [2, 3]) {
     files.remove(`${DIRECTORY}/${String(offset).padStart(20, "0")}.log`);
@@ -192,11 +203,11 @@ Deno.test("by default nothing is deleted from a small log", async () => {
   assertEquals(listSnapshots(files, DIRECTORY).map(({ endOffset }) => endOffset), [3, 5, 7]);
 });
 
-Deno.test("above metadata.max.retention.bytes only the newest snapshot stays, and its log", async () => {
+Deno.test("above metadata.max.retention.bytes, only the latest snapshot and the log after it remain", async () => {
   const voter = await TestVoter.started(undefined, 1, MINIMAL);
   await voter.append("a").committed;
   await voter.snapshot();
-  // A single snapshot is never deleted, nor the log before it.
+  // The only snapshot is never deleted, nor is the log before it.
   assertEquals([ends(voter), segmentOffsets(voter.files, DIRECTORY)], [[2], [0, 1]]);
   await voter.append("b").committed;
   await voter.append("c").committed;
@@ -204,7 +215,7 @@ Deno.test("above metadata.max.retention.bytes only the newest snapshot stays, an
   assertEquals([ends(voter), segmentOffsets(voter.files, DIRECTORY)], [[4], [3]]);
   const epochs = readLeaderEpochs(voter.files, `${DIRECTORY}/leader-epoch-checkpoint`);
   assertEquals(epochs, [{ epoch: 1, startOffset: 4 }]);
-  // The files go later: somebody may be reading them.
+  // The file is removed after a delay, because it may still have readers.
   const deleted = `${snapshotPath(DIRECTORY, { endOffset: 2, epoch: 1 })}.deleted`;
   assertEquals(voter.files.exists(deleted), true);
   voter.clock.advance(60_000);
@@ -215,7 +226,7 @@ Deno.test("above metadata.max.retention.bytes only the newest snapshot stays, an
   again.node.abandon();
 });
 
-Deno.test("as many snapshots stay as metadata.max.retention.bytes has room for", async () => {
+Deno.test("retention keeps as many snapshots as fit in metadata.max.retention.bytes", async () => {
   const voter = await TestVoter.started(undefined, 1, SMALL);
   const sizes: number[] = [];
   for (const value of ["a", "b", "c", "d"]) {
@@ -224,8 +235,8 @@ Deno.test("as many snapshots stay as metadata.max.retention.bytes has room for",
   }
   await voter.node.close();
   const log = voter.files.readFile(`${DIRECTORY}/00000000000000000004.log`).length;
-  // With two snapshots the log is the segments from the older one's end on.
-  const room = sizes[2] + sizes[3] + log;
+  // With two snapshots, the log consists of the segments after the older one.
+  const twoSnapshotBytes = sizes[2] + sizes[3] + log;
   const at = async (retentionBytes: number) => {
     const config = { ...SMALL, retentionBytes };
     const again = await TestVoter.started(voter.files.copy(), 1, config);
@@ -235,11 +246,11 @@ Deno.test("as many snapshots stay as metadata.max.retention.bytes has room for",
   };
   const leaderChange = 98;
   assertEquals(await at(-1), { ends: [2, 3, 4, 5], firstSegment: 0 });
-  assertEquals(await at(room + leaderChange + 100), { ends: [4, 5], firstSegment: 4 });
-  assertEquals(await at(room - 100), { ends: [5], firstSegment: 5 });
+  assertEquals(await at(twoSnapshotBytes + leaderChange + 100), { ends: [4, 5], firstSegment: 4 });
+  assertEquals(await at(twoSnapshotBytes - 100), { ends: [5], firstSegment: 5 });
 });
 
-Deno.test("snapshots older than metadata.max.retention.ms go, but for the newest", async () => {
+Deno.test("snapshots older than metadata.max.retention.ms are deleted, except the latest", async () => {
   const config = { ...SMALL, retentionBytes: -1, retentionMs: 1_000_000 };
   const voter = await TestVoter.started(undefined, 1, config);
   for (const value of ["a", "b", "c"]) {
@@ -253,12 +264,12 @@ Deno.test("snapshots older than metadata.max.retention.ms go, but for the newest
   voter.node.abandon();
 });
 
-Deno.test("a disk that fails while the log is cleaned is reported, and takes nothing", async () => {
+Deno.test("a disk failure during cleaning is logged and loses no records", async () => {
   const { files, values } = await stopped(2);
   const voter = await TestVoter.started(files, 1, MINIMAL);
-  files.failure = (operation) => operation === "rename" ? new Error("the disk is gone") : null;
+  files.failure = (operation) => operation === "rename" ? new Error("disk failure") : null;
   voter.clock.advance(60_000);
-  assert(voter.errors.includes("metadata log cannot be cleaned"), voter.errors.join());
+  assert(voter.errors.includes("failed to clean the metadata log"), voter.errors.join());
   voter.node.abandon();
   files.failure = () => null;
   const again = await TestVoter.started(files, 1, MINIMAL);
@@ -266,7 +277,7 @@ Deno.test("a disk that fails while the log is cleaned is reported, and takes not
   again.node.abandon();
 });
 
-/** What a node with dynamic voters (KIP-853) is formatted with. */
+/** Returns a disk that is formatted for dynamic voters (KIP-853). */
 function filesOfDynamicQuorum(): MemoryFiles {
   const quorum = {
     kraftVersion: 1,
@@ -277,21 +288,21 @@ function filesOfDynamicQuorum(): MemoryFiles {
       kRaftVersionFeature: { minSupportedVersion: 0, maxSupportedVersion: 1 },
     }],
   };
-  const place = { leaderEpoch: 0, timestamp: 1 };
-  const header = snapshotHeaderBatch({ ...place, baseOffset: 0 }, 0, quorum);
-  const footer = snapshotFooterBatch({ ...place, baseOffset: 3 });
+  const batchHeader = { leaderEpoch: 0, timestamp: 1 };
+  const header = snapshotHeaderBatch({ ...batchHeader, baseOffset: 0 }, 0, quorum);
+  const footer = snapshotFooterBatch({ ...batchHeader, baseOffset: 3 });
   const files = new MemoryFiles();
   const path = snapshotPath(DIRECTORY, { endOffset: 0, epoch: 0 });
   files.put(path, new Uint8Array([...header, ...footer]));
   return files;
 }
 
-Deno.test("dynamic voters are handed on from snapshot to snapshot", async () => {
+Deno.test("the dynamic voter set is carried over from snapshot to snapshot", async () => {
   const files = filesOfDynamicQuorum();
-  for (const life of [1, 2, 3]) {
+  for (const incarnation of [1, 2, 3]) {
     const voter = await TestVoter.started(files, 1, MINIMAL);
-    assertEquals(voter.node.kraftVersionLevel, 1, `life ${life}`);
-    await voter.append(`${life}`).committed;
+    assertEquals(voter.node.kraftVersionLevel, 1, `run ${incarnation}`);
+    await voter.append(`${incarnation}`).committed;
     const { quorum } = readSnapshot(files, snapshotPath(DIRECTORY, await voter.snapshot()));
     assertEquals(quorum.kraftVersion, 1);
     assertEquals(quorum.voters!.map(({ voterDirectoryId }) => voterDirectoryId), [DIRECTORY_ID]);
@@ -300,20 +311,23 @@ Deno.test("dynamic voters are handed on from snapshot to snapshot", async () => 
   }
 });
 
-/** What the next process must find on a disk: what was acknowledged, and nothing that never was. */
+/**
+ * A disk image. A restart must find all acknowledged values in it, and none that were never
+ * appended.
+ */
 interface Disk {
   readonly files: MemoryFiles;
   readonly operation: string;
   readonly acknowledged: readonly string[];
 }
 
-async function requireStarts(disk: Disk, appended: readonly string[]): Promise<void> {
+async function assertRecovers(disk: Disk, appended: readonly string[]): Promise<void> {
   const voter = await TestVoter.started(disk.files, 1, MINIMAL);
   const { values } = voter;
   assertEquals(values.slice(0, disk.acknowledged.length), disk.acknowledged, disk.operation);
   assertEquals(values, appended.slice(0, values.length), disk.operation);
   assertEquals(listLeftovers(disk.files, DIRECTORY), [], disk.operation);
-  // It goes on from there.
+  // The recovered log must accept further writes.
   await voter.append("more").committed;
   await voter.snapshot();
   await voter.node.close();
@@ -322,8 +336,8 @@ async function requireStarts(disk: Disk, appended: readonly string[]): Promise<v
   again.node.abandon();
 }
 
-/** Appends, takes snapshots and cleans, and looks at the disk before every operation on it. */
-async function run(look: (files: MemoryFiles, operation: string) => MemoryFiles) {
+/** Appends, snapshots and cleans, capturing the disk before every file operation. */
+async function run(capture: (files: MemoryFiles, operation: string) => MemoryFiles) {
   const files = new MemoryFiles();
   const disks: Disk[] = [];
   const appended: string[] = [];
@@ -331,7 +345,7 @@ async function run(look: (files: MemoryFiles, operation: string) => MemoryFiles)
   const voter = await TestVoter.started(files, 1, MINIMAL);
   files.failure = (kind, path) => {
     const operation = `${disks.length}: ${kind} ${path}`;
-    disks.push({ files: look(files, operation), operation, acknowledged: [...acknowledged] });
+    disks.push({ files: capture(files, operation), operation, acknowledged: [...acknowledged] });
     return null;
   };
   for (let round = 0; round < 4; round++) {
@@ -347,21 +361,21 @@ async function run(look: (files: MemoryFiles, operation: string) => MemoryFiles)
   return { disks, appended };
 }
 
-Deno.test("whichever file operation a kill comes before, everything acknowledged is there", async () => {
+Deno.test("acknowledged records survive a kill before any file operation", async () => {
   const { disks, appended } = await run((files) => files.copy());
   assert(disks.length > 100, `${disks.length} operations`);
-  for (const disk of disks) await requireStarts(disk, appended);
+  for (const disk of disks) await assertRecovers(disk, appended);
 });
 
-Deno.test("whichever file operation a power loss comes before, everything acknowledged is there", async () => {
+Deno.test("acknowledged records survive a power failure before any file operation", async () => {
   for (let seed = 1; seed <= 3; seed++) {
     const random = new SeededRandom(seed);
     const { disks, appended } = await run((files) => files.afterPowerLoss(random));
-    for (const disk of disks) await requireStarts(disk, appended);
+    for (const disk of disks) await assertRecovers(disk, appended);
   }
 });
 
-Deno.test("whatever operation fails while a snapshot is made, the log goes on", async () => {
+Deno.test("the log stays usable if any file operation fails while writing a snapshot", async () => {
   const operations = ["open", "write", "sync", "rename", "remove"] as const;
   for (const failing of operations) {
     const voter = await TestVoter.started(undefined, 1, SMALL);
@@ -369,7 +383,7 @@ Deno.test("whatever operation fails while a snapshot is made, the log goes on", 
     voter.files.failure = (operation, path) =>
       operation === failing && path.includes(".checkpoint") ? new Error("no") : null;
     await voter.snapshot().then(
-      () => assertEquals("made", "failed", failing),
+      () => assertEquals("succeeded", "failed", failing),
       (error) => assertEquals(error.message, "no"),
     );
     voter.files.failure = () => null;

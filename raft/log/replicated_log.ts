@@ -1,6 +1,6 @@
 /**
- * The metadata log of a member with what follows from its records: who votes, and what listeners are to be
- * told. Whatever changes the log goes through here, so that they change together.
+ * The metadata log with its derived state: the voter history and the batches to deliver to
+ * listeners. All log changes go through this class so that the three stay consistent.
  */
 import type { BatchView } from "../../protocol/records/batch.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
@@ -22,11 +22,11 @@ export interface LeaderChange {
   readonly grantingVoters: readonly ReplicaKey[];
 }
 
-/** With it the log says who votes (KIP-853). */
+/** The kraft.version at which the voter set is stored in the log (KIP-853). */
 const DYNAMIC_VOTERS = 1;
 
 export class ReplicatedLog {
-  /** Whether it has, or had, anything but what concerns the quorum itself. */
+  /** Whether the log has ever contained records other than control records. */
   hasRecords = false;
 
   constructor(
@@ -39,7 +39,7 @@ export class ReplicatedLog {
     return this.files.endOffset;
   }
 
-  /** Takes in the log as it was found, after the snapshot that it goes on from. */
+  /** Rebuilds the derived state from the restored snapshot and the log after it. */
   replay(restored: RestoredSnapshot | null): void {
     if (restored !== null) this.history.restart(restored.id.endOffset - 1, restored.quorum);
     this.hasRecords = restored !== null && restored.id.endOffset > 0;
@@ -56,7 +56,7 @@ export class ReplicatedLog {
     }
   }
 
-  /** Appends records as one batch, as the leader of an epoch. Returns the offset of the last one. */
+  /** Appends records as one batch on the leader. Returns the last offset. */
   append(values: readonly Uint8Array[], epoch: number, timestampMs: number): number {
     const baseOffset = this.endOffset;
     const batch = buildBatch(values.map((value) => ({ value, timestamp: timestampMs })), {
@@ -71,32 +71,32 @@ export class ReplicatedLog {
     return lastOffset;
   }
 
-  /** Appends the first record of a new leader, this node. */
+  /** Appends the LeaderChange record that starts this node's epoch. */
   appendLeaderChange(change: LeaderChange, timestamp: number): void {
     const { leaderId, epoch, voters, grantingVoters } = change;
-    const place = { baseOffset: this.endOffset, leaderEpoch: epoch, timestamp };
+    const batchHeader = { baseOffset: this.endOffset, leaderEpoch: epoch, timestamp };
     const { kraftVersion } = this.history.latest;
     const [all, granting] = [voters.map(voterOf), grantingVoters.map(voterOf)];
-    this.files.append(leaderChangeBatch(leaderId, all, kraftVersion, place, granting));
+    this.files.append(leaderChangeBatch(leaderId, all, kraftVersion, batchHeader, granting));
   }
 
-  /** Appends who votes from now on, as the leader of an epoch. Returns the offset of the last record. */
+  /** Appends a new voter set on the leader. Returns the last offset. */
   appendVoters(voters: VotersRecord["voters"], epoch: number, timestamp: number): number {
-    const place = { baseOffset: this.endOffset, leaderEpoch: epoch, timestamp };
+    const batchHeader = { baseOffset: this.endOffset, leaderEpoch: epoch, timestamp };
     const level = this.history.latest.kraftVersion < DYNAMIC_VOTERS ? DYNAMIC_VOTERS : null;
-    const bytes = votersBatch(voters, level, place);
+    const bytes = votersBatch(voters, level, batchHeader);
     this.files.append(bytes);
     for (const batch of batchesOf(bytes)) this.note(batch);
     return this.endOffset - 1;
   }
 
   /**
-   * Appends what the leader has sent, as far as it is right and follows the log. Returns what is wrong with
-   * the rest, or null.
+   * Appends fetched batches up to the first that is invalid or out of sequence. Returns the problem
+   * with that batch, or null.
    */
   appendFetched(bytes: Uint8Array): string | null {
     for (const batch of batchesOf(bytes)) {
-      if (!batch.isValid) return `the batch at offset ${batch.baseOffset} has a wrong checksum`;
+      if (!batch.isValid) return `the batch at offset ${batch.baseOffset} has an invalid CRC`;
       if (batch.baseOffset !== this.endOffset) {
         return `offset ${batch.baseOffset} does not follow ${this.endOffset - 1}`;
       }
@@ -106,14 +106,14 @@ export class ReplicatedLog {
     return null;
   }
 
-  /** Cuts the log, at once; on the device it is cut when this fulfils. */
+  /** Truncates the log immediately, and resolves once that is durable. */
   truncate(endOffset: number): Promise<void> {
     this.history.truncate(endOffset);
     this.delivery.noteTruncated(endOffset);
     return this.files.truncate(endOffset);
   }
 
-  /** Goes on from a snapshot of the leader, with nothing after it. */
+  /** Replaces the log with a snapshot from the leader. */
   async restartFrom({ snapshot, keep }: CopiedSnapshot): Promise<void> {
     await this.files.restartFrom(snapshot.id, keep);
     this.hasRecords = true;

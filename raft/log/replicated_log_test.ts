@@ -17,17 +17,17 @@ function joined(...parts: readonly Uint8Array[]): Uint8Array {
   return new Uint8Array(parts.flatMap((part) => [...part]));
 }
 
-Deno.test("a follower takes what the leader sends as far as it is right and follows its log", () => {
+Deno.test("a follower appends fetched batches up to the first invalid or out-of-sequence one", () => {
   const files = new RaftLog(voterOptions(new MemoryFiles(), new ManualClock()));
   const log = new ReplicatedLog(files, new QuorumHistory(), new Delivery(() => {}));
-  const cut = batchAt(2).subarray(0, 40);
-  assertEquals(log.appendFetched(joined(batchAt(0), batchAt(1), cut)), null);
+  const partial = batchAt(2).subarray(0, 40);
+  assertEquals(log.appendFetched(joined(batchAt(0), batchAt(1), partial)), null);
   assertEquals(log.endOffset, 2);
 
-  const damaged = batchAt(3);
-  damaged[damaged.length - 1] ^= 1;
-  const problem = log.appendFetched(joined(batchAt(2), damaged, batchAt(4)));
-  assertEquals(problem, "the batch at offset 3 has a wrong checksum");
+  const corrupt = batchAt(3);
+  corrupt[corrupt.length - 1] ^= 1;
+  const problem = log.appendFetched(joined(batchAt(2), corrupt, batchAt(4)));
+  assertEquals(problem, "the batch at offset 3 has an invalid CRC");
   assertEquals(log.endOffset, 3);
 
   assertEquals(log.appendFetched(batchAt(5)), "offset 5 does not follow 2");

@@ -1,6 +1,6 @@
 /**
- * Snapshots of the metadata log (`OFFSET-EPOCH.checkpoint`) and `bootstrap.checkpoint`, which has
- * the same form: batches of records between a header and a footer (KIP-630).
+ * Metadata snapshots (`OFFSET-EPOCH.checkpoint`) and `bootstrap.checkpoint`. Both consist of record
+ * batches between a header and a footer (KIP-630).
  */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { decodeBytes } from "../../protocol/codec/codec.ts";
@@ -16,10 +16,13 @@ import { type Quorum, QuorumHistory } from "./voter_history.ts";
 
 export const BOOTSTRAP_FILE = "bootstrap.checkpoint";
 
-/** The ending of a snapshot that is still written. */
+/** The suffix of a snapshot that is still being written. */
 export const PARTIAL_SUFFIX = ".part";
 
-/** Which state a snapshot holds: everything before `endOffset`, last written in `epoch`. */
+/**
+ * Identifies a snapshot. It covers all records below `endOffset`, the last of which is from
+ * `epoch`.
+ */
 export interface SnapshotId {
   readonly endOffset: number;
   readonly epoch: number;
@@ -27,16 +30,16 @@ export interface SnapshotId {
 
 export interface Snapshot {
   readonly values: Uint8Array[];
-  /** The quorum where the snapshot says so: dynamic voters (KIP-853). */
+  /** The kraft.version and voter set, which are stored only with dynamic voters (KIP-853). */
   readonly quorum: Quorum;
 }
 
-/** The order of snapshots, oldest first (`OffsetAndEpoch`). */
+/** Orders snapshots oldest first (`OffsetAndEpoch`). */
 export function compareSnapshots(a: SnapshotId, b: SnapshotId): number {
   return a.epoch - b.epoch || a.endOffset - b.endOffset;
 }
 
-/** The complete snapshots of a folder, oldest first. */
+/** Lists the complete snapshots in a directory, oldest first. */
 export function listSnapshots(files: FileSystem, directory: string): SnapshotId[] {
   const ids = files.list(directory).flatMap(({ name }): SnapshotId[] => {
     const match = /^(\d{20})-(\d{10})\.checkpoint$/.exec(name);
@@ -45,21 +48,20 @@ export function listSnapshots(files: FileSystem, directory: string): SnapshotId[
   return ids.sort(compareSnapshots);
 }
 
-/** What begun and half-removed snapshots left in a folder: full paths. */
+/** Lists the full paths of partial and deleted snapshot files in a directory. */
 export function listLeftovers(files: FileSystem, directory: string): string[] {
   return files.list(directory)
     .filter(({ name }) => /\.checkpoint\.(part|deleted)$/.test(name))
     .map(({ name }) => joinPath(directory, name));
 }
 
-/** The path of a snapshot in its log's folder. */
 export function snapshotPath(directory: string, { endOffset, epoch }: SnapshotId): string {
   const name = `${String(endOffset).padStart(20, "0")}-${String(epoch).padStart(10, "0")}`;
   return joinPath(directory, `${name}.checkpoint`);
 }
 
 /**
- * Reads a snapshot. Throws `MalformedFileError` where a batch is damaged, or header or footer are
+ * Reads a snapshot. Throws `MalformedFileError` if a batch is corrupt or the header or footer is
  * missing.
  */
 export function readSnapshot(files: FileSystem, path: string): Snapshot {
@@ -67,7 +69,7 @@ export function readSnapshot(files: FileSystem, path: string): Snapshot {
   try {
     return parseSnapshot(bytes);
   } catch (error) {
-    // Whatever is wrong in there, what can be done is the same.
+    // The repair is the same for every kind of parse error.
     throw new MalformedFileError(`Cannot read ${path}: ${(error as Error).message}`);
   }
 }
@@ -78,7 +80,7 @@ function parseSnapshot(bytes: Uint8Array): Snapshot {
   let complete = false;
   let read = 0;
   for (const batch of batchesOf(bytes)) {
-    if (!batch.isValid) throw new Error("a checksum is wrong");
+    if (!batch.isValid) throw new Error("a batch has an invalid CRC");
     if (read === 0) headerOf(batch);
     read = batch.end;
     for (const { key, value } of readRecords(batch)) {
@@ -91,29 +93,31 @@ function parseSnapshot(bytes: Uint8Array): Snapshot {
       else history.note(0, type, value!);
     }
   }
-  if (!complete || read !== bytes.length) throw new Error("it is not complete");
+  if (!complete || read !== bytes.length) throw new Error("the snapshot is incomplete");
   return { values, quorum: history.latest };
 }
 
 function headerOf(batch: BatchView): SnapshotHeaderRecord {
   const [record] = batch.isControl ? readRecords(batch) : [];
-  if (record?.key?.[3] !== ControlType.SNAPSHOT_HEADER) throw new Error("it has no header");
+  if (record?.key?.[3] !== ControlType.SNAPSHOT_HEADER) {
+    throw new Error("the snapshot header is missing");
+  }
   return decodeBytes(SnapshotHeaderRecord, 0, record.value!);
 }
 
 /**
- * The time of the last batch of the log that is in a snapshot, in milliseconds since 1970; 0 where it
- * is not known. Reads the header only, and throws `MalformedFileError` where it is damaged.
+ * Returns the timestamp of the last log batch that a snapshot covers (Unix time in milliseconds),
+ * or 0 if unknown. Reads only the header, and throws `MalformedFileError` if it is corrupt.
  */
 export function readSnapshotTimestamp(files: FileSystem, path: string): number {
   const file = files.openRead(path);
   try {
     const bytes = { size: file.size(), readInto: file.readAt.bind(file) };
     for (const { batch } of scanBatches(bytes, 0, HEADER_BYTES)) {
-      if (!batch.isValid) throw new Error("a checksum is wrong");
+      if (!batch.isValid) throw new Error("a batch has an invalid CRC");
       return headerOf(batch).lastContainedLogTimestamp;
     }
-    throw new Error("it is not complete");
+    throw new Error("the snapshot is incomplete");
   } catch (error) {
     throw new MalformedFileError(`Cannot read ${path}: ${(error as Error).message}`);
   } finally {
@@ -121,18 +125,20 @@ export function readSnapshotTimestamp(files: FileSystem, path: string): number {
   }
 }
 
-/** How much of a file is read for its header, in bytes; one with many voters is read again. */
+/**
+ * The initial read size for the header, in bytes. A header with many voters needs a second read.
+ */
 const HEADER_BYTES = 1024;
 
-/** The bytes of a small snapshot with the given records: what a new cluster begins with. */
+/** Encodes a small snapshot in memory, such as the bootstrap metadata of a new cluster. */
 export function snapshotBytes(values: readonly Uint8Array[], timestamp: number): Uint8Array {
-  const place = { leaderEpoch: 0, timestamp };
-  const header = snapshotHeaderBatch({ ...place, baseOffset: 0 }, 0);
+  const batchHeader = { leaderEpoch: 0, timestamp };
+  const header = snapshotHeaderBatch({ ...batchHeader, baseOffset: 0 }, 0);
   const records = buildBatch(values.map((value) => ({ value, timestamp })), {
     baseOffset: 1,
     leaderEpoch: 0,
   });
-  const footer = snapshotFooterBatch({ ...place, baseOffset: 1 + values.length });
+  const footer = snapshotFooterBatch({ ...batchHeader, baseOffset: 1 + values.length });
   const bytes = new Uint8Array(header.length + records.length + footer.length);
   bytes.set(header);
   bytes.set(records, header.length);

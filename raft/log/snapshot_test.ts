@@ -20,7 +20,7 @@ import { DIRECTORY_ID, METADATA_DIRECTORY as DIRECTORY } from "../testing/test_v
 
 const PATH = snapshotPath(DIRECTORY, { endOffset: 10, epoch: 2 });
 const TIME = 1_700_000_000_000;
-const PLACE = { leaderEpoch: 0, timestamp: TIME };
+const BATCH_HEADER = { leaderEpoch: 0, timestamp: TIME };
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
@@ -34,7 +34,7 @@ function joined(...parts: Uint8Array[]): Uint8Array {
   return new Uint8Array(parts.flatMap((part) => [...part]));
 }
 
-Deno.test("what Apache Kafka formats a folder with is read", async () => {
+Deno.test("readSnapshot reads Apache Kafka's bootstrap.checkpoint", async () => {
   const archive = await readTestArchive("kafka_4_3_1/logs.tar.gz");
   const path = "/data/bootstrap.checkpoint";
   const snapshot = readSnapshot(filesWith(archive.get("kafka/bootstrap.checkpoint")!, path), path);
@@ -53,7 +53,7 @@ Deno.test("what Apache Kafka formats a folder with is read", async () => {
   assertEquals(snapshot.quorum, { kraftVersion: 0, voters: null });
 });
 
-Deno.test("a snapshot reads back as it was written", () => {
+Deno.test("a snapshot round-trips", () => {
   const values = [bytes("a"), bytes(""), bytes("c".repeat(1000))];
   assertEquals(readSnapshot(filesWith(snapshotBytes(values, TIME)), PATH), {
     values,
@@ -61,8 +61,8 @@ Deno.test("a snapshot reads back as it was written", () => {
   });
 });
 
-Deno.test("a snapshot of a quorum with dynamic voters names them", () => {
-  const place = { leaderEpoch: 0, timestamp: TIME };
+Deno.test("a snapshot of a dynamic quorum contains the voter set", () => {
+  const batchHeader = { leaderEpoch: 0, timestamp: TIME };
   const endpoint = { name: "CONTROLLER", host: "localhost", port: 9093 };
   const voter = {
     voterId: 1,
@@ -83,10 +83,10 @@ Deno.test("a snapshot of a quorum with dynamic voters names them", () => {
     },
   ], { baseOffset: 1, leaderEpoch: 0, control: true });
   const content = joined(
-    snapshotHeaderBatch({ ...place, baseOffset: 0 }, 0),
+    snapshotHeaderBatch({ ...batchHeader, baseOffset: 0 }, 0),
     control,
     buildBatch([{ value: bytes("record"), timestamp: TIME }], { baseOffset: 3, leaderEpoch: 0 }),
-    snapshotFooterBatch({ ...place, baseOffset: 4 }),
+    snapshotFooterBatch({ ...batchHeader, baseOffset: 4 }),
   );
   const snapshot = readSnapshot(filesWith(content), PATH);
   assertEquals(snapshot.values, [bytes("record")]);
@@ -94,13 +94,13 @@ Deno.test("a snapshot of a quorum with dynamic voters names them", () => {
   assertEquals(snapshot.quorum.voters!.map(({ voterId }) => voterId), [1]);
 });
 
-Deno.test("the snapshots of a folder are found in their order, and what is left of others", () => {
+Deno.test("snapshots are listed in order, separately from partial and deleted files", () => {
   const files = new MemoryFiles();
   files.makeDirectory(DIRECTORY);
   assertEquals(listSnapshots(files, DIRECTORY), []);
   const ids = [[9, 3], [100, 5], [20, 4]].map(([endOffset, epoch]) => ({ endOffset, epoch }));
   for (const id of ids) files.put(snapshotPath(DIRECTORY, id), bytes(""));
-  // Kafka adds something random to the names of partial ones.
+  // Kafka adds a random number to the names of partial snapshots.
   const leftovers = [
     `${DIRECTORY}/00000000000000000200-0000000006-123456.checkpoint.part`,
     `${DIRECTORY}/00000000000000000300-0000000007.checkpoint.deleted`,
@@ -114,22 +114,25 @@ Deno.test("the snapshots of a folder are found in their order, and what is left 
   assertEquals(PATH, `${DIRECTORY}/00000000000000000010-0000000002.checkpoint`);
 });
 
-Deno.test("a damaged or torn snapshot is refused, with its path", () => {
-  const whole = snapshotBytes([bytes("one"), bytes("two")], TIME);
-  const damaged = whole.slice();
-  damaged[whole.length >> 1] ^= 1;
-  const withoutFooter = whole.slice(
+Deno.test("a corrupt or torn snapshot is rejected with its path", () => {
+  const intact = snapshotBytes([bytes("one"), bytes("two")], TIME);
+  const corrupt = intact.slice();
+  corrupt[intact.length >> 1] ^= 1;
+  const withoutFooter = intact.slice(
     0,
-    -snapshotFooterBatch({ baseOffset: 3, ...PLACE }).length,
+    -snapshotFooterBatch({ baseOffset: 3, ...BATCH_HEADER }).length,
   );
   const cases: [content: Uint8Array, problem: string][] = [
-    [damaged, "a checksum is wrong"],
-    [whole.slice(0, -1), "it is not complete"],
-    [whole.slice(0, 30), "it is not complete"],
-    [withoutFooter, "it is not complete"],
-    [whole.slice(snapshotHeaderBatch({ baseOffset: 0, ...PLACE }, 0).length), "it has no header"],
-    [joined(whole, bytes("more")), "it is not complete"],
-    [new Uint8Array(0), "it is not complete"],
+    [corrupt, "a batch has an invalid CRC"],
+    [intact.slice(0, -1), "the snapshot is incomplete"],
+    [intact.slice(0, 30), "the snapshot is incomplete"],
+    [withoutFooter, "the snapshot is incomplete"],
+    [
+      intact.slice(snapshotHeaderBatch({ baseOffset: 0, ...BATCH_HEADER }, 0).length),
+      "the snapshot header is missing",
+    ],
+    [joined(intact, bytes("more")), "the snapshot is incomplete"],
+    [new Uint8Array(0), "the snapshot is incomplete"],
   ];
   for (const [content, problem] of cases) {
     const error = assertThrows(() => readSnapshot(filesWith(content), PATH), MalformedFileError);
@@ -137,14 +140,14 @@ Deno.test("a damaged or torn snapshot is refused, with its path", () => {
   }
 });
 
-Deno.test("whichever byte of a snapshot is damaged, it is refused or reads the same", () => {
+Deno.test("a snapshot with any one corrupt byte is rejected or yields the same values", () => {
   const values = [bytes("one"), bytes("two")];
-  const whole = snapshotBytes(values, TIME);
-  for (let at = 0; at < whole.length; at++) {
-    const damaged = whole.slice();
-    damaged[at] ^= 0xff;
+  const intact = snapshotBytes(values, TIME);
+  for (let at = 0; at < intact.length; at++) {
+    const corrupt = intact.slice();
+    corrupt[at] ^= 0xff;
     try {
-      assertEquals(readSnapshot(filesWith(damaged), PATH).values, values, `byte ${at}`);
+      assertEquals(readSnapshot(filesWith(corrupt), PATH).values, values, `byte ${at}`);
     } catch (error) {
       if (!(error instanceof MalformedFileError)) throw error;
     }

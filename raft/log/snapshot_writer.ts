@@ -1,6 +1,6 @@
 /**
- * Writes one snapshot (KIP-630): piece by piece to a `.part` file, which gets its name once all of it
- * is on the device. A kill at any point leaves a whole snapshot or none.
+ * Writes a snapshot (KIP-630) incrementally to a `.part` file, and renames it once it is fsynced. A
+ * crash at any point leaves either a complete snapshot or none.
  */
 import type { FileHandle, FileSystem } from "../../lib/fs/files.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
@@ -9,19 +9,19 @@ import { snapshotFooterBatch, snapshotHeaderBatch } from "./control_batch.ts";
 import type { Quorum } from "./voter_history.ts";
 import { PARTIAL_SUFFIX, type SnapshotId, snapshotPath } from "./snapshot.ts";
 
-/** From this size on a batch of records is written, in bytes. Kafka reads batches of up to 8 MiB. */
+/** A batch is written once it reaches this size, in bytes. Kafka reads batches of up to 8 MiB. */
 const BATCH_BYTES = 64 * 1024;
 
 export interface SnapshotWriterOptions {
   readonly files: FileSystem;
-  /** The metadata log's folder. */
+  /** The metadata log directory. */
   readonly directory: string;
   readonly id: SnapshotId;
-  /** The time of the last batch of the log that is in the snapshot, in milliseconds since 1970. */
+  /** The timestamp of the last log batch that the snapshot covers, as Unix time in milliseconds. */
   readonly lastContainedLogTimestamp: number;
   readonly quorum: Quorum;
   readonly nowMs: number;
-  /** Called when the snapshot is there, with its size in bytes. */
+  /** Called once the snapshot is complete and durable. */
   readonly onFrozen: (sizeBytes: number) => void;
 }
 
@@ -52,7 +52,7 @@ export class SnapshotWriter {
     return this.options.id;
   }
 
-  /** Offsets in a snapshot count its own records. */
+  /** Offsets within a snapshot start at 0 and are unrelated to log offsets. */
   private get place() {
     const { id, nowMs } = this.options;
     return { baseOffset: this.nextOffset, leaderEpoch: id.epoch, timestamp: nowMs };
@@ -63,7 +63,9 @@ export class SnapshotWriter {
     this.size += bytes.length;
   }
 
-  /** Adds a record. Whoever adds many at once holds the event loop. */
+  /**
+   * Adds a record. This is synchronous, so a caller with many records must yield to the event loop.
+   */
   append(value: Uint8Array): void {
     const { baseOffset, leaderEpoch, timestamp } = this.place;
     this.batch ??= new BatchBuilder({ baseOffset, leaderEpoch });
@@ -78,7 +80,7 @@ export class SnapshotWriter {
     this.batch = null;
   }
 
-  /** Ends the snapshot; it is there, and on the device, when this fulfils. */
+  /** Completes the snapshot. Resolves once it is fsynced and renamed. */
   async freeze(): Promise<void> {
     this.finishBatch();
     this.write(snapshotFooterBatch(this.place));
@@ -91,7 +93,9 @@ export class SnapshotWriter {
     onFrozen(this.size);
   }
 
-  /** Gives the snapshot up, unless it is there already. Not while it is being frozen. */
+  /**
+   * Deletes the partial snapshot, unless it is already frozen. Must not be called during `freeze`.
+   */
   discard(): void {
     if (!this.isOpen) return;
     this.isOpen = false;

@@ -12,7 +12,10 @@ const TIME = 1_700_000_000_000;
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-function begin(files: MemoryFiles, more: Partial<SnapshotWriterOptions> = {}): SnapshotWriter {
+function createWriter(
+  files: MemoryFiles,
+  more: Partial<SnapshotWriterOptions> = {},
+): SnapshotWriter {
   files.makeDirectory(DIRECTORY);
   return new SnapshotWriter({
     files,
@@ -36,10 +39,10 @@ const QUORUM = {
   }],
 };
 
-Deno.test("a snapshot has a header, records and a footer, in batches whose offsets follow", async () => {
+Deno.test("a snapshot has a header, records and a footer, in batches with consecutive offsets", async () => {
   const files = new MemoryFiles();
   const sizes: number[] = [];
-  const writer = begin(files, { onFrozen: (size) => void sizes.push(size) });
+  const writer = createWriter(files, { onFrozen: (size) => void sizes.push(size) });
   const values = Array.from({ length: 500 }, (_, i) => bytes(`${i}:${"x".repeat(1000)}`));
   for (const value of values) writer.append(value);
   await writer.freeze();
@@ -47,7 +50,7 @@ Deno.test("a snapshot has a header, records and a footer, in batches whose offse
   assertEquals(sizes, [content.length]);
   const batches = [...batchesOf(content)];
   assertEquals(batches.map(({ isControl }) => isControl).indexOf(true, 1), batches.length - 1);
-  assert(batches.length > 5, "it is one batch");
+  assert(batches.length > 5, "expected several batches");
   assert(batches.every(({ size }) => size < 70_000), "a batch is too large");
   let nextOffset = 0;
   for (const batch of batches) {
@@ -66,14 +69,14 @@ Deno.test("a snapshot has a header, records and a footer, in batches whose offse
 
 Deno.test("a snapshot without records is a header and a footer", async () => {
   const files = new MemoryFiles();
-  await begin(files).freeze();
+  await createWriter(files).freeze();
   assertEquals([...batchesOf(files.readFile(PATH))].length, 2);
   assertEquals(readSnapshot(files, PATH).values, []);
 });
 
-Deno.test("with dynamic voters the first batch says who they are", async () => {
+Deno.test("with dynamic voters, the first batch contains the voter set", async () => {
   const files = new MemoryFiles();
-  const writer = begin(files, { quorum: QUORUM });
+  const writer = createWriter(files, { quorum: QUORUM });
   writer.append(bytes("a"));
   await writer.freeze();
   const [first, second] = batchesOf(files.readFile(PATH));
@@ -91,21 +94,21 @@ Deno.test("with dynamic voters the first batch says who they are", async () => {
   assertEquals(readSnapshotTimestamp(files, PATH), TIME - 1000);
 });
 
-Deno.test("a header of many voters is read whole", async () => {
+Deno.test("a header with many voters is read completely", async () => {
   const files = new MemoryFiles();
   const voters = Array.from({ length: 50 }, (_, i) => ({ ...QUORUM.voters[0], voterId: i }));
-  await begin(files, { quorum: { kraftVersion: 1, voters } }).freeze();
+  await createWriter(files, { quorum: { kraftVersion: 1, voters } }).freeze();
   assertEquals(readSnapshotTimestamp(files, PATH), TIME - 1000);
 });
 
-Deno.test("a snapshot has its name once it is on the device", async () => {
+Deno.test("a snapshot is renamed only after it is fsynced", async () => {
   const files = new MemoryFiles();
   const order: string[] = [];
   files.failure = (operation, path) => {
     if (operation === "sync" || operation === "rename") order.push(`${operation} ${path}`);
     return null;
   };
-  const writer = begin(files, { onFrozen: () => void order.push("told") });
+  const writer = createWriter(files, { onFrozen: () => void order.push("frozen") });
   writer.append(bytes("a"));
   assertEquals([files.exists(PATH), files.exists(`${PATH}.part`)], [false, true]);
   await writer.freeze();
@@ -113,15 +116,15 @@ Deno.test("a snapshot has its name once it is on the device", async () => {
     `sync ${PATH}.part`,
     `rename ${PATH}.part`,
     `sync ${DIRECTORY}`,
-    "told",
+    "frozen",
   ]);
   files.crash();
   assertEquals(readSnapshot(files, PATH).values, [bytes("a")]);
 });
 
-Deno.test("what was begun is given up without a trace, what is there is not", async () => {
+Deno.test("discard removes a partial snapshot but not a frozen one", async () => {
   const files = new MemoryFiles();
-  const writer = begin(files);
+  const writer = createWriter(files);
   writer.append(bytes("a"));
   writer.discard();
   assertEquals([files.exists(PATH), listLeftovers(files, DIRECTORY), files.openHandles], [
@@ -129,29 +132,29 @@ Deno.test("what was begun is given up without a trace, what is there is not", as
     [],
     0,
   ]);
-  const other = begin(files);
+  const other = createWriter(files);
   await other.freeze();
   other.discard();
   assertEquals(files.exists(PATH), true);
 });
 
-Deno.test("what an earlier try left is not part of the next", async () => {
+Deno.test("a partial file from an earlier attempt is overwritten", async () => {
   const files = new MemoryFiles();
   files.put(`${PATH}.part`, bytes("x".repeat(10_000)));
-  const writer = begin(files);
+  const writer = createWriter(files);
   writer.append(bytes("a"));
   await writer.freeze();
   assertEquals(readSnapshot(files, PATH).values, [bytes("a")]);
 });
 
-Deno.test("a disk that fails leaves no snapshot", async () => {
+Deno.test("a disk failure leaves no snapshot", async () => {
   const files = new MemoryFiles();
-  files.failure = (operation) => operation === "sync" ? new Error("the disk is gone") : null;
-  const writer = begin(files);
-  await assertRejects(() => writer.freeze(), Error, "the disk is gone");
+  files.failure = (operation) => operation === "sync" ? new Error("disk failure") : null;
+  const writer = createWriter(files);
+  await assertRejects(() => writer.freeze(), Error, "disk failure");
   writer.discard();
   assertEquals(files.paths, []);
   files.failure = (operation) => operation === "write" ? new Error("the disk is full") : null;
-  assertThrows(() => begin(files), Error, "the disk is full");
+  assertThrows(() => createWriter(files), Error, "the disk is full");
   assertEquals([files.paths, files.openHandles], [[], 0]);
 });

@@ -1,7 +1,8 @@
 /**
- * Tells what a power loss leaves at the end of the metadata log from damage, where right batches follow (ADR 6).
- * Pages reach the disk in any order: one that was never written is a hole of zeros, and what lies behind it may
- * be there. None of that was synced, so nobody was told that it is committed, and the log can end at the hole.
+ * Distinguishes a torn tail after a power failure from corruption, when valid batches follow an
+ * invalid one (ADR 6). Pages reach the disk in any order, so an unwritten page leaves a hole of
+ * zeros that written pages may follow. None of that data was fsynced or acknowledged, so the log
+ * can be truncated at the hole.
  */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { BATCH_HEADER_BYTES, BatchView } from "../../protocol/records/batch.ts";
@@ -10,27 +11,30 @@ import { findBatchFrom, lacksPage } from "../../storage/recovery/find_batch.ts";
 import type { BatchBytes } from "../../storage/segment/segment_scan.ts";
 
 /**
- * Within this time what is appended is synced, in milliseconds, as a follower asks for more only then and a
- * leader syncs at once. Where so much later something was appended behind the hole, that was there before.
+ * Appended records are fsynced within this time, in milliseconds: a follower fsyncs before its next
+ * fetch, and a leader fsyncs immediately. If the batches after a hole span more than this, the hole
+ * had already been fsynced.
  */
 const UNSYNCED_MS_MAX = 10_000;
 
-/** Where the first batch stands that is not right, by offset and byte. */
+/** The byte position and offset of the first invalid batch. */
 export interface Gap {
   readonly position: number;
   readonly nextOffset: number;
 }
 
-/** Whether the log may end at a gap in the first of these segments, though right batches follow. */
+/**
+ * Whether the log can be truncated at a gap in the first segment, even though valid batches follow.
+ */
 export function isLostEnd(files: FileSystem, segments: readonly string[], gap: Gap): boolean {
   const times: number[] = [];
   for (const [i, path] of segments.entries()) {
     const file = files.openRead(path);
     try {
       const bytes = { size: file.size(), readInto: file.readAt.bind(file) };
-      const right = rightBatches(bytes, i === 0 ? gap.position : 0, gap.nextOffset);
-      if (i === 0 && !hasHole(bytes, gap, right[0]?.position ?? bytes.size)) return false;
-      times.push(...right.map(({ appendedMs }) => appendedMs));
+      const valid = validBatches(bytes, i === 0 ? gap.position : 0, gap.nextOffset);
+      if (i === 0 && !hasHole(bytes, gap, valid[0]?.position ?? bytes.size)) return false;
+      times.push(...valid.map(({ appendedMs }) => appendedMs));
     } finally {
       file.close();
     }
@@ -43,8 +47,8 @@ function hasHole(bytes: BatchBytes, gap: Gap, end: number): boolean {
   return fault !== null && lacksPage(bytes, fault, end);
 }
 
-/** All batches that are right, from a position on, with offsets from `nextOffset` on. */
-function rightBatches(bytes: BatchBytes, from: number, nextOffset: number) {
+/** Returns all valid batches at or after both the position `from` and `nextOffset`. */
+function validBatches(bytes: BatchBytes, from: number, nextOffset: number) {
   const found: { position: number; appendedMs: number }[] = [];
   const header = new Uint8Array(BATCH_HEADER_BYTES);
   for (let at = from;;) {

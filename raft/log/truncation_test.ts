@@ -10,7 +10,7 @@ import { QuorumHistory } from "./voter_history.ts";
 import { RaftLog } from "./raft_log.ts";
 import { METADATA_DIRECTORY, voterOptions } from "../testing/test_voter.ts";
 
-/** A log with two records of each epoch, a batch each. */
+/** Returns a log with two single-record batches per epoch. */
 function logOf(files: MemoryFiles, ...epochs: number[]): RaftLog {
   const log = new RaftLog(voterOptions(files, new ManualClock()));
   for (const leaderEpoch of epochs) append(log, leaderEpoch);
@@ -24,7 +24,7 @@ function append(log: RaftLog, leaderEpoch: number): void {
   }
 }
 
-Deno.test("metadata log: an epoch ends where the next one begins", () => {
+Deno.test("metadata log: an epoch ends at the start offset of the next", () => {
   const log = logOf(new MemoryFiles(), 1, 3, 4);
   const ends = [0, 1, 2, 3, 4, 9].map((epoch) => log.endOf(epoch));
   assertEquals(ends.map(({ epoch, endOffset }) => [epoch, endOffset]), [
@@ -38,7 +38,7 @@ Deno.test("metadata log: an epoch ends where the next one begins", () => {
   log.abandon();
 });
 
-Deno.test("metadata log: what was cut does not come back, whatever a power loss leaves", async () => {
+Deno.test("metadata log: truncated records stay deleted after a power failure", async () => {
   for (let seed = 1; seed <= 10; seed++) {
     const files = new MemoryFiles();
     const log = logOf(files, 1, 2);
@@ -56,15 +56,15 @@ Deno.test("metadata log: what was cut does not come back, whatever a power loss 
   }
 });
 
-Deno.test("metadata log: committed records are not cut", async () => {
+Deno.test("metadata log: committed records cannot be truncated", async () => {
   const log = logOf(new MemoryFiles(), 1);
   log.raiseHighWatermark(2);
-  await assertRejects(() => log.truncate(1), RangeError, "all before 2 is committed");
+  await assertRejects(() => log.truncate(1), RangeError, "below the current high watermark 2");
   assertEquals(log.endOffset, 2);
   log.abandon();
 });
 
-Deno.test("the quorum is what it was before records that are cut", () => {
+Deno.test("voter history: truncation reverts the changes in the truncated records", () => {
   const history = new QuorumHistory();
   const level = (kRaftVersion: number) => encodeBytes(KRaftVersionRecord, 0, { kRaftVersion });
   history.note(4, ControlType.KRAFT_VERSION, level(1));
@@ -78,7 +78,7 @@ Deno.test("the quorum is what it was before records that are cut", () => {
   assertEquals([history.endOffset, history.latest.kraftVersion], [0, 0]);
 });
 
-Deno.test("metadata log: it goes on from a page that a power loss has left out", async () => {
+Deno.test("metadata log: recovery truncates at a page lost in a power failure", async () => {
   const files = new MemoryFiles();
   const log = logOf(files, 1);
   const record = { value: new TextEncoder().encode("x".repeat(20_000)), timestamp: 0 };

@@ -1,6 +1,7 @@
 /**
- * What the control records of the metadata log say of its quorum (KIP-853), by offset: a snapshot
- * has the voters of its own offset, whoever they are by the time that it is written.
+ * The history of kraft.version and the voter set, from the log's control records (KIP-853). It is
+ * indexed by offset because a snapshot must contain the voters at its end offset, not those at the
+ * time it is written.
  */
 import { decodeBytes } from "../../protocol/codec/codec.ts";
 import { KRaftVersionRecord } from "../../protocol/control_records/kraft_version.ts";
@@ -8,9 +9,9 @@ import { ControlType } from "../../protocol/control_records/mod.ts";
 import { VotersRecord } from "../../protocol/control_records/voters.ts";
 
 export interface Quorum {
-  /** The finalised kraft.version: 1 with dynamic voters. */
+  /** The finalized kraft.version, which is 1 with dynamic voters. */
   readonly kraftVersion: number;
-  /** Null with static voters, whom the configuration names. */
+  /** Null with static voters, which come from the configuration. */
   readonly voters: VotersRecord["voters"] | null;
 }
 
@@ -21,48 +22,48 @@ interface Entry extends Quorum {
 }
 
 export class QuorumHistory {
-  /** Ascending in their offsets. */
+  /** In ascending offset order. */
   private readonly entries: Entry[] = [];
 
-  /** The quorum after the last record that was noted. */
+  /** The state at the log end, committed or not. */
   get latest(): Quorum {
     return this.entries.at(-1) ?? STATIC_QUORUM;
   }
 
-  /** The quorum before the record that changed it last. */
+  /** The state before the latest change. */
   get former(): Quorum {
     return this.entries.at(-2) ?? STATIC_QUORUM;
   }
 
-  /** Where the record ends that changed the quorum last; 0 where there was none. */
+  /** The offset after the latest change, or 0 if there was none. */
   get endOffset(): number {
     return (this.entries.at(-1)?.offset ?? -1) + 1;
   }
 
-  /** The disks with which a voter was, as far as the log tells. */
+  /** Returns the directory ids that a voter has had in the retained history, oldest first. */
   directoriesOf(voterId: number): string[] {
     return this.entries.flatMap(({ voters }) =>
       voters?.find((voter) => voter.voterId === voterId)?.voterDirectoryId ?? []
     );
   }
 
-  /** The log has been cut: what was behind `endOffset` never was. */
+  /** Drops the changes at or above `endOffset` after the log is truncated. */
   truncate(endOffset: number): void {
     while (this.endOffset > endOffset) this.entries.pop();
   }
 
-  /** The log begins anew with a snapshot, whose last record is at `offset`. */
+  /** Resets the history to a snapshot whose last record is at `offset`. */
   restart(offset: number, quorum: Quorum): void {
     this.entries.length = 0;
     this.set(offset, quorum);
   }
 
-  /** The quorum after all records before `endOffset`. */
+  /** Returns the state after all records below `endOffset`. */
   before(endOffset: number): Quorum {
     return this.entries.findLast(({ offset }) => offset < endOffset) ?? STATIC_QUORUM;
   }
 
-  /** Takes in a control record; those that do not change the quorum are passed over. */
+  /** Applies a control record. Unrelated control records are ignored. */
   note(offset: number, type: number, value: Uint8Array): void {
     if (type === ControlType.KRAFT_VERSION) {
       const { kRaftVersion } = decodeBytes(KRaftVersionRecord, 0, value);
@@ -73,7 +74,7 @@ export class QuorumHistory {
     }
   }
 
-  /** Notes what the quorum is from `offset` on. */
+  /** Sets the state from `offset` on. */
   set(offset: number, { kraftVersion, voters }: Quorum): void {
     this.entries.push({ offset, kraftVersion, voters });
   }

@@ -1,7 +1,7 @@
 /**
- * What a controller does about its own place among the voters (KIP-853). One whose disk was replaced is somebody
- * else to the quorum: it replaces the old voter once it has the log and the old voter has stopped fetching. One
- * that has moved reports its new endpoints.
+ * Keeps this controller's entry in the voter set up to date (KIP-853). A controller whose disk was
+ * replaced is a new replica: it replaces the old voter once it has caught up and the old voter has
+ * stopped fetching. A controller that has moved reports its new endpoints.
  */
 import { atMost, type Clock, type Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
@@ -17,12 +17,12 @@ import type { QuorumPeers } from "../transport/peers.ts";
 import type { QuorumHistory } from "../log/voter_history.ts";
 import { KRAFT_VERSIONS, type MemberDescription, voterEntry } from "./voter_set.ts";
 
-/** After how long the next request to the leader is made, in milliseconds. */
-const PAUSE_MS = 500;
+/** The backoff between requests to the leader, in milliseconds. */
+const BACKOFF_MS = 500;
 
-/** The same while the node's start waits for it, and for how long that does. */
-const SHORT_PAUSE_MS = 20;
-const START_MS_MAX = 10_000;
+/** The backoff while startup is waiting to join, and the maximum time that it waits. */
+const STARTUP_BACKOFF_MS = 20;
+const STARTUP_WAIT_MS_MAX = 10_000;
 
 export type JoiningStep =
   | { readonly kind: "add" }
@@ -34,30 +34,38 @@ const isSameEndpoint = (a: Endpoint, b: Endpoint) =>
 export interface Place {
   readonly self: MemberDescription;
   readonly history: QuorumHistory;
-  /** Who votes where the log does not say it. */
+  /** The voters to use if the log contains no voter set. */
   readonly fixedVoterIds: readonly number[];
   /** `controller.quorum.auto.join.enable` */
   readonly joins: boolean;
   readonly joinMarker: Pick<JoinMarker, "isSet">;
 }
 
-/** What a member has to ask of the leader, or null. */
+/** Returns the voter change that this controller must request from the leader, or null. */
 export function nextStep(
-  { self: { replica, endpoints }, history, fixedVoterIds, joins, joinMarker }: Place,
+  {
+    self: { replica, endpoints },
+    history,
+    fixedVoterIds: staticVoterIds,
+    joins: autoJoin,
+    joinMarker,
+  }: Place,
 ): JoiningStep | null {
   const { voters } = history.latest;
-  if (voters === null) return joins && !fixedVoterIds.includes(replica.id) ? { kind: "add" } : null;
-  const own = voters.find(({ voterId }) => voterId === replica.id);
-  if (own?.voterDirectoryId === replica.directoryId) {
-    const isUpToDate = own.endpoints.length === endpoints.length &&
-      own.endpoints.every((known) => endpoints.some((each) => isSameEndpoint(each, known)));
+  if (voters === null) {
+    return autoJoin && !staticVoterIds.includes(replica.id) ? { kind: "add" } : null;
+  }
+  const entry = voters.find(({ voterId }) => voterId === replica.id);
+  if (entry?.voterDirectoryId === replica.directoryId) {
+    const isUpToDate = entry.endpoints.length === endpoints.length &&
+      entry.endpoints.every((known) => endpoints.some((each) => isSameEndpoint(each, known)));
     return isUpToDate ? null : { kind: "update" };
   }
   const directories = history.directoriesOf(replica.id);
   // A removed voter stays out. If another disk has had its id since, it was displaced instead.
   const wasRemoved = directories.at(-1) === replica.directoryId;
   const isExpected = directories.length > 0 || joinMarker.isSet;
-  return joins || (isExpected && !wasRemoved) ? { kind: "add" } : null;
+  return autoJoin || (isExpected && !wasRemoved) ? { kind: "add" } : null;
 }
 
 export interface JoiningOptions extends Omit<Place, "joins"> {
@@ -74,29 +82,30 @@ export class Joining {
   private timer: Timer | null = null;
   private isAsking = false;
   private isStopped = false;
-  /** Set while the start waits. */
+  /** Set while startup is waiting. */
   private onSettled: (() => void) | null = null;
-  /** What the leader has answered last: it is told once. */
+  /** The leader's last error code, so that repeats are not logged. */
   private lastCode = 0;
   /** The directory id of the duplicate that was last logged. */
   private loggedDuplicate = "";
 
   constructor(private readonly options: JoiningOptions) {}
 
-  /** Looks whether there is something to do: the voters have changed, or the leader has. */
+  /** Schedules a request if one is needed. Called when the voter set or the leader changes. */
   look(): void {
     if (this.isAsking || this.isStopped || this.timer !== null) return;
     if (this.step === null) return this.onSettled?.();
-    const pauseMs = this.onSettled === null ? PAUSE_MS : SHORT_PAUSE_MS;
-    this.timer = this.options.clock.schedule(pauseMs, () => {
+    const backoffMs = this.onSettled === null ? BACKOFF_MS : STARTUP_BACKOFF_MS;
+    this.timer = this.options.clock.schedule(backoffMs, () => {
       this.timer = null;
       void this.ask();
     });
   }
 
   /**
-   * To be called once the log is caught up. Fulfils when this member has its place, or after a while: whoever
-   * sees a node ready may stop the next one, which a quorum with a voter too few does not survive.
+   * Resolves once this controller's voter entry is up to date, or after a timeout. Call it once the
+   * log has caught up. Startup waits because an operator may stop the next node as soon as this one
+   * is ready, and a quorum that is still one voter short would lose its majority.
    */
   async settle(): Promise<void> {
     if (this.step === null) return;
@@ -105,7 +114,7 @@ export class Joining {
     this.timer?.cancel();
     this.timer = null;
     this.look();
-    await atMost(this.options.clock, START_MS_MAX, promise);
+    await atMost(this.options.clock, STARTUP_WAIT_MS_MAX, promise);
     this.onSettled = null;
   }
 
@@ -128,7 +137,7 @@ export class Joining {
     try {
       const code = leaderId < 0 ? 0 : await this.send(leaderId, step);
       if (code !== 0 && code !== this.lastCode) {
-        logger.info("the voters of the metadata quorum cannot be changed yet", {
+        logger.info("leader rejected the voter change; retrying", {
           change: step.kind,
           reason: errorMessage(code),
         });
@@ -136,14 +145,14 @@ export class Joining {
       this.lastCode = code;
       if (code === ErrorCode.DUPLICATE_VOTER) await this.resolveDuplicate(leaderId);
     } catch (error) {
-      logger.debug("the leader of the metadata quorum cannot be asked", { error: String(error) });
+      logger.debug("failed to send the voter change to the leader", { error: String(error) });
     } finally {
       this.isAsking = false;
       this.look();
     }
   }
 
-  /** Returns the error code of the answer. */
+  /** Returns the response's error code. */
   private async send(leaderId: number, step: JoiningStep): Promise<number> {
     const { self, peers: { transport, clusterId, requestTimeoutMs: timeoutMs }, leader } =
       this.options;

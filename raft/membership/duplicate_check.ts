@@ -1,6 +1,7 @@
 /**
- * Tells a replaced disk from a duplicate `node.id`. In both cases the log names a voter with this node's id and
- * another directory id, but only in the second case does that voter still fetch (ADR 8).
+ * Distinguishes a replaced disk from a duplicate `node.id`. In both cases the log has a voter with
+ * this node's id and a different directory id, but only in the second case is that voter still
+ * fetching (ADR 8).
  */
 import { ConfigError } from "../../config/parse.ts";
 import type { Clock } from "../../lib/async/clock.ts";

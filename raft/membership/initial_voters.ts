@@ -1,15 +1,15 @@
 /**
- * The beginning of a quorum whose voters the configuration names. Its first leader has the log name them, with
- * their disks, before anything else is written (kraft.version 1), and waits for all of them to do so. From then
- * on a replaced disk is no voter, and where a majority has lost its disks, what is left cannot begin anew as if
- * there had been nothing.
+ * Bootstraps a new quorum whose voters come from the configuration. The first leader waits for all
+ * of them, then writes them with their directory ids to the log before any other record
+ * (kraft.version 1). From then on a replaced disk is not a voter, so a majority that has lost its
+ * disks cannot start over with an empty log.
  */
 import type { LeaderAndEpoch } from "../raft_listener.ts";
 import type { ReplicatedLog } from "../log/replicated_log.ts";
 import type { VoterChanges } from "./voter_changes.ts";
 
 export class FirstVoters {
-  /** Who leads, not told yet, while the log does not name the voters. */
+  /** The leader change that is withheld from listeners until the voter set is committed. */
   private leader: LeaderAndEpoch | null = null;
 
   constructor(
@@ -18,14 +18,14 @@ export class FirstVoters {
     private readonly fixedVoterIds: readonly number[],
   ) {}
 
-  /** Takes in that this node leads, or another one. Returns whether that can be told. */
-  follow(leader: LeaderAndEpoch, leads: boolean): boolean {
+  /** Records a leader change. Returns whether it can be delivered to listeners now. */
+  follow(leader: LeaderAndEpoch, isLeader: boolean): boolean {
     const isNew = !this.log.hasRecords && this.fixedVoterIds.length > 1;
-    this.leader = leads && isNew ? leader : null;
+    this.leader = isLeader && isNew ? leader : null;
     return this.leader === null;
   }
 
-  /** Goes on with the beginning, as far as possible. Returns who leads once it is done. */
+  /** Advances the bootstrap. Returns the withheld leader change once the voter set is committed. */
   advance(highWatermark: number): LeaderAndEpoch | null {
     const { leader, log: { history } } = this;
     if (leader === null) return null;

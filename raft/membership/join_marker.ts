@@ -1,6 +1,7 @@
 /**
- * A file that marks the disk of a configured voter until it has become a voter. Once a snapshot has replaced the
- * history of the voters, only this file tells a new disk, which must join, from a removed voter, which must not.
+ * A file that marks a configured voter's disk until it joins the voter set. Once a snapshot has
+ * replaced the voter history, only this file distinguishes a new disk, which must join, from a
+ * removed voter, which must not.
  */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { replaceFile } from "../../lib/fs/replace_file.ts";

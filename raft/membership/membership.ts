@@ -1,4 +1,7 @@
-/** The place of a node in its quorum: how it comes to vote, and, where it leads, how others do. */
+/**
+ * Manages quorum membership: how this node becomes a voter and, on the leader, how the voter set
+ * changes.
+ */
 import { isAmong, type KnownLeader } from "../consensus/messages.ts";
 import { DuplicateCheck, duplicateNodeId } from "./duplicate_check.ts";
 import { FirstVoters } from "./initial_voters.ts";
@@ -13,7 +16,7 @@ import { keyOf } from "./voter_set.ts";
 const LEADER_CHECK_MS = 500;
 
 export interface MembershipOptions extends VoterChangesOptions {
-  /** Who votes where the log does not say it. */
+  /** The voters to use if the log contains no voter set. */
   readonly fixedVoterIds: readonly number[];
   readonly joinMarker: JoinMarker;
   readonly logger: LogOutput;
@@ -23,27 +26,28 @@ export class Membership {
   readonly changes: VoterChanges;
   private readonly first: FirstVoters;
   private readonly joining: Joining | null;
-  /** Up to where the log has been looked at for who votes. */
+  /** The end offset of the last voter change that was handled. */
   private votersEnd = -1;
   private readonly duplicates: DuplicateCheck;
   /** When `checkLeaderId` may query again, on the monotonic clock. */
   private nextLeaderCheckMs = 0;
 
   constructor(private readonly options: MembershipOptions) {
-    const { self, log, driver, peers, clock, logger, fixedVoterIds, joinMarker } = options;
+    const { self, log, driver, peers, clock, logger, fixedVoterIds: staticVoterIds, joinMarker } =
+      options;
     this.changes = new VoterChanges(options);
-    this.first = new FirstVoters(log, this.changes, fixedVoterIds);
+    this.first = new FirstVoters(log, this.changes, staticVoterIds);
     const { history } = log;
     const leader = () => driver.quorum.leader;
     const duplicates = this.duplicates = new DuplicateCheck({ self: self.replica, peers, clock });
     const onDuplicate = (error: Error) => driver.fail(error);
-    const place = { self, history, fixedVoterIds, joinMarker };
+    const state = { self, history, fixedVoterIds: staticVoterIds, joinMarker };
     this.joining = peers.canVote
-      ? new Joining({ ...place, peers, leader, duplicates, onDuplicate, clock, logger })
+      ? new Joining({ ...state, peers, leader, duplicates, onDuplicate, clock, logger })
       : null;
   }
 
-  /** Takes in who leads. Returns whether others are to know it already. */
+  /** Records a leader change. Returns whether it can be delivered to listeners now. */
   noteLeader({ leaderId, epoch }: KnownLeader): boolean {
     this.joining?.look();
     const isLeader = leaderId === this.options.self.replica.id;
@@ -51,7 +55,7 @@ export class Membership {
     return this.first.follow({ leaderId, epoch }, isLeader);
   }
 
-  /** To be called whenever something may have changed. */
+  /** Called after every step of the Raft core. */
   advance(): void {
     const { log, driver } = this.options;
     const leader = this.first.advance(driver.quorum.highWatermark);
@@ -70,7 +74,10 @@ export class Membership {
     if (hasJoined) joinMarker.clear().catch((error) => driver.fail(error));
   }
 
-  /** A node never follows a leader with its own id, so `Joining` cannot detect a duplicate of the leader. */
+  /**
+   * A node never follows a leader with its own id, so `AutoJoin` cannot detect a duplicate of the
+   * leader.
+   */
   private async checkLeaderId(): Promise<void> {
     const { self, log, driver, addresses, clock, logger } = this.options;
     if (addresses.of(SAME_ID_LEADER) === undefined) return;
@@ -88,7 +95,7 @@ export class Membership {
     }
   }
 
-  /** See `Joining.settle`. */
+  /** See `AutoJoin.settle`. */
   async settle(): Promise<void> {
     await this.joining?.settle();
   }

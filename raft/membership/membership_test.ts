@@ -3,7 +3,7 @@ import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { voterEntry } from "./voter_set.ts";
 import { type TestMember, TestQuorum } from "../testing/test_quorum.ts";
 
-/** Who votes, as a member's log says. */
+/** Returns the voter set in a member's log. */
 function votersAt({ node }: TestMember): string[] {
   return node!.voters.map(({ id, directoryId }) => `${id} ${directoryId}`).toSorted();
 }
@@ -13,19 +13,22 @@ const keyOf = ({ id, directoryId }: TestMember) => `${id} ${directoryId}`;
 async function written(quorum: TestQuorum, value: string): Promise<void> {
   const isWritten = quorum.write(await quorum.elected(), value);
   await quorum.until(
-    `${value} is there`,
+    `${value} is replicated`,
     () => quorum.members.every((member) => member.node === null || member.values.includes(value)),
   );
   assertEquals(await isWritten, true);
 }
 
-/** Takes a voter out, as the leader; lets time pass until that is answered. Returns whether it is committed. */
+/**
+ * Removes a voter through the leader and waits for the result. Returns whether the change was
+ * committed.
+ */
 async function removed(quorum: TestQuorum, { node }: TestMember, voter: TestMember) {
   const { id, directoryId } = voter;
   let isCommitted: boolean | null = null;
   node!.voterChanges!.remove({ id, directoryId }, { timeoutMs: 2000 })
     .then(() => isCommitted = true, () => isCommitted = false);
-  await quorum.until("it is answered", () => isCommitted !== null);
+  await quorum.until("the removal completes", () => isCommitted !== null);
   return isCommitted;
 }
 
@@ -33,7 +36,7 @@ function abandon({ members }: TestQuorum): void {
   for (const { node } of members) node?.abandon();
 }
 
-Deno.test("a new quorum begins once all its voters are there, and then goes by their disks", async () => {
+Deno.test("a new quorum starts once all voters are up, and records their directory ids", async () => {
   const quorum = new TestQuorum(new SeededRandom(1));
   const [first, second, third] = quorum.members;
   await quorum.start(first);
@@ -49,25 +52,25 @@ Deno.test("a new quorum begins once all its voters are there, and then goes by t
   abandon(quorum);
 });
 
-Deno.test("a replaced disk does not vote for the old one, and becomes a voter again by itself", async () => {
+Deno.test("a replaced disk does not vote as the old voter, and rejoins automatically", async () => {
   const quorum = await TestQuorum.started(new SeededRandom(2));
   await written(quorum, "a");
   const leader = quorum.leader!;
   const [replaced, other] = quorum.members.filter((member) => member !== leader);
-  // Only the leader has this: nobody may be elected without it.
+  // No leader may be elected without the records that only the current leader has.
   quorum.cut.add(`${leader.id}>${replaced.id}`).add(`${other.id}>${leader.id}`);
   quorum.crash(replaced);
   quorum.wipe(replaced);
   await quorum.start(replaced);
   quorum.cut.clear();
-  await quorum.until("it votes again", () => votersAt(leader).includes(keyOf(replaced)));
+  await quorum.until("it is a voter again", () => votersAt(leader).includes(keyOf(replaced)));
   await written(quorum, "b");
   assertEquals(replaced.values, ["a", "b"]);
   assertEquals(votersAt(replaced), quorum.members.map(keyOf).toSorted());
   abandon(quorum);
 });
 
-Deno.test("where a majority has lost its disks, nothing begins anew, and nobody cuts what is left", async () => {
+Deno.test("if a majority loses its disks, no leader is elected and the surviving log is not truncated", async () => {
   const quorum = await TestQuorum.started(new SeededRandom(3));
   await written(quorum, "a");
   const [left, ...lost] = quorum.members;
@@ -79,11 +82,11 @@ Deno.test("where a majority has lost its disks, nothing begins anew, and nobody 
   await quorum.run(30_000);
   assertEquals(quorum.leader?.id, undefined);
   assertEquals(lost.flatMap(({ values }) => values), []);
-  assert(left.node!.logEndOffset > 3, "its log was cut");
+  assert(left.node!.logEndOffset > 3, "the surviving log was truncated");
   abandon(quorum);
 });
 
-Deno.test("a leader that is taken out of the quorum hands over, and is not back by itself", async () => {
+Deno.test("a removed leader resigns and does not rejoin automatically", async () => {
   const quorum = await TestQuorum.started(new SeededRandom(4));
   await written(quorum, "a");
   const former = quorum.leader!;
@@ -97,13 +100,13 @@ Deno.test("a leader that is taken out of the quorum hands over, and is not back 
   abandon(quorum);
 });
 
-Deno.test("a leader that has told nobody yet that it is no voter any more leads again to tell it", async () => {
+Deno.test("a leader whose own removal is not yet replicated is reelected to complete it", async () => {
   const quorum = await TestQuorum.started(new SeededRandom(5));
   await written(quorum, "a");
   const leader = quorum.leader!;
-  const [gone, other] = quorum.members.filter((member) => member !== leader);
-  assertEquals(await removed(quorum, leader, gone), true);
-  await quorum.until("all know it", () => votersAt(other).length === 2);
+  const [dropped, other] = quorum.members.filter((member) => member !== leader);
+  assertEquals(await removed(quorum, leader, dropped), true);
+  await quorum.until("the removal is replicated", () => votersAt(other).length === 2);
   quorum.cut.add(`${leader.id}>${other.id}`);
   leader.node!.voterChanges!.append([voterEntry({ replica: other, endpoints: [other.endpoint] })]);
   await quorum.run(10);
@@ -111,12 +114,12 @@ Deno.test("a leader that has told nobody yet that it is no voter any more leads 
   quorum.cut.add(`${other.id}>${leader.id}`);
   await quorum.run(10_000);
   quorum.cut.clear();
-  await quorum.until("the other one leads", () => other.leads);
+  await quorum.until("the other voter is the leader", () => other.leads);
   assertEquals(votersAt(other), [keyOf(other)]);
   abandon(quorum);
 });
 
-Deno.test("whenever a leader is killed that changes who votes, the others go on", async () => {
+Deno.test("the quorum recovers if the leader is killed at any point during a voter change", async () => {
   for (const kind of ["add", "remove"]) {
     for (let afterMs = 0; afterMs <= 40; afterMs += 4) {
       const quorum = await TestQuorum.started(new SeededRandom(afterMs));
@@ -125,7 +128,7 @@ Deno.test("whenever a leader is killed that changes who votes, the others go on"
       const [changed, other] = quorum.members.filter((member) => member !== leader);
       if (kind === "add") {
         assertEquals(await removed(quorum, leader, changed), true);
-        await quorum.until("it is known", () => votersAt(changed).length === 2);
+        await quorum.until("the removal is replicated", () => votersAt(changed).length === 2);
       }
       const entry = voterEntry({ replica: changed, endpoints: [changed.endpoint] });
       const rest = [leader, other].map((replica) =>

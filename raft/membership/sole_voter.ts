@@ -17,15 +17,15 @@ import { SnapshotWriter } from "../log/snapshot_writer.ts";
 import type { VoterEntry } from "./voter_set.ts";
 
 export interface StoppedMemberOptions extends OneLogOptions {
-  /** The metadata log's own folder. */
+  /** The metadata log directory. */
   readonly directory: string;
 }
 
-/** What a stopped member knows. */
+/** The quorum state on a stopped member's disk. */
 export interface KnownQuorum {
   readonly epoch: number;
   readonly endOffset: number;
-  /** Null where the log does not name them: they are fixed (kraft.version 0). */
+  /** Null with static voters (kraft.version 0), which are not stored in the log. */
   readonly voters: readonly VoterEntry[] | null;
   /** The ids of the voters, whether they are dynamic or static. */
   readonly voterIds: readonly number[];
@@ -36,7 +36,7 @@ export class StoppedMember {
   private readonly log: ReplicatedLog;
   private readonly failures: unknown[] = [];
 
-  /** Opens the log. Throws `MalformedFileError` where it is damaged. */
+  /** Opens the log. Throws `MalformedFileError` if it is corrupt. */
   constructor(private readonly options: StoppedMemberOptions) {
     this.files = new RaftLog({
       ...options,

@@ -1,21 +1,26 @@
-/** Who votes where the log does not say it (kraft.version 0): as the configuration says, or the folder. */
+/**
+ * Resolves the static voter set (kraft.version 0) from the configuration or from `quorum-state`.
+ */
 import { DirectoryUnusableError } from "../../storage/manager/log_directory.ts";
 
 export interface FixedVotersOptions {
   readonly nodeId: number;
-  /** The metadata log's folder. */
+  /** The metadata log directory. */
   readonly directory: string;
-  /** From the configuration, empty where it leaves them open; null for a node that others cannot reach. */
+  /**
+   * From `controller.quorum.voters`: empty if it is unset, and null if the node has no controller
+   * listener.
+   */
   readonly configured: readonly number[] | null;
   /** From `quorum-state`. */
   readonly stored: readonly number[];
-  /** The voters that the log names; null with fixed ones. */
+  /** The voter set in the log, or null with static voters. */
   readonly inLog: readonly number[] | null;
 }
 
 /**
- * The ids of the fixed voters. Throws `DirectoryUnusableError` where the folder belongs to a quorum of others:
- * its log may hold what this one never committed.
+ * Returns the static voter ids. Throws `DirectoryUnusableError` if the directory belongs to a
+ * different quorum, because its log may contain records that this quorum never committed.
  */
 export function fixedVoters(options: FixedVotersOptions): readonly number[] {
   const { nodeId, directory, configured, stored, inLog } = options;
@@ -24,11 +29,9 @@ export function fixedVoters(options: FixedVotersOptions): readonly number[] {
     const others = known.filter((id) => id !== nodeId);
     if (others.length === 0) return [nodeId];
     throw new DirectoryUnusableError(
-      `metadata.log.dir: ${directory} belongs to a quorum with voters ${
-        others.join(", ")
-      } besides ` +
-        "this node; set controller.listener.names and controller.quorum.voters as they have it, or " +
-        "name another folder",
+      `metadata.log.dir: ${directory} belongs to a quorum with other voters ` +
+        `(${others.join(", ")}); set controller.listener.names and controller.quorum.voters to ` +
+        "match that quorum, or use a different directory",
     );
   }
   if (inLog !== null || stored.length === 0) return configured;
@@ -37,8 +40,9 @@ export function fixedVoters(options: FixedVotersOptions): readonly number[] {
     configured.every((id) => stored.includes(id));
   if (isSame) return configured;
   throw new DirectoryUnusableError(
-    `metadata.log.dir: ${directory} belongs to a quorum of the voters ${stored.join(", ")}, and ` +
-      `controller.quorum.voters names ${configured.join(", ")}; name these, or another folder. ` +
-      "Voters are added while the quorum works (kafka-metadata-quorum add-controller)",
+    `metadata.log.dir: ${directory} belongs to a quorum with voters ${stored.join(", ")}, ` +
+      `but controller.quorum.voters lists ${configured.join(", ")}; configure the stored ` +
+      "voters or use a different directory. To add a voter, run kafka-metadata-quorum " +
+      "add-controller against the running quorum",
   );
 }

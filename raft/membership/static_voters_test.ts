@@ -7,29 +7,29 @@ function voters(options: Partial<FixedVotersOptions>): readonly number[] {
   return fixedVoters({ nodeId: 1, directory: "/data", ...none, ...options });
 }
 
-function assertRefused(options: Partial<FixedVotersOptions>, why: string): void {
-  assertThrows(() => voters(options), DirectoryUnusableError, why);
+function assertRejected(options: Partial<FixedVotersOptions>, message: string): void {
+  assertThrows(() => voters(options), DirectoryUnusableError, message);
 }
 
-Deno.test("the fixed voters are those of the configuration, or those that the folder had", () => {
+Deno.test("static voters come from the configuration, or else from quorum-state", () => {
   assertEquals(voters({}), [1]);
   assertEquals(voters({ configured: [1, 2, 3] }), [1, 2, 3]);
   assertEquals(voters({ configured: [3, 2, 1], stored: [1, 2, 3] }), [3, 2, 1]);
   assertEquals(voters({ configured: [], stored: [1, 2, 3] }), [1, 2, 3]);
 });
 
-Deno.test("a log is refused whose fixed voters are not those that are configured", () => {
-  const why = "voters 1, 2, 3, 4, 5, and controller.quorum.voters names 1, 2, 3";
-  assertRefused({ configured: [1, 2, 3], stored: [1, 2, 3, 4, 5] }, why);
-  assertRefused({ configured: [1, 2, 3], stored: [1] }, "names 1, 2, 3");
+Deno.test("a log whose static voters differ from the configured ones is rejected", () => {
+  const message = "voters 1, 2, 3, 4, 5, but controller.quorum.voters lists 1, 2, 3";
+  assertRejected({ configured: [1, 2, 3], stored: [1, 2, 3, 4, 5] }, message);
+  assertRejected({ configured: [1, 2, 3], stored: [1] }, "lists 1, 2, 3");
 });
 
-Deno.test("a node that others cannot reach does not go on with their log", () => {
-  assertRefused({ stored: [1, 2, 3] }, "voters 2, 3 besides this node");
-  assertRefused({ inLog: [1, 2] }, "set controller.listener.names");
+Deno.test("a node without a controller listener rejects a log that has other voters", () => {
+  assertRejected({ stored: [1, 2, 3] }, "other voters (2, 3)");
+  assertRejected({ inLog: [1, 2] }, "set controller.listener.names");
   assertEquals(voters({ inLog: [1] }), [1]);
 });
 
-Deno.test("where the log names the voters, the configuration does not count", () => {
+Deno.test("the configured voters are not validated if the log contains a voter set", () => {
   assertEquals(voters({ configured: [1, 2], stored: [1], inLog: [1, 2, 3] }), [1, 2]);
 });

@@ -1,7 +1,7 @@
 /**
- * The leader's part in changing who votes (KIP-853): one change at a time, each committed before the next. A new
- * voter has to have the log already and to be reachable, so that the quorum does not come to need a member that
- * cannot help it.
+ * Changes the voter set on the leader (KIP-853), committing each change before starting the next. A
+ * new voter must be caught up and reachable, so that the majority never depends on a replica that
+ * cannot contribute.
  */
 import { type Clock, pause } from "../../lib/async/clock.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -12,6 +12,7 @@ import type { QuorumPeers } from "../transport/peers.ts";
 import type { QuorumDriver } from "../quorum_driver.ts";
 import type { ReplicatedLog } from "../log/replicated_log.ts";
 import {
+  formatReplicaKey,
   keyOf,
   type MemberDescription,
   type VoterEntry,
@@ -21,8 +22,8 @@ import {
   withVoter,
 } from "./voter_set.ts";
 
-/** How often the leader looks who has asked for more of the log, in milliseconds. */
-const LOOK_MS = 20;
+/** How often the leader checks which replicas have fetched, in milliseconds. */
+const POLL_MS = 20;
 
 export interface VoterChangesOptions {
   readonly self: MemberDescription;
@@ -34,9 +35,9 @@ export interface VoterChangesOptions {
 }
 
 export interface ChangeLimits {
-  /** How long a change may take; it may come about all the same later. */
+  /** How long to wait for the change. It may still be committed after the timeout. */
   readonly timeoutMs: number;
-  /** Whether to wait until it is committed. */
+  /** Whether to wait for the commit (default: true). */
   readonly waits?: boolean;
 }
 
@@ -59,7 +60,7 @@ export class VoterChanges {
   add(member: MemberDescription, limits: ChangeLimits): Promise<void> {
     const { replica } = member;
     if (replica.id < 0 || replica.directoryId === "") {
-      throw new KafkaError("INVALID_REQUEST", "A voter has an id and a directory");
+      throw new KafkaError("INVALID_REQUEST", "Add voter request didn't include a valid voter");
     }
     this.requireEndpoint(member);
     const old = this.options.log.history.latest.voters?.find(({ voterId }) =>
@@ -93,7 +94,7 @@ export class VoterChanges {
   private async replace(
     old: ReplicaKey,
     member: MemberDescription,
-    { waits = true }: ChangeLimits,
+    { waits: ackWhenCommitted = true }: ChangeLimits,
   ): Promise<void> {
     await this.make(
       async (voters) => {
@@ -110,15 +111,18 @@ export class VoterChanges {
       this.options.addresses.forget(old.id);
       throw error;
     });
-    await this.make((voters) => Promise.resolve(withVoter(voters, voterEntry(member))), waits);
+    await this.make(
+      (voters) => Promise.resolve(withVoter(voters, voterEntry(member))),
+      ackWhenCommitted,
+    );
   }
 
-  /** Removes a voter. Throws VOTER_NOT_FOUND, and REQUEST_TIMED_OUT as `add`. */
+  /** Removes a voter. Throws VOTER_NOT_FOUND, or REQUEST_TIMED_OUT like `add`. */
   remove(replica: ReplicaKey, limits: ChangeLimits): Promise<void> {
     return this.change(limits, (voters) => Promise.resolve(withoutVoter(voters, replica)));
   }
 
-  /** Takes in where a voter is reached by now. Throws VOTER_NOT_FOUND, and REQUEST_TIMED_OUT as `add`. */
+  /** Updates a voter's endpoints. Throws VOTER_NOT_FOUND, or REQUEST_TIMED_OUT like `add`. */
   update(member: MemberDescription, limits: ChangeLimits): Promise<void> {
     this.requireEndpoint(member);
     return this.change(
@@ -127,15 +131,17 @@ export class VoterChanges {
     );
   }
 
-  /** Has the log say who votes, where the configuration did (kraft.version 1). */
+  /**
+   * Upgrades from static to dynamic voters by writing the voter set to the log (kraft.version 1).
+   */
   async makeDynamic(limits: ChangeLimits): Promise<void> {
     if (this.options.log.history.latest.kraftVersion > 0) return;
     await this.change(limits, (voters) => Promise.resolve([...voters]));
   }
 
   /**
-   * The fixed voters as the log is to name them; null while one of them has not followed this leader yet, since
-   * its directory is not known.
+   * Returns the static voters as VotersRecord entries, or null until all of them have caught up
+   * with this leader, because their directory ids come from their fetches.
    */
   fixedVoters(): VoterEntry[] | null {
     const { self, driver, addresses, peers, clock } = this.options;
@@ -149,7 +155,7 @@ export class VoterChanges {
     return entries.length === known.length && known.length > 0 ? entries : null;
   }
 
-  /** Has these vote from now on. Returns the offset of the last record that says so. */
+  /** Appends a new voter set. Returns the offset of the last record. */
   append(voters: VoterEntry[]): number {
     const { log, driver, clock } = this.options;
     const lastOffset = log.appendVoters(voters, driver.quorum.epoch, clock.now());
@@ -160,46 +166,56 @@ export class VoterChanges {
   private requireEndpoint({ endpoints }: MemberDescription): void {
     const { addresses, peers: { listenerName } } = this.options;
     if (addresses.ofMembers(endpoints) !== undefined) return;
-    const why = `The voter has to say where its listener ${listenerName} is`;
-    throw new KafkaError("INVALID_REQUEST", why);
+    const message =
+      `Voter request didn't include the endpoint for the default listener ${listenerName}`;
+    throw new KafkaError("INVALID_REQUEST", message);
   }
 
   private change(
     limits: ChangeLimits,
-    decide: (voters: readonly VoterEntry[]) => Promise<VoterEntry[]>,
+    computeVoters: (voters: readonly VoterEntry[]) => Promise<VoterEntry[]>,
   ): Promise<void> {
-    return this.exclusively(limits, () => this.make(decide, limits.waits ?? true));
+    return this.exclusively(limits, () => this.make(computeVoters, limits.waits ?? true));
   }
 
   private async exclusively({ timeoutMs }: ChangeLimits, run: () => Promise<void>): Promise<void> {
     this.requirePossible();
-    if (this.isBusy) throw new KafkaError("REQUEST_TIMED_OUT", "Another change is under way");
+    if (this.isBusy) {
+      throw new KafkaError(
+        "REQUEST_TIMED_OUT",
+        "Request timed out waiting for leader to handle previous voter change request",
+      );
+    }
     this.isBusy = true;
     const work = run().finally(() => this.isBusy = false);
     await this.withinTime(timeoutMs, work);
   }
 
   private async make(
-    decide: (voters: readonly VoterEntry[]) => Promise<VoterEntry[]>,
-    waits: boolean,
+    computeVoters: (voters: readonly VoterEntry[]) => Promise<VoterEntry[]>,
+    ackWhenCommitted: boolean,
     beforeAppend = () => {},
   ): Promise<void> {
     const { log, driver: { quorum } } = this.options;
     const { epoch } = quorum;
     const { endOffset } = log.history;
-    const present = log.history.latest.voters ?? this.fixedVoters();
-    if (present === null) throw late("Not all voters follow this leader yet");
-    const next = await decide(present);
+    const current = log.history.latest.voters ?? this.fixedVoters();
+    if (current === null) throw timedOut("Not all voters have caught up with the leader yet");
+    const next = await computeVoters(current);
     await this.majorityAsks(next);
-    // Deciding may have taken a while.
+    // The quorum may have changed during the awaits above.
     this.requirePossible();
     const isOutdated = quorum.epoch !== epoch || log.history.endOffset !== endOffset;
-    if (isOutdated) throw late("The quorum has changed meanwhile");
+    if (isOutdated) {
+      throw timedOut("The leader epoch or the set of voters changed during the operation");
+    }
     beforeAppend();
     const lastOffset = this.append(next);
-    if (!waits) return;
+    if (!ackWhenCommitted) return;
     await log.delivery.committed(lastOffset).catch(() => {
-      throw late("The leader has changed; the quorum may have made the change or not");
+      throw timedOut(
+        "The leader changed before the voter change was committed; its outcome is unknown",
+      );
     });
   }
 
@@ -207,12 +223,12 @@ export class VoterChanges {
     const { quorum } = this.options.driver;
     if (!quorum.isLeader) throw new KafkaError("NOT_LEADER_OR_FOLLOWER");
     const problem = quorum.voterChangeProblem;
-    if (problem !== null) throw late(problem);
+    if (problem !== null) throw timedOut(problem);
   }
 
   /**
-   * The voters from now on have to commit the change themselves: without most of them the quorum is lost. So
-   * these have to ask for more of the log first, as they do all the time.
+   * Waits for a fresh fetch from a majority of the new voter set. That set must commit the change
+   * itself, so the quorum would become unavailable without its majority.
    */
   private async majorityAsks(next: readonly VoterEntry[]): Promise<void> {
     const { peers, clock } = this.options;
@@ -221,13 +237,16 @@ export class VoterChanges {
       next.filter((voter) => this.asksSince(keyOf(voter), sinceMs)).length * 2 > next.length;
     while (!isDone()) {
       if (clock.monotonic() - sinceMs > peers.fetchTimeoutMs) {
-        throw late("Most of those who would vote then do not follow the leader");
+        throw timedOut("A majority of the new set of voters is not fetching from the leader");
       }
-      await pause(clock, LOOK_MS);
+      await pause(clock, POLL_MS);
     }
   }
 
-  /** Whether a replica has asked for more of the log since a time; the leader has it. */
+  /**
+   * Whether a replica has fetched since `sinceMs` and has caught up at least once. Always true for
+   * the leader.
+   */
   private asksSince(replica: ReplicaKey, sinceMs: number): boolean {
     const { self, driver: { quorum }, clock } = this.options;
     if (isSameReplica(replica, self.replica)) return true;
@@ -236,15 +255,22 @@ export class VoterChanges {
     return known !== undefined && known.caughtUpMs >= 0 && known.lastFetchMs >= sinceMs;
   }
 
-  /** A new voter must not hold the quorum up: it has what there is, and others reach it. */
+  /** Checks that a new voter is caught up and reachable, so that it cannot stall the quorum. */
   private async requireReady({ replica, endpoints }: MemberDescription): Promise<void> {
     const { addresses, peers, clock } = this.options;
     const isFollowing = this.asksSince(replica, clock.monotonic() - peers.fetchTimeoutMs);
-    if (!isFollowing) throw late("The new voter has not caught up with the leader");
+    if (!isFollowing) {
+      throw timedOut(
+        `Aborted add voter operation for ${formatReplicaKey(replica)} since it is lagging behind`,
+      );
+    }
     addresses.note(replica.id, addresses.ofMembers(endpoints)!);
-    const asked = { clientSoftwareName: "takhin", clientSoftwareVersion: "1" };
-    await peers.transport.ask(replica.id, ApiVersions, asked).catch((error) => {
-      throw late(`The new voter cannot be reached: ${(error as Error).message}`);
+    const request = { clientSoftwareName: "takhin", clientSoftwareVersion: "1" };
+    await peers.transport.ask(replica.id, ApiVersions, request).catch((error) => {
+      throw timedOut(
+        `Aborted add voter operation for ${formatReplicaKey(replica)} since API_VERSIONS ` +
+          `returned an error: ${(error as Error).message}`,
+      );
     });
   }
 
@@ -252,7 +278,12 @@ export class VoterChanges {
     const { promise, reject } = Promise.withResolvers<never>();
     const timer = this.options.clock.schedule(
       timeoutMs,
-      () => reject(late(`The change is not committed within ${timeoutMs} ms`)),
+      () =>
+        reject(
+          timedOut(
+            `Request timed out after ${timeoutMs} ms waiting for voters to commit the voter change`,
+          ),
+        ),
     );
     try {
       await Promise.race([work, promise]);
@@ -262,6 +293,6 @@ export class VoterChanges {
   }
 }
 
-function late(why: string): KafkaError {
-  return new KafkaError("REQUEST_TIMED_OUT", why);
+function timedOut(message: string): KafkaError {
+  return new KafkaError("REQUEST_TIMED_OUT", message);
 }

@@ -1,4 +1,4 @@
-/** Changes of who votes, as Kafka's requests ask for them: AddRaftVoter, RemoveRaftVoter, UpdateRaftVoter. */
+/** Handles AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter requests (KIP-853). */
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { codeOf, KafkaError } from "../../protocol/errors.ts";
 import type {
@@ -17,14 +17,15 @@ import type { ReplicaKey } from "../consensus/messages.ts";
 import type { RaftNode } from "../raft_node.ts";
 import type { VoterChanges } from "./voter_changes.ts";
 
-/** How long a change may take whose request does not say it, in milliseconds. */
+/** The timeout for requests that do not carry one, in milliseconds. */
 const CHANGE_MS_MAX = 5_000;
 
 function changesOf(node: RaftNode): VoterChanges {
   if (node.voterChanges !== null) return node.voterChanges;
   throw new KafkaError(
     "UNSUPPORTED_VERSION",
-    "Other controllers cannot reach this node: it has no listener in controller.listener.names",
+    "Cluster doesn't support voter changes because this node has no listener in " +
+      "controller.listener.names",
   );
 }
 
@@ -33,7 +34,7 @@ function replicaOf(request: { voterId: number; voterDirectoryId: string }): Repl
   return { id, directoryId: voterDirectoryId === ZERO_UUID ? "" : voterDirectoryId };
 }
 
-/** Throws `KafkaError`, as the others do. */
+/** Throws `KafkaError`, as does `handleRemoveVoter`. */
 export async function answerAddVoter(
   node: RaftNode,
   request: AddRaftVoterRequest,
@@ -50,13 +51,13 @@ export async function answerRemoveVoter(
 ): Promise<RemoveRaftVoterResponse> {
   const replica = replicaOf(request);
   if (replica.directoryId === "") {
-    throw new KafkaError("INVALID_REQUEST", "A voter has an id and a directory");
+    throw new KafkaError("INVALID_REQUEST", "Remove voter request didn't include a valid voter");
   }
   await changesOf(node).remove(replica, { timeoutMs: CHANGE_MS_MAX });
   return {};
 }
 
-/** Always answers who leads. */
+/** The response includes the current leader, even on an error. */
 export async function answerUpdateVoter(
   node: RaftNode,
   request: UpdateRaftVoterRequest,

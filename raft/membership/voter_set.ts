@@ -1,4 +1,7 @@
-/** Changes of who votes, one voter at a time (KIP-853): any two majorities, before and after, have one in common. */
+/**
+ * Changes a voter set by one voter at a time (KIP-853), so that majorities of the old and new sets
+ * always overlap.
+ */
 import type { VotersRecord } from "../../protocol/control_records/voters.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { isSameReplica, type ReplicaKey } from "../consensus/messages.ts";
@@ -6,13 +9,13 @@ import type { Endpoint } from "../transport/member_addresses.ts";
 
 export type VoterEntry = VotersRecord["voters"][number];
 
-/** A member as it describes itself. */
+/** A replica's key and its advertised endpoints. */
 export interface MemberDescription {
   readonly replica: ReplicaKey;
   readonly endpoints: readonly Endpoint[];
 }
 
-/** The levels of kraft.version that Takhin knows. */
+/** The supported range of kraft.version. */
 export const KRAFT_VERSIONS = { minSupportedVersion: 0, maxSupportedVersion: 1 } as const;
 
 export function keyOf({ voterId, voterDirectoryId }: VoterEntry): ReplicaKey {
@@ -28,30 +31,49 @@ export function voterEntry({ replica, endpoints }: MemberDescription): VoterEntr
   };
 }
 
-const textOf = ({ id, directoryId }: ReplicaKey) => `${id} with directory ${directoryId}`;
-
-/** Throws DUPLICATE_VOTER, also where the voter of that id has another disk. */
-export function withVoter(voters: readonly VoterEntry[], added: VoterEntry): VoterEntry[] {
-  const known = voters.find(({ voterId }) => voterId === added.voterId);
-  if (known === undefined) return [...voters, added];
-  throw new KafkaError("DUPLICATE_VOTER", `${textOf(keyOf(known))} is a voter already`);
+/** Formats a replica key like Kafka's `ReplicaKey.toString`, so that error messages match. */
+export function formatReplicaKey({ id, directoryId }: ReplicaKey): string {
+  return `ReplicaKey(id=${id}, directoryId=${directoryId || "<undefined>"})`;
 }
 
-/** Throws VOTER_NOT_FOUND, and INVALID_REQUEST for the last one. */
+function formatVoters(voters: readonly VoterEntry[]): string {
+  return `[${voters.map((voter) => formatReplicaKey(keyOf(voter))).join(", ")}]`;
+}
+
+/** Throws DUPLICATE_VOTER if the id is already a voter, even with a different directory id. */
+export function withVoter(voters: readonly VoterEntry[], added: VoterEntry): VoterEntry[] {
+  if (!voters.some(({ voterId }) => voterId === added.voterId)) return [...voters, added];
+  throw new KafkaError(
+    "DUPLICATE_VOTER",
+    `The voter id for ${formatReplicaKey(keyOf(added))} is already part of the set of voters ` +
+      `${formatVoters(voters)}.`,
+  );
+}
+
+/** Throws VOTER_NOT_FOUND, or INVALID_REQUEST for the last voter. */
 export function withoutVoter(voters: readonly VoterEntry[], removed: ReplicaKey): VoterEntry[] {
   const rest = voters.filter((voter) => !isSameReplica(keyOf(voter), removed));
-  if (rest.length === voters.length) throw notFound(removed);
+  if (rest.length === voters.length) throw notFound("remove", removed, voters);
   if (rest.length > 0) return rest;
-  throw new KafkaError("INVALID_REQUEST", "The only voter cannot be removed");
+  throw new KafkaError("INVALID_REQUEST", "Cannot remove the only voter from the set of voters");
 }
 
 /** Throws VOTER_NOT_FOUND. */
 export function withUpdated(voters: readonly VoterEntry[], updated: VoterEntry): VoterEntry[] {
   const isOld = (voter: VoterEntry) => isSameReplica(keyOf(voter), keyOf(updated));
-  if (!voters.some(isOld)) throw notFound(keyOf(updated));
+  if (!voters.some(isOld)) throw notFound("update", keyOf(updated), voters);
   return voters.map((voter) => isOld(voter) ? updated : voter);
 }
 
-function notFound(replica: ReplicaKey): KafkaError {
-  return new KafkaError("VOTER_NOT_FOUND", `${textOf(replica)} is no voter`);
+function notFound(
+  operation: "remove" | "update",
+  replica: ReplicaKey,
+  voters: readonly VoterEntry[],
+): KafkaError {
+  const preposition = operation === "remove" ? "from" : "in";
+  return new KafkaError(
+    "VOTER_NOT_FOUND",
+    `Cannot ${operation} voter ${formatReplicaKey(replica)} ${preposition} the set of voters ` +
+      formatVoters(voters),
+  );
 }

@@ -1,4 +1,4 @@
-/** Stands in for the handlers of a node, between voters of a test. */
+/** Replaces a node's request handlers in Raft tests. */
 import { codeOf, ErrorCode } from "../../protocol/errors.ts";
 import {
   DescribeQuorum,
@@ -17,10 +17,10 @@ import {
   answerUpdateVoter,
 } from "../membership/voter_requests.ts";
 
-/** A failure as its code. */
-async function coded(answer: Promise<unknown>): Promise<unknown> {
+/** Converts a rejection to an error response. */
+async function catchError(response: Promise<unknown>): Promise<unknown> {
   try {
-    return await answer;
+    return await response;
   } catch (error) {
     return { errorCode: codeOf(error), errorMessage: (error as Error).message };
   }
@@ -39,7 +39,7 @@ function describeQuorum(node: RaftNode): DescribeQuorumResponse {
   return { topics: [{ partitions: [{ leaderId, leaderEpoch, currentVoters, observers }] }] };
 }
 
-/** What a voter answers to any request of another, by the key of its API. */
+/** Dispatches a peer's request by API key. */
 export function answerAny(node: RaftNode, apiKey: number, body: unknown): unknown {
   switch (apiKey) {
     case DIALECTS.vote.api.key:
@@ -55,9 +55,9 @@ export function answerAny(node: RaftNode, apiKey: number, body: unknown): unknow
     case DescribeQuorum.key:
       return describeQuorum(node);
     case AddRaftVoter.key:
-      return coded(answerAddVoter(node, body as never));
+      return catchError(answerAddVoter(node, body as never));
     case RemoveRaftVoter.key:
-      return coded(answerRemoveVoter(node, body as never));
+      return catchError(answerRemoveVoter(node, body as never));
     case UpdateRaftVoter.key:
       return answerUpdateVoter(node, body as never);
     default:

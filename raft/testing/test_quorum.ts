@@ -1,6 +1,6 @@
 /**
- * Several voters of a metadata quorum in one process, on virtual time, with disks in memory. What they say to
- * each other goes as Kafka's own bytes over a network that takes its time, and may be cut.
+ * A metadata quorum in one process, with virtual time and in-memory disks. Messages are encoded in
+ * Kafka's wire format and sent over a simulated network with latency and partitions.
  */
 import { inLaterTurn } from "../../lib/async/clock.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
@@ -21,12 +21,12 @@ import { voterOptions } from "./test_voter.ts";
 const LISTENER = "CONTROLLER";
 const ELECTION_MS = 1000;
 const FETCH_MS = 2000;
-/** How long a member waits for an answer. */
+/** The request timeout, in milliseconds. */
 const REQUEST_MS = 2000;
-/** Time passes in steps of so much, in milliseconds. */
+/** The clock step, in milliseconds. */
 const STEP_MS = 2;
 
-/** Every batch is a segment of its own, and nothing is kept that a snapshot stands for. */
+/** One segment per batch, and no retention of records that a snapshot covers. */
 const SMALL: MetadataLogConfig = {
   ...DEFAULT_METADATA_LOG_CONFIG,
   log: { ...DEFAULT_METADATA_LOG_CONFIG.log, segmentBytes: 100 },
@@ -37,15 +37,15 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 export class TestMember {
-  /** Of its present disk. */
+  /** The directory id of the current disk. */
   directoryId: string;
   node: RaftNode | null = null;
-  /** All that the member has told as committed since it was started, what a snapshot stands for included. */
+  /** The values delivered since the last start, including those from a snapshot. */
   values: string[] = [];
   readonly problems: string[] = [];
   /** The error with which the current process would have exited, or null. */
   fatalError: unknown = null;
-  /** Breaks the connections that others have to it, by who has them. */
+  /** The incoming connections. `end` closes one. */
   readonly connections = new Set<{ from: TestMember; end: () => void }>();
 
   /** `port` identifies the machine. It differs from `id` only for a duplicate of another member. */
@@ -53,7 +53,7 @@ export class TestMember {
     this.directoryId = randomUuid(random);
   }
 
-  /** Where its listener for controllers would be. */
+  /** The member's controller listener. */
   get endpoint(): Endpoint {
     return { name: LISTENER, host: "memory", port: this.port };
   }
@@ -62,10 +62,10 @@ export class TestMember {
     return this.node?.leaderAndEpoch.leaderId === this.id;
   }
 
-  /** The end of the last batch that the member was told. */
+  /** The end of the last delivered batch. */
   private told: SnapshotId | null = null;
 
-  /** What an earlier process was told is of no concern to the next. */
+  /** Clears the state of the previous process. */
   forget(): void {
     this.values = [];
     this.told = null;
@@ -78,7 +78,7 @@ export class TestMember {
     this.told = id;
   }
 
-  /** Writes a snapshot of all that it was told, if that is new. */
+  /** Writes a snapshot of all delivered values, unless it already exists. */
   async snapshot(): Promise<void> {
     const writer = this.told === null ? null : this.node?.createSnapshot(this.told, 0);
     if (!writer) return;
@@ -92,9 +92,9 @@ export class TestQuorum {
   readonly members: readonly TestMember[];
   /** Additional machines that use the node id of a member. */
   private readonly duplicates: TestMember[] = [];
-  /** Directed links that carry nothing, by port: `1>2`. */
+  /** Directed links that drop all messages, by port, such as `1>2`. */
   readonly cut = new Set<string>();
-  /** Whether members that do not vote ask to. */
+  /** `controller.quorum.auto.join.enable` */
   joins = false;
   /** Called before a member starts, so that a test can add listeners. */
   beforeStart: (member: TestMember, node: RaftNode) => void = () => {};
@@ -180,13 +180,16 @@ export class TestQuorum {
     await node.start([member.endpoint]);
   }
 
-  /** Gives a member that is down an empty disk; by mistake, it may have the name of the old one. */
-  wipe(member: TestMember, keepsName = false): void {
+  /**
+   * Gives a stopped member an empty disk. `keepsDirectoryId` injects the bug of reusing the old
+   * directory id.
+   */
+  wipe(member: TestMember, keepsDirectoryId = false): void {
     member.files = new MemoryFiles();
-    if (!keepsName) member.directoryId = randomUuid(this.random);
+    if (!keepsDirectoryId) member.directoryId = randomUuid(this.random);
   }
 
-  /** Ends a member as a kill does, or with its machine: then what was not synced may be lost, or torn. */
+  /** Kills a member. A power failure may also lose or tear its unsynced writes. */
   crash(member: TestMember, isPowerLoss = false): void {
     const { node, files } = member;
     member.node = null;
@@ -226,13 +229,13 @@ export class TestQuorum {
     const { max: version } = parseVersions(api.request.versions);
     const bytes = encodeBytes(api.request, version, body);
     const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>();
-    const timer = this.clock.schedule(REQUEST_MS, () => reject(new Error("no answer in time")));
-    const connection = { from, end: () => reject(new PeerGoneError(`${to.id} has gone`)) };
+    const timer = this.clock.schedule(REQUEST_MS, () => reject(new Error("request timed out")));
+    const connection = { from, end: () => reject(new PeerGoneError(`${to.id} disconnected`)) };
     to.connections.add(connection);
     this.deliver(from, to, async (node) => {
       const answer = await answerAny(node, api.key, decodeBytes(api.request, version, bytes));
-      const answered = encodeBytes(api.response, version, answer as Draft<Message<S>>);
-      return () => resolve(answered);
+      const responseBytes = encodeBytes(api.response, version, answer as Draft<Message<S>>);
+      return () => resolve(responseBytes);
     }).catch(reject);
     try {
       return decodeBytes(api.response, version, await promise);
@@ -242,7 +245,7 @@ export class TestQuorum {
     }
   }
 
-  /** Has a request answered, unless one of the ways is cut: then nothing ever comes of it. */
+  /** Delivers a request and its response. A blocked link drops the message silently. */
   private async deliver(
     from: TestMember,
     to: TestMember,
@@ -256,7 +259,7 @@ export class TestQuorum {
     if (this.reaches(to, from)) send();
   }
 
-  /** Lets time pass. */
+  /** Advances virtual time. */
   async run(ms: number): Promise<void> {
     for (let passed = 0; passed < ms; passed += STEP_MS) {
       this.clock.advance(STEP_MS);
@@ -264,30 +267,32 @@ export class TestQuorum {
     }
   }
 
-  /** Lets time pass until something is so, 30 seconds at most. */
-  async until(what: string, isSo: () => boolean): Promise<void> {
-    for (let passed = 0; !isSo(); passed += STEP_MS) {
+  /** Advances virtual time until a condition holds, for at most 30 seconds. */
+  async until(description: string, condition: () => boolean): Promise<void> {
+    for (let passed = 0; !condition(); passed += STEP_MS) {
       if (passed > 30_000) {
         const problems = this.members.flatMap(({ id, problems }) =>
           problems.map((p) => `${id}: ${p}`)
         );
-        throw new Error(`Not within 30 s: ${what}\n${problems.join("\n")}`);
+        throw new Error(
+          `Timed out after 30 s waiting until ${description}\n${problems.join("\n")}`,
+        );
       }
       await this.run(STEP_MS);
     }
   }
 
   get leader(): TestMember | undefined {
-    return this.members.find(({ leads }) => leads);
+    return this.members.find(({ leads: isLeader }) => isLeader);
   }
 
-  /** Fulfils with the leader once there is one. */
+  /** Resolves to the leader once one is elected. */
   async elected(): Promise<TestMember> {
-    await this.until("somebody leads", () => this.leader !== undefined);
+    await this.until("a leader is elected", () => this.leader !== undefined);
     return this.leader!;
   }
 
-  /** Begins to write to a member that leads; returns what becomes of it. */
+  /** Appends to the leader. Resolves to whether the records were acknowledged. */
   write(member: TestMember, ...values: string[]): Promise<boolean> {
     const { committed } = member.node!.append(values.map((value) => encoder.encode(value)));
     return committed.then(() => true, () => false);

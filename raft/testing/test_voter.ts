@@ -1,4 +1,4 @@
-/** The only voter of a metadata quorum, on a disk in memory, with a record of what it tells. */
+/** A single-voter quorum on an in-memory disk, which records its listener events. */
 import type { Clock } from "../../lib/async/clock.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { type LogOutput, silentLog } from "../../lib/logging/log_output.ts";
@@ -18,13 +18,13 @@ export const DIRECTORY_ID = "wKNRWo4DhcPg8WH6I9Erew";
 const decoder = new TextDecoder();
 const encoder = new TextEncoder();
 
-/** What a listener was told, in words. */
+/** A listener event, with its values decoded as strings. */
 export type Told =
   | { readonly snapshot: [endOffset: number, epoch: number]; readonly values: string[] }
   | { readonly commit: [baseOffset: number, lastOffset: number]; readonly values: string[] }
   | { readonly leader: number; readonly epoch: number };
 
-/** What a voter, or its log alone, is made of on a disk in memory. */
+/** Returns the options for a `RaftNode` or `RaftLog` on an in-memory disk. */
 export function voterOptions(
   files: MemoryFiles,
   clock: Clock,
@@ -78,7 +78,7 @@ export class TestVoter {
     });
   }
 
-  /** A voter on this disk that has been elected. */
+  /** Returns an elected voter on the given disk. */
   static async started(
     files?: MemoryFiles,
     nodeId?: number,
@@ -89,7 +89,7 @@ export class TestVoter {
     return voter;
   }
 
-  /** Writes a snapshot of everything that is committed: all values, one after the other. */
+  /** Writes a snapshot of all committed values. */
   async snapshot(): Promise<SnapshotId> {
     const { highWatermark: endOffset, leaderAndEpoch: { epoch } } = this.node;
     const id = { endOffset, epoch };
@@ -103,17 +103,17 @@ export class TestVoter {
     return this.node.append(values.map((value) => encoder.encode(value)));
   }
 
-  /** All values that were told as committed, in order. */
+  /** The values delivered by `handleCommit`, in order. */
   get committed(): string[] {
     return this.told.flatMap((each) => "commit" in each ? each.values : []);
   }
 
-  /** All values that are known, those of a snapshot first. */
+  /** All delivered values, starting with those from a snapshot. */
   get values(): string[] {
     return this.told.flatMap((each) => "values" in each ? each.values : []);
   }
 
-  /** The batches in the log's file. */
+  /** The batches in the first segment. */
   get batches(): BatchView[] {
     const path = `${METADATA_DIRECTORY}/00000000000000000000.log`;
     return [...batchesOf(this.files.readFile(path))];

@@ -1,4 +1,4 @@
-/** Where the members of a quorum are reached: as the log, the configuration and other members say. */
+/** Resolves the addresses of quorum members from the log, the configuration and peers' messages. */
 import { LRUCache } from "lru-cache";
 import type { QuorumHistory } from "../log/voter_history.ts";
 
@@ -7,7 +7,7 @@ export interface Address {
   readonly port: number;
 }
 
-/** A listener for controllers, as others reach it. */
+/** An advertised controller listener. */
 export interface Endpoint extends Address {
   readonly name: string;
 }
@@ -16,7 +16,7 @@ export interface FixedVoter extends Address {
   readonly id: number;
 }
 
-/** The id that stands for the first of the controllers whose ids are not known; the others follow downwards. */
+/** The placeholder id of the first bootstrap server. Further servers count downward from it. */
 const FIRST_BOOTSTRAP_ID = -2;
 
 /** Addresses the leader that other members report under this node's own id, which may be another process. */
@@ -24,31 +24,34 @@ export const SAME_ID_LEADER = -(2 ** 31);
 
 export interface MemberAddressesOptions {
   readonly nodeId: number;
-  /** Its own listeners for controllers. */
+  /** This node's controller listeners. */
   readonly own: readonly Endpoint[];
   readonly voters: readonly FixedVoter[];
   readonly bootstrapServers: readonly Address[];
-  /** The name of the listener that members use among themselves. */
+  /** The listener that members use to connect to each other. */
   readonly listenerName: string;
   readonly history: QuorumHistory;
 }
 
-/** How many addresses are kept that nodes have told and the log does not say. */
-const TOLD_MAX = 16;
+/** The maximum number of cached addresses that were learned from peers. */
+const LEARNED_MAX = 16;
 
 export class MemberAddresses {
-  /** By id, newer than what the log says up to `toldEnd`. */
-  private readonly told = new LRUCache<number, Address>({ max: TOLD_MAX });
+  /**
+   * Addresses learned from peers, by id. They override the voter set that ends at
+   * `learnedAtOffset`.
+   */
+  private readonly told = new LRUCache<number, Address>({ max: LEARNED_MAX });
   private toldEnd = 0;
 
   constructor(private readonly options: MemberAddressesOptions) {}
 
-  /** Stand for controllers that may know who leads, whoever they are. */
+  /** The placeholder ids of the bootstrap servers, whose node ids are unknown. */
   get bootstrapIds(): number[] {
     return this.options.bootstrapServers.map((_, i) => FIRST_BOOTSTRAP_ID - i);
   }
 
-  /** A node has said where another one is, or where it is itself. */
+  /** Caches an address that a peer reported. */
   note(id: number, { host, port }: Address): void {
     if (id < 0) return;
     this.forgetOld();
@@ -60,7 +63,7 @@ export class MemberAddresses {
     this.told.delete(id);
   }
 
-  /** What the log says by now is newer. */
+  /** A new voter set in the log supersedes the learned addresses. */
   private forgetOld(): void {
     const { endOffset } = this.options.history;
     if (endOffset !== this.toldEnd) this.told.clear();
@@ -68,17 +71,17 @@ export class MemberAddresses {
   }
 
   of(id: number): Address | undefined {
-    const { nodeId, own, voters, bootstrapServers, history } = this.options;
+    const { nodeId, own: localEndpoints, voters, bootstrapServers, history } = this.options;
     if (id === SAME_ID_LEADER) return this.told.peek(nodeId);
     if (id < 0) return bootstrapServers[FIRST_BOOTSTRAP_ID - id];
-    if (id === nodeId) return this.ofMembers(own) ?? own.at(0);
+    if (id === nodeId) return this.ofMembers(localEndpoints) ?? localEndpoints.at(0);
     this.forgetOld();
     const listed = history.latest.voters?.find(({ voterId }) => voterId === id);
     return this.told.peek(id) ?? this.ofMembers(listed?.endpoints ?? []) ??
       voters.find((voter) => voter.id === id);
   }
 
-  /** The one that members use among themselves. */
+  /** Returns the endpoint that members use to connect to each other. */
   ofMembers(endpoints: readonly Endpoint[]): Endpoint | undefined {
     return endpoints.find(({ name }) => name === this.options.listenerName);
   }

@@ -1,6 +1,6 @@
 /**
- * What the members of a quorum say to each other, as Kafka's requests and answers: Vote, BeginQuorumEpoch,
- * EndQuorumEpoch and Fetch, about the metadata log alone.
+ * Converts the core's messages to and from Kafka's Vote, BeginQuorumEpoch, EndQuorumEpoch and Fetch
+ * RPCs, which cover only the metadata partition.
  */
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
@@ -24,50 +24,53 @@ import type {
 import type { Address, Endpoint } from "./member_addresses.ts";
 import { METADATA_TOPIC_ID } from "../log/raft_log.ts";
 
-/** An answer of the core, with the records that belong to it. */
+/** A response of the core, together with any fetched records. */
 export interface PeerAnswer {
   readonly response: PeerResponse;
   readonly records: Uint8Array | null;
-  /** Where the leader is reached that the answer names, if that is known. */
+  /** The address of the leader in the response, if it is known. */
   readonly leaderAddress?: Address;
 }
 
-/** What requests say besides. */
+/** The request fields that do not come from the core. */
 export interface AskerSettings {
   readonly clusterId: string;
-  /** How many bytes of records an answer to a fetch carries at most. */
+  /** The maximum size of the records in a fetch response, in bytes. */
   readonly fetchBytesMax: number;
-  /** Where the asker is reached. */
+  /** The sender's endpoints. */
   readonly ownEndpoints: readonly Endpoint[];
 }
 
-/** How one kind of message is said in Kafka's terms. What is read may throw INVALID_REQUEST. */
+/** Converts one RPC to and from Kafka's format. The read methods may throw INVALID_REQUEST. */
 export interface Dialect<K extends PeerRequest, Q extends Fields, S extends Fields> {
   readonly api: Api<Q, S>;
   writeRequest(request: K, settings: AskerSettings): Draft<Message<Q>>;
   readRequest(body: Decoded<Message<Q>>): K;
-  /** Where the asker is reached, in requests that say it. */
+  /** Returns the sender's endpoints, for requests that include them. */
   readEndpoints?(body: Decoded<Message<Q>>): readonly Endpoint[];
-  writeAnswer(answer: PeerAnswer): Draft<Message<S>>;
-  /** Null where the other one could not answer. */
+  writeAnswer(reply: PeerAnswer): Draft<Message<S>>;
+  /** Returns null if the response has a top-level error. */
   readAnswer(body: Decoded<Message<S>>, request: K): PeerAnswer | null;
 }
 
-/** The only partition that a request is about. */
+/** Returns the single partition of a request or response. */
 function onlyPartition<T>(
   topics: readonly { readonly topicName?: string; readonly partitions: readonly T[] }[],
 ): T {
   const [topic] = topics;
   if (topics.length === 1 && topic.partitions.length === 1) return topic.partitions[0];
-  throw new KafkaError("INVALID_REQUEST", "The quorum has one log, of one partition");
+  throw new KafkaError(
+    "INVALID_REQUEST",
+    "Quorum requests must contain exactly one topic and one partition",
+  );
 }
 
-const aboutLog = <P>(partition: P) => [{
+const metadataTopic = <P>(partition: P) => [{
   topicName: CLUSTER_METADATA_TOPIC,
   partitions: [partition],
 }];
 
-/** Static voters have no directory: nothing is known of their disks. */
+/** Static voters have no directory id. */
 const toUuid = (directoryId: string) => directoryId || ZERO_UUID;
 const fromUuid = (uuid: string) => uuid === ZERO_UUID ? "" : uuid;
 
@@ -77,7 +80,7 @@ const readLeader = (read: { leaderId: number; leaderEpoch: number }): KnownLeade
   leaderId: read.leaderId,
 });
 
-/** The address of the leader that an answer names, among the endpoints of nodes that go with it. */
+/** Encodes the leader's address as the response's node endpoints. */
 const writeNodes = ({ response: { leaderId }, leaderAddress }: PeerAnswer) =>
   leaderAddress === undefined ? [] : [{ nodeId: leaderId, ...addressOf(leaderAddress) }];
 
@@ -99,7 +102,7 @@ const vote: Dialect<VoteRequest, typeof Vote.request.fields, typeof Vote.respons
   writeRequest: ({ epoch, candidate, voter, lastEpoch, endOffset, preVote }, { clusterId }) => ({
     clusterId,
     voterId: voter.id,
-    topics: aboutLog({
+    topics: metadataTopic({
       partitionIndex: 0,
       replicaEpoch: epoch,
       replicaId: candidate.id,
@@ -125,13 +128,13 @@ const vote: Dialect<VoteRequest, typeof Vote.request.fields, typeof Vote.respons
       preVote: partition.preVote,
     };
   },
-  writeAnswer: (answer) => ({
-    topics: aboutLog({
+  writeAnswer: (reply) => ({
+    topics: metadataTopic({
       partitionIndex: 0,
-      voteGranted: answer.response.kind === "vote" && answer.response.isGranted,
-      ...writeLeader(answer.response),
+      voteGranted: reply.response.kind === "vote" && reply.response.isGranted,
+      ...writeLeader(reply.response),
     }),
-    nodeEndpoints: writeNodes(answer),
+    nodeEndpoints: writeNodes(reply),
   }),
   readAnswer({ errorCode, topics, nodeEndpoints }) {
     if (errorCode !== 0) return null;
@@ -148,16 +151,16 @@ const beginEpoch: Dialect<
   typeof BeginQuorumEpoch.response.fields
 > = {
   api: BeginQuorumEpoch,
-  writeRequest: (request, { clusterId, ownEndpoints }) => ({
+  writeRequest: (request, { clusterId, ownEndpoints: localEndpoints }) => ({
     clusterId,
-    topics: aboutLog({ partitionIndex: 0, ...writeLeader(request) }),
-    leaderEndpoints: ownEndpoints.map(endpointOf),
+    topics: metadataTopic({ partitionIndex: 0, ...writeLeader(request) }),
+    leaderEndpoints: localEndpoints.map(endpointOf),
   }),
   readRequest: ({ topics }) => ({ kind: "beginEpoch", ...readLeader(onlyPartition(topics)) }),
   readEndpoints: ({ leaderEndpoints }) => leaderEndpoints.map(endpointOf),
-  writeAnswer: (answer) => ({
-    topics: aboutLog({ partitionIndex: 0, ...writeLeader(answer.response) }),
-    nodeEndpoints: writeNodes(answer),
+  writeAnswer: (reply) => ({
+    topics: metadataTopic({ partitionIndex: 0, ...writeLeader(reply.response) }),
+    nodeEndpoints: writeNodes(reply),
   }),
   readAnswer({ errorCode, topics, nodeEndpoints }) {
     if (errorCode !== 0) return null;
@@ -175,7 +178,7 @@ const endEpoch: Dialect<
   api: EndQuorumEpoch,
   writeRequest: (request, { clusterId }) => ({
     clusterId,
-    topics: aboutLog({
+    topics: metadataTopic({
       partitionIndex: 0,
       preferredCandidates: request.successors.map((candidateId) => ({ candidateId })),
       ...writeLeader(request),
@@ -204,7 +207,7 @@ const fetch: Dialect<
   writeRequest: (request, { clusterId, fetchBytesMax }) => ({
     clusterId,
     replicaState: { replicaId: request.replica.id },
-    // How long a fetch is held is up to the leader's core.
+    // The leader's core decides how long to delay a fetch.
     maxWaitMs: 0,
     minBytes: 0,
     topics: [{
@@ -234,8 +237,8 @@ const fetch: Dialect<
       highWatermark: partition.highWatermark,
     };
   },
-  writeAnswer(answer): FetchResponse {
-    const { response, records } = answer;
+  writeAnswer(reply): FetchResponse {
+    const { response, records } = reply;
     const { outcome, highWatermark } = response as PeerResponse & { kind: "fetch" };
     const errorCode = outcome === null ? ErrorCode.NOT_LEADER_OR_FOLLOWER : 0;
     return {
@@ -251,7 +254,7 @@ const fetch: Dialect<
           records,
         }],
       }],
-      nodeEndpoints: writeNodes(answer),
+      nodeEndpoints: writeNodes(reply),
     };
   },
   readAnswer({ errorCode, responses, nodeEndpoints }, { fetchOffset }) {
@@ -271,5 +274,5 @@ const fetch: Dialect<
   },
 };
 
-/** By the kind of the request. */
+/** The codecs by request kind. */
 export const DIALECTS = { vote, beginEpoch, endEpoch, fetch };

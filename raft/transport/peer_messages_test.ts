@@ -11,17 +11,17 @@ const CLUSTER = "a cluster";
 const candidate = { id: 2, directoryId: DIRECTORY_ID };
 const leader = { epoch: 7, leaderId: 3 };
 
-/** What arrives of a message that is sent in the newest version. */
-function sent<F extends Fields>(message: Message<F>, body: Draft<Message<F>>) {
+/** Encodes and decodes a message in its latest version. */
+function roundTrip<F extends Fields>(message: Message<F>, body: Draft<Message<F>>) {
   const { max } = parseVersions(message.versions);
   return decodeBytes(message, max, encodeBytes(message, max, body));
 }
 
-interface AnyDialect {
+interface AnyCodec {
   readonly api: Api;
   writeRequest(request: PeerRequest, settings: AskerSettings): Draft<Message>;
   readRequest(body: Decoded<Message>): PeerRequest;
-  writeAnswer(answer: PeerAnswer): Draft<Message>;
+  writeAnswer(reply: PeerAnswer): Draft<Message>;
   readAnswer(body: Decoded<Message>, request: PeerRequest): PeerAnswer | null;
 }
 
@@ -50,7 +50,7 @@ const OUTCOMES: [FetchOutcome | null, Uint8Array | null][] = [
   [null, null],
 ];
 
-function answersOf(kind: PeerRequest["kind"]): PeerAnswer[] {
+function repliesOf(kind: PeerRequest["kind"]): PeerAnswer[] {
   const responses: PeerResponse[] = kind === "vote"
     ? [{ kind, isGranted: true, ...leader }, { kind, isGranted: false, epoch: 8, leaderId: -1 }]
     : kind === "fetch"
@@ -66,37 +66,37 @@ function answersOf(kind: PeerRequest["kind"]): PeerAnswer[] {
 }
 
 for (const [kind, typed] of Object.entries(DIALECTS)) {
-  const dialect = typed as unknown as AnyDialect;
-  const name = dialect.api.name;
+  const codec = typed as unknown as AnyCodec;
+  const name = codec.api.name;
 
-  Deno.test(`quorum: ${name} carries what its sender says, with static voters and others`, () => {
+  Deno.test(`quorum: a ${name} request round-trips with static and dynamic voters`, () => {
     for (const directoryId of [DIRECTORY_ID, ""]) {
       const request = requestOf(kind as PeerRequest["kind"], directoryId);
-      const body = sent(
-        dialect.api.request,
-        dialect.writeRequest(request, {
+      const body = roundTrip(
+        codec.api.request,
+        codec.writeRequest(request, {
           clusterId: CLUSTER,
           fetchBytesMax: 1000,
           ownEndpoints: [],
         }),
       );
       assertEquals((body as { clusterId?: string }).clusterId, CLUSTER);
-      assertEquals(dialect.readRequest(body), request);
+      assertEquals(codec.readRequest(body), request);
     }
   });
 
-  Deno.test(`quorum: an answer to ${name} carries what its sender knows`, () => {
+  Deno.test(`quorum: a ${name} response round-trips`, () => {
     const request = requestOf(kind as PeerRequest["kind"]);
-    for (const answer of answersOf(request.kind)) {
-      const body = sent(dialect.api.response, dialect.writeAnswer(answer));
-      assertEquals(dialect.readAnswer(body, request), answer);
+    for (const reply of repliesOf(request.kind)) {
+      const body = roundTrip(codec.api.response, codec.writeAnswer(reply));
+      assertEquals(codec.readAnswer(body, request), reply);
     }
-    const refused = sent(dialect.api.response, { errorCode: 104 } as Draft<Message>);
-    assertEquals(dialect.readAnswer(refused, request), null);
+    const rejected = roundTrip(codec.api.response, { errorCode: 104 } as Draft<Message>);
+    assertEquals(codec.readAnswer(rejected, request), null);
   });
 
-  Deno.test(`quorum: ${name} about more than the metadata log is refused`, () => {
-    const body = sent(dialect.api.request, {});
-    assertThrows(() => dialect.readRequest(body), KafkaError, "one log, of one partition");
+  Deno.test(`quorum: a ${name} request without exactly one partition is rejected`, () => {
+    const body = roundTrip(codec.api.request, {});
+    assertThrows(() => codec.readRequest(body), KafkaError, "exactly one topic and one partition");
   });
 }

@@ -1,4 +1,4 @@
-/** The other members of a quorum: asking them, and answering what they ask. */
+/** Sends requests to the other quorum members and handles theirs. */
 import { KafkaError } from "../../protocol/errors.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import type { ReplyToken } from "../consensus/effects.ts";
@@ -6,11 +6,10 @@ import type { PeerRequest } from "../consensus/messages.ts";
 import type { Address, Endpoint, FixedVoter } from "./member_addresses.ts";
 import { type Dialect, DIALECTS, type PeerAnswer } from "./peer_messages.ts";
 
-/** How the other members are reached. */
 export interface PeerTransport {
   /**
-   * Asks a member, in the newest version of the API. Rejects where no answer comes, in a time that is
-   * bounded: with `PeerGoneError` where none can come.
+   * Sends a request in the API's latest version. Rejects after a bounded timeout, or with
+   * `PeerGoneError` if the connection is lost.
    */
   ask<Q extends Fields, S extends Fields>(
     to: number,
@@ -20,17 +19,17 @@ export interface PeerTransport {
 }
 
 export interface QuorumPeers {
-  /** Who votes unless the log names others (`controller.quorum.voters`). */
+  /** `controller.quorum.voters`, which applies unless the log contains a voter set. */
   readonly voters: readonly FixedVoter[];
-  /** Controllers that may know who leads (`controller.quorum.bootstrap.servers`). */
+  /** `controller.quorum.bootstrap.servers`: the controllers to query for the leader. */
   readonly bootstrapServers: readonly Address[];
-  /** Of the listener for controllers through which members reach each other. */
+  /** The controller listener that members use to connect to each other. */
   readonly listenerName: string;
   readonly clusterId: string;
   readonly transport: PeerTransport;
-  /** Whether this node may vote; others only follow. */
+  /** Whether this node can be a voter. Otherwise it is always an observer. */
   readonly canVote: boolean;
-  /** `controller.quorum.auto.join.enable`: whether it becomes a voter by itself. */
+  /** `controller.quorum.auto.join.enable` */
   readonly joins: boolean;
   /** `controller.quorum.request.timeout.ms` */
   readonly requestTimeoutMs: number;
@@ -38,13 +37,16 @@ export interface QuorumPeers {
   readonly electionTimeoutMs: number;
   /** `controller.quorum.fetch.timeout.ms` */
   readonly fetchTimeoutMs: number;
-  /** `controller.quorum.fetch.max.bytes`: of records in an answer; a batch that is larger comes whole. */
+  /** `controller.quorum.fetch.max.bytes`. A single batch that is larger is still returned. */
   readonly fetchBytesMax: number;
   /** `controller.quorum.fetch.snapshot.max.bytes` */
   readonly snapshotBytesMax: number;
 }
 
-/** Asks a member in Kafka's terms; null where it cannot answer. Rejects as the transport does. */
+/**
+ * Sends one of the core's requests. Resolves to null on an error response, and rejects if the
+ * transport does.
+ */
 export function askPeer(
   { transport, clusterId, fetchBytesMax }: QuorumPeers,
   to: number,
@@ -72,13 +74,13 @@ export function askPeer(
   }
 }
 
-/** Who answers other members: a `RaftNode`. */
+/** Handles requests from peers. `RaftNode` implements it. */
 export interface PeerAnswerer {
-  /** `endpoints` are the asker's, where it says them. */
+  /** `endpoints` are the sender's, if the request includes them. */
   answer(request: PeerRequest, endpoints?: readonly Endpoint[]): Promise<PeerAnswer>;
 }
 
-/** Answers another member in Kafka's terms. Throws `KafkaError` where it cannot. */
+/** Decodes a peer's request, handles it and encodes the response. Throws `KafkaError`. */
 export async function answerPeer<K extends PeerRequest, Q extends Fields, S extends Fields>(
   { readRequest, readEndpoints, writeAnswer }: Dialect<K, Q, S>,
   node: PeerAnswerer,
@@ -87,7 +89,7 @@ export async function answerPeer<K extends PeerRequest, Q extends Fields, S exte
   return writeAnswer(await node.answer(readRequest(body), readEndpoints?.(body)));
 }
 
-/** Requests of others that the core has yet to answer. */
+/** Incoming requests that the core has not yet responded to. */
 export class OpenRequests {
   private readonly open = new Map<
     ReplyToken,
@@ -95,12 +97,12 @@ export class OpenRequests {
   >();
   private nextToken = 0;
 
-  /** Hands a request on; fulfils with its answer. */
-  add(handOn: (token: ReplyToken) => void): Promise<PeerAnswer> {
+  /** Dispatches a request under a new token, and resolves to its response. */
+  add(dispatch: (token: ReplyToken) => void): Promise<PeerAnswer> {
     return new Promise((resolve, reject) => {
       const token = this.nextToken++;
       this.open.set(token, { resolve, reject });
-      handOn(token);
+      dispatch(token);
     });
   }
 
@@ -109,7 +111,7 @@ export class OpenRequests {
     this.open.delete(token);
   }
 
-  /** This node answers nothing any more. */
+  /** Rejects all pending requests when this member stops. */
   rejectAll(): void {
     for (const { reject } of this.open.values()) reject(new KafkaError("BROKER_NOT_AVAILABLE"));
     this.open.clear();

@@ -1,4 +1,4 @@
-/** Snapshots go from member to member in parts, by FetchSnapshot (KIP-630). */
+/** Transfers snapshots between members in chunks, using FetchSnapshot (KIP-630). */
 import type { FileHandle, FileSystem } from "../../lib/fs/files.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
@@ -15,8 +15,8 @@ import type { QuorumPeers } from "./peers.ts";
 import type { SnapshotPart } from "../log/raft_log.ts";
 import { PARTIAL_SUFFIX, readSnapshot, type SnapshotId, snapshotPath } from "../log/snapshot.ts";
 
-/** How much of a snapshot an answer carries at most, whatever is asked for, in bytes. */
-const PART_BYTES_MAX = 4 * 1024 * 1024;
+/** The maximum chunk size, in bytes, whatever size is requested. */
+const CHUNK_BYTES_MAX = 4 * 1024 * 1024;
 
 /** The leader did not deliver an intact snapshot. Unlike a local disk error, this is retriable. */
 export class SnapshotTransferError extends Error {
@@ -30,35 +30,36 @@ export interface SnapshotSource {
   readonly id: SnapshotId;
 }
 
-/** A snapshot that was copied from the leader to a `.part` file, and is whole. */
+/** A validated snapshot that was copied from the leader to a `.part` file. */
 export interface CopiedSnapshot {
   readonly snapshot: RestoredSnapshot;
-  /** Gives the file its name, on the device. */
+  /** Renames the file to its final name and fsyncs the directory. */
   readonly keep: () => Promise<void>;
 }
 
 /**
- * Copies a snapshot from the leader into the folder, and calls `onPart` for each part that comes. Rejects
- * with `SnapshotTransferError` if the leader no longer has it, is unreachable or sends a corrupt one.
+ * Copies a snapshot from the leader into the directory, calling `onChunk` after each chunk. Rejects
+ * with `SnapshotTransferError` if the leader no longer has it, is unreachable or sends a corrupt
+ * one.
  */
 export async function copySnapshot(
   source: SnapshotSource,
   files: FileSystem,
   directory: string,
-  onPart: () => void,
+  onChunk: () => void,
 ): Promise<CopiedSnapshot> {
   const { id } = source;
   const path = snapshotPath(directory, id);
   const partial = path + PARTIAL_SUFFIX;
   files.remove(partial);
   try {
-    await download(source, files.openWrite(partial), onPart);
+    await download(source, files.openWrite(partial), onChunk);
     const snapshot = { id, ...readSnapshot(files, partial) };
-    const keep = async () => {
+    const install = async () => {
       files.rename(partial, path);
       await files.syncDirectoryInBackground(directory);
     };
-    return { snapshot, keep };
+    return { snapshot, keep: install };
   } catch (error) {
     files.remove(partial);
     throw error instanceof MalformedFileError ? new SnapshotTransferError(error.message) : error;
@@ -69,16 +70,16 @@ export async function copySnapshot(
 async function download(
   source: SnapshotSource,
   file: FileHandle,
-  onPart: () => void,
+  onChunk: () => void,
 ): Promise<void> {
   try {
     for (let position = 0;;) {
-      const { size, unalignedRecords } = await fetchPart(source, position).catch((error) => {
+      const { size, unalignedRecords } = await fetchChunk(source, position).catch((error) => {
         throw new SnapshotTransferError(String(error), { cause: error });
       });
       file.writeAt(unalignedRecords, position);
       position += unalignedRecords.length;
-      onPart();
+      onChunk();
       if (position >= size) break;
       if (unalignedRecords.length === 0) {
         throw new SnapshotTransferError(`no data after byte ${position}`);
@@ -90,8 +91,8 @@ async function download(
   }
 }
 
-async function fetchPart({ peers, leader, self, id }: SnapshotSource, position: number) {
-  const answer = await peers.transport.ask(leader.leaderId, FetchSnapshot, {
+async function fetchChunk({ peers, leader, self, id }: SnapshotSource, position: number) {
+  const response = await peers.transport.ask(leader.leaderId, FetchSnapshot, {
     clusterId: peers.clusterId,
     replicaId: self.id,
     maxBytes: peers.snapshotBytesMax,
@@ -106,8 +107,8 @@ async function fetchPart({ peers, leader, self, id }: SnapshotSource, position: 
       }],
     }],
   });
-  const partition = answer.topics.at(0)?.partitions.at(0);
-  const code = answer.errorCode || (partition?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR);
+  const partition = response.topics.at(0)?.partitions.at(0);
+  const code = response.errorCode || (partition?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR);
   if (partition === undefined || code !== 0) throw new Error(errorMessage(code) ?? `error ${code}`);
   return partition;
 }
@@ -120,12 +121,18 @@ export interface SnapshotAsker {
   readonly bytesMax: number;
 }
 
-/** Who asks for what. Throws INVALID_REQUEST where that is not a part of one snapshot. */
+/**
+ * Parses a FetchSnapshot request. Throws INVALID_REQUEST if its topic, partition or position is
+ * invalid.
+ */
 export function readSnapshotRequest(request: FetchSnapshotRequest): SnapshotAsker {
   const [topic] = request.topics;
   const [partition] = topic?.partitions ?? [];
   if (topic?.name !== CLUSTER_METADATA_TOPIC || partition === undefined || partition.position < 0) {
-    throw new KafkaError("INVALID_REQUEST", "Only the metadata log has snapshots");
+    throw new KafkaError(
+      "INVALID_REQUEST",
+      "FetchSnapshot requires a partition of the metadata log and a non-negative position",
+    );
   }
   const { replicaDirectoryId, snapshotId: { endOffset, epoch }, position } = partition;
   const directoryId = replicaDirectoryId === ZERO_UUID ? "" : replicaDirectoryId;
@@ -134,19 +141,19 @@ export function readSnapshotRequest(request: FetchSnapshotRequest): SnapshotAske
     epoch: partition.currentLeaderEpoch,
     id: { endOffset, epoch },
     position,
-    bytesMax: Math.min(request.maxBytes, PART_BYTES_MAX),
+    bytesMax: Math.min(request.maxBytes, CHUNK_BYTES_MAX),
   };
 }
 
-/** The answer: a part, or why there is none. */
+/** Builds a FetchSnapshot response from a chunk or an error code. */
 export function snapshotAnswer(
   { id, position }: SnapshotAsker,
   { epoch, leaderId }: KnownLeader,
-  part: SnapshotPart | number,
+  chunk: SnapshotPart | number,
 ): FetchSnapshotResponse {
-  const found = typeof part === "number"
-    ? { errorCode: part }
-    : { size: part.sizeBytes, unalignedRecords: part.bytes };
+  const found = typeof chunk === "number"
+    ? { errorCode: chunk }
+    : { size: chunk.sizeBytes, unalignedRecords: chunk.bytes };
   return {
     topics: [{
       name: CLUSTER_METADATA_TOPIC,

@@ -22,10 +22,10 @@ const EVENT_KINDS: readonly Event["kind"][] = [
 ];
 
 const HEARTBEAT_OUTCOMES = [
-  "told more",
-  "told less",
-  "told the same",
-  "answer lost",
+  "assigned more",
+  "assigned less",
+  "assigned the same",
+  "response lost",
   "FENCED_MEMBER_EPOCH",
   "UNKNOWN_MEMBER_ID",
   "UNRELEASED_INSTANCE_ID",
@@ -66,7 +66,7 @@ const event: fc.Arbitrary<Event> = fc.oneof(
     arbitrary: fc.record({
       kind: fc.constant("heartbeat" as const),
       consumerIndex,
-      delivery: fc.constantFrom<Delivery>("taken", "taken", "taken", "late", "lost"),
+      delivery: fc.constantFrom<Delivery>("applied", "applied", "applied", "late", "lost"),
     }),
   },
   {
@@ -183,7 +183,7 @@ class Model {
   private settle(): void {
     const { test, consumers } = this;
     for (let round = 0; round < SETTLING_ROUNDS_MAX; round++) {
-      for (const consumer of consumers) consumer.heartbeat("taken");
+      for (const consumer of consumers) consumer.heartbeat("applied");
       test.advance(ROUND_MS);
       this.invariants.check(test, consumers);
     }

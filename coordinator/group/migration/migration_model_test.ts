@@ -26,8 +26,8 @@ const REQUIRED_COVERAGE = [
   "classic: REBALANCE_IN_PROGRESS",
   "classic: UNKNOWN_MEMBER_ID",
   "classic: ILLEGAL_GENERATION",
-  "heartbeat: told more",
-  "heartbeat: told less",
+  "heartbeat: assigned more",
+  "heartbeat: assigned less",
   "event: restart coordinator",
 ];
 
@@ -53,7 +53,7 @@ const event: fc.Arbitrary<Event> = fc.oneof(
     arbitrary: fc.record({
       kind: fc.constant("heartbeat" as const),
       consumerIndex,
-      delivery: fc.constantFrom<Delivery>("taken", "taken", "taken", "late", "lost"),
+      delivery: fc.constantFrom<Delivery>("applied", "applied", "applied", "late", "lost"),
     }),
   },
   {
@@ -214,7 +214,7 @@ class Model {
         this.check();
       }
       for (const each of consumers) {
-        this.heartbeat(each, "taken");
+        this.heartbeat(each, "applied");
         this.check();
       }
       test.advance(ROUND_MS);
@@ -246,7 +246,7 @@ Deno.test("migration model: no partition ever has two owners, and all are eventu
 });
 
 /** The consumer group bugs that also affect mixed groups. */
-const SHARED_FAULT_NAMES = ["every partition counts as free", "silent members are never removed"];
+const SHARED_FAULT_NAMES = ["every partition is treated as unowned", "sessions never expire"];
 
 const FAULTS: readonly ConsumerFault[] = [
   ...CONSUMER_FAULTS.filter(({ name }) => SHARED_FAULT_NAMES.includes(name)),

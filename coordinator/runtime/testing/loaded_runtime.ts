@@ -1,4 +1,4 @@
-/** A runtime of the smallest state machine over a log in memory, as tests begin with it. */
+/** A test fixture: a runtime with a `RegisterShard` on an in-memory log. */
 import { PartitionRuntime } from "../partition_runtime.ts";
 import { MemoryLog } from "./memory_log.ts";
 import { type Entry, RegisterShard, TestEnvironment } from "./register_shard.ts";
@@ -14,7 +14,7 @@ export interface Loading {
   readonly loaded: Promise<void>;
 }
 
-/** A runtime that is being loaded from what the log has. */
+/** Creates a runtime and starts loading it from the log. */
 export function load(log = new MemoryLog(), environment = new TestEnvironment()): Loading {
   const failed: Runtime[] = [];
   const runtime = new PartitionRuntime(3, log, environment, (which) => failed.push(which));
@@ -23,13 +23,13 @@ export function load(log = new MemoryLog(), environment = new TestEnvironment())
 }
 
 export async function loaded(log?: MemoryLog): Promise<Loading> {
-  const made = load(log);
-  await made.environment.settle();
-  await made.loaded;
-  return made;
+  const loading = load(log);
+  await loading.environment.settle();
+  await loading.loaded;
+  return loading;
 }
 
-/** What a promise has come to so far. */
+/** Exposes a promise's value or error name as soon as it settles. */
 export function watched<T>(promise: Promise<T>) {
   const state = { value: undefined as T | undefined, error: undefined as string | undefined };
   promise.then((value) => state.value = value, (error) => state.error = error.errorName);

@@ -1,4 +1,6 @@
-/** A log in memory under a shard: what is appended is committed at once, or when the test says so. */
+/**
+ * An in-memory coordinator log that commits appends immediately or when the test calls `commit`.
+ */
 import { KafkaError } from "../../../protocol/errors.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
 import type { CoordinatorLog } from "../coordinator_log.ts";
@@ -9,12 +11,12 @@ export class MemoryLog implements CoordinatorLog {
   startOffset = 0;
   committedOffset = 0;
   batchBytesMax = 10_000;
-  /** Whether an append is committed at once. */
+  /** Whether appends are committed immediately. */
   autoCommit = true;
   isWritable = true;
   isCutOff = false;
   isIsolated = false;
-  /** Set: the next append fails with it. */
+  /** If set, the next append fails with this error. */
   failure: KafkaError | null = null;
   batches: Uint8Array[] = [];
   private end = 0;
@@ -37,7 +39,7 @@ export class MemoryLog implements CoordinatorLog {
     return this.end;
   }
 
-  /** Commits everything that was appended, or up to an offset. */
+  /** Commits up to an offset, by default the log end offset. */
   commit(offset = this.end): void {
     this.committedOffset = offset;
     for (const listener of this.listeners) listener();

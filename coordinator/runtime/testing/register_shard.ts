@@ -1,4 +1,4 @@
-/** The smallest state machine: names with numbers, for tests of the runtime. */
+/** A minimal state machine for runtime tests: a map from names to numbers. */
 import type { ImageChanges } from "../../../cluster/image/apply.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import type { Clock } from "../../../lib/async/clock.ts";
@@ -15,7 +15,7 @@ import {
 import type { RecordFormat, RuntimeEnvironment } from "../runtime_environment.ts";
 import type { CoordinatorResult, CoordinatorShard, ShardContext } from "../shard.ts";
 
-/** `value` null takes the name back. */
+/** A null `value` is a tombstone. */
 export interface Entry {
   readonly name: string;
   readonly value: number | null;
@@ -39,7 +39,6 @@ const format: RecordFormat<Entry> = {
 
 export class RegisterShard implements CoordinatorShard<Entry> {
   readonly values = new Map<string, number>();
-  /** What was replayed, with offset and producer. */
   readonly replayed: (readonly [name: string, offset: number, producerId: number])[] = [];
   readonly transactions: (readonly [producerId: number, committed: boolean])[] = [];
   readonly images: MetadataImage[] = [];
@@ -50,7 +49,7 @@ export class RegisterShard implements CoordinatorShard<Entry> {
 
   replay({ name, value }: Entry, offset: number, producerId: number): void {
     this.replayed.push([name, offset, producerId]);
-    if (name === "broken") throw new TypeError("a mistake in the state machine");
+    if (name === "broken") throw new TypeError("a bug in the state machine");
     if (value === null) this.values.delete(name);
     else this.values.set(name, value);
   }
@@ -72,7 +71,7 @@ export class RegisterShard implements CoordinatorShard<Entry> {
   }
 }
 
-/** A command that sets a name, and answers what it was before. */
+/** Returns a command that sets a name and responds with its previous value. */
 export const set = (name: string, value: number | null) =>
 (
   shard: RegisterShard,
@@ -81,7 +80,7 @@ export const set = (name: string, value: number | null) =>
   response: shard.values.get(name),
 });
 
-/** The world around a runtime, in the test's hand. */
+/** A runtime environment that the test controls. */
 export class TestEnvironment implements RuntimeEnvironment<Entry, RegisterShard> {
   readonly format = format;
   readonly clock = new ManualClock();
@@ -104,7 +103,7 @@ export class TestEnvironment implements RuntimeEnvironment<Entry, RegisterShard>
     return shard;
   };
   readonly defer = (run: () => void) => void this.deferred.push(run);
-  /** A clock on which a step is over whenever it is looked at. */
+  /** Advances by a full step on every read, so that the pacer always yields. */
   private readonly pacedClock: Clock = {
     now: () => this.clock.now(),
     monotonic: () => this.pacedMs += STEP_MS_MAX,
@@ -119,12 +118,12 @@ export class TestEnvironment implements RuntimeEnvironment<Entry, RegisterShard>
   readonly commitTimeoutMs = () => 5000;
   readonly loadBufferBytes = () => 100;
 
-  /** The turn of the event loop ends: what was put off runs. */
+  /** Ends the event loop iteration by running the deferred callbacks. */
   endTurn(): void {
     for (const run of this.deferred.splice(0)) run();
   }
 
-  /** Ends turns, and lets promises settle, until nothing is put off any more. */
+  /** Runs deferred callbacks and microtasks until none remain. */
   async settle(): Promise<void> {
     do {
       this.endTurn();

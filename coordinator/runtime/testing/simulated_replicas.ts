@@ -1,19 +1,19 @@
 /**
- * A partition on several nodes, as far as coordinators see it: leaders change, nodes learn of it when the
- * test says so, followers fetch when it says so, and what a leader did not get committed may be lost.
- * All replicas are always in sync.
+ * Simulates a replicated partition as coordinators see it. The test controls when the leader
+ * changes, when brokers learn of it and when followers fetch. Uncommitted records may be lost. All
+ * replicas stay in the ISR.
  */
 import { KafkaError } from "../../../protocol/errors.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
 import type { CoordinatorLog } from "../coordinator_log.ts";
 
-/** Who leads, as the controller has decided. */
-interface Decision {
+/** The leader that the controller has elected. */
+interface LeaderAndEpoch {
   readonly leader: number;
   readonly epoch: number;
 }
 
-/** Batches are the same objects on all nodes that have them. */
+/** Replicas share batch objects, so they are compared by identity. */
 interface Batch {
   readonly bytes: Uint8Array;
   readonly endOffset: number;
@@ -22,9 +22,9 @@ interface Batch {
 class Replica {
   batches: Batch[] = [];
   committedOffset = 0;
-  /** What the node knows. */
-  decision: Decision = { leader: -1, epoch: -1 };
-  /** Up to where others have the log, while this one leads. */
+  /** The latest leader that this broker knows of. */
+  decision: LeaderAndEpoch = { leader: -1, epoch: -1 };
+  /** The followers' log end offsets, while this replica is the leader. */
   readonly followed = new Map<number, number>();
   readonly listeners = new Set<() => void>();
 
@@ -34,8 +34,8 @@ class Replica {
 }
 
 export class SimulatedReplicas {
-  decided: Decision = { leader: 0, epoch: 0 };
-  /** How many batches were dropped that somebody had appended. */
+  decided: LeaderAndEpoch = { leader: 0, epoch: 0 };
+  /** The number of batches that were truncated. */
   dropped = 0;
   private readonly replicas: readonly Replica[];
 
@@ -43,12 +43,12 @@ export class SimulatedReplicas {
     this.replicas = Array.from({ length: nodes }, () => new Replica());
   }
 
-  /** The controller has a node lead. */
+  /** Elects a leader in a new epoch. */
   elect(leader: number): void {
     this.decided = { leader, epoch: this.decided.epoch + 1 };
   }
 
-  /** A node learns what was decided last. */
+  /** Delivers the latest election to a broker. */
   learn(node: number): void {
     const replica = this.replicas[node];
     if (replica.decision === this.decided) return;
@@ -60,12 +60,12 @@ export class SimulatedReplicas {
     return this.replicas[node].decision === this.decided;
   }
 
-  /** All that the node has, in order. */
+  /** Returns a broker's entire log. */
   bytesOf(node: number): Uint8Array {
     return Uint8Array.from(this.replicas[node].batches.flatMap(({ bytes }) => [...bytes]));
   }
 
-  /** A follower fetches from whom it takes for the leader: it drops what that one does not have first. */
+  /** Fetches from the leader that the follower knows of, after truncating any diverging batches. */
   fetch(node: number, batchesMax: number): void {
     const follower = this.replicas[node];
     const { leader: leaderId, epoch } = follower.decision;
@@ -95,7 +95,7 @@ export class SimulatedReplicas {
     for (const listener of leader.listeners) listener();
   }
 
-  /** See `ledLog`. */
+  /** See `leaderLog`. */
   ledLog(node: number): CoordinatorLog | undefined {
     const replica = this.replicas[node];
     return replica.decision.leader === node ? new SimulatedLog(replica) : undefined;
@@ -108,7 +108,7 @@ class SimulatedLog implements CoordinatorLog {
   readonly batchBytesMax = 10_000;
   readonly isCutOff = false;
   readonly isIsolated = false;
-  private readonly decision: Decision;
+  private readonly decision: LeaderAndEpoch;
 
   constructor(private readonly replica: Replica) {
     this.decision = replica.decision;

@@ -1,35 +1,42 @@
-/** Random histories of a quorum: crashes, cuts, losses and replaced disks, then calm. */
+/**
+ * Random histories of a quorum: crashes, network partitions, message loss and disk replacements,
+ * then recovery.
+ */
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { type PlantedFault, SimulatedQuorum } from "./simulated_quorum.ts";
 
 const STEPS = 40;
 
-/** Runs one history. Throws where something happens that never may. Returns how much was written. */
+/**
+ * Runs one history and returns the number of acknowledged writes. Throws if an invariant is
+ * violated.
+ */
 export function runHistory(seed: number, fault?: PlantedFault): number {
   const random = new SeededRandom(seed);
   const members = 3 + 2 * Math.floor(random.fraction() * 2);
   const quorum = new SimulatedQuorum({ random, members, fault });
-  const losesPower = () => fault === "what is not synced counts" || quorum.chance(0.5);
+  const losesPower = () =>
+    fault === "unsynced records count toward a majority" || quorum.chance(0.5);
   quorum.run(5000);
   for (let step = 0; step < STEPS; step++) {
     const member = quorum.pick(quorum.members);
     const leader = quorum.members.find((each) => each.quorum?.isLeader) ?? member;
     const down = quorum.members.filter((each) => each.quorum === null);
-    const what = random.fraction();
-    if (what < 0.15 && member.quorum !== null) quorum.crash(member, losesPower());
-    else if (what < 0.25 && leader.quorum !== null) quorum.crash(leader, losesPower());
-    else if (what < 0.5 && down.length > 0) quorum.start(quorum.pick(down));
-    else if (what < 0.6) {
+    const roll = random.fraction();
+    if (roll < 0.15 && member.quorum !== null) quorum.crash(member, losesPower());
+    else if (roll < 0.25 && leader.quorum !== null) quorum.crash(leader, losesPower());
+    else if (roll < 0.5 && down.length > 0) quorum.start(quorum.pick(down));
+    else if (roll < 0.6) {
       for (const other of quorum.members) {
         if (other === leader) continue;
         quorum.cut.add(`${leader.id}>${other.id}`);
         if (quorum.chance(0.7)) quorum.cut.add(`${other.id}>${leader.id}`);
       }
-    } else if (what < 0.7) quorum.cut.add(`${member.id}>${quorum.pick(quorum.members).id}`);
-    else if (what < 0.85) quorum.cut.clear();
-    else if (what < 0.88) quorum.compact(member);
-    else if (what < 0.91 && down.length > 0) quorum.wipe(quorum.pick(down));
-    else if (what < 0.95) quorum.changeVoters();
+    } else if (roll < 0.7) quorum.cut.add(`${member.id}>${quorum.pick(quorum.members).id}`);
+    else if (roll < 0.85) quorum.cut.clear();
+    else if (roll < 0.88) quorum.compact(member);
+    else if (roll < 0.91 && down.length > 0) quorum.wipe(quorum.pick(down));
+    else if (roll < 0.95) quorum.changeVoters();
     else quorum.lossShare = quorum.chance(0.5) ? 0.1 : 0;
     for (let i = 0; i < 5; i++) {
       quorum.write();

@@ -1,22 +1,25 @@
-/** The log of a simulated member: records in memory, and how many of them its disk would bring back. */
+/**
+ * The in-memory log of a simulated member, which tracks how many records would survive a power
+ * failure.
+ */
 import type { QuorumLog } from "../effects.ts";
 import type { LogEnd, ReplicaKey } from "../messages.ts";
 
 export interface SimulatedRecord {
   readonly epoch: number;
-  /** What a client wrote; null for a leader's first record. */
+  /** The client's value, or null for a control record. */
   readonly value: string | null;
-  /** Set where the record names the voters from then on. */
+  /** Set if the record changes the voter set. */
   readonly voters?: readonly ReplicaKey[];
 }
 
 export class SimulatedLog implements QuorumLog {
   start: LogEnd = { epoch: 0, endOffset: 0 };
-  /** Those from `start.endOffset` on. */
+  /** The records from `start.endOffset` on. */
   records: SimulatedRecord[] = [];
-  /** Everything before it is on the device. */
+  /** The log is fsynced up to this offset. */
   durableOffset = 0;
-  /** Who votes until a record says otherwise. */
+  /** The voter set at the log start offset. */
   startVoters: readonly ReplicaKey[];
 
   constructor(voters: readonly ReplicaKey[]) {
@@ -73,13 +76,13 @@ export class SimulatedLog implements QuorumLog {
     this.durableOffset = Math.min(this.durableOffset, this.endOffset);
   }
 
-  /** A power loss: of what was not synced, `kept` records are there all the same. */
-  loseUnsynced(kept: number): void {
-    this.truncate(Math.min(this.endOffset, this.durableOffset + kept));
+  /** Simulates a power failure in which `surviving` of the unsynced records remain. */
+  loseUnsynced(surviving: number): void {
+    this.truncate(Math.min(this.endOffset, this.durableOffset + surviving));
     this.durableOffset = this.endOffset;
   }
 
-  /** Lets the log begin at `endOffset`: what lies before is in a snapshot. */
+  /** Advances the log start offset to `endOffset`, as after a snapshot. */
   compact(endOffset: number): void {
     const voters = this.records.slice(0, endOffset - this.start.endOffset)
       .findLast(({ voters }) => voters !== undefined)?.voters;
@@ -89,7 +92,7 @@ export class SimulatedLog implements QuorumLog {
     this.start = { epoch, endOffset };
   }
 
-  /** Begins where another one does: its snapshot was copied. */
+  /** Installs the snapshot of another log. */
   restoreFrom(other: SimulatedLog): void {
     this.start = other.start;
     this.startVoters = other.startVoters;

@@ -1,10 +1,10 @@
-/** A member of a simulated quorum: its process, while there is one, and its disk. */
+/** A member of a simulated quorum: its disk and, while it is running, its process. */
 import type { ElectionState } from "../effects.ts";
 import type { ReplicaKey } from "../messages.ts";
 import type { Quorum } from "../quorum.ts";
 import type { SimulatedLog } from "./simulated_log.ts";
 
-/** What a disk of a member holds that outlives a crash. */
+/** The state that survives a crash. */
 interface Disk {
   key: ReplicaKey;
   log: SimulatedLog;
@@ -13,13 +13,13 @@ interface Disk {
 
 export class Member {
   quorum: Quorum | null = null;
-  /** Counts starts: what was under way before the last one concerns nobody any more. */
+  /** Incremented on each start and crash, to invalidate the work of earlier processes. */
   incarnation = 0;
   isFlushing = false;
   committed = 0;
   /** When `tick` is scheduled. */
   tickMs = Infinity;
-  /** How fast its clock goes. */
+  /** Clock speed relative to simulated time. */
   clockRate = 1;
 
   constructor(readonly id: number, readonly disk: Disk) {}

@@ -1,6 +1,7 @@
 /**
- * A whole quorum on virtual time: members, their disks, and a network that delays, loses, doubles and
- * reorders what they say. Everything follows from a seed. What must never happen is checked at each event.
+ * Simulates a quorum on virtual time: members, their disks, and a network that delays, drops,
+ * duplicates and reorders messages. A run is determined by its seed. Invariants are checked at
+ * every event.
  */
 import type { Random } from "../../../lib/random.ts";
 import type { ElectionState, QuorumEffect, QuorumEvent } from "../effects.ts";
@@ -12,17 +13,17 @@ import { Witness } from "./witness.ts";
 
 const ELECTION_MS = 1000;
 const FETCH_MS = 2000;
-/** How many records an answer carries at most: with few, replicas are at many places of the log. */
+/** The maximum records per fetch response. A small limit spreads the replicas over many offsets. */
 const FETCH_RECORDS_MAX = 5;
 
-/** A mistake that is made on purpose, to see that it is found. */
+/** A bug that is injected to verify that the simulation detects it. */
 export type PlantedFault =
-  | "votes are forgotten by a crash"
-  | "what is not synced counts"
-  | "a leader goes on after a restart"
+  | "votes are not persisted"
+  | "unsynced records count toward a majority"
+  | "a leader resumes its epoch after a restart"
   | "a replaced disk keeps its vote"
-  | "late answers count"
-  | "earlier epochs are committed by counting";
+  | "stale responses are accepted"
+  | "earlier epochs are committed by counting replicas";
 
 interface Message {
   readonly request: PeerRequest;
@@ -45,10 +46,10 @@ export class SimulatedQuorum {
   readonly members: Member[];
   nowMs = 0;
   private readonly witness = new Witness();
-  /** Directed links that carry nothing: `1>2`. */
+  /** Directed links that drop all messages, such as `1>2`. */
   readonly cut = new Set<string>();
   lossShare = 0;
-  /** How many messages take seconds. */
+  /** The fraction of messages that are delayed by up to several seconds. */
   slowShare = 0.02;
   private readonly tokens = new Map<number, Message & { to: Member }>();
   private scheduled: Scheduled[] = [];
@@ -77,16 +78,16 @@ export class SimulatedQuorum {
     return min + (max - min) * this.random.fraction();
   }
 
-  chance(share: number): boolean {
-    return this.random.fraction() < share;
+  chance(probability: number): boolean {
+    return this.random.fraction() < probability;
   }
 
-  /** One of them at random; undefined where there is none. */
+  /** Returns a random element, or undefined if the array is empty. */
   pick<T>(from: readonly T[]): T {
     return from[Math.floor(this.random.fraction() * from.length)];
   }
 
-  /** Runs something `delayMs` later, unless the member has been started anew by then. */
+  /** Runs a callback after `delayMs`, unless the member has crashed or restarted by then. */
   private later(delayMs: number, member: Member, run: () => void): void {
     const { incarnation } = member;
     const atMs = this.nowMs + delayMs;
@@ -97,7 +98,7 @@ export class SimulatedQuorum {
     this.scheduled.splice(at + 1, 0, { atMs, run: guarded });
   }
 
-  /** Lets time pass. */
+  /** Advances simulated time. */
   run(ms: number): void {
     const endMs = this.nowMs + ms;
     while (this.scheduled.length > 0 && this.scheduled[0].atMs <= endMs) {
@@ -122,17 +123,17 @@ export class SimulatedQuorum {
       random: this.random,
       electionTimeoutMs: ELECTION_MS,
       fetchTimeoutMs: FETCH_MS,
-      stored: fault === "votes are forgotten by a crash" ? null : disk.stored,
+      stored: fault === "votes are not persisted" ? null : disk.stored,
       nowMs: this.clockOf(member),
     });
     member.committed = member.quorum.highWatermark;
-    if (fault === "a leader goes on after a restart" && wasLeader) {
+    if (fault === "a leader resumes its epoch after a restart" && wasLeader) {
       const quorum = member.quorum as unknown as {
         state: ElectionState;
-        lead(grantingVoters: readonly ReplicaKey[], nowMs: number): void;
+        becomeLeader(grantingVoters: readonly ReplicaKey[], nowMs: number): void;
       };
       quorum.state = disk.stored!;
-      quorum.lead([], this.clockOf(member));
+      quorum.becomeLeader([], this.clockOf(member));
     }
     this.scheduleTick(member);
   }
@@ -141,7 +142,7 @@ export class SimulatedQuorum {
     return this.nowMs * member.clockRate;
   }
 
-  /** Ends a member's process; with its machine, what was not synced is lost in part. */
+  /** Kills a member's process. A power failure also loses some of its unsynced records. */
   crash(member: Member, isPowerLoss: boolean): void {
     member.quorum = null;
     member.incarnation++;
@@ -159,12 +160,15 @@ export class SimulatedQuorum {
     }
   }
 
-  /** A member that is down gets an empty disk, as long as all others have kept theirs. */
+  /**
+   * Replaces a stopped member's disk with an empty one, unless an earlier replacement is still
+   * pending.
+   */
   wipe(member: Member): void {
     const [leader] = this.leading;
     const voters = leader?.disk.log.voters ?? [];
-    const isWhole = this.members.every(({ disk }) => isAmong(voters, disk.key));
-    if (member.quorum !== null || !isWhole) return;
+    const isHealthy = this.members.every(({ disk }) => isAmong(voters, disk.key));
+    if (member.quorum !== null || !isHealthy) return;
     const key = this.options.fault === "a replaced disk keeps its vote"
       ? member.disk.key
       : this.newKey(member.id);
@@ -177,7 +181,7 @@ export class SimulatedQuorum {
     return this.members.filter(({ quorum }) => quorum?.isLeader);
   }
 
-  /** Takes one voter out of the quorum, or in: first those whose disk was replaced (KIP-853). */
+  /** Adds or removes one voter. Voters whose disk was replaced are removed first (KIP-853). */
   changeVoters(): void {
     const leader = this.pick(this.leading);
     if (leader === undefined || leader.quorum!.voterChangeProblem !== null) return;
@@ -226,7 +230,7 @@ export class SimulatedQuorum {
     if (member.isFlushing) return;
     member.isFlushing = true;
     const { endOffset } = log;
-    if (this.options.fault === "what is not synced counts") {
+    if (this.options.fault === "unsynced records count toward a majority") {
       this.later(0, member, () => this.tellFlushed(member, endOffset));
     }
     this.later(this.between(0.1, this.chance(0.05) ? 300 : 5), member, () => {
@@ -256,7 +260,7 @@ export class SimulatedQuorum {
         return this.reply(member, effect.token, effect.response);
       case "appendLeaderChange":
         this.witness.sawLeader(member, effect.epoch);
-        if (this.options.fault === "earlier epochs are committed by counting") {
+        if (this.options.fault === "earlier epochs are committed by counting replicas") {
           Object.assign((member.quorum as unknown as { role: object }).role, { startOffset: -1 });
         }
         return log.append([{ epoch: effect.epoch, value: null }]);
@@ -277,9 +281,9 @@ export class SimulatedQuorum {
       case "fetchSnapshot":
         return this.later(this.between(5, 500), member, () => {
           const source = this.members.find(({ id }) => id === effect.from)!;
-          const isWhole = source.quorum !== null && this.reaches(source, member);
-          if (isWhole) log.restoreFrom(source.disk.log);
-          this.handle(member, { kind: "installed", isWhole });
+          const isHealthy = source.quorum !== null && this.reaches(source, member);
+          if (isHealthy) log.restoreFrom(source.disk.log);
+          this.handle(member, { kind: "installed", isWhole: isHealthy });
         });
       case "commit":
         return this.witness.sawCommit(member, effect.highWatermark);
@@ -292,7 +296,7 @@ export class SimulatedQuorum {
     const target = this.members.find(({ id }) => id === to)!;
     const message = { request, from, incarnation: from.incarnation, to: target };
     const copies = this.chance(0.02) ? 2 : 1;
-    // Who gets no answer gives up at some time.
+    // The request times out if no response arrives.
     this.later(FETCH_MS, from, () => this.answered(message, null, []));
     for (let i = 0; i < copies; i++) {
       if (this.chance(this.lossShare) || !this.reaches(from, target)) continue;
@@ -323,7 +327,7 @@ export class SimulatedQuorum {
 
   private readonly settled = new Set<PeerRequest>();
 
-  /** A request is answered once: what comes later finds nobody who waits. */
+  /** Completes a request once, and drops any later response. */
   private answered(
     { request, from, to }: Message & { to: Member },
     response: PeerResponse | null,
@@ -331,7 +335,7 @@ export class SimulatedQuorum {
   ): void {
     if (this.settled.has(request)) return;
     this.settled.add(request);
-    if (this.options.fault === "late answers count" && response?.kind === "fetch") {
+    if (this.options.fault === "stale responses are accepted" && response?.kind === "fetch") {
       const { epoch, leaderId } = from.quorum!.leader;
       Object.assign(request, { epoch });
       Object.assign(response, { epoch, leaderId });
@@ -340,7 +344,10 @@ export class SimulatedQuorum {
     this.handle(from, { kind: "response", from: to.id, request, response }, records);
   }
 
-  /** A client writes to whoever says that it leads. Returns what it wrote, or null. */
+  /**
+   * Writes to a member that believes it is the leader. Returns the value, or null if there is no
+   * such member.
+   */
   write(): string | null {
     const member = this.pick(this.leading);
     if (member === undefined) return null;
@@ -353,19 +360,22 @@ export class SimulatedQuorum {
     return value;
   }
 
-  /** Lets the log of a member begin later, as after a snapshot. */
+  /** Advances a member's log start offset, as after a snapshot. */
   compact(member: Member): void {
     const { log } = member.disk;
     const end = Math.min(member.committed, log.durableOffset);
     if (member.quorum !== null && end > log.start.endOffset + 3) log.compact(end - 2);
   }
 
-  /** What clients were told is written. */
+  /** The values that were acknowledged to clients. */
   get acknowledged(): ReadonlySet<string> {
     return this.witness.acknowledged;
   }
 
-  /** Once all are up and connected: everybody has the same, and all that was acknowledged. */
+  /**
+   * Checks that all logs converge and contain every acknowledged write. Call it after all faults
+   * are healed.
+   */
   checkSettled(): void {
     const last = this.write();
     this.run(3000);

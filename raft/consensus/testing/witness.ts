@@ -1,10 +1,10 @@
-/** Sees all that the members of a simulated quorum do, and throws where something happens that never may. */
+/** Observes the members of a simulated quorum and throws if a Raft safety property is violated. */
 import type { SimulatedLog, SimulatedRecord } from "./simulated_log.ts";
 
 export interface Watched {
   readonly id: number;
   readonly disk: { readonly log: SimulatedLog };
-  /** Up to where it knows the log as committed. */
+  /** The member's high watermark. */
   committed: number;
 }
 
@@ -15,26 +15,26 @@ interface Write {
   readonly value: string;
 }
 
-function check(holds: boolean, what: string): void {
-  if (!holds) throw new Error(what);
+function check(holds: boolean, message: string): void {
+  if (!holds) throw new Error(message);
 }
 
 export class Witness {
-  /** What clients were told is written. */
+  /** The values that were acknowledged to clients. */
   readonly acknowledged = new Set<string>();
-  /** What any member has ever seen as committed, by offset. */
+  /** Every record that any member has committed, by offset. */
   private readonly committed: SimulatedRecord[] = [];
   private readonly leaders = new Map<number, number>();
   private readonly writes: Write[] = [];
 
   sawLeader({ id }: Watched, epoch: number): void {
     const other = this.leaders.get(epoch);
-    check(other === undefined, `${other} and ${id} lead in epoch ${epoch}`);
+    check(other === undefined, `${other} and ${id} are both leaders in epoch ${epoch}`);
     this.leaders.set(epoch, id);
   }
 
   sawCut({ id, committed }: Watched, endOffset: number): void {
-    check(endOffset >= committed, `${id} cuts committed records`);
+    check(endOffset >= committed, `${id} truncated committed records`);
   }
 
   sawWrite(write: Write): void {
@@ -43,13 +43,13 @@ export class Witness {
 
   sawCommit(member: Watched, highWatermark: number): void {
     const { id, disk: { log } } = member;
-    check(highWatermark > member.committed, `the high watermark of ${id} goes back`);
-    check(highWatermark <= log.endOffset, `${id} has not all that is committed`);
+    check(highWatermark > member.committed, `the high watermark of ${id} did not increase`);
+    check(highWatermark <= log.endOffset, `the high watermark of ${id} exceeds its log end offset`);
     for (let at = Math.max(member.committed, log.start.endOffset); at < highWatermark; at++) {
       const record = log.at(at);
       const known = this.committed[at] ??= record;
       const isSame = known.epoch === record.epoch && known.value === record.value;
-      check(isSame, `${id} has another record at ${at} than was committed`);
+      check(isSame, `${id} committed a conflicting record at offset ${at}`);
     }
     member.committed = highWatermark;
     for (const { offset, epoch, value, member: writer } of this.writes) {
@@ -60,12 +60,15 @@ export class Witness {
     }
   }
 
-  /** Once all are up and connected: everybody has the same, and all that was acknowledged. */
+  /**
+   * Checks that all logs converge and contain every acknowledged write. Call it after all faults
+   * are healed.
+   */
   checkSettled(members: readonly Watched[], last: string | null): void {
-    check(last !== null && this.acknowledged.has(last), "nothing can be written any more");
+    check(last !== null && this.acknowledged.has(last), "the quorum no longer accepts writes");
     const [first] = members;
     for (const { disk: { log }, id } of members) {
-      check(log.endOffset === first.disk.log.endOffset, `${id} has not followed`);
+      check(log.endOffset === first.disk.log.endOffset, `${id} has not caught up`);
     }
     const values = new Set(this.committed.map((record) => record.value));
     for (const value of this.acknowledged) check(values.has(value), `${value} is lost`);
