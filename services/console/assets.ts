@@ -1,5 +1,10 @@
-/** Where the console's page is: beside this file, and in `dist/` beside the bundled program. */
+/**
+ * The directory of the web console's files. It is next to this file, or next to the bundle in
+ * `dist/`.
+ */
 export const ASSETS_FOLDER = new URL("./assets/", import.meta.url);
 
-/** The same for the page that documents the API: Swagger UI as it is published, and what begins it. */
+/**
+ * The directory of the API documentation page: the unmodified Swagger UI and its startup script.
+ */
 export const API_DOCS_FOLDER = new URL("./api_docs/", import.meta.url);

@@ -1,4 +1,6 @@
-/** The console: the page at `/`, the REST API below `/api/v1`, and the same by gRPC. */
+/**
+ * The console service: the web console at `/`, the REST API at `/api/v1`, and its gRPC equivalent.
+ */
 import type { HttpService } from "../host.ts";
 
 export const CONSOLE: HttpService = {

@@ -102,7 +102,7 @@ function responses(operation: Operation, error: ErrorResponse, schemas: Schemas)
   const byStatus: Json = {};
   for (const [code, schema] of Object.entries({ [status]: response, ...otherResponses })) {
     const content = schema && schemas.content(contentTypes, schema, "output");
-    byStatus[code] = { description: "Done", content };
+    byStatus[code] = { description: "Success", content };
   }
   byStatus.default = {
     description: error.description,

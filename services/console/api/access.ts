@@ -1,4 +1,4 @@
-/** Who may do what, and how much: `/acls`, `/users`, `/quotas`. */
+/** Schemas for ACLs, SCRAM users and quotas: `/acls`, `/users`, `/quotas`. */
 import { z } from "zod";
 import { dryRunQuery, listOf, listQuery, planFields } from "./common.ts";
 
@@ -30,12 +30,12 @@ const OPERATIONS = [
 export const Acl = z.strictObject({
   resourceType: z.enum(RESOURCE_TYPES),
   resourceName: z.string().min(1).max(1_000).meta({
-    description: "`*` for all; `kafka-cluster` for the cluster",
+    description: "Resource name; `*` matches all resources, and the cluster is `kafka-cluster`",
     example: "orders",
   }),
   patternType: z.enum(["literal", "prefixed"]),
   principal: z.string().regex(/^[^:]+:[\s\S]+$/).max(1_000).meta({ example: "User:app" }),
-  host: z.string().min(1).max(255).meta({ description: "An address, or `*` for all" }),
+  host: z.string().min(1).max(255).meta({ description: "Client IP address, or `*` for all hosts" }),
   operation: z.enum(OPERATIONS),
   permission: z.enum(["allow", "deny"]),
 }).meta({ id: "Acl" });
@@ -43,7 +43,7 @@ export type Acl = z.infer<typeof Acl>;
 export const AclsQuery = z.strictObject({ ...listQuery(["resourceName", "principal"]) });
 export const Acls = listOf(Acl, "Acls").extend({
   isEnforced: z.boolean().meta({
-    description: "Whether the nodes check them: `authorizer.class.name`",
+    description: "Whether an authorizer enforces the ACLs (see `authorizer.class.name`)",
   }),
 }).meta({ id: "AclList" });
 export type Acls = z.infer<typeof Acls>;
@@ -72,7 +72,9 @@ export type Users = z.infer<typeof Users>;
 
 export const UserPassword = z.strictObject({
   password: z.string().min(1).max(1_000),
-  mechanism: ScramMechanism.optional().meta({ description: "SCRAM-SHA-512, unless given" }),
+  mechanism: ScramMechanism.optional().meta({
+    description: "SCRAM mechanism (default: SCRAM-SHA-512)",
+  }),
   iterations: z.number().int().min(4096).max(16384).optional(),
 }).meta({ id: "UserPassword" });
 export type UserPassword = z.infer<typeof UserPassword>;
@@ -81,14 +83,14 @@ export const UserChanged = z.object({ ...planFields, name: z.string() }).meta({
 });
 export type UserChanged = z.infer<typeof UserChanged>;
 
-/** Whose quota it is: null is the default for all that have none of their own. */
+/** The user, client ID or IP address that a quota applies to. */
 export const QuotaEntity = z.strictObject({
   user: z.string().min(1).max(1_000).nullable().optional(),
   clientId: z.string().min(1).max(1_000).nullable().optional(),
   ip: z.string().min(1).max(255).nullable().optional(),
 }).meta({
   id: "QuotaEntity",
-  description: "null stands for all without a quota of their own",
+  description: "A null name selects the default entity, which applies if no specific quota is set",
   minProperties: 1,
 });
 export type QuotaEntity = z.infer<typeof QuotaEntity>;
@@ -115,7 +117,7 @@ export const AccessChangeQuery = z.strictObject({ ...dryRunQuery });
 export const QuotaPatch = z.strictObject({
   entity: QuotaEntity,
   values: z.partialRecord(QuotaKey, z.number().positive().nullable()).meta({
-    description: "null removes a quota",
+    description: "Quota values by key; null removes a quota",
   }),
 }).meta({ id: "QuotaPatch" });
 export type QuotaPatch = z.infer<typeof QuotaPatch>;

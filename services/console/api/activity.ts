@@ -1,4 +1,4 @@
-/** What goes on: `/clients`, `/transactions`, `/reassignments`. */
+/** Schemas for `/clients`, `/transactions` and `/reassignments`. */
 import { z } from "zod";
 import {
   Count,
@@ -27,11 +27,13 @@ export const ClientsQuery = z.strictObject({
     "fetched",
     "throttledMs",
   ]),
-  internal: QueryFlag.optional().meta({ description: "true: the cluster's own nodes, too" }),
+  internal: QueryFlag.optional().meta({
+    description: "Include connections from the cluster's nodes",
+  }),
 });
 const Flow = z.object({
-  bytes: Count.meta({ description: "Over the connections that are open" }),
-  topics: z.array(z.string()).meta({ description: "The first 16" }),
+  bytes: Count.meta({ description: "Total bytes across the open connections" }),
+  topics: z.array(z.string()).meta({ description: "The first 16 topics" }),
 }).meta({ id: "Flow" });
 export const Client = z.object({
   clientId: z.string().nullable(),
@@ -39,13 +41,15 @@ export const Client = z.object({
   user: z.string(),
   listener: z.string(),
   software: z.string().nullable().meta({ example: "apache-kafka-java 4.3.1" }),
-  nodeIds: z.array(z.number().int()).meta({ description: "Whom it is connected to" }),
+  nodeIds: z.array(z.number().int()).meta({
+    description: "Brokers that the client is connected to",
+  }),
   connections: Count,
   produced: Flow,
   fetched: Flow,
-  throttledMs: Count.meta({ description: "For how long quotas have held it back" }),
+  throttledMs: Count.meta({ description: "Total time that the client was throttled by quotas" }),
   metrics: z.record(z.string(), z.number()).meta({
-    description: "What the client has told about itself last (KIP-714)",
+    description: "The latest metrics that the client pushed (KIP-714)",
   }),
 }).meta({ id: "Client" });
 export type Client = z.infer<typeof Client>;
@@ -95,8 +99,8 @@ export const Reassign = z.strictObject({
     topic: TopicName,
     partition: PartitionIndex,
     replicas: z.array(z.number().int().min(0).max(0x7fffffff)).min(1).max(1_000).nullable().meta({
-      description: "The nodes that are to have it, the preferred leader first; null gives up a " +
-        "reassignment that is under way",
+      description:
+        "Target replicas, with the preferred leader first; null cancels an ongoing reassignment",
     }),
   })).min(1).max(10_000),
 }).meta({ id: "Reassign" });

@@ -1,4 +1,4 @@
-/** The cluster as a whole: `GET /cluster`, `/me`, `/history`. */
+/** Schemas for cluster-wide information: `GET /cluster`, `/me`, `/history`. */
 import { z } from "zod";
 import { Count, MissingNodes, Notice, Timestamp, UnavailableCoordinators } from "./common.ts";
 
@@ -6,14 +6,16 @@ export const Role = z.enum(["view", "read", "write", "admin"]).meta({ id: "Role"
 
 export const Me = z.object({
   user: z.string().meta({ example: "User:ANONYMOUS" }),
-  role: Role.meta({ description: "What may be asked for at most; each has all before it" }),
+  role: Role.meta({
+    description: "The caller's role; each role includes the permissions of the lower ones",
+  }),
 }).meta({ id: "Me" });
 export type Me = z.infer<typeof Me>;
 
 export const Disk = z.object({
   path: z.string(),
-  error: z.string().nullable().meta({ description: "Why it cannot be used" }),
-  bytes: Count.nullable().meta({ description: "Size of its logs; null if it is offline" }),
+  error: z.string().nullable().meta({ description: "Why the log directory is unavailable" }),
+  bytes: Count.nullable().meta({ description: "Total size of its logs; null if it is offline" }),
   totalBytes: Count.nullable(),
   usableBytes: Count.nullable(),
 }).meta({ id: "Disk" });
@@ -25,31 +27,31 @@ export const Node = z.object({
   port: z.number().int().nullable(),
   rack: z.string().nullable(),
   isBroker: z.boolean(),
-  isController: z.boolean().meta({ description: "Whether it votes on metadata" }),
+  isController: z.boolean().meta({ description: "Whether it is a voter in the metadata quorum" }),
   isActiveController: z.boolean(),
   state: z.enum(["serving", "fenced", "unreachable"]).meta({
-    description: "A fenced node runs, or did, and does not serve clients",
+    description: "A fenced broker is registered, but does not serve clients",
   }),
   partitionsLed: Count,
   replicas: Count,
   bytes: Count.nullable(),
   disks: z.array(Disk),
   metadataLag: Count.nullable().meta({
-    description: "Records of the metadata log that it has not got yet",
+    description: "Number of metadata records that the node has not replicated yet",
   }),
 }).meta({ id: "Node" });
 export type Node = z.infer<typeof Node>;
 
 export const Cluster = z.object({
   clusterId: z.string(),
-  nodeId: z.number().int().meta({ description: "The node that answers" }),
-  version: z.string().meta({ description: "That node's release" }),
+  nodeId: z.number().int().meta({ description: "ID of the node that served this request" }),
+  version: z.string().meta({ description: "Takhin version of that node" }),
   nodes: z.array(Node),
   topics: Count,
   partitions: Count,
   groups: Count.nullable(),
   unavailableCoordinators: UnavailableCoordinators,
-  bytes: Count.nullable().meta({ description: "Of all replicas" }),
+  bytes: Count.nullable().meta({ description: "Total size of all replicas" }),
   missingNodes: z.array(z.number().int()).meta({
     description:
       "Brokers with replicas of unknown size. If there are any, `bytes` is a lower bound",
@@ -57,15 +59,15 @@ export const Cluster = z.object({
   partitionsWithoutLeader: Count,
   partitionsUnderReplicated: Count,
   problems: z.array(Notice.extend({
-    nodeId: z.number().int().nullable().meta({ description: "Null where it is the cluster's" }),
-    since: Timestamp.nullable().meta({ description: "When it was seen first by this node" }),
-  })).meta({ description: "Empty where all is well" }),
+    nodeId: z.number().int().nullable().meta({ description: "Null for a cluster-wide problem" }),
+    since: Timestamp.nullable().meta({ description: "When this node first detected the problem" }),
+  })).meta({ description: "Empty if the cluster is healthy" }),
 }).meta({ id: "Cluster" });
 export type Cluster = z.infer<typeof Cluster>;
 
 export const Availability = z.object({
   hasController: z.boolean().meta({
-    description: "False if this node knows of no active controller, as after the quorum is lost",
+    description: "False if this node knows of no active controller, for example after quorum loss",
   }),
   unavailableBrokers: z.array(z.number().int()).meta({
     description: "Brokers that are fenced or not responding",
@@ -76,7 +78,7 @@ export const Availability = z.object({
 }).meta({ id: "Availability" });
 export type Availability = z.infer<typeof Availability>;
 
-/** One point of the charts: per second, over the interval that ends there. */
+/** A chart data point: per-second rates over the interval that ends at `timestamp`. */
 export const Sample = z.object({
   timestamp: Timestamp,
   bytesIn: z.number(),
@@ -89,7 +91,7 @@ export type Sample = z.infer<typeof Sample>;
 
 export const History = z.object({
   intervalMs: Count,
-  samples: z.array(Sample).meta({ description: "Of the last hour, oldest first" }),
+  samples: z.array(Sample).meta({ description: "Samples from the last hour, oldest first" }),
   missingNodes: MissingNodes,
 }).meta({ id: "History" });
 export type History = z.infer<typeof History>;

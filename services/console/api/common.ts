@@ -1,34 +1,37 @@
-/** What the routes of the REST API have in common: kinds of numbers, pages of lists, errors, notices. */
+/** Schemas shared by the REST API's routes: numeric types, pagination, errors and notices. */
 import { z } from "zod";
 
-/** Any 64-bit number as decimal text, since JavaScript and many parsers of JSON have 53 bits only. */
+/**
+ * Encoded as a string because JavaScript and many JSON parsers have only 53 bits of integer
+ * precision.
+ */
 export const Int64 = z.string().regex(/^-?\d{1,19}$/).meta({
-  description: "A 64-bit number as decimal text",
+  description: "A 64-bit integer as a decimal string",
   example: "9007199254740993",
 });
 
 export const Offset = z.string().regex(/^\d{1,19}$/).meta({
-  description: "An offset, as decimal text",
+  description: "An offset as a decimal string",
   example: "881204",
 });
 export type Offset = z.infer<typeof Offset>;
 
 export const Timestamp = z.number().int().meta({
-  description: "Milliseconds since 1970, UTC",
+  description: "Unix time in milliseconds",
   example: 1767225600000,
 });
 
-/** Counts and sizes, which stay within the numbers that JSON's readers have. */
+/** A count or size. These stay within the safe integer range, so they are JSON numbers. */
 export const Count = z.number().int().min(0);
 
 export const TopicName = z.string().min(1).max(249).regex(/^[\w.-]+$/).meta({
-  description: "A topic's name",
+  description: "Topic name",
   example: "orders",
 });
 
 export const PartitionIndex = z.number().int().min(0).max(0x7fffffff).meta({ example: 0 });
 
-/** How queries write a number. */
+/** An integer query parameter. */
 export function queryInteger(min: number, max: number) {
   return z.preprocess(
     (text) => typeof text === "string" && /^-?\d{1,16}$/.test(text) ? Number(text) : text,
@@ -41,47 +44,50 @@ export const QueryFlag = z.preprocess(
   z.boolean(),
 );
 
-/** A parameter that may be given several times. */
+/** A query parameter that can be repeated. */
 export function queryList<T extends z.ZodType>(item: T, max = 1_000) {
   return z.preprocess(
-    (given) => given === undefined || Array.isArray(given) ? given : [given],
+    (value) => value === undefined || Array.isArray(value) ? value : [value],
     z.array(item).min(1).max(max),
   );
 }
 
-/** Entries of a page, unless asked for, and at most. */
+/** The default and maximum page size. */
 export const PAGE_LIMIT = 100;
 export const PAGE_LIMIT_MAX = 1_000;
 
 export const SortOrder = z.enum(["asc", "desc"]);
 export type SortOrder = z.infer<typeof SortOrder>;
 
-/** The parameters of a list that is sorted by one of `sorts`, by the first unless told. */
+/**
+ * Returns the query parameters of a list that can be sorted by one of `sorts`. The first is the
+ * default.
+ */
 export function listQuery<const S extends readonly [string, ...string[]]>(sorts: S) {
   return {
     q: z.string().max(500).optional().meta({
-      description: "Only what contains this text, in small or capital letters",
+      description: "Return only items that contain this string (case-insensitive)",
     }),
-    sort: z.enum(sorts).optional().meta({ description: `By ${sorts[0]}, unless given` }),
+    sort: z.enum(sorts).optional().meta({ description: `Field to sort by (default: ${sorts[0]})` }),
     order: SortOrder.optional().meta({
-      description: "Ascending for names, descending for numbers, unless given",
+      description: "Sort order (default: ascending for names, descending for numbers)",
     }),
     limit: queryInteger(1, PAGE_LIMIT_MAX).optional().meta({
-      description: `Entries of the page: ${PAGE_LIMIT}, unless given`,
+      description: `Page size (default: ${PAGE_LIMIT})`,
     }),
     after: z.string().max(4_000).optional().meta({
-      description: "`next` of the page before, to go on after it",
+      description: "Pagination cursor: the `next` value of the previous page",
     }),
   };
 }
 
-/** A page of a list. */
+/** Returns the schema for one page of a list. */
 export function listOf<T extends z.ZodType>(item: T, id: string) {
   return z.object({
     items: z.array(item),
-    total: Count.meta({ description: "Entries of all pages together" }),
+    total: Count.meta({ description: "Total number of items across all pages" }),
     next: z.string().nullable().meta({
-      description: "Give this as `after` for the next page; null for the last one",
+      description: "Pass as `after` to get the next page; null on the last page",
     }),
   }).meta({ id });
 }
@@ -91,16 +97,16 @@ export interface List<T> {
   readonly next: string | null;
 }
 
-/** Something that a person should know: a problem, a warning, why something stands still. */
+/** A message for the user: a problem, a warning, or the reason for a stall. */
 export const Notice = z.object({
   code: z.string().meta({
-    description: "What it is, for programs and translations",
+    description: "Stable identifier for programs and translations",
     example: "underReplicated",
   }),
-  message: z.string().meta({ description: "The same in words" }),
-  remedy: z.string().nullable().meta({ description: "What to do about it" }),
+  message: z.string().meta({ description: "Human-readable description" }),
+  remedy: z.string().nullable().meta({ description: "Suggested fix" }),
   values: z.record(z.string(), z.union([z.string(), z.number()])).meta({
-    description: "Names and numbers of the message",
+    description: "The names and numbers used in the message",
   }),
 }).meta({ id: "Notice" });
 export type Notice = z.infer<typeof Notice>;
@@ -108,28 +114,27 @@ export type Notice = z.infer<typeof Notice>;
 export const ApiError = z.object({
   error: z.object({
     name: z.string().meta({
-      description: "Kafka's name of the error, such as UNKNOWN_TOPIC_OR_PARTITION",
+      description: "Kafka error name, such as UNKNOWN_TOPIC_OR_PARTITION",
       example: "INVALID_REQUEST",
     }),
-    message: z.string().meta({ description: "What is wrong, and what to do about it" }),
+    message: z.string().meta({ description: "What failed and how to fix it" }),
     field: z.string().optional().meta({
-      description: "The parameter or the field of the body that it is about",
+      description: "The parameter or body field that caused the error",
       example: "configs.retention.ms",
     }),
   }),
 }).meta({ id: "Error" });
 export type ApiError = z.infer<typeof ApiError>;
 
-/** With `dryRun=true`, a change is checked and told, and nothing is done. */
 export const dryRunQuery = {
   dryRun: QueryFlag.optional().meta({
-    description: "true: check and tell what would happen, and change nothing",
+    description: "Validate the request and report its effect without changing anything",
   }),
 };
 
-/** What each answer to a change has. */
+/** Fields that every response to a change includes. */
 export const planFields = {
-  dryRun: z.boolean().meta({ description: "Whether this only tells what would happen" }),
+  dryRun: z.boolean().meta({ description: "Whether this was a dry run" }),
   warnings: z.array(Notice),
 };
 
@@ -143,7 +148,8 @@ export const UnavailableCoordinators = z.array(z.number().int()).meta({
     "unavailable. If there are any, counts are lower bounds, or null if nothing is known",
 });
 
-/** Of what is gathered from the processes of all brokers. */
+/** For responses that are aggregated from all brokers. */
 export const MissingNodes = z.array(z.number().int()).meta({
-  description: "Brokers that are not in it: they did not answer, or serve nothing by HTTP",
+  description:
+    "Brokers whose data is missing because they did not respond or have no HTTP listener",
 });

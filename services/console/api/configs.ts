@@ -1,4 +1,4 @@
-/** Settings of topics, brokers, groups, loggers and telemetry: `/configs`. */
+/** Schemas for topic, broker, group, logger and client metrics configs: `/configs`. */
 import { z } from "zod";
 import { dryRunQuery, listOf, listQuery, planFields, QueryFlag, queryList } from "./common.ts";
 
@@ -12,7 +12,7 @@ export const CONFIG_KINDS = [
 export const ConfigKind = z.enum(CONFIG_KINDS).meta({ id: "ConfigKind" });
 export type ConfigKind = z.infer<typeof ConfigKind>;
 
-/** Where a value comes from; what stands further left wins. */
+/** The source of a config value, in order of precedence. */
 export const ConfigSource = z.enum([
   "topic",
   "group",
@@ -27,24 +27,32 @@ export type ConfigSource = z.infer<typeof ConfigSource>;
 
 export const Config = z.object({
   name: z.string().meta({ example: "retention.ms" }),
-  value: z.string().nullable().meta({ description: "Null where it is secret, or there is none" }),
+  value: z.string().nullable().meta({
+    description: "Null if the config is sensitive or has no value",
+  }),
   source: ConfigSource,
-  isSet: z.boolean().meta({ description: "Whether it is set for this very entity" }),
+  isSet: z.boolean().meta({
+    description: "Whether it is set on this entity rather than inherited",
+  }),
   isSensitive: z.boolean(),
-  isReadOnly: z.boolean().meta({ description: "It can only be changed in the node's file" }),
-  type: z.string().meta({ description: "Kafka's name of its type", example: "LONG" }),
+  isReadOnly: z.boolean().meta({
+    description: "Whether it can only be changed in the node's config file",
+  }),
+  type: z.string().meta({ description: "Kafka config type", example: "LONG" }),
   documentation: z.string().nullable(),
   inherited: z.object({
     name: z.string(),
     value: z.string().nullable(),
     source: ConfigSource,
-  }).nullable().meta({ description: "What applies once this one is unset" }),
+  }).nullable().meta({ description: "The value that applies if this override is removed" }),
 }).meta({ id: "Config" });
 export type Config = z.infer<typeof Config>;
 
 export const ConfigEntity = z.object({
   kind: ConfigKind,
-  name: z.string().meta({ description: "`default` stands for all brokers" }),
+  name: z.string().meta({
+    description: "Entity name; `default` means the cluster-wide broker defaults",
+  }),
   configs: z.array(Config),
 }).meta({ id: "ConfigEntity" });
 export type ConfigEntity = z.infer<typeof ConfigEntity>;
@@ -53,23 +61,22 @@ export const ConfigSearchQuery = z.strictObject({
   ...listQuery(["name"]),
   kind: queryList(ConfigKind, CONFIG_KINDS.length).optional(),
   set: QueryFlag.optional().meta({
-    description: "true: only what is set for its entity, not what it has by default",
+    description: "Return only configs that are set on their entity, not inherited ones",
   }),
 });
 
-/** A setting that a search over all entities found. */
+/** A result of a config search across all entities. */
 export const FoundConfig = Config.extend({ kind: ConfigKind, entity: z.string() })
   .meta({ id: "FoundConfig" });
 export type FoundConfig = z.infer<typeof FoundConfig>;
 export const FoundConfigs = listOf(FoundConfig, "FoundConfigs");
 export type FoundConfigs = z.infer<typeof FoundConfigs>;
 
-/** New values by name; null has the entity follow its default again. */
 export const ConfigValues = z.record(
   z.string().min(1).max(500),
   z.string().max(1_000_000).nullable(),
 ).meta({
-  description: "New values by name; null unsets",
+  description: "New values by config name; null reverts a config to its default",
   example: { "retention.ms": "86400000", "cleanup.policy": null },
 });
 
@@ -80,7 +87,9 @@ export type ConfigPatch = z.infer<typeof ConfigPatch>;
 export const ConfigChange = z.object({
   name: z.string(),
   before: z.string().nullable(),
-  after: z.string().nullable().meta({ description: "Null for what is secret, too" }),
+  after: z.string().nullable().meta({
+    description: "Null if the config is sensitive or has no value",
+  }),
   sourceAfter: ConfigSource,
 }).meta({ id: "ConfigChange" });
 export type ConfigChange = z.infer<typeof ConfigChange>;
@@ -89,6 +98,6 @@ export const ConfigPlan = z.object({
   ...planFields,
   kind: ConfigKind,
   name: z.string(),
-  changes: z.array(ConfigChange).meta({ description: "Without what stays as it is" }),
+  changes: z.array(ConfigChange).meta({ description: "Unchanged configs are omitted" }),
 }).meta({ id: "ConfigPlan" });
 export type ConfigPlan = z.infer<typeof ConfigPlan>;

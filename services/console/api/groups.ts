@@ -1,4 +1,4 @@
-/** Consumer groups: `/groups`. */
+/** Schemas for consumer groups: `/groups`. */
 import { z } from "zod";
 import {
   Count,
@@ -21,11 +21,15 @@ export const GROUP_SORTS = ["groupId", "state", "members", "topics", "lag", "lag
 
 export const GroupsQuery = z.strictObject({
   ...listQuery(GROUP_SORTS),
-  state: queryList(z.string().max(50), 20).optional().meta({ description: "Only these states" }),
-  topic: TopicName.optional().meta({ description: "Only groups with offsets in this topic" }),
+  state: queryList(z.string().max(50), 20).optional().meta({
+    description: "Return only groups in these states",
+  }),
+  topic: TopicName.optional().meta({
+    description: "Return only groups with committed offsets for this topic",
+  }),
 });
 
-/** Whether a group catches up: seen over the last polls of this node, or null. */
+/** The direction of a group's lag over this node's most recent polls. */
 export const Trend = z.enum(["growing", "steady", "shrinking"]).meta({ id: "Trend" });
 export type Trend = z.infer<typeof Trend>;
 
@@ -46,9 +50,9 @@ export const Group = z.object({
   coordinator: z.number().int(),
   members: Count.nullable(),
   topics: Count.nullable().meta({ description: "Topics with committed offsets" }),
-  lag: Count.nullable().meta({ description: "Records that are not consumed yet" }),
+  lag: Count.nullable().meta({ description: "Consumer lag in records" }),
   lagSeconds: z.number().nullable().meta({
-    description: "How long the oldest of them has waited",
+    description: "Time lag: the age of the oldest unconsumed record",
   }),
   trend: Trend.nullable(),
   unavailablePartitions: UnavailableGroupPartitions,
@@ -67,10 +71,10 @@ export const GroupMember = z.object({
   rack: z.string().nullable(),
   epoch: z.number().int().nullable(),
   assignment: z.array(TopicPartitions).nullable().meta({
-    description: "Null where the group's own protocol has it, as in Kafka Connect",
+    description: "Null if the group does not use the consumer protocol, as with Kafka Connect",
   }),
   target: z.array(TopicPartitions).nullable().meta({
-    description: "What it is to have once all have changed over",
+    description: "Target assignment, which applies once the rebalance completes",
   }),
   subscribed: z.array(z.string()).nullable(),
   subscribedPattern: z.string().nullable(),
@@ -82,7 +86,7 @@ export const GroupPartition = z.object({
   partition: PartitionIndex,
   committed: Offset.nullable(),
   metadata: z.string().nullable().meta({
-    description: "What the consumer wrote beside the offset",
+    description: "Metadata that the consumer committed with the offset",
   }),
   beginning: Offset.nullable(),
   end: Offset.nullable(),
@@ -90,7 +94,7 @@ export const GroupPartition = z.object({
   lagSeconds: z.number().nullable(),
   trend: Trend.nullable(),
   memberId: z.string().nullable(),
-  problems: z.array(Notice).meta({ description: "Why it stands still, as far as can be told" }),
+  problems: z.array(Notice).meta({ description: "Likely reasons why consumption is stalled" }),
 }).meta({ id: "GroupPartition" });
 export type GroupPartition = z.infer<typeof GroupPartition>;
 
@@ -103,13 +107,14 @@ export const GroupDetails = Group.extend({
 }).meta({ id: "GroupDetails" });
 export type GroupDetails = z.infer<typeof GroupDetails>;
 
-/** Of the group as a whole, at one time. */
+/** The group's total lag at one point in time. */
 export const GroupSample = z.object({ timestamp: Timestamp, lag: Count }).meta({
   id: "GroupSample",
 });
 export const GroupHistory = z.object({
   samples: z.array(GroupSample).meta({
-    description: "Of the last hour, oldest first, as far back as the group's commits are known",
+    description:
+      "Samples from the last hour, oldest first, limited by the available commit history",
   }),
   unavailablePartitions: UnavailableGroupPartitions.meta({
     description: "If there are any, the total lag is unknown and `samples` is empty",
@@ -117,35 +122,43 @@ export const GroupHistory = z.object({
 }).meta({ id: "GroupHistory" });
 export type GroupHistory = z.infer<typeof GroupHistory>;
 
-const where = {
-  topic: TopicName.optional().meta({ description: "All topics of the group, unless given" }),
+const partitionScope = {
+  topic: TopicName.optional().meta({
+    description: "Topic to reset (default: all of the group's topics)",
+  }),
   partitions: z.array(PartitionIndex).min(1).max(100_000).optional().meta({
-    description: "All partitions, unless given",
+    description: "Partitions to reset (default: all)",
   }),
 };
 
-/** Where a group is to go on in some partitions. */
+/** The target of an offset reset for a set of partitions. */
 export const OffsetTarget = z.discriminatedUnion("to", [
-  z.strictObject({ to: z.literal("earliest"), ...where }),
-  z.strictObject({ to: z.literal("latest"), ...where }),
+  z.strictObject({ to: z.literal("earliest"), ...partitionScope }),
+  z.strictObject({ to: z.literal("latest"), ...partitionScope }),
   z.strictObject({
     to: z.literal("offset"),
-    ...where,
+    ...partitionScope,
     offset: Offset,
     ifCommitted: Offset.nullable().optional().meta({
       description:
-        "Only if the group is still there (null: at no offset); take both from a dry run",
+        "Reset only if this is still the committed offset (null: no committed offset). Take " +
+        "this and `offset` from a dry run",
     }),
   }),
   z.strictObject({
     to: z.literal("time"),
-    ...where,
-    timestamp: Timestamp.min(0).meta({ description: "The first record of this time or later" }),
+    ...partitionScope,
+    timestamp: Timestamp.min(0).meta({
+      description: "Reset to the first record at or after this time",
+    }),
   }),
   z.strictObject({
     to: z.literal("shift"),
-    ...where,
-    by: Int64.meta({ description: "Records forward; backward with a minus", example: "-100" }),
+    ...partitionScope,
+    by: Int64.meta({
+      description: "Number of offsets to shift by; negative values move backward",
+      example: "-100",
+    }),
   }),
 ]).meta({ id: "OffsetTarget" });
 export type OffsetTarget = z.infer<typeof OffsetTarget>;
@@ -163,7 +176,7 @@ export const OffsetsSet = z.object({
     partition: PartitionIndex,
     before: Offset.nullable(),
     after: Offset,
-    lag: Count.meta({ description: "Records that are then to be consumed" }),
+    lag: Count.meta({ description: "Lag after the reset" }),
   })),
 }).meta({ id: "OffsetsSet" });
 export type OffsetsSet = z.infer<typeof OffsetsSet>;
@@ -181,6 +194,6 @@ export const GroupDeleted = z.object({
     topic: z.string(),
     partition: PartitionIndex,
     committed: Offset,
-  })).meta({ description: "Offsets that are forgotten" }),
+  })).meta({ description: "The committed offsets that are deleted" }),
 }).meta({ id: "GroupDeleted" });
 export type GroupDeleted = z.infer<typeof GroupDeleted>;

@@ -1,9 +1,10 @@
 /**
- * What goes over the WebSocket `/api/v1/live`: JSON, one message a frame.
+ * Messages of the WebSocket `/api/v1/live`. Each frame holds one JSON message.
  *
- * Numbers come whole at first, then what has changed, twice a second at most. They have the form that REST
- * gives them: `topics` that of `GET /topics`, `topic:NAME` of `/topics/NAME`, `groups` of `/groups`, `group:ID`
- * of `/groups/ID`, `metrics` of `/history`.
+ * A metrics channel sends a full snapshot first, then only changes, at most twice per second.
+ * Payloads match the REST responses: `topics` matches `GET /topics`, `topic:NAME` matches
+ * `/topics/NAME`, `groups` matches `/groups`, `group:ID` matches `/groups/ID`, and `metrics`
+ * matches `/history`.
  */
 import { z } from "zod";
 import { Offset, PartitionIndex } from "./common.ts";
@@ -13,11 +14,12 @@ import { RecordFilter, Time } from "./searches.ts";
 const Channel = z.string().max(1_000).regex(
   /^(?:topics|groups|metrics|(?:topic|records|group):[^]+)$/,
   {
-    error: "There are the channels topics, topic:NAME, records:NAME, groups, group:ID and metrics",
+    error:
+      "Unknown channel; expected topics, topic:NAME, records:NAME, groups, group:ID or metrics",
   },
 );
 
-/** Where records begin: at the newest, the oldest, a time, or where somebody has left off. */
+/** The start position: the newest or oldest record, a timestamp, or offsets to resume from. */
 const RecordsFrom = z.union([
   z.enum(["newest", "oldest"]),
   z.strictObject({ time: Time }),
@@ -26,9 +28,9 @@ const RecordsFrom = z.union([
 
 export const Subscribe = z.strictObject({
   subscribe: Channel,
-  /** For `topics` and `groups`: parameters of the list, as REST has them (`q`, `sort`, `limit`). */
+  /** For `topics` and `groups`: the REST list parameters (`q`, `sort`, `limit`). */
   query: z.record(z.string(), z.union([z.string(), z.array(z.string())])).optional(),
-  /** The rest is for `records:NAME`. */
+  /** The remaining fields apply to `records:NAME`. */
   partitions: z.array(PartitionIndex).min(1).max(10_000).optional(),
   from: RecordsFrom.optional(),
   filter: RecordFilter.optional(),
@@ -41,39 +43,39 @@ export const Unsubscribe = z.strictObject({ unsubscribe: Channel });
 export const LiveRequest = z.union([Subscribe, Unsubscribe]);
 export type LiveRequest = z.input<typeof LiveRequest>;
 
-/** New records, in order in each partition. */
+/** New records, in offset order within each partition. */
 export interface LiveRecords {
   readonly type: "records";
   readonly channel: string;
   readonly items: readonly Record[];
-  /** Give these as `from.offsets` to go on after a lost connection. */
+  /** Pass as `from.offsets` to resume after a disconnect. */
   readonly next: { readonly [partition: string]: string };
-  /** So many records were passed over: the reader was too slow for them, or they were deleted before. */
+  /** The number of records skipped because the client was too slow or they had been deleted. */
   readonly leftOut: number;
   /** Partitions that cannot be read now. They resume at their offset when their leader is back. */
   readonly unavailablePartitions: readonly number[];
 }
 
-/** Entries of a list that are new or have changed, whole, and the names of those that are not in it now. */
+/** The list items that were added or changed, in full, and the names of removed items. */
 export interface LiveList<T> {
   readonly type: "list";
   readonly channel: string;
   readonly items: readonly T[];
   readonly removed: readonly string[];
-  /** Entries of all pages together. */
+  /** The total number of items across all pages. */
   readonly total: number;
   /** For `groups`, as in the REST response. */
   readonly unavailableCoordinators?: readonly number[];
 }
 
-/** The fields of a thing that have changed. */
+/** The changed fields of an object. */
 export interface LiveChanges<T> {
   readonly type: "changes";
   readonly channel: string;
   readonly changes: Partial<T>;
 }
 
-/** A channel that has come to its end, or a request that was refused (`channel` is null). */
+/** Reports that a channel was closed, or that a request was rejected (`channel` is null). */
 export interface LiveError {
   readonly type: "error";
   readonly channel: string | null;
@@ -87,7 +89,7 @@ export interface LiveUnavailable {
   readonly error: LiveError["error"];
 }
 
-/** Sent when nothing else was for a while. */
+/** Sent when the connection has been idle. */
 export interface LiveHeartbeat {
   readonly type: "heartbeat";
 }

@@ -1,5 +1,6 @@
 /**
- * Records: `/topics/{topic}/records`. The same form is used by live pages, searches, exports and gRPC.
+ * Schemas for records: `/topics/{topic}/records`. Live tails, searches, exports and gRPC use the
+ * same format.
  */
 import { z } from "zod";
 import { ENCODINGS } from "../records/encodings.ts";
@@ -15,7 +16,7 @@ import {
   Timestamp,
 } from "./common.ts";
 
-/** Of a page of records. */
+/** Limits for one page of records. */
 export const RECORDS_LIMIT = 50;
 export const RECORDS_LIMIT_MAX = 500;
 export const RECORDS_BYTES_MAX = 4 * 1024 * 1024;
@@ -23,20 +24,22 @@ export const RECORDS_BYTES_MAX = 4 * 1024 * 1024;
 export const Encoding = z.enum(ENCODINGS).meta({
   id: "Encoding",
   description:
-    "`json`: text that is JSON. `schema`: JSON text, made by the schema that the bytes name",
+    "`json`: text that is valid JSON. `schema`: JSON decoded with the schema that the record " +
+    "references",
 });
 export type Encoding = z.infer<typeof Encoding>;
 
-/** A key, a value or a header's value. */
+/** A record key, record value or header value. */
 export const Content = z.object({
   encoding: Encoding,
   data: z.string().meta({
-    description: "The bytes in that encoding. JSON stays text, so that no number changes",
+    description:
+      "The content in that encoding. JSON is returned as a string to preserve number precision",
     example: '{"id":9007199254740993,"state":"paid"}',
   }),
-  size: Count.meta({ description: "Bytes of the whole, as stored" }),
-  truncated: z.boolean().meta({ description: "Whether `data` is only the beginning" }),
-  masked: z.boolean().meta({ description: "Whether something in it is hidden" }),
+  size: Count.meta({ description: "Full stored size in bytes" }),
+  truncated: z.boolean().meta({ description: "Whether `data` is truncated" }),
+  masked: z.boolean().meta({ description: "Whether any field in it is masked" }),
   lossy: z.literal(true).optional().meta({
     description: "Set if `data` has U+FFFD in place of bytes that are not UTF-8",
   }),
@@ -48,7 +51,9 @@ export const Content = z.object({
     type: z.string().meta({ example: "AVRO" }),
     subject: z.string().nullable(),
     message: z.string().optional().meta({ description: "Full name of the Protobuf message" }),
-  }).nullable().meta({ description: "What `schema` was decoded by" }),
+  }).nullable().meta({
+    description: "The schema that decoded the content, if the encoding is `schema`",
+  }),
 }).meta({ id: "Content" });
 export type Content = z.infer<typeof Content>;
 
@@ -60,14 +65,14 @@ export const Header = z.object({
 }).meta({ id: "Header" });
 export type Header = z.infer<typeof Header>;
 
-/** What a record has in common with those that were written together with it. */
+/** Metadata of the batch that contains a record. */
 export const Batch = z.object({
   baseOffset: Offset,
   records: Count,
-  bytes: Count.meta({ description: "As stored, header included" }),
+  bytes: Count.meta({ description: "Stored size, including the batch header" }),
   compression: z.enum(["none", "gzip", "snappy", "lz4", "zstd"]),
   leaderEpoch: z.number().int(),
-  producerId: Int64.nullable().meta({ description: "Null where the producer is not idempotent" }),
+  producerId: Int64.nullable().meta({ description: "Null if the producer is not idempotent" }),
   producerEpoch: z.number().int().nullable(),
   baseSequence: z.number().int().nullable(),
 }).meta({ id: "Batch" });
@@ -78,58 +83,63 @@ export const Record = z.object({
   partition: PartitionIndex,
   offset: Offset,
   timestamp: Int64.nullable().meta({
-    description: "Milliseconds since 1970, UTC, if producers keep to that",
+    description: "Record timestamp, by convention Unix time in milliseconds",
     example: "1767225600000",
   }),
   timestampType: z.enum(["create", "append", "none"]).meta({
-    description: "Set by the producer, or by the broker as it was appended",
+    description:
+      "`create`: CreateTime, set by the producer. `append`: LogAppendTime, set by the broker",
   }),
   key: Content.nullable(),
   value: Content.nullable().meta({ description: "Null for a tombstone" }),
-  headers: z.array(Header).meta({ description: "In their order; names may repeat" }),
+  headers: z.array(Header).meta({ description: "Headers in record order; names may repeat" }),
   control: z.string().nullable().meta({
-    description: "What a control record says, such as `COMMIT`; null for what consumers get",
+    description: "Control record type, such as `COMMIT`; null for data records",
   }),
   transaction: z.enum(["committed", "aborted", "pending"]).nullable().meta({
-    description: "Null outside of transactions",
+    description: "Null if the record is not transactional",
   }),
   batch: Batch,
 }).meta({ id: "Record" });
 export type Record = z.infer<typeof Record>;
 
-/** A time in a query. */
+/** A timestamp in a query parameter. */
 const QueryTime = z.union([
   z.string().regex(/^\d{1,15}$/).transform(Number),
   z.iso.datetime({ offset: true }).transform((text) => Date.parse(text)),
 ]).meta({ example: "2026-01-01T00:00:00Z" });
 
 const formats = {
-  keyAs: Encoding.optional().meta({ description: "What fits the bytes best, unless given" }),
-  valueAs: Encoding.optional().meta({ description: "What fits the bytes best, unless given" }),
+  keyAs: Encoding.optional().meta({ description: "Encoding of keys (default: detected)" }),
+  valueAs: Encoding.optional().meta({ description: "Encoding of values (default: detected)" }),
 };
 
-/** Where reading begins is told by the first of `after`, `offset`, `time` and `from` that is given. */
+/**
+ * The start position is taken from `after`, `offset`, `time` or `from`, in that order of
+ * precedence.
+ */
 export const RecordsQuery = z.strictObject({
   partition: queryList(queryInteger(0, 0x7fffffff)).optional().meta({
-    description: "Only these partitions",
+    description: "Partitions to read (default: all)",
   }),
   from: z.enum(["newest", "oldest"]).optional().meta({
-    description: "`newest`, unless given: the last records, the newest first",
+    description: "Where to start (default: `newest`, which returns the latest records first)",
   }),
-  offset: Offset.optional().meta({ description: "From this offset on" }),
+  offset: Offset.optional().meta({ description: "Start at this offset" }),
   time: QueryTime.optional().meta({
-    description: "From this time on: ISO 8601 with its zone, or milliseconds since 1970",
+    description: "Start at this time: ISO 8601 with a time zone, or Unix time in milliseconds",
   }),
   limit: queryInteger(1, RECORDS_LIMIT_MAX).optional().meta({
-    description: `${RECORDS_LIMIT}, unless given`,
+    description: `Page size (default: ${RECORDS_LIMIT})`,
   }),
   after: z.string().max(20_000).optional().meta({
-    description: "`next` of the page before, to go on after it",
+    description: "Pagination cursor: the `next` value of the previous page",
   }),
   ...formats,
   isolation: z.enum(["committed", "uncommitted"]).optional().meta({
-    description: "`committed` leaves out open and aborted transactions, and the markers that end " +
-      "them; `uncommitted`, unless given",
+    description:
+      "`committed` omits open and aborted transactions and transaction markers (default: " +
+      "`uncommitted`)",
   }),
 });
 
@@ -144,7 +154,7 @@ export const DownloadQuery = z.strictObject({
   }),
 });
 
-/** Offsets whose records cannot be shown. */
+/** A range of offsets whose records cannot be read. */
 export const Unreadable = z.object({
   partition: PartitionIndex,
   offset: Offset,
@@ -156,11 +166,14 @@ export type Unreadable = z.infer<typeof Unreadable>;
 export const Records = z.object({
   items: z.array(Record),
   next: z.string().nullable().meta({
-    description: "Give this as `after` to go on. Null where the log begins; at its end there may " +
-      "be more later",
+    description:
+      "Pass as `after` to get the next page. Null once the start of the log is reached; at the " +
+      "end of the log it stays set, because more records may arrive",
   }),
-  isAtEnd: z.boolean().meta({ description: "Whether there is nothing more at present" }),
-  unreadable: z.array(Unreadable).meta({ description: "Offsets whose records cannot be shown" }),
+  isAtEnd: z.boolean().meta({ description: "Whether there are currently no more records" }),
+  unreadable: z.array(Unreadable).meta({
+    description: "Offset ranges whose records cannot be read",
+  }),
   unavailablePartitions: z.array(PartitionIndex).meta({
     description: "Partitions that could not be read. While there are any, `isAtEnd` is false, " +
       "and `next` keeps their position",
@@ -168,12 +181,12 @@ export const Records = z.object({
 }).meta({ id: "Records" });
 export type Records = z.infer<typeof Records>;
 
-/** What is to be written; null writes none: a value that is null is a tombstone. */
+/** A key, value or header value to produce. A null record value is a tombstone. */
 export const NewContent = z.strictObject({
-  encoding: Encoding.optional().meta({ description: "`text`, unless given" }),
+  encoding: Encoding.optional().meta({ description: "Encoding of `data` (default: `text`)" }),
   data: z.string(),
   schemaId: z.number().int().min(1).optional().meta({
-    description: "With the encoding `schema`: what JSON in `data` is written by",
+    description: "With the `schema` encoding: ID of the schema that serializes the JSON in `data`",
   }),
   subject: z.string().max(1_000).optional().meta({
     description: "The subject in whose context `schemaId` is looked up",
@@ -194,10 +207,10 @@ function requiredWithout<T extends z.ZodObject>(
   object: T,
   meta: z.GlobalMeta = {},
 ): T {
-  return object.superRefine((given, context) => {
-    if (given[source] !== undefined) return;
-    for (const field of fields.filter((field) => given[field] === undefined)) {
-      context.addIssue({ code: "custom", path: [field], message: "It is missing" });
+  return object.superRefine((value, context) => {
+    if (value[source] !== undefined) return;
+    for (const field of fields.filter((field) => value[field] === undefined)) {
+      context.addIssue({ code: "custom", path: [field], message: "Required" });
     }
   }).meta({ ...meta, anyOf: [{ required: fields }, { required: [source] }] });
 }
@@ -228,8 +241,12 @@ export const NewRecord = requiredWithout(
       description: "Null writes a tombstone. Required without `source`",
     }),
     headers: z.array(NewHeader).max(1_000).optional(),
-    partition: PartitionIndex.optional().meta({ description: "By the key, unless given" }),
-    timestamp: Timestamp.min(0).optional().meta({ description: "Now, unless given" }),
+    partition: PartitionIndex.optional().meta({
+      description: "Target partition (default: chosen by key)",
+    }),
+    timestamp: Timestamp.min(0).optional().meta({
+      description: "Record timestamp (default: the current time)",
+    }),
   }),
   { id: "NewRecord" },
 );
@@ -264,7 +281,7 @@ export type RecordPreview = z.infer<typeof RecordPreview>;
 
 export const Produced = z.object({
   records: z.array(z.object({ partition: PartitionIndex, offset: Offset })).meta({
-    description: "Where each record is now, in the order of the request",
+    description: "Partition and offset of each record, in request order",
   }),
   previews: z.array(RecordPreview).optional().meta({
     description: "Dry run only: what would be written. `records` is then empty",

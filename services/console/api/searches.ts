@@ -1,29 +1,28 @@
-/** Searches through a topic: `/topics/{topic}/searches`, `/searches/{id}`; what they find can be exported. */
+/** Schemas for topic searches and exports: `/topics/{topic}/searches`, `/searches/{id}`. */
 import { z } from "zod";
 import { Count, PartitionIndex, QueryFlag, queryInteger, Timestamp } from "./common.ts";
 import { Encoding, Record, Unreadable } from "./records.ts";
 
-/** A search pauses when it has found so many, unless told. */
+/** The default number of matches after which a search pauses. */
 export const MATCHES_LIMIT = 500;
 export const MATCHES_LIMIT_MAX = 10_000;
 
-/** A time as a person or a program writes it. */
 export const Time = z.union([
   Timestamp,
   z.iso.datetime({ offset: true }).transform((text) => Date.parse(text)),
-]).meta({ description: "ISO 8601 with its zone, or milliseconds since 1970" });
+]).meta({ description: "ISO 8601 with a time zone, or Unix time in milliseconds" });
 
-/** Which records are wanted: those for which all of this holds. Nothing hidden is found. */
+/** A record matches if it meets all conditions. Masked data never matches. */
 export const RecordFilter = z.strictObject({
   text: z.string().min(1).max(1_000).optional().meta({
-    description: "This text is in the key, the value or a header",
+    description: "Match records whose key, value or headers contain this string",
     example: "c-17",
   }),
   ignoreCase: z.boolean().optional().meta({
-    description: "Small and capital letters are the same",
+    description: "Match case-insensitively",
   }),
   key: z.string().max(10_000).optional().meta({
-    description: "The key is exactly this, as it is shown",
+    description: "Match records with exactly this key, as displayed",
   }),
   fields: z.array(z.string().min(1).max(1_000)).max(20).optional().meta({
     description:
@@ -35,10 +34,10 @@ export const RecordFilter = z.strictObject({
     name: z.string().max(1_000),
     value: z.string().max(10_000).optional(),
   })).max(20).optional().meta({
-    description: "It has headers of these names, and values if given",
+    description: "Match records that have these headers, and these values if specified",
   }),
   tombstones: z.boolean().optional().meta({
-    description: "true: only records whose value is null; false: only others",
+    description: "true: match only tombstones; false: exclude tombstones",
   }),
   isolation: z.enum(["committed", "uncommitted"]).optional().meta({
     description:
@@ -49,16 +48,15 @@ export type RecordFilter = z.infer<typeof RecordFilter>;
 
 export const SearchRequest = RecordFilter.extend({
   partitions: z.array(PartitionIndex).min(1).max(10_000).optional().meta({
-    description: "All partitions, unless given",
+    description: "Partitions to search (default: all)",
   }),
-  from: Time.optional().meta({ description: "Only records of this time or later" }),
-  to: Time.optional().meta({ description: "Only records before this time" }),
+  from: Time.optional().meta({ description: "Match records at or after this time" }),
+  to: Time.optional().meta({ description: "Match records before this time" }),
   order: z.enum(["newest", "oldest", "offset"]).optional().meta({
-    description:
-      "`newest`: the newest first, unless given. `offset`: one partition after the other",
+    description: "Result order; `offset` scans one partition at a time (default: `newest`)",
   }),
   limit: z.number().int().min(1).max(MATCHES_LIMIT_MAX).optional().meta({
-    description: `It pauses when it has found so many: ${MATCHES_LIMIT}, unless given`,
+    description: `Pause after this many matches (default: ${MATCHES_LIMIT})`,
   }),
   keyAs: Encoding.optional(),
   valueAs: Encoding.optional(),
@@ -89,27 +87,33 @@ export const Search = z.object({
   id: z.string(),
   topic: z.string(),
   state: z.enum(SEARCH_STATES).meta({
-    description: "`waiting`: others are at work. `paused`: it can go on. `done`: all is searched",
+    description:
+      "`waiting`: queued behind other searches. `paused`: can be resumed. `done`: the scan is " +
+      "complete",
   }),
   pausedBy: z.enum(["matches", "bytes", "nobody"]).nullable().meta({
     description:
-      "`matches`: it has found as many as were wanted. `bytes`: it has searched 1 GiB. " +
-      "`nobody`: nobody has asked for it for a while",
+      "`matches`: the match limit was reached. `bytes`: the scan limit of 1 GiB was reached. " +
+      "`nobody`: no client has polled the search recently",
   }),
   error: z.string().nullable(),
   searchedBytes: Count,
-  totalBytes: Count.meta({ description: "As far as it is known; exact once it is done" }),
+  totalBytes: Count.meta({ description: "Bytes to scan; an estimate until the search is done" }),
   searchedRecords: Count,
-  reachedTime: Timestamp.nullable().meta({ description: "All up to this time is searched" }),
+  reachedTime: Timestamp.nullable().meta({
+    description: "The timestamp that the scan has reached",
+  }),
   found: Count,
-  items: z.array(Record).meta({ description: "What was found, from `after` on" }),
-  next: Count.meta({ description: "Give this as `after` for what comes next" }),
-  unreadable: z.array(Unreadable).meta({ description: "What could not be searched; 100 at most" }),
+  items: z.array(Record).meta({ description: "Matching records, starting at index `after`" }),
+  next: Count.meta({ description: "Pass as `after` to get the next matches" }),
+  unreadable: z.array(Unreadable).meta({
+    description: "Offset ranges that could not be searched (at most 100)",
+  }),
 }).meta({ id: "Search" });
 export type Search = z.infer<typeof Search>;
 
 export const SearchQuery = z.strictObject({
   after: queryInteger(0, Number.MAX_SAFE_INTEGER).optional().meta({
-    description: "So many of those that were found are known already",
+    description: "Number of matches to skip because you already have them",
   }),
 });

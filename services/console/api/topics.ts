@@ -1,4 +1,4 @@
-/** Topics: `/topics`. */
+/** Schemas for topics: `/topics`. */
 import { z } from "zod";
 import {
   Count,
@@ -31,16 +31,16 @@ export const TOPIC_SORTS = [
 
 export const TopicsQuery = z.strictObject({
   ...listQuery(TOPIC_SORTS),
-  internal: QueryFlag.optional().meta({ description: "true: Kafka's own topics, too" }),
+  internal: QueryFlag.optional().meta({ description: "Include internal topics" }),
   quick: QueryFlag.optional().meta({
-    description: "true: null for groups and sizes that would take long to find out just now",
+    description: "Return null for group and size data that is not available quickly",
   }),
 });
 
-/** The group that is furthest behind in a topic. */
+/** The consumer group with the highest lag on a topic. */
 export const SlowestGroup = z.object({
   groupId: z.string(),
-  lag: Count.nullable().meta({ description: "Records that it has not consumed yet" }),
+  lag: Count.nullable().meta({ description: "Consumer lag in records" }),
   lagSeconds: z.number().nullable(),
 }).meta({ id: "SlowestGroup" });
 
@@ -50,17 +50,18 @@ export const Topic = z.object({
   isInternal: z.boolean(),
   partitions: Count,
   replicationFactor: Count,
-  withoutLeader: Count.meta({ description: "Partitions that nobody leads" }),
-  underReplicated: Count.meta({ description: "Partitions with replicas that are not in sync" }),
+  withoutLeader: Count.meta({ description: "Number of offline partitions (without a leader)" }),
+  underReplicated: Count.meta({ description: "Number of under-replicated partitions" }),
   unavailablePartitions: UnavailablePartitions,
   unavailableCoordinators: UnavailableCoordinators,
   records: Count.nullable().meta({
-    description: "Offsets from the beginning to the end; after compaction and with " +
-      "transactions there are fewer records",
+    description:
+      "End offsets minus start offsets. Compacted and transactional topics hold fewer records " +
+      "than this",
   }),
-  bytes: Count.nullable().meta({ description: "On disk, one replica of each partition" }),
+  bytes: Count.nullable().meta({ description: "Size on disk, counting one replica per partition" }),
   recordsPerSecond: z.number().nullable().meta({
-    description: "Null until it has been seen twice, and while a partition is unavailable",
+    description: "Null until two samples have been taken, and while a partition is unavailable",
   }),
   groups: Count.nullable().meta({
     description: "Groups that have committed offsets for it; null if unknown",
@@ -79,9 +80,9 @@ export const Partition = z.object({
   inSync: z.array(z.number().int()),
   offline: z.array(z.number().int()),
   beginning: Offset.nullable(),
-  end: Offset.nullable().meta({ description: "The offset that the next record gets" }),
+  end: Offset.nullable().meta({ description: "End offset: the offset of the next record" }),
   lastStable: Offset.nullable().meta({
-    description: "Where the first open transaction begins; consumers of committed data wait there",
+    description: "Last stable offset (LSO); read_committed consumers do not read past it",
   }),
   bytes: Count.nullable(),
 }).meta({ id: "Partition" });
@@ -96,10 +97,10 @@ export type TopicDetails = z.infer<typeof TopicDetails>;
 export const NewTopic = z.strictObject({
   name: TopicName,
   partitions: z.number().int().min(1).max(100_000).optional().meta({
-    description: "As `num.partitions` says, unless given",
+    description: "Number of partitions (default: `num.partitions`)",
   }),
   replicationFactor: z.number().int().min(1).max(1_000).optional().meta({
-    description: "As `default.replication.factor` says, unless given",
+    description: "Replication factor (default: `default.replication.factor`)",
   }),
   configs: ConfigValues.optional(),
 }).meta({ id: "NewTopic" });
@@ -114,14 +115,14 @@ export const TopicCreated = z.object({
   partitions: Count,
   replicationFactor: Count,
   configs: z.array(z.object({ name: z.string(), value: z.string() })).meta({
-    description: "What differs from the defaults",
+    description: "Configs that override the defaults",
   }),
 }).meta({ id: "TopicCreated" });
 export type TopicCreated = z.infer<typeof TopicCreated>;
 
 export const TopicPatch = z.strictObject({
   partitions: z.number().int().min(1).max(100_000).optional().meta({
-    description: "How many there are to be; there are never fewer than before",
+    description: "New partition count; it cannot be decreased",
   }),
   configs: ConfigValues.optional(),
 }).meta({ id: "TopicPatch" });
@@ -135,16 +136,16 @@ export const TopicChanged = z.object({
 }).meta({ id: "TopicChanged" });
 export type TopicChanged = z.infer<typeof TopicChanged>;
 
-/** Who reads and writes a topic, as is shown before it is emptied or deleted. */
+/** A topic's consumers and producers, shown before the topic is purged or deleted. */
 export const TopicUse = z.object({
   groups: z.array(z.object({ groupId: z.string(), state: z.string(), lag: Count.nullable() })).meta(
     {
-      description: "Groups with offsets in it, those with members first; 100 at most",
+      description: "Groups with committed offsets for the topic, active groups first (at most 100)",
     },
   ),
   groupCount: Count.nullable(),
   activeProducers: Count.nullable().meta({
-    description: "Idempotent producers of the last minutes",
+    description: "Number of idempotent producers that wrote in the last few minutes",
   }),
   unavailablePartitions: UnavailablePartitions,
   unavailableCoordinators: UnavailableCoordinators,
@@ -165,9 +166,9 @@ export type TopicDeleted = z.infer<typeof TopicDeleted>;
 export const EmptyTopicQuery = z.strictObject({
   ...dryRunQuery,
   partition: queryList(queryInteger(0, 0x7fffffff)).optional().meta({
-    description: "Only these partitions",
+    description: "Partitions to purge (default: all)",
   }),
-  before: Offset.optional().meta({ description: "Only records before this offset" }),
+  before: Offset.optional().meta({ description: "Delete only records before this offset" }),
 });
 
 export const TopicEmptied = z.object({
@@ -175,24 +176,24 @@ export const TopicEmptied = z.object({
   name: z.string(),
   partitions: z.array(z.object({
     partition: PartitionIndex,
-    before: Offset.meta({ description: "Where the partition began" }),
-    after: Offset.meta({ description: "Where it begins from now on" }),
+    before: Offset.meta({ description: "Previous log start offset" }),
+    after: Offset.meta({ description: "New log start offset" }),
   })),
-  records: Count.meta({ description: "Offsets that are no more" }),
+  records: Count.meta({ description: "Number of offsets deleted" }),
   usedBy: TopicUse,
 }).meta({ id: "TopicEmptied" });
 export type TopicEmptied = z.infer<typeof TopicEmptied>;
 
 export const TopicProducersQuery = z.strictObject({ ...listQuery(["partition"]) });
 
-/** Who writes to a topic. */
+/** A producer's state in one partition. */
 export const TopicProducer = z.object({
   partition: PartitionIndex,
   producerId: Int64,
   producerEpoch: z.number().int(),
   lastSequence: z.number().int(),
   lastTimestamp: Timestamp.nullable(),
-  transactionStart: Offset.nullable().meta({ description: "Where its open transaction begins" }),
+  transactionStart: Offset.nullable().meta({ description: "First offset of its open transaction" }),
   transactionalId: z.string().nullable(),
 }).meta({ id: "TopicProducer" });
 export type TopicProducer = z.infer<typeof TopicProducer>;
@@ -201,15 +202,17 @@ export const TopicProducers = listOf(TopicProducer, "TopicProducers").extend({
 }).meta({ id: "TopicProducers" });
 export type TopicProducers = z.infer<typeof TopicProducers>;
 
-/** A change of a topic's settings, as the metadata log has it. */
+/** A change to a topic, as recorded in the metadata log. */
 export const TopicHistoryEntry = z.object({
   timestamp: Timestamp,
   what: z.enum(["created", "config", "partitions"]),
-  name: z.string().nullable().meta({ description: "The setting" }),
-  value: z.string().nullable().meta({ description: "Its new value; null where it was unset" }),
+  name: z.string().nullable().meta({ description: "Config name" }),
+  value: z.string().nullable().meta({ description: "New value; null if the config was removed" }),
 }).meta({ id: "TopicHistoryEntry" });
 export const TopicHistory = z.object({
-  since: Timestamp.nullable().meta({ description: "What was before is not known any more" }),
-  items: z.array(TopicHistoryEntry).meta({ description: "The newest first" }),
+  since: Timestamp.nullable().meta({
+    description: "Start of the retained history; earlier changes are no longer available",
+  }),
+  items: z.array(TopicHistoryEntry).meta({ description: "Changes, newest first" }),
 }).meta({ id: "TopicHistory" });
 export type TopicHistory = z.infer<typeof TopicHistory>;

@@ -18,7 +18,7 @@ export const ImportId = z.string().regex(/^[\w-]{1,64}$/, {
   error: "Use 1 to 64 letters, digits, hyphens and underscores",
 });
 
-/** The limit on the size of a URL bounds these. */
+/** The URL size limit bounds the length of column names. */
 const ColumnName = z.string().min(1);
 const MessageName = z.string().min(1).max(1_000);
 
@@ -31,7 +31,7 @@ export const ImportQuery = z.strictObject({
   id: ImportId.optional().meta({
     description: "Your name for this import, to read its progress from `GET /imports/{id}`",
   }),
-  resume: z.string().regex(/^[\w-]+$/, { error: "This is not a resume token; copy it again" }).max(
+  resume: z.string().regex(/^[\w-]+$/, { error: "Invalid resume token; copy it again" }).max(
     16_000,
   ).optional().meta({
     description: "`resume` of an earlier import of this file: write only the missing records",
@@ -68,9 +68,11 @@ export const ImportQuery = z.strictObject({
       "the object itself (`compact`)",
   }),
   message: MessageName.optional().meta({
-    description: "The Protobuf message of values for which the file names none",
+    description: "The Protobuf message of values for which the file specifies none",
   }),
-  keyMessage: MessageName.optional().meta({ description: "The same for keys" }),
+  keyMessage: MessageName.optional().meta({
+    description: "The Protobuf message of keys for which the file names none",
+  }),
 });
 export type ImportQuery = z.infer<typeof ImportQuery>;
 
@@ -175,26 +177,30 @@ export const ImportStatus = ImportReport.extend({
 export type ImportStatus = z.infer<typeof ImportStatus>;
 
 const Offsets = z.record(z.string().regex(/^\d{1,9}$/), Offset).meta({
-  description: "By partition",
+  description: "Offsets by partition",
 });
 
 export const ResendQuery = z.strictObject({ ...dryRunQuery });
 export const ResendRequest = z.strictObject({
   to: TopicName.optional().meta({
-    description: "The topic they go to; unless given, a header of each says where it came from",
+    description: "Destination topic (default: the original topic from each record's headers)",
   }),
   header: z.string().min(1).max(1_000).optional().meta({
     description:
-      "The header that names the topic; those of Kafka Connect, Kafka Streams and Spring " +
-      "are known",
+      "Header that holds the original topic (default: detect the headers of Kafka Connect, " +
+      "Kafka Streams and Spring)",
   }),
-  filter: RecordFilter.optional().meta({ description: "Only these records" }),
+  filter: RecordFilter.optional().meta({
+    description: "Replay only records that match this filter",
+  }),
   from: Offsets.optional().meta({
-    description: "`next.from` of the answer before, to go on there",
+    description: "To resume: `next.from` of the previous response",
   }),
-  until: Offsets.optional().meta({ description: "`next.until` of the answer before" }),
+  until: Offsets.optional().meta({
+    description: "To resume: `next.until` of the previous response",
+  }),
   keepHeaders: z.boolean().optional().meta({
-    description: "true: with the headers that tell of the failure, which are left out otherwise",
+    description: "Keep the error headers (default: remove them)",
   }),
 }).meta({ id: "ResendRequest" });
 export type ResendRequest = z.infer<typeof ResendRequest>;
@@ -202,15 +208,19 @@ export type ResendRequest = z.infer<typeof ResendRequest>;
 export const Resent = z.object({
   ...planFields,
   topics: z.array(z.object({ topic: z.string(), records: Count })).meta({
-    description: "Where they went",
+    description: "Number of replayed records per destination topic",
   }),
-  refused: Count.meta({ description: "Records that went nowhere; they are still in this topic" }),
+  refused: Count.meta({
+    description: "Number of records that could not be replayed; they remain in this topic",
+  }),
   problems: z.array(z.object({ partition: PartitionIndex, offset: Offset, message: z.string() }))
     .meta({
-      description: "The first 100 of them",
+      description: "The first 100 records that could not be replayed",
     }),
   next: z.object({ from: Offsets, until: Offsets }).nullable().meta({
-    description: "Send these to go on; null once all are done that were there at the beginning",
+    description:
+      "Pass these in the next request to resume; null once all records that existed at the " +
+      "start have been processed",
   }),
 }).meta({ id: "Resent" });
 export type Resent = z.infer<typeof Resent>;

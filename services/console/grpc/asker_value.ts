@@ -1,8 +1,8 @@
-/** Who makes a call, as its handlers find it. */
+/** Passes the caller of an RPC to its handler through the context values. */
 import { type ContextValues, createContextKey, createContextValues } from "@connectrpc/connect";
 import type { Caller } from "../../host.ts";
 
-const KEY = createContextKey<Caller | null>(null, { description: "who makes the call" });
+const KEY = createContextKey<Caller | null>(null, { description: "the caller of the RPC" });
 
 export function valuesFor(asker: Caller): ContextValues {
   return createContextValues().set(KEY, asker);
@@ -10,6 +10,6 @@ export function valuesFor(asker: Caller): ContextValues {
 
 export function askerOf({ values }: { readonly values: ContextValues }): Caller {
   const asker = values.get(KEY);
-  if (asker === null) throw new Error("a call came without its asker");
+  if (asker === null) throw new Error("the RPC context has no caller");
   return asker;
 }

@@ -1,4 +1,4 @@
-/** Errors of the REST API as gRPC tells them. */
+/** Maps REST API errors to gRPC errors. */
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import { problemOf } from "../http/problem.ts";
@@ -14,18 +14,20 @@ const CODES: Readonly<Record<number, Code>> = {
   504: Code.DeadlineExceeded,
 };
 
-/** Where Kafka's name of the error is among the metadata. */
-const NAME = "kafka-error";
+/** The metadata key that carries the Kafka error name. */
+const ERROR_NAME_KEY = "kafka-error";
 
 export function connectError(error: unknown, logger: LogOutput): ConnectError {
   if (error instanceof ConnectError) return error;
   const problem = problemOf(error);
   if (problem !== null) {
     const { status, message, errorName } = problem;
-    return new ConnectError(message, CODES[status] ?? Code.Unknown, { [NAME]: errorName });
+    return new ConnectError(message, CODES[status] ?? Code.Unknown, {
+      [ERROR_NAME_KEY]: errorName,
+    });
   }
-  logger.error("a gRPC call failed unexpectedly", {
+  logger.error("gRPC call failed unexpectedly", {
     error: error instanceof Error ? error.stack : String(error),
   });
-  return new ConnectError("Something unexpected failed; the node's log says what.", Code.Internal);
+  return new ConnectError("Internal error. See the node's log for details.", Code.Internal);
 }

@@ -19,7 +19,7 @@ import {
 interface Node {
   readonly node: TestBroker;
   readonly grpcAddress: string;
-  /** A client's connection by each protocol. */
+  /** A client transport for each protocol. */
   readonly transports: Readonly<Record<"grpc" | "grpcWeb" | "connect", Transport>>;
 }
 
@@ -45,7 +45,7 @@ async function start(configs: Record<string, string> = {}): Promise<Node & Async
 const values = (items: readonly { value?: { data: string } }[]) =>
   items.map((each) => each.value?.data);
 
-Deno.test("grpc: topics, records and groups by each of the three protocols", async () => {
+Deno.test("grpc: topic, record, group and config calls work over gRPC, gRPC-web and Connect", async () => {
   await using api = await start();
   for (const [name, transport] of Object.entries(api.transports)) {
     const topics = createClient(TopicService, transport);
@@ -104,7 +104,7 @@ Deno.test("grpc: topics, records and groups by each of the three protocols", asy
   }
 });
 
-Deno.test("grpc: a tail gets 1,000 records whole and in order, and ends when it is left", async () => {
+Deno.test("grpc: Tail delivers 1,000 records in order, and fails for an unknown topic", async () => {
   await using api = await start();
   const transport = api.transports.grpc;
   await createClient(TopicService, transport).createTopic({ name: "orders", partitions: 1 });
@@ -126,7 +126,7 @@ Deno.test("grpc: a tail gets 1,000 records whole and in order, and ends when it 
   assertEquals(error.code, Code.NotFound);
 });
 
-Deno.test("grpc: under TLS, with the keys of HTTP", async () => {
+Deno.test("grpc: TLS uses the HTTP listener's keystore and rejects plaintext clients", async () => {
   const file = (name: string) => testdataPath(`tls/${name}`);
   await using api = await start({
     "takhin.grpc.address": "https://127.0.0.1:0",
@@ -143,7 +143,7 @@ Deno.test("grpc: under TLS, with the keys of HTTP", async () => {
   await assertRejects(() => open, ConnectError);
 });
 
-Deno.test("grpc: whoever has to log in and does not is refused", async () => {
+Deno.test("grpc: unauthenticated calls are rejected if authentication is required", async () => {
   await using api = await start({ "takhin.http.auth": "required" });
   for (const transport of Object.values(api.transports)) {
     const listed = () => createClient(TopicService, transport).listTopics({});
@@ -151,7 +151,7 @@ Deno.test("grpc: whoever has to log in and does not is refused", async () => {
   }
 });
 
-Deno.test("grpc: streams end with the node", async () => {
+Deno.test("grpc: an open stream does not block shutdown", async () => {
   const api = await start();
   const samples = createClient(MetricsService, api.transports.grpc).watch({});
   const [first] = [await samples[Symbol.asyncIterator]().next()];

@@ -1,4 +1,7 @@
-/** gRPC's services for both ways in: Connect and gRPC-web on the HTTP address, gRPC itself on one of its own. */
+/**
+ * Serves the gRPC services: over Connect and gRPC-web on the HTTP listener, and over native gRPC on
+ * a dedicated listener.
+ */
 import type { Http2ServerRequest, Http2ServerResponse } from "node:http2";
 import { createConnectRouter } from "@connectrpc/connect";
 import {
@@ -13,14 +16,14 @@ import { OPERATIONS } from "../http/routes/mod.ts";
 import { valuesFor } from "./asker_value.ts";
 import { addServices } from "./services.ts";
 
-/** A message that somebody sends, in bytes. */
+/** The maximum size of a request message. */
 const READ_BYTES_MAX = 16 * 1024 * 1024;
 
 export class GrpcHandlers {
   private readonly byPath: ReadonlyMap<string, UniversalHandler>;
   private readonly native: (request: Http2ServerRequest, response: Http2ServerResponse) => void;
   private readonly askers = new WeakMap<object, Caller>();
-  /** Ends streams when the node ends. */
+  /** Aborts open streams at shutdown. */
   private readonly ending = new AbortController();
 
   constructor(surface: ServiceHost, operations: readonly Operation[]) {
@@ -43,7 +46,7 @@ export class GrpcHandlers {
     });
   }
 
-  /** Answers by Connect or gRPC-web; null where there is no such method. */
+  /** Handles a Connect or gRPC-web request. Returns null if the method is unknown. */
   async answer(path: string, request: Request, asker: Caller): Promise<Response | null> {
     const handler = this.byPath.get(path);
     if (handler === undefined) return null;

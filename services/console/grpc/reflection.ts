@@ -1,4 +1,4 @@
-/** Tells gRPC's tools which services there are, and how their messages are declared. */
+/** gRPC server reflection, which lets tools discover the services and their message types. */
 import { create, type DescFile, type DescService, toBinary } from "@bufbuild/protobuf";
 import { FileDescriptorProtoSchema } from "@bufbuild/protobuf/wkt";
 import { Code } from "@connectrpc/connect";
@@ -8,7 +8,7 @@ import {
   ServerReflectionResponseSchema,
 } from "./generated/grpc/reflection/v1/reflection_pb.ts";
 
-/** A file and all that it uses. */
+/** Returns a file and its transitive imports. */
 function withImports(file: DescFile, found = new Map<string, DescFile>()): Map<string, DescFile> {
   if (found.has(file.proto.name)) return found;
   found.set(file.proto.name, file);
@@ -25,7 +25,7 @@ export class Reflection {
     for (const { file } of services) withImports(file, this.files);
   }
 
-  /** The file that declares a service, a method, a message or an enum. */
+  /** Returns the file that declares a service, method, message or enum. */
   private declaring(symbol: string): DescFile | undefined {
     const isIn = ({ services, messages, enums }: DescFile) =>
       [...services, ...messages, ...enums].some(({ typeName }) =>
@@ -45,7 +45,7 @@ export class Reflection {
       ? this.declaring(value)
       : undefined;
     if (file === undefined) {
-      const error = { errorCode: Code.NotFound, errorMessage: "There is no such declaration" };
+      const error = { errorCode: Code.NotFound, errorMessage: "File or symbol not found" };
       return { case: "errorResponse", value: error } as const;
     }
     const fileDescriptorProto = [...withImports(file).values()].map(({ proto }) =>

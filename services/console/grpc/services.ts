@@ -20,7 +20,7 @@ import { type Unary, unaryMethods } from "./unary.ts";
 
 const SERVICES = [TopicService, RecordService, GroupService, ConfigService, MetricsService];
 
-/** Methods that are operations of the REST API. */
+/** Maps unary methods to REST API operations. */
 const UNARY: readonly (readonly [DescService, Readonly<Record<string, Unary>>])[] = [
   [TopicService, {
     listTopics: ["get", "/topics"],
@@ -52,8 +52,8 @@ type Stream<Request> = (
 ) => AsyncGenerator<unknown>;
 
 /**
- * A call whose errors are reported like those of the REST API. It ends when the caller's credential is revoked, or when the
- * caller may no longer read the topic that the request names.
+ * Wraps a streaming call so that its errors match those of the REST API. The call is aborted if the
+ * caller's credential is revoked, or if the caller loses read access to the requested topic.
  */
 function streaming<Request extends object>(surface: ServiceHost, stream: Stream<Request>) {
   return async function* (request: Request, context: HandlerContext) {
@@ -100,6 +100,6 @@ export function addServices(
   const reflection = new Reflection([...SERVICES, ServerReflection, OlderReflection]);
   const serverReflectionInfo = reflection.answer.bind(reflection);
   router.service(ServerReflection, { serverReflectionInfo });
-  // The older protocol has the same messages under other names.
+  // The v1alpha protocol has the same messages under different names.
   router.service(OlderReflection, { serverReflectionInfo } as never);
 }

@@ -1,4 +1,4 @@
-/** Calls whose answers go on: records as they are written, what a search finds, and numbers of the node. */
+/** Server-streaming calls: tailing a topic, searching it, and watching metrics. */
 import { fromJson, type JsonValue } from "@bufbuild/protobuf";
 import type { HandlerContext } from "@connectrpc/connect";
 import type { ServiceHost } from "../../host.ts";
@@ -25,14 +25,19 @@ import {
   WatchResponseSchema,
 } from "./generated/takhin/console/v1/console_pb.ts";
 
-/** Matches of one message. */
+/** The maximum number of matches per response message. */
 const MATCHES_MAX = 500;
 
-/** Holds what comes until the next message can be sent: one at a time. */
-class Passing implements Receiver {
+/**
+ * Hands messages to the response stream one at a time, which applies backpressure to the sender.
+ */
+class MessageQueue implements Receiver {
   private readonly messages: LiveMessage[] = [];
   private onMessage = () => {};
-  /** Those who wait for room: the records of each node come by themselves. */
+  /**
+   * Senders waiting for capacity. There can be several, because each broker is fetched from
+   * independently.
+   */
   private readonly waiting: (() => void)[] = [];
   isOver = false;
 
@@ -73,7 +78,7 @@ class Passing implements Receiver {
   }
 }
 
-/** What REST takes for a filter. Throws `Problem` for what is none. */
+/** Converts a filter message to the REST filter. Throws `Problem` if it is invalid. */
 function filterOf(message: FilterMessage | undefined): RecordFilter {
   if (message === undefined) return {};
   const { $typeName: _, $unknown: __, fields, headers, ...rest } = message;
@@ -110,7 +115,7 @@ export async function* tail(
   context: HandlerContext,
 ): AsyncGenerator<TailResponse> {
   const { topic, partitions, keyAs, valueAs } = request;
-  const passing = new Passing();
+  const queue = new MessageQueue();
   const subscribe = {
     subscribe: `records:${topic}`,
     ...(partitions.length === 0 ? {} : { partitions }),
@@ -119,14 +124,14 @@ export async function* tail(
     keyAs: encodingOf(keyAs),
     valueAs: encodingOf(valueAs),
   } as const;
-  const own = { channel: "", surface, asker: askerOf(context), outlet: passing };
-  const channel = new RecordsChannel(own, topic, subscribe);
+  const channelContext = { channel: "", surface, asker: askerOf(context), outlet: queue };
+  const channel = new RecordsChannel(channelContext, topic, subscribe);
   let failure: unknown = null;
-  const run = channel.run().catch((error) => failure = error).finally(() => passing.end());
+  const run = channel.run().catch((error) => failure = error).finally(() => queue.end());
   const stop = () => channel.close();
   context.signal.addEventListener("abort", stop);
   try {
-    for await (const message of passing) {
+    for await (const message of queue) {
       const { items, next, leftOut, unavailablePartitions } = message as LiveRecords;
       const json = { items, next, leftOut, unavailablePartitions } as unknown as JsonValue;
       yield fromJson(TailResponseSchema, json, { ignoreUnknownFields: true });
@@ -134,7 +139,7 @@ export async function* tail(
     if (failure !== null && !context.signal.aborted) throw failure;
   } finally {
     context.signal.removeEventListener("abort", stop);
-    passing.end();
+    queue.end();
     stop();
     await run;
   }
@@ -196,12 +201,16 @@ export async function* watch(
       });
       lastTime = fresh.at(-1)?.timestamp ?? 0;
     }
-    await restOrEnd(surface, intervalMs, context.signal);
+    await sleepUnlessAborted(surface, intervalMs, context.signal);
   }
 }
 
-/** Fulfils after a time, or once the call has ended. */
-function restOrEnd({ clock }: ServiceHost, ms: number, signal: AbortSignal): Promise<void> {
+/** Resolves after `ms`, or as soon as the signal aborts. */
+function sleepUnlessAborted(
+  { clock }: ServiceHost,
+  ms: number,
+  signal: AbortSignal,
+): Promise<void> {
   return new Promise((resolve) => {
     if (signal.aborted) return resolve();
     const timer = clock.schedule(ms, end);

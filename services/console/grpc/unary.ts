@@ -1,4 +1,4 @@
-/** Calls with one answer: each is an operation of the REST API, whose JSON has the messages' form. */
+/** Unary calls. Each maps to a REST API operation whose JSON has the same shape as the messages. */
 import {
   type DescMessage,
   type DescMethod,
@@ -17,10 +17,10 @@ import { runOperation } from "../http/run_operation.ts";
 import { askerOf } from "./asker_value.ts";
 import { connectError } from "./errors.ts";
 
-/** Times that REST has as numbers, though they have 64 bits here. */
-const NUMBERS = ["timestamp"];
+/** Fields that are int64 in Protobuf, and so strings in its JSON, but numbers in REST. */
+const NUMBER_FIELDS = ["timestamp"];
 
-/** As REST has it: settings that are to be unset are null. */
+/** Converts a request to a REST body, in which configs to unset are null. */
 function bodyOf(request: JsonObject): JsonObject {
   const { unset, ...body } = request as { unset?: readonly string[] } & JsonObject;
   if (unset !== undefined) {
@@ -32,8 +32,8 @@ function bodyOf(request: JsonObject): JsonObject {
 }
 
 /** Protobuf's JSON omits empty strings, which REST requires. */
-function contentOf(given: JsonValue | undefined): JsonValue | undefined {
-  return given === undefined ? undefined : { data: "", ...given as JsonObject };
+function contentOf(json: JsonValue | undefined): JsonValue | undefined {
+  return json === undefined ? undefined : { data: "", ...json as JsonObject };
 }
 
 function withoutUndefined(fields: Record<string, JsonValue | undefined>): JsonObject {
@@ -41,14 +41,14 @@ function withoutUndefined(fields: Record<string, JsonValue | undefined>): JsonOb
   return Object.fromEntries(entries) as JsonObject;
 }
 
-function headerOf(given: JsonObject): JsonObject {
-  const defaults: JsonObject = given.sourceIndex === undefined ? { name: "", value: null } : {};
-  return { ...defaults, ...withoutUndefined({ ...given, value: contentOf(given.value) }) };
+function headerOf(json: JsonObject): JsonObject {
+  const defaults: JsonObject = json.sourceIndex === undefined ? { name: "", value: null } : {};
+  return { ...defaults, ...withoutUndefined({ ...json, value: contentOf(json.value) }) };
 }
 
 /** In REST, an absent value is null, unless it is copied from a source record. */
-function recordOf(given: JsonValue): JsonObject {
-  const { unset = [], key, value, headers, ...rest } = given as JsonObject;
+function recordOf(json: JsonValue): JsonObject {
+  const { unset = [], key, value, headers, ...rest } = json as JsonObject;
   const nulls = [...unset as string[], ...(rest.source === undefined ? ["value"] : [])];
   return {
     ...Object.fromEntries(nulls.map((name) => [name, name === "headers" ? [] : null])),
@@ -67,7 +67,9 @@ function withNumbers(value: JsonValue): JsonValue {
   return Object.fromEntries(
     Object.entries(value).map(([name, inner]) => [
       name,
-      NUMBERS.includes(name) && typeof inner === "string" ? Number(inner) : withNumbers(inner),
+      NUMBER_FIELDS.includes(name) && typeof inner === "string"
+        ? Number(inner)
+        : withNumbers(inner),
     ]),
   );
 }
@@ -75,8 +77,8 @@ function withNumbers(value: JsonValue): JsonValue {
 const shapeOf = (schema: unknown) =>
   Object.keys((schema as { readonly shape?: object } | undefined)?.shape ?? {});
 
-/** What a request says, by where the operation takes it. */
-function givenBy(operation: Operation, request: JsonObject) {
+/** Splits a request into the operation's path parameters, query parameters and body. */
+function inputOf(operation: Operation, request: JsonObject) {
   const [inPath, inQuery] = [shapeOf(operation.params), shapeOf(operation.query)];
   const part = (isIn: (name: string) => boolean) =>
     Object.fromEntries(Object.entries(request).filter(([name]) => isIn(name)));
@@ -89,15 +91,15 @@ function givenBy(operation: Operation, request: JsonObject) {
   };
 }
 
-/** Answers a method by an operation. */
+/** Returns a method handler that runs `operation`. */
 export function byOperation(surface: ServiceHost, operation: Operation, method: DescMethod) {
   return async (request: Message, context: HandlerContext): Promise<Message> => {
     try {
       using api = new ApiContext(surface, askerOf(context));
       const json = toJson(method.input as DescMessage, request) as JsonObject;
-      const answer = await runOperation(operation, givenBy(operation, json), api);
-      // REST may tell more than the messages have.
-      return fromJson(method.output, answer as JsonValue, { ignoreUnknownFields: true });
+      const result = await runOperation(operation, inputOf(operation, json), api);
+      // The REST response may have fields that the message lacks.
+      return fromJson(method.output, result as JsonValue, { ignoreUnknownFields: true });
     } catch (error) {
       throw connectError(error, surface.logger);
     }
@@ -106,7 +108,7 @@ export function byOperation(surface: ServiceHost, operation: Operation, method: 
 
 export type Unary = readonly [method: Operation["method"], path: string];
 
-/** The methods of a service that are operations. */
+/** Returns the handlers for a service's unary methods. */
 export function unaryMethods(
   surface: ServiceHost,
   operations: readonly Operation[],
@@ -116,7 +118,7 @@ export function unaryMethods(
   return Object.fromEntries(
     Object.entries(unary).map(([name, [method, path]]) => {
       const operation = operations.find((each) => each.method === method && each.path === path);
-      if (operation === undefined) throw new Error(`There is no operation ${method} ${path}`);
+      if (operation === undefined) throw new Error(`Operation ${method} ${path} not found`);
       return [name, byOperation(surface, operation, service.method[name])];
     }),
   );

@@ -1,4 +1,4 @@
-/** What the console serves by HTTP: routes of the REST API, its document, and the page's files. */
+/** The console's HTTP service: the REST API, its OpenAPI document, and the web console's files. */
 import { type Context, Hono } from "hono";
 import { type Mounted, pathOf, type Place, type ServiceHost, type Visit } from "../../host.ts";
 import { addOperations } from "../../http/router.ts";
@@ -19,24 +19,24 @@ import { runOperation } from "./run_operation.ts";
 
 const API = "/api/v1";
 
-/** The same by Connect and gRPC-web. */
+/** The route of Connect and gRPC-web calls. */
 const GRPC = "/:service{(?:takhin\\.console|grpc\\.reflection)\\.[\\w.]+}/:method";
 
-/** What is told now may be otherwise in a moment. */
+/** API responses describe live state, so they must not be cached. */
 const CACHE_CONTROL = "no-store";
 
 type Env = { Bindings: Visit };
 
 export interface ConsoleOptions {
-  /** Told of each answer, so that tests can hold it against what is declared. */
-  readonly onAnswer?: (operation: Operation, answer: unknown) => void;
+  /** Called with each response, so that tests can validate it against the declared schema. */
+  readonly onAnswer?: (operation: Operation, response: unknown) => void;
 }
 
 class ConsoleApp implements Mounted {
   private readonly app = new Hono<Env>({ getPath: (_, options) => pathOf(options!.env as Visit) });
   private readonly assets = new Assets(ASSETS_FOLDER);
   private readonly apiDocs = new Assets(API_DOCS_FOLDER);
-  /** Made for the first who wants it. */
+  /** Created on first use. */
   private live: Live | null = null;
   private grpc: GrpcHandlers | null = null;
 
@@ -66,26 +66,26 @@ class ConsoleApp implements Mounted {
     app.all(GRPC, async (c) => {
       const { openGrpc } = await import("../grpc/handlers.ts");
       this.grpc ??= openGrpc(surface);
-      const answer = await this.grpc.answer(c.req.path, c.req.raw, c.env.asker);
-      return answer ?? this.answerError(c, nothingAt(c.req.path));
+      const response = await this.grpc.answer(c.req.path, c.req.raw, c.env.asker);
+      return response ?? this.answerError(c, pathNotFound(c.req.path));
     });
     app.get("*", async (c, next) => {
-      // What takes long to find out is begun while the page loads.
+      // Warm the slow cache of consumer groups while the page loads.
       if (c.req.path === "/") stateOf(surface).readers.get().catch(() => {});
       return await this.page(c.req.raw, c.env) ?? await next();
     });
-    app.notFound((c) => this.answerError(c, nothingAt(c.req.path)));
+    app.notFound((c) => this.answerError(c, pathNotFound(c.req.path)));
     app.onError((error, c) => this.answerError(c, error));
   }
 
   private async run(operation: Operation, c: Context<Env>): Promise<Response> {
     using context = new ApiContext(this.surface, c.env.asker, c.req.raw);
-    const given = {
+    const input = {
       params: c.req.param(),
       query: queryOf(c.env.url),
       body: () => jsonOf(c.req.raw),
     };
-    const result = await runOperation(operation, given, context);
+    const result = await runOperation(operation, input, context);
     if (result instanceof Response) {
       // The body of a HEAD response is never read, so an export would otherwise wait forever.
       if (c.req.method === "HEAD") await result.body?.cancel();
@@ -100,34 +100,39 @@ class ConsoleApp implements Mounted {
     const allow = [...(methods.includes("GET") ? ["HEAD"] : []), "OPTIONS", ...methods].join(", ");
     c.header("allow", allow);
     if (c.req.method === "OPTIONS") return c.body(null, 204);
-    const message = `${c.req.method} is not for this path; it takes ${methods.join(", ")}.`;
+    const message = `Method ${c.req.method} is not allowed for this path. Use ${
+      methods.join(", ")
+    }.`;
     return this.answerError(c, new Problem(405, "INVALID_REQUEST", message));
   }
 
   private answerError(c: Context<Env>, error: unknown): Response {
     const { logger } = this.surface;
     const { path } = c.req;
-    const problem = toldProblem(error, logger, "a request to the console's API", { path });
+    const problem = toldProblem(error, logger, "console API request", { path });
     if (problem.status === 503) c.header("retry-after", "1");
     c.header("cache-control", CACHE_CONTROL);
     return c.json(errorBody(problem), problem.status as 400);
   }
 
-  /** The page or one of its files; null for all else. */
-  private async page(request: Request, place: Place): Promise<Response | null> {
-    const path = pathOf(place);
+  /** Serves the web console or one of its files. Returns null for any other path. */
+  private async page(request: Request, location: Place): Promise<Response | null> {
+    const path = pathOf(location);
     if (path.startsWith("/api/")) return null;
     const response = await this.assets.serve(request, path);
     if (response !== null || path !== "/") return response;
-    return new Response(`The console's page is not built. Its API is at ${API}/docs.\n`, {
-      headers: { "content-type": "text/plain; charset=utf-8" },
-    });
+    return new Response(
+      `The web console has not been built. The API is documented at ${API}/docs.\n`,
+      {
+        headers: { "content-type": "text/plain; charset=utf-8" },
+      },
+    );
   }
 
-  /** Whoever has to log in does that on the page. */
-  async welcome(request: Request, place: Place): Promise<Response | null> {
+  /** The page is served without authentication, because it contains the login form. */
+  async welcome(request: Request, location: Place): Promise<Response | null> {
     return request.method === "GET" || request.method === "HEAD"
-      ? await this.page(request, place)
+      ? await this.page(request, location)
       : null;
   }
 
@@ -144,9 +149,9 @@ class ConsoleApp implements Mounted {
   }
 }
 
-function nothingAt(path: string): Problem {
-  const remedy = path.startsWith("/api/") ? ` ${API}/docs tells what there is.` : "";
-  return new Problem(404, "RESOURCE_NOT_FOUND", `There is nothing at ${path}.${remedy}`);
+function pathNotFound(path: string): Problem {
+  const remedy = path.startsWith("/api/") ? ` See ${API}/docs for the available routes.` : "";
+  return new Problem(404, "RESOURCE_NOT_FOUND", `Path ${path} not found.${remedy}`);
 }
 
 export function openConsole(surface: ServiceHost, options: ConsoleOptions = {}): ConsoleApp {

@@ -1,7 +1,7 @@
 import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { ConsoleNode } from "./testing/console_node.ts";
 
-Deno.test("api: says who asks, what there is, and why something is refused", async () => {
+Deno.test("api: reports the caller, serves the OpenAPI document, and explains rejected requests", async () => {
   await using api = await ConsoleNode.start();
   const { status, body } = await api.ask("GET", "/me", undefined, "read");
   assertEquals([status, body], [200, { user: "User:ANONYMOUS", role: "read" }]);
@@ -16,10 +16,10 @@ Deno.test("api: says who asks, what there is, and why something is refused", asy
   assertEquals([other.status, other.headers.get("allow")], [405, "HEAD, OPTIONS, GET"]);
   const unknown = await api.ask("GET", "/me?a=1");
   assertEquals([unknown.status, unknown.body.error.field], [400, "a"]);
-  assertMatch(unknown.body.error.message, /no such field/);
+  assertMatch(unknown.body.error.message, /Unknown field/);
 });
 
-Deno.test("api: a proxy may show it below a path, and take that away or leave it", async () => {
+Deno.test("api: works behind a proxy with a path prefix, whether or not the proxy strips it", async () => {
   await using api = await ConsoleNode.start({
     "takhin.http.proxies": "127.0.0.1",
     "takhin.http.auth": "none",
@@ -31,7 +31,7 @@ Deno.test("api: a proxy may show it below a path, and take that away or leave it
   }
 });
 
-Deno.test("api: is documented on a page of its own", async () => {
+Deno.test("api: serves the documentation page", async () => {
   await using api = await ConsoleNode.start();
   const page = await api.ask("GET", "/docs");
   assertMatch(page.body, /docs\/swagger-ui-bundle\.js/);

@@ -1,4 +1,4 @@
-/** The page's files: read and compressed once, when somebody first asks for them. */
+/** Serves static files. Each is read and compressed once, on its first request. */
 import { createHash } from "node:crypto";
 import { promisify } from "node:util";
 import { constants, gzip } from "node:zlib";
@@ -18,15 +18,15 @@ const TYPES: Readonly<Record<string, string>> = {
   woff2: "font/woff2",
 };
 
-/** Pictures and fonts are compressed already. */
+/** Images and fonts are already compressed. */
 const COMPRESSED = /\.(?:png|woff2|ico)$/;
 
-/** The build puts a hash of the content into these names. */
+/** The build includes a content hash in these names. */
 const HASHED = /-[\dA-Z]{8}\.\w+$/;
 
 const YEAR_S = 31_536_000;
 
-/** The page may load what is served here, and nothing else; no other page may show it within itself. */
+/** The page may load only same-origin resources, and cannot be embedded in a frame. */
 export const PAGE_HEADERS: Readonly<Record<string, string>> = {
   "content-security-policy": [
     "default-src 'none'",
@@ -46,7 +46,7 @@ export const PAGE_HEADERS: Readonly<Record<string, string>> = {
 
 interface Asset {
   readonly bytes: Uint8Array<ArrayBuffer>;
-  /** Null where it saves nothing. */
+  /** Null if compression does not reduce the size. */
   readonly gzipped: Uint8Array<ArrayBuffer> | null;
   readonly headers: Readonly<Record<string, string>>;
   readonly etag: string;
@@ -71,12 +71,12 @@ async function assetOf(name: string, bytes: Uint8Array<ArrayBuffer>): Promise<As
   };
 }
 
-/** Whether a browser that has `etags` has this one. */
-function isKnown(etags: string | null, { etag }: Asset): boolean {
+/** Returns whether the If-None-Match header `etags` matches the asset. */
+function matchesEtag(etags: string | null, { etag }: Asset): boolean {
   return etags?.split(",").some((each) => each.trim().replace(/^W\//, "") === etag) === true;
 }
 
-function takesGzip(request: Request): boolean {
+function acceptsGzip(request: Request): boolean {
   const match = /\bgzip\s*(?:;\s*q=([\d.]+))?/.exec(request.headers.get("accept-encoding") ?? "");
   return match !== null && Number(match[1] ?? 1) > 0;
 }
@@ -87,7 +87,7 @@ export class Assets {
 
   constructor(private readonly folder: URL) {}
 
-  /** The names of all files in the folder; none where there is no folder. */
+  /** Returns the names of all files in the directory, or an empty set if it does not exist. */
   private list(): Promise<ReadonlySet<string>> {
     return this.names ??= (async () => {
       const names = new Set<string>();
@@ -101,7 +101,7 @@ export class Assets {
   }
 
   private async asset(name: string): Promise<Asset | null> {
-    // Only what the folder was seen to have is opened.
+    // Open only names from the directory listing, which prevents path traversal.
     if (!(await this.list()).has(name)) return null;
     let asset = this.read.get(name);
     if (asset === undefined) {
@@ -113,15 +113,18 @@ export class Assets {
     return await asset;
   }
 
-  /** The file at a path such as `/main.js`, or the page at `/`; null where there is none. */
+  /**
+   * Serves the file at a path such as `/main.js`, or `index.html` at `/`. Returns null if it does
+   * not exist.
+   */
   async serve(request: Request, path: string): Promise<Response | null> {
     const asset = await this.asset(path === "/" ? "index.html" : path.slice(1));
     if (asset === null) return null;
     const { bytes, gzipped, headers } = asset;
-    if (isKnown(request.headers.get("if-none-match"), asset)) {
+    if (matchesEtag(request.headers.get("if-none-match"), asset)) {
       return new Response(null, { status: 304, headers });
     }
-    const isGzipped = gzipped !== null && takesGzip(request);
+    const isGzipped = gzipped !== null && acceptsGzip(request);
     return new Response(request.method === "HEAD" ? null : isGzipped ? gzipped : bytes, {
       headers: isGzipped ? { ...headers, "content-encoding": "gzip" } : headers,
     });

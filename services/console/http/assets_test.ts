@@ -1,24 +1,24 @@
 import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { Assets } from "./assets.ts";
 
-/** Assets of a folder with these files. */
+/** Runs a test against the assets of a temporary directory with these files. */
 async function withAssets(
   files: Readonly<Record<string, string>>,
   run: (get: (path: string, headers?: HeadersInit) => Promise<Response | null>) => Promise<void>,
 ): Promise<void> {
-  const folder = await Deno.makeTempDir({ prefix: "takhin_assets_" });
+  const directory = await Deno.makeTempDir({ prefix: "takhin_assets_" });
   try {
     for (const [name, text] of Object.entries(files)) {
-      await Deno.writeTextFile(`${folder}/${name}`, text);
+      await Deno.writeTextFile(`${directory}/${name}`, text);
     }
-    const assets = new Assets(new URL(`file://${folder}/`));
+    const assets = new Assets(new URL(`file://${directory}/`));
     await run((path, headers) => assets.serve(new Request("http://a/", { headers }), path));
   } finally {
-    await Deno.remove(folder, { recursive: true });
+    await Deno.remove(directory, { recursive: true });
   }
 }
 
-Deno.test("assets: come compressed, with headers that let browsers keep them", async () => {
+Deno.test("assets: are served compressed and with caching headers", async () => {
   const script = "let a = 1;\n".repeat(100);
   await withAssets({ "index.html": "<p>", "main-4RBGSRK3.js": script }, async (get) => {
     const page = (await get("/"))!;
@@ -40,7 +40,7 @@ Deno.test("assets: come compressed, with headers that let browsers keep them", a
   });
 });
 
-Deno.test("assets: nothing outside their folder is served", async () => {
+Deno.test("assets: files outside the directory are not served", async () => {
   await withAssets({ "a.txt": "a" }, async (get) => {
     assertEquals(await (await get("/a.txt"))!.text(), "a");
     for (const path of ["/", "/b.txt", "/../a.txt", "/%2e%2e/etc/passwd", "//etc/passwd"]) {

@@ -1,18 +1,18 @@
-/** Who asks for an operation, and what it works with. */
+/** The per-request context of an operation: the caller and its cluster client. */
 import type { Caller, ServiceHost } from "../../host.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 
 export class ApiContext implements Disposable {
   private opened: ClusterClient | null = null;
 
-  /** `request` is there for operations that read a body of their own, piece by piece. */
+  /** `request` is for operations that stream the body themselves. */
   constructor(
     readonly surface: ServiceHost,
     readonly asker: Caller,
     readonly request: Request | null = null,
   ) {}
 
-  /** The cluster as the asker may see and change it. */
+  /** A cluster client that acts with the caller's permissions. */
   get cluster(): ClusterClient {
     return this.opened ??= this.surface.clientOf(this.asker);
   }

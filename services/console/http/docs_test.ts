@@ -4,7 +4,7 @@ import { ConsoleNode } from "./testing/console_node.ts";
 const MANUAL = new URL("../../../docs/api.md", import.meta.url);
 const ADDRESS = "http://127.0.0.1:8080";
 
-/** `--json` has come with curl 7.82. */
+/** Returns whether curl is installed and supports `--json`, which was added in 7.82. */
 function hasCurl(): boolean {
   try {
     const { stdout } = new Deno.Command("curl", { args: ["--help", "all"] }).outputSync();
@@ -16,7 +16,7 @@ function hasCurl(): boolean {
 }
 
 Deno.test({
-  name: "docs/api.md: its examples work one after the other",
+  name: "docs/api.md: the examples succeed when run in order",
   ignore: !hasCurl(),
   async fn() {
     await using api = await ConsoleNode.start();

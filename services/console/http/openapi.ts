@@ -4,14 +4,14 @@ import { type Json, openApiDocument } from "../../http/openapi.ts";
 import { ApiError } from "../api/common.ts";
 import type { Operation } from "./operation.ts";
 
-const DESCRIPTION = `Everything that a person can do with the cluster, for scripts.
+const DESCRIPTION = `Manage and inspect a Takhin cluster. The web console uses this same API.
 
-- Offsets, producer ids and other numbers of 64 bits are texts, since many readers of JSON round them.
-- Times are milliseconds since 1970, UTC.
-- A change with \`dryRun=true\` is checked and told, and nothing is done.
-- An error has Kafka's name for it and says what to do. 400: the request is not as this document says.
-  403: the role or an ACL does not allow it. 404: there is no such thing. 409: what it says cannot be done
-  as things are.`;
+- Offsets, producer IDs and other 64-bit integers are strings, because many JSON parsers round them.
+- Timestamps are Unix time in milliseconds.
+- With \`dryRun=true\`, a change is validated and its effect is reported, but nothing is changed.
+- An error has a Kafka error name and a suggested fix. 400: the request does not match this document.
+  403: denied by the role or an ACL. 404: not found. 409: the request conflicts with the current state
+  of the cluster.`;
 
 function withRoleInDescription(operation: Operation): Operation {
   const { description, role } = operation;
@@ -27,7 +27,7 @@ export function consoleDocument(operations: readonly Operation[], server: string
     server,
     operations: operations.map(withRoleInDescription),
     errorResponse: ({ failure }) => ({
-      description: "An error, with its remedy",
+      description: "An error with a suggested fix",
       contentType: "application/json",
       schema: failure === undefined ? ApiError : z.union([ApiError, failure]),
     }),

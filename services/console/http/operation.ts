@@ -1,15 +1,15 @@
 /**
- * An operation of the REST API. What it takes and what it answers is declared once, as schemas: requests
- * are checked by them, and the OpenAPI document is made of them.
+ * Declares a REST API operation. Its input and output schemas are used both to validate requests
+ * and to generate the OpenAPI document.
  */
 import type { z } from "zod";
 import type { Role } from "../../host.ts";
 import type { Operation as HttpOperation } from "../../http/operation.ts";
 import type { ApiContext } from "./context.ts";
 
-type Nothing = z.ZodObject<Record<never, never>>;
+type EmptyObject = z.ZodObject<Record<never, never>>;
 
-interface Declared<
+interface OperationDefinition<
   Params extends z.ZodObject,
   Query extends z.ZodObject,
   Body extends z.ZodType,
@@ -17,7 +17,7 @@ interface Declared<
 > extends HttpOperation<Params, Query, Body, Result> {
   readonly tag: string;
   readonly summary: string;
-  /** The least role that may ask for it. Rights of the cluster may allow less. */
+  /** The minimum role required. ACLs may restrict access further. */
   readonly role: Role;
   readonly status?: 200 | 201;
   readonly response: Result;
@@ -34,14 +34,14 @@ interface Declared<
   ): Promise<z.input<Result> | Response> | z.input<Result> | Response;
 }
 
-export type Operation = Declared<z.ZodObject, z.ZodObject, z.ZodType, z.ZodType>;
+export type Operation = OperationDefinition<z.ZodObject, z.ZodObject, z.ZodType, z.ZodType>;
 
-/** Declares an operation; the types of its input come from the schemas. */
+/** Declares an operation, inferring its input types from the schemas. */
 export function operation<
-  Params extends z.ZodObject = Nothing,
-  Query extends z.ZodObject = Nothing,
+  Params extends z.ZodObject = EmptyObject,
+  Query extends z.ZodObject = EmptyObject,
   Body extends z.ZodType = z.ZodUndefined,
   Result extends z.ZodType = z.ZodType,
->(declared: Declared<Params, Query, Body, Result>): Operation {
-  return declared as unknown as Operation;
+>(definition: OperationDefinition<Params, Query, Body, Result>): Operation {
+  return definition as unknown as Operation;
 }

@@ -1,4 +1,7 @@
-/** Errors as the REST API tells them: Kafka's name, what is wrong and what to do, a fitting status. */
+/**
+ * REST API errors. Each has a Kafka error name, an HTTP status, and a message that says how to fix
+ * it.
+ */
 import type { z } from "zod";
 import { ReadDeniedError } from "../../host.ts";
 import { ConnectionError } from "../../../client/cluster.ts";
@@ -8,7 +11,7 @@ import { type ErrorName, isRetriable, KafkaError } from "../../../protocol/error
 import type { ApiError } from "../api/common.ts";
 import { ConditionError } from "../search/conditions.ts";
 
-/** A request that is refused. */
+/** A rejected request. */
 export class Problem extends Error {
   override name = "Problem";
 
@@ -26,8 +29,8 @@ const CONFLICT = 409;
 const UNAVAILABLE = 503;
 
 /**
- * What Kafka refuses is well-formed, but does not fit the cluster as it is: a conflict, unless something
- * here says better.
+ * HTTP statuses for Kafka errors. Other non-retriable errors map to 409, because the request is
+ * well-formed but conflicts with the cluster's state.
  */
 const STATUSES: Partial<Record<ErrorName, number>> = {
   UNKNOWN_SERVER_ERROR: 500,
@@ -47,24 +50,27 @@ const STATUSES: Partial<Record<ErrorName, number>> = {
   REQUEST_TIMED_OUT: 504,
 };
 
-/** What to do, where the error itself does not say it. */
+/** Advice that is appended to the error message. */
 const REMEDIES: Partial<Record<ErrorName, string>> = {
-  UNKNOWN_TOPIC_OR_PARTITION: "GET /api/v1/topics lists the topics.",
-  GROUP_ID_NOT_FOUND: "GET /api/v1/groups lists the groups.",
-  TRANSACTIONAL_ID_NOT_FOUND: "GET /api/v1/transactions lists the transactions.",
-  TOPIC_ALREADY_EXISTS: "Choose another name, or delete that topic first.",
-  TOPIC_AUTHORIZATION_FAILED: "Ask for an ACL that allows it.",
-  GROUP_AUTHORIZATION_FAILED: "Ask for an ACL that allows it.",
-  TRANSACTIONAL_ID_AUTHORIZATION_FAILED: "Ask for an ACL that allows it.",
-  CLUSTER_AUTHORIZATION_FAILED: "Ask for a key with another role, or for an ACL that allows it.",
-  NON_EMPTY_GROUP: "Stop its members first.",
-  GROUP_SUBSCRIBED_TO_TOPIC: "Stop its members first.",
-  UNKNOWN_MEMBER_ID: "The group has members; stop them first.",
-  INVALID_CONFIG: "GET /api/v1/configs tells what each setting means and takes.",
+  UNKNOWN_TOPIC_OR_PARTITION: "Use GET /api/v1/topics to list topics.",
+  GROUP_ID_NOT_FOUND: "Use GET /api/v1/groups to list groups.",
+  TRANSACTIONAL_ID_NOT_FOUND: "Use GET /api/v1/transactions to list transactions.",
+  TOPIC_ALREADY_EXISTS: "Choose another name, or delete the existing topic first.",
+  TOPIC_AUTHORIZATION_FAILED: "Ask an administrator for an ACL that allows this operation.",
+  GROUP_AUTHORIZATION_FAILED: "Ask an administrator for an ACL that allows this operation.",
+  TRANSACTIONAL_ID_AUTHORIZATION_FAILED:
+    "Ask an administrator for an ACL that allows this operation.",
+  CLUSTER_AUTHORIZATION_FAILED:
+    "Ask an administrator for an API key with a higher role, or for an ACL that allows this " +
+    "operation.",
+  NON_EMPTY_GROUP: "Stop the group's consumers first.",
+  GROUP_SUBSCRIBED_TO_TOPIC: "Stop the group's consumers first.",
+  UNKNOWN_MEMBER_ID: "The group has active members; stop them first.",
+  INVALID_CONFIG: "Use GET /api/v1/configs to see each config's description and type.",
   TOPIC_DELETION_DISABLED: "Set delete.topic.enable=true on the nodes.",
-  MESSAGE_TOO_LARGE: "Send less at once, or raise max.message.bytes of the topic.",
-  RECORD_LIST_TOO_LARGE: "Send less at once.",
-  THROTTLING_QUOTA_EXCEEDED: "Try again later, or raise the quota.",
+  MESSAGE_TOO_LARGE: "Send less data per request, or increase the topic's max.message.bytes.",
+  RECORD_LIST_TOO_LARGE: "Send fewer records per request.",
+  THROTTLING_QUOTA_EXCEEDED: "Try again later, or increase the quota.",
   SECURITY_DISABLED: "Set authorizer.class.name on the nodes.",
 };
 
@@ -78,7 +84,10 @@ function isRetriableName(name: ErrorName): boolean {
   return isRetriable(new KafkaError(name).code);
 }
 
-/** What an error is to whoever asked; null for one that nobody expects. */
+/**
+ * Converts an error to the `Problem` that the client receives. Returns null for an unexpected
+ * error.
+ */
 export function problemOf(error: unknown): Problem | null {
   if (error instanceof Problem) return error;
   if (error instanceof BodyAbortedError) return new Problem(400, "INVALID_REQUEST", error.message);
@@ -89,7 +98,7 @@ export function problemOf(error: unknown): Problem | null {
     return new Problem(
       UNAVAILABLE,
       "BROKER_NOT_AVAILABLE",
-      `A node that is needed cannot be reached: ${error.message}. Try again in a moment.`,
+      `A required broker is unreachable: ${error.message}. Try again in a moment.`,
     );
   }
   if (error instanceof ReadDeniedError) return new Problem(403, error.errorName, error.message);
@@ -99,7 +108,7 @@ export function problemOf(error: unknown): Problem | null {
   return new Problem(status, errorName, withRemedy(errorName, error.message));
 }
 
-/** The same, but one that nobody expects is told in the node's log, with `what` has failed. */
+/** Like `problemOf`, but logs an unexpected error as a failure of `what` and returns a 500. */
 export function toldProblem(
   error: unknown,
   logger: LogOutput,
@@ -112,7 +121,7 @@ export function toldProblem(
     ...fields,
     error: error instanceof Error ? error.stack : String(error),
   });
-  const message = "Something unexpected failed; the node's log says what.";
+  const message = "Internal error. See the node's log for details.";
   return new Problem(500, "UNKNOWN_SERVER_ERROR", message);
 }
 
@@ -120,29 +129,29 @@ export function errorBody({ errorName, message, field }: Problem): ApiError {
   return { error: { name: errorName, message, ...(field === undefined ? {} : { field }) } };
 }
 
-/** Where in a request something is wrong. */
+/** Returns the path of the invalid field. */
 function fieldOf(issue: z.core.$ZodIssue): string {
   const path = issue.path.map(String);
   return (issue.code === "unrecognized_keys" ? [...path, issue.keys[0]] : path).join(".");
 }
 
-function wordsOf(issue: z.core.$ZodIssue, known: readonly string[]): string {
-  if (/^Invalid input: .*received undefined$/.test(issue.message)) return "It is missing";
+function messageOf(issue: z.core.$ZodIssue, known: readonly string[]): string {
+  if (/^Invalid input: .*received undefined$/.test(issue.message)) return "Required";
   if (issue.code !== "unrecognized_keys") return issue.message;
-  if (issue.path.length > 0) return "There is no such field; /api/v1/docs tells which there are";
-  if (known.length === 0) return "There is no such field, nor any other";
-  return `There is no such field; there are ${known.join(", ")}`;
+  if (issue.path.length > 0) return "Unknown field; see /api/v1/docs for the valid fields";
+  if (known.length === 0) return "Unknown field; this operation accepts no fields";
+  return `Unknown field; expected one of ${known.join(", ")}`;
 }
 
-/** The first thing that is wrong with a request. `known` are the names that it may have. */
+/** Returns a 400 for the first validation issue. `known` lists the valid field names. */
 export function invalidRequest(error: z.ZodError, known: readonly string[]): Problem {
   const [issue] = error.issues;
   const field = fieldOf(issue);
-  const words = wordsOf(issue, known);
+  const message = messageOf(issue, known);
   return new Problem(
     400,
     "INVALID_REQUEST",
-    field === "" ? `${words}.` : `${field}: ${words}.`,
+    field === "" ? `${message}.` : `${field}: ${message}.`,
     field || undefined,
   );
 }

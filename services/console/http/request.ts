@@ -1,12 +1,12 @@
-/** What a request brings: its query, and its body as JSON. */
+/** Parses a request's query string and JSON body. */
 import { readBody } from "../../http/body.ts";
 import { Problem } from "./problem.ts";
 
-/** A request's body may have so many bytes. */
 const BODY_BYTES_MAX = 16 * 1024 * 1024;
 
 function tooLarge(): Problem {
-  const message = `The body has more than ${BODY_BYTES_MAX} bytes. Send it in parts.`;
+  const message =
+    `The request body exceeds ${BODY_BYTES_MAX} bytes. Split it into several requests.`;
   return new Problem(413, "INVALID_REQUEST", message);
 }
 
@@ -22,14 +22,14 @@ async function textOf(request: Request): Promise<string> {
   }
 }
 
-/** Throws `Problem`. */
+/** Reads the body as JSON. Throws `Problem` if it is invalid or too large. */
 export async function jsonOf(request: Request): Promise<unknown> {
   const type = request.headers.get("content-type") ?? "";
   if (!/^application\/(?:[\w.-]+\+)?json\s*(?:;|$)/i.test(type)) {
     throw new Problem(
       415,
       "INVALID_REQUEST",
-      'The body has to be JSON: send it with the header "Content-Type: application/json".',
+      'The request body must be JSON. Send it with the header "Content-Type: application/json".',
     );
   }
   const text = await textOf(request);
@@ -41,7 +41,7 @@ export async function jsonOf(request: Request): Promise<unknown> {
   }
 }
 
-/** Parameters by name; one that is given several times is a list. */
+/** Returns the query parameters by name. A repeated parameter becomes an array. */
 export function queryOf({ searchParams }: URL): Record<string, string | string[]> {
   const query: Record<string, string | string[]> = {};
   for (const name of new Set(searchParams.keys())) {

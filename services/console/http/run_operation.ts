@@ -1,4 +1,4 @@
-/** Runs operations: for requests by HTTP, and for whoever wants to hear of changes to what they answer. */
+/** Validates and runs operations, for HTTP requests, gRPC calls and live channels. */
 import { z } from "zod";
 import { includes } from "../../host.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
@@ -6,11 +6,11 @@ import type { ApiContext } from "./context.ts";
 import type { Operation } from "./operation.ts";
 import { invalidRequest, Problem } from "./problem.ts";
 
-const NOTHING = z.strictObject({});
+const EMPTY_OBJECT = z.strictObject({});
 
-/** A part of a request as its schema has it. Throws `Problem`. */
-export function checked<T extends z.ZodType>(schema: T, given: unknown): z.output<T> {
-  const parsed = schema.safeParse(given);
+/** Parses part of a request with its schema. Throws `Problem` if it is invalid. */
+export function checked<T extends z.ZodType>(schema: T, raw: unknown): z.output<T> {
+  const parsed = schema.safeParse(raw);
   if (parsed.success) return parsed.data;
   const known = schema instanceof z.ZodObject ? Object.keys(schema.shape) : [];
   throw invalidRequest(parsed.error, known);
@@ -19,38 +19,39 @@ export function checked<T extends z.ZodType>(schema: T, given: unknown): z.outpu
 export interface Given {
   readonly params: unknown;
   readonly query: unknown;
-  /** Asked for where the operation takes one. */
+  /** Called only if the operation accepts a body. */
   readonly body: () => Promise<unknown>;
 }
 
 function requireRole({ role, method, path }: Operation, { surface, asker }: ApiContext): void {
-  const own = asker.role;
-  if (includes(own, role)) return;
+  const callerRole = asker.role;
+  if (includes(callerRole, role)) return;
   surface.auditOf(asker).roleDenied(`${method.toUpperCase()} ${path}`);
-  const message = `This needs the role "${role}"; you have "${own}"`;
+  const message = `This operation requires the role "${role}", but you have "${callerRole}"`;
   throw new KafkaError("CLUSTER_AUTHORIZATION_FAILED", message);
 }
 
 /**
- * Throws CLUSTER_AUTHORIZATION_FAILED before anything is read for whose role does not allow it, `Problem` for what
- * the operation does not take, and what that itself throws.
+ * Checks the caller's role, validates the input and runs the operation. Throws
+ * CLUSTER_AUTHORIZATION_FAILED, before reading the body, if the role is insufficient, and `Problem`
+ * for invalid input. Errors of the operation propagate.
  */
 export async function runOperation(
   operation: Operation,
-  given: Given,
+  raw: Given,
   context: ApiContext,
 ): Promise<unknown> {
   requireRole(operation, context);
-  const { params, query = NOTHING, body, run } = operation;
+  const { params, query = EMPTY_OBJECT, body, run } = operation;
   const input = {
-    params: checked(params ?? NOTHING, given.params) as Record<string, unknown>,
-    query: checked(query, given.query) as Record<string, unknown>,
-    body: body === undefined ? undefined : checked(body, await given.body()),
+    params: checked(params ?? EMPTY_OBJECT, raw.params) as Record<string, unknown>,
+    query: checked(query, raw.query) as Record<string, unknown>,
+    body: body === undefined ? undefined : checked(body, await raw.body()),
   };
   return await run(input, context);
 }
 
-/** The operation for a path below `/api/v1`, and the parameters in it. Throws `Problem`. */
+/** Returns the operation and path parameters for a path relative to `/api/v1`. Throws `Problem`. */
 export function operationAt(
   operations: readonly Operation[],
   method: Operation["method"],
@@ -58,20 +59,20 @@ export function operationAt(
 ): { readonly operation: Operation; readonly params: { readonly [name: string]: string } } {
   const parts = path.split("/").map(decoded);
   for (const operation of operations) {
-    const own = operation.path.split("/");
-    const isSame = operation.method === method && own.length === parts.length &&
-      own.every((part, i) => part.startsWith("{") || part === parts[i]);
-    if (!isSame) continue;
-    const params = own.flatMap((part, i) =>
+    const template = operation.path.split("/");
+    const matches = operation.method === method && template.length === parts.length &&
+      template.every((part, i) => part.startsWith("{") || part === parts[i]);
+    if (!matches) continue;
+    const params = template.flatMap((part, i) =>
       part.startsWith("{") ? [[part.slice(1, -1), parts[i]]] : []
     );
     return { operation, params: Object.fromEntries(params) };
   }
-  const asked = `${method.toUpperCase()} ${path}`;
+  const route = `${method.toUpperCase()} ${path}`;
   throw new Problem(
     404,
     "RESOURCE_NOT_FOUND",
-    `There is no ${asked}. /api/v1/docs tells what there is.`,
+    `Route ${route} not found. See /api/v1/docs for the available routes.`,
   );
 }
 
@@ -80,7 +81,7 @@ function decoded(part: string): string {
     return decodeURIComponent(part);
   } catch (error) {
     if (!(error instanceof URIError)) throw error;
-    const message = `"${part}" is not encoded as URLs want it: a "%" in a name is written %25.`;
+    const message = `Invalid URL encoding in "${part}". Write a "%" in a name as %25.`;
     throw new Problem(400, "INVALID_REQUEST", message);
   }
 }

@@ -1,15 +1,15 @@
-/** What somebody is told of over a WebSocket. */
+/** A subscription on a live WebSocket. */
 import type { Caller, ServiceHost } from "../../host.ts";
 import type { Receiver } from "./outlet.ts";
 
 export interface Channel {
-  /** Tells until it is closed. Throws what ends it. */
+  /** Sends updates until the channel is closed. Throws if the channel fails. */
   run(): Promise<void>;
   close(): void;
 }
 
 export interface ChannelContext {
-  /** As it was subscribed to, such as `records:orders`. */
+  /** The channel name, such as `records:orders`. */
   readonly channel: string;
   readonly surface: ServiceHost;
   readonly asker: Caller;

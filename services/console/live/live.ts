@@ -1,4 +1,4 @@
-/** The WebSockets of live pages: who is connected, and what he is told of. */
+/** Manages the live WebSocket connections and their subscriptions. */
 import type { Caller, ServiceHost } from "../../host.ts";
 import { every, type Timer } from "../../../lib/async/clock.ts";
 import type { KafkaError } from "../../../protocol/errors.ts";
@@ -9,15 +9,16 @@ import { Outlet } from "./outlet.ts";
 import { RecordsChannel } from "./records_channel.ts";
 
 const CONNECTIONS_MAX = 64;
-/** Of one connection. */
+/** Per connection. */
 const CHANNELS_MAX = 32;
-/** A request's length, in characters. */
 const REQUEST_CHARACTERS_MAX = 256 * 1024;
 
-/** Something is sent at least so often, in milliseconds, so that both sides know that the other is there. */
+/**
+ * An idle connection sends heartbeats at this interval, so that both sides can detect a dead peer.
+ */
 const HEARTBEAT_MS = 15_000;
 
-/** How WebSockets say that a node ends (RFC 6455). */
+/** The close code for a server shutdown (RFC 6455). */
 const GOING_AWAY = 1001;
 /** The close code for a credential that is no longer valid (RFC 6455). */
 const POLICY_VIOLATION = 1008;
@@ -29,14 +30,19 @@ export interface LiveError {
 
 export interface LiveOptions {
   readonly surface: ServiceHost;
-  /** What REST answers to a GET of a path below `/api/v1` now. */
+  /** Returns the current REST response for a GET of a path relative to `/api/v1`. */
   readonly get: (path: string, query: Subscribe["query"], asker: Caller) => Promise<Answer>;
-  /** How an error is told that has ended a channel. */
+  /** Converts the error that ended a channel to what the client receives. */
   readonly errorOf: (error: unknown, channel: string) => LiveError;
 }
 
-/** The lists and things that are told as REST has them, and by what their entries are named. */
-const NUMBERS: { readonly [kind: string]: readonly [path: string, nameField: string | null] } = {
+/**
+ * The channels that mirror a REST resource: its path, and for lists the field that identifies an
+ * item.
+ */
+const POLLED_RESOURCES: {
+  readonly [kind: string]: readonly [path: string, nameField: string | null];
+} = {
   topics: ["/topics", "name"],
   topic: ["/topics/", null],
   groups: ["/groups", "groupId"],
@@ -54,7 +60,7 @@ export class Live {
     return this.connections.size >= CONNECTIONS_MAX;
   }
 
-  /** Answers a request for a WebSocket, which there must be room for. */
+  /** Upgrades a request to a WebSocket. The caller must check `isFull` first. */
   connect(request: Request, asker: Caller): Response {
     const { socket, response } = Deno.upgradeWebSocket(request);
     const connection = new Connection(this.options, asker, socket);
@@ -70,7 +76,7 @@ export class Live {
       this.heartbeats?.cancel();
       this.heartbeats = null;
     };
-    // What is wrong with a connection ends it.
+    // An error also closes the socket, so `onclose` does the cleanup.
     socket.onerror = (event) => event.preventDefault();
     return response;
   }
@@ -131,7 +137,7 @@ class Connection {
     this.unsubscribe(channel);
     if (this.channels.size >= CHANNELS_MAX) {
       throw new RequestError(
-        `One connection has at most ${CHANNELS_MAX} channels; leave some first.`,
+        `A connection can have at most ${CHANNELS_MAX} channels. Unsubscribe from one first.`,
       );
     }
     const { surface } = this.options;
@@ -146,7 +152,7 @@ class Connection {
       this.channels.set(name, channel);
       await channel.run();
     } catch (error) {
-      // Whoever has left it, or has subscribed anew, is not told.
+      // Do not report the error if the client has unsubscribed or resubscribed.
       if (channel !== null && this.channels.get(name) !== channel) return;
       this.channels.delete(name);
       this.tell(name, this.options.errorOf(error, name));
@@ -160,15 +166,15 @@ class Connection {
     if (kind === "records") {
       return whileReadable(new RecordsChannel(context, name, request), context, name);
     }
-    const [path, nameField] = NUMBERS[kind];
-    const look = () => this.options.get(path + encodeURIComponent(name), request.query, this.asker);
-    return new NumbersChannel(context, { look, nameField });
+    const [path, nameField] = POLLED_RESOURCES[kind];
+    const poll = () => this.options.get(path + encodeURIComponent(name), request.query, this.asker);
+    return new NumbersChannel(context, { poll, nameField });
   }
 
-  /** The node ends. */
+  /** Closes the connection because the node is shutting down. */
   end(): void {
     this.close();
-    this.outlet.close(GOING_AWAY, "the node ends");
+    this.outlet.close(GOING_AWAY, "the node is shutting down");
   }
 
   close(): void {
@@ -185,7 +191,9 @@ class RequestError extends Error {
 /** Throws `RequestError`. */
 function requestOf(data: unknown) {
   if (typeof data !== "string" || data.length > REQUEST_CHARACTERS_MAX) {
-    throw new RequestError('A request is JSON text, such as {"subscribe":"records:orders"}.');
+    throw new RequestError(
+      'A request must be a JSON text message, such as {"subscribe":"records:orders"}.',
+    );
   }
   let json: unknown;
   try {
@@ -196,19 +204,19 @@ function requestOf(data: unknown) {
   }
   const parsed = LiveRequest.safeParse(json);
   if (parsed.success) return parsed.data;
-  throw new RequestError(wordsOf(parsed.error.issues));
+  throw new RequestError(messageOf(parsed.error.issues));
 }
 
 type Issue = { readonly path: readonly PropertyKey[]; readonly message: string };
 
-/** The first thing that is wrong; of what has several forms, with the one that comes nearest. */
-function wordsOf(issues: readonly Issue[]): string {
+/** Describes the first issue. For a union, uses the alternative that matched most closely. */
+function messageOf(issues: readonly Issue[]): string {
   const [issue] = issues;
-  const forms = "errors" in issue ? issue.errors as Issue[][] : [];
-  const nearest = forms.toSorted((a, b) => depth(b) - depth(a))[0];
-  if (nearest?.length > 0) return wordsOf(nearest);
-  const place = issue.path.join(".");
-  return place === "" ? `${issue.message}.` : `${place}: ${issue.message}.`;
+  const alternatives = "errors" in issue ? issue.errors as Issue[][] : [];
+  const nearest = alternatives.toSorted((a, b) => depth(b) - depth(a))[0];
+  if (nearest?.length > 0) return messageOf(nearest);
+  const field = issue.path.join(".");
+  return field === "" ? `${issue.message}.` : `${field}: ${issue.message}.`;
 }
 
 const depth = (issues: readonly Issue[]) => Math.max(...issues.map(({ path }) => path.length));

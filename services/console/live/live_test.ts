@@ -11,7 +11,7 @@ import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const encode = (text: string) => new TextEncoder().encode(text);
 
-/** A node with the topic `orders`. */
+/** Starts a node with the topic `orders`. */
 async function start(partitions = 1) {
   const api = await ConsoleNode.start();
   await createTopic(await api.node.connect(), "orders", { partitions });
@@ -34,7 +34,7 @@ const valuesOf = (messages: readonly LiveRecords[]) =>
 const numbers = (from: number, count: number) =>
   Array.from({ length: count }, (_, i) => String(from + i));
 
-Deno.test("live: a burst of 1,000 records arrives whole and in order", async () => {
+Deno.test("live: a burst of 1,000 records arrives complete and in order", async () => {
   await using api = await start();
   await using page = await LiveClient.connect(api.node.broker.httpUrl!);
   page.send({ subscribe: "records:orders" });
@@ -46,7 +46,7 @@ Deno.test("live: a burst of 1,000 records arrives whole and in order", async () 
   assertEquals(messages.reduce((sum, { leftOut }) => sum + leftOut, 0), 0);
 });
 
-Deno.test("live: whoever comes again goes on where he was, in each partition", async () => {
+Deno.test("live: a client that reconnects resumes at its offset in each partition", async () => {
   await using api = await start(2);
   const offsets: Record<string, string> = {};
   {
@@ -64,7 +64,7 @@ Deno.test("live: whoever comes again goes on where he was, in each partition", a
   assertEquals(valuesOf(await page.records(2)).toSorted(), ["a", "b"]);
 });
 
-Deno.test("live: only what a filter wants is sent, and deleted records are counted", async () => {
+Deno.test("live: only matching records are sent, and deleted records are counted as skipped", async () => {
   await using api = await start();
   await produce(api, ['{"n":1}', '{"n":2}', '{"n":3}']);
   await (await api.node.connect()).request(DeleteRecords, 2, {
@@ -82,7 +82,7 @@ Deno.test("live: only what a filter wants is sent, and deleted records are count
   assertEquals(messages.reduce((sum, { leftOut }) => sum + leftOut, 0), 1);
 });
 
-Deno.test("live: numbers come whole at first, then what has changed", async () => {
+Deno.test("live: a polled channel sends a full snapshot first, then only changes", async () => {
   await using api = await start();
   await using page = await LiveClient.connect(api.node.broker.httpUrl!);
   page.send({ subscribe: "topics", query: { sort: "name" } });
@@ -106,45 +106,45 @@ Deno.test("live: numbers come whole at first, then what has changed", async () =
   assertEquals(later.changes.name, undefined);
 });
 
-Deno.test("live: what cannot be told is refused with the reason", async () => {
+Deno.test("live: invalid subscriptions are rejected with a reason", async () => {
   await using api = await start();
   await using page = await LiveClient.connect(api.node.broker.httpUrl!);
-  const refusal = async (request: Parameters<LiveClient["send"]>[0]) => {
+  const rejection = async (request: Parameters<LiveClient["send"]>[0]) => {
     page.send(request);
     const { channel, error } = await page.next<LiveError>("error").catch((error) =>
       JSON.parse(error.message)
     );
     return [channel, error.name, error.message];
   };
-  const [, name, message] = await refusal("{");
+  const [, name, message] = await rejection("{");
   assertEquals(name, "INVALID_REQUEST");
   assert(message.includes("not valid JSON"), message);
-  const [channel, unknown] = await refusal({ subscribe: "records:none" });
+  const [channel, unknown] = await rejection({ subscribe: "records:none" });
   assertEquals([channel, unknown], ["records:none", "UNKNOWN_TOPIC_OR_PARTITION"]);
-  assertEquals((await refusal({ subscribe: "nothing" }))[1], "INVALID_REQUEST");
+  assertEquals((await rejection({ subscribe: "nothing" }))[1], "INVALID_REQUEST");
   const filter = { fields: ["n == 1"] };
-  const [, , why] = await refusal({ subscribe: "records:orders", filter });
-  assert(why.includes("does not begin with $"), why);
+  const [, , reason] = await rejection({ subscribe: "records:orders", filter });
+  assert(reason.includes("does not begin with $"), reason);
   page.send({ subscribe: "records:orders" });
   await page.next("records");
   await (await api.node.connect()).request(DeleteTopics, 5, {
     topicNames: ["orders"],
     timeoutMs: 10_000,
   });
-  const gone = await page.next("error").catch((error) => JSON.parse(error.message));
-  assertEquals(gone.error.name, "UNKNOWN_TOPIC_OR_PARTITION");
+  const deleted = await page.next("error").catch((error) => JSON.parse(error.message));
+  assertEquals(deleted.error.name, "UNKNOWN_TOPIC_OR_PARTITION");
 });
 
-Deno.test("live: whoever may only view metadata gets no records", async () => {
+Deno.test("live: the view role cannot subscribe to records", async () => {
   await using api = await start();
   await api.ask("GET", "/me", undefined, "view");
   await using page = await LiveClient.connect(api.node.broker.httpUrl!);
   page.send({ subscribe: "records:orders", from: "oldest" });
-  const refused = await page.next("error").catch((error) => JSON.parse(error.message));
-  assertEquals(refused.error.name, "CLUSTER_AUTHORIZATION_FAILED");
+  const denied = await page.next("error").catch((error) => JSON.parse(error.message));
+  assertEquals(denied.error.name, "CLUSTER_AUTHORIZATION_FAILED");
 });
 
-Deno.test("live: connections end with the node", async () => {
+Deno.test("live: connections are closed when the node shuts down", async () => {
   const api = await start();
   const page = await LiveClient.connect(api.node.broker.httpUrl!);
   page.send({ subscribe: "records:orders" });

@@ -1,41 +1,49 @@
-/** Numbers that change: looked at again and again, and told where they are others than before. */
+/** A channel that polls a REST resource and sends what has changed. */
 import { mayPass } from "../../../client/cluster.ts";
 import type { Timer } from "../../../lib/async/clock.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { errorBody, problemOf } from "../http/problem.ts";
 import type { Channel, ChannelContext } from "./channel.ts";
 
-/** The shortest time from one look to the next, in milliseconds. */
+/** The minimum polling interval. */
 const PERIOD_MS = 500;
-/** A look may take so much of the time, so that an open page costs next to nothing. */
+/** The maximum fraction of time spent polling, which keeps the cost of an open page negligible. */
 const SHARE_MAX = 0.005;
-/** The longest time; what takes so long is waited for more than worked on. */
+/**
+ * The maximum polling interval. A poll that is this slow is mostly waiting rather than using CPU.
+ */
 const PERIOD_MS_MAX = 10_000;
 
-/** A topic that is not there may only be unknown to this node yet; more likely it is deleted. */
+/**
+ * Consecutive unknown-topic errors before the topic is considered deleted. The node's metadata may
+ * just be stale.
+ */
 const UNKNOWN_MAX = 3;
 
 const isUnknown = (error: unknown) =>
   error instanceof KafkaError && error.errorName === "UNKNOWN_TOPIC_OR_PARTITION";
 
-/** An answer of the REST API. */
+/** A REST API response body. */
 export type Answer = { readonly [field: string]: unknown };
 
-interface ListAnswer extends Answer {
+interface ListBody extends Answer {
   readonly items: readonly Answer[];
   readonly total: number;
   readonly unavailableCoordinators?: readonly number[];
 }
 
-/** What has changed of a list whose entries have a name, or of the fields of a thing. */
+/**
+ * Computes the changes between successive versions of a list of named items, or of an object's
+ * fields.
+ */
 export class Changes {
-  /** By name, what was told last, as JSON. */
+  /** The JSON last sent for each item or field, by name. */
   private known = new Map<string, string>();
   /** The fields of a list other than its entries, as JSON. */
   private summary = "";
 
-  /** The entries that are others than before, the names of those that are gone; null for no change. */
-  ofList({ items, total, unavailableCoordinators }: ListAnswer, nameField: string) {
+  /** Returns the changed items and the names of removed ones, or null if nothing changed. */
+  ofList({ items, total, unavailableCoordinators }: ListBody, nameField: string) {
     const now = new Map<string, string>();
     const changed: Answer[] = [];
     for (const item of items) {
@@ -60,10 +68,10 @@ export class Changes {
     this.summary = "";
   }
 
-  /** The fields that are others than before; null for none. */
-  ofFields(answer: Answer): Answer | null {
+  /** Returns the changed fields, or null if nothing changed. */
+  ofFields(body: Answer): Answer | null {
     const changed: [string, unknown][] = [];
-    for (const [field, value] of Object.entries(answer)) {
+    for (const [field, value] of Object.entries(body)) {
       const text = JSON.stringify(value);
       if (this.known.get(field) === text) continue;
       this.known.set(field, text);
@@ -74,9 +82,9 @@ export class Changes {
 }
 
 export interface NumbersOptions {
-  /** Gives the present answer. */
-  readonly look: () => Promise<Answer>;
-  /** Which field is the name of a list's entries; null for what is no list. */
+  /** Fetches the current response. */
+  readonly poll: () => Promise<Answer>;
+  /** The field that identifies a list item, or null if the resource is not a list. */
   readonly nameField: string | null;
 }
 
@@ -95,21 +103,22 @@ export class NumbersChannel implements Channel {
   async run(): Promise<void> {
     const { surface: { clock }, outlet } = this.context;
     let unknown = 0;
-    // The first look finds out what later ones know.
+    // The cost is the lower of the last two durations, because the first poll is slowed by cold
+    // caches.
     for (let lastMs = 0; !this.closed;) {
       await outlet.ready();
-      const beginMs = clock.monotonic();
+      const startMs = clock.monotonic();
       try {
-        const answer = await this.options.look();
+        const body = await this.options.poll();
         unknown = 0;
         this.isStale = false;
-        if (!this.closed) this.tell(answer);
+        if (!this.closed) this.tell(body);
       } catch (error) {
         if (this.closed) return;
         if (!mayPass(error) || (isUnknown(error) && ++unknown >= UNKNOWN_MAX)) throw error;
         if (!isUnknown(error)) this.reportUnavailable(error);
       }
-      const tookMs = clock.monotonic() - beginMs;
+      const tookMs = clock.monotonic() - startMs;
       const costMs = Math.min(tookMs, lastMs);
       lastMs = tookMs;
       const periodMs = Math.min(PERIOD_MS_MAX, costMs / SHARE_MAX);
@@ -125,15 +134,15 @@ export class NumbersChannel implements Channel {
     outlet.send({ type: "unavailable", channel, error: errorBody(problemOf(error)!).error });
   }
 
-  private tell(answer: Answer): void {
+  private tell(body: Answer): void {
     const { channel, outlet } = this.context;
     const { nameField } = this.options;
     if (nameField === null) {
-      const changes = this.changes.ofFields(answer);
+      const changes = this.changes.ofFields(body);
       if (changes !== null) outlet.send({ type: "changes", channel, changes });
       return;
     }
-    const changed = this.changes.ofList(answer as ListAnswer, nameField);
+    const changed = this.changes.ofList(body as ListBody, nameField);
     if (changed !== null) outlet.send({ type: "list", channel, ...changed });
   }
 

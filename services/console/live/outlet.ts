@@ -1,16 +1,16 @@
-/** The sending side of a WebSocket: it is never given more than it can hold. */
+/** The sending side of a WebSocket, with backpressure. */
 import { type Clock, pause } from "../../../lib/async/clock.ts";
 import type { LiveMessage } from "../api/live.ts";
 
-/** What may wait to be sent, in bytes. */
-const WAITING_BYTES_MAX = 1024 * 1024;
-/** How often is looked whether there is room again, in milliseconds. */
-const LOOK_MS = 20;
+/** Senders wait while the socket has this many bytes buffered. */
+const BUFFERED_BYTES_MAX = 1024 * 1024;
+/** How often a blocked sender checks whether the buffer has drained. */
+const POLL_MS = 20;
 
-/** Whoever is told. */
+/** The destination of a channel's messages. */
 export interface Receiver {
   readonly hasRoom: boolean;
-  /** Fulfils once there is room for more, or nobody is there any more. */
+  /** Resolves when the receiver can accept more messages or has closed. */
   ready(): Promise<void>;
   send(message: LiveMessage): void;
 }
@@ -28,18 +28,18 @@ export class Outlet implements Receiver {
     return this.socket.readyState === WebSocket.OPEN;
   }
 
-  /** How long nothing was sent, in milliseconds. */
+  /** The time since the last message was sent. */
   get quietMs(): number {
     return this.clock.monotonic() - this.sentMs;
   }
 
   get hasRoom(): boolean {
-    return this.socket.bufferedAmount < WAITING_BYTES_MAX;
+    return this.socket.bufferedAmount < BUFFERED_BYTES_MAX;
   }
 
-  /** Fulfils once there is room for more, or the socket is closed. */
+  /** Resolves when the send buffer has capacity or the socket has closed. */
   async ready(): Promise<void> {
-    while (this.isOpen && !this.hasRoom) await pause(this.clock, LOOK_MS);
+    while (this.isOpen && !this.hasRoom) await pause(this.clock, POLL_MS);
   }
 
   send(message: LiveMessage): void {

@@ -1,4 +1,4 @@
-/** `records:NAME`: the records of a topic as they are written. */
+/** The `records:NAME` channel, which streams a topic's records as they are produced. */
 import { ascending, partitionsUnavailableError } from "../../../client/availability.ts";
 import { type ClusterClient, ConnectionError } from "../../../client/cluster.ts";
 import type { Record } from "../api/records.ts";
@@ -14,7 +14,7 @@ import { stateOf } from "../state/cluster_state.ts";
 import { topicOffsets } from "../state/topics/topic_offsets.ts";
 import type { Channel, ChannelContext } from "./channel.ts";
 
-/** A message has about so much, in characters, or a single record. */
+/** The approximate size of a message. A single record may exceed it. */
 const MESSAGE_CHARACTERS = 128 * 1024;
 
 export class RecordsChannel implements Channel {
@@ -26,7 +26,7 @@ export class RecordsChannel implements Channel {
   private closed = false;
   private unavailable: readonly number[] = [];
 
-  /** Throws `ConditionError` for a filter that is none. */
+  /** Throws `ConditionError` if the filter is invalid. */
   constructor(
     private readonly context: ChannelContext,
     private readonly topic: string,
@@ -43,8 +43,8 @@ export class RecordsChannel implements Channel {
   async run(): Promise<void> {
     const { client, topic, context: { surface, asker } } = this;
     const { clock } = surface;
-    const { partitions: given, from = "newest", filter } = this.request;
-    const partitions = await partitionsOf(client, topic, given);
+    const { partitions: requested, from = "newest", filter } = this.request;
+    const partitions = await partitionsOf(client, topic, requested);
     // A start position can only be resolved by the leader, but a subscriber may resume at its own offsets.
     const resumed = typeof from === "object" && "offsets" in from ? from.offsets : {};
     this.unavailable = await this.findUnavailable(partitions);
@@ -57,11 +57,11 @@ export class RecordsChannel implements Channel {
     if (this.closed) return;
     // The first message tells the caller that the subscription has succeeded.
     surface.requireAccess(asker, topic);
-    // Whoever comes again later says where he was in each partition.
+    // Send the start offsets, so that the client can resume every partition after a reconnect.
     this.tell([], offsets, 0);
     const isolation = filter?.isolation;
-    const take = (piece: TailPiece) => this.take(piece);
-    const takesNewPartitions = given === undefined;
+    const take = (chunk: TailPiece) => this.take(chunk);
+    const takesNewPartitions = requested === undefined;
     this.tail = new RecordTail({
       client,
       clock,
@@ -103,12 +103,12 @@ export class RecordsChannel implements Channel {
 
   private tell(items: readonly Record[], next: ReadonlyMap<number, number>, leftOut: number): void {
     const { channel, outlet } = this.context;
-    const places = Object.fromEntries(Array.from(next, ([key, at]) => [key, String(at)]));
+    const nextOffsets = Object.fromEntries(Array.from(next, ([key, at]) => [key, String(at)]));
     outlet.send({
       type: "records",
       channel,
       items,
-      next: places,
+      next: nextOffsets,
       leftOut,
       unavailablePartitions: this.unavailable,
     });
@@ -119,12 +119,12 @@ export class RecordsChannel implements Channel {
     const hidesAborted = this.request.filter?.isolation === "committed";
     this.turns.hadRest();
     let next = offset;
-    let missed = leftOut;
+    let skipped = leftOut;
     let items: Record[] = [];
     let characters = 0;
     const flush = async () => {
-      this.tell(items, new Map([[partition, next]]), missed);
-      missed = characters = 0;
+      this.tell(items, new Map([[partition, next]]), skipped);
+      skipped = characters = 0;
       items = [];
       if (outlet.hasRoom) return;
       await outlet.ready();
@@ -146,7 +146,7 @@ export class RecordsChannel implements Channel {
       }
       next = batch.nextOffset;
     }
-    if (items.length > 0 || missed > 0) await flush();
+    if (items.length > 0 || skipped > 0) await flush();
     return next;
   }
 

@@ -1,4 +1,4 @@
-/** Bytes of records as text: as what they are, or as somebody wants to see them. */
+/** Renders record bytes as text, in a detected or requested encoding. */
 import { formatOriginal } from "../../../client/record_files/original.ts";
 import { utf8Text } from "../../../client/record_files/write_compact.ts";
 import type { JsonShape } from "../../registry/schemas/json_shape.ts";
@@ -7,13 +7,16 @@ import { isJsonContainer, isValidJson } from "./json_text.ts";
 import { HIDDEN, type Masks } from "./masks.ts";
 import type { ContentJson, Encoding, SchemaJson } from "./record_json.ts";
 
-/** What is shown of one value, in bytes; the rest on demand. */
+/** Longer values are truncated in lists. The full value is fetched on demand. */
 export const SHOWN_BYTES_MAX = 64 * 1024;
 
-/** How bytes are wanted: `auto` decodes by a schema, and takes the most readable form that holds them. */
+/**
+ * The requested format. `auto` decodes with the schema if there is one, and otherwise picks the
+ * most readable lossless encoding.
+ */
 export type Format = "auto" | Encoding;
 
-/** What a schema has made of bytes. */
+/** Bytes decoded with a schema. */
 export interface Decoded extends SchemaJson {
   readonly json: string;
   readonly shape?: JsonShape | null;
@@ -23,10 +26,10 @@ export interface Decoded extends SchemaJson {
 
 export interface ContentOptions {
   readonly format: Format;
-  /** Cuts longer ones, in bytes; Infinity for none. */
+  /** Longer content is truncated. Infinity disables truncation. */
   readonly bytesMax: number;
   readonly masks: Masks;
-  /** Whether the record says that the bytes were written with a schema. */
+  /** Whether the record references a schema for these bytes. */
   readonly namesSchema?: boolean;
   /** Add the original bytes if the text does not determine them. Requires `bytesMax` to be Infinity. */
   readonly withOriginal?: boolean;
@@ -35,11 +38,11 @@ export interface ContentOptions {
 const lenient = new TextDecoder("utf-8", { ignoreBOM: true });
 const encoder = new TextEncoder();
 
-/** Control characters, but for tabs and ends of lines: nobody writes them in a text. */
+/** Control characters other than tabs and line breaks, which indicate binary data. */
 // deno-lint-ignore no-control-regex
 const CONTROL = /[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]/;
 
-/** The text that bytes are; null where they are something else. */
+/** Decodes the bytes as text, or returns null if they are binary. */
 export function textOf(bytes: Uint8Array): string | null {
   const text = utf8Text(bytes);
   return text === null || CONTROL.test(text) ? null : text;
@@ -50,31 +53,31 @@ export function isLossy(bytes: Uint8Array, text: string): boolean {
   return text.includes("\ufffd") && utf8Text(bytes) === null;
 }
 
-/** The first bytes, without half a character at the end. */
-function beginning(bytes: Uint8Array, bytesMax: number): Uint8Array {
+/** Returns at most `bytesMax` bytes without splitting a UTF-8 character. */
+function utf8Prefix(bytes: Uint8Array, bytesMax: number): Uint8Array {
   let end = bytesMax;
   while (end > 0 && end > bytesMax - 4 && (bytes[end] & 0xc0) === 0x80) end--;
   return bytes.subarray(0, end);
 }
 
-function written(bytes: Uint8Array, encoding: Encoding): string {
+function render(bytes: Uint8Array, encoding: Encoding): string {
   if (encoding === "hex") return bytes.toHex();
   if (encoding === "base64") return bytes.toBase64();
   return lenient.decode(bytes);
 }
 
-function cut(
+function renderTruncated(
   bytes: Uint8Array,
   encoding: Encoding,
   bytesMax: number,
 ): { readonly data: string; readonly truncated: boolean } {
-  if (bytes.length <= bytesMax) return { data: written(bytes, encoding), truncated: false };
+  if (bytes.length <= bytesMax) return { data: render(bytes, encoding), truncated: false };
   const isText = encoding !== "hex" && encoding !== "base64";
-  const first = isText ? beginning(bytes, bytesMax) : bytes.subarray(0, bytesMax);
-  return { data: written(first, encoding), truncated: true };
+  const first = isText ? utf8Prefix(bytes, bytesMax) : bytes.subarray(0, bytesMax);
+  return { data: render(first, encoding), truncated: true };
 }
 
-/** What text is by its looks, where it is too long to be parsed. */
+/** Guesses from the first and last characters, for text that is too long to parse. */
 function looksLikeJson(bytes: Uint8Array): boolean {
   const isSpace = (byte: number) => byte === 32 || (byte >= 9 && byte <= 13);
   const first = bytes.find((byte) => !isSpace(byte));
@@ -83,10 +86,10 @@ function looksLikeJson(bytes: Uint8Array): boolean {
 }
 
 function encodingOf(bytes: Uint8Array, bytesMax: number): Encoding {
-  const isWhole = bytes.length <= bytesMax;
-  const text = textOf(isWhole ? bytes : beginning(bytes, bytesMax));
+  const isComplete = bytes.length <= bytesMax;
+  const text = textOf(isComplete ? bytes : utf8Prefix(bytes, bytesMax));
   if (text === null) return "hex";
-  const isJson = isWhole ? isJsonContainer(text) : looksLikeJson(bytes);
+  const isJson = isComplete ? isJsonContainer(text) : looksLikeJson(bytes);
   return isJson ? "json" : "text";
 }
 
@@ -102,18 +105,18 @@ function plainContent(
   { format, bytesMax, masks, withOriginal }: ContentOptions,
 ): ContentJson {
   const size = bytes.length;
-  const isFree = format === "auto" || format === "schema";
-  if (decoded !== null && isFree) {
-    const shown = cut(encoder.encode(decoded.json), "schema", bytesMax);
+  const isAuto = format === "auto" || format === "schema";
+  if (decoded !== null && isAuto) {
+    const shown = renderTruncated(encoder.encode(decoded.json), "schema", bytesMax);
     const schema = schemaOf(decoded);
     const content: ContentJson = { encoding: "schema", ...shown, size, masked: false, schema };
     // The bytes can hold more than the rendering that the masks were checked against.
     return withOriginal && masks.isEmpty ? addOriginal(content, bytes) : content;
   }
-  const encoding = isFree ? encodingOf(bytes, bytesMax) : format;
-  const { data, truncated } = cut(bytes, encoding, bytesMax);
+  const encoding = isAuto ? encodingOf(bytes, bytesMax) : format;
+  const { data, truncated } = renderTruncated(bytes, encoding, bytesMax);
   const content: ContentJson = { encoding, data, truncated, size, masked: false, schema: null };
-  if (isFree) return content;
+  if (isAuto) return content;
   if (isLossy(bytes, data)) content.lossy = true;
   const needsOriginal = withOriginal &&
     (content.lossy || (encoding === "json" && !isValidJson(data)));
@@ -140,17 +143,17 @@ function maskedText(
   return text === null ? null : masker.maskText(text);
 }
 
-/** Content in which fields may have to be hidden: what cannot be looked into is hidden as a whole. */
+/** Renders content to which masks apply. Data that cannot be inspected is masked entirely. */
 function maskedContent(
   bytes: Uint8Array,
   decoded: Decoded | null,
   options: ContentOptions,
 ): ContentJson {
   const { bytesMax } = options;
-  const facts = { size: bytes.length, masked: true, schema: schemaOf(decoded) };
+  const metadata = { size: bytes.length, masked: true, schema: schemaOf(decoded) };
   const result = maskedText(bytes, decoded, options);
   if (result === null || result.masked === "all") {
-    return { encoding: "text", data: HIDDEN, truncated: false, ...facts };
+    return { encoding: "text", data: HIDDEN, truncated: false, ...metadata };
   }
   if (result.masked === "none") {
     // The bytes can hold more than the rendering that was checked, such as unknown Protobuf fields.
@@ -161,10 +164,14 @@ function maskedContent(
     );
   }
   const encoding = decoded === null ? "json" : "schema";
-  return { encoding, ...cut(encoder.encode(result.text), encoding, bytesMax), ...facts };
+  return {
+    encoding,
+    ...renderTruncated(encoder.encode(result.text), encoding, bytesMax),
+    ...metadata,
+  };
 }
 
-/** `decoded` is what a schema has made of the bytes, where they were written with one. */
+/** `decoded` is the schema's rendering of the bytes, or null if they have no schema. */
 export function contentJson(
   bytes: Uint8Array | null,
   decoded: Decoded | null,

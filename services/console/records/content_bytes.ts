@@ -1,7 +1,7 @@
 /** Converts the text of a produce request to bytes, for the encodings that need no schema. */
 import type { Encoding } from "../api/records.ts";
 
-/** The text does not fit its encoding; the message says why. */
+/** The text is not valid in its encoding. */
 export class ContentError extends Error {
   override name = "ContentError";
 }

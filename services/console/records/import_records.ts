@@ -105,7 +105,7 @@ export async function createImport(
   const { cluster, topic, target, query, contentType } = request;
   const { dryRun, prefix: isPrefix, resume: resumeToken, keepPartitions } = query;
   if (isPrefix && !dryRun) {
-    throw new Problem(409, "INVALID_REQUEST", "prefix: It requires dryRun=true.", "prefix");
+    throw new Problem(409, "INVALID_REQUEST", "prefix: Requires dryRun=true.", "prefix");
   }
   const readOptions = {
     ...readOptionsOf(query, contentType),

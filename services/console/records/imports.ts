@@ -88,7 +88,7 @@ export class Imports {
       requireRecords(run);
     } catch (error) {
       cause = error;
-      problem = toldProblem(asProblem(error), this.surface.logger, "an import", { topic });
+      problem = toldProblem(asProblem(error), this.surface.logger, "import", { topic });
     } finally {
       unwatch();
       this.running.delete(run);
@@ -123,8 +123,10 @@ export class Imports {
   private retain(asker: Caller, status: ImportStatus): void {
     const { retained } = this;
     retained.push({ asker, status, endedMs: this.surface.clock.monotonic() });
-    const own = retained.filter((each) => isSamePrincipal(each.asker, asker));
-    if (own.length > RETAINED_PER_PRINCIPAL_MAX) retained.splice(retained.indexOf(own[0]), 1);
+    const ofCaller = retained.filter((each) => isSamePrincipal(each.asker, asker));
+    if (ofCaller.length > RETAINED_PER_PRINCIPAL_MAX) {
+      retained.splice(retained.indexOf(ofCaller[0]), 1);
+    }
     if (retained.length > RETAINED_MAX) retained.shift();
   }
 
@@ -143,7 +145,9 @@ export class Imports {
   find(id: string, asker: Caller): ImportStatus {
     const found = this.list(asker).find((status) => status.id === id);
     if (found !== undefined) return found;
-    const message = `Import ${id} not found. Only the node that received it knows it, for a day.`;
+    const message =
+      `Import ${id} not found. Its status is available for one day, and only on the node that ` +
+      "ran it.";
     throw new KafkaError("RESOURCE_NOT_FOUND", message);
   }
 

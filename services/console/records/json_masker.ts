@@ -7,7 +7,7 @@ import { isContainer, type JsonPath } from "../../../lib/text/json_path.ts";
 import { type JsonShape, PLAIN_MEMBER } from "../../registry/schemas/json_shape.ts";
 import { countKeys, jsonOf, startsLikeJson } from "./json_text.ts";
 
-/** What stands in place of a masked value. */
+/** The replacement for a masked value. */
 export const HIDDEN = "***";
 
 /** Values that are nested deeper than this are masked. */
@@ -35,7 +35,7 @@ export interface MaskedText {
   readonly masked: "none" | "fields" | "all";
 }
 
-const ALL_HIDDEN: MaskedText = { text: HIDDEN, masked: "all" };
+const ALL_MASKED: MaskedText = { text: HIDDEN, masked: "all" };
 
 const hasMatch = (pending: Pending): boolean => pending.some(({ length }) => length === 0);
 
@@ -64,7 +64,7 @@ export class JsonMasker {
   /** Masks the JSON rendering of a payload. A rendering that is not an object or array is masked as a whole. */
   maskRendered(json: string, shape: JsonShape | null): MaskedText {
     this.failedParses = 0;
-    return this.maskJson(json, shape, this.paths, 0) ?? ALL_HIDDEN;
+    return this.maskJson(json, shape, this.paths, 0) ?? ALL_MASKED;
   }
 
   /** Masks text that has no schema, and may or may not be JSON. */
@@ -73,7 +73,7 @@ export class JsonMasker {
     const masked = this.maskJson(text, null, this.paths, 0);
     if (masked !== null) return masked;
     const isUnsafe = startsLikeJson(text) || this.isMentioned(text, this.paths);
-    return isUnsafe ? ALL_HIDDEN : { text, masked: "none" };
+    return isUnsafe ? ALL_MASKED : { text, masked: "none" };
   }
 
   /** Null if the text is not a JSON object or array. */
@@ -83,9 +83,9 @@ export class JsonMasker {
     pending: Pending,
     depth: number,
   ): MaskedText | null {
-    if (hasMatch(pending)) return ALL_HIDDEN;
+    if (hasMatch(pending)) return ALL_MASKED;
     if (!startsLikeJson(text)) return null;
-    if (this.failedParses >= FAILED_PARSES_MAX) return ALL_HIDDEN;
+    if (this.failedParses >= FAILED_PARSES_MAX) return ALL_MASKED;
     const json = jsonOf(text);
     if (json === undefined) {
       this.failedParses++;

@@ -1,7 +1,7 @@
-/** Record data as JSON text. */
+/** Helpers for record data that may be JSON. */
 import { parseExactJson } from "../../../lib/text/exact_json.ts";
 
-/** JSON is looked into up to this length, in bytes: parsing takes time for all others, too. */
+/** Longer text is not parsed, because parsing blocks the event loop. */
 const JSON_BYTES_MAX = 1024 * 1024;
 
 const [QUOTE, BACKSLASH, COLON] = ['"', "\\", ":"].map((character) => character.charCodeAt(0));
@@ -10,7 +10,9 @@ export function startsLikeJson(text: string): boolean {
   return /^\s*[{[]/.test(text);
 }
 
-/** The object or array in a text, with exact numbers; undefined if there is none. */
+/**
+ * Parses a JSON object or array, preserving number precision. Returns undefined for any other text.
+ */
 export function jsonOf(text: string): unknown {
   if (!startsLikeJson(text) || text.length > JSON_BYTES_MAX) return undefined;
   try {

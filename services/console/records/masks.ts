@@ -52,8 +52,8 @@ export class Masks {
 
   /** Whether every field that is masked here is masked in `target` too. */
   alsoApplyTo(target: string): boolean {
-    const there = this.all.filter((mask) => appliesToTopic(mask, target))
+    const targetFields = this.all.filter((mask) => appliesToTopic(mask, target))
       .map(({ field }) => JSON.stringify(field));
-    return this.rules.every(({ field }) => there.includes(JSON.stringify(field)));
+    return this.rules.every(({ field }) => targetFields.includes(JSON.stringify(field)));
   }
 }

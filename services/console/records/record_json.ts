@@ -1,4 +1,7 @@
-/** How a record stands in JSON, wherever it is shown: as the REST API declares it. */
+/**
+ * The JSON representation of a record, as declared by the REST API and used everywhere records are
+ * displayed.
+ */
 import type { Batch, Content, Encoding, Record } from "../api/records.ts";
 
 export type BatchJson = Batch;

@@ -1,7 +1,8 @@
 /**
- * Follows the end of a topic: each record comes once and in the order of its partition, as soon as it is
- * written. Nothing is read while whoever follows is busy, so the log itself is the only buffer. Who falls behind
- * nevertheless, and was at the end before, goes on near the end and is told how much he has missed.
+ * Tails a topic, delivering each record once, in partition order, as soon as it is produced.
+ * Nothing is fetched while the subscriber is busy, so the log itself is the only buffer. A
+ * subscriber that had caught up and then falls too far behind skips to near the end and is notified
+ * of the number of skipped offsets.
  */
 import { type ClusterClient, mayPass } from "../../../client/cluster.ts";
 import {
@@ -14,33 +15,36 @@ import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.t
 import { type Clock, pause } from "../../../lib/async/clock.ts";
 import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 
-/** Of one Fetch, in bytes; what is shown of it may be several times as large. */
+/** The maximum size of a fetch. The rendered records may be several times larger. */
 const FETCH_BYTES_MAX = 1024 * 1024;
 
-/** Whoever takes longer than this for what he was given is too slow, in milliseconds. */
+/** A subscriber that takes longer than this to handle one chunk is considered slow. */
 const SLOW_MS = 2_000;
 
-/** How far behind the end somebody slow may be, and where he goes on otherwise, in offsets. */
-const BEHIND_MAX = 10_000;
-const KEPT_BEHIND = 1_000;
+/** The maximum lag of a slow subscriber, and its lag after skipping ahead, in offsets. */
+const LAG_MAX = 10_000;
+const LAG_AFTER_SKIP = 1_000;
 
 const RETRY_MS = 250;
-/** How often in a row reading may fail. */
+/** The maximum number of consecutive failures. */
 const FAILURES_MAX = 40;
-/** A topic that is not there may only be unknown to one node yet; more likely it is deleted. */
+/**
+ * Retries after which an unknown topic is considered deleted. One node's metadata may just be
+ * stale.
+ */
 const UNKNOWN_MAX = 3;
 
-/** How often is looked whether there are more partitions, in milliseconds. */
+/** How often to check for new partitions. */
 const PARTITIONS_MS = 30_000;
 /** How often unavailable partitions are checked, in milliseconds. */
 const UNAVAILABLE_MS = 1_000;
 
 export interface TailPiece {
   readonly partition: number;
-  /** What to read from `offset` on; there may be nothing in it. */
+  /** The batches to read from `offset`. They may contain no records. */
   readonly fetched: FetchedBatches;
   readonly offset: number;
-  /** So many offsets before it were left out. */
+  /** The number of offsets skipped before `offset`. */
   readonly leftOut: number;
 }
 
@@ -57,18 +61,18 @@ export interface RecordTailOptions {
   readonly client: ClusterClient;
   readonly clock: Clock;
   readonly topic: string;
-  /** By partition, where to begin. */
+  /** The start offset of each partition. */
   readonly offsets: ReadonlyMap<number, number>;
   readonly takesNewPartitions?: boolean;
   readonly isolation?: "committed" | "uncommitted";
-  /** Takes what has come. Returns where to go on, once more may come. */
-  readonly take: (piece: TailPiece) => Promise<number>;
+  /** Handles a chunk. Resolves to the next offset once the subscriber is ready for more. */
+  readonly take: (chunk: TailPiece) => Promise<number>;
 }
 
 export class RecordTail {
   private readonly fetcher: Fetcher;
   private readonly leftOut = new Map<number, number>();
-  /** Partitions of which somebody has seen the end. */
+  /** Partitions in which the subscriber has caught up at least once. */
   private readonly live = new Set<number>();
   private closed = false;
   private failures = 0;
@@ -90,7 +94,9 @@ export class RecordTail {
     );
   }
 
-  /** Ends when it is closed. Throws what does not pass, such as UNKNOWN_TOPIC_OR_PARTITION. */
+  /**
+   * Runs until the tail is closed. Throws non-retriable errors, and retriable ones that persist.
+   */
   async run(): Promise<void> {
     const { client, clock, topic } = this.options;
     while (!this.closed) {
@@ -109,8 +115,11 @@ export class RecordTail {
 
   /** Adds new partitions and pauses unavailable ones. Returns the milliseconds until the next refresh. */
   private async refreshAssignment(): Promise<number> {
-    const { fetcher, options: { client, topic, takesNewPartitions, availability } } = this;
-    if (takesNewPartitions) {
+    const {
+      fetcher,
+      options: { client, topic, takesNewPartitions: includesNewPartitions, availability },
+    } = this;
+    if (includesNewPartitions) {
       for (const { partitionIndex: partition } of (await client.topic(topic)).partitions) {
         const added = { topic, partition };
         if (fetcher.position(added) === undefined) fetcher.seek(added, 0);
@@ -146,12 +155,12 @@ export class RecordTail {
       return;
     }
     const { clock, take } = this.options;
-    const beginMs = clock.monotonic();
+    const startMs = clock.monotonic();
     const leftOut = this.leftOut.get(partition) ?? 0;
     const next = await take({ partition, fetched: batches, offset, leftOut });
     this.leftOut.delete(partition);
     this.fetcher.advance(fetched, next);
-    const isSlow = clock.monotonic() - beginMs > SLOW_MS;
+    const isSlow = clock.monotonic() - startMs > SLOW_MS;
     if (isSlow && this.live.has(partition)) await this.goNearEnd(partition, next);
     else if (next >= end) this.live.add(partition);
   }
@@ -163,28 +172,31 @@ export class RecordTail {
   private async goNearEnd(partition: number, next: number): Promise<void> {
     const { client, topic } = this.options;
     const end = (await listOffsets(client, topic, [partition], LATEST)).get(partition)!;
-    if (end - next <= BEHIND_MAX) return;
-    this.missed(partition, end - KEPT_BEHIND - next);
-    this.fetcher.seek({ topic, partition }, end - KEPT_BEHIND);
+    if (end - next <= LAG_MAX) return;
+    this.missed(partition, end - LAG_AFTER_SKIP - next);
+    this.fetcher.seek({ topic, partition }, end - LAG_AFTER_SKIP);
   }
 
   private missed(partition: number, count: number): void {
     this.leftOut.set(partition, (this.leftOut.get(partition) ?? 0) + count);
   }
 
-  /** Goes on where the log begins if records were deleted, or at its end if it is shorter than it was. */
+  /**
+   * Resets to the log start offset if records were deleted, or to the end offset if the log was
+   * truncated.
+   */
   private async resetOffsets(positions: readonly FetchPosition[]): Promise<void> {
     const { client, topic } = this.options;
     const partitions = positions.map(({ partition }) => partition);
-    const [begins, ends] = await Promise.all(
+    const [starts, ends] = await Promise.all(
       [EARLIEST, LATEST].map((time) => listOffsets(client, topic, partitions, time)),
     );
     let moved = false;
     for (const { partition, offset } of positions) {
-      const [begin, end] = [begins.get(partition)!, ends.get(partition)!];
-      if (offset >= begin && offset <= end) continue;
-      if (offset < begin) this.missed(partition, begin - offset);
-      this.fetcher.seek({ topic, partition }, offset < begin ? begin : end);
+      const [start, end] = [starts.get(partition)!, ends.get(partition)!];
+      if (offset >= start && offset <= end) continue;
+      if (offset < start) this.missed(partition, start - offset);
+      this.fetcher.seek({ topic, partition }, offset < start ? start : end);
       moved = true;
     }
     if (!moved) throw offsetOutOfRangeError(positions[0]);

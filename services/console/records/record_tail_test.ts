@@ -5,7 +5,7 @@ import { type Clock, systemClock } from "../../../lib/async/clock.ts";
 import { RecordTail, type TailPiece } from "./record_tail.ts";
 import { storedBatches } from "./stored_records.ts";
 
-/** A node with the topic `orders`, to which `write` adds so many records. */
+/** Starts a node with the topic `orders`. `write` produces the given number of records to it. */
 async function start() {
   const node = await TestBroker.start();
   await createTopic(await node.connect(), "orders");
@@ -29,12 +29,12 @@ function offsetsIn({ fetched, offset }: TailPiece): number[] {
   );
 }
 
-/** Follows until an offset was read, at the pace of `rest`. */
+/** Tails the topic up to offset `last`, awaiting `afterChunk` after each chunk. */
 async function follow(
   node: Awaited<ReturnType<typeof start>>,
   last: number,
   clock: Clock,
-  rest: (seen: number) => Promise<void>,
+  afterChunk: (seen: number) => Promise<void>,
 ) {
   const seen: number[] = [];
   let leftOut = 0;
@@ -43,11 +43,11 @@ async function follow(
     clock,
     topic: "orders",
     offsets: new Map([[0, 0]]),
-    async take(piece) {
-      seen.push(...offsetsIn(piece));
-      leftOut += piece.leftOut;
+    async take(chunk) {
+      seen.push(...offsetsIn(chunk));
+      leftOut += chunk.leftOut;
       if (seen.at(-1) === last) tail.close();
-      await rest(seen.length);
+      await afterChunk(seen.length);
       return seen.at(-1)! + 1;
     },
   });
@@ -55,28 +55,28 @@ async function follow(
   return { seen, leftOut };
 }
 
-Deno.test("tail: whoever was at the end and is too slow goes on near it, and is told what he missed", async () => {
+Deno.test("tail: a slow subscriber that had caught up skips ahead and is notified of the gap", async () => {
   await using node = await start();
   await node.write(1);
-  let late = 0;
-  const clock: Clock = { ...systemClock, monotonic: () => systemClock.monotonic() + late };
+  let clockOffsetMs = 0;
+  const clock: Clock = { ...systemClock, monotonic: () => systemClock.monotonic() + clockOffsetMs };
   const { seen, leftOut } = await follow(node, 30_001, clock, async (count) => {
-    if (count === 1) await node.write(1); // He has seen the end once.
+    if (count === 1) await node.write(1); // The subscriber has now caught up once.
     if (count !== 2) return;
     await node.write(30_000);
-    late += 60_000;
+    clockOffsetMs += 60_000;
   });
   assert(leftOut > 10_000, String(leftOut));
   assertEquals(seen.length + leftOut, 30_002);
 });
 
-Deno.test("tail: who reads what is old misses nothing, however slow he is", async () => {
+Deno.test("tail: a slow subscriber that has not caught up yet skips nothing", async () => {
   await using node = await start();
   await node.write(30_000);
-  let late = 0;
-  const clock: Clock = { ...systemClock, monotonic: () => systemClock.monotonic() + late };
+  let clockOffsetMs = 0;
+  const clock: Clock = { ...systemClock, monotonic: () => systemClock.monotonic() + clockOffsetMs };
   const { seen, leftOut } = await follow(node, 29_999, clock, () => {
-    late += 60_000;
+    clockOffsetMs += 60_000;
     return Promise.resolve();
   });
   assertEquals([seen.length, leftOut], [30_000, 0]);

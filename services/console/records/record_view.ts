@@ -1,4 +1,4 @@
-/** Records of a topic as somebody sees them. */
+/** Renders a topic's records for a caller, with schema decoding and masking. */
 import { formatOriginal } from "../../../client/record_files/original.ts";
 import { type BatchView, NO_SEQUENCE } from "../../../protocol/records/batch.ts";
 import { compressionName } from "../../../protocol/records/compression/compression.ts";
@@ -16,8 +16,8 @@ import type { BatchJson, ContentJson, RecordJson, TimestampType } from "./record
 import type { StoredRecord } from "./stored_records.ts";
 
 /**
- * Makes JSON of data that says which schema it was written with; null where that is not so. What is known already
- * comes at once, the rest by a promise.
+ * Decodes a payload with the schema that it references, or returns null if it cannot. Returns
+ * synchronously if the schema is cached, and a promise otherwise.
  */
 export type DecodeBySchema = (
   payload: MarkedPayload,
@@ -25,7 +25,7 @@ export type DecodeBySchema = (
   isKey: boolean,
 ) => Decoded | null | Promise<Decoded | null>;
 
-/** A record with what schemas have made of its key and value, where they were written with one. */
+/** A record with its schema-decoded key and value. Each is null if it has no schema. */
 export interface DecodedRecord {
   readonly record: StoredRecord;
   readonly key: Decoded | null;
@@ -38,7 +38,7 @@ export interface RecordViewOptions {
   readonly decode?: DecodeBySchema | null;
   readonly keyFormat?: Format;
   readonly valueFormat?: Format;
-  /** Of each key and value; Infinity for all. */
+  /** The limit for each key and value. Infinity disables truncation. */
   readonly bytesMax?: number;
   /** For exports: add the original bytes to keys and values whose text does not determine them. */
   readonly withOriginal?: boolean;
@@ -55,13 +55,13 @@ function headerName(bytes: Uint8Array): Omit<RecordJson["headers"][number], "val
   return { name, nameLossy: true, nameOriginal: formatOriginal(bytes, { text: name }) };
 }
 
-function named([name, value]: StoredRecord["headers"][number]): Header {
+function decodeHeaderName([name, value]: StoredRecord["headers"][number]): Header {
   return [lenient.decode(name), value];
 }
 
 function markIn({ key, value, headers }: StoredRecord, isKey: boolean): MarkedPayload | null {
   const bytes = isKey ? key : value;
-  return bytes && markOf(bytes, isKey, headers.length === 0 ? [] : headers.map(named));
+  return bytes && markOf(bytes, isKey, headers.length === 0 ? [] : headers.map(decodeHeaderName));
 }
 
 /** The key or value as the caller may see it. `options.masks` must be those of the record. */
@@ -73,8 +73,8 @@ export function partJson(
   const { record } = decoded;
   const isUndecodable = !options.masks.isEmpty && decoded[part] === null &&
     markIn(record, part === "key") !== null;
-  const own = isUndecodable ? { ...options, namesSchema: true } : options;
-  return contentJson(record[part], decoded[part], own);
+  const partOptions = isUndecodable ? { ...options, namesSchema: true } : options;
+  return contentJson(record[part], decoded[part], partOptions);
 }
 
 /** A header's value as the caller may see it. `options.masks` must be those of the record. */
@@ -84,7 +84,7 @@ export function headerJson(
   options: ContentOptions,
 ): ContentJson | null {
   const shown = contentJson(value, null, options);
-  return options.masks.hidesHeader(name) ? hidden(shown) : shown;
+  return options.masks.hidesHeader(name) ? fullyMasked(shown) : shown;
 }
 
 function batchJson(batch: BatchView): BatchJson {
@@ -116,7 +116,7 @@ export class RecordView {
     return marked && decode(marked, topic, isKey);
   }
 
-  /** Looks into a record: at once where no schema has to be looked up. */
+  /** Decodes a record's key and value, synchronously unless a schema has to be looked up. */
   decode(record: StoredRecord): DecodedRecord | Promise<DecodedRecord> {
     const key = this.decoded(record, true);
     const value = record.control === null ? this.decoded(record, false) : null;
@@ -124,7 +124,7 @@ export class RecordView {
     return Promise.all([key, value]).then(([key, value]) => ({ record, key, value }));
   }
 
-  /** The record in JSON, as `decode` has it. */
+  /** Decodes a record and renders it as JSON. */
   show(partition: number, record: StoredRecord): RecordJson | Promise<RecordJson> {
     const decoded = this.decode(record);
     return decoded instanceof Promise
@@ -159,7 +159,7 @@ export class RecordView {
   }
 }
 
-function hidden(content: ContentJson | null): ContentJson | null {
+function fullyMasked(content: ContentJson | null): ContentJson | null {
   if (content === null) return null;
   return { ...content, encoding: "text", data: HIDDEN, truncated: false, masked: true };
 }

@@ -12,7 +12,7 @@ import { storedBatches } from "./stored_records.ts";
 
 const encode = (text: string) => new TextEncoder().encode(text);
 
-/** Batches one after the other, as a Fetch brings them. */
+/** Concatenates batches as in a Fetch response. */
 function fetched(...batches: Uint8Array[]) {
   let offset = 0;
   for (const bytes of batches) {
@@ -34,7 +34,7 @@ function show(input: Partial<RecordInput>, options: Partial<RecordViewOptions> =
   return view.show(3, records[0]) as RecordJson;
 }
 
-Deno.test("a record in JSON has all that was written, in order", () => {
+Deno.test("RecordView: renders the key, value, timestamp and headers in order", () => {
   const shown = show({
     key: encode("c-17"),
     value: encode('{"id": 9007199254740993}'),
@@ -53,26 +53,26 @@ Deno.test("a record in JSON has all that was written, in order", () => {
   assertEquals(show({ value: null }).value, null);
 });
 
-Deno.test("bytes that are no text are shown in hex, and as whatever is asked for", () => {
+Deno.test("RecordView: binary data is rendered as hex unless another encoding is requested", () => {
   const value = new Uint8Array([0xff, 0x00, 0x41]);
   assertEquals(show({ value }).value?.data, "ff0041");
   assertEquals(show({ value }, { valueFormat: "base64" }).value?.data, "/wBB");
   assertEquals(show({ value: encode("{]") }).value?.encoding, "text");
 });
 
-Deno.test("what is long is cut between two characters", () => {
+Deno.test("RecordView: long values are truncated at a character boundary", () => {
   const { value } = show({ value: encode("aé€𝄞") }, { bytesMax: 8 });
   assertEquals([value?.data, value?.truncated, value?.size], ["aé€", true, 10]);
   const json = show({ value: encode(`{"a":"${"x".repeat(100)}"}`) }, { bytesMax: 10 }).value;
   assertEquals([json?.encoding, json?.data], ["json", '{"a":"xxxx']);
 });
 
-Deno.test("fields are hidden by name and by path, in the topics that a rule names", () => {
+Deno.test("RecordView: fields are masked by name and by path in the topics that a rule matches", () => {
   const value = encode('{"id":9007199254740993,"card":{"no":7},"items":[{"email":"a@b"},{"x":1}]}');
-  const hide = (...texts: string[]) => show({ value }, { masks: masksOf(...texts) }).value;
-  assertEquals(hide("crm:email", "ord:id")?.masked, false);
+  const mask = (...texts: string[]) => show({ value }, { masks: masksOf(...texts) }).value;
+  assertEquals(mask("crm:email", "ord:id")?.masked, false);
   assertEquals(
-    hide("orders:email", "ord*:$.card.no", "$.items.x")?.data,
+    mask("orders:email", "ord*:$.card.no", "$.items.x")?.data,
     '{"id":9007199254740993,"card":{"no":"***"},"items":[{"email":"***"},{"x":"***"}]}',
   );
   const raw = show({ value }, { masks: masksOf("email"), valueFormat: "hex" }).value;
@@ -80,7 +80,7 @@ Deno.test("fields are hidden by name and by path, in the topics that a rule name
   assertThrows(() => parseMask("$.a["), PathError);
 });
 
-Deno.test("what cannot be looked into is hidden as a whole where fields are", () => {
+Deno.test("RecordView: data that cannot be inspected is masked entirely if a rule applies", () => {
   const masks = masksOf("email");
   for (const value of [encode('{"email":"a@b"'), new Uint8Array([0, 1, 2])]) {
     assertEquals(show({ value }, { masks }).value?.data, "***");
@@ -90,7 +90,7 @@ Deno.test("what cannot be looked into is hidden as a whole where fields are", ()
   assertEquals(show({ headers }, { masks }).headers[0].value?.data, "***");
 });
 
-Deno.test("what a schema was written with is shown as JSON by it", async () => {
+Deno.test("RecordView: data with a schema is decoded to JSON", async () => {
   const value = new Uint8Array([0, 0, 0, 0, 7, 42]);
   const decoded = { json: '{"n":42}', id: 7, type: "AVRO", subject: "orders-value" };
   const decode = () => Promise.resolve(decoded);
@@ -101,7 +101,7 @@ Deno.test("what a schema was written with is shown as JSON by it", async () => {
   assertEquals([masked.value?.encoding, masked.value?.data], ["schema", '{"n":"***"}']);
 });
 
-Deno.test("records tell what became of their transaction, and markers what they say", () => {
+Deno.test("storedBatches: reports each record's transaction outcome and each marker's type", () => {
   const write = (producerId: number) =>
     buildBatch([{ value: encode("x"), timestamp: 1 }], {
       transactional: true,
@@ -112,8 +112,8 @@ Deno.test("records tell what became of their transaction, and markers what they 
   const end = (committed: boolean, producerId: number) =>
     endTxnMarkerBatch({ committed, coordinatorEpoch: 0, timestamp: 2 }, producerId, 0);
   const all = fetched(write(1), write(2), end(false, 1), end(true, 2), write(1));
-  const answer = { ...all, lastStableOffset: 4, aborted: [{ producerId: 1, firstOffset: 0 }] };
-  const records = [...storedBatches(answer, 0)].flatMap(({ records }) => records);
+  const response = { ...all, lastStableOffset: 4, aborted: [{ producerId: 1, firstOffset: 0 }] };
+  const records = [...storedBatches(response, 0)].flatMap(({ records }) => records);
   assertEquals(
     records.map(({ transaction, control }) => [transaction, control]),
     [
@@ -126,7 +126,7 @@ Deno.test("records tell what became of their transaction, and markers what they 
   );
 });
 
-Deno.test("a batch that cannot be read is told, and the next one is read", () => {
+Deno.test("storedBatches: reports an unreadable batch and continues with the next", () => {
   const large = buildBatch([{ value: new Uint8Array(17 * 1024 * 1024), timestamp: 1 }], {
     compression: Compression.GZIP,
   });

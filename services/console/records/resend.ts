@@ -1,6 +1,7 @@
 /**
- * Sends the records of a dead-letter topic back to where they came from. A request does a part of it and tells
- * where to go on. What is there at the beginning is all: records that fail again and come back are left alone.
+ * Replays the records of a dead-letter topic to their original topics. Each request replays a
+ * limited number and returns the offsets to resume from. The end offsets are fixed at the start, so
+ * records that fail again and return to the topic are not replayed twice.
  */
 import { ReadDeniedError } from "../../host.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
@@ -19,14 +20,14 @@ import { partitionsOf } from "./starts.ts";
 import { storedBatches, type StoredRecord } from "./stored_records.ts";
 import type { Turns } from "../../../lib/async/event_loop_yield.ts";
 
-/** Of one request. */
+/** Limits per request. */
 const RECORDS_MAX = 10_000;
 const BYTES_MAX = 64 * 1024 * 1024;
 const FETCH_BYTES = 1024 * 1024;
 const PROBLEMS_MAX = 100;
 
-/** Errors for which a record is left where it is, and the others go on. */
-const NOWHERE: readonly ErrorName[] = [
+/** Errors that skip a record instead of failing the replay. */
+const SKIPPED_ERRORS: readonly ErrorName[] = [
   "UNKNOWN_TOPIC_OR_PARTITION",
   "INVALID_TOPIC_EXCEPTION",
   "TOPIC_AUTHORIZATION_FAILED",
@@ -47,12 +48,12 @@ const lenient = new TextDecoder();
 
 type Offsets = Map<number, number>;
 
-const written = (offsets: Offsets) =>
+const offsetsJson = (offsets: Offsets) =>
   Object.fromEntries(Array.from(offsets, ([partition, offset]) => [partition, String(offset)]));
 
 function unmaskedTarget(topic: string): string {
-  return `Cannot resend to ${topic}: it does not mask the same fields (takhin.mask.fields). ` +
-    "Choose a topic that does, or use a role that takhin.mask.exempt.role exempts.";
+  return `Cannot replay to ${topic}: it does not mask the same fields (takhin.mask.fields). Choose ` +
+    "a topic that does, or use a role that takhin.mask.exempt.role exempts.";
 }
 
 export class Resending {
@@ -74,12 +75,12 @@ export class Resending {
     if (request.to !== undefined && !masks.alsoApplyTo(request.to)) {
       throw new ReadDeniedError(unmaskedTarget(request.to));
     }
-    const given = (offsets: ResendRequest["from"], time: number) =>
+    const offsetsOrDefault = (offsets: ResendRequest["from"], time: number) =>
       offsets === undefined
         ? listOffsets(client, topic, partitions, time)
         : new Map(Object.entries(offsets).map(([key, at]) => [Number(key), Number(at)]));
-    const from = await given(request.from, EARLIEST);
-    const until = await given(request.until, LATEST);
+    const from = await offsetsOrDefault(request.from, EARLIEST);
+    const until = await offsetsOrDefault(request.until, LATEST);
     try {
       for (const partition of from.keys()) await this.resend(partition, from, until);
       for (const producer of this.producers.values()) {
@@ -95,7 +96,7 @@ export class Resending {
       topics: Array.from(this.counts, ([topic, records]) => ({ topic, records })),
       refused: this.refused,
       problems: this.problems,
-      next: isDone ? null : { from: written(from), until: written(until) },
+      next: isDone ? null : { from: offsetsJson(from), until: offsetsJson(until) },
     };
   }
 
@@ -107,9 +108,9 @@ export class Resending {
       if (producer instanceof Producer) await producer.settle();
     }
     const counts = Array.from(this.delivered, ([topic, count]) => `${count} to ${topic}`);
-    const message = `${problem.message} Records that this request has written: ` +
-      `${counts.join(", ") || "none"}, and possibly those of a batch that failed. ` +
-      "Repeating the request writes them again.";
+    const message =
+      `${problem.message} Records written by this request: ${counts.join(", ") || "none"}, and ` +
+      "possibly those of a batch that failed. Repeating the request writes them again.";
     return new Problem(problem.status, problem.errorName, message);
   }
 
@@ -117,19 +118,20 @@ export class Resending {
     return this.records >= RECORDS_MAX || this.bytes >= BYTES_MAX;
   }
 
-  /** Sends what a partition has, as far as there is room for it in one request. */
+  /** Replays one partition until its end offset or the request's limits are reached. */
   private async resend(partition: number, from: Offsets, until: Offsets): Promise<void> {
     const { client, topic, matcher, view, turns } = this.options;
     const end = until.get(partition) ?? 0;
     for (let offset = from.get(partition)!; offset < end && !this.isFull;) {
-      const wanted = new Map([[partition, offset]]);
+      const positions = new Map([[partition, offset]]);
       const limits = { maxWaitMs: 0, bytesMax: FETCH_BYTES, isolation: "committed" } as const;
-      const fetched = (await client.retrying(() => fetchStored(client, topic, wanted, limits)))
+      const fetched = (await client.retrying(() => fetchStored(client, topic, positions, limits)))
         .get(partition)!;
       if (fetched.bytes.length === 0) {
         if (fetched.lastStableOffset < end) {
-          const message = "An open transaction holds back what comes from here on; " +
-            "send it back from this offset once that has ended";
+          const message =
+            "An open transaction blocks the records from this offset on. Replay from this " +
+            "offset after it completes";
           this.refuse(partition, String(offset), message);
         }
         return void from.set(partition, end);
@@ -172,19 +174,20 @@ export class Resending {
 
   private async send(partition: number, record: StoredRecord): Promise<void> {
     const { dryRun, request: { keepHeaders } } = this.options;
-    const place = { partition, offset: String(record.offset) };
+    const position = { partition, offset: String(record.offset) };
     const masks = this.options.masks.forRecord(record);
     const origin = this.originOf(record, masks);
     if (origin === null) {
-      const message = "No header says where it came from; name the header, or the topic";
-      return this.refuse(place.partition, place.offset, message);
+      const message =
+        "No header identifies the original topic. Specify the header or a destination topic";
+      return this.refuse(position.partition, position.offset, message);
     }
     if (!masks.alsoApplyTo(origin)) {
-      return this.refuse(place.partition, place.offset, unmaskedTarget(origin));
+      return this.refuse(position.partition, position.offset, unmaskedTarget(origin));
     }
     const producer = await this.producerFor(origin);
     if (producer instanceof KafkaError) {
-      return this.refuse(place.partition, place.offset, `${origin}: ${producer.message}`);
+      return this.refuse(position.partition, position.offset, `${origin}: ${producer.message}`);
     }
     this.records++;
     this.counts.set(origin, (this.counts.get(origin) ?? 0) + 1);
@@ -193,14 +196,14 @@ export class Resending {
       ? record.headers
       : record.headers.filter(([name]) => !FAILURE_HEADERS.test(lenient.decode(name)));
     const input = { key: record.key, value: record.value, headers, timestamp: record.timestamp };
-    this.places.set(input, place);
+    this.places.set(input, position);
     await producer.send(input);
   }
 
-  /** The error where the topic cannot be written to. */
+  /** Returns the topic's producer, or the error if the topic cannot be written to. */
   private async producerFor(topic: string): Promise<Producer | KafkaError> {
-    const known = this.producers.get(topic);
-    if (known !== undefined) return known;
+    const cached = this.producers.get(topic);
+    if (cached !== undefined) return cached;
     const { client, dryRun } = this.options;
     let producer: Producer | KafkaError;
     try {
@@ -215,7 +218,7 @@ export class Resending {
       }, ({ count }) => this.delivered.set(topic, (this.delivered.get(topic) ?? 0) + count));
       if (!dryRun) await producer.start();
     } catch (error) {
-      if (!(error instanceof KafkaError) || !NOWHERE.includes(error.errorName)) throw error;
+      if (!(error instanceof KafkaError) || !SKIPPED_ERRORS.includes(error.errorName)) throw error;
       producer = error;
     }
     this.producers.set(topic, producer);

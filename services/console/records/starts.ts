@@ -1,4 +1,4 @@
-/** Where reading begins in the partitions of a topic. */
+/** Resolves the offsets at which reading starts in a topic's partitions. */
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
 
@@ -8,18 +8,24 @@ export type From =
   | { readonly time: number }
   | { readonly offsets: { readonly [partition: string]: string } };
 
-/** The partitions of a topic, or those of them that are given. Throws UNKNOWN_TOPIC_OR_PARTITION. */
+/**
+ * Returns the requested partitions, or all of the topic's partitions by default. Throws
+ * UNKNOWN_TOPIC_OR_PARTITION.
+ */
 export async function partitionsOf(
   client: ClusterClient,
   topic: string,
-  given?: readonly number[],
+  requested?: readonly number[],
 ): Promise<readonly number[]> {
-  if (given !== undefined) return [...new Set(given)];
+  if (requested !== undefined) return [...new Set(requested)];
   const { partitions } = await client.topic(topic);
   return partitions.map(({ partitionIndex }) => partitionIndex).sort((a, b) => a - b);
 }
 
-/** The first offsets whose records are of a time or later; the ends where there are none. */
+/**
+ * Returns each partition's first offset with a timestamp at or after `time`, or its end offset if
+ * there is none.
+ */
 export async function offsetsAt(
   client: ClusterClient,
   topic: string,
@@ -35,7 +41,10 @@ export async function offsetsAt(
   }));
 }
 
-/** By partition. Those without an offset of their own, where others have one, are new: from the beginning. */
+/**
+ * Returns the start offset of each partition. A partition that is missing from `from.offsets` is
+ * new, so it is read from the start.
+ */
 export async function startOffsets(
   client: ClusterClient,
   topic: string,
@@ -45,10 +54,12 @@ export async function startOffsets(
   if (from === "newest") return await listOffsets(client, topic, partitions, LATEST);
   if (from === "oldest") return await listOffsets(client, topic, partitions, EARLIEST);
   if ("time" in from) return await offsetsAt(client, topic, partitions, from.time);
-  const given = new Map(Object.entries(from.offsets).map(([key, at]) => [Number(key), Number(at)]));
-  const others = partitions.filter((partition) => !given.has(partition));
-  const begins = others.length === 0
+  const requested = new Map(
+    Object.entries(from.offsets).map(([key, at]) => [Number(key), Number(at)]),
+  );
+  const others = partitions.filter((partition) => !requested.has(partition));
+  const earliest = others.length === 0
     ? new Map()
     : await listOffsets(client, topic, others, EARLIEST);
-  return new Map(partitions.map((each) => [each, given.get(each) ?? begins.get(each)!]));
+  return new Map(partitions.map((each) => [each, requested.get(each) ?? earliest.get(each)!]));
 }

@@ -1,4 +1,4 @@
-/** The records in what a Fetch has brought, with what their batches tell of them. */
+/** Parses the records of a Fetch response, together with their batch metadata. */
 import type { FetchedBatches } from "../../../client/consumer/fetch.ts";
 import { TransactionOutcomes } from "../../../client/consumer/transactions.ts";
 import { ControlType } from "../../../protocol/control_records/mod.ts";
@@ -12,7 +12,7 @@ import { batchesOf, type Record, recordsOf } from "../../../protocol/records/rea
 import { InvalidRecordError } from "../../../protocol/records/record_cursor.ts";
 import type { TransactionState } from "./record_json.ts";
 
-/** A batch that becomes larger than this when it is decompressed is not shown, in bytes. */
+/** A batch whose decompressed size exceeds this is reported as unreadable. */
 export const BATCH_BYTES_MAX = 16 * 1024 * 1024;
 
 export interface StoredRecord extends Record {
@@ -21,22 +21,25 @@ export interface StoredRecord extends Record {
   readonly transaction: TransactionState | null;
 }
 
-/** Offsets whose records cannot be shown, and why. */
+/** A range of offsets whose records cannot be read, and the reason. */
 export interface Unreadable {
   readonly offset: number;
   readonly lastOffset: number;
   readonly reason: string;
 }
 
-/** One batch's worth: its records, or why there are none. */
+/** A batch's records, or the reason why they are unreadable. */
 export interface StoredBatch {
   readonly nextOffset: number;
   readonly bytes: number;
-  /** How many records it has, wanted or not. */
+  /** The number of records in the batch, including those that were filtered out. */
   readonly recordCount: number;
   /** Whether compaction has removed some of its records. */
   readonly hasGaps: boolean;
-  /** Times of its oldest record from `from` on and of its newest one, or later, as far as its header tells. */
+  /**
+   * Upper bounds, from the batch header, on the timestamps of its oldest record at or after `from`
+   * and of its newest record.
+   */
   readonly firstTime: number;
   readonly lastTime: number;
   readonly records: readonly StoredRecord[];
@@ -50,11 +53,11 @@ function controlName(key: Uint8Array | null): string {
   return CONTROL_NAMES.get(type as never) ?? `type ${type}`;
 }
 
-/** Spares looking at records that nobody wants. */
+/** Skips batches that cannot contain a match, which avoids parsing their records. */
 export interface Wanted {
-  /** Whether there may be one in a batch, by its header. */
+  /** Returns whether the batch may contain a match, based on its header. */
   batch(batch: BatchView): boolean;
-  /** The same by all that the batch holds, decompressed. */
+  /** Returns whether the batch may contain a match, based on its decompressed data. */
   data(data: Uint8Array, batch: BatchView): boolean;
 }
 
@@ -62,14 +65,14 @@ function recordsIn(
   batch: BatchView,
   from: number,
   transaction: TransactionState | null,
-  wanted: Wanted | null,
+  filter: Wanted | null,
   bytesMax: number,
 ): StoredRecord[] {
   if (!batch.isValid) throw new InvalidRecordError("The batch is corrupt: its CRC does not match");
-  if (wanted?.batch(batch) === false) return [];
+  if (filter?.batch(batch) === false) return [];
   const stored = batch.bytes.subarray(batch.recordsStart, batch.end);
   const data = decompress(batch.compression as CompressionId, stored, bytesMax);
-  if (wanted?.data(data, batch) === false) return [];
+  if (filter?.data(data, batch) === false) return [];
   const { isControl } = batch;
   const records: StoredRecord[] = [];
   for (const record of recordsOf(batch, data)) {
@@ -80,25 +83,30 @@ function recordsIn(
   return records;
 }
 
-function factsOf(batch: BatchView, from: number) {
+function summaryOf(batch: BatchView, from: number) {
   if (batch.magic !== MAGIC_V2) {
     return { recordCount: 0, hasGaps: false, firstTime: NaN, lastTime: NaN };
   }
   const { recordCount, maxTimestamp: lastTime } = batch;
-  // The place of the first record's time may have another one.
-  const isOther = batch.isLogAppendTime || batch.hasDeleteHorizon || batch.baseOffset < from;
+  // In these cases, `baseTimestamp` is not the timestamp of the first returned record.
+  const isBaseUnusable = batch.isLogAppendTime || batch.hasDeleteHorizon || batch.baseOffset < from;
   const hasGaps = recordCount < batch.nextOffset - batch.baseOffset;
-  return { recordCount, hasGaps, firstTime: isOther ? lastTime : batch.baseTimestamp, lastTime };
+  return {
+    recordCount,
+    hasGaps,
+    firstTime: isBaseUnusable ? lastTime : batch.baseTimestamp,
+    lastTime,
+  };
 }
 
 /**
- * The batches, with their records from `from` on, control records included. Takes as long as decompressing
- * does: there is time for others between two batches.
+ * Yields the batches with their records from offset `from`, including control records.
+ * Decompression is synchronous, so callers should yield to the event loop between batches.
  */
 export function* storedBatches(
   { bytes, aborted, lastStableOffset }: FetchedBatches,
   from: number,
-  wanted: Wanted | null = null,
+  filter: Wanted | null = null,
   batchBytesMax = BATCH_BYTES_MAX,
 ): Generator<StoredBatch> {
   const outcomes = new TransactionOutcomes(aborted, lastStableOffset);
@@ -106,23 +114,25 @@ export function* storedBatches(
     const { nextOffset, size } = batch;
     const transaction = batch.magic === MAGIC_V2 ? outcomes.of(batch) : null;
     if (nextOffset <= from) continue;
-    const whole = {
+    const summary = {
       nextOffset,
       bytes: size,
-      ...factsOf(batch, from),
+      ...summaryOf(batch, from),
       records: [],
       unreadable: null,
     };
     try {
       if (batch.magic !== MAGIC_V2) {
-        throw new InvalidRecordError("It has a format from before 2017");
+        throw new InvalidRecordError(
+          "The batch uses an unsupported legacy message format (v0 or v1)",
+        );
       }
-      yield { ...whole, records: recordsIn(batch, from, transaction, wanted, batchBytesMax) };
+      yield { ...summary, records: recordsIn(batch, from, transaction, filter, batchBytesMax) };
     } catch (error) {
       if (!(error instanceof DecompressError || error instanceof InvalidRecordError)) throw error;
       const offset = Math.max(from, batch.baseOffset);
       const unreadable = { offset, lastOffset: nextOffset - 1, reason: error.message };
-      yield { ...whole, unreadable };
+      yield { ...summary, unreadable };
     }
   }
 }

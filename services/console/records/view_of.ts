@@ -1,4 +1,4 @@
-/** Records of a topic as this node shows them to somebody. */
+/** Creates the record views and masks that apply to a caller on this node. */
 import type { Caller, ServiceHost } from "../../host.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { type Mask, masksForRole } from "../../../config/mask_fields.ts";
@@ -6,7 +6,7 @@ import { renderData } from "../../registry/schemas/payload.ts";
 import { Masks } from "./masks.ts";
 import { type DecodeBySchema, RecordView, type RecordViewOptions } from "./record_view.ts";
 
-/** The rules that hold for somebody. */
+/** Returns the masking rules that apply to a caller. */
 export function masksFor(
   { config }: Pick<ServiceHost, "config">,
   { role }: Caller,
@@ -24,12 +24,12 @@ export function maskingClientOf(surface: ServiceHost, asker: Caller): ClusterCli
 
 export type ViewOptions = Omit<RecordViewOptions, "topic" | "masks" | "decode">;
 
-/** What is hidden from somebody in a topic. */
+/** Returns the masks that apply to a caller in a topic. */
 export function masksOf(surface: Pick<ServiceHost, "config">, asker: Caller, topic: string): Masks {
   return new Masks(masksFor(surface, asker), topic);
 }
 
-/** Reads what was written with a schema of the registry, which is loaded for the first such record. */
+/** Decodes records with schemas from the registry, which is loaded on first use. */
 function decoder(surface: ServiceHost): DecodeBySchema {
   return async ({ mark, data }, topic, isKey) => {
     const { registryOf } = await import("../../registry/serdes.ts");

@@ -1,6 +1,9 @@
-/** Looks for bytes within others (Horspool): several times as fast as the runtime's `Buffer.includes`. */
+/**
+ * Boyer-Moore-Horspool byte search, which is several times faster than the runtime's
+ * `Buffer.includes`.
+ */
 export class ByteSearch {
-  /** How far to go on, by the byte under the last one of what is wanted. */
+  /** How far to advance, indexed by the byte aligned with the end of the pattern. */
   private readonly shifts = new Uint32Array(256);
 
   constructor(readonly wanted: Uint8Array) {
@@ -10,12 +13,12 @@ export class ByteSearch {
   }
 
   isIn(bytes: Uint8Array): boolean {
-    const { wanted, shifts } = this;
-    const last = wanted.length - 1;
+    const { wanted: pattern, shifts } = this;
+    const last = pattern.length - 1;
     if (last < 0) return true;
     for (let end = last; end < bytes.length; end += shifts[bytes[end]]) {
       let i = last;
-      while (i >= 0 && bytes[end - last + i] === wanted[i]) i--;
+      while (i >= 0 && bytes[end - last + i] === pattern[i]) i--;
       if (i < 0) return true;
     }
     return false;

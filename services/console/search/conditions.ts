@@ -1,4 +1,4 @@
-/** Conditions on fields of JSON, as people write them: `$.order.id == 9007199254740993`. */
+/** Parses and evaluates conditions on JSON fields, such as `$.order.id == 9007199254740993`. */
 import { compareDecimals } from "../../../lib/text/decimals.ts";
 import { parseExactJson } from "../../../lib/text/exact_json.ts";
 import {
@@ -15,11 +15,11 @@ type Operator = typeof OPERATORS[number];
 export interface Condition {
   readonly path: JsonPath;
   readonly operator: Operator;
-  /** As `parseExactJson` has it. */
+  /** The value as returned by `parseExactJson`. */
   readonly operand: unknown;
 }
 
-/** The text is no condition; its message says why. */
+/** The text is not a valid condition. */
 export class ConditionError extends Error {
   override name = "ConditionError";
 }
@@ -31,45 +31,46 @@ function operandOf(text: string): unknown {
     if (!(error instanceof SyntaxError)) throw error;
     // A single word needs no quotes.
     if (/^[\w.:+-]+$/.test(text)) return text;
-    throw new ConditionError(`${text} is neither a number nor a text in double quotes`);
+    throw new ConditionError(`Invalid value ${text}: put string values in double quotes`);
   }
 }
 
 /** Throws `ConditionError`. */
 export function parseCondition(text: string): Condition {
-  const written = text.trim();
+  const trimmed = text.trim();
   let start;
   try {
-    start = readPath(written);
+    start = readPath(trimmed);
   } catch (error) {
     throw error instanceof PathError ? new ConditionError(error.message) : error;
   }
-  const rest = written.slice(start.end).trim();
+  const rest = trimmed.slice(start.end).trim();
   const operator = rest === "" ? "exists" : OPERATORS.find((each) => rest.startsWith(each));
   if (operator === undefined) {
     throw new ConditionError(
-      `After the path, "${text}" needs one of ${OPERATORS.join(", ")}, as in $.order.id == 3`,
+      `Missing operator in "${text}": expected one of ${OPERATORS.join(", ")} after the ` +
+        "path, as in $.order.id == 3",
     );
   }
   const operand = rest.slice(operator.length).trim();
   const { path } = start;
   if (operator === "exists") {
     if (rest !== "" && operand !== "") {
-      throw new ConditionError(`"exists" is the end of a condition`);
+      throw new ConditionError(`"exists" does not take a value`);
     }
     return { path, operator, operand: null };
   }
-  if (operand === "") throw new ConditionError(`"${text}" does not say what to compare with`);
+  if (operand === "") throw new ConditionError(`Missing value to compare with in "${text}"`);
   return { path, operator, operand: operandOf(operand) };
 }
 
-/** The text of a JSON number; null for what is none. */
+/** Returns the text of a JSON number, or null for any other value. */
 function numberText(value: unknown): string | null {
   if (typeof value === "number") return String(value);
   return isExactNumber(value) ? value.rawJSON : null;
 }
 
-/** As `compareDecimals`; NaN for what has no order. */
+/** Compares like `compareDecimals`. Returns NaN if the values are not comparable. */
 function compare(a: unknown, b: unknown): number {
   const [x, y] = [numberText(a), numberText(b)];
   if (x !== null && y !== null) return compareDecimals(x, y);
@@ -89,7 +90,7 @@ function holdsFor(value: unknown, { operator, operand }: Condition): boolean {
   const order = compare(value, operand);
   switch (operator) {
     case "==":
-    case "!=": // It is turned round for all values together.
+    case "!=": // `holds` negates the result across all values.
       return order === 0;
     case "<":
       return order < 0;
@@ -103,8 +104,8 @@ function holdsFor(value: unknown, { operator, operand }: Condition): boolean {
 }
 
 /**
- * Whether a condition holds for JSON: for one of the values at its path. `!=` holds where none is equal,
- * even if there is none at all.
+ * Returns whether any value at the condition's path satisfies it. `!=` holds if no value is equal,
+ * including if the path does not exist.
  */
 export function holds(condition: Condition, json: unknown): boolean {
   let found = false;

@@ -11,7 +11,7 @@ const EXPORTS_MAX = 4;
 
 const encoder = new TextEncoder();
 
-const underWay = new WeakMap<ServiceHost, number>();
+const activeExports = new WeakMap<ServiceHost, number>();
 
 /** One of a node's `EXPORTS_MAX` concurrent exports, and the resources that it holds. */
 class ExportSlot {
@@ -20,11 +20,14 @@ class ExportSlot {
 
   /** Throws THROTTLING_QUOTA_EXCEEDED if no slot is free. */
   constructor(private readonly surface: ServiceHost) {
-    const others = underWay.get(surface) ?? 0;
-    if (others >= EXPORTS_MAX) {
-      throw new KafkaError("THROTTLING_QUOTA_EXCEEDED", `${EXPORTS_MAX} exports are under way`);
+    const active = activeExports.get(surface) ?? 0;
+    if (active >= EXPORTS_MAX) {
+      throw new KafkaError(
+        "THROTTLING_QUOTA_EXCEEDED",
+        `Too many concurrent exports (limit: ${EXPORTS_MAX})`,
+      );
     }
-    underWay.set(surface, others + 1);
+    activeExports.set(surface, active + 1);
   }
 
   onRelease(cleanup: () => void): void {
@@ -35,7 +38,7 @@ class ExportSlot {
   release(): void {
     if (this.isReleased) return;
     this.isReleased = true;
-    underWay.set(this.surface, underWay.get(this.surface)! - 1);
+    activeExports.set(this.surface, activeExports.get(this.surface)! - 1);
     for (const cleanup of this.cleanups) cleanup();
   }
 }
@@ -134,7 +137,7 @@ function requireExport(surface: ServiceHost, asker: Caller): void {
   if (needed !== "none" && includes(role, needed as Role)) return;
   surface.auditOf(asker).roleDenied("Export");
   const message = needed === "none"
-    ? "Nobody may export records: takhin.export.role forbids it"
-    : `Exports need the role "${needed}" here (takhin.export.role); you have "${role}"`;
+    ? "Exports are disabled (takhin.export.role=none)"
+    : `Exporting requires the role "${needed}" (takhin.export.role), but you have "${role}"`;
   throw new KafkaError("CLUSTER_AUTHORIZATION_FAILED", message);
 }

@@ -45,10 +45,10 @@ export class ExportText {
 export async function blockedPartitions(
   client: ClusterClient,
   topic: string,
-  { partitions: given, isolation }: RangeRequest,
+  { partitions: requested, isolation }: RangeRequest,
 ): Promise<number[]> {
   if (isolation !== "committed") return [];
-  const partitions = await partitionsOf(client, topic, given);
+  const partitions = await partitionsOf(client, topic, requested);
   // In this order, records that arrive between the two requests cannot look like an open transaction.
   const ends = await listOffsets(client, topic, partitions, LATEST);
   const stable = await listOffsets(client, topic, partitions, LATEST, "committed");

@@ -1,4 +1,4 @@
-/** Whether records are among those that somebody looks for. He finds what he may see, and nothing else. */
+/** Matches records against a filter. Only data that the caller may see can match. */
 import type { RecordFilter } from "../api/searches.ts";
 import { type Decoded, textOf } from "../records/content.ts";
 import { jsonOf } from "../records/json_text.ts";
@@ -8,14 +8,17 @@ import { type DecodedRecord, headerJson, partJson } from "../records/record_view
 import { ByteSearch } from "./byte_search.ts";
 import { type Condition, holds, parseCondition } from "./conditions.ts";
 
-/** What a filter consists of; control records are never wanted. */
+/** Control records never match a filter. */
 export type Filter = Omit<RecordFilter, "isolation">;
 
 const encoder = new TextEncoder();
 const lenient = new TextDecoder();
 const keepingBom = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** The bytes that somebody may mean who writes a key as it is shown: those of the text, or in hex. */
+/**
+ * Returns the byte sequences that a displayed key may represent: its UTF-8 bytes, and its decoded
+ * bytes if it is valid hex.
+ */
 function keysOf(text: string): readonly Uint8Array[] {
   const isHex = /^(?:[\da-f]{2})+$/i.test(text);
   return [encoder.encode(text), ...(isHex ? [Uint8Array.fromHex(text)] : [])];
@@ -39,8 +42,8 @@ export class Matcher {
   }
 
   /**
-   * Whether there may be a match among records that these bytes hold. It saves looking at each; not for
-   * those that were written with a schema.
+   * Returns whether the raw records in `data` may contain a match, which avoids parsing each one.
+   * Not valid for records that were written with a schema.
    */
   mayBeIn(data: Uint8Array): boolean {
     if (!this.masks.isEmpty || data.length === 0) return true;
@@ -67,11 +70,11 @@ export class Matcher {
   }
 
   private hasHeaders(headers: DecodedRecord["record"]["headers"]): boolean {
-    return (this.filter.headers ?? []).every((wanted) =>
+    return (this.filter.headers ?? []).every((expected) =>
       headers.some(([name, value]) => {
-        if (keepingBom.decode(name) !== wanted.name) return false;
-        if (wanted.value === undefined) return true;
-        return value !== null && keepingBom.decode(value) === wanted.value;
+        if (keepingBom.decode(name) !== expected.name) return false;
+        if (expected.value === undefined) return true;
+        return value !== null && keepingBom.decode(value) === expected.value;
       })
     );
   }

@@ -21,7 +21,7 @@ function matches(filter: Filter, found: StoredRecord, ...masks: string[]): boole
   return matcher.matches({ record: found, key: null, value: null });
 }
 
-Deno.test("conditions on fields compare numbers exactly, and texts by their characters", () => {
+Deno.test("Matcher: field conditions compare numbers exactly and strings by character", () => {
   const order = record(
     '{"id":9007199254740993,"price":12.50,"state":"paid","tags":["new",7],"items":[{"n":1},{"n":5}]}',
   );
@@ -51,13 +51,13 @@ Deno.test("conditions on fields compare numbers exactly, and texts by their char
   assertEquals(matches({ fields: ["$.id"] }, record("no JSON")), false);
 });
 
-Deno.test("a condition that is none is refused with the reason", () => {
+Deno.test("parseCondition: rejects invalid conditions", () => {
   for (const text of ["id == 3", "$.a ~ 3", "$.a ==", "$.a == two words", "$.a exists 3"]) {
     assertThrows(() => parseCondition(text), ConditionError);
   }
 });
 
-Deno.test("text is found in keys, values and headers, in bytes that are no text, too", () => {
+Deno.test("Matcher: text is found in keys, values and headers, including binary data", () => {
   assertEquals(
     matches({ text: "c-17" }, record(new Uint8Array([0xff, ...encode("c-17"), 0]))),
     true,
@@ -71,7 +71,7 @@ Deno.test("text is found in keys, values and headers, in bytes that are no text,
   assertEquals(matches({ text: "É", ignoreCase: true }, record("é")), true);
 });
 
-Deno.test("keys are found as they are shown, tombstones and headers by what they are", () => {
+Deno.test("Matcher: matches keys as displayed, tombstones and headers", () => {
   assertEquals(matches({ key: "c-1" }, record("x", { key: encode("c-17") })), false);
   assertEquals(matches({ key: "c-17" }, record("x", { key: encode("c-17") })), true);
   assertEquals(
@@ -92,12 +92,12 @@ Deno.test("keys are found as they are shown, tombstones and headers by what they
   assertEquals(matches({}, record("x", { control: "COMMIT" })), false);
 });
 
-Deno.test("nobody finds what is hidden from him", () => {
-  const hidden = record('{"id":1,"email":"a@b.c"}', {
+Deno.test("Matcher: masked data never matches", () => {
+  const masked = record('{"id":1,"email":"a@b.c"}', {
     headers: [[encode("email"), encode("a@b.c")]],
   });
-  assertEquals(matches({ text: "a@b.c" }, hidden, "email"), false);
-  assertEquals(matches({ fields: ['$.email == "a@b.c"'] }, hidden, "email"), false);
-  assertEquals(matches({ headers: [{ name: "email", value: "a@b.c" }] }, hidden, "email"), false);
-  assertEquals(matches({ fields: ["$.id == 1"] }, hidden, "email"), true);
+  assertEquals(matches({ text: "a@b.c" }, masked, "email"), false);
+  assertEquals(matches({ fields: ['$.email == "a@b.c"'] }, masked, "email"), false);
+  assertEquals(matches({ headers: [{ name: "email", value: "a@b.c" }] }, masked, "email"), false);
+  assertEquals(matches({ fields: ["$.id == 1"] }, masked, "email"), true);
 });

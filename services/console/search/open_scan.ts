@@ -1,4 +1,4 @@
-/** Begins to search a topic for somebody. */
+/** Opens a topic scan on behalf of a caller. */
 import type { Caller, ServiceHost } from "../../host.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import type { ExportFormat } from "../../../client/record_files/write.ts";
@@ -12,33 +12,36 @@ import { type Order, TopicScan } from "./topic_scan.ts";
 import { withSchemas } from "./with_schemas.ts";
 
 /**
- * Between two pieces, producers have the processor and the event loop for so long, in milliseconds. With less,
- * the buffers of the pieces have the garbage collector hold up more than one write in a hundred.
+ * The delay between chunks, which leaves the CPU and the event loop to producers. With a shorter
+ * delay, garbage collection of the chunk buffers stalls more than 1% of writes.
  */
-const PAUSE_MS = 4;
+const DELAY_MS = 4;
 
-/** Rests between pieces while others write. That makes a search several times as slow, so not otherwise. */
-function givingWay(surface: ServiceHost, search: SearchPiece): SearchPiece {
+/**
+ * Sleeps between chunks, but only while records are being produced, because it makes a search
+ * several times slower.
+ */
+function yieldingToProducers(surface: ServiceHost, search: SearchPiece): SearchPiece {
   let written = surface.recordsWritten;
-  return async (piece) => {
-    const result = await search(piece);
-    const isAlone = surface.recordsWritten === written;
+  return async (chunk) => {
+    const result = await search(chunk);
+    const isIdle = surface.recordsWritten === written;
     written = surface.recordsWritten;
-    if (!isAlone) await pause(surface.clock, PAUSE_MS);
+    if (!isIdle) await pause(surface.clock, DELAY_MS);
     return result;
   };
 }
 
 function searchInWorker(surface: ServiceHost, worker: SearchInWorker): SearchPiece {
   const registry = async () => (await import("../../registry/serdes.ts")).registryOf(surface);
-  return withSchemas(registry, (piece) =>
+  return withSchemas(registry, (chunk) =>
     // The worker takes ownership of the buffer, which other requests may share.
-    worker.search({ ...piece, fetched: { ...piece.fetched, bytes: piece.fetched.bytes.slice() } }));
+    worker.search({ ...chunk, fetched: { ...chunk.fetched, bytes: chunk.fetched.bytes.slice() } }));
 }
 
 export interface OpenScan {
   readonly scan: TopicScan;
-  /** To be closed when the search is given up or done. */
+  /** Must be closed when the search completes or is canceled. */
   readonly client: ClusterClient;
 }
 
@@ -46,7 +49,7 @@ export interface ScanOptions {
   readonly surface: ServiceHost;
   readonly asker: Caller;
   readonly worker: SearchInWorker;
-  /** Unless the request says which. */
+  /** The default, if the request specifies no order. */
   readonly order: Order;
   readonly exportFormat?: ExportFormat;
 }
@@ -67,7 +70,7 @@ export async function openScan(
     const ranges = await rangesOf(client, topic, request, sizeOf);
     // Planning needs only DESCRIBE. A missing READ must fail here, before a response has started.
     surface.requireAccess(asker, topic);
-    const search = givingWay(surface, searchInWorker(surface, worker));
+    const search = yieldingToProducers(surface, searchInWorker(surface, worker));
     const scan = new TopicScan({ client, spec, search }, ranges, request.order ?? order);
     return { scan, client };
   } catch (error) {

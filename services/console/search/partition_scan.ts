@@ -1,4 +1,4 @@
-/** The way of a search through one partition: piece by piece, from either end. */
+/** Scans one partition chunk by chunk, forward or backward. */
 import type { ClusterClient } from "../../../client/cluster.ts";
 import type { FetchedBatches } from "../../../client/consumer/fetch.ts";
 import { EARLIEST, LATEST, listOffset, listOffsets } from "../../../client/consumer/reader.ts";
@@ -9,30 +9,33 @@ import { fetchExisting, unreadableError } from "../records/complete_read.ts";
 import { fetchStored } from "../../../client/consumer/transactions.ts";
 import type { Found, Piece, PieceResult, SearchSpec } from "./piece.ts";
 
-/** A piece has about so many bytes: what it takes to fetch one holds up others. */
-const PIECE_BYTES = 512 * 1024;
-/** Of what is searched backward at a time: with some room, since it is only known how large records were. */
+/** The approximate chunk size. It is small because fetching a chunk delays other requests. */
+const CHUNK_BYTES = 512 * 1024;
+/**
+ * The size of a backward scan's window. It is smaller than a chunk because record sizes are only
+ * estimates.
+ */
 const WINDOW_BYTES = 400 * 1024;
 
-/** A window that turns out to be so many times too large is given up for a smaller one. */
+/** A window that turns out to be this many times too large is replaced with a smaller one. */
 const WINDOWS_MAX = 4;
 
-/** What is assumed of a record until some were seen, in bytes. */
+/** The assumed record size until some records have been read. */
 const RECORD_BYTES = 200;
 
 export interface PartitionRange {
   readonly partition: number;
-  /** Offsets that are searched, `to` not included. */
+  /** The offsets to scan; `to` is exclusive. */
   readonly from: number;
   readonly to: number;
-  /** Of an offset, as far as it is known; null where it is not. */
+  /** The estimated average size, or null if it is unknown. */
   readonly bytesPerOffset: number | null;
   /** Whether `to` was the end of the partition. */
   readonly reachesEnd: boolean;
 }
 
-/** Searches a piece, with whatever schemas it takes. */
-export type SearchPiece = (piece: Omit<Piece, "schemas">) => Promise<PieceResult>;
+/** Searches a chunk, loading any schemas that it needs. */
+export type SearchPiece = (chunk: Omit<Piece, "schemas">) => Promise<PieceResult>;
 
 export interface ScanContext {
   readonly client: ClusterClient;
@@ -40,19 +43,21 @@ export interface ScanContext {
   readonly search: SearchPiece;
 }
 
-/** What a step has brought. */
+/** The result of one scan step. */
 export interface Step {
   readonly bytes: number;
   readonly records: number;
   readonly unreadable: readonly Unreadable[];
 }
 
-const NOTHING: Step = { bytes: 0, records: 0, unreadable: [] };
+const EMPTY_STEP: Step = { bytes: 0, records: 0, unreadable: [] };
 
 export class PartitionScan {
-  /** Matches that have not been taken, in the order in which they were looked for. */
+  /** Matches that have not been consumed yet, in scan order. */
   readonly found: Found[] = [];
-  /** All up to this time is searched, as far as the partition is in order. */
+  /**
+   * The timestamp that the scan has reached, assuming that the partition's timestamps are in order.
+   */
   reachedTime: number;
   private from: number;
   private to: number;
@@ -84,7 +89,7 @@ export class PartitionScan {
     return this.range.bytesPerOffset ?? RECORD_BYTES;
   }
 
-  /** Searches the next piece for so many matches at most. Throws `KafkaError`. */
+  /** Searches the next chunk for at most `matchesMax` matches. Throws `KafkaError`. */
   async step(matchesMax: number): Promise<Step> {
     const before = this.to - this.from;
     const step = this.isBackward ? await this.backward(matchesMax) : await this.forward(matchesMax);
@@ -111,7 +116,7 @@ export class PartitionScan {
     const result = await this.look(this.from, "first", matchesMax);
     if (result === null) {
       this.from = this.to;
-      return NOTHING;
+      return EMPTY_STEP;
     }
     this.from = result.to;
     this.hasGaps ||= result.hasGaps;
@@ -120,7 +125,10 @@ export class PartitionScan {
     return result;
   }
 
-  /** Offsets are all that can be asked for, so it takes as many as a piece is likely to have. */
+  /**
+   * Fetch can only read forward from an offset, so this steps back by the number of offsets that
+   * are likely to fit in a chunk.
+   */
   private async backward(matchesMax: number): Promise<Step> {
     const count = Math.max(1, Math.floor(WINDOW_BYTES / Math.max(1, this.bytesPerOffset)));
     const start = Math.max(this.from, this.to - count);
@@ -129,7 +137,8 @@ export class PartitionScan {
     let [bytes, records, firstTime] = [0, 0, Infinity];
     const unreadable: Unreadable[] = [];
     for (let at = start; at < this.to;) {
-      // What comes with the first records anyhow is searched as well.
+      // The first batch may start before the window. Its earlier records are fetched anyway, so
+      // search them too.
       const lowest = at === start ? this.from : at;
       const result = await this.look(at, "last", matchesMax, lowest);
       if (result === null) break;
@@ -143,14 +152,15 @@ export class PartitionScan {
       at = result.to;
       const fitting = Math.max(1, Math.floor(WINDOW_BYTES * offsets / Math.max(1, result.bytes)));
       if (this.to - at <= WINDOWS_MAX * fitting) continue;
-      // Records are larger here than those behind them: what is far from the end is left for later.
+      // These records are larger than estimated, so shrink the window and leave the earlier offsets
+      // for a later step.
       at = edge = this.to - fitting;
       found = [];
       bytes = records = unreadable.length = 0;
       firstTime = Infinity;
     }
     if (found.length > matchesMax) edge = Math.max(edge, found.at(-matchesMax - 1)!.offset + 1);
-    // What lies before the edge had too many matches: it is searched again.
+    // Matches before the edge exceeded the limit. The next step searches those offsets again.
     found = found.filter(({ offset }) => offset >= edge).reverse();
     this.found.push(...found);
     this.to = edge;
@@ -160,8 +170,8 @@ export class PartitionScan {
   }
 
   /**
-   * Searches from an offset on, or from where its batch begins, but not below `lowest`. Null where there is
-   * nothing any more.
+   * Fetches and searches one chunk from the start of the batch that contains `offset`, but not
+   * below `lowest`. Returns null if no records remain.
    */
   private async look(
     offset: number,
@@ -177,11 +187,11 @@ export class PartitionScan {
     } catch (error) {
       if (spec.export !== undefined) throw error;
       if (!(error instanceof KafkaError) || error.errorName !== "OFFSET_OUT_OF_RANGE") throw error;
-      // Records were deleted since it began.
-      const begin = await listOffset(this.context.client, spec.topic, partition, EARLIEST);
-      this.from = Math.max(this.from, Math.min(to, begin));
-      if (begin <= offset || begin >= to) return null;
-      return await this.look(begin, keep, matchesMax);
+      // Records were deleted after the search started.
+      const logStart = await listOffset(this.context.client, spec.topic, partition, EARLIEST);
+      this.from = Math.max(this.from, Math.min(to, logStart));
+      if (logStart <= offset || logStart >= to) return null;
+      return await this.look(logStart, keep, matchesMax);
     }
     if (fetched.bytes.length === 0) return null;
     const from = Math.max(lowest, Math.min(offset, new BatchView(fetched.bytes).baseOffset));
@@ -200,14 +210,14 @@ export class PartitionScan {
     const { client, spec } = this.context;
     const { topic, filter: { isolation } } = spec;
     const { partition } = this.range;
-    const options = { isolation, maxWaitMs: 0, bytesMax: PIECE_BYTES };
+    const options = { isolation, maxWaitMs: 0, bytesMax: CHUNK_BYTES };
     if (spec.export !== undefined) {
       const { topicId } = spec.export;
       return fetchExisting(client, { topic, topicId, partition, offset: from }, options);
     }
     return client.retrying(async () => {
-      const answer = await fetchStored(client, topic, new Map([[partition, from]]), options);
-      return answer.get(partition)!;
+      const response = await fetchStored(client, topic, new Map([[partition, from]]), options);
+      return response.get(partition)!;
     });
   }
 }

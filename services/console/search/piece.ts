@@ -1,6 +1,6 @@
 /**
- * Looks through one piece of a partition: decompresses, parses and matches. It is done in a worker, so what goes
- * in and out is plain data, and what is found is text already.
+ * Searches one chunk of a partition: decompresses, parses and matches its records. This runs in a
+ * worker, so the input and output are plain data, and matches are returned already serialized.
  */
 import type { FetchedBatches } from "../../../client/consumer/fetch.ts";
 import { EXPORT_WRITERS, type ExportFormat } from "../../../client/record_files/write.ts";
@@ -20,11 +20,11 @@ import {
   schemaReader,
 } from "./portable_schemas.ts";
 
-/** What is searched for, and how it is to be told. */
+/** What to search for and how to render the matches. */
 export interface SearchSpec {
   readonly topic: string;
   readonly filter: RecordFilter;
-  /** Milliseconds since 1970; records of `toTime` itself are not wanted. */
+  /** Unix time in milliseconds; `toTime` is exclusive. */
   readonly fromTime: number;
   readonly toTime: number;
   readonly masks: readonly Mask[];
@@ -43,10 +43,10 @@ export interface Piece {
   readonly schemas: readonly PortableSchema[];
   readonly partition: number;
   readonly fetched: FetchedBatches;
-  /** Offsets that are to be searched, `to` not included. */
+  /** The offsets to search; `to` is exclusive. */
   readonly from: number;
   readonly to: number;
-  /** Which matches are told where there are too many for one answer. */
+  /** Which matches to keep if they exceed the limits. */
   readonly keep: "first" | "last";
   readonly matchesMax: number;
   readonly charactersMax: number;
@@ -60,28 +60,30 @@ export interface Found {
 }
 
 export interface PieceResult {
-  /** In the order of their offsets. */
+  /** In offset order. */
   readonly found: readonly Found[];
-  /** What has been searched; the rest of the piece had too many matches. */
+  /**
+   * The offsets that were searched. The rest of the chunk was omitted because of the match limits.
+   */
   readonly from: number;
   readonly to: number;
   readonly bytes: number;
   readonly records: number;
-  /** Of the records that were searched; Infinity and -Infinity where there were none. */
+  /** The timestamp range of the searched records, or Infinity and -Infinity if there were none. */
   readonly firstTime: number;
   readonly lastTime: number;
   readonly unreadable: readonly Unreadable[];
   /** Whether compaction has removed some of the offsets that were searched. */
   readonly hasGaps: boolean;
-  /** Where this is not empty, the piece is to be searched again with these schemas. */
+  /** If this is not empty, the chunk must be searched again with these schemas. */
   readonly needed: readonly SchemaNeed[];
 }
 
-/** Keeps as many matches as there may be, from one end on. */
+/** Collects the first or last matches, up to the limits. */
 class Matches {
   found: Found[] = [];
   private characters = 0;
-  /** The offset behind the last one that was dropped, or in front of the first. */
+  /** The offset after the last dropped match, or null if none was dropped. */
   edge: number | null = null;
 
   constructor(private readonly piece: Piece) {}
@@ -107,7 +109,7 @@ class Matches {
   }
 }
 
-function wantedBy({ fromTime, toTime }: SearchSpec, matcher: Matcher): Wanted {
+function batchFilterOf({ fromTime, toTime }: SearchSpec, matcher: Matcher): Wanted {
   return {
     batch: (batch) =>
       !batch.isControl && batch.maxTimestamp >= fromTime &&
@@ -116,13 +118,13 @@ function wantedBy({ fromTime, toTime }: SearchSpec, matcher: Matcher): Wanted {
   };
 }
 
-function isInTime({ timestamp }: StoredRecord, { fromTime, toTime }: SearchSpec): boolean {
+function isInTimeRange({ timestamp }: StoredRecord, { fromTime, toTime }: SearchSpec): boolean {
   return timestamp >= fromTime && timestamp < toTime;
 }
 
-export async function searchPiece(piece: Piece): Promise<PieceResult> {
-  const { decode, needed } = await schemaReader(piece.schemas);
-  const { spec, partition, fetched, from, to, keep } = piece;
+export async function searchPiece(chunk: Piece): Promise<PieceResult> {
+  const { decode, needed } = await schemaReader(chunk.schemas);
+  const { spec, partition, fetched, from, to, keep } = chunk;
   const { topic, filter } = spec;
   const masks = new Masks(spec.masks, topic);
   const matcher = new Matcher(filter, masks);
@@ -137,7 +139,7 @@ export async function searchPiece(piece: Piece): Promise<PieceResult> {
     withOriginal: isExport,
     decode,
   });
-  const matches = new Matches(piece);
+  const matches = new Matches(chunk);
   const unreadable: Unreadable[] = [];
   let [bytes, records, next, firstTime, lastTime] = [0, 0, from, Infinity, -Infinity];
   let hasGaps = false;
@@ -154,7 +156,7 @@ export async function searchPiece(piece: Piece): Promise<PieceResult> {
     needed: [...needed.values()],
   });
   const batchBytesMax = isExport ? MAX_DECOMPRESSED_BATCH_BYTES : undefined;
-  for (const batch of storedBatches(fetched, from, wantedBy(spec, matcher), batchBytesMax)) {
+  for (const batch of storedBatches(fetched, from, batchFilterOf(spec, matcher), batchBytesMax)) {
     hasGaps ||= batch.hasGaps || batch.nextOffset - batch.recordCount > next;
     bytes += batch.bytes;
     records += batch.recordCount;
@@ -170,9 +172,9 @@ export async function searchPiece(piece: Piece): Promise<PieceResult> {
     }
     for (const record of batch.records) {
       if (record.offset >= to) break;
-      if (!isInTime(record, spec)) continue;
-      const isDecided = record.transaction === null || record.transaction === "committed";
-      if (filter.isolation === "committed" && !isDecided) continue;
+      if (!isInTimeRange(record, spec)) continue;
+      const isCommitted = record.transaction === null || record.transaction === "committed";
+      if (filter.isolation === "committed" && !isCommitted) continue;
       const decoded = view.decode(record);
       if (decoded instanceof Promise || !matcher.matches(decoded)) continue;
       const text = writer.format(view.shown(partition, decoded));

@@ -30,7 +30,10 @@ export function specOf(
   };
 }
 
-/** What a partition takes where its leader has it, in bytes; null where that is not known. */
+/**
+ * Returns a function that gives a partition's size in bytes on its leader, or null if it is
+ * unknown.
+ */
 export async function sizesOf(
   surface: ServiceHost,
   topic: string,

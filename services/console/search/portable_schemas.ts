@@ -1,6 +1,6 @@
 /**
- * Schemas for a worker, which has no registry: it is given those that are known, reads data with them, and tells
- * which others it would have needed.
+ * Schemas for a worker, which has no access to the registry. The worker decodes records with the
+ * schemas that it is given, and reports any others that it needs.
  */
 import { LRUCache } from "lru-cache";
 import type { BatchView } from "../../../protocol/records/batch.ts";
@@ -25,7 +25,7 @@ export interface SchemaNeed {
   readonly isKey: boolean;
 }
 
-/** A need with what the registry has for it; null for nothing. */
+/** A requested schema and the registry's result, which is null if it was not found. */
 export interface PortableSchema extends SchemaNeed {
   readonly schema: {
     readonly id: number;
@@ -36,7 +36,10 @@ export interface PortableSchema extends SchemaNeed {
   } | null;
 }
 
-/** How many are asked for in a search: binary data may look as if it named a schema, each time another one. */
+/**
+ * The maximum number of schema lookups per search. Binary data can appear to reference a different
+ * schema in every record.
+ */
 export const NEEDS_MAX = 200;
 
 function keyOf({ mark, isKey }: SchemaNeed): string {
@@ -45,7 +48,7 @@ function keyOf({ mark, isKey }: SchemaNeed): string {
 
 const PARSED_MAX = 1_000;
 
-/** Schemas of earlier pieces, by id and subject. */
+/** Schemas parsed for earlier chunks, by ID and subject. */
 const parsedSchemas = new LRUCache<string, ParsedSchema>({ max: PARSED_MAX });
 
 function parsedOf({ id, subject, type, source }: NonNullable<PortableSchema["schema"]>) {
@@ -60,7 +63,7 @@ function parsedOf({ id, subject, type, source }: NonNullable<PortableSchema["sch
 
 export interface SchemaReader {
   readonly decode: DecodeBySchema;
-  /** What was needed and not known. */
+  /** Schemas that were needed but not provided. */
   readonly needed: ReadonlyMap<string, SchemaNeed>;
 }
 
@@ -89,7 +92,10 @@ const GUID_HEADERS = [true, false].map((isKey) =>
 );
 const cursor = new RecordCursor();
 
-/** Whether there may be a record that was written with a schema: its text is not what the bytes are. */
+/**
+ * Returns whether any record may have been written with a schema, in which case its text differs
+ * from its bytes.
+ */
 export function mayBeMarked(data: Uint8Array, batch: BatchView): boolean {
   cursor.reset(data, 0, data.length, batch.recordCount);
   let hasHeaders = false;

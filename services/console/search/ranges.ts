@@ -21,22 +21,22 @@ export type PartitionSize = (partition: number) => number | null;
 export async function rangesOf(
   client: ClusterClient,
   topic: string,
-  { partitions: given, from, to, isolation }: RangeRequest,
+  { partitions: requested, from, to, isolation }: RangeRequest,
   sizeOf: PartitionSize | null,
 ): Promise<PartitionRange[]> {
-  const partitions = await partitionsOf(client, topic, given);
-  const [begins, ends] = await Promise.all([
+  const partitions = await partitionsOf(client, topic, requested);
+  const [logStarts, ends] = await Promise.all([
     listOffsets(client, topic, partitions, EARLIEST),
     listOffsets(client, topic, partitions, LATEST, isolation),
   ]);
-  const starts = from === undefined ? begins : await offsetsAt(client, topic, partitions, from);
+  const starts = from === undefined ? logStarts : await offsetsAt(client, topic, partitions, from);
   const [stops, lateStops] = to === undefined || sizeOf === null ? [ends, ends] : await Promise.all(
     [to, to + LATE_MS].map((time) => offsetsAt(client, topic, partitions, time)),
   );
   return partitions.map((partition) => {
-    const [begin, end] = [begins.get(partition)!, ends.get(partition)!];
+    const [logStart, end] = [logStarts.get(partition)!, ends.get(partition)!];
     const size = sizeOf?.(partition);
-    const bytesPerOffset = !size || end === begin ? null : size / (end - begin);
+    const bytesPerOffset = !size || end === logStart ? null : size / (end - logStart);
     const restBytes = (end - stops.get(partition)!) * (bytesPerOffset ?? Infinity);
     const readsRest = sizeOf === null || restBytes <= REST_BYTES;
     const stop = readsRest ? end : Math.min(end, lateStops.get(partition)!);

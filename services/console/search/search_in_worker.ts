@@ -1,10 +1,12 @@
-/** Looks through pieces in a worker, off the event loop; it ends when nobody has searched for a while. */
+/**
+ * Searches chunks in a worker, off the event loop. The worker is terminated when it has been idle
+ * for a while.
+ */
 import type { Clock, Timer } from "../../../lib/async/clock.ts";
 import { OneAtATime } from "../../../lib/async/serial_queue.ts";
 import { JobsInWorker } from "../../../lib/async/worker_jobs.ts";
 import type { Piece, PieceResult } from "./piece.ts";
 
-/** How long the worker waits for more, in milliseconds. */
 const IDLE_MS = 30_000;
 
 export class SearchInWorker {
@@ -18,12 +20,12 @@ export class SearchInWorker {
 
   constructor(private readonly clock: Clock) {}
 
-  /** The bytes of the piece are gone afterwards: nobody else may have a part of their buffer. */
-  search(piece: Piece): Promise<PieceResult> {
+  /** Transfers the chunk's buffer to the worker, so nothing else may share that buffer. */
+  search(chunk: Piece): Promise<PieceResult> {
     return this.turns.run(async () => {
       this.idle?.cancel();
       try {
-        return await this.jobs.run(piece, () => {}).done;
+        return await this.jobs.run(chunk, () => {}).done;
       } finally {
         this.idle = this.clock.schedule(IDLE_MS, () => this.jobs.close());
       }

@@ -1,4 +1,7 @@
-/** One search: goes on in pieces until it has found enough or has searched enough, and then waits to be told. */
+/**
+ * A single search. It scans chunk by chunk until it reaches the match or byte limit, then pauses
+ * until it is resumed.
+ */
 import type { ClusterClient } from "../../../client/cluster.ts";
 import type { Clock } from "../../../lib/async/clock.ts";
 import type { Unreadable } from "../api/records.ts";
@@ -6,20 +9,23 @@ import type { Search } from "../api/searches.ts";
 import type { Found } from "./piece.ts";
 import type { TopicScan } from "./topic_scan.ts";
 
-/** After so many bytes it waits to be told to go on. */
+/** A search pauses after scanning this many bytes. */
 export const SEARCH_BYTES_MAX = 1024 * 1024 * 1024;
 
-/** What is kept of the text of matches, in characters; earlier ones have been told. */
-const KEPT_CHARACTERS_MAX = 16 * 1024 * 1024;
+/**
+ * The maximum total size of retained matches. Older matches, which the client has normally
+ * received, are dropped.
+ */
+const RETAINED_CHARACTERS_MAX = 16 * 1024 * 1024;
 
-/** Of one answer. */
-const ANSWER_MATCHES_MAX = 500;
-const ANSWER_CHARACTERS_MAX = 4 * 1024 * 1024;
+/** Limits per response. */
+const RESPONSE_MATCHES_MAX = 500;
+const RESPONSE_CHARACTERS_MAX = 4 * 1024 * 1024;
 
 const UNREADABLE_MAX = 100;
 
-/** Nobody wants a search any more that he does not ask for, in milliseconds. */
-const UNWATCHED_MS = 30_000;
+/** A search pauses if it is not polled for this long. */
+const UNPOLLED_MS_MAX = 30_000;
 
 export interface SearchJobOptions {
   readonly id: string;
@@ -28,7 +34,7 @@ export interface SearchJobOptions {
   readonly client: ClusterClient;
   readonly clock: Clock;
   readonly matchesMax: number;
-  /** How an error is told. */
+  /** Converts an error to the message for the client. */
   readonly describe: (error: unknown) => string;
 }
 
@@ -38,7 +44,7 @@ export class SearchJob {
   private error: string | null = null;
   private readonly kept: Found[] = [];
   private keptCharacters = 0;
-  /** Matches that are not kept any more. */
+  /** The number of matches that are no longer retained. */
   private dropped = 0;
   private searchedBytes = 0;
   private searchedRecords = 0;
@@ -62,7 +68,7 @@ export class SearchJob {
     return this.state !== "running" && this.state !== "waiting";
   }
 
-  /** How long nobody has asked for it, in milliseconds. */
+  /** The time since the search was last polled. */
   get unwatchedMs(): number {
     return this.options.clock.monotonic() - this.watchedMs;
   }
@@ -71,14 +77,14 @@ export class SearchJob {
     return this.dropped + this.kept.length;
   }
 
-  /** It is to go on as soon as there is a place for it. */
+  /** Marks the search as queued until a slot is free. */
   wait(): void {
     this.state = "waiting";
     this.pausedBy = null;
     this.watchedMs = this.options.clock.monotonic();
   }
 
-  /** Goes on until it pauses, is stopped, or is done. */
+  /** Runs until the search pauses, is stopped or completes. */
   async run(): Promise<void> {
     const { scan, matchesMax } = this.options;
     const [bytesMax, foundMax] = [this.searchedBytes + SEARCH_BYTES_MAX, this.found + matchesMax];
@@ -93,8 +99,8 @@ export class SearchJob {
         const step = await scan.step(foundMax - this.found);
         this.searchedBytes += step.bytes;
         this.searchedRecords += step.records;
-        const room = UNREADABLE_MAX - this.unreadable.length;
-        this.unreadable.push(...step.unreadable.slice(0, room));
+        const remaining = UNREADABLE_MAX - this.unreadable.length;
+        this.unreadable.push(...step.unreadable.slice(0, remaining));
         for (const each of step.found) this.keep(each);
       }
       this.state = "done";
@@ -107,28 +113,28 @@ export class SearchJob {
   private reasonToPause(bytesMax: number, foundMax: number): Search["pausedBy"] {
     if (this.found >= foundMax) return "matches";
     if (this.searchedBytes >= bytesMax) return "bytes";
-    return this.unwatchedMs > UNWATCHED_MS ? "nobody" : null;
+    return this.unwatchedMs > UNPOLLED_MS_MAX ? "nobody" : null;
   }
 
   private keep(found: Found): void {
     this.kept.push(found);
     this.keptCharacters += found.text.length;
-    while (this.keptCharacters > KEPT_CHARACTERS_MAX) {
+    while (this.keptCharacters > RETAINED_CHARACTERS_MAX) {
       this.keptCharacters -= this.kept.shift()!.text.length;
       this.dropped++;
     }
   }
 
-  /** How it stands, with what was found after the first `after`, as JSON. */
+  /** Returns the search's status as JSON, with the matches from index `after`. */
   answer(after: number): string {
     const { id, topic, scan } = this.options;
     this.watchedMs = this.options.clock.monotonic();
     const items: string[] = [];
     const start = Math.max(0, after - this.dropped);
     let characters = 0;
-    for (let i = start; i < this.kept.length && items.length < ANSWER_MATCHES_MAX; i++) {
+    for (let i = start; i < this.kept.length && items.length < RESPONSE_MATCHES_MAX; i++) {
       characters += this.kept[i].text.length;
-      if (items.length > 0 && characters > ANSWER_CHARACTERS_MAX) break;
+      if (items.length > 0 && characters > RESPONSE_CHARACTERS_MAX) break;
       items.push(this.kept[i].text);
     }
     const state: Omit<Search, "items"> = {

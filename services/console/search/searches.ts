@@ -1,4 +1,4 @@
-/** The searches of a node: two at work at a time, the others wait their turn. */
+/** Manages a node's searches. Two run concurrently, and the rest are queued. */
 import type { Caller, ServiceHost } from "../../host.ts";
 import { every, type Timer } from "../../../lib/async/clock.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
@@ -8,15 +8,14 @@ import { openScan } from "./open_scan.ts";
 import { SearchInWorker } from "./search_in_worker.ts";
 import { SearchJob } from "./search_job.ts";
 
-/** At work at the same time. */
 const RUNNING_MAX = 2;
-/** Remembered, with what they have found. */
+/** The maximum number of searches that are retained with their matches. */
 const SEARCHES_MAX = 16;
-/** How long somebody may come back to one, in milliseconds. */
-const KEPT_MS = 10 * 60 * 1000;
+/** How long an inactive search is retained after it was last polled. */
+const RETENTION_MS = 10 * 60 * 1000;
 const SWEEP_MS = 30_000;
 
-interface Owned {
+interface SearchEntry {
   readonly job: SearchJob;
   readonly asker: Caller;
   readonly request: SearchRequest;
@@ -26,7 +25,7 @@ interface Owned {
 
 export class Searches {
   readonly worker: SearchInWorker;
-  private readonly searches = new Map<string, Owned>();
+  private readonly searches = new Map<string, SearchEntry>();
   private readonly waiting: SearchJob[] = [];
   private running = 0;
   private sweep: Timer | null = null;
@@ -35,7 +34,7 @@ export class Searches {
     this.worker = new SearchInWorker(surface.clock);
   }
 
-  /** Begins a search. Throws `KafkaError` and `ConditionError`. */
+  /** Starts a search. Throws `KafkaError` and `ConditionError`. */
   async begin(asker: Caller, topic: string, request: SearchRequest): Promise<SearchJob> {
     this.makeRoom();
     const { surface, worker } = this;
@@ -44,7 +43,7 @@ export class Searches {
     const { scan, client } = await openScan(topic, planned, options);
     const { clock } = surface;
     const id = crypto.randomUUID();
-    const describe = (error: unknown) => toldProblem(error, surface.logger, "a search").message;
+    const describe = (error: unknown) => toldProblem(error, surface.logger, "search").message;
     const job = new SearchJob({ id, topic, scan, client, clock, matchesMax, describe });
     const unwatch = surface.watchAccess(asker, null, () => this.remove(job));
     this.searches.set(id, { job, asker, request, unwatch });
@@ -53,26 +52,29 @@ export class Searches {
     return job;
   }
 
-  /** Somebody's own search, and what it was begun with. Throws RESOURCE_NOT_FOUND, or if READ was revoked. */
-  find(id: string, asker: Caller): Owned {
+  /**
+   * Returns one of the caller's searches and its request. Throws RESOURCE_NOT_FOUND, or an
+   * authorization error if READ was revoked.
+   */
+  find(id: string, asker: Caller): SearchEntry {
     const found = this.searches.get(id);
-    if (found !== undefined && isSame(found.asker, asker)) {
+    if (found !== undefined && isSameCaller(found.asker, asker)) {
       this.surface.requireAccess(asker, found.job.topic);
       return found;
     }
-    const message = "There is no such search, or it was forgotten; begin it anew.";
+    const message = "The search does not exist or has expired. Start a new search.";
     throw new KafkaError("RESOURCE_NOT_FOUND", message);
   }
 
-  /** Has a search that paused go on. */
+  /** Resumes a paused search. */
   resume(job: SearchJob): void {
     if (job.isAtRest) this.enqueue(job);
   }
 
   remove({ id }: SearchJob): void {
-    const owned = this.searches.get(id);
-    owned?.unwatch();
-    owned?.job.stop();
+    const entry = this.searches.get(id);
+    entry?.unwatch();
+    entry?.job.stop();
     this.searches.delete(id);
     if (this.searches.size > 0) return;
     this.sweep?.cancel();
@@ -96,21 +98,27 @@ export class Searches {
     });
   }
 
-  /** Throws THROTTLING_QUOTA_EXCEEDED where too many are at work. */
+  /**
+   * Evicts an inactive search if the limit is reached. Throws THROTTLING_QUOTA_EXCEEDED if all are
+   * active.
+   */
   private makeRoom(): void {
     if (this.searches.size < SEARCHES_MAX) return;
     const [oldest] = [...this.searches.values()]
       .filter(({ job }) => job.isAtRest)
       .sort((a, b) => b.job.unwatchedMs - a.job.unwatchedMs);
     if (oldest === undefined) {
-      throw new KafkaError("THROTTLING_QUOTA_EXCEEDED", `${SEARCHES_MAX} searches are under way`);
+      throw new KafkaError(
+        "THROTTLING_QUOTA_EXCEEDED",
+        `Too many concurrent searches (limit: ${SEARCHES_MAX})`,
+      );
     }
     this.remove(oldest.job);
   }
 
   private forgetOld(): void {
     for (const { job } of [...this.searches.values()]) {
-      if (job.isAtRest && job.unwatchedMs > KEPT_MS) this.remove(job);
+      if (job.isAtRest && job.unwatchedMs > RETENTION_MS) this.remove(job);
     }
   }
 
@@ -128,13 +136,13 @@ export function searchesOf(surface: ServiceHost): Searches {
   return searches;
 }
 
-/** The console ends. */
+/** Called when the console shuts down. */
 export function closeSearches(surface: ServiceHost): void {
   opened.get(surface)?.close();
   opened.delete(surface);
 }
 
-function isSame(a: Caller, b: Caller): boolean {
+function isSameCaller(a: Caller, b: Caller): boolean {
   return a.role === b.role && a.principal.type === b.principal.type &&
     a.principal.name === b.principal.name;
 }

@@ -28,14 +28,14 @@ async function produce(api: ConsoleNode, records: Iterable<Written>): Promise<vo
   await producer.flush();
 }
 
-/** Searches to the end, or until it pauses. */
+/** Runs a search until it completes or pauses. */
 async function search(api: ConsoleNode, request: SearchRequest): Promise<Search> {
-  const begun = await api.ask("POST", "/topics/orders/searches", request);
-  assertEquals([begun.status, begun.body.error?.message], [201, undefined]);
-  return await ended(api, begun.body.id);
+  const started = await api.ask("POST", "/topics/orders/searches", request);
+  assertEquals([started.status, started.body.error?.message], [201, undefined]);
+  return await waitUntilInactive(api, started.body.id);
 }
 
-async function ended(api: ConsoleNode, id: string): Promise<Search> {
+async function waitUntilInactive(api: ConsoleNode, id: string): Promise<Search> {
   return await waitFor(
     async () => {
       const { body } = await api.ask("GET", `/searches/${id}`);
@@ -49,7 +49,7 @@ async function ended(api: ConsoleNode, id: string): Promise<Search> {
 
 const textsOf = ({ items }: Search) => items.map(({ value }) => value?.data);
 
-Deno.test("search: finds all of a topic, over its partitions in the order of time", async () => {
+Deno.test("search: scans all partitions and merges the matches by timestamp", async () => {
   await using api = await start(3);
   const records = Array.from({ length: 30_000 }, (_, i) => ({
     text: `{"n":${i},"fill":"${"x".repeat(50)}"}`,
@@ -68,7 +68,7 @@ Deno.test("search: finds all of a topic, over its partitions in the order of tim
   assertEquals(textsOf(single), all.filter((_, i) => (i + 100) % 3 === 2));
 });
 
-Deno.test("search: pauses when it has found enough, and goes on where it was", async () => {
+Deno.test("search: pauses at the match limit and resumes where it stopped", async () => {
   await using api = await start(2);
   const records = Array.from({ length: 2_000 }, (_, i) => ({
     text: String(i),
@@ -92,7 +92,7 @@ Deno.test("search: pauses when it has found enough, and goes on where it was", a
     ({ next, found } = body);
     if (next < found || body.state === "done") continue;
     await api.ask("POST", `/searches/${id}/continue`);
-    const state = await ended(api, id);
+    const state = await waitUntilInactive(api, id);
     found = Math.min(found, state.found);
   }
   const { body } = await api.ask("GET", `/searches/${first.id}?after=${texts.length}`);
@@ -100,7 +100,7 @@ Deno.test("search: pauses when it has found enough, and goes on where it was", a
   assertEquals(texts, records.map(({ text }) => text).toReversed());
 });
 
-Deno.test("search: by time, key and header, for tombstones, with no record of that time left out", async () => {
+Deno.test("search: filters by time, key, header and tombstone, and finds out-of-order records", async () => {
   await using api = await start(1);
   await produce(api, [
     { text: "a", timestamp: 10 },
@@ -116,13 +116,13 @@ Deno.test("search: by time, key and header, for tombstones, with no record of th
   assertEquals(await found({ key: "k", tombstones: false }), ["b"]);
   assertEquals(await found({ headers: [{ name: "trace", value: "1" }] }), ["c"]);
   assertEquals(await found({ text: "at" }), ["late"]);
-  const begun = await api.ask("POST", "/topics/orders/searches", { fields: ["n == 1"] });
-  assertEquals([begun.status, begun.body.error.name], [409, "INVALID_REQUEST"]);
+  const started = await api.ask("POST", "/topics/orders/searches", { fields: ["n == 1"] });
+  assertEquals([started.status, started.body.error.name], [409, "INVALID_REQUEST"]);
   assertEquals((await api.ask("POST", "/topics/orders/searches", {}, "view")).status, 403);
   assertEquals((await api.ask("GET", "/searches/none")).status, 404);
 });
 
-Deno.test("search: what was written with a schema is found by what it says", async () => {
+Deno.test("search: records with a schema are matched by their decoded content", async () => {
   await using api = await start(1, { "takhin.mask.fields": "email" });
   const registry = registryOf(api.node.broker.surface);
   const text = JSON.stringify({

@@ -1,6 +1,7 @@
 /**
- * The way of a search through a topic. Partitions are merged by time: the one that is behind goes on, so that
- * what is found comes in order, and all partitions are searched up to about the same time whenever it ends.
+ * Scans a topic, merging its partitions by timestamp. The partition that is furthest behind is
+ * always scanned next, so matches arrive in order and all partitions have reached about the same
+ * time whenever the scan stops.
  */
 import type { Found } from "./piece.ts";
 import {
@@ -12,12 +13,15 @@ import {
 
 export type Order = "newest" | "oldest" | "offset";
 
-/** What may be held of matches that wait for others, in characters; each partition has a share. */
-const HELD_CHARACTERS_MAX = 32 * 1024 * 1024;
+/**
+ * The maximum total size of matches that are buffered for merging. It is divided among the
+ * partitions.
+ */
+const BUFFERED_CHARACTERS_MAX = 32 * 1024 * 1024;
 const SHARE_CHARACTERS_MAX = 1024 * 1024;
 
 export interface ScanStep extends Step {
-  /** Those whose turn it is, in order. */
+  /** The matches that are ready to be returned, in order. */
   readonly found: readonly Found[];
 }
 
@@ -33,7 +37,10 @@ export class TopicScan {
     private readonly order: Order,
   ) {
     this.isBackward = order === "newest";
-    const share = Math.min(SHARE_CHARACTERS_MAX, HELD_CHARACTERS_MAX / Math.max(1, ranges.length));
+    const share = Math.min(
+      SHARE_CHARACTERS_MAX,
+      BUFFERED_CHARACTERS_MAX / Math.max(1, ranges.length),
+    );
     this.partitions = ranges
       .toSorted((a, b) => a.partition - b.partition)
       .map((range) => new PartitionScan(context, range, this.isBackward, share));
@@ -47,7 +54,7 @@ export class TopicScan {
     return this.partitions.reduce((sum, { bytesLeft }) => sum + bytesLeft, 0);
   }
 
-  /** All partitions are searched up to this time; null where that cannot be told. */
+  /** The timestamp that all partitions have reached, or null if it is unknown. */
   get reachedTime(): number | null {
     if (this.order === "offset") return null;
     const left = this.partitions.filter(({ isDone }) => !isDone).map(({ reachedTime }) =>
@@ -57,12 +64,15 @@ export class TopicScan {
     return Number.isFinite(time) ? time : null;
   }
 
-  /** Whether time `a` comes before `b` in the order of the search. */
+  /** Returns whether time `a` comes before `b` in scan order. */
   private isBefore(a: number, b: number): boolean {
     return this.isBackward ? a > b : a < b;
   }
 
-  /** Searches one piece, unless something was found that is to be taken first. Throws `KafkaError`. */
+  /**
+   * Returns the buffered matches that are ready, or searches one chunk if there are none. Throws
+   * `KafkaError`.
+   */
   async step(matchesMax: number): Promise<ScanStep> {
     const ready = this.takeReady(matchesMax);
     if (ready.length > 0) return { ...NO_STEP, found: ready };
@@ -72,7 +82,7 @@ export class TopicScan {
     return { ...step, found: this.takeReady(matchesMax) };
   }
 
-  /** The partition that holds up the others. */
+  /** Returns the partition that blocks the merge. */
   private behind(): PartitionScan | undefined {
     const open = this.partitions.filter(({ isDone, found }) => !isDone && found.length === 0);
     if (this.order === "offset") return open[0];
@@ -93,7 +103,10 @@ export class TopicScan {
     return ready;
   }
 
-  /** The partition whose match comes next; none while another one may still have an earlier one. */
+  /**
+   * Returns the partition with the next match, or undefined if another partition may still have an
+   * earlier one.
+   */
   private firstFound(): PartitionScan | undefined {
     if (this.order === "offset") {
       const first = this.partitions.find(({ isDone, found }) => !isDone || found.length > 0);
@@ -108,9 +121,9 @@ export class TopicScan {
     }
     if (first === undefined) return undefined;
     const time = first.found[0].timestamp;
-    const isHeldUp = this.partitions.some(({ isDone, found, reachedTime }) =>
+    const isBlocked = this.partitions.some(({ isDone, found, reachedTime }) =>
       !isDone && found.length === 0 && this.isBefore(reachedTime, time)
     );
-    return isHeldUp ? undefined : first;
+    return isBlocked ? undefined : first;
   }
 }

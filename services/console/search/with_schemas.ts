@@ -1,4 +1,4 @@
-/** Searches pieces, and loads the schemas that their records turn out to need. */
+/** Searches chunks, loading the schemas that their records need on demand. */
 import type { Serdes } from "../../registry/serdes.ts";
 import type { SearchPiece } from "./partition_scan.ts";
 import type { Piece, PieceResult } from "./piece.ts";
@@ -10,14 +10,14 @@ export type RegistryFor = (isKey: boolean) => Promise<Serdes | null>;
 /** The result caches schemas, so it serves one search. */
 export function withSchemas(
   registryFor: RegistryFor,
-  search: (piece: Piece) => Promise<PieceResult>,
+  search: (chunk: Piece) => Promise<PieceResult>,
 ): SearchPiece {
   const schemas: PortableSchema[] = [];
-  return async (piece) => {
+  return async (chunk) => {
     for (;;) {
-      const result = await search({ ...piece, schemas });
+      const result = await search({ ...chunk, schemas });
       if (result.needed.length === 0) return result;
-      const { topic } = piece.spec;
+      const { topic } = chunk.spec;
       schemas.push(
         ...await Promise.all(result.needed.map((each) => find(registryFor, topic, each))),
       );

@@ -1,4 +1,4 @@
-/** The worker in which searches look through what they have fetched. It is started by `SearchInWorker`. */
+/** The worker that searches fetched chunks. `SearchInWorker` starts it. */
 import { toBackground } from "../../../lib/os/thread_priority.ts";
 import { serveJobs } from "../../../lib/async/worker_jobs.ts";
 import { searchPiece } from "./piece.ts";

@@ -1,4 +1,4 @@
-/** What the console finds out about the whole cluster, for everybody who looks at it. */
+/** Cached cluster-wide state, shared by all console users. */
 import type { ServiceHost } from "../../host.ts";
 import { BrokerMonitor } from "../../../client/broker_monitor.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
@@ -18,7 +18,10 @@ import { type TopicOffsets, topicOffsets } from "./topics/topic_offsets.ts";
 import { Rates, Trends } from "./trends.ts";
 
 export class ClusterState {
-  /** It may ask for everything: whoever is told must be allowed to see it (`ServiceHost.sightOf`). */
+  /**
+   * This client has full permissions, so its results must be filtered by what each caller may
+   * describe.
+   */
   private readonly client: ClusterClient;
   readonly nodes: Nodes;
   readonly offsets: Survey<ReadonlyMap<string, TopicOffsets>>;
@@ -27,9 +30,9 @@ export class ClusterState {
   readonly readers: Survey<Readers>;
   readonly lags: Survey<GroupLags>;
   readonly times: RecordTimes;
-  /** Of lag, by group and perhaps partition. */
+  /** Lag trends, by group and optionally by partition. */
   readonly trends: Trends;
-  /** Of ends, by topic id. */
+  /** Growth rates of end offsets, by topic ID. */
   readonly rates: Rates;
   readonly identities: ProducerIdentities;
 
@@ -81,14 +84,14 @@ export class ClusterState {
     this.identities = new ProducerIdentities(this.client);
   }
 
-  /** Milliseconds since 1970. */
+  /** Unix time in milliseconds. */
   get now(): number {
     return this.surface.clock.now();
   }
 
   close(): void {
-    for (const survey of [this.offsets, this.sizes, this.groups, this.readers, this.lags]) {
-      survey.close();
+    for (const cache of [this.offsets, this.sizes, this.groups, this.readers, this.lags]) {
+      cache.close();
     }
     this.client.close();
   }
@@ -102,7 +105,7 @@ export function stateOf(surface: ServiceHost): ClusterState {
   return state;
 }
 
-/** The console ends. */
+/** Called when the console shuts down. */
 export function closeState(surface: ServiceHost): void {
   states.get(surface)?.close();
   states.delete(surface);

@@ -1,4 +1,4 @@
-/** Settings of topics, brokers, groups and others: read, searched, changed. */
+/** Describes, searches and alters the configs of topics, brokers, groups and other entities. */
 import { type ClusterClient, mayPass, type Node, requireNoError } from "../../../client/cluster.ts";
 import type { ServiceHost } from "../../host.ts";
 import type { BrokerConfig } from "../../../config/broker_config.ts";
@@ -26,7 +26,7 @@ const TYPES: Readonly<Record<ConfigKind, number>> = {
   group: 32,
 };
 
-/** By `DescribeConfigsResponse.ConfigSource`. */
+/** Indexed by `DescribeConfigsResponse.ConfigSource`. */
 const SOURCES: readonly ConfigSource[] = [
   "default",
   "topic",
@@ -39,7 +39,7 @@ const SOURCES: readonly ConfigSource[] = [
   "group",
 ];
 
-/** By `ConfigType`. */
+/** Indexed by `ConfigType`. */
 const VALUE_TYPES = [
   "UNKNOWN",
   "BOOLEAN",
@@ -56,11 +56,10 @@ const VALUE_TYPES = [
 const SET = 0;
 const DELETE = 1;
 
-/** The name of what holds for all brokers; Kafka's own is empty. */
+/** The entity name of the cluster-wide broker defaults. The Kafka protocol uses an empty name. */
 const ALL_BROKERS = "default";
 
-/** Entities that are asked about in one request. */
-const ENTITIES_AT_ONCE = 50;
+const ENTITIES_PER_REQUEST = 50;
 
 export interface Entity {
   readonly kind: ConfigKind;
@@ -68,17 +67,20 @@ export interface Entity {
 }
 
 function resourceOf({ kind, name }: Entity) {
-  const isForAll = kind === "broker" && name === ALL_BROKERS;
-  return { resourceType: TYPES[kind], resourceName: isForAll ? "" : name };
+  const isClusterDefault = kind === "broker" && name === ALL_BROKERS;
+  return { resourceType: TYPES[kind], resourceName: isClusterDefault ? "" : name };
 }
 
-/** What a broker has in its file, only that broker knows. Null for what all know. */
+/**
+ * Returns the broker that must handle the request, because only it knows its static configs.
+ * Returns null if any broker can.
+ */
 async function nodeOf(client: ClusterClient, { kind, name }: Entity): Promise<Node | null> {
   if (kind !== "broker" && kind !== "broker-logger") return null;
   if (kind === "broker" && name === ALL_BROKERS) return null;
   const node = (await client.nodes()).find(({ id }) => String(id) === name);
   if (node !== undefined) return node;
-  throw new KafkaError("BROKER_ID_NOT_REGISTERED", `There is no broker "${name}" that runs`);
+  throw new KafkaError("BROKER_ID_NOT_REGISTERED", `Broker "${name}" does not exist or is offline`);
 }
 
 type Described = Awaited<ReturnType<typeof describe>>[number]["configs"][number];
@@ -100,12 +102,15 @@ async function describe(
   return results;
 }
 
-/** Where what is set for an entity is told to come from. */
+/** Returns the source that is reported for configs set directly on the entity. */
 function sourceOf({ kind, name }: Entity): ConfigSource {
   return kind === "broker" && name === ALL_BROKERS ? "all-brokers" : kind;
 }
 
-/** What applies once a setting is unset. Synonyms of topics may have other units. */
+/**
+ * Returns the value that applies if an override is removed. A topic config's synonyms may use
+ * different units.
+ */
 function inheritedOf({ name, synonyms }: Described, entity: Entity, broker: BrokerConfig) {
   const next = synonyms[1];
   const source = SOURCES[next?.source] ?? "default";
@@ -137,7 +142,7 @@ function configOf(described: Described, entity: Entity, broker: BrokerConfig): C
   };
 }
 
-/** All settings of an entity, by name. Throws `KafkaError`. */
+/** Returns all configs of an entity, sorted by name. Throws `KafkaError`. */
 export async function configsOf(
   client: ClusterClient,
   entity: Entity,
@@ -150,7 +155,10 @@ export async function configsOf(
   );
 }
 
-/** Topics without settings of their own are left out: there may be thousands. */
+/**
+ * Lists the entities of the given kinds. Topics without overrides are omitted, because there may be
+ * thousands.
+ */
 async function entitiesOf(
   client: ClusterClient,
   all: readonly ConfigKind[],
@@ -161,20 +169,25 @@ async function entitiesOf(
     : [];
   const kinds = all.filter((kind) => kind !== "topic");
   if (kinds.length === 0) return topics;
-  const answer = await client.ask(ListConfigResources, {
+  const response = await client.ask(ListConfigResources, {
     resourceTypes: kinds.map((kind) => TYPES[kind]),
   });
-  requireNoError(answer.errorCode);
+  requireNoError(response.errorCode);
   const kindOf = new Map(kinds.map((kind) => [TYPES[kind], kind]));
-  const listed = answer.configResources.map(({ resourceName: name, resourceType }) => ({
+  const listed = response.configResources.map(({ resourceName: name, resourceType }) => ({
     kind: kindOf.get(resourceType)!,
     name,
   }));
-  const forAll: Entity[] = kinds.includes("broker") ? [{ kind: "broker", name: ALL_BROKERS }] : [];
-  return [...forAll, ...listed, ...topics];
+  const clusterDefault: Entity[] = kinds.includes("broker")
+    ? [{ kind: "broker", name: ALL_BROKERS }]
+    : [];
+  return [...clusterDefault, ...listed, ...topics];
 }
 
-/** All that is set, and what brokers have beside it. What the client may not see is left out. */
+/**
+ * Returns all config overrides and all broker configs, omitting those that the client may not
+ * describe.
+ */
 export async function allConfigs(
   client: ClusterClient,
   kinds: readonly ConfigKind[],
@@ -183,26 +196,30 @@ export async function allConfigs(
   const entities = await entitiesOf(client, kinds, surface);
   const { pacer, config: broker } = surface;
   const found: FoundConfig[] = [];
-  // Brokers are asked one by one, since each knows its own.
-  const single = entities.filter(({ kind }) => kind === "broker" || kind === "broker-logger");
-  const others = Map.groupBy(entities.filter((each) => !single.includes(each)), ({ kind }) => kind);
-  const pieces = single.map((each) => [each]);
-  for (const own of others.values()) {
-    for (let i = 0; i < own.length; i += ENTITIES_AT_ONCE) {
-      pieces.push(own.slice(i, i + ENTITIES_AT_ONCE));
+  // Each broker is queried separately, because only it knows its configs.
+  const perBroker = entities.filter(({ kind }) => kind === "broker" || kind === "broker-logger");
+  const byKind = Map.groupBy(
+    entities.filter((each) => !perBroker.includes(each)),
+    ({ kind }) => kind,
+  );
+  const chunks = perBroker.map((each) => [each]);
+  for (const ofKind of byKind.values()) {
+    for (let i = 0; i < ofKind.length; i += ENTITIES_PER_REQUEST) {
+      chunks.push(ofKind.slice(i, i + ENTITIES_PER_REQUEST));
     }
   }
-  for (const piece of pieces) {
-    const results = await describe(client, piece, false).catch((error) => {
-      const isAway = error instanceof KafkaError && error.errorName === "BROKER_ID_NOT_REGISTERED";
-      // A broker that does not run cannot tell what it has.
-      if (!isAway && !(single.includes(piece[0]) && mayPass(error))) throw error;
+  for (const chunk of chunks) {
+    const results = await describe(client, chunk, false).catch((error) => {
+      const isOffline = error instanceof KafkaError &&
+        error.errorName === "BROKER_ID_NOT_REGISTERED";
+      // Skip brokers that are offline.
+      if (!isOffline && !(perBroker.includes(chunk[0]) && mayPass(error))) throw error;
       return [] as Awaited<ReturnType<typeof describe>>;
     });
     for (const [i, { configs }] of results.entries()) {
-      const { kind, name: entity } = piece[i];
+      const { kind, name: entity } = chunk[i];
       for (const each of configs) {
-        const config = configOf(each, piece[i], broker);
+        const config = configOf(each, chunk[i], broker);
         if (config.isSet || kind === "broker") found.push({ ...config, kind, entity });
       }
     }
@@ -213,15 +230,18 @@ export async function allConfigs(
 
 export type Values = Readonly<Record<string, string | null>>;
 
-/** What new values change; `own` is where they come from then. */
-function changesOf(configs: readonly Config[], values: Values, own: ConfigSource): ConfigChange[] {
+/**
+ * Returns the changes that `values` would cause. `entitySource` is the source of values set on the
+ * entity.
+ */
+function changesOf(configs: readonly Config[], values: Values, entitySource: ConfigSource): ConfigChange[] {
   return Object.entries(values).flatMap(([name, value]): ConfigChange[] => {
     const config = configs.find((each) => each.name === name);
     const before = config?.value ?? null;
     if (value === null) {
       if (config === undefined || !config.isSet) return [];
       const { inherited } = config;
-      if (inherited?.source === own && inherited.value === before) return [];
+      if (inherited?.source === entitySource && inherited.value === before) return [];
       return [{
         name,
         before,
@@ -231,11 +251,11 @@ function changesOf(configs: readonly Config[], values: Values, own: ConfigSource
     }
     const isSame = config?.isSet === true && !config.isSensitive && before === value;
     if (isSame) return [];
-    return [{ name, before, after: config?.isSensitive ? null : value, sourceAfter: own }];
+    return [{ name, before, after: config?.isSensitive ? null : value, sourceAfter: entitySource }];
   });
 }
 
-/** Sets values, and unsets those that are null; or only checks them. Throws `KafkaError`. */
+/** Sets the values and deletes those that are null, or only validates them. Throws `KafkaError`. */
 export async function alterConfigs(
   client: ClusterClient,
   entity: Entity,
@@ -260,7 +280,7 @@ export async function alterConfigs(
   requireNoError(errorCode, errorMessage);
 }
 
-/** Plans new values for an entity, and sets them unless that is all. */
+/** Returns the changes that `values` cause, and applies them unless this is a dry run. */
 export async function changeConfigs(
   client: ClusterClient,
   entity: Entity,

@@ -1,13 +1,13 @@
-/** A page of a list that is there as a whole: filtered by a text, sorted by a value. */
+/** Filters, sorts and paginates an in-memory list. */
 import type { ServiceHost } from "../../host.ts";
 import { type Entry, type Page, pageOf, type PageOptions, type SortValue } from "./page.ts";
 
 export interface ListOptions<T> extends PageOptions {
-  /** Only what contains this text, in small or capital letters. */
+  /** Only items whose text contains this string are included (case-insensitive). */
   readonly q: string;
-  /** In which the text is looked for. */
+  /** Returns the text that `q` is matched against. */
   readonly textOf: (item: T) => string;
-  /** No two are the same. */
+  /** Must be unique per item. */
   readonly nameOf: (item: T) => string;
   readonly valueOf: (item: T) => SortValue;
 }

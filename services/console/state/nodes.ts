@@ -1,4 +1,4 @@
-/** Asks all nodes of a cluster about many things at once: never a question for each of them. */
+/** Sends batched requests to all brokers, rather than one request per item. */
 import { ifAvailable } from "../../../client/availability.ts";
 import type { BrokerMonitor } from "../../../client/broker_monitor.ts";
 import { type ClusterClient, type Node } from "../../../client/cluster.ts";
@@ -7,8 +7,8 @@ import type { Pacer } from "../../../lib/async/pacer.ts";
 import { isRetriable } from "../../../protocol/errors.ts";
 
 /**
- * How often is asked for what a node cannot tell at the moment, and how long in between at first, in milliseconds;
- * then twice as long each time.
+ * The number of attempts on retriable errors, and the initial backoff, which doubles after each
+ * attempt.
  */
 const ATTEMPTS_MAX = 5;
 const RETRY_MS = 100;
@@ -22,50 +22,50 @@ export class Nodes {
   ) {}
 
   /**
-   * Asks each node about what is its own, `size` things at a time, so that nobody else has to wait. What a node
-   * cannot tell at present is left out.
+   * Queries each broker for its items, `size` at a time, yielding between requests. Results from
+   * unavailable brokers are omitted.
    */
   async ask<T, R>(
     byNode: ReadonlyMap<number, readonly T[]>,
     size: number,
-    ask: (node: Node, piece: readonly T[]) => Promise<readonly R[]>,
+    query: (node: Node, chunk: readonly T[]) => Promise<readonly R[]>,
   ): Promise<R[]> {
     if (byNode.size === 0) return [];
     const nodes = new Map((await this.client.nodes()).map((node) => [node.id, node]));
-    const answers = await Promise.all(
-      Array.from(byNode, async ([id, things]) => {
+    const results = await Promise.all(
+      Array.from(byNode, async ([id, items]) => {
         const node = nodes.get(id);
         const found: R[][] = [];
-        for (let i = 0; node !== undefined && i < things.length; i += size) {
+        for (let i = 0; node !== undefined && i < items.length; i += size) {
           if (i > 0) await this.pacer.rest();
-          found.push([...await this.askOne(node, () => ask(node, things.slice(i, i + size)))]);
+          found.push([...await this.askOne(node, () => query(node, items.slice(i, i + size)))]);
         }
         return found.flat();
       }),
     );
-    return answers.flat();
+    return results.flat();
   }
 
-  /** The same question for all. */
-  async askAll<R>(ask: (node: Node) => Promise<readonly R[]>): Promise<R[]> {
+  /** Runs the same query against all brokers, omitting those that are unavailable. */
+  async askAll<R>(query: (node: Node) => Promise<readonly R[]>): Promise<R[]> {
     const nodes = await this.client.nodes();
-    return (await Promise.all(nodes.map((node) => this.askOne(node, () => ask(node))))).flat();
+    return (await Promise.all(nodes.map((node) => this.askOne(node, () => query(node))))).flat();
   }
 
   /**
-   * Asks again while some of the codes in an answer may be gone soon, as those of a leader that has just been elected
-   * or of groups that are loaded. Fulfils with the last answer, in which they may still be.
+   * Retries while the response contains retriable error codes, such as after a leader election or
+   * while a coordinator is loading. Resolves to the last response, which may still contain them.
    */
-  async whole<T>(ask: () => Promise<T>, codesOf: (answer: T) => readonly number[]): Promise<T> {
-    for (let attempt = 1, pauseMs = RETRY_MS;; attempt++, pauseMs *= 2) {
-      const answer = await ask();
-      if (attempt === ATTEMPTS_MAX || !codesOf(answer).some(isRetriable)) return answer;
-      await pause(this.clock, pauseMs);
+  async whole<T>(query: () => Promise<T>, codesOf: (response: T) => readonly number[]): Promise<T> {
+    for (let attempt = 1, backoffMs = RETRY_MS;; attempt++, backoffMs *= 2) {
+      const response = await query();
+      if (attempt === ATTEMPTS_MAX || !codesOf(response).some(isRetriable)) return response;
+      await pause(this.clock, backoffMs);
     }
   }
 
-  private async askOne<R>(node: Node, ask: () => Promise<readonly R[]>): Promise<readonly R[]> {
-    return await ifAvailable(this.monitor.read(node, ask)) ?? [];
+  private async askOne<R>(node: Node, query: () => Promise<readonly R[]>): Promise<readonly R[]> {
+    return await ifAvailable(this.monitor.read(node, query)) ?? [];
   }
 
   /** Runs a read that depends on one broker. Resolves to null if that broker is unavailable. */

@@ -1,4 +1,4 @@
-/** The cluster as a whole: its nodes with their disks, how much there is, and what is wrong. */
+/** The cluster overview: nodes, disks, totals and problems. */
 import { type Caller, isInternalTopic, type ServiceHost } from "../../host.ts";
 import { ifAvailable } from "../../../client/availability.ts";
 import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
@@ -15,45 +15,48 @@ import { lowerBound } from "./partial.ts";
 
 const METADATA_TOPIC = "__cluster_metadata";
 
-interface Amounts {
+interface Totals {
   topics: number;
   partitions: number;
   withoutLeader: number;
   underReplicated: number;
-  /** By node. */
+  /** Keyed by node ID. */
   readonly led: Map<number, number>;
   readonly replicas: Map<number, number>;
 }
 
-function* amountsOf({ topics }: ServiceHost, sees: (name: string) => boolean): Steps<Amounts> {
+function* totalsOf({ topics }: ServiceHost, canDescribe: (name: string) => boolean): Steps<Totals> {
   const led = new Map<number, number>();
   const replicas = new Map<number, number>();
-  const amounts = { topics: 0, partitions: 0, withoutLeader: 0, underReplicated: 0, led, replicas };
+  const totals = { topics: 0, partitions: 0, withoutLeader: 0, underReplicated: 0, led, replicas };
   const count = (counts: Map<number, number>, id: number) =>
     counts.set(id, (counts.get(id) ?? 0) + 1);
   for (const { name, partitions } of topics.values()) {
     yield;
-    for (const { leader, replicas: own, isr } of partitions) {
-      if (leader < 0) amounts.withoutLeader++;
+    for (const { leader, replicas: replicaIds, isr } of partitions) {
+      if (leader < 0) totals.withoutLeader++;
       else count(led, leader);
-      if (isr.length < own.length) amounts.underReplicated++;
-      for (const id of own) count(replicas, id);
+      if (isr.length < replicaIds.length) totals.underReplicated++;
+      for (const id of replicaIds) count(replicas, id);
     }
-    if (isInternalTopic(name) || !sees(name)) continue;
-    amounts.topics++;
-    amounts.partitions += partitions.length;
+    if (isInternalTopic(name) || !canDescribe(name)) continue;
+    totals.topics++;
+    totals.partitions += partitions.length;
   }
-  return amounts;
+  return totals;
 }
 
 interface Quorum {
   readonly leaderId: number;
   readonly voters: ReadonlySet<number>;
-  /** By node, records of the metadata log that it has not got yet. */
+  /** The number of metadata records that each node has not replicated yet. */
   readonly lags: ReadonlyMap<number, number>;
 }
 
-/** Only the active controller tells of the quorum: the rest does not wait longer for it, in milliseconds. */
+/**
+ * Only the active controller can describe the quorum. The rest of the overview waits at most this
+ * long for it.
+ */
 const QUORUM_MS_MAX = 2_000;
 const NO_QUORUM: Quorum = { leaderId: -1, voters: new Set(), lags: new Map() };
 
@@ -82,7 +85,7 @@ function bytesIn(directories: readonly LogDirectory[]): number {
   return directories.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
-/** When something was first seen to be wrong, by what it is. */
+/** When each problem was first detected, by code and node. */
 const since = new WeakMap<ServiceHost, Map<string, number>>();
 
 type Problem = Omit<Cluster["problems"][number], "since">;
@@ -93,12 +96,13 @@ async function problemsOf(surface: ServiceHost, asker: Caller): Promise<Problem[
   });
 }
 
-/** A node that is away cannot tell of it itself. */
-function absences(nodes: readonly Node[]): Problem[] {
+/** Reports offline nodes, which cannot report their own problems. */
+function offlineProblems(nodes: readonly Node[]): Problem[] {
   return nodes.filter(({ state }) => state !== "serving").map(({ id }) => ({
     code: "nodeAway",
-    message: "It does not serve clients.",
-    remedy: `Start it; if it is gone for good, run "takhin cluster unregister ${id}".`,
+    message: "The broker is offline.",
+    remedy:
+      `Restart it. If it has been permanently removed, run "takhin cluster unregister ${id}".`,
     values: { id },
     nodeId: id,
   }));
@@ -119,7 +123,7 @@ export async function clusterOverview(
   cluster: ClusterClient,
 ): Promise<Cluster> {
   const state = stateOf(surface);
-  const [described, quorum, sizes, groups, problems, amounts] = await Promise.all([
+  const [described, quorum, sizes, groups, problems, totals] = await Promise.all([
     cluster.ask(DescribeCluster, {
       includeClusterAuthorizedOperations: false,
       includeFencedBrokers: true,
@@ -129,7 +133,7 @@ export async function clusterOverview(
     state.sizes.get(),
     state.groups.get(),
     problemsOf(surface, asker),
-    surface.pacer.run(amountsOf(surface, surface.sightOf(asker, "TOPIC"))),
+    surface.pacer.run(totalsOf(surface, surface.sightOf(asker, "TOPIC"))),
   ]);
   requireNoError(described.errorCode, described.errorMessage);
   const disks = Map.groupBy(sizes.directories, ({ nodeId }) => nodeId);
@@ -137,7 +141,7 @@ export async function clusterOverview(
   const ids = [...new Set([...brokers.keys(), ...quorum.voters])].sort((a, b) => a - b);
   const nodes = ids.map((id): Node => {
     const broker = brokers.get(id);
-    const own = disks.get(id);
+    const directories = disks.get(id);
     return {
       id,
       host: broker?.host ?? null,
@@ -146,36 +150,36 @@ export async function clusterOverview(
       isBroker: broker !== undefined,
       isController: quorum.voters.has(id),
       isActiveController: id === quorum.leaderId,
-      // Whoever serves tells of his disks.
+      // A broker that did not report its log directories is unreachable.
       state: broker?.isFenced
         ? "fenced"
-        : broker !== undefined && own === undefined
+        : broker !== undefined && directories === undefined
         ? "unreachable"
         : "serving",
-      partitionsLed: amounts.led.get(id) ?? 0,
-      replicas: amounts.replicas.get(id) ?? 0,
-      bytes: own === undefined ? null : lowerBound(bytesIn(own), !sizes.missingNodes.includes(id)),
-      disks: own?.map(diskOf) ?? [],
+      partitionsLed: totals.led.get(id) ?? 0,
+      replicas: totals.replicas.get(id) ?? 0,
+      bytes: directories === undefined ? null : lowerBound(bytesIn(directories), !sizes.missingNodes.includes(id)),
+      disks: directories?.map(diskOf) ?? [],
       metadataLag: quorum.lags.get(id) ?? null,
     };
   });
-  const sees = surface.sightOf(asker, "GROUP");
+  const canDescribe = surface.sightOf(asker, "GROUP");
   return {
     clusterId: surface.clusterId,
     nodeId: surface.nodeId,
     version: VERSION,
     nodes,
-    topics: amounts.topics,
-    partitions: amounts.partitions,
+    topics: totals.topics,
+    partitions: totals.partitions,
     groups: lowerBound(
-      [...groups.byId.keys()].filter(sees).length,
+      [...groups.byId.keys()].filter(canDescribe).length,
       groups.unavailableCoordinators.length === 0,
     ),
     unavailableCoordinators: [...groups.unavailableCoordinators],
     bytes: lowerBound(bytesIn(sizes.directories), sizes.missingNodes.length === 0),
     missingNodes: [...sizes.missingNodes],
-    partitionsWithoutLeader: amounts.withoutLeader,
-    partitionsUnderReplicated: amounts.underReplicated,
-    problems: withTimes(surface, [...absences(nodes), ...problems]),
+    partitionsWithoutLeader: totals.withoutLeader,
+    partitionsUnderReplicated: totals.underReplicated,
+    problems: withTimes(surface, [...offlineProblems(nodes), ...problems]),
   };
 }

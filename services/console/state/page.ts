@@ -1,4 +1,4 @@
-/** One page of a long list: what comes next in its order, without sorting all of it. */
+/** Selects one page of a long list without sorting the whole list. */
 import type { Steps } from "../../../lib/async/pacer.ts";
 import type { SortOrder } from "../api/common.ts";
 import { Problem } from "../http/problem.ts";
@@ -7,17 +7,17 @@ export type SortValue = string | number | null;
 
 export interface Entry<T> {
   readonly item: T;
-  /** No two are the same. */
+  /** Must be unique per entry. */
   readonly name: string;
   readonly value: SortValue;
 }
 
-type Place = Pick<Entry<unknown>, "name" | "value">;
+type SortKey = Pick<Entry<unknown>, "name" | "value">;
 
-/** What is not known comes last, whatever the order; what is equal comes by name. */
+/** Unknown values sort last in either order. Ties are broken by name. */
 function comparison(order: SortOrder) {
   const sign = order === "asc" ? 1 : -1;
-  return (a: Place, b: Place): number => {
+  return (a: SortKey, b: SortKey): number => {
     if (a.value !== b.value) {
       if (a.value === null) return 1;
       if (b.value === null) return -1;
@@ -30,7 +30,7 @@ function comparison(order: SortOrder) {
 export interface PageOptions {
   readonly order: SortOrder;
   readonly limit: number;
-  /** `next` of the page before. */
+  /** The `next` cursor of the previous page. */
   readonly after?: string;
 }
 
@@ -40,13 +40,13 @@ export interface Page<T> {
   readonly next: string | null;
 }
 
-function cursorOf({ value, name }: Place): string {
+function cursorOf({ value, name }: SortKey): string {
   return new TextEncoder().encode(JSON.stringify([value, name]))
     .toBase64({ alphabet: "base64url", omitPadding: true });
 }
 
-/** Throws `Problem`. */
-function placeOf(cursor: string): Place {
+/** Parses a cursor. Throws `Problem` if it is invalid. */
+function parseCursor(cursor: string): SortKey {
   try {
     const bytes = Uint8Array.fromBase64(cursor, { alphabet: "base64url" });
     const [value, name] = JSON.parse(new TextDecoder().decode(bytes));
@@ -56,7 +56,7 @@ function placeOf(cursor: string): Place {
   } catch (error) {
     if (!(error instanceof SyntaxError || error instanceof TypeError)) throw error;
   }
-  const message = "after: This is no place in the list; take `next` of the page before.";
+  const message = "after: Invalid cursor. Use the `next` value of the previous page.";
   throw new Problem(404, "RESOURCE_NOT_FOUND", message, "after");
 }
 
@@ -65,20 +65,21 @@ export function* pageOf<T>(
   { order, limit, after }: PageOptions,
 ): Steps<Page<T>> {
   const compare = comparison(order);
-  const begin = after === undefined ? null : placeOf(after);
-  // One more than is shown tells whether there is more. It is sorted whenever it is twice as long.
-  const wanted = limit + 1;
+  const start = after === undefined ? null : parseCursor(after);
+  // One extra entry reveals whether there is a next page. The buffer is sorted and trimmed whenever
+  // it doubles.
+  const capacity = limit + 1;
   let first: Entry<T>[] = [];
   let isFull = false;
   let total = 0;
   for (const entry of entries) {
     yield;
     total++;
-    if (begin !== null && compare(entry, begin) <= 0) continue;
-    if (isFull && compare(entry, first[wanted - 1]) > 0) continue;
+    if (start !== null && compare(entry, start) <= 0) continue;
+    if (isFull && compare(entry, first[capacity - 1]) > 0) continue;
     first.push(entry);
-    if (first.length < 2 * wanted) continue;
-    first = first.sort(compare).slice(0, wanted);
+    if (first.length < 2 * capacity) continue;
+    first = first.sort(compare).slice(0, capacity);
     isFull = true;
   }
   const shown = first.sort(compare).slice(0, limit);

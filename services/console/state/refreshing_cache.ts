@@ -1,22 +1,28 @@
-/** What takes a while to find out, kept for a time that grows with what it costs. */
+/** Caches a value that is expensive to load, for a time proportional to its load cost. */
 import { atMost, type Clock, type Timer } from "../../../lib/async/clock.ts";
 
-/** What is kept is so many times as old as finding it out took, before that is done again. */
+/** A cached value is refreshed once its age exceeds this multiple of its load time. */
 const AGE_PER_COST = 400;
 
-/** A survey of no more things is made anew for everybody: a script sees at once what it has just done. */
-const FEW_MAX = 500;
+/**
+ * A value with at most this many items is reloaded for every caller, so that a script sees its own
+ * changes immediately.
+ */
+const UNCACHED_ITEMS_MAX = 500;
 
-/** What takes no longer is waited for; else whoever asks gets what there is, and the next one more. */
+/**
+ * Callers wait for a refresh that takes at most this long. Otherwise they get the stale value while
+ * it is refreshed in the background.
+ */
 const WAIT_MS_MAX = 50;
 
-/** Nobody gets what is older than this. */
+/** A value older than this is never returned. */
 const AGE_MS_MAX = 120_000;
 
 /** A result that lacks unavailable parts is refreshed after this many milliseconds, to notice a recovery. */
 const INCOMPLETE_AGE_MS_MAX = 10_000;
 
-/** Once nobody has asked for so long, it is forgotten. */
+/** A value that has not been refreshed for this long is evicted. */
 const IDLE_MS_MAX = 10 * 60_000;
 
 export class Survey<T> {
@@ -26,7 +32,7 @@ export class Survey<T> {
   private forgetting: Timer | null = null;
   private isClosed = false;
 
-  /** @param countOf Of how many topics or groups it is. */
+  /** @param countOf Returns the number of topics or groups in a value. */
   constructor(
     private readonly clock: Clock,
     private readonly find: () => Promise<T>,
@@ -35,23 +41,25 @@ export class Survey<T> {
   ) {}
 
   async get(): Promise<T> {
-    const { known } = this;
-    if (known === null || this.countOf(known.value) <= FEW_MAX) return await this.renewed();
-    const ageMs = this.clock.monotonic() - known.atMs;
-    const freshMs = this.isComplete(known.value) ? AGE_MS_MAX : INCOMPLETE_AGE_MS_MAX;
-    if (ageMs <= known.costMs * AGE_PER_COST && ageMs <= freshMs) return known.value;
-    const renewed = this.renewed();
-    if (known.costMs <= WAIT_MS_MAX || ageMs > AGE_MS_MAX) return await renewed;
-    renewed.catch(() => {}); // The next one who waits for it is told.
-    return known.value;
+    const { known: cached } = this;
+    if (cached === null || this.countOf(cached.value) <= UNCACHED_ITEMS_MAX) {
+      return await this.renewed();
+    }
+    const ageMs = this.clock.monotonic() - cached.atMs;
+    const freshMs = this.isComplete(cached.value) ? AGE_MS_MAX : INCOMPLETE_AGE_MS_MAX;
+    if (ageMs <= cached.costMs * AGE_PER_COST && ageMs <= freshMs) return cached.value;
+    const refreshed = this.renewed();
+    if (cached.costMs <= WAIT_MS_MAX || ageMs > AGE_MS_MAX) return await refreshed;
+    refreshed.catch(() => {}); // The next caller that waits for a refresh sees the error.
+    return cached.value;
   }
 
-  /** When what is kept was found out, on the monotonic clock. */
+  /** When the cached value was loaded, on the monotonic clock. */
   get foundMs(): number {
     return this.known?.atMs ?? this.clock.monotonic();
   }
 
-  /** What there is within so many milliseconds; null where that is nothing yet. */
+  /** Like `get`, but resolves to null if no value is available within `ms`. */
   within(ms: number): Promise<T | null> {
     return atMost(this.clock, ms, this.get());
   }
@@ -61,12 +69,12 @@ export class Survey<T> {
   }
 
   private async renew(): Promise<T> {
-    const beginMs = this.clock.monotonic();
+    const startMs = this.clock.monotonic();
     const value = await this.find();
-    // A timer would keep the process from ending.
+    // A timer would prevent the process from exiting.
     if (this.isClosed) return value;
     const atMs = this.clock.monotonic();
-    this.known = { value, atMs, costMs: atMs - beginMs };
+    this.known = { value, atMs, costMs: atMs - startMs };
     this.forgetting?.cancel();
     this.forgetting = this.clock.schedule(IDLE_MS_MAX, () => this.known = null);
     return value;

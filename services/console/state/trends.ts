@@ -1,20 +1,20 @@
-/** Numbers that lists show again and again, and how they change from one time to the next. */
+/** Derives trends and rates from values that are observed on successive list requests. */
 import type { Clock } from "../../../lib/async/clock.ts";
 import type { Trend } from "../api/groups.ts";
 
-/** Of how many things the numbers are remembered. */
-const REMEMBERED_MAX = 50_000;
+/** The maximum number of tracked keys. */
+const TRACKED_MAX = 50_000;
 
-/** Lag goes up and down with each batch: what counts is the least of each of these times. */
+/** Lag fluctuates with every batch, so the trend compares the minimums of consecutive windows. */
 const WINDOW_MS = 10_000;
 
-/** Changes below this share are none. */
-const STEADY_SHARE = 0.02;
+/** A relative change up to this fraction counts as steady. */
+const STEADY_FRACTION = 0.02;
 
-/** Rates are those of this time at least. */
+/** The minimum interval over which a rate is computed. */
 const RATE_MS_MIN = 1_000;
 
-class Remembered<T> {
+class BoundedMap<T> {
   private readonly entries = new Map<string, T>();
 
   get(key: string): T | undefined {
@@ -24,43 +24,46 @@ class Remembered<T> {
   set(key: string, value: T): void {
     this.entries.delete(key);
     this.entries.set(key, value);
-    if (this.entries.size <= REMEMBERED_MAX) return;
+    if (this.entries.size <= TRACKED_MAX) return;
     const [oldest] = this.entries.keys();
     this.entries.delete(oldest);
   }
 }
 
 export class Trends {
-  private readonly windows = new Remembered<
-    { readonly beginMs: number; readonly least: number; readonly before: number | null }
+  private readonly windows = new BoundedMap<
+    { readonly startMs: number; readonly least: number; readonly before: number | null }
   >();
 
   constructor(private readonly clock: Clock) {}
 
-  /** Takes what a number is now. Returns how it changes, null until that can be told. */
+  /** Records the current value and returns its trend, or null until there is enough data. */
   observe(key: string, value: number): Trend | null {
     const nowMs = this.clock.monotonic();
     let window = this.windows.get(key);
-    if (window === undefined) window = { beginMs: nowMs, least: value, before: null };
-    else if (nowMs - window.beginMs >= WINDOW_MS) {
-      window = { beginMs: nowMs, least: value, before: window.least };
+    if (window === undefined) window = { startMs: nowMs, least: value, before: null };
+    else if (nowMs - window.startMs >= WINDOW_MS) {
+      window = { startMs: nowMs, least: value, before: window.least };
     } else if (value < window.least) window = { ...window, least: value };
     this.windows.set(key, window);
     const { least, before } = window;
     if (before === null) return null;
-    if (Math.abs(least - before) <= STEADY_SHARE * Math.max(least, before)) return "steady";
+    if (Math.abs(least - before) <= STEADY_FRACTION * Math.max(least, before)) return "steady";
     return least > before ? "growing" : "shrinking";
   }
 }
 
 export class Rates {
-  private readonly seen = new Remembered<
+  private readonly seen = new BoundedMap<
     { readonly atMs: number; readonly total: number; readonly rate: number | null }
   >();
 
   constructor(private readonly clock: Clock) {}
 
-  /** Takes what a total had come to at a time. Returns by how much it grows in a second, null until that can be told. */
+  /**
+   * Records a cumulative total at time `atMs` and returns its growth per second, or null until
+   * there is enough data.
+   */
   observe(key: string, total: number | null, atMs = this.clock.monotonic()): number | null {
     if (total === null) return null;
     const before = this.seen.get(key);

@@ -1,7 +1,7 @@
 import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 
-const RULE = {
+const ACL = {
   resourceType: "topic",
   resourceName: "orders",
   patternType: "prefixed",
@@ -17,27 +17,27 @@ const AUTHORIZED = {
   "takhin.http.auth": "none",
 };
 
-Deno.test("access: rights are planned, created, listed and deleted", async () => {
+Deno.test("access: ACLs can be created (also as a dry run), listed and deleted", async () => {
   await using api = await ConsoleNode.start(AUTHORIZED);
-  const planned = await api.ask("POST", "/acls?dryRun=true", { create: [RULE] });
-  assertEquals([planned.status, planned.body.created], [200, [RULE]]);
+  const planned = await api.ask("POST", "/acls?dryRun=true", { create: [ACL] });
+  assertEquals([planned.status, planned.body.created], [200, [ACL]]);
   assertEquals((await api.ask("GET", "/acls")).body.total, 0);
-  await api.ask("POST", "/acls", { create: [RULE] });
+  await api.ask("POST", "/acls", { create: [ACL] });
   const { items, isEnforced } = (await api.ask("GET", "/acls?q=user:app")).body;
-  assertEquals([items, isEnforced], [[RULE], true]);
-  const again = await api.ask("POST", "/acls", { create: [RULE], delete: [RULE] });
-  assertEquals([again.body.created, again.body.deleted], [[], [RULE]]);
+  assertEquals([items, isEnforced], [[ACL], true]);
+  const again = await api.ask("POST", "/acls", { create: [ACL], delete: [ACL] });
+  assertEquals([again.body.created, again.body.deleted], [[], [ACL]]);
   assertEquals((await api.ask("GET", "/acls")).body.total, 0);
 });
 
-Deno.test("access: without an authorizer there are no rights, and it is said why", async () => {
+Deno.test("access: creating an ACL without an authorizer fails with SECURITY_DISABLED", async () => {
   await using api = await ConsoleNode.start();
   assertEquals((await api.ask("GET", "/acls")).body.isEnforced, false);
-  const { status, body } = await api.ask("POST", "/acls", { create: [RULE] });
+  const { status, body } = await api.ask("POST", "/acls", { create: [ACL] });
   assertEquals([status, body.error.name], [409, "SECURITY_DISABLED"]);
 });
 
-Deno.test("access: a user gets a password, and is removed", async () => {
+Deno.test("access: a SCRAM user can be created and deleted", async () => {
   await using api = await ConsoleNode.start();
   const set = (path: string) => api.ask("PUT", path, { password: "secret" });
   assertEquals((await set("/users/alice?dryRun=true")).status, 200);
@@ -49,7 +49,7 @@ Deno.test("access: a user gets a password, and is removed", async () => {
   assertEquals((await api.ask("DELETE", "/users/alice")).status, 404);
 });
 
-Deno.test("access: quotas are planned, set and removed", async () => {
+Deno.test("access: quotas can be set (also as a dry run) and removed", async () => {
   await using api = await ConsoleNode.start();
   const entity = { user: null, clientId: "loader" };
   const patch = (value: number | null) => ({ entity, values: { producer_byte_rate: value } });
@@ -64,10 +64,10 @@ Deno.test("access: quotas are planned, set and removed", async () => {
   assertEquals((await api.ask("PATCH", "/quotas", { entity: {}, values: {} })).status, 400);
 });
 
-Deno.test("access: who may only view changes nothing", async () => {
+Deno.test("access: the write role cannot change ACLs, users or quotas", async () => {
   await using api = await ConsoleNode.start(AUTHORIZED);
   const requests = [
-    ["POST", "/acls", { create: [RULE] }],
+    ["POST", "/acls", { create: [ACL] }],
     ["PUT", "/users/alice", { password: "secret" }],
     ["PATCH", "/quotas", { entity: { user: "a" }, values: { producer_byte_rate: 1 } }],
   ] as const;

@@ -1,4 +1,4 @@
-/** Access rights. */
+/** Routes for ACLs. */
 import type { ClusterClient } from "../../../../client/cluster.ts";
 import { requireNoError } from "../../../../client/cluster.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
@@ -17,15 +17,15 @@ import { PAGE_LIMIT } from "../../api/common.ts";
 import { listPage } from "../../state/list_page.ts";
 import { operation } from "../operation.ts";
 
-// Kafka's numbers of all these begin with "unknown" and "any", which no rule has.
-const FIRST = 2;
+// Kafka's enums start with UNKNOWN and ANY, which never appear in a stored ACL.
+const FIRST_CODE = 2;
 const RESOURCE_TYPES = Acl.shape.resourceType.options;
 const OPERATIONS = Acl.shape.operation.options;
 const PATTERN_TYPES = ["any", "match", "literal", "prefixed"] as const;
 const PERMISSIONS = ["unknown", "any", "deny", "allow"] as const;
 const ANY = 1;
 
-/** Null where the node has no authorizer, and so no rights. */
+/** Returns all ACLs, or null if no authorizer is configured. */
 async function aclsOf(cluster: ClusterClient): Promise<Acl[] | null> {
   const { errorCode, errorMessage, resources } = await cluster.ask(DescribeAcls, {
     resourceTypeFilter: ANY,
@@ -44,28 +44,28 @@ async function aclsOf(cluster: ClusterClient): Promise<Acl[] | null> {
   }
   return resources.flatMap(({ resourceType, resourceName, patternType, acls }) =>
     acls.map(({ principal, host, operation, permissionType }) => ({
-      resourceType: RESOURCE_TYPES[resourceType - FIRST],
+      resourceType: RESOURCE_TYPES[resourceType - FIRST_CODE],
       resourceName,
       patternType: PATTERN_TYPES[patternType - 1] as Acl["patternType"],
       principal,
       host,
-      operation: OPERATIONS[operation - FIRST],
+      operation: OPERATIONS[operation - FIRST_CODE],
       permission: PERMISSIONS[permissionType] as Acl["permission"],
     }))
   );
 }
 
-/** Kafka's numbers for the elements of a rule. */
-function numbersOf({ resourceType, patternType, operation, permission }: Acl) {
+/** Returns Kafka's enum codes for the fields of an ACL. */
+function codesOf({ resourceType, patternType, operation, permission }: Acl) {
   return {
-    resourceType: RESOURCE_TYPES.indexOf(resourceType) + FIRST,
+    resourceType: RESOURCE_TYPES.indexOf(resourceType) + FIRST_CODE,
     patternType: PATTERN_TYPES.indexOf(patternType) + 1,
-    operation: OPERATIONS.indexOf(operation) + FIRST,
+    operation: OPERATIONS.indexOf(operation) + FIRST_CODE,
     permissionType: PERMISSIONS.indexOf(permission),
   };
 }
 
-/** The same for the same rule. */
+/** Returns a key that uniquely identifies an ACL. */
 function nameOf(acl: Acl): string {
   const { resourceType, resourceName, patternType, principal, host, operation, permission } = acl;
   return [principal, resourceType, patternType, resourceName, operation, permission, host].join(
@@ -77,7 +77,7 @@ const list = operation({
   method: "get",
   path: "/acls",
   tag: "Access",
-  summary: "List access rights (ACLs)",
+  summary: "List ACLs",
   role: "view",
   query: AclsQuery,
   response: Acls,
@@ -104,25 +104,25 @@ const change = operation({
   method: "post",
   path: "/acls",
   tag: "Access",
-  summary: "Create and delete access rights (ACLs)",
+  summary: "Create and delete ACLs",
   role: "admin",
   query: AccessChangeQuery,
   body: AclsChange,
   response: AclsChanged,
   run: async ({ query: { dryRun = false }, body }, { cluster }) => {
-    const known = await aclsOf(cluster);
-    if (known === null) {
-      throw new KafkaError("SECURITY_DISABLED", "No authorizer checks rights on this node");
+    const existing = await aclsOf(cluster);
+    if (existing === null) {
+      throw new KafkaError("SECURITY_DISABLED", "No Authorizer is configured on the broker");
     }
-    const names = new Set(known.map(nameOf));
+    const names = new Set(existing.map(nameOf));
     const created = (body.create ?? []).filter((acl) => !names.has(nameOf(acl)));
     const deleted = (body.delete ?? []).filter((acl) => names.has(nameOf(acl)));
     if (!dryRun && created.length > 0) {
       const { results } = await cluster.ask(CreateAcls, {
         creations: created.map((acl) => {
-          const { patternType: resourcePatternType, ...numbers } = numbersOf(acl);
+          const { patternType: resourcePatternType, ...codes } = codesOf(acl);
           const { resourceName, principal, host } = acl;
-          return { resourceName, principal, host, resourcePatternType, ...numbers };
+          return { resourceName, principal, host, resourcePatternType, ...codes };
         }),
       });
       for (const { errorCode, errorMessage } of results) requireNoError(errorCode, errorMessage);
@@ -130,9 +130,9 @@ const change = operation({
     if (!dryRun && deleted.length > 0) {
       const { filterResults } = await cluster.ask(DeleteAcls, {
         filters: deleted.map((acl) => {
-          const { resourceType, patternType, ...numbers } = numbersOf(acl);
+          const { resourceType, patternType, ...codes } = codesOf(acl);
           return {
-            ...numbers,
+            ...codes,
             resourceTypeFilter: resourceType,
             patternTypeFilter: patternType,
             resourceNameFilter: acl.resourceName,

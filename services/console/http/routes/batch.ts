@@ -1,4 +1,4 @@
-/** Several operations in one request. */
+/** The route that runs several operations in one request. */
 import type { ServiceHost } from "../../../host.ts";
 import { BatchRequest, BatchResponse } from "../../api/batch.ts";
 import { ApiContext } from "../context.ts";
@@ -9,7 +9,7 @@ import { operationAt, runOperation } from "../run_operation.ts";
 
 type Step = BatchRequest["operations"][number];
 
-async function answerOf(
+async function runStep(
   operations: readonly Operation[],
   { method, path, body }: Step,
   context: ApiContext,
@@ -17,35 +17,38 @@ async function answerOf(
   const url = new URL(`http://localhost${path}`);
   const name = method.toLowerCase() as Operation["method"];
   const { operation, params } = operationAt(operations, name, url.pathname);
-  const given = { params, query: queryOf(url), body: () => Promise.resolve(body) };
-  const answer = await runOperation(operation, given, context);
+  const input = { params, query: queryOf(url), body: () => Promise.resolve(body) };
+  const result = await runOperation(operation, input, context);
   const { status = 200 } = operation;
-  if (!(answer instanceof Response)) return { status, body: answer };
-  if (answer.headers.get("content-type")?.startsWith("application/json") === true) {
-    return { status: answer.status, body: await answer.json() };
+  if (!(result instanceof Response)) return { status, body: result };
+  if (result.headers.get("content-type")?.startsWith("application/json") === true) {
+    return { status: result.status, body: await result.json() };
   }
-  await answer.body?.cancel();
-  const message = `${method} ${url.pathname} answers with a file. Ask for it by itself.`;
+  await result.body?.cancel();
+  const message =
+    `${method} ${url.pathname} returns a file, so it cannot be part of a batch. Send it as a ` +
+    "separate request.";
   throw new Problem(409, "INVALID_REQUEST", message);
 }
 
 function failureOf(error: unknown, { logger }: ServiceHost): { status: number; body: unknown } {
   const problem = problemOf(error);
   if (problem !== null) return { status: problem.status, body: errorBody(problem) };
-  logger.error("an operation of a batch failed unexpectedly", { error: String(error) });
-  const message = "Something unexpected failed; the node's log says what.";
+  logger.error("batch operation failed unexpectedly", { error: String(error) });
+  const message = "Internal error. See the node's log for details.";
   return { status: 500, body: errorBody(new Problem(500, "UNKNOWN_SERVER_ERROR", message)) };
 }
 
-/** `operations` are all that may be asked for; a batch in a batch is none of them. */
+/** `operations` are those that a batch may contain. Batches cannot be nested. */
 export function batchOf(operations: readonly Operation[]): Operation {
   return operation({
     method: "post",
     path: "/batch",
     tag: "Batch",
-    summary: "Do several things, with an answer for each",
-    description: "They are done one after the other. This is no transaction: what has succeeded " +
-      "stays, and what comes after a failure is done, too.",
+    summary: "Run several operations in one request",
+    description:
+      "Operations run sequentially. A batch is not atomic: a failure neither rolls back " +
+      "earlier operations nor stops later ones.",
     role: "view",
     body: BatchRequest,
     response: BatchResponse,
@@ -54,7 +57,7 @@ export function batchOf(operations: readonly Operation[]): Operation {
       for (const step of body.operations) {
         using context = new ApiContext(surface, asker);
         try {
-          results.push(await answerOf(operations, step, context));
+          results.push(await runStep(operations, step, context));
         } catch (error) {
           results.push(failureOf(error, surface));
         }

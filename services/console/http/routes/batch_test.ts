@@ -1,7 +1,7 @@
 import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 
-Deno.test("batch: each operation has its own answer, also after a failure", async () => {
+Deno.test("batch: returns a result for each operation and continues after a failure", async () => {
   await using api = await ConsoleNode.start();
   const operations = [
     { method: "POST", path: "/topics", body: { name: "a" } },
@@ -25,11 +25,11 @@ Deno.test("batch: each operation has its own answer, also after a failure", asyn
     [404, "RESOURCE_NOT_FOUND"],
     [400, "INVALID_REQUEST"],
   ]);
-  const looking = await api.ask("POST", "/batch", { operations: operations.slice(0, 1) }, "view");
-  assertEquals(looking.body.results[0].status, 403);
+  const asViewer = await api.ask("POST", "/batch", { operations: operations.slice(0, 1) }, "view");
+  assertEquals(asViewer.body.results[0].status, 403);
 });
 
-Deno.test("reassignments: are checked before they are asked for", async () => {
+Deno.test("reassignments: invalid requests are rejected, also in a dry run", async () => {
   await using api = await ConsoleNode.start();
   await api.ask("POST", "/topics", { name: "a" });
   const move = (replicas: number[] | null) => ({
@@ -38,8 +38,8 @@ Deno.test("reassignments: are checked before they are asked for", async () => {
   assertEquals((await api.ask("GET", "/reassignments")).body.items, []);
   const plan = await api.ask("POST", "/reassignments?dryRun=true", move([1]));
   assertEquals(plan.body.partitions, [{ topic: "a", partition: 0, before: [1], after: [1] }]);
-  const wrong = await api.ask("POST", "/reassignments?dryRun=true", move([1, 7]));
-  assertEquals([wrong.status, wrong.body.error.name], [409, "INVALID_REPLICA_ASSIGNMENT"]);
+  const invalid = await api.ask("POST", "/reassignments?dryRun=true", move([1, 7]));
+  assertEquals([invalid.status, invalid.body.error.name], [409, "INVALID_REPLICA_ASSIGNMENT"]);
   const none = await api.ask("POST", "/reassignments", move(null));
   assertEquals(none.body.error.name, "NO_REASSIGNMENT_IN_PROGRESS");
 });

@@ -1,4 +1,4 @@
-/** The cluster as a whole. */
+/** The route that identifies the caller. */
 import { Me } from "../../api/cluster.ts";
 import { operation } from "../operation.ts";
 
@@ -6,7 +6,7 @@ const me = operation({
   method: "get",
   path: "/me",
   tag: "Cluster",
-  summary: "Who you are, and what you may do",
+  summary: "Get the current user and role",
   role: "view",
   response: Me,
   run: (_, { asker: { principal, role } }) => ({

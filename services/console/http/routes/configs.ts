@@ -1,4 +1,4 @@
-/** Settings. */
+/** Routes for configs. */
 import { z } from "zod";
 import { PAGE_LIMIT } from "../../api/common.ts";
 import {
@@ -21,7 +21,8 @@ const path = "/configs/{kind}/{name}";
 const params = z.strictObject({
   kind: ConfigKind,
   name: z.string().min(1).max(1_000).meta({
-    description: "The topic, the id of the broker, the group; `default` stands for all brokers",
+    description:
+      "Topic name, broker ID or group ID; `default` means the cluster-wide broker defaults",
   }),
 });
 
@@ -29,17 +30,18 @@ const search = operation({
   method: "get",
   path: "/configs",
   tag,
-  summary: "Search all settings",
-  description: "What is set for topics, groups and others, and all that brokers have.",
+  summary: "Search configs",
+  description:
+    "Searches all broker configs, and the overrides of topics, groups and other entities.",
   role: "view",
   query: ConfigSearchQuery,
   response: FoundConfigs,
   async run({ query }, { cluster, surface }) {
     const { q = "", kind = CONFIG_KINDS, set = false, limit = PAGE_LIMIT, order = "asc" } = query;
     const text = q.toLowerCase();
-    const isWanted = ({ name, value, entity, isSet }: FoundConfig) =>
+    const matches = ({ name, value, entity, isSet }: FoundConfig) =>
       (isSet || !set) && [name, value, entity].some((each) => each?.toLowerCase().includes(text));
-    const found = (await allConfigs(cluster, kind, surface)).filter(isWanted);
+    const found = (await allConfigs(cluster, kind, surface)).filter(matches);
     const entries = found.map((item) => ({
       item,
       value: item.name,
@@ -54,7 +56,7 @@ const read = operation({
   method: "get",
   path,
   tag,
-  summary: "All settings of a topic, a broker, a group or another entity",
+  summary: "Describe the configs of a topic, broker, group or other entity",
   role: "view",
   params,
   response: ConfigEntity,
@@ -68,7 +70,7 @@ const change = operation({
   method: "patch",
   path,
   tag,
-  summary: "Change settings",
+  summary: "Alter configs",
   role: "admin",
   params,
   query: ConfigPatchQuery,

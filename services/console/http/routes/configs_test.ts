@@ -2,7 +2,7 @@ import { createTopic } from "../../../../tests/support/test_broker.ts";
 import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 
-Deno.test("configs: are planned, changed and found again", async () => {
+Deno.test("configs: a change can be previewed, applied, described and searched", async () => {
   await using api = await ConsoleNode.start();
   await createTopic(await api.node.connect(), "orders");
   const path = "/configs/broker/default";
@@ -18,8 +18,12 @@ Deno.test("configs: are planned, changed and found again", async () => {
   const config = find((await api.ask("GET", path)).body.configs)!;
   assertEquals([config.value, config.isSet], ["5000", true]);
 
-  const own = find((await api.ask("GET", "/configs/broker/1")).body.configs)!;
-  assertEquals([own.value, own.source, own.isSet], ["5000", "all-brokers", false]);
+  const brokerConfig = find((await api.ask("GET", "/configs/broker/1")).body.configs)!;
+  assertEquals([brokerConfig.value, brokerConfig.source, brokerConfig.isSet], [
+    "5000",
+    "all-brokers",
+    false,
+  ]);
 
   await api.ask("PATCH", "/configs/topic/orders", { configs: { "cleanup.policy": "compact" } });
   const { items } = (await api.ask("GET", "/configs?q=cleanup.policy&set=true")).body;
@@ -27,8 +31,8 @@ Deno.test("configs: are planned, changed and found again", async () => {
     ["orders", "compact"],
   ]);
 
-  const wrong = await api.ask("PATCH", "/configs/topic/orders", { configs: { "no.such": "1" } });
-  assertEquals([wrong.status, wrong.body.error.name], [409, "INVALID_CONFIG"]);
+  const invalid = await api.ask("PATCH", "/configs/topic/orders", { configs: { "no.such": "1" } });
+  assertEquals([invalid.status, invalid.body.error.name], [409, "INVALID_CONFIG"]);
   const missing = await api.ask("GET", "/configs/broker/77");
   assertEquals([missing.status, missing.body.error.name], [404, "BROKER_ID_NOT_REGISTERED"]);
   assertEquals((await api.ask("PATCH", path, patch, "write")).status, 403);

@@ -1,4 +1,4 @@
-/** Consumer groups. */
+/** Routes for consumer groups. */
 import { z } from "zod";
 import { PAGE_LIMIT } from "../../api/common.ts";
 import {
@@ -29,16 +29,16 @@ const params = z.strictObject({
   group: z.string().min(1).refine(
     (id) => new TextEncoder().encode(id).length <= GROUP_ID_BYTES_MAX,
     {
-      error: `The group ID has more than ${GROUP_ID_BYTES_MAX} bytes`,
+      error: `The group ID exceeds ${GROUP_ID_BYTES_MAX} bytes`,
     },
-  ).meta({ description: "The group's id", example: "billing" }),
+  ).meta({ description: "Group ID", example: "billing" }),
 });
 
 const list = operation({
   method: "get",
   path: "/groups",
   tag,
-  summary: "List groups, with how far they are behind",
+  summary: "List groups with their lag",
   role: "view",
   query: GroupsQuery,
   response: Groups,
@@ -50,7 +50,7 @@ const ofTopic = operation({
   method: "get",
   path: "/topics/{topic}/groups",
   tag: "Topics",
-  summary: "The groups that read a topic",
+  summary: "List the groups that consume a topic",
   role: "view",
   params: z.strictObject({ topic: z.string().min(1).max(249).meta({ example: "orders" }) }),
   query: GroupsQuery.omit({ topic: true }),
@@ -65,7 +65,7 @@ const read = operation({
   method: "get",
   path,
   tag,
-  summary: "A group with its members, its partitions, and why it stands still",
+  summary: "Describe a group's members, offsets and problems",
   role: "view",
   params,
   response: GroupDetails,
@@ -76,7 +76,7 @@ const history = operation({
   method: "get",
   path: `${path}/history`,
   tag,
-  summary: "How far a group was behind in the last hour",
+  summary: "Get a group's lag over the last hour",
   role: "view",
   params,
   response: GroupHistory,
@@ -87,10 +87,10 @@ const set = operation({
   method: "post",
   path: `${path}/offsets`,
   tag,
-  summary: "Set where a group without members goes on",
+  summary: "Reset the offsets of an inactive group",
   description:
-    "A dry run refuses what would be refused, and tells the very offsets that are then " +
-    "committed. What stands later wins where several targets name a partition.",
+    "A dry run performs the same validation and returns the exact offsets that would be " +
+    "committed. If several targets include a partition, the last one applies.",
   role: "write",
   params,
   query: GroupChangeQuery,
@@ -100,11 +100,11 @@ const set = operation({
     setOffsets(context, group, targets, dryRun),
 });
 
-const forget = operation({
+const removeOffsets = operation({
   method: "delete",
   path: `${path}/offsets`,
   tag,
-  summary: "Have a group forget its offsets in a topic",
+  summary: "Delete a group's offsets for a topic",
   role: "admin",
   params,
   query: DeleteOffsetsQuery,
@@ -118,7 +118,7 @@ const remove = operation({
   method: "delete",
   path,
   tag,
-  summary: "Delete a group without members",
+  summary: "Delete an inactive group",
   role: "admin",
   params,
   query: GroupChangeQuery,
@@ -127,4 +127,4 @@ const remove = operation({
     removeGroup(context, group, dryRun),
 });
 
-export const GROUP_OPERATIONS = [list, ofTopic, read, history, set, forget, remove];
+export const GROUP_OPERATIONS = [list, ofTopic, read, history, set, removeOffsets, remove];

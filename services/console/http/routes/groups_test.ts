@@ -7,18 +7,18 @@ import { ConsoleNode } from "../testing/console_node.ts";
 
 const MINUTE = 60_000;
 
-/** Ten records in each of two partitions, a minute apart. */
-async function fill(client: ClusterClient, topic: string, beginMs: number): Promise<void> {
+/** Produces ten records, one minute apart, to each of two partitions. */
+async function fill(client: ClusterClient, topic: string, startMs: number): Promise<void> {
   const producer = new Producer(client, { topic });
   await producer.start();
   for (let i = 0; i < 10; i++) {
-    const record = { value: new Uint8Array(10), timestamp: beginMs + i * MINUTE };
+    const record = { value: new Uint8Array(10), timestamp: startMs + i * MINUTE };
     for (const partition of [0, 1]) await producer.send(record, partition);
     await producer.flush();
   }
 }
 
-Deno.test("groups: tell how far they are behind, in records and in time", async () => {
+Deno.test("groups: lag is reported in records and in time", async () => {
   await using api = await ConsoleNode.start();
   await createTopic(await api.node.connect(), "orders", { partitions: 2 });
   using client = api.client();
@@ -51,12 +51,12 @@ Deno.test("groups: tell how far they are behind, in records and in time", async 
   }
 });
 
-Deno.test("groups: go on where a dry run has said", async () => {
+Deno.test("groups: an offset reset commits the offsets that its dry run reported", async () => {
   await using api = await ConsoleNode.start();
   await createTopic(await api.node.connect(), "orders", { partitions: 2 });
   using client = api.client();
-  const beginMs = Date.now() - 10 * MINUTE;
-  await fill(client, "orders", beginMs);
+  const startMs = Date.now() - 10 * MINUTE;
+  await fill(client, "orders", startMs);
   const path = "/groups/billing/offsets";
   const set = async (targets: unknown[]) => {
     const plan = await api.ask("POST", `${path}?dryRun=true`, { targets });
@@ -70,15 +70,15 @@ Deno.test("groups: go on where a dry run has said", async () => {
   assertEquals(await afterOf({ to: "latest", topic: "orders" }), ["10", "10"]);
   assertEquals(await afterOf({ to: "earliest", topic: "orders", partitions: [1] }), ["0"]);
   assertEquals(await afterOf({ to: "shift", by: "-3" }), ["7", "0"]);
-  assertEquals(await afterOf({ to: "time", timestamp: beginMs + 4 * MINUTE }), ["4", "4"]);
+  assertEquals(await afterOf({ to: "time", timestamp: startMs + 4 * MINUTE }), ["4", "4"]);
   const one = { to: "offset", topic: "orders", partitions: [0], offset: "2", ifCommitted: "4" };
   assertEquals(await afterOf(one), ["2"]);
   const moved = await set([one]);
   assertEquals([moved.status, moved.body.error.name], [409, "INVALID_REQUEST"]);
   assertEquals((await api.ask("POST", path, { targets: [one] }, "read")).status, 403);
 
-  const forgotten = await api.ask("DELETE", `${path}?topic=orders&partition=1`);
-  assertEquals(forgotten.body.partitions, [{ topic: "orders", partition: 1, committed: "4" }]);
+  const deleted = await api.ask("DELETE", `${path}?topic=orders&partition=1`);
+  assertEquals(deleted.body.partitions, [{ topic: "orders", partition: 1, committed: "4" }]);
   assertEquals((await api.ask("DELETE", "/groups/billing?dryRun=true")).body.partitions.length, 1);
   assertEquals((await api.ask("DELETE", "/groups/billing")).status, 200);
   assertEquals((await api.ask("GET", "/groups/billing")).status, 404);

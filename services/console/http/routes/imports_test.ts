@@ -43,53 +43,59 @@ async function openUpload(url: string, text: string, length: number): Promise<De
   return connection;
 }
 
-Deno.test("import API: a plain key,value table is written, whatever curl calls it", async () => {
-  await using site = await start();
+Deno.test("import API: a key,value table is imported regardless of the content type that curl sends", async () => {
+  await using fixture = await start();
   for (const type of ["text/csv", "application/x-www-form-urlencoded"]) {
-    const { body } = await site.post("key,value\na,1\n", "", { headers: { "content-type": type } });
+    const { body } = await fixture.post("key,value\na,1\n", "", {
+      headers: { "content-type": type },
+    });
     assertEquals([body.written, body.tombstones, body.resume], [1, 0, null]);
   }
-  assertEquals(await site.values(), ["1", "1"]);
+  assertEquals(await fixture.values(), ["1", "1"]);
 });
 
 Deno.test("import API: a form from another origin or an old browser is rejected", async () => {
-  await using site = await start();
+  await using fixture = await start();
   const statusWith = async (headers: HeadersInit) => {
-    const response = await fetch(site.url, { method: "POST", body: "key,value\na,1\n", headers });
+    const response = await fetch(fixture.url, {
+      method: "POST",
+      body: "key,value\na,1\n",
+      headers,
+    });
     await response.body?.cancel();
     return response.status;
   };
   assertEquals(await statusWith({ origin: "http://localhost:1" }), 403);
   assertEquals(await statusWith({ "user-agent": "Mozilla/5.0" }), 415);
   assertEquals(await statusWith({ "content-type": "multipart/form-data; boundary=x" }), 415);
-  assertEquals(await site.values(), []);
+  assertEquals(await fixture.values(), []);
 });
 
 Deno.test("import API: a late error reports what was written, and resuming adds the rest", async () => {
-  await using site = await start();
+  await using fixture = await start();
   const file = (middle: string) => `key,value\n${rows(0, 500)}${middle}\n${rows(501, 600)}`;
-  const { status, body } = await site.post(file('k500,"open'));
+  const { status, body } = await fixture.post(file('k500,"open'));
   ImportFailure.parse(body);
   assertEquals([status, body.written, body.unconfirmed, body.fileProblem.line], [409, 500, 0, 502]);
   assertMatch(body.error.message, /^Line 502: .* Records written: 500/);
-  const rest = await site.post(file("k500,500"), `resume=${body.resume}`);
+  const rest = await fixture.post(file("k500,500"), `resume=${body.resume}`);
   assertEquals([rest.status, rest.body.written, rest.body.alreadyWritten], [200, 100, 500]);
-  assertEquals(await site.values(), Array.from({ length: 600 }, (_, i) => `${i}`));
+  assertEquals(await fixture.values(), Array.from({ length: 600 }, (_, i) => `${i}`));
 });
 
 Deno.test("import API: a request without a valid record fails", async () => {
-  await using site = await start();
+  await using fixture = await start();
   for (const text of ["", "\n\n", "key,value\n", '{"vlaue":1}\n', "x"]) {
-    const { status, body } = await site.post(text);
+    const { status, body } = await fixture.post(text);
     assertEquals([status, body.written], [409, 0], text);
   }
-  const { status, body } = await site.post('{"value":"a","partition":1}', "keepPartitions=true");
+  const { status, body } = await fixture.post('{"value":"a","partition":1}', "keepPartitions=true");
   assertEquals([status, body.problems[0].options], [409, ["keepPartitions"]]);
 });
 
 Deno.test("import API: a dry run previews a prefix and names the causes of errors", async () => {
-  await using site = await start();
-  const { body } = await site.post(
+  await using fixture = await start();
+  const { body } = await fixture.post(
     encode("Key;Value\na;1\nb;é").slice(0, -1),
     "dryRun=true&prefix=true",
   );
@@ -100,74 +106,81 @@ Deno.test("import API: a dry run previews a prefix and names the causes of error
     columns: ["Key", "Value"],
   });
   assertEquals([body.records, body.written, body.preview[0].value.data], [1, 0, "1"]);
-  const table = await site.post("id,name\n1,Ana\n", "dryRun=true");
+  const table = await fixture.post("id,name\n1,Ana\n", "dryRun=true");
   assert(table.body.fileProblem.options.includes("table"));
   assertEquals(table.body.detected.columns, ["id", "name"]);
-  const typed = await site.post("id,name\n1,Ana\n", "dryRun=true&table=true&types=id:number");
+  const typed = await fixture.post("id,name\n1,Ana\n", "dryRun=true&table=true&types=id:number");
   assertEquals(typed.body.preview[0].value.data, '{"id":1,"name":"Ana"}');
   const legacy = Uint8Array.from("key,value\na,Zoë Müller\n", (char) => char.charCodeAt(0));
-  const { fileProblem } = (await site.post(legacy, "dryRun=true")).body;
+  const { fileProblem } = (await fixture.post(legacy, "dryRun=true")).body;
   assertEquals(fileProblem.encodings[0].encoding, "windows-1252");
-  assertEquals(await site.values(), []);
-  await site.post(legacy, "", { headers: { "content-type": "text/csv; charset=windows-1252" } });
-  assertEquals(await site.values(), ["Zoë Müller"]);
+  assertEquals(await fixture.values(), []);
+  await fixture.post(legacy, "", { headers: { "content-type": "text/csv; charset=windows-1252" } });
+  assertEquals(await fixture.values(), ["Zoë Müller"]);
   for (const query of ["prefix=true", "encoding=x", "keyColumn=id", "table=true&types=id"]) {
-    assertEquals((await site.post("", query)).status, 409, query);
+    assertEquals((await fixture.post("", query)).status, 409, query);
   }
 });
 
 Deno.test("import API: only an import may exceed socket.request.max.bytes", async () => {
-  await using site = await start({ "socket.request.max.bytes": "1000000" });
+  await using fixture = await start({ "socket.request.max.bytes": "1000000" });
   const text = `{"value":"${"x".repeat(10_000)}"}\n`.repeat(300);
-  assertEquals((await site.post(text)).body.written, 300);
-  const other = await fetch(site.url.replace("import", "records"), { method: "POST", body: text });
+  assertEquals((await fixture.post(text)).body.written, 300);
+  const other = await fetch(fixture.url.replace("import", "records"), {
+    method: "POST",
+    body: text,
+  });
   await other.body?.cancel();
   assertEquals(other.status, 413);
 });
 
 Deno.test("import API: the topic's max.message.bytes bounds the text of one record", async () => {
-  await using site = await start();
+  await using fixture = await start();
   const text = `{"value":"a"${" ".repeat(17e6)}}\n{"value":"b"}\n`;
-  const { body } = await site.post(text);
+  const { body } = await fixture.post(text);
   assertEquals([body.written, body.refused], [1, 1]);
   assertMatch(body.problems[0].message, /more than 16777216 characters/);
   const configs = { "max.message.bytes": "3000000" };
-  await createTopic(await site.api.node.connect(), "large", { configs });
-  const url = site.url.replace("/t/", "/large/");
+  await createTopic(await fixture.api.node.connect(), "large", { configs });
+  const url = fixture.url.replace("/t/", "/large/");
   assertEquals((await (await fetch(url, { method: "POST", body: text })).json()).written, 2);
 });
 
 Deno.test("import API: the outcome of an aborted upload can be read and resumed", async () => {
-  await using site = await start();
-  const upload = await openUpload(`${site.url}?id=mine`, `key,value\n${rows(0, 2_000)}k,20`, 1e9);
-  await site.until("mine", ({ written }) => written as number > 0);
-  assertEquals((await site.post("", "id=mine")).body.error.field, "id");
+  await using fixture = await start();
+  const upload = await openUpload(
+    `${fixture.url}?id=mine`,
+    `key,value\n${rows(0, 2_000)}k,20`,
+    1e9,
+  );
+  await fixture.until("mine", ({ written }) => written as number > 0);
+  assertEquals((await fixture.post("", "id=mine")).body.error.field, "id");
   upload.close();
-  const { written, resume, error } = await site.until("mine", ({ state }) => state === "failed");
+  const { written, resume, error } = await fixture.until("mine", ({ state }) => state === "failed");
   assertMatch(error.message, /incomplete/);
-  assertEquals([written, (await site.values()).length], [2_000, 2_000]);
-  await site.post(`key,value\n${rows(0, 2_001)}`, `resume=${resume}`);
-  assertEquals(await site.values(), Array.from({ length: 2_001 }, (_, i) => `${i}`));
-  const { items } = (await site.api.ask("GET", "/imports")).body;
+  assertEquals([written, (await fixture.values()).length], [2_000, 2_000]);
+  await fixture.post(`key,value\n${rows(0, 2_001)}`, `resume=${resume}`);
+  assertEquals(await fixture.values(), Array.from({ length: 2_001 }, (_, i) => `${i}`));
+  const { items } = (await fixture.api.ask("GET", "/imports")).body;
   assertEquals(items.map(({ state }: { state: string }) => state), ["completed", "failed"]);
 });
 
 Deno.test("import API: concurrent imports are limited, and previews still run", async () => {
-  await using site = await start();
+  await using fixture = await start();
   using uploads = new DisposableStack();
   for (let i = 0; i < RUNNING_MAX; i++) {
-    uploads.use(await openUpload(`${site.url}?id=i${i}`, "\n", 100));
-    await site.until(`i${i}`, () => true);
+    uploads.use(await openUpload(`${fixture.url}?id=i${i}`, "\n", 100));
+    await fixture.until(`i${i}`, () => true);
   }
-  assertEquals((await site.post("key,value\na,1\n")).status, 429);
-  assertEquals((await site.post("key,value\na,1\n", "dryRun=true")).status, 200);
+  assertEquals((await fixture.post("key,value\na,1\n")).status, 429);
+  assertEquals((await fixture.post("key,value\na,1\n", "dryRun=true")).status, 200);
 });
 
 Deno.test("import API: a client that reads only after its upload still gets an early error", async () => {
-  await using site = await start();
+  await using fixture = await start();
   const rest = new Uint8Array(16 * 1024 * 1024).fill(0x0a);
   const head = `id,name\n${"1,Ana\n".repeat(20_000)}`;
-  using upload = await openUpload(site.url, "", head.length + rest.length);
+  using upload = await openUpload(fixture.url, "", head.length + rest.length);
   for (const bytes of [encode(head), rest]) {
     for (let sent = 0; sent < bytes.length;) sent += await upload.write(bytes.subarray(sent));
   }

@@ -1,4 +1,4 @@
-/** All operations of the REST API, in the order in which they are documented. */
+/** All REST API operations, in documentation order. */
 import type { Operation } from "../operation.ts";
 import { ACL_OPERATIONS } from "./acls.ts";
 import { batchOf } from "./batch.ts";

@@ -1,4 +1,4 @@
-/** What goes on in the cluster, and who takes part. */
+/** Routes for cluster health, throughput and connected clients. */
 import type { ClientReport } from "../../../host.ts";
 import { type Client, Clients, ClientsQuery } from "../../api/activity.ts";
 import { Availability, Cluster, History } from "../../api/cluster.ts";
@@ -12,7 +12,7 @@ const cluster = operation({
   method: "get",
   path: "/cluster",
   tag: "Cluster",
-  summary: "Nodes, disks, amounts, and what is wrong",
+  summary: "Describe the cluster's nodes, disks, totals and problems",
   role: "view",
   response: Cluster,
   run: (_, { surface, asker, cluster }) => clusterOverview(surface, asker, cluster),
@@ -32,7 +32,7 @@ const history = operation({
   method: "get",
   path: "/history",
   tag: "Cluster",
-  summary: "What went through all brokers in the last hour",
+  summary: "Get the cluster's throughput over the last hour",
   role: "view",
   response: History,
   run: async (_, { surface, asker }) =>
@@ -45,22 +45,22 @@ const clients = operation({
   method: "get",
   path: "/clients",
   tag: "Activity",
-  summary: "Who is connected, and what they write and read",
+  summary: "List connected clients and their traffic",
   role: "view",
   query: ClientsQuery,
   response: Clients,
   run: async ({ query }, { surface, asker }) => {
     const { q = "", sort = "clientId", limit = PAGE_LIMIT, after } = query;
     const { clients, missingNodes } = await surface.reports.clients(asker, query.internal);
-    const sees = surface.sightOf(asker, "TOPIC");
-    const seen = ({ bytes, topics }: ClientReport["produced"]) => {
-      return { bytes, topics: topics.filter(sees) };
+    const canDescribe = surface.sightOf(asker, "TOPIC");
+    const visibleFlow = ({ bytes, topics }: ClientReport["produced"]) => {
+      return { bytes, topics: topics.filter(canDescribe) };
     };
     const all = clients.map((client): Client => ({
       ...client,
       nodeIds: [...client.nodeIds],
-      produced: seen(client.produced),
-      fetched: seen(client.fetched),
+      produced: visibleFlow(client.produced),
+      fetched: visibleFlow(client.fetched),
       metrics: { ...client.metrics },
     }));
     const nameOf = ({ clientId, host, user, software, listener }: Client) =>

@@ -3,7 +3,7 @@ import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { createTopic } from "../../../../tests/support/test_broker.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 
-Deno.test("overview: the cluster is told with its nodes, disks and amounts", async () => {
+Deno.test("overview: reports the cluster's nodes, disks and totals", async () => {
   await using api = await ConsoleNode.start();
   await createTopic(await api.node.connect(), "orders", { partitions: 3 });
   const { body } = await api.ask("GET", "/cluster");
@@ -15,7 +15,7 @@ Deno.test("overview: the cluster is told with its nodes, disks and amounts", asy
   assertEquals([history.status, Array.isArray(history.body.samples)], [200, true]);
 });
 
-Deno.test("overview: clients are listed with their software", async () => {
+Deno.test("overview: connected clients can be listed and filtered", async () => {
   await using api = await ConsoleNode.start();
   for (const name of ["loader", "reader"]) {
     await createTopic(await api.node.connect(name), `of.${name}`);
@@ -24,7 +24,7 @@ Deno.test("overview: clients are listed with their software", async () => {
   assertEquals(items.map((client: { clientId: string }) => client.clientId), ["loader"]);
 });
 
-Deno.test("overview: an open transaction is told, and aborted", async () => {
+Deno.test("overview: an open transaction is listed and can be aborted", async () => {
   await using api = await ConsoleNode.start();
   await createTopic(await api.node.connect(), "orders");
   const brokers = [`127.0.0.1:${api.node.port}`];

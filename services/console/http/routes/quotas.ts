@@ -1,4 +1,4 @@
-/** Quotas. */
+/** Routes for client quotas. */
 import { requireNoError } from "../../../../client/cluster.ts";
 import type { ClusterClient } from "../../../../client/cluster.ts";
 import { DescribeClientQuotas } from "../../../../protocol/messages/48_describe_client_quotas.ts";
@@ -18,7 +18,7 @@ import { listPage } from "../../state/list_page.ts";
 import { operation } from "../operation.ts";
 import { Problem } from "../problem.ts";
 
-/** The parts of an entity, as Kafka calls them. */
+/** Kafka's entity type for each field of a quota entity. */
 const TYPES = { user: "user", clientId: "client-id", ip: "ip" } as const;
 type Part = keyof typeof TYPES;
 const PARTS = Object.keys(TYPES) as Part[];
@@ -30,7 +30,7 @@ function kafkaEntity(entity: QuotaEntity) {
   });
 }
 
-/** The same for the same entity. */
+/** Returns a key that uniquely identifies an entity. */
 function nameOf(entity: QuotaEntity): string {
   return JSON.stringify(PARTS.map((part) => entity[part] === undefined ? 0 : entity[part]));
 }
@@ -74,7 +74,7 @@ const change = operation({
   method: "patch",
   path: "/quotas",
   tag: "Access",
-  summary: "Change quotas",
+  summary: "Alter quotas",
   role: "admin",
   query: AccessChangeQuery,
   body: QuotaPatch,
@@ -82,13 +82,15 @@ const change = operation({
   run: async ({ query: { dryRun = false }, body: { entity, values } }, { cluster }) => {
     const parts = kafkaEntity(entity);
     if (parts.length === 0) {
-      const message = "entity: Say whose quota it is, by user, clientId or ip.";
+      const message = "entity: Specify at least one of user, clientId and ip.";
       throw new Problem(400, "INVALID_REQUEST", message, "entity");
     }
-    const known = (await quotasOf(cluster)).find((each) => nameOf(each.entity) === nameOf(entity));
+    const existing = (await quotasOf(cluster)).find((each) =>
+      nameOf(each.entity) === nameOf(entity)
+    );
     const changes = QUOTA_KEYS.flatMap((name) => {
       const after = values[name];
-      const before = known?.values[name] ?? null;
+      const before = existing?.values[name] ?? null;
       return after === undefined || after === before ? [] : [{ name, before, after }];
     });
     const { entries: [{ errorCode, errorMessage }] } = await cluster.ask(AlterClientQuotas, {

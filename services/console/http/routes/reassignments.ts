@@ -1,4 +1,4 @@
-/** Which nodes have which partitions. */
+/** Routes for partition reassignments. */
 import { requireNoError } from "../../../../client/cluster.ts";
 import { atMost } from "../../../../lib/async/clock.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
@@ -27,18 +27,18 @@ const list = operation({
   method: "get",
   path,
   tag,
-  summary: "Partitions that move to other nodes",
+  summary: "List ongoing partition reassignments",
   role: "view",
   query: ReassignmentsQuery,
   response: Reassignments,
   async run({ query: { q = "", order = "asc", limit = PAGE_LIMIT, after } }, context) {
     const request = context.cluster.ask(ListPartitionReassignments, { topics: null });
-    const answer = await atMost(context.surface.clock, CONTROLLER_MS_MAX, request);
-    if (answer === null) {
+    const response = await atMost(context.surface.clock, CONTROLLER_MS_MAX, request);
+    if (response === null) {
       throw new KafkaError("REQUEST_TIMED_OUT", "The controller did not respond");
     }
-    requireNoError(answer.errorCode, answer.errorMessage);
-    const all = answer.topics.flatMap(({ name: topic, partitions }) =>
+    requireNoError(response.errorCode, response.errorMessage);
+    const all = response.topics.flatMap(({ name: topic, partitions }) =>
       partitions.map((each) => ({
         topic,
         partition: each.partitionIndex,
@@ -59,28 +59,33 @@ const list = operation({
   },
 });
 
-type Wanted = Reassign["partitions"][number];
+type RequestedReassignment = Reassign["partitions"][number];
 
-/** What changes, checked as far as that can be told here. Throws `KafkaError`. */
-async function planned(wanted: readonly Wanted[], context: ApiContext) {
+/**
+ * Validates the reassignments against local metadata and returns the changes. Throws `KafkaError`.
+ */
+async function planReassignments(requested: readonly RequestedReassignment[], context: ApiContext) {
   const ids = new Set((await context.cluster.nodes()).map(({ id }) => id));
-  return wanted.map(({ topic, partition, replicas }) => {
-    const known = requireTopic(context, topic).partitions[partition];
-    if (known === undefined) {
-      throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", `${topic} has no partition ${partition}`);
+  return requested.map(({ topic, partition, replicas }) => {
+    const current = requireTopic(context, topic).partitions[partition];
+    if (current === undefined) {
+      throw new KafkaError(
+        "UNKNOWN_TOPIC_OR_PARTITION",
+        `Topic ${topic} has no partition ${partition}`,
+      );
     }
     const unknown = replicas?.find((id) => !ids.has(id));
     if (unknown !== undefined || new Set(replicas).size !== (replicas ?? []).length) {
       throw new KafkaError(
         "INVALID_REPLICA_ASSIGNMENT",
         unknown === undefined
-          ? `${topic}-${partition} names a node twice`
-          : `There is no node ${unknown} that runs; there are ${[...ids].join(", ")}`,
+          ? `The replica list of ${topic}-${partition} contains a duplicate broker`
+          : `Broker ${unknown} is not available; the live brokers are ${[...ids].join(", ")}`,
       );
     }
-    // What is given up goes back to the replicas that were there before.
-    const after = replicas ?? known.replicas.filter((id) => !known.addingReplicas.includes(id));
-    return { topic, partition, before: [...known.replicas], after: [...after] };
+    // A canceled reassignment reverts to the original replicas.
+    const after = replicas ?? current.replicas.filter((id) => !current.addingReplicas.includes(id));
+    return { topic, partition, before: [...current.replicas], after: [...after] };
   });
 }
 
@@ -88,25 +93,25 @@ const change = operation({
   method: "post",
   path,
   tag,
-  summary: "Move partitions to other nodes, or give that up",
+  summary: "Start or cancel partition reassignments",
   role: "admin",
   query: ActivityChangeQuery,
   body: Reassign,
   response: Reassigned,
-  async run({ query: { dryRun = false }, body: { partitions: wanted } }, context) {
-    const partitions = await planned(wanted, context);
+  async run({ query: { dryRun = false }, body: { partitions: requested } }, context) {
+    const partitions = await planReassignments(requested, context);
     if (!dryRun) {
-      const answer = await context.cluster.ask(AlterPartitionReassignments, {
-        topics: Array.from(Map.groupBy(wanted, ({ topic }) => topic), ([name, own]) => ({
+      const response = await context.cluster.ask(AlterPartitionReassignments, {
+        topics: Array.from(Map.groupBy(requested, ({ topic }) => topic), ([name, ofTopic]) => ({
           name,
-          partitions: own.map(({ partition: partitionIndex, replicas }) => ({
+          partitions: ofTopic.map(({ partition: partitionIndex, replicas }) => ({
             partitionIndex,
             replicas,
           })),
         })),
       });
-      requireNoError(answer.errorCode, answer.errorMessage);
-      for (const each of answer.responses.flatMap(({ partitions }) => partitions)) {
+      requireNoError(response.errorCode, response.errorMessage);
+      for (const each of response.responses.flatMap(({ partitions }) => partitions)) {
         requireNoError(each.errorCode, each.errorMessage);
       }
     }

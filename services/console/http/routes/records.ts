@@ -1,4 +1,4 @@
-/** Records of topics. */
+/** Routes for reading and producing records. */
 import { z } from "zod";
 import { Offset, PartitionIndex, queryInteger, TopicName } from "../../api/common.ts";
 import {
@@ -35,8 +35,10 @@ const list = operation({
   method: "get",
   path,
   tag,
-  summary: "Read records: the newest, or from a time or an offset on",
-  description: "The first of `after`, `offset`, `time` and `from` that is given counts.",
+  summary: "List records, starting at either end, a timestamp or an offset",
+  description:
+    "The start position is taken from `after`, `offset`, `time` or `from`, in that order of " +
+    "precedence.",
   role: "read",
   params,
   query: RecordsQuery,
@@ -48,7 +50,7 @@ const read = operation({
   method: "get",
   path: `${path}/{partition}/{offset}`,
   tag,
-  summary: "One record with all of its bytes",
+  summary: "Get one record without truncation",
   role: "read",
   params: recordParams,
   query: RecordQuery,
@@ -88,7 +90,7 @@ const produce = operation({
   method: "post",
   path,
   tag,
-  summary: "Write records",
+  summary: "Produce records",
   role: "write",
   params,
   query: ProduceQuery,

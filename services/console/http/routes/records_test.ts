@@ -2,7 +2,7 @@ import { createTopic } from "../../../../tests/support/test_broker.ts";
 import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 
-interface Shown {
+interface ListedRecord {
   readonly partition: number;
   readonly offset: string;
   readonly value: { readonly data: string } | null;
@@ -10,7 +10,7 @@ interface Shown {
 
 const text = (data: string) => ({ encoding: "text", data });
 
-Deno.test("records: are written and come back as they were, with exact numbers", async () => {
+Deno.test("records: produced records are read back unchanged, with exact numbers", async () => {
   await using api = await ConsoleNode.start();
   await createTopic(await api.node.connect(), "orders", { partitions: 2 });
   const path = "/topics/orders/records";
@@ -46,19 +46,19 @@ Deno.test("records: are written and come back as they were, with exact numbers",
   );
   assertEquals([tombstone.offset, tombstone.value], ["1", null]);
 
-  const whole = await api.ask("GET", `${path}/0/0?valueAs=base64`, undefined, "read");
-  assertEquals([whole.body.value.data, whole.body.value.size], ["AP8=", 2]);
+  const single = await api.ask("GET", `${path}/0/0?valueAs=base64`, undefined, "read");
+  assertEquals([single.body.value.data, single.body.value.size], ["AP8=", 2]);
   const missing = await api.ask("GET", `${path}/0/7`);
   assertEquals([missing.status, missing.body.error.name], [404, "OFFSET_OUT_OF_RANGE"]);
 
-  const wrong = { records: [{ value: { encoding: "hex", data: "0" } }] };
-  const refused = await api.ask("POST", path, wrong);
-  assertEquals([refused.status, refused.body.error.field], [409, "records.0.value"]);
+  const invalid = { records: [{ value: { encoding: "hex", data: "0" } }] };
+  const rejected = await api.ask("POST", path, invalid);
+  assertEquals([rejected.status, rejected.body.error.field], [409, "records.0.value"]);
   assertEquals((await api.ask("POST", path, { records }, "read")).status, 403);
   assertEquals((await api.ask("GET", path, undefined, "view")).status, 403);
 });
 
-Deno.test("records: are read page by page, in both directions and from a time on", async () => {
+Deno.test("records: pagination works in both directions and from a timestamp or offset", async () => {
   await using api = await ConsoleNode.start();
   await createTopic(await api.node.connect(), "orders", { partitions: 3 });
   const path = "/topics/orders/records";
@@ -75,7 +75,7 @@ Deno.test("records: are read page by page, in both directions and from a time on
     for (;;) {
       const { items, next, isAtEnd } =
         (await api.ask("GET", `${path}?limit=30${query}${after}`)).body;
-      found.push(...items.map(({ value }: Shown) => value!.data));
+      found.push(...items.map(({ value }: ListedRecord) => value!.data));
       if (next === null || isAtEnd) return found;
       after = `&after=${next}`;
     }
@@ -86,7 +86,7 @@ Deno.test("records: are read page by page, in both directions and from a time on
   assertEquals(await all(`&time=${1700000000000 + 90_000}`), expected.slice(90));
   assertEquals(await all("&partition=1&offset=30"), ["91", "94", "97"]);
   const newest = (await api.ask("GET", `${path}?limit=2`)).body;
-  assertEquals(newest.items.map(({ partition, offset }: Shown) => [partition, offset]), [
+  assertEquals(newest.items.map(({ partition, offset }: ListedRecord) => [partition, offset]), [
     [0, "33"],
     [2, "32"],
   ]);

@@ -1,4 +1,4 @@
-/** Searches through topics, and exports of what they find. */
+/** Routes for searching topics and exporting records. */
 import { z } from "zod";
 import { EXPORT_WRITERS } from "../../../../client/record_files/write.ts";
 import { TopicName } from "../../api/common.ts";
@@ -16,21 +16,22 @@ import { operation } from "../operation.ts";
 
 const params = z.object({ id: z.string().max(100) });
 
-/** What a search has found is text already, which is not parsed only to be written again. */
-function answerOf(json: string, status = 200): Response {
+/** Search results are already serialized, so they are sent without being parsed again. */
+function jsonResponse(json: string, status = 200): Response {
   return new Response(json, {
     status,
     headers: { "content-type": "application/json", "cache-control": "no-store" },
   });
 }
 
-const begin = operation({
+const start = operation({
   method: "post",
   path: "/topics/{topic}/searches",
   tag: "Records",
   summary: "Search a topic",
   description:
-    "Searches on, until it has found enough or has searched 1 GiB. Ask for it by its `id`.",
+    "Starts a background search that runs until it reaches the match limit or has scanned 1 " +
+    "GiB. Poll it by its `id`.",
   role: "read",
   params: z.object({ topic: TopicName }),
   body: SearchRequest,
@@ -38,7 +39,7 @@ const begin = operation({
   response: Search,
   async run({ params: { topic }, body }, context) {
     const job = await searchesOf(context.surface).begin(context.asker, topic, body);
-    return answerOf(job.answer(0), 201);
+    return jsonResponse(job.answer(0), 201);
   },
 });
 
@@ -46,15 +47,15 @@ const read = operation({
   method: "get",
   path: "/searches/{id}",
   tag: "Records",
-  summary: "How far a search is, and what it has found",
-  description: "A search that nobody asks for pauses after half a minute.",
+  summary: "Get a search's progress and matches",
+  description: "A search pauses if it is not polled for 30 seconds.",
   role: "read",
   params,
   query: SearchQuery,
   response: Search,
   run({ params: { id }, query: { after = 0 } }, context) {
     const { job } = searchesOf(context.surface).find(id, context.asker);
-    return answerOf(job.answer(after));
+    return jsonResponse(job.answer(after));
   },
 });
 
@@ -62,7 +63,7 @@ const resume = operation({
   method: "post",
   path: "/searches/{id}/continue",
   tag: "Records",
-  summary: "Have a search go on that has paused",
+  summary: "Resume a paused search",
   role: "read",
   params,
   query: SearchQuery,
@@ -71,15 +72,15 @@ const resume = operation({
     const searches = searchesOf(context.surface);
     const { job } = searches.find(id, context.asker);
     searches.resume(job);
-    return answerOf(job.answer(after));
+    return jsonResponse(job.answer(after));
   },
 });
 
-const end = operation({
+const cancel = operation({
   method: "delete",
   path: "/searches/{id}",
   tag: "Records",
-  summary: "End a search and forget it",
+  summary: "Cancel and delete a search",
   role: "read",
   params,
   response: Search,
@@ -87,11 +88,11 @@ const end = operation({
     const searches = searchesOf(context.surface);
     const { job } = searches.find(id, context.asker);
     searches.remove(job);
-    return answerOf(job.answer(Infinity));
+    return jsonResponse(job.answer(Infinity));
   },
 });
 
-async function exported(
+async function exportResponse(
   { surface, asker }: ApiContext,
   topic: string,
   request: z.output<typeof ExportRequest>,
@@ -111,12 +112,12 @@ async function exported(
   });
 }
 
-const exportFound = operation({
+const exportMatches = operation({
   method: "get",
   path: "/searches/{id}/export",
   tag: "Records",
-  summary: "Export all that a search finds, whole",
-  description: "Searches anew, from the beginning to the end of what was searched for.",
+  summary: "Export all matches of a search without truncation",
+  description: "Runs the search again over its entire range.",
   role: "read",
   params,
   query: ExportQuery,
@@ -125,7 +126,7 @@ const exportFound = operation({
   async run({ params: { id }, query }, context) {
     const { job, request } = searchesOf(context.surface).find(id, context.asker);
     const { limit: _, ...planned } = request;
-    return await exported(context, job.topic, planned, query);
+    return await exportResponse(context, job.topic, planned, query);
   },
 });
 
@@ -144,7 +145,7 @@ const exportTopic = operation({
   body: ExportRequest,
   contentTypes: ["application/jsonl", "text/csv"],
   response: z.string(),
-  run: ({ params: { topic }, query, body }, context) => exported(context, topic, body, query),
+  run: ({ params: { topic }, query, body }, context) => exportResponse(context, topic, body, query),
 });
 
-export const SEARCH_OPERATIONS = [begin, read, resume, end, exportFound, exportTopic];
+export const SEARCH_OPERATIONS = [start, read, resume, cancel, exportMatches, exportTopic];

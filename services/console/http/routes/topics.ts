@@ -1,4 +1,4 @@
-/** Topics. */
+/** Routes for topics. */
 import { z } from "zod";
 import { PAGE_LIMIT } from "../../api/common.ts";
 import {
@@ -33,7 +33,7 @@ import { operation } from "../operation.ts";
 const tag = "Topics";
 const path = "/topics/{topic}";
 const params = z.strictObject({
-  topic: z.string().min(1).max(249).meta({ description: "The topic's name", example: "orders" }),
+  topic: z.string().min(1).max(249).meta({ description: "Topic name", example: "orders" }),
 });
 
 const list = operation({
@@ -65,7 +65,7 @@ const read = operation({
   method: "get",
   path,
   tag,
-  summary: "A topic with its partitions and settings",
+  summary: "Describe a topic's partitions and configs",
   role: "view",
   params,
   response: TopicDetails,
@@ -76,7 +76,7 @@ const change = operation({
   method: "patch",
   path,
   tag,
-  summary: "Add partitions, change settings",
+  summary: "Add partitions or alter a topic's configs",
   role: "admin",
   params,
   query: ChangeQuery,
@@ -99,18 +99,18 @@ const remove = operation({
     deleteTopic(context, topic, dryRun),
 });
 
-const empty = operation({
+const purge = operation({
   method: "delete",
   path: `${path}/records`,
   tag,
-  summary: "Delete the records of a topic, or those before an offset",
+  summary: "Delete all records of a topic, or those before an offset",
   role: "admin",
   params,
   query: EmptyTopicQuery,
   response: TopicEmptied,
   run({ params: { topic }, query: { dryRun = false, partition: partitions, before } }, context) {
-    const emptying = { partitions, before: before === undefined ? before : Number(before) };
-    return emptyTopic(context, topic, emptying, dryRun);
+    const range = { partitions, before: before === undefined ? before : Number(before) };
+    return emptyTopic(context, topic, range, dryRun);
   },
 });
 
@@ -118,8 +118,9 @@ const producers = operation({
   method: "get",
   path: `${path}/producers`,
   tag,
-  summary: "Who writes to a topic",
-  description: "Idempotent and transactional producers, which its leaders remember.",
+  summary: "List a topic's producers",
+  description:
+    "Lists the idempotent and transactional producers for which the partition leaders hold state.",
   role: "view",
   params,
   query: TopicProducersQuery,
@@ -142,8 +143,8 @@ const history = operation({
   method: "get",
   path: `${path}/history`,
   tag,
-  summary: "What was changed of a topic, and when",
-  description: "From the metadata log: its beginning is deleted after a while.",
+  summary: "Get a topic's change history",
+  description: "The history is read from the metadata log, so old changes eventually expire.",
   role: "view",
   params,
   response: TopicHistory,
@@ -153,4 +154,4 @@ const history = operation({
   },
 });
 
-export const TOPIC_OPERATIONS = [list, create, read, change, remove, empty, producers, history];
+export const TOPIC_OPERATIONS = [list, create, read, change, remove, purge, producers, history];

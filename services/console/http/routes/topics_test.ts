@@ -4,7 +4,7 @@ import { Producer } from "../../../../client/producer/producer.ts";
 import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 
-Deno.test("topics: are listed in pages, with their numbers and the group that is furthest behind", async () => {
+Deno.test("topics: the list is paginated and includes totals and the group with the highest lag", async () => {
   await using api = await ConsoleNode.start();
   const connection = await api.node.connect();
   for (const name of ["orders", "Orders.old", "payments"]) {
@@ -34,7 +34,7 @@ Deno.test("topics: are listed in pages, with their numbers and the group that is
   assertEquals(slowestGroup.lagSeconds >= 60, true);
 });
 
-Deno.test("topics: each change first tells what it would do, and then does it", async () => {
+Deno.test("topics: create, update and delete take effect only without dryRun", async () => {
   await using api = await ConsoleNode.start();
   const topic = { name: "orders", partitions: 2, configs: { "retention.ms": "1000" } };
   const plan = await api.ask("POST", "/topics?dryRun=true", topic);
@@ -72,7 +72,7 @@ Deno.test("topics: each change first tells what it would do, and then does it", 
   assertEquals((await api.ask("GET", "/topics/orders")).status, 404);
 });
 
-Deno.test("topics: what was changed is told, but not of an earlier topic of that name", async () => {
+Deno.test("topics: the history omits changes to a deleted topic of the same name", async () => {
   await using api = await ConsoleNode.start();
   await api.ask("POST", "/topics", { name: "orders", configs: { "retention.ms": "1" } });
   await api.ask("DELETE", "/topics/orders");
@@ -92,7 +92,7 @@ Deno.test("topics: what was changed is told, but not of an earlier topic of that
   );
 });
 
-Deno.test("topics: are emptied, up to an offset or wholly", async () => {
+Deno.test("topics: records can be purged up to an offset or entirely", async () => {
   await using api = await ConsoleNode.start();
   await createTopic(await api.node.connect(), "orders", { partitions: 2 });
   using client = api.client();
@@ -115,7 +115,7 @@ Deno.test("topics: are emptied, up to an offset or wholly", async () => {
   assertEquals((await api.ask("GET", "/topics/orders")).body.records, 0);
 });
 
-Deno.test("topics: who may only look changes nothing", async () => {
+Deno.test("topics: only the admin role can change topics", async () => {
   await using api = await ConsoleNode.start();
   await createTopic(await api.node.connect(), "orders");
   for (const role of ["view", "read", "write"] as const) {

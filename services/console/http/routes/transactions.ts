@@ -1,4 +1,4 @@
-/** Transactions of all coordinators. */
+/** Routes for listing and aborting transactions across all coordinators. */
 import { z } from "zod";
 import type { ServiceHost } from "../../../host.ts";
 import { unavailableCoordinators } from "../../../../client/availability.ts";
@@ -24,7 +24,7 @@ import { operation } from "../operation.ts";
 
 const ONGOING = "Ongoing";
 
-/** Asked about at once. */
+/** The maximum number of transactional IDs per DescribeTransactions request. */
 const DESCRIBED_MAX = 500;
 
 interface Listing {
@@ -33,8 +33,8 @@ interface Listing {
   readonly unavailable: number[];
 }
 
-/** All transactions, or only the one with `onlyId`. */
-async function listed(
+/** Lists all transactions, or only the one with `onlyId`. */
+async function listTransactions(
   surface: ServiceHost,
   cluster: ClusterClient,
   onlyId?: string,
@@ -50,7 +50,7 @@ async function listed(
     requireNoError(errorCode);
     const ids = transactionStates.map(({ transactionalId }) => transactionalId)
       .filter((id) => onlyId === undefined || id === onlyId);
-    const found = await described(surface, cluster, node, ids);
+    const found = await describeTransactions(surface, cluster, node, ids);
     responded.add(node.id);
     return found.map((transaction) => ({ transaction, node }));
   });
@@ -60,7 +60,7 @@ async function listed(
   return { transactions, unavailable: unavailableCoordinators(relevant, responded) };
 }
 
-async function described(
+async function describeTransactions(
   surface: ServiceHost,
   cluster: ClusterClient,
   coordinator: Node,
@@ -73,7 +73,7 @@ async function described(
     });
     for (const each of transactionStates) {
       if (isRetriable(each.errorCode)) requireNoError(each.errorCode);
-      // It may have ended for good in between.
+      // The transactional ID may have expired since it was listed.
       if (each.errorCode !== 0) continue;
       const startedAt = each.transactionStartTimeMs < 0 ? null : each.transactionStartTimeMs;
       found.push({
@@ -107,7 +107,7 @@ const list = operation({
   response: Transactions,
   run: async ({ query }, { surface, cluster }) => {
     const { q = "", sort = "transactionalId", limit = PAGE_LIMIT, after } = query;
-    const { transactions, unavailable } = await listed(surface, cluster);
+    const { transactions, unavailable } = await listTransactions(surface, cluster);
     const all = transactions.map(({ transaction }) => transaction);
     const page = await listPage(surface, all, {
       q,
@@ -127,29 +127,35 @@ const abort = operation({
   path: "/transactions/{transactionalId}",
   tag: "Activity",
   summary: "Abort an open transaction",
-  description: "Its producer is fenced: it gets an error with its next request",
+  description: "Fences the producer, so its next request fails.",
   role: "admin",
   params: z.object({ transactionalId: z.string().min(1).max(1_000) }),
   query: ActivityChangeQuery,
   response: TransactionAborted,
   run: async ({ params, query: { dryRun = false } }, { surface, asker, cluster }) => {
     const { transactionalId } = params;
-    const { transactions: [found], unavailable } = await listed(surface, cluster, transactionalId);
+    const { transactions: [found], unavailable } = await listTransactions(
+      surface,
+      cluster,
+      transactionalId,
+    );
     if (found === undefined && unavailable.length > 0) {
       const message = `The transaction coordinator of "${transactionalId}" is unavailable`;
       throw new KafkaError("COORDINATOR_NOT_AVAILABLE", message);
     }
     if (found === undefined) {
-      const message = `There is no transaction of ${transactionalId}`;
+      const message = `Transactional ID ${transactionalId} not found`;
       throw new KafkaError("TRANSACTIONAL_ID_NOT_FOUND", message);
     }
     const { transaction, node } = found;
     if (transaction.state !== ONGOING) {
-      const message = `${transactionalId} has no open transaction: it is ${transaction.state}`;
+      const message =
+        `${transactionalId} has no open transaction; its state is ${transaction.state}`;
       throw new KafkaError("INVALID_TXN_STATE", message);
     }
     if (!dryRun) {
-      // As Kafka's `Admin.fenceProducers` does: whoever comes anew with the id ends what was open.
+      // Like Kafka's `Admin.fenceProducers`: InitProducerId bumps the epoch, which aborts the open
+      // transaction.
       await cluster.retrying(async () => {
         const { errorCode } = await cluster.askNode(node, InitProducerId, {
           transactionalId,

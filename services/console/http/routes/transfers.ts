@@ -1,4 +1,4 @@
-/** Records that come into a topic from a file, or go back to where they came from. */
+/** Routes for importing records from a file and replaying dead-letter topics. */
 import { z } from "zod";
 import { TopicName } from "../../api/common.ts";
 import {
@@ -103,8 +103,10 @@ const resend = operation({
   method: "post",
   path: "/topics/{topic}/resend",
   tag,
-  summary: "Send the records of a dead-letter topic back to where they came from",
-  description: "Each request does a part of it. Go on with `next` until that is null.",
+  summary: "Replay the records of a dead-letter topic to their original topics",
+  description:
+    "Each request replays a limited number of records. Repeat it with the returned `next` " +
+    "until that is null.",
   role: "write",
   params,
   query: ResendQuery,

@@ -28,7 +28,7 @@ async function read(api: ConsoleNode, topic: string): Promise<RecordInput[]> {
   return records.map(({ key, value, headers, timestamp }) => ({ key, value, headers, timestamp }));
 }
 
-/** What a spreadsheet, a parser of lines or one of JSON may stumble over. */
+/** Edge cases for spreadsheets, line-based parsers and JSON parsers. */
 const RECORDS: readonly RecordInput[] = [
   { key: encode("c-17"), value: encode('{"id":9007199254740993}'), headers: [], timestamp: 1 },
   { key: null, value: encode('=1+1,"x"\r\ny\n'), headers: [], timestamp: 2 },
@@ -43,7 +43,7 @@ const RECORDS: readonly RecordInput[] = [
 ];
 
 for (const [format, type] of [["jsonl", "application/jsonl"], ["csv", "text/csv"]]) {
-  Deno.test(`export: as ${format}, all comes back by an import as it was`, async () => {
+  Deno.test(`export: a ${format} export can be imported without loss`, async () => {
     await using api = await start(["orders", "copy"]);
     await produce(api, "orders", RECORDS);
     const exported = await api.ask("POST", `/topics/orders/export?format=${format}`, {});
@@ -57,7 +57,7 @@ for (const [format, type] of [["jsonl", "application/jsonl"], ["csv", "text/csv"
   });
 }
 
-Deno.test("import: wrong lines are told, and the others are written", async () => {
+Deno.test("import: invalid lines are reported and valid lines are written", async () => {
   await using api = await start(["orders"]);
   const lines = [
     '{"value":{"data":"a"}}',
@@ -76,7 +76,7 @@ Deno.test("import: wrong lines are told, and the others are written", async () =
   assertEquals((await api.ask("POST", "/topics/orders/import", {}, "read")).status, 403);
 });
 
-Deno.test("export: can be forbidden, and shows nothing that is hidden", async () => {
+Deno.test("export: requires the configured role and does not reveal masked fields", async () => {
   await using api = await start(["orders"], {
     "takhin.export.role": "admin",
     "takhin.mask.fields": "email",
@@ -89,7 +89,7 @@ Deno.test("export: can be forbidden, and shows nothing that is hidden", async ()
   assertEquals(none.body, "");
 });
 
-Deno.test("resend: dead letters go back to where they came from, without what tells of the failure", async () => {
+Deno.test("resend: dead letters are replayed to their original topics without the error headers", async () => {
   await using api = await start(["dead", "orders", "payments"]);
   const from = (topic: string): [Uint8Array, Uint8Array][] => [
     [encode("trace"), encode("7")],
@@ -144,5 +144,5 @@ Deno.test("resend: a failure reports the records that were already written", asy
   };
   const { status, body } = await api.ask("POST", "/topics/dead/resend", {});
   assertEquals(status, 409);
-  assertMatch(body.error.message, /has written: 2 to orders,/);
+  assertMatch(body.error.message, /by this request: 2 to orders,/);
 });

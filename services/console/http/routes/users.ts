@@ -1,4 +1,4 @@
-/** Users with a password that the cluster keeps (SCRAM, RFC 5802). */
+/** Routes for SCRAM users (RFC 5802), whose credentials are stored in the cluster metadata. */
 import { z } from "zod";
 import type { ClusterClient } from "../../../../client/cluster.ts";
 import { requireNoError } from "../../../../client/cluster.ts";
@@ -60,7 +60,7 @@ const list = operation({
   path: "/users",
   tag: "Access",
   summary: "List users",
-  description: "Those whose passwords the cluster keeps (SCRAM)",
+  description: "Lists SCRAM users, whose credentials are stored in the cluster metadata.",
   role: "admin",
   query: UsersQuery,
   response: Users,
@@ -81,7 +81,7 @@ const set = operation({
   path: "/users/{user}",
   tag: "Access",
   summary: "Set a user's password",
-  description: "The user's credentials for other mechanisms get the new password too.",
+  description: "Also updates the user's credentials for other mechanisms.",
   role: "admin",
   params: UserName,
   query: AccessChangeQuery,
@@ -101,7 +101,7 @@ const remove = operation({
   method: "delete",
   path: "/users/{user}",
   tag: "Access",
-  summary: "Remove a user's passwords",
+  summary: "Delete a user's SCRAM credentials",
   role: "admin",
   params: UserName,
   query: AccessChangeQuery,

@@ -1,4 +1,7 @@
-/** A node with the console's API, asked by HTTP; each answer is held against what is declared. */
+/**
+ * A test node that serves the console API over HTTP and validates every response against its
+ * schema.
+ */
 import type { Role } from "../../../host.ts";
 import { type Configs, TestBroker } from "../../../../tests/support/test_broker.ts";
 import type { ClusterClient } from "../../../../client/cluster.ts";
@@ -8,23 +11,25 @@ import { openConsole } from "../app.ts";
 
 export interface Answer {
   readonly status: number;
-  // deno-lint-ignore no-explicit-any -- tests look at what they expect.
+  // deno-lint-ignore no-explicit-any -- each test knows the shape that it expects.
   readonly body: any;
   readonly headers: Headers;
 }
 
-/** Throws where an answer has other fields than its schema, or others than those. */
-function requireDeclared({ method, path, response }: Operation, given: unknown): void {
-  const parsed = response.safeParse(given);
-  const problem = parsed.success ? undeclared(given, parsed.data, "") : parsed.error.message;
-  if (problem !== null) throw new Error(`${method} ${path} answers otherwise: ${problem}`);
+/** Throws if a response violates its schema or has undeclared fields. */
+function requireDeclared({ method, path, response }: Operation, actual: unknown): void {
+  const parsed = response.safeParse(actual);
+  const problem = parsed.success ? undeclared(actual, parsed.data, "") : parsed.error.message;
+  if (problem !== null) {
+    throw new Error(`the response of ${method} ${path} does not match its schema: ${problem}`);
+  }
 }
 
-/** Schemas drop fields that they do not know. */
-function undeclared(given: unknown, known: unknown, path: string): string | null {
-  if (typeof given !== "object" || given === null || given === known) return null;
-  for (const [name, value] of Object.entries(given)) {
-    const inner = (known as Record<string, unknown>)[name];
+/** Finds undeclared fields by comparing with the parsed value, from which zod strips them. */
+function undeclared(actual: unknown, stripped: unknown, path: string): string | null {
+  if (typeof actual !== "object" || actual === null || actual === stripped) return null;
+  for (const [name, value] of Object.entries(actual)) {
+    const inner = (stripped as Record<string, unknown>)[name];
     if (value !== undefined && inner === undefined) return `${path}/${name} is not declared`;
     const found = undeclared(value, inner, `${path}/${name}`);
     if (found !== null) return found;
@@ -55,7 +60,7 @@ export class ConsoleNode implements AsyncDisposable {
     return new ConsoleNode(node, role);
   }
 
-  /** Asks as a role, `admin` unless given. */
+  /** Sends a request with the given role. */
   async ask(method: string, path: string, body?: unknown, role: Role = "admin"): Promise<Answer> {
     this.role.current = role;
     const response = await fetch(`${this.node.broker.httpUrl}/api/v1${path}`, {
@@ -73,7 +78,7 @@ export class ConsoleNode implements AsyncDisposable {
     };
   }
 
-  /** A client with all rights. */
+  /** Returns a client with full permissions. */
   client(): ClusterClient {
     return this.node.broker.surface.ownClient("test");
   }

@@ -1,4 +1,4 @@
-/** A live page's side of the WebSocket, for tests. */
+/** A test client for the live WebSocket. */
 import type { LiveMessage, LiveRecords, LiveRequest } from "../../api/live.ts";
 
 export class LiveClient implements AsyncDisposable {
@@ -24,7 +24,7 @@ export class LiveClient implements AsyncDisposable {
     const client = new LiveClient(socket);
     await new Promise((resolve, reject) => {
       socket.onopen = resolve;
-      socket.onerror = () => reject(new Error("the WebSocket was refused"));
+      socket.onerror = () => reject(new Error("the WebSocket connection was rejected"));
     });
     return client;
   }
@@ -33,7 +33,7 @@ export class LiveClient implements AsyncDisposable {
     this.socket.send(typeof request === "string" ? request : JSON.stringify(request));
   }
 
-  /** The next message of a type; others before it are passed over. */
+  /** Returns the next message of a type, skipping other messages. Throws on an error message. */
   async next<M extends LiveMessage>(type: M["type"]): Promise<M> {
     for (;;) {
       const message = this.messages.shift();
@@ -45,7 +45,7 @@ export class LiveClient implements AsyncDisposable {
     }
   }
 
-  /** The next messages with records, until there are so many. */
+  /** Collects messages until they contain at least `count` records. */
   async records(count: number): Promise<LiveRecords[]> {
     const messages: LiveRecords[] = [];
     for (let found = 0; found < count; found += messages.at(-1)!.items.length) {

@@ -1,4 +1,7 @@
-/** What a group has committed lately: the records of its partition of `__consumer_offsets`, with their times. */
+/**
+ * Reads a group's recent offset commits, with their timestamps, from its `__consumer_offsets`
+ * partition.
+ */
 import { LATEST, listOffsets } from "../../../../client/consumer/reader.ts";
 import { partitionName } from "../../../../client/admin/group_offsets.ts";
 import { GROUP_METADATA_TOPIC } from "../../../../config/internal_topics.ts";
@@ -11,24 +14,24 @@ import { Turns } from "../../../../lib/async/event_loop_yield.ts";
 import type { By } from "../caller_context.ts";
 import { stateOf } from "../cluster_state.ts";
 
-/** Records that are looked at: all groups of the partition write there. */
+/** The maximum number of records to scan. The partition also holds the records of other groups. */
 const RECORDS_MAX = 200_000;
 const FETCH_BYTES = 1024 * 1024;
 
-/** The record types of committed offsets, the older one included. */
+/** Offset commits use the record types up to this one, including the legacy type. */
 const OFFSET_COMMIT_MAX = 1;
 
 export interface Commit {
-  /** Milliseconds since 1970. */
+  /** Unix time in milliseconds. */
   readonly time: number;
-  /** Null where the offset was forgotten. */
+  /** Null if the offset was deleted. */
   readonly offset: number | null;
 }
 
 export interface Commits {
-  /** From when on they are complete. */
+  /** The time from which the history is complete. */
   readonly since: number;
-  /** By `partitionName`, the oldest first. */
+  /** Keyed by `partitionName`, oldest first. */
   readonly byPartition: ReadonlyMap<string, readonly Commit[]>;
 }
 
@@ -36,7 +39,10 @@ function bufferOf(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** The partition's name with what was committed; null for any other record. */
+/**
+ * Returns the partition name and the commit, or null if the record is not an offset commit of this
+ * group.
+ */
 function commitIn({ key, value, timestamp }: StoredRecord, groupId: string) {
   const type = key === null || key.length < 2 ? -1 : (key[0] << 8) | key[1];
   if (type < 0 || type > OFFSET_COMMIT_MAX) return null;
@@ -48,7 +54,10 @@ function commitIn({ key, value, timestamp }: StoredRecord, groupId: string) {
   return { name: partitionName(topic, partition), commit };
 }
 
-/** The commits of a time or later. Whoever asks for them may see the group. */
+/**
+ * Returns the group's commits at or after `sinceMs`. The caller must already be authorized to
+ * describe the group.
+ */
 export async function commitsSince(
   { surface }: By,
   groupId: string,
@@ -65,29 +74,29 @@ export async function commitsSince(
   const end = (await listOffsets(client, GROUP_METADATA_TOPIC, [partition], LATEST)).get(
     partition,
   )!;
-  const begin = Math.max(first, end - RECORDS_MAX);
-  let since = begin === first ? sinceMs : null;
+  const start = Math.max(first, end - RECORDS_MAX);
+  let since = start === first ? sinceMs : null;
   const id = Buffer.from(groupId);
-  const wanted = { batch: () => true, data: (data: Uint8Array) => bufferOf(data).includes(id) };
+  const filter = { batch: () => true, data: (data: Uint8Array) => bufferOf(data).includes(id) };
   const limits = { maxWaitMs: 0, bytesMax: FETCH_BYTES, isolation: "committed" } as const;
   const turns = new Turns(surface);
-  for (let offset = begin; offset < end;) {
-    const asked = new Map([[partition, offset]]);
+  for (let offset = start; offset < end;) {
+    const positions = new Map([[partition, offset]]);
     const fetched = (await client.retrying(() =>
-      fetchStored(client, GROUP_METADATA_TOPIC, asked, limits)
+      fetchStored(client, GROUP_METADATA_TOPIC, positions, limits)
     ))
       .get(partition)!;
     turns.hadRest();
     if (fetched.bytes.length === 0) break;
-    for (const { records, nextOffset, firstTime } of storedBatches(fetched, offset, wanted)) {
+    for (const { records, nextOffset, firstTime } of storedBatches(fetched, offset, filter)) {
       since ??= firstTime;
       for (const record of records) {
         if (record.control !== null || record.transaction === "aborted") continue;
         const found = commitIn(record, groupId);
         if (found === null) continue;
-        const known = byPartition.get(found.name);
-        if (known === undefined) byPartition.set(found.name, [found.commit]);
-        else known.push(found.commit);
+        const commits = byPartition.get(found.name);
+        if (commits === undefined) byPartition.set(found.name, [found.commit]);
+        else commits.push(found.commit);
       }
       offset = nextOffset;
       await turns.next();

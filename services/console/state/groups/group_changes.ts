@@ -1,4 +1,4 @@
-/** Changes to groups: where they go on, and that they are forgotten. */
+/** Resets and deletes group offsets, and deletes groups. */
 import { requireOffsets } from "../../../../client/availability.ts";
 import { requireNoError } from "../../../../client/cluster.ts";
 import {
@@ -28,22 +28,25 @@ function describe(by: By, groupId: string): Promise<GroupDescription> {
   return fromCoordinator(by, groupId, () => describeGroup(by.cluster, groupId));
 }
 
-/** Throws NON_EMPTY_GROUP: members go on from where they are, and commit that. */
+/**
+ * Throws NON_EMPTY_GROUP. Active members would continue from their positions and overwrite the
+ * offsets.
+ */
 async function requireNoMembers(by: By, groupId: string): Promise<void> {
   try {
     const { members, state } = await describe(by, groupId);
     if (members.length === 0) return;
-    const message = `The group "${groupId}" is ${state} with ${members.length} members`;
+    const message = `Group "${groupId}" is ${state} with ${members.length} members`;
     throw new KafkaError("NON_EMPTY_GROUP", message);
   } catch (error) {
-    // A group may be given offsets before its first member comes.
+    // Offsets can be set for a group before its first member joins.
     if (!(error instanceof KafkaError) || error.errorName !== "GROUP_ID_NOT_FOUND") throw error;
   }
 }
 
 type Committed = ReadonlyMap<string, CommittedOffset>;
 
-interface Move {
+interface OffsetReset {
   readonly topic: string;
   readonly partition: number;
   readonly before: number | null;
@@ -51,58 +54,59 @@ interface Move {
   readonly end: number;
 }
 
-/** The partitions that a target names, by topic. Throws UNKNOWN_TOPIC_OR_PARTITION. */
-function chosenBy(by: By, target: OffsetTarget, committed: Committed): Map<string, number[]> {
+/** Returns the partitions that a target selects, by topic. Throws UNKNOWN_TOPIC_OR_PARTITION. */
+function selectedBy(by: By, target: OffsetTarget, committed: Committed): Map<string, number[]> {
   if (target.topic !== undefined) {
-    const known = requireTopic(by, target.topic).partitions;
-    const wanted = target.partitions ?? [...known.keys()];
+    const partitions = requireTopic(by, target.topic).partitions;
+    const wanted = target.partitions ?? [...partitions.keys()];
     for (const partition of wanted) {
-      if (known[partition] !== undefined) continue;
-      const message = `${target.topic} has no partition ${partition}`;
+      if (partitions[partition] !== undefined) continue;
+      const message = `Topic ${target.topic} has no partition ${partition}`;
       throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", message);
     }
     return new Map([[target.topic, [...wanted]]]);
   }
-  const own = [...committed.values()].filter(({ topic, partition }) =>
+  const matching = [...committed.values()].filter(({ topic, partition }) =>
     target.partitions?.includes(partition) !== false && by.surface.topics.has(topic)
   );
   return new Map(
-    Array.from(Map.groupBy(own, ({ topic }) => topic), ([topic, places]) => [
+    Array.from(Map.groupBy(matching, ({ topic }) => topic), ([topic, offsets]) => [
       topic,
-      places.map(({ partition }) => partition),
+      offsets.map(({ partition }) => partition),
     ]),
   );
 }
 
-function requireUnmoved(name: string, expected: string | null, before: number | null): void {
+function requireUnchanged(name: string, expected: string | null, before: number | null): void {
   if ((before === null ? null : String(before)) === expected) return;
   throw new KafkaError(
     "INVALID_REQUEST",
-    `The group is at ${before ?? "no offset"} in ${name} by now, not at ${expected ?? "none"}. ` +
-      "Look at a new dry run",
+    `The committed offset of ${name} is now ${before ?? "none"}, but ${expected ?? "none"} ` +
+      "was expected. Repeat the dry run",
   );
 }
 
-async function movesOf(
+async function resetsOf(
   by: By,
   target: OffsetTarget,
   committed: Committed,
   warnings: Notice[],
-): Promise<Move[]> {
+): Promise<OffsetReset[]> {
   const { nodes } = stateOf(by.surface);
-  const chosen = chosenBy(by, target, committed);
-  const topics = [...chosen.keys()].map((name) => requireTopic(by, name));
-  // A leader that cannot tell is not one that has nothing so late: this throws.
+  const selected = selectedBy(by, target, committed);
+  const topics = [...selected.keys()].map((name) => requireTopic(by, name));
+  // This throws if a leader is unavailable, which must not be mistaken for a partition with no
+  // record that recent.
   const atTime = new Map<string, ReadonlyMap<number, number>>();
   if (target.to === "time") {
-    for (const [topic, partitions] of chosen) {
+    for (const [topic, partitions] of selected) {
       const monitored = { cluster: by.cluster, monitor: nodes.monitor };
       atTime.set(topic, await requireOffsets(monitored, topic, partitions, target.timestamp));
     }
   }
   const offsets = await topicOffsets(nodes, topics);
-  const moves: Move[] = [];
-  for (const [topic, partitions] of chosen) {
+  const resets: OffsetReset[] = [];
+  for (const [topic, partitions] of selected) {
     requireAvailable(topic, offsets.get(topic)!, partitions);
     const { beginnings, ends } = offsets.get(topic)!;
     for (const partition of partitions) {
@@ -110,22 +114,22 @@ async function movesOf(
       const [begin, end] = [beginnings[partition]!, ends[partition]!];
       const before = committed.get(name)?.offset ?? null;
       if (target.to === "offset" && target.ifCommitted !== undefined) {
-        requireUnmoved(name, target.ifCommitted, before);
+        requireUnchanged(name, target.ifCommitted, before);
       }
-      const wanted = wantedOffset(
+      const wanted = targetOffset(
         target,
         { before, begin, end, name },
         atTime.get(topic)?.get(partition),
       );
       const after = Math.min(end, Math.max(begin, wanted));
-      if (after !== wanted) warnings.push(heldBack(name, wanted, after));
-      moves.push({ topic, partition, before, after, end });
+      if (after !== wanted) warnings.push(clampedOffsetWarning(name, wanted, after));
+      resets.push({ topic, partition, before, after, end });
     }
   }
-  return moves;
+  return resets;
 }
 
-function wantedOffset(
+function targetOffset(
   target: OffsetTarget,
   { before, begin, end, name }: {
     readonly before: number | null;
@@ -148,15 +152,16 @@ function wantedOffset(
       if (before !== null) return before + Number(target.by);
       throw new KafkaError(
         "INVALID_REQUEST",
-        `The group has no offset in ${name} that could be shifted. Name the partitions that it has`,
+        `Cannot shift ${name}: the group has no committed offset for it. Select only ` +
+          "partitions with committed offsets",
       );
   }
 }
 
-function heldBack(partition: string, wanted: number, taken: number): Notice {
+function clampedOffsetWarning(partition: string, wanted: number, taken: number): Notice {
   return {
     code: "outsideLog",
-    message: `${partition} does not have the offset ${wanted}; ${taken} is taken.`,
+    message: `Offset ${wanted} is out of range for ${partition}; using ${taken} instead.`,
     remedy: null,
     values: { partition, wanted, taken },
   };
@@ -165,7 +170,10 @@ function heldBack(partition: string, wanted: number, taken: number): Notice {
 /** With the longest topic names, this many partitions fit into one audit event. */
 const AUDITED_PER_EVENT = 16;
 
-/** The broker cannot tell a reset from the commit of a consumer that assigns its own partitions. */
+/**
+ * The broker cannot distinguish a reset from a commit by a consumer with manual assignment, so it
+ * is audited here.
+ */
 function auditReset(
   { surface, asker }: By,
   groupId: string,
@@ -182,7 +190,7 @@ function auditReset(
   }
 }
 
-/** Plans where a group goes on, and commits that unless it is all. */
+/** Computes a group's new offsets, and commits them unless this is a dry run. */
 export async function setOffsets(
   by: By,
   groupId: string,
@@ -193,13 +201,13 @@ export async function setOffsets(
   await requireNoMembers(by, groupId);
   const committed = await committedOffsets(cluster, groupId);
   const warnings: Notice[] = [];
-  const moves = new Map<string, Move>();
+  const resets = new Map<string, OffsetReset>();
   for (const target of targets) {
-    for (const move of await movesOf(by, target, committed, warnings)) {
-      moves.set(partitionName(move.topic, move.partition), move);
+    for (const reset of await resetsOf(by, target, committed, warnings)) {
+      resets.set(partitionName(reset.topic, reset.partition), reset);
     }
   }
-  const planned = [...moves.values()].sort(comparePartitions);
+  const planned = [...resets.values()].sort(comparePartitions);
   if (!dryRun && planned.length > 0) {
     const offsets = planned.map(({ topic, partition, after }) => ({
       topic,
@@ -230,7 +238,7 @@ export async function setOffsets(
   };
 }
 
-function forgotten(committed: Iterable<CommittedOffset>): GroupDeleted["partitions"] {
+function deletedOffsets(committed: Iterable<CommittedOffset>): GroupDeleted["partitions"] {
   return [...committed].sort(comparePartitions)
     .map(({ topic, partition, offset }) => ({ topic, partition, committed: String(offset) }));
 }
@@ -245,10 +253,10 @@ export async function removeGroup(
   await requireNoMembers(by, groupId);
   const committed = await committedOffsets(cluster, groupId);
   if (!dryRun) await deleteGroup(cluster, groupId);
-  return { dryRun, warnings: [], groupId, partitions: forgotten(committed.values()) };
+  return { dryRun, warnings: [], groupId, partitions: deletedOffsets(committed.values()) };
 }
 
-/** Has a group forget its offsets in a topic, or in some of its partitions. */
+/** Deletes a group's committed offsets for a topic, or for some of its partitions. */
 export async function deleteOffsets(
   by: By,
   groupId: string,
@@ -257,21 +265,21 @@ export async function deleteOffsets(
 ): Promise<GroupDeleted> {
   const { cluster } = by;
   await describe(by, groupId);
-  const own = [...(await committedOffsets(cluster, groupId)).values()].filter((each) =>
+  const matching = [...(await committedOffsets(cluster, groupId)).values()].filter((each) =>
     each.topic === topic && partitions?.includes(each.partition) !== false
   );
-  if (!dryRun && own.length > 0) {
-    const answer = await cluster.askCoordinator(groupId, OffsetDelete, {
+  if (!dryRun && matching.length > 0) {
+    const response = await cluster.askCoordinator(groupId, OffsetDelete, {
       groupId,
       topics: [{
         name: topic,
-        partitions: own.map(({ partition: partitionIndex }) => ({ partitionIndex })),
+        partitions: matching.map(({ partition: partitionIndex }) => ({ partitionIndex })),
       }],
     });
-    requireNoError(answer.errorCode);
-    for (const { errorCode } of answer.topics.flatMap(({ partitions }) => partitions)) {
+    requireNoError(response.errorCode);
+    for (const { errorCode } of response.topics.flatMap(({ partitions }) => partitions)) {
       requireNoError(errorCode);
     }
   }
-  return { dryRun, warnings: [], groupId, partitions: forgotten(own) };
+  return { dryRun, warnings: [], groupId, partitions: deletedOffsets(matching) };
 }

@@ -1,4 +1,4 @@
-/** One group, as its page shows it: where it is in each partition, and why it stands still. */
+/** The details of one group: its position in each partition, and why it may be stalled. */
 import type { TopicImage } from "../../../host.ts";
 import {
   type CommittedOffset,
@@ -31,8 +31,8 @@ import {
 
 const READ_COMMITTED = 1;
 
-/** Consumers take so much of a partition at once, unless told (`max.partition.fetch.bytes`). */
-const FETCHED_BYTES = 1024 * 1024;
+/** The default of the consumer's `max.partition.fetch.bytes`. */
+const PARTITION_FETCH_BYTES_DEFAULT = 1024 * 1024;
 
 function listOf(assignment: Assignment | null) {
   return assignment === null
@@ -40,7 +40,7 @@ function listOf(assignment: Assignment | null) {
     : Array.from(assignment, ([topic, partitions]) => ({ topic, partitions: [...partitions] }));
 }
 
-/** Who has which partition, by its name. */
+/** Returns the ID of the member that owns each partition, by partition name. */
 function ownersOf({ members }: GroupDescription): Map<string, string> {
   return new Map(
     members.flatMap(({ memberId, assignment }) =>
@@ -54,7 +54,7 @@ function ownersOf({ members }: GroupDescription): Map<string, string> {
   );
 }
 
-/** Why readers of committed records get nothing more of a partition. */
+/** Reports the open transaction that blocks read_committed consumers of a partition. */
 async function openTransaction(
   by: By,
   topic: TopicImage,
@@ -71,14 +71,16 @@ async function openTransaction(
     : Math.max(0, Math.round((by.surface.clock.now() - lastTimestamp) / 1000));
   return [{
     code: "openTransaction",
-    message: `An open transaction of "${whose}" holds back what comes after it. ` +
-      `Its producer wrote last ${seconds} s ago.`,
-    remedy: "It ends with the producer or its time-out; DELETE /transactions/{id} ends it now.",
+    message:
+      `An open transaction of "${whose}" blocks read_committed consumers. Its producer last ` +
+      `wrote ${seconds} s ago.`,
+    remedy: "Wait until the producer ends it or it times out, or abort it with DELETE " +
+      "/transactions/{id}.",
     values: { whose, seconds },
   }];
 }
 
-interface Place {
+interface PartitionProgress {
   readonly topic: TopicImage;
   readonly partition: number;
   readonly committed: number;
@@ -86,10 +88,10 @@ interface Place {
   readonly stable: Offsets;
 }
 
-async function hindrances(
+async function stallReasons(
   by: By,
   state: ClusterState,
-  { topic, partition, committed, offsets, stable }: Place,
+  { topic, partition, committed, offsets, stable }: PartitionProgress,
   { hasMembers, hasOwner }: { readonly hasMembers: boolean; readonly hasOwner: boolean },
 ): Promise<Notice[]> {
   const position = waitingAt(topic, offsets, partition, committed);
@@ -98,8 +100,8 @@ async function hindrances(
   if (hasMembers && !hasOwner) {
     problems.push({
       code: "noMember",
-      message: "No member of the group reads this partition.",
-      remedy: "See whether the members subscribe to this topic.",
+      message: "This partition is not assigned to any member of the group.",
+      remedy: "Check that the members subscribe to this topic.",
       values: {},
     });
   }
@@ -108,11 +110,13 @@ async function hindrances(
     problems.push(...await openTransaction(by, topic, partition));
   }
   const bytes = state.times.bytesAt(position);
-  if (bytes !== null && bytes > FETCHED_BYTES) {
+  if (bytes !== null && bytes > PARTITION_FETCH_BYTES_DEFAULT) {
     problems.push({
       code: "largeBatch",
-      message: `The next records come in one piece of ${bytes} bytes.`,
-      remedy: "Give the consumers memory for that; it is more than they take at once by default.",
+      message: `The next record batch is ${bytes} bytes.`,
+      remedy:
+        "It exceeds the default max.partition.fetch.bytes. Make sure that the consumers have " +
+        "enough memory for it.",
       values: { bytes },
     });
   }
@@ -123,19 +127,19 @@ function groupProblems({ state, members }: GroupDescription, lag: number | null)
   if (members.length > 0 || lag === null || lag === 0) return [];
   return [{
     code: "noMembers",
-    message: "The group has no members, so that nobody consumes what waits for it.",
-    remedy: "Start its consumers, or delete the group if it is not needed any more.",
+    message: "The group has lag but no active members.",
+    remedy: "Start its consumers, or delete the group if it is no longer needed.",
     values: { state },
   }];
 }
 
-/** What a group has committed, as lists have it. */
+/** Groups the committed offsets by topic, as `rowsFrom` expects. */
 function byTopic(groupId: string, committed: readonly CommittedOffset[]): CommittedTopic[] {
-  return Array.from(Map.groupBy(committed, ({ topic }) => topic), ([topic, own]) => ({
+  return Array.from(Map.groupBy(committed, ({ topic }) => topic), ([topic, committedOffset]) => ({
     groupId,
     topic,
-    partitions: own.map(({ partition }) => partition),
-    offsets: own.map(({ offset }) => offset),
+    partitions: committedOffset.map(({ partition }) => partition),
+    offsets: committedOffset.map(({ offset }) => offset),
   }));
 }
 
@@ -144,7 +148,7 @@ function partitionsOf(
   group: GroupDescription,
   committed: ReadonlyMap<string, CommittedOffset>,
 ): TopicPartition[] {
-  const places = new Map(
+  const topicPartitions = new Map(
     [...committed.values()].map(({ topic, partition }) => [
       partitionName(topic, partition),
       { topic, partition },
@@ -153,19 +157,19 @@ function partitionsOf(
   for (const { assignment } of group.members) {
     for (const [topic, partitions] of assignment ?? []) {
       for (const partition of partitions) {
-        places.set(partitionName(topic, partition), { topic, partition });
+        topicPartitions.set(partitionName(topic, partition), { topic, partition });
       }
     }
   }
-  return [...places.values()].sort(comparePartitions);
+  return [...topicPartitions.values()].sort(comparePartitions);
 }
 
 interface GroupSnapshot {
   readonly group: GroupDescription;
-  /** By `partitionName`, as `owners` is. */
+  /** Keyed by `partitionName`, like `owners`. */
   readonly committed: ReadonlyMap<string, CommittedOffset>;
   readonly owners: ReadonlyMap<string, string>;
-  /** By topic, as the last stable offsets in `stable` are. */
+  /** Keyed by topic, like the last stable offsets in `stable`. */
   readonly offsets: ReadonlyMap<string, TopicOffsets>;
   readonly stable: ReadonlyMap<string, Offsets>;
 }
@@ -178,30 +182,30 @@ async function partitionRow(
   const { surface } = by;
   const state = stateOf(surface);
   const key = partitionName(name, partition);
-  const own = committed.get(key) ?? null;
+  const committedOffset = committed.get(key) ?? null;
   const topic = surface.topics.get(name);
   const ends = offsets.get(name) ?? { beginnings: [], ends: [], unavailable: [] };
   const [beginning, end] = [ends.beginnings[partition] ?? null, ends.ends[partition] ?? null];
-  const lag = own === null ? null : lagAt(own.offset, ends, partition);
-  const waiting = own === null || topic === undefined
+  const lag = committedOffset === null ? null : lagAt(committedOffset.offset, ends, partition);
+  const waiting = committedOffset === null || topic === undefined
     ? null
-    : waitingAt(topic, ends, partition, own.offset);
+    : waitingAt(topic, ends, partition, committedOffset.offset);
   const memberId = owners.get(key) ?? null;
   return {
     topic: name,
     partition,
-    committed: own === null ? null : String(own.offset),
-    metadata: own?.metadata || null,
+    committed: committedOffset === null ? null : String(committedOffset.offset),
+    metadata: committedOffset?.metadata || null,
     beginning: beginning === null ? null : String(beginning),
     end: end === null ? null : String(end),
     lag,
     lagSeconds: lag === null ? null : secondsSince(state, waiting === null ? [] : [waiting]),
     trend: lag === null ? null : state.trends.observe(`${group.groupId}/${key}`, lag),
     memberId,
-    problems: own === null || topic === undefined ? [] : await hindrances(by, state, {
+    problems: committedOffset === null || topic === undefined ? [] : await stallReasons(by, state, {
       topic,
       partition,
-      committed: own.offset,
+      committed: committedOffset.offset,
       offsets: ends,
       stable: stable.get(name)!,
     }, { hasMembers: group.members.length > 0, hasOwner: memberId !== null }),
@@ -217,8 +221,8 @@ export async function groupDetails(by: By, groupId: string): Promise<GroupDetail
       committedOffsets(cluster, groupId),
     ]));
   const owners = ownersOf(group);
-  const places = partitionsOf(group, committed);
-  const topics = [...new Set(places.map(({ topic }) => topic))]
+  const topicPartitions = partitionsOf(group, committed);
+  const topics = [...new Set(topicPartitions.map(({ topic }) => topic))]
     .flatMap((name) => surface.topics.get(name) ?? []);
   const [offsets, stable] = await Promise.all([
     topicOffsets(state.nodes, topics),
@@ -232,7 +236,9 @@ export async function groupDetails(by: By, groupId: string): Promise<GroupDetail
     offsets,
   });
   const snapshot = { group, committed, owners, offsets, stable };
-  const partitions = await Promise.all(places.map((each) => partitionRow(by, snapshot, each)));
+  const partitions = await Promise.all(
+    topicPartitions.map((each) => partitionRow(by, snapshot, each)),
+  );
   return {
     ...row,
     assignor: group.assignor,

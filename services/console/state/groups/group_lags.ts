@@ -26,12 +26,12 @@ export function lagOf(
   for (const each of committed) {
     const topic = topics.get(each.topic);
     if (topic === undefined) continue;
-    const behind = topicLag(each, topic, offsets.get(each.topic) ?? unknownOffsets(topic));
-    if (behind.unavailable.length > 0) {
-      unavailable.push({ topic: topic.name, partitions: ascending(behind.unavailable) });
+    const inTopic = topicLag(each, topic, offsets.get(each.topic) ?? unknownOffsets(topic));
+    if (inTopic.unavailable.length > 0) {
+      unavailable.push({ topic: topic.name, partitions: ascending(inTopic.unavailable) });
     }
-    lag += behind.lag;
-    waiting.push(...behind.waiting);
+    lag += inTopic.lag;
+    waiting.push(...inTopic.waiting);
   }
   return { lag, waiting, unavailable };
 }
@@ -53,7 +53,7 @@ export interface LagSources extends LagClock {
   readonly offsets: { get(): Promise<ReadonlyMap<string, TopicOffsets>> };
 }
 
-/** How far all groups are behind. */
+/** Computes the lag of all groups. */
 export async function groupLags(
   surface: { readonly pacer: Pacer; readonly topics: ReadonlyMap<string, TopicImage> },
   state: LagSources,

@@ -1,4 +1,4 @@
-/** All groups, and what they have committed: many at once, from each coordinator. */
+/** Lists all groups and their committed offsets, with batched requests to each coordinator. */
 import type { TopicImage } from "../../../host.ts";
 import { ascending, unavailableCoordinators } from "../../../../client/availability.ts";
 import { TOPIC_NAMES_VERSION_MAX } from "../../../../client/admin/group_offsets.ts";
@@ -9,10 +9,12 @@ import { OffsetFetch } from "../../../../protocol/messages/09_offset_fetch.ts";
 import { ListGroups } from "../../../../protocol/messages/16_list_groups.ts";
 import type { Nodes } from "../nodes.ts";
 
-/** Groups that are asked about in one request: a few milliseconds' work. */
-const GROUPS_AT_ONCE = 200;
+/** Sized so that a request takes a few milliseconds to handle. */
+const GROUPS_PER_REQUEST = 200;
 
-/** So many offsets are kept at once; of groups beyond, lists tell no lag. */
+/**
+ * The maximum number of offsets held in memory. No lag is reported for groups beyond this limit.
+ */
 const OFFSETS_MAX = 1_000_000;
 
 export interface ListedGroup {
@@ -23,7 +25,7 @@ export interface ListedGroup {
   readonly coordinator: number;
 }
 
-/** What a group has committed for a topic: an offset for each of the partitions. */
+/** A group's committed offsets for one topic. `offsets` is parallel to `partitions`. */
 export interface CommittedTopic {
   readonly groupId: string;
   readonly topic: string;
@@ -43,12 +45,12 @@ export async function listedGroups(
 ): Promise<GroupListing> {
   const responded = new Set<number>();
   const groups = await nodes.askAll(async (node) => {
-    const answer = await nodes.whole(
+    const response = await nodes.whole(
       () => nodes.client.askNode(node, ListGroups, {}),
       ({ errorCode }) => [errorCode],
     );
-    if (answer.errorCode === ErrorCode.NONE) responded.add(node.id);
-    return answer.groups.map(({ groupId, groupType, protocolType, groupState }): ListedGroup => ({
+    if (response.errorCode === ErrorCode.NONE) responded.add(node.id);
+    return response.groups.map(({ groupId, groupType, protocolType, groupState }): ListedGroup => ({
       groupId,
       type: GROUP_TYPES.find((each) => each.toLowerCase() === groupType.toLowerCase()) ?? groupType,
       protocolType,
@@ -65,33 +67,33 @@ export async function listedGroups(
   };
 }
 
-/** By group. Those whose coordinator does not tell are left out. */
+/** Returns the committed offsets by group, omitting groups whose coordinator is unavailable. */
 export async function committedBy(
   nodes: Nodes,
   groups: Iterable<ListedGroup>,
 ): Promise<Map<string, readonly CommittedTopic[]>> {
   const committed = new Map<string, readonly CommittedTopic[]>();
-  let left = OFFSETS_MAX;
+  let remaining = OFFSETS_MAX;
   const byNode = Map.groupBy(groups, ({ coordinator }) => coordinator);
-  await nodes.ask(byNode, GROUPS_AT_ONCE, async (node, piece) => {
-    if (left <= 0) return [];
-    const question = { groups: piece.map(({ groupId }) => ({ groupId, topics: null })) };
-    const answer = await nodes.whole(
-      () => nodes.client.askNode(node, OffsetFetch, question, TOPIC_NAMES_VERSION_MAX),
+  await nodes.ask(byNode, GROUPS_PER_REQUEST, async (node, chunk) => {
+    if (remaining <= 0) return [];
+    const request = { groups: chunk.map(({ groupId }) => ({ groupId, topics: null })) };
+    const response = await nodes.whole(
+      () => nodes.client.askNode(node, OffsetFetch, request, TOPIC_NAMES_VERSION_MAX),
       ({ groups }) => groups.map(({ errorCode }) => errorCode),
     );
-    for (const { groupId, errorCode, topics } of answer.groups) {
+    for (const { groupId, errorCode, topics } of response.groups) {
       if (errorCode !== ErrorCode.NONE) continue;
       committed.set(
         groupId,
         topics.map(({ name: topic, partitions }) => {
-          const told = partitions.filter(({ committedOffset }) => committedOffset >= 0);
-          left -= told.length;
+          const withOffset = partitions.filter(({ committedOffset }) => committedOffset >= 0);
+          remaining -= withOffset.length;
           return {
             groupId,
             topic,
-            partitions: told.map(({ partitionIndex }) => partitionIndex),
-            offsets: told.map(({ committedOffset }) => committedOffset),
+            partitions: withOffset.map(({ partitionIndex }) => partitionIndex),
+            offsets: withOffset.map(({ committedOffset }) => committedOffset),
           };
         }),
       );
@@ -101,7 +103,7 @@ export async function committedBy(
   return committed;
 }
 
-/** Who reads which topic, as far as offsets are committed. */
+/** The consumer groups of each topic, derived from committed offsets. */
 export interface Readers {
   readonly byGroup: ReadonlyMap<string, readonly CommittedTopic[]>;
   readonly byTopic: ReadonlyMap<string, readonly CommittedTopic[]>;

@@ -1,4 +1,4 @@
-/** Groups as lists show them. */
+/** Builds the rows of the group list. */
 import type { Caller, ServiceHost } from "../../../host.ts";
 import { ascending } from "../../../../client/availability.ts";
 import type { Steps } from "../../../../lib/async/pacer.ts";
@@ -14,10 +14,10 @@ import { type Entry, pageOf, type SortValue } from "../page.ts";
 import { lowerBound } from "../partial.ts";
 import { type TopicOffsets, topicOffsets } from "../topics/topic_offsets.ts";
 
-/** Groups whose members are asked for in one request. */
-const GROUPS_AT_ONCE = 50;
+/** The number of groups per describe request. */
+const GROUPS_PER_REQUEST = 50;
 
-/** How many members groups have. */
+/** Returns the number of members of each group. */
 async function memberCounts(
   { nodes }: ClusterState,
   groups: readonly ListedGroup[],
@@ -27,9 +27,9 @@ async function memberCounts(
     if (state === "Empty" || state === "Dead") counts.set(groupId, 0);
     return !counts.has(groupId);
   });
-  const ask = async (type: string, byNode: ReadonlyMap<number, readonly ListedGroup[]>) => {
-    await nodes.ask(byNode, GROUPS_AT_ONCE, async (node, piece) => {
-      const ids = piece.map(({ groupId }) => groupId);
+  const describe = async (type: string, byNode: ReadonlyMap<number, readonly ListedGroup[]>) => {
+    await nodes.ask(byNode, GROUPS_PER_REQUEST, async (node, chunk) => {
+      const ids = chunk.map(({ groupId }) => groupId);
       const { groups } = type === "Consumer"
         ? await nodes.client.askNode(node, ConsumerGroupDescribe, { groupIds: ids })
         : await nodes.client.askNode(node, DescribeGroups, { groups: ids });
@@ -39,19 +39,19 @@ async function memberCounts(
       return [];
     });
   };
-  for (const [type, own] of Map.groupBy(active, ({ type }) => type)) {
+  for (const [type, ofType] of Map.groupBy(active, ({ type }) => type)) {
     if (type !== "Consumer" && type !== "Classic") continue;
-    await ask(type, Map.groupBy(own, ({ coordinator }) => coordinator));
+    await describe(type, Map.groupBy(ofType, ({ coordinator }) => coordinator));
   }
   return counts;
 }
 
-/** What rows of groups are made of. */
+/** The data from which group rows are built. */
 export interface GroupFacts {
-  /** By group, as `members` is. */
+  /** Keyed by group, like `members`. */
   readonly committed: ReadonlyMap<string, readonly CommittedTopic[]>;
   readonly members: ReadonlyMap<string, number>;
-  /** Of the topics for which there are committed offsets. */
+  /** The offsets of the topics that have committed offsets. */
   readonly offsets: ReadonlyMap<string, TopicOffsets>;
 }
 
@@ -79,7 +79,7 @@ export async function rowsFrom(
   });
 }
 
-/** Rows of groups, with their numbers as they are now. */
+/** Returns the rows of these groups with current values. */
 async function groupRows(surface: ServiceHost, groups: readonly ListedGroup[]): Promise<Group[]> {
   const state = stateOf(surface);
   const [committed, members] = await Promise.all([
@@ -87,8 +87,8 @@ async function groupRows(surface: ServiceHost, groups: readonly ListedGroup[]): 
     memberCounts(state, groups),
   ]);
   const names = new Set([...committed.values()].flat().map(({ topic }) => topic));
-  const read = [...names].flatMap((name) => surface.topics.get(name) ?? []);
-  const offsets = await topicOffsets(state.nodes, read);
+  const consumed = [...names].flatMap((name) => surface.topics.get(name) ?? []);
+  const offsets = await topicOffsets(state.nodes, consumed);
   return await rowsFrom(surface, groups, { committed, members, offsets });
 }
 
@@ -132,7 +132,7 @@ export interface GroupsWanted {
 function* visibleGroups(
   groups: Iterable<ListedGroup>,
   { q = "", state: states }: GroupsWanted,
-  sees: (groupId: string) => boolean,
+  canDescribe: (groupId: string) => boolean,
 ): Steps<ListedGroup[]> {
   const text = q.toLowerCase();
   const visible: ListedGroup[] = [];
@@ -140,7 +140,7 @@ function* visibleGroups(
     yield;
     const { groupId, state } = group;
     if (states !== undefined && !states.includes(state)) continue;
-    if (groupId.toLowerCase().includes(text) && sees(groupId)) visible.push(group);
+    if (groupId.toLowerCase().includes(text) && canDescribe(groupId)) visible.push(group);
   }
   return visible;
 }
@@ -148,9 +148,9 @@ function* visibleGroups(
 export async function groupsPage(
   surface: ServiceHost,
   asker: Caller,
-  wanted: GroupsWanted,
+  options: GroupsWanted,
 ): Promise<Groups> {
-  const { sort = "groupId", topic, limit, after } = wanted;
+  const { sort = "groupId", topic, limit, after } = options;
   const { pacer } = surface;
   const state = stateOf(surface);
   const listing = await state.groups.get();
@@ -163,7 +163,7 @@ export async function groupsPage(
     groups = (byTopic.get(topic) ?? []).flatMap(({ groupId }) => known.get(groupId) ?? []);
   }
   const visible = await pacer.run(
-    visibleGroups(groups, wanted, surface.sightOf(asker, "GROUP")),
+    visibleGroups(groups, options, surface.sightOf(asker, "GROUP")),
   );
   const valueOf = await sortValues(surface, sort, visible);
   const entries = function* (): Generator<Entry<ListedGroup>> {
@@ -171,7 +171,7 @@ export async function groupsPage(
       yield { item: group, name: group.groupId, value: valueOf(group) };
     }
   };
-  const order = wanted.order ?? (sort === "groupId" || sort === "state" ? "asc" : "desc");
+  const order = options.order ?? (sort === "groupId" || sort === "state" ? "asc" : "desc");
   const { items, total, next } = await pacer.run(pageOf(entries(), { order, limit, after }));
   return {
     items: await groupRows(surface, items),

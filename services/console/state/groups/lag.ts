@@ -1,17 +1,17 @@
-/** How far groups are behind, in records and in time. */
+/** Computes consumer lag, in records and in time. */
 import type { TopicImage } from "../../../host.ts";
 import type { CommittedTopic } from "./group_offsets.ts";
 import { lowerBound } from "../partial.ts";
 import type { Position, RecordTimes } from "./record_times.ts";
 import type { TopicOffsets } from "../topics/topic_offsets.ts";
 
-/** Records that a group has not consumed yet; null where the partition's end is not known. */
+/** Returns the lag in records, or null if the partition's end offset is unknown. */
 export function lagAt(committed: number, { ends }: TopicOffsets, partition: number): number | null {
   const end = ends[partition] ?? null;
   return end === null ? null : Math.max(0, end - committed);
 }
 
-/** The first record that is not consumed yet; null where there is none. */
+/** Returns the position of the first unconsumed record, or null if there is none. */
 export function waitingAt(
   topic: TopicImage,
   offsets: TopicOffsets,
@@ -30,7 +30,10 @@ export interface LagClock {
   readonly now: number;
 }
 
-/** For how long the oldest of these records has waited, in seconds. Their times have been found before. */
+/**
+ * Returns the age of the oldest of these records in seconds. Their timestamps must already be
+ * loaded with `RecordTimes.find`.
+ */
 export function secondsSince(
   { times, now }: LagClock,
   positions: readonly Position[],
@@ -52,7 +55,7 @@ export interface TopicLag {
   readonly unavailable: readonly number[];
 }
 
-/** What a group has yet to consume of a topic. */
+/** Returns a group's lag in one topic. */
 export function topicLag(
   { partitions, offsets: committed }: CommittedTopic,
   topic: TopicImage,
@@ -62,9 +65,9 @@ export function topicLag(
   const waiting: Position[] = [];
   const unavailable: number[] = [];
   for (const [i, partition] of partitions.entries()) {
-    const own = lagAt(committed[i], offsets, partition);
-    if (own === null) unavailable.push(partition);
-    else lag += own;
+    const partitionLag = lagAt(committed[i], offsets, partition);
+    if (partitionLag === null) unavailable.push(partition);
+    else lag += partitionLag;
     const position = waitingAt(topic, offsets, partition, committed[i]);
     if (position !== null) waiting.push(position);
   }

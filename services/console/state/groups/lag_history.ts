@@ -1,6 +1,6 @@
 /**
- * How far a group was behind in the last hour, though nobody watched it: its commits are records with their
- * times, and its topics know which offset came next at a time.
+ * Reconstructs a group's lag over the last hour without having sampled it. Offset commits are
+ * timestamped records, and ListOffsets gives each partition's end offset at a past time.
  */
 import { ascending } from "../../../../client/availability.ts";
 import { committedOffsets, type PartitionOffset } from "../../../../client/admin/group_offsets.ts";
@@ -17,18 +17,26 @@ const SPAN_MS = 60 * 60 * 1000;
 
 const SAMPLES_MAX = 60;
 const SAMPLES_MIN = 12;
-/** Offsets that are looked up by their time: of many partitions there are fewer samples. */
-const LOOKED_UP_MAX = 6_000;
+/**
+ * The maximum number of offset lookups by timestamp. Groups with many partitions get fewer samples.
+ */
+const LOOKUPS_MAX = 6_000;
 
-/** The last one before a time. What comes before the first one is taken to have been there already. */
+/**
+ * Returns the last offset committed at or before `time`, or the first known commit if there is
+ * none.
+ */
 function committedAt(commits: readonly Commit[], time: number): number | null {
   return (commits.findLast((each) => each.time <= time) ?? commits[0]).offset;
 }
 
-/** Where topics ended at a time, by their names. */
+/** The end offsets at one point in time, by topic. */
 export type Ends = ReadonlyMap<string, Offsets>;
 
-/** Records that were not consumed yet; null if a committed offset or an end offset at that time is unknown. */
+/**
+ * Returns the total lag at `time`, or null if a committed offset or end offset at that time is
+ * unknown.
+ */
 export function lagAtTime(
   time: number,
   committed: Iterable<readonly [name: string, PartitionOffset]>,
@@ -52,37 +60,38 @@ export function lagAtTime(
 export async function groupHistory(by: By, groupId: string): Promise<GroupHistory> {
   const { surface, cluster } = by;
   const { nodes } = stateOf(surface);
-  // The group's coordinator refuses who may not see it; a group that there is not has no offsets either.
+  // The coordinator authorizes the caller here. A nonexistent group has no offsets, so describing
+  // it then throws.
   const committed = await fromCoordinator(by, groupId, () => committedOffsets(cluster, groupId));
   if (committed.size === 0) await describeGroup(cluster, groupId);
   const now = Math.round(surface.clock.now());
   const names = new Set([...committed.values()].map(({ topic }) => topic));
   const topics = [...names].flatMap((name) => surface.topics.get(name) ?? []);
   const partitions = topics.reduce((sum, { partitions }) => sum + partitions.length, 0);
-  const present = await offsetsAt(nodes, topics, LATEST);
+  const current = await offsetsAt(nodes, topics, LATEST);
   const unavailable = committed.values().filter(({ topic, partition }) =>
-    present.get(topic)?.[partition] === null
+    current.get(topic)?.[partition] === null
   );
   const unavailablePartitions = Array.from(
     Map.groupBy(unavailable, ({ topic }) => topic),
-    ([topic, own]) => ({ topic, partitions: ascending(own.map(({ partition }) => partition)) }),
+    ([topic, ofTopic]) => ({ topic, partitions: ascending(ofTopic.map(({ partition }) => partition)) }),
   );
   if (partitions === 0 || unavailablePartitions.length > 0) {
     return { samples: [], unavailablePartitions };
   }
   const commits = await commitsSince(by, groupId, now - SPAN_MS);
-  const wanted = Math.floor(LOOKED_UP_MAX / partitions);
-  const count = Math.max(SAMPLES_MIN, Math.min(SAMPLES_MAX, wanted));
+  const affordable = Math.floor(LOOKUPS_MAX / partitions);
+  const count = Math.max(SAMPLES_MIN, Math.min(SAMPLES_MAX, affordable));
   const samples: GroupHistory["samples"] = [];
   for (let i = 1; i <= count; i++) {
     const timestamp = now - Math.round(SPAN_MS * (count - i) / count);
-    const then = i === count ? present : await offsetsAt(nodes, topics, timestamp);
-    // Where nothing was written since, the partition ended where it does.
+    const past = i === count ? current : await offsetsAt(nodes, topics, timestamp);
+    // If nothing was written after that time, the end offset was the same as it is now.
     const ends = new Map(topics.map(({ name }) => {
-      const own = present.get(name)!;
+      const currentEnds = current.get(name)!;
       return [
         name,
-        then.get(name)!.map((end, partition) => end === NO_RECORD ? own[partition] : end),
+        past.get(name)!.map((end, partition) => end === NO_RECORD ? currentEnds[partition] : end),
       ];
     }));
     const lag = lagAtTime(timestamp, committed, commits, ends);

@@ -7,7 +7,7 @@ const committed = [
 ] as const;
 const ends = new Map([["a", [100, 12]]]);
 
-Deno.test("lag history: what was committed last before a time counts, and what never changed", () => {
+Deno.test("lag history: uses the last commit before each time, or the current offset if it never changed", () => {
   const commits = {
     since: 0,
     byPartition: new Map([[
@@ -19,13 +19,13 @@ Deno.test("lag history: what was committed last before a time counts, and what n
   assertEquals([999, 1_000, 1_999, 2_000].map(lagAt), [null, 62, 62, 12]);
 });
 
-Deno.test("lag history: a group that commits nothing stays where it is, as far as that is known", () => {
+Deno.test("lag history: a group without recent commits keeps its offsets back to the start of the history", () => {
   const commits = { since: 500, byPartition: new Map() };
   assertEquals(lagAtTime(499, committed, commits, ends), null);
   assertEquals(lagAtTime(500, committed, commits, ends), 12);
 });
 
-Deno.test("lag history: an offset that was forgotten, or whose topic is gone, adds nothing", () => {
+Deno.test("lag history: deleted offsets and deleted topics add no lag", () => {
   const commits = {
     since: 0,
     byPartition: new Map([["a-0", [{ time: 1, offset: 40 }, { time: 2, offset: null }]]]),

@@ -1,6 +1,6 @@
 /**
- * When records were written that groups have not consumed yet: their batches have the time, so that nobody has
- * to watch groups to know how far behind they are.
+ * Looks up the timestamps of unconsumed records in their batch headers, so that time lag can be
+ * computed without monitoring groups continuously.
  */
 import type { TopicImage } from "../../../host.ts";
 import { ErrorCode } from "../../../../protocol/errors.ts";
@@ -8,16 +8,20 @@ import { Fetch } from "../../../../protocol/messages/01_fetch.ts";
 import { batchesOf } from "../../../../protocol/records/read.ts";
 import type { Nodes } from "../nodes.ts";
 
-/** Of how many positions the times are kept: what is at an offset stays the same. */
-const KEPT_MAX = 50_000;
+/**
+ * The maximum number of cached positions. Entries never go stale, because the record at an offset
+ * does not change.
+ */
+const CACHED_MAX = 50_000;
 
-/** How many positions are looked up for one list; of those beyond no time is told. */
-const LOOKED_UP_MAX = 20_000;
+/**
+ * The maximum number of lookups per call. No timestamp is reported for positions beyond this limit.
+ */
+const LOOKUPS_MAX = 20_000;
 
-/** Positions of one request. */
-const AT_ONCE = 50;
+const POSITIONS_PER_REQUEST = 50;
 
-/** Most batches are smaller; larger ones are asked for one by one. */
+/** Most batches are smaller than this. Larger ones are fetched one at a time. */
 const BATCH_BYTES = 4 * 1024;
 
 export interface Position {
@@ -30,56 +34,60 @@ function keyOf({ topic, partition, offset }: Position): string {
   return `${topic.id}/${partition}/${offset}`;
 }
 
-interface Kept {
-  /** Milliseconds since 1970; null where the producer gave none. */
+interface CachedBatch {
+  /** Unix time in milliseconds, or null if the producer set no timestamp. */
   readonly time: number | null;
-  /** What the batch takes. */
+  /** The size of the batch. */
   readonly bytes: number;
 }
 
 export class RecordTimes {
-  private readonly kept = new Map<string, Kept>();
+  private readonly kept = new Map<string, CachedBatch>();
 
   constructor(private readonly nodes: Nodes) {}
 
-  /** Finds out what is not known yet; then `at` tells it. */
+  /** Loads the timestamps that are not cached yet, so that `at` can return them. */
   async find(positions: Iterable<Position>): Promise<void> {
     const unknown = new Map<string, Position>();
     for (const position of positions) {
       const key = keyOf(position);
       if (this.kept.has(key) || unknown.has(key)) continue;
-      if (unknown.size === LOOKED_UP_MAX) break;
+      if (unknown.size === LOOKUPS_MAX) break;
       unknown.set(key, position);
     }
     if (unknown.size === 0) return;
     for (const key of this.kept.keys()) {
-      if (this.kept.size + unknown.size <= KEPT_MAX) break;
+      if (this.kept.size + unknown.size <= CACHED_MAX) break;
       this.kept.delete(key);
     }
-    // A request may name each partition once.
+    // A Fetch request can contain each partition only once.
     const rounds: Map<string, Position>[] = [];
     for (const position of unknown.values()) {
-      const place = `${position.topic.id}/${position.partition}`;
-      const round = rounds.find((each) => !each.has(place)) ?? rounds[rounds.push(new Map()) - 1];
-      round.set(place, position);
+      const partitionKey = `${position.topic.id}/${position.partition}`;
+      const round = rounds.find((each) => !each.has(partitionKey)) ??
+        rounds[rounds.push(new Map()) - 1];
+      round.set(partitionKey, position);
     }
     for (const round of rounds) {
-      const large = await this.fetch([...round.values()], AT_ONCE, BATCH_BYTES);
+      const large = await this.fetch([...round.values()], POSITIONS_PER_REQUEST, BATCH_BYTES);
       await this.fetch(large, 1, 1);
     }
   }
 
-  /** Milliseconds since 1970; null where nothing is there, its producer gave no time, or it is not known. */
+  /**
+   * Returns the record's Unix time in milliseconds, or null if the record does not exist, has no
+   * timestamp or was not loaded.
+   */
   at(position: Position): number | null {
     return this.kept.get(keyOf(position))?.time ?? null;
   }
 
-  /** The size of the batch that the record is in; null where it is not known. */
+  /** Returns the size of the record's batch, or null if it is unknown. */
   bytesAt(position: Position): number | null {
     return this.kept.get(keyOf(position))?.bytes ?? null;
   }
 
-  /** Returns those of which nothing came. */
+  /** Returns the positions for which no batch was received. */
   private async fetch(
     positions: readonly Position[],
     size: number,
@@ -89,16 +97,16 @@ export class RecordTimes {
       positions,
       ({ topic, partition }) => topic.partitions[partition]?.leader ?? -1,
     );
-    return await this.nodes.ask(byNode, size, async (node, piece) => {
-      const byTopic = Map.groupBy(piece, ({ topic }) => topic);
-      const answer = await this.nodes.client.askNode(node, Fetch, {
+    return await this.nodes.ask(byNode, size, async (node, chunk) => {
+      const byTopic = Map.groupBy(chunk, ({ topic }) => topic);
+      const response = await this.nodes.client.askNode(node, Fetch, {
         maxWaitMs: 0,
         minBytes: 0,
         maxBytes: size * bytesMax,
-        topics: Array.from(byTopic, ([{ name: topic, id: topicId }, own]) => ({
+        topics: Array.from(byTopic, ([{ name: topic, id: topicId }, ofTopic]) => ({
           topic,
           topicId,
-          partitions: own.map(({ partition, offset: fetchOffset }) => ({
+          partitions: ofTopic.map(({ partition, offset: fetchOffset }) => ({
             partition,
             fetchOffset,
             partitionMaxBytes: bytesMax,
@@ -106,13 +114,13 @@ export class RecordTimes {
         })),
       });
       const records = new Map<string, Uint8Array>();
-      for (const { topic, topicId, partitions } of answer.responses) {
+      for (const { topic, topicId, partitions } of response.responses) {
         for (const { partitionIndex, errorCode, records: bytes } of partitions) {
           if (errorCode !== ErrorCode.NONE || bytes === null) continue;
           records.set(`${topicId}${topic}/${partitionIndex}`, bytes);
         }
       }
-      return piece.filter((position) => {
+      return chunk.filter((position) => {
         const { topic, partition } = position;
         const bytes = records.get(`${topic.id}/${partition}`) ??
           records.get(`${topic.name}/${partition}`);

@@ -33,7 +33,8 @@ export function cursorOf(text: string, { partitions }: TopicImage): Cursor {
   const matches = parts.map((part) => /^(\d{1,9})\.(?:end|(t?)(\d{1,16}))$/.exec(part));
   const isKnown = (match: RegExpExecArray | null) => partitions[Number(match?.[1])] !== undefined;
   if (!/^(?:oldest|newest)$/.test(direction) || parts.length === 0 || !matches.every(isKnown)) {
-    const message = "after: This is no place in the topic; take `next` of the page before.";
+    const message =
+      "after: Invalid cursor for this topic. Use the `next` value of the previous page.";
     throw new Problem(404, "RESOURCE_NOT_FOUND", message, "after");
   }
   const positions = new Map<number, CursorPosition>();

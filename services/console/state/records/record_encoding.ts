@@ -43,18 +43,18 @@ class RecordEncoder {
   }
 
   async encode(): Promise<EncodedRecord> {
-    const { given, source } = this;
+    const { given: input, source } = this;
     let headers = source?.record.headers ?? [];
-    if (given.headers !== undefined) {
+    if (input.headers !== undefined) {
       const encoded: RawHeader[] = [];
-      for (const [i, header] of given.headers.entries()) {
+      for (const [i, header] of input.headers.entries()) {
         encoded.push(await this.header(header, `headers.${i}`));
       }
       headers = encoded;
     }
     const bytes = { key: source?.record.key ?? null, value: source?.record.value ?? null };
     for (const part of PARTS) {
-      const content = given[part];
+      const content = input[part];
       if (content === undefined) continue;
       const encoded = content && await this.within(part, () => this.part(content, part));
       bytes[part] = encoded?.payload ?? null;
@@ -158,9 +158,9 @@ class RecordEncoder {
 
   /** Headers decide how a record is decoded and masked, so editing them could unmask copied bytes. */
   private requireSameMasking(source: Source, headers: readonly RawHeader[]): void {
-    const { given } = this;
-    const copied = PARTS.filter((part) => given[part] === undefined && source.record[part]);
-    const copiesHeader = given.headers?.some(({ value }) => value === undefined) ?? true;
+    const { given: input } = this;
+    const copied = PARTS.filter((part) => input[part] === undefined && source.record[part]);
+    const copiesHeader = input.headers?.some(({ value }) => value === undefined) ?? true;
     const isSame =
       copied.every((part) => hasSameSchemaHeader(source.record.headers, headers, part)) &&
       ((copied.length === 0 && !copiesHeader) || keepsOrigins(source, headers));
@@ -177,9 +177,9 @@ class RecordEncoder {
 export async function encodeRecord(
   by: By,
   topic: string,
-  given: NewRecord,
+  input: NewRecord,
   field: string,
 ): Promise<EncodedRecord> {
-  const source = given.source ? await readSource(by, topic, given.source, `${field}.source`) : null;
-  return await new RecordEncoder(by, topic, given, source, field).encode();
+  const source = input.source ? await readSource(by, topic, input.source, `${field}.source`) : null;
+  return await new RecordEncoder(by, topic, input, source, field).encode();
 }

@@ -1,4 +1,4 @@
-/** Pages of a topic's records: from a place on, or the newest first. */
+/** Reads pages of a topic's records, forward from a position or backward from the newest. */
 import type { ServiceHost, TopicImage } from "../../../host.ts";
 import { partitionsUnavailableError } from "../../../../client/availability.ts";
 import { type ClusterClient, mayPass } from "../../../../client/cluster.ts";
@@ -8,19 +8,22 @@ import { fetchStored } from "../../../../client/consumer/transactions.ts";
 import { storedBatches, type StoredRecord } from "../../records/stored_records.ts";
 import { stateOf } from "../cluster_state.ts";
 
-/** What one Fetch brings, in bytes: at first little, since a page of small records needs no more. */
-const PIECE_BYTES_MIN = 64 * 1024;
-const PIECE_BYTES_MAX = 1024 * 1024;
+/**
+ * The fetch size. It starts small, because a page of small records needs no more, and doubles with
+ * each fetch.
+ */
+const CHUNK_BYTES_MIN = 64 * 1024;
+const CHUNK_BYTES_MAX = 1024 * 1024;
 
-/** What is kept of a partition until it is shown, in bytes of batches. */
-const KEPT_BYTES_MAX = 8 * 1024 * 1024;
+/** The maximum size of the batches that are buffered per partition. */
+const BUFFERED_BYTES_MAX = 8 * 1024 * 1024;
 
-/** Backward, so many offsets are read at first; more where compaction has left few records. */
+/** The number of offsets per backward read. The window grows if compaction has left few records. */
 const WINDOW_MIN = 10;
 const WINDOW_MAX = 10_000;
 
-/** Empty pieces that are read for one page: where there are more, the next page goes on. */
-const EMPTY_MAX = 50;
+/** The maximum number of empty chunks read for one page. The next page continues from there. */
+const EMPTY_CHUNKS_MAX = 50;
 
 export interface FoundRecord {
   readonly partition: number;
@@ -30,7 +33,10 @@ export interface FoundRecord {
 export interface RecordsWanted {
   readonly topic: TopicImage;
   readonly isForward: boolean;
-  /** Where each partition is read on from: forward from this offset, backward from the one before it. */
+  /**
+   * The position in each partition. A forward read starts at this offset, and a backward read at
+   * the one before it.
+   */
   readonly places: ReadonlyMap<number, number>;
   readonly beginnings: ReadonlyMap<number, number>;
   readonly ends: ReadonlyMap<number, number>;
@@ -44,9 +50,12 @@ class PartitionReader {
   private at = 0;
   private window: number;
   private empty = 0;
-  private pieceBytes = PIECE_BYTES_MIN;
+  private pieceBytes = CHUNK_BYTES_MIN;
   readonly unreadable: Unreadable[] = [];
-  /** Set if the leader failed while the page was read. `place` is then still at the first unread record. */
+  /**
+   * Set if the leader failed while the page was read. `position` then still points to the first
+   * unread record.
+   */
   isUnavailable = false;
 
   constructor(
@@ -54,7 +63,7 @@ class PartitionReader {
     private readonly surface: ServiceHost,
     private readonly wanted: RecordsWanted,
     readonly partition: number,
-    /** Where the next page goes on. */
+    /** The offset at which the next page continues. */
     public place: number,
   ) {
     this.window = Math.max(WINDOW_MIN, Math.ceil(2 * wanted.limit / wanted.places.size));
@@ -69,10 +78,10 @@ class PartitionReader {
     return this.wanted.isForward ? this.place >= this.last : this.place <= this.last;
   }
 
-  /** The next record; null at the end, or where too many empty pieces came. */
+  /** Returns the next record, or null at the end or after too many empty chunks. */
   async peek(): Promise<StoredRecord | null> {
     while (this.at >= this.records.length) {
-      if (this.isDone || this.empty >= EMPTY_MAX) return null;
+      if (this.isDone || this.empty >= EMPTY_CHUNKS_MAX) return null;
       try {
         await (this.wanted.isForward ? this.readOn() : this.readBack());
       } catch (error) {
@@ -91,7 +100,7 @@ class PartitionReader {
     this.place = this.wanted.isForward ? offset + 1 : offset;
   }
 
-  /** Returns where to go on, and the bytes that were read. */
+  /** Returns the next offset to read and the number of bytes read. */
   private async read(from: number, until: number): Promise<[next: number, bytes: number]> {
     const { topic: { name, partitions } } = this.wanted;
     const fetch = () =>
@@ -104,7 +113,7 @@ class PartitionReader {
     const { leader } = partitions[this.partition];
     const fetched = await stateOf(this.surface).nodes.readFrom(leader, fetch);
     if (fetched === null) throw partitionsUnavailableError(name, [this.partition]);
-    this.pieceBytes = Math.min(PIECE_BYTES_MAX, this.pieceBytes * 2);
+    this.pieceBytes = Math.min(CHUNK_BYTES_MAX, this.pieceBytes * 2);
     const found = fetched.get(this.partition)!;
     const next = await this.surface.pacer.run(
       this.collect(storedBatches(found, from), from, until),
@@ -140,36 +149,37 @@ class PartitionReader {
   private async readOn(): Promise<void> {
     this.records = [];
     const [next] = await this.read(this.place, this.last);
-    // Nothing comes where the end has moved back in between, such as by DeleteRecords.
+    // Nothing is returned if the log has shrunk in the meantime, for example because of
+    // DeleteRecords.
     if (this.records.length === 0) this.place = next > this.place ? next : this.last;
   }
 
-  /** Reads the offsets before `place`, and turns them around. */
+  /** Reads the offsets before `position`, newest first. */
   private async readBack(): Promise<void> {
     const until = this.place;
-    const begin = Math.max(this.last, until - this.window);
+    const start = Math.max(this.last, until - this.window);
     this.records = [];
-    let kept = 0;
-    for (let at = begin; at < until;) {
+    let bufferedBytes = 0;
+    for (let at = start; at < until;) {
       const [next, bytes] = await this.read(at, until);
       if (next <= at) break;
       at = next;
-      kept += bytes;
-      if (kept <= KEPT_BYTES_MAX) continue;
-      // Older ones are read again for the next page.
+      bufferedBytes += bytes;
+      if (bufferedBytes <= BUFFERED_BYTES_MAX) continue;
+      // Drop the older half; the next page reads it again.
       this.records = this.records.slice(this.records.length >> 1);
-      kept >>= 1;
+      bufferedBytes >>= 1;
     }
     this.records.reverse();
     if (this.records.length > 0) return;
-    this.place = begin;
+    this.place = start;
     this.window = Math.min(WINDOW_MAX, this.window * 4);
   }
 }
 
 export interface RecordsPage {
   readonly records: readonly FoundRecord[];
-  /** Where each partition is read on from. */
+  /** The position in each partition at which the next page continues. */
   readonly places: ReadonlyMap<number, number>;
   readonly isDone: boolean;
   readonly unreadable: readonly Unreadable[];
@@ -177,19 +187,19 @@ export interface RecordsPage {
 }
 
 /**
- * The next records of all partitions together, by their times; in each partition they stay in order.
- * `bytesMax` bounds what is shown, in bytes of keys and values.
+ * Reads the next page, merging partitions by timestamp while preserving the order within each.
+ * `bytesMax` limits the total displayed size of keys and values.
  */
 export async function readPage(
   client: ClusterClient,
   surface: ServiceHost,
-  wanted: RecordsWanted,
+  request: RecordsWanted,
   shownBytes: (record: StoredRecord) => number,
   bytesMax: number,
 ): Promise<RecordsPage> {
   const readers = Array.from(
-    wanted.places,
-    ([partition, place]) => new PartitionReader(client, surface, wanted, partition, place),
+    request.places,
+    ([partition, position]) => new PartitionReader(client, surface, request, partition, position),
   );
   const heads = new Map<PartitionReader, StoredRecord>();
   const advance = async (reader: PartitionReader) => {
@@ -199,9 +209,9 @@ export async function readPage(
   };
   await Promise.all(readers.map(advance));
   const records: FoundRecord[] = [];
-  const sign = wanted.isForward ? 1 : -1;
+  const sign = request.isForward ? 1 : -1;
   let bytes = 0;
-  while (heads.size > 0 && records.length < wanted.limit) {
+  while (heads.size > 0 && records.length < request.limit) {
     let [first] = heads;
     for (const each of heads) {
       if (sign * (each[1].timestamp - first[1].timestamp) < 0) first = each;
@@ -215,7 +225,7 @@ export async function readPage(
   }
   return {
     records,
-    places: new Map(readers.map(({ partition, place }) => [partition, place])),
+    places: new Map(readers.map(({ partition, place: position }) => [partition, position])),
     isDone: readers.every(({ isDone }) => isDone),
     unreadable: readers.flatMap(({ unreadable }) => unreadable),
     unavailable: readers.filter((reader) => reader.isUnavailable).map(({ partition }) => partition),

@@ -48,8 +48,8 @@ async function dropsData({ surface }: By, source: Source, part: RecordPart): Pro
   if (decoded?.type !== "PROTOBUF") return false;
   const { json: data, id: schemaId, subject, message } = decoded;
   const headers = record.headers.map(([name, value]) => [names.decode(name), value] as const);
-  const sizeOf = (payload: Uint8Array, own: typeof headers) =>
-    markOf(payload, part === "key", own)!.data.length;
+  const sizeOf = (payload: Uint8Array, recordHeaders: typeof headers) =>
+    markOf(payload, part === "key", recordHeaders)!.data.length;
   try {
     const content = { data, schemaId, subject: subject ?? undefined, message };
     const { payload } = await encodeWithSchema(surface, content, part);
@@ -63,7 +63,7 @@ async function dropsData({ surface }: By, source: Source, part: RecordPart): Pro
 async function previewOf(
   by: By,
   topic: string,
-  given: NewRecord,
+  input: NewRecord,
   record: Pick<StoredRecord, "key" | "value" | "headers"> & { readonly source: Source | null },
 ): Promise<Omit<RecordPreview, "partition">> {
   const { source, headers } = record;
@@ -75,10 +75,10 @@ async function previewOf(
     const schema = decoded[part];
     return {
       size: record[part].length,
-      isOriginal: given[part] === undefined,
+      isOriginal: input[part] === undefined,
       schema: schema &&
         { id: schema.id, type: schema.type, subject: schema.subject, message: schema.message },
-      dropsData: source !== null && given[part]?.encoding === "schema" &&
+      dropsData: source !== null && input[part]?.encoding === "schema" &&
         await dropsData(by, source, part),
     };
   };

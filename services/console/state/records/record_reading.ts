@@ -1,4 +1,4 @@
-/** Records of a topic, as the API shows them: a page, or one of them whole. */
+/** Reads records for the API: a page of them, or a single record without truncation. */
 import type { z } from "zod";
 import type { TopicImage } from "../../../host.ts";
 import {
@@ -35,15 +35,18 @@ import { NO_RECORD, topicOffsets } from "../topics/topic_offsets.ts";
 
 function partitionsOf(
   { name, partitions }: TopicImage,
-  given: readonly number[] | undefined,
+  requested: readonly number[] | undefined,
 ): number[] {
-  if (given === undefined) return [...partitions.keys()];
-  const unknown = given.find((partition) => partitions[partition] === undefined);
-  if (unknown === undefined) return [...new Set(given)];
-  throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", `${name} has no partition ${unknown}`);
+  if (requested === undefined) return [...partitions.keys()];
+  const unknown = requested.find((partition) => partitions[partition] === undefined);
+  if (unknown === undefined) return [...new Set(requested)];
+  throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", `Topic ${name} has no partition ${unknown}`);
 }
 
-/** Where the first page starts. This needs no offsets, so it also holds for unavailable partitions. */
+/**
+ * Returns the cursor of the first page. It needs no offsets, so it also works for unavailable
+ * partitions.
+ */
 function firstCursor(topic: TopicImage, query: z.output<typeof RecordsQuery>): Cursor {
   const { from = "newest", offset, time } = query;
   const isForward = offset !== undefined || time !== undefined || from === "oldest";
@@ -67,9 +70,9 @@ async function resolve(
   const beginnings = new Map<number, number>();
   const ends = new Map<number, number>();
   const add = (partition: number, offset: number) => {
-    const [begin, end] = [known.beginnings[partition]!, known.ends[partition]!];
-    places.set(partition, Math.min(end, Math.max(begin, offset)));
-    beginnings.set(partition, begin);
+    const [start, end] = [known.beginnings[partition]!, known.ends[partition]!];
+    places.set(partition, Math.min(end, Math.max(start, offset)));
+    beginnings.set(partition, start);
     ends.set(partition, end);
   };
   const byTime = new Map<number, number[]>();
@@ -147,7 +150,10 @@ export async function recordsPage(
   };
 }
 
-/** One record, with all of its bytes. Throws OFFSET_OUT_OF_RANGE where there is none at the offset. */
+/**
+ * Returns one record without truncation. Throws OFFSET_OUT_OF_RANGE if there is no record at the
+ * offset.
+ */
 export async function wholeRecord(
   by: By,
   name: string,

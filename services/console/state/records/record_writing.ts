@@ -1,4 +1,4 @@
-/** Records that are written by HTTP. */
+/** Produces the records of a REST API request. */
 import { BatchWriter } from "../../../../client/producer/batch_writer.ts";
 import { partitionForKey } from "../../../../client/producer/partitioner.ts";
 import { Turns } from "../../../../lib/async/event_loop_yield.ts";
@@ -18,7 +18,7 @@ const REQUEST_BYTES_MAX = 64 * 1024 * 1024;
 
 interface PendingRecord extends EncodedRecord {
   readonly timestamp: number;
-  /** Null if any partition will do. */
+  /** Null if any partition can be used. */
   readonly partition: number | null;
 }
 
@@ -41,20 +41,21 @@ export async function encodeRecords(
   const turns = new Turns(by.surface);
   const pending: PendingRecord[] = [];
   let bytes = 0;
-  for (const [i, given] of records.entries()) {
-    const record = await encodeRecord(by, topic, given, `records.${i}`);
+  for (const [i, input] of records.entries()) {
+    const record = await encodeRecord(by, topic, input, `records.${i}`);
     bytes += retainedBytes(record);
     if (bytes > REQUEST_BYTES_MAX) {
       const message = `The records exceed ${REQUEST_BYTES_MAX} bytes. Send fewer per request.`;
       throw new Problem(413, "INVALID_REQUEST", message);
     }
-    const partition = given.partition ??
+    const partition = input.partition ??
       (record.key === null ? null : partitionForKey(record.key, partitionCount));
     if (partition !== null && partition >= partitionCount) {
-      const message = `${topic} has ${partitionCount} partitions, and so no partition ${partition}`;
+      const message =
+        `Topic ${topic} has no partition ${partition}; it has ${partitionCount} partitions`;
       throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", message);
     }
-    const timestamp = given.timestamp ?? Math.round(by.surface.clock.now());
+    const timestamp = input.timestamp ?? Math.round(by.surface.clock.now());
     pending.push({ ...record, partition, timestamp });
     await turns.next();
   }
@@ -62,7 +63,10 @@ export async function encodeRecords(
   return pending;
 }
 
-/** Writes records. Returns where each is, in their order. Throws `KafkaError` and `Problem`. */
+/**
+ * Produces the records and returns their partitions and offsets in request order. Throws
+ * `KafkaError` and `Problem`.
+ */
 export async function produceRecords(
   by: By,
   topic: string,
@@ -70,10 +74,10 @@ export async function produceRecords(
 ): Promise<Produced> {
   const { surface, cluster } = by;
   const inputs = await encodeRecords(by, topic, records, compression);
-  // Records without a key stay together, as producers have it.
+  // Records without a key all go to one partition, as with Kafka's sticky partitioner.
   const keyless = Math.floor(Math.random() * requireTopic(by, topic).partitions.length);
   const byPartition = Map.groupBy(inputs, ({ partition }) => partition ?? keyless);
-  const places = new Map<RecordInput, { readonly partition: number; readonly offset: string }>();
+  const positions = new Map<RecordInput, { readonly partition: number; readonly offset: string }>();
   const { identities } = stateOf(surface);
   const identity = await identities.take();
   const writer = new BatchWriter({
@@ -82,18 +86,21 @@ export async function produceRecords(
     identity,
     compression: compressionId(compression)!,
   });
-  await Promise.all(Array.from(byPartition, ([partition, own]) =>
-    writer.write(partition, own, {
-      written(written, baseOffset) {
-        for (const [i, record] of written.entries()) {
-          places.set(record, { partition, offset: String(baseOffset + i) });
-        }
-      },
-      refused(_, error) {
-        throw error;
-      },
-    })));
-  // After a failure nobody knows what the leaders remember of it.
+  await Promise.all(
+    Array.from(byPartition, ([partition, ofPartition]) =>
+      writer.write(partition, ofPartition, {
+        written(written, baseOffset) {
+          for (const [i, record] of written.entries()) {
+            positions.set(record, { partition, offset: String(baseOffset + i) });
+          }
+        },
+        refused(_, error) {
+          throw error;
+        },
+      })),
+  );
+  // Reuse the producer ID only after success, because after a failure the leaders' sequence numbers
+  // for it are unknown.
   identities.giveBack(identity);
-  return { records: inputs.map((input) => places.get(input)!) };
+  return { records: inputs.map((input) => positions.get(input)!) };
 }

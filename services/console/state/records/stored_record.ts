@@ -23,7 +23,10 @@ export async function storedRecord(
   const offset = Number(position.offset);
   const leader = requireTopic(by, topic).partitions[partition]?.leader;
   if (leader === undefined) {
-    throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", `${topic} has no partition ${partition}`);
+    throw new KafkaError(
+      "UNKNOWN_TOPIC_OR_PARTITION",
+      `Topic ${topic} has no partition ${partition}`,
+    );
   }
   using cluster = maskingClientOf(by.surface, by.asker);
   try {

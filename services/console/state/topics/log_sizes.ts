@@ -1,4 +1,4 @@
-/** What partitions take on the disks of all nodes. */
+/** Collects the disk usage of partitions from all brokers. */
 import type { TopicImage } from "../../../host.ts";
 import { ascending } from "../../../../client/availability.ts";
 import { ErrorCode } from "../../../../protocol/errors.ts";
@@ -9,7 +9,7 @@ export interface LogDirectory {
   readonly nodeId: number;
   readonly path: string;
   readonly errorCode: number;
-  /** Of all its logs. */
+  /** The total size of its logs. */
   readonly bytes: number;
   readonly totalBytes: number | null;
   readonly usableBytes: number | null;
@@ -17,13 +17,13 @@ export interface LogDirectory {
 
 export interface LogSizes {
   readonly directories: readonly LogDirectory[];
-  /** By `NODE/TOPIC`, the bytes of each partition's replica on that node. */
+  /** The size of each partition's replica on a broker, keyed by `NODE/TOPIC`. */
   readonly replicas: ReadonlyMap<string, ReadonlyMap<number, number>>;
   /** Brokers that host replicas, and did not respond or have an offline log directory. */
   readonly missingNodes: readonly number[];
 }
 
-const told = (bytes: number) => bytes < 0 ? null : bytes;
+const orNull = (bytes: number) => bytes < 0 ? null : bytes;
 
 export async function logSizes(
   nodes: Nodes,
@@ -36,12 +36,12 @@ export async function logSizes(
       let bytes = 0;
       for (const { name, partitions } of topics) {
         const key = `${node.id}/${name}`;
-        const own = replicas.get(key) ?? new Map<number, number>();
-        replicas.set(key, own);
+        const sizes = replicas.get(key) ?? new Map<number, number>();
+        replicas.set(key, sizes);
         for (const { partitionIndex, partitionSize, isFutureKey } of partitions) {
           bytes += partitionSize;
-          // A copy that is being made is no replica yet.
-          if (!isFutureKey) own.set(partitionIndex, partitionSize);
+          // A future log, which is still being copied, is not a replica yet.
+          if (!isFutureKey) sizes.set(partitionIndex, partitionSize);
         }
       }
       return {
@@ -49,8 +49,8 @@ export async function logSizes(
         path: logDir,
         errorCode,
         bytes,
-        totalBytes: errorCode === ErrorCode.NONE ? told(totalBytes) : null,
-        usableBytes: errorCode === ErrorCode.NONE ? told(usableBytes) : null,
+        totalBytes: errorCode === ErrorCode.NONE ? orNull(totalBytes) : null,
+        usableBytes: errorCode === ErrorCode.NONE ? orNull(usableBytes) : null,
       };
     });
   });
@@ -67,7 +67,7 @@ export async function logSizes(
   return { directories, replicas, missingNodes: ascending(missing) };
 }
 
-/** What a partition's replica takes on a node; null where that is not known. */
+/** Returns the size of a partition's replica on a broker, or null if it is unknown. */
 export function sizeOf(
   { replicas }: LogSizes,
   nodeId: number,

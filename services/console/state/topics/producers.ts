@@ -1,4 +1,4 @@
-/** Who writes to a topic: what its leaders remember of idempotent and transactional producers. */
+/** Lists a topic's idempotent and transactional producers from its leaders' producer state. */
 import type { TopicImage } from "../../../host.ts";
 import { requireNoError } from "../../../../client/cluster.ts";
 import { isRetriable } from "../../../../protocol/errors.ts";
@@ -8,7 +8,10 @@ import type { TopicProducer } from "../../api/topics.ts";
 import type { By } from "../caller_context.ts";
 import { stateOf } from "../cluster_state.ts";
 
-/** The transactional ids of producers, as far as the caller may see them and their coordinators are available. */
+/**
+ * Returns transactional IDs by producer ID, omitting those that the caller may not describe or
+ * whose coordinator is unavailable.
+ */
 async function transactionalIds({ surface, cluster }: By): Promise<Map<number, string>> {
   const states = await stateOf(surface).nodes.askAll(async (node) =>
     (await cluster.askNode(node, ListTransactions, { producerIdFilters: [] })).transactionStates

@@ -1,4 +1,4 @@
-/** Changes to topics: planned, then done. */
+/** Creates, alters, purges and deletes topics, with dry-run support. */
 import type { ServiceHost, TopicImage } from "../../../host.ts";
 import { ascending } from "../../../../client/availability.ts";
 import { requireNoError } from "../../../../client/cluster.ts";
@@ -27,35 +27,38 @@ import { type Producers, producersOf } from "./producers.ts";
 import { requireAvailable, topicOffsets } from "./topic_offsets.ts";
 import { topicRows } from "./topic_rows.ts";
 
-/** How long the controller may take, in milliseconds. */
+/** The timeout of controller requests. */
 const TIMEOUT_MS = 30_000;
 
-/** How long this node may take to hear of what the controller has done. */
-const KNOWN_MS_MAX = 5_000;
-const LOOK_MS = 5;
+/** How long to wait for a change to appear in this node's metadata. */
+const PROPAGATION_MS_MAX = 5_000;
+const POLL_MS = 5;
 
-/** Leaves the number of partitions or replicas to the broker. */
+/** Selects the broker's default partition count or replication factor. */
 const BROKER_DEFAULT = -1;
 
-/** Groups that are named before a topic is deleted. */
-const NAMED_GROUPS_MAX = 100;
+/** The maximum number of groups listed in a deletion preview. */
+const LISTED_GROUPS_MAX = 100;
 
-/** The topic as it is known here. Throws UNKNOWN_TOPIC_OR_PARTITION, also for who may not see it. */
+/**
+ * Returns the topic from local metadata. Throws UNKNOWN_TOPIC_OR_PARTITION if it does not exist or
+ * the caller may not describe it.
+ */
 export function requireTopic({ surface, asker }: Omit<By, "cluster">, name: string): TopicImage {
   const topic = surface.topics.get(name);
   if (topic !== undefined && surface.sightOf(asker, "TOPIC")(name)) return topic;
   if (topic !== undefined) {
     surface.auditOf(asker).denied("Metadata", { operation: "DESCRIBE", resource: `Topic:${name}` });
   }
-  throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", `There is no topic "${name}"`);
+  throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", `Topic "${name}" does not exist`);
 }
 
-/** Whoever has changed a topic is to see that here, too, with what he asks for next. */
-async function settled(surface: ServiceHost, isSo: () => boolean): Promise<void> {
+/** Waits until local metadata reflects a change, so that the caller's next request sees it. */
+async function waitForMetadata(surface: ServiceHost, isApplied: () => boolean): Promise<void> {
   const { clock } = surface;
-  const untilMs = clock.monotonic() + KNOWN_MS_MAX;
-  while (!isSo() && clock.monotonic() < untilMs) {
-    await pause(clock, LOOK_MS);
+  const untilMs = clock.monotonic() + PROPAGATION_MS_MAX;
+  while (!isApplied() && clock.monotonic() < untilMs) {
+    await pause(clock, POLL_MS);
   }
 }
 
@@ -65,7 +68,7 @@ export async function createTopic(
   dryRun: boolean,
 ): Promise<TopicCreated> {
   const set = Object.entries(configs).filter(([, value]) => value !== null);
-  const answer = await cluster.ask(CreateTopics, {
+  const response = await cluster.ask(CreateTopics, {
     topics: [{
       name,
       numPartitions: partitions ?? BROKER_DEFAULT,
@@ -75,27 +78,28 @@ export async function createTopic(
     timeoutMs: TIMEOUT_MS,
     validateOnly: dryRun,
   });
-  const [{ errorCode, errorMessage, topicId, ...made }] = answer.topics;
+  const [{ errorCode, errorMessage, topicId, ...created }] = response.topics;
   requireNoError(errorCode, errorMessage);
-  if (!dryRun) await settled(surface, () => surface.topics.has(name));
+  if (!dryRun) await waitForMetadata(surface, () => surface.topics.has(name));
   return {
     dryRun,
     warnings: [],
     name,
     id: dryRun ? null : topicId,
-    partitions: made.numPartitions,
-    replicationFactor: made.replicationFactor,
+    partitions: created.numPartitions,
+    replicationFactor: created.replicationFactor,
     configs: set.map(([name, value]) => ({ name, value: value! })),
   };
 }
 
-/** Records with keys go elsewhere once there are more partitions. */
+/** Adding partitions changes the mapping from keys to partitions. */
 function partitionsWarning(before: number, after: number): Notice[] {
   if (after <= before) return [];
   return [{
     code: "keysMove",
-    message: `New records of a key may go to another partition than before, as there are ${after}.`,
-    remedy: "Where the order of a key's records counts, let consumers finish first.",
+    message: `With ${after} partitions, new records may go to a different partition than earlier ` +
+      "records with the same key.",
+    remedy: "If per-key ordering matters, let the consumers catch up first.",
     values: { before, after },
   }];
 }
@@ -111,23 +115,26 @@ export async function changeTopic(
   const after = count ?? before;
   const alter = async (validateOnly: boolean) => {
     if (after === before) return;
-    const answer = await cluster.ask(CreatePartitions, {
+    const response = await cluster.ask(CreatePartitions, {
       topics: [{ name, count: after, assignments: null }],
       timeoutMs: TIMEOUT_MS,
       validateOnly,
     });
-    const [{ errorCode, errorMessage }] = answer.results;
+    const [{ errorCode, errorMessage }] = response.results;
     requireNoError(errorCode, errorMessage);
   };
   const entity = { kind: "topic", name } as const;
-  // All of it is checked before the first part is done.
+  // Validate all changes before applying any.
   await alter(true);
   const broker = surface.config;
   const changes = await changeConfigs(cluster, entity, configs, { dryRun: true, broker });
   if (!dryRun) {
     if (Object.keys(configs).length > 0) await alterConfigs(cluster, entity, configs, false);
     await alter(false);
-    await settled(surface, () => (surface.topics.get(name)?.partitions.length ?? after) >= after);
+    await waitForMetadata(
+      surface,
+      () => (surface.topics.get(name)?.partitions.length ?? after) >= after,
+    );
   }
   return {
     dryRun,
@@ -138,8 +145,10 @@ export async function changeTopic(
   };
 }
 
-/** Whoever may delete a topic need not be allowed to read it, which it takes to be told of its producers. */
-function noneIfHidden(error: unknown): Producers {
+/**
+ * Describing producers requires Read permission, which a caller who can delete the topic may lack.
+ */
+function noneIfDenied(error: unknown): Producers {
   if (error instanceof KafkaError && error.errorName === "TOPIC_AUTHORIZATION_FAILED") {
     return { producers: [], unavailable: [] };
   }
@@ -150,24 +159,26 @@ function hasMembers({ state }: { readonly state: string }): boolean {
   return state !== "Empty" && state !== "Dead";
 }
 
-/** Who would miss a topic's records. */
-async function useOf(by: By, topic: TopicImage): Promise<TopicUse> {
+/** Returns the groups and producers that use a topic. */
+async function usageOf(by: By, topic: TopicImage): Promise<TopicUse> {
   const { surface, asker } = by;
   const state = stateOf(surface);
   const [readers, groups, offsets, { producers, unavailable }] = await Promise.all([
     state.readers.get(),
     state.groups.get(),
     topicOffsets(state.nodes, [topic]),
-    producersOf(by, topic).catch(noneIfHidden),
+    producersOf(by, topic).catch(noneIfDenied),
   ]);
-  const sees = surface.sightOf(asker, "GROUP");
-  const own = (readers.byTopic.get(topic.name) ?? []).filter(({ groupId }) => sees(groupId));
-  const named = own.map((committed) => ({
+  const canDescribe = surface.sightOf(asker, "GROUP");
+  const matching = (readers.byTopic.get(topic.name) ?? []).filter(({ groupId }) =>
+    canDescribe(groupId)
+  );
+  const listed = matching.map((committed) => ({
     groupId: committed.groupId,
     state: groups.byId.get(committed.groupId)?.state ?? "Empty",
     lag: reportedLag(topicLag(committed, topic, offsets.get(topic.name)!)),
   }));
-  named.sort((a, b) =>
+  listed.sort((a, b) =>
     Number(hasMembers(b)) - Number(hasMembers(a)) || (b.lag ?? -1) - (a.lag ?? -1)
   );
   const unavailablePartitions = ascending([
@@ -176,16 +187,16 @@ async function useOf(by: By, topic: TopicImage): Promise<TopicUse> {
   ]);
   const producerIds = new Set(producers.map(({ producerId }) => producerId));
   return {
-    groups: named.slice(0, NAMED_GROUPS_MAX),
-    groupCount: lowerBound(named.length, readers.unavailableCoordinators.length === 0),
+    groups: listed.slice(0, LISTED_GROUPS_MAX),
+    groupCount: lowerBound(listed.length, readers.unavailableCoordinators.length === 0),
     activeProducers: lowerBound(producerIds.size, unavailablePartitions.length === 0),
     unavailablePartitions,
     unavailableCoordinators: [...readers.unavailableCoordinators],
   };
 }
 
-function useWarnings(use: TopicUse): Notice[] {
-  const { groups, activeProducers, unavailablePartitions, unavailableCoordinators } = use;
+function usageWarnings(usage: TopicUse): Notice[] {
+  const { groups, activeProducers, unavailablePartitions, unavailableCoordinators } = usage;
   const warnings: Notice[] = [];
   if (unavailablePartitions.length > 0 || unavailableCoordinators.length > 0) {
     warnings.push({
@@ -201,9 +212,9 @@ function useWarnings(use: TopicUse): Notice[] {
     warnings.push({
       code: "isRead",
       message: reading === 1
-        ? "A group with members reads it."
-        : `${reading} groups with members read it.`,
-      remedy: "Stop them first, if they are to go on elsewhere.",
+        ? "An active consumer group reads this topic."
+        : `${reading} active consumer groups read this topic.`,
+      remedy: "Stop the consumers first if they should move to another topic.",
       values: { groups: reading },
     });
   }
@@ -211,9 +222,9 @@ function useWarnings(use: TopicUse): Notice[] {
     warnings.push({
       code: "isWritten",
       message: activeProducers === 1
-        ? "A producer has written to it lately."
-        : `${activeProducers} producers have written to it lately.`,
-      remedy: "Stop them first; where topics are made by themselves, it would come back.",
+        ? "A producer recently wrote to this topic."
+        : `${activeProducers} producers recently wrote to this topic.`,
+      remedy: "Stop the producers first, or auto-creation may recreate the topic.",
       values: { producers: activeProducers },
     });
   }
@@ -223,23 +234,23 @@ function useWarnings(use: TopicUse): Notice[] {
 export async function deleteTopic(by: By, name: string, dryRun: boolean): Promise<TopicDeleted> {
   const { surface, asker, cluster } = by;
   const topic = requireTopic(by, name);
-  const usedBy = await useOf(by, topic);
+  const usedBy = await usageOf(by, topic);
   const [{ partitions, unavailablePartitions, records, bytes }] = await topicRows(surface, asker, [
     topic,
   ]);
   if (!dryRun) {
-    const answer = await cluster.ask(DeleteTopics, {
+    const response = await cluster.ask(DeleteTopics, {
       topics: [{ name }],
       topicNames: [],
       timeoutMs: TIMEOUT_MS,
     });
-    const [{ errorCode, errorMessage }] = answer.responses;
+    const [{ errorCode, errorMessage }] = response.responses;
     requireNoError(errorCode, errorMessage);
-    await settled(surface, () => surface.topics.get(name)?.id !== topic.id);
+    await waitForMetadata(surface, () => surface.topics.get(name)?.id !== topic.id);
   }
   return {
     dryRun,
-    warnings: useWarnings(usedBy),
+    warnings: usageWarnings(usedBy),
     name,
     partitions,
     unavailablePartitions,
@@ -257,7 +268,7 @@ export interface Emptying {
 export async function emptyTopic(
   by: By,
   name: string,
-  { partitions: chosen, before: until = Infinity }: Emptying,
+  { partitions: selected, before: until = Infinity }: Emptying,
   dryRun: boolean,
 ): Promise<TopicEmptied> {
   const { surface, cluster } = by;
@@ -267,25 +278,28 @@ export async function emptyTopic(
   if (!policy.includes("delete")) {
     throw new KafkaError(
       "POLICY_VIOLATION",
-      `${name} is compacted only (cleanup.policy=${policy}), so that its records cannot be ` +
-        "deleted. Write tombstones, or set cleanup.policy to compact,delete",
+      `Cannot delete records from ${name} because its cleanup.policy is ${policy}. Produce ` +
+        "tombstones, or set cleanup.policy to compact,delete",
     );
   }
   const offsets = (await topicOffsets(stateOf(surface).nodes, [topic])).get(name)!;
-  const partitions = chosen ?? [...topic.partitions.keys()];
+  const partitions = selected ?? [...topic.partitions.keys()];
   requireAvailable(name, offsets, partitions);
   const moves = partitions.map((partition) => {
-    const [begin, end] = [offsets.beginnings[partition]!, offsets.ends[partition]!];
+    const [start, end] = [offsets.beginnings[partition]!, offsets.ends[partition]!];
     if (topic.partitions[partition] === undefined) {
-      throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", `${name} has no partition ${partition}`);
+      throw new KafkaError(
+        "UNKNOWN_TOPIC_OR_PARTITION",
+        `Topic ${name} has no partition ${partition}`,
+      );
     }
-    return { partition, before: begin, after: Math.max(begin, Math.min(end, until)) };
+    return { partition, before: start, after: Math.max(start, Math.min(end, until)) };
   });
-  const usedBy = await useOf(by, topic);
+  const usedBy = await usageOf(by, topic);
   if (!dryRun) await deleteRecords(by, topic, moves);
   return {
     dryRun,
-    warnings: useWarnings(usedBy),
+    warnings: usageWarnings(usedBy),
     name,
     partitions: moves.map(({ partition, before, after }) => ({
       partition,
@@ -303,18 +317,18 @@ async function deleteRecords(
   moves: readonly { readonly partition: number; readonly after: number }[],
 ): Promise<void> {
   const byLeader = Map.groupBy(moves, ({ partition }) => partitions[partition].leader);
-  await Promise.all(Array.from(byLeader.values(), async (own) => {
-    const answer = await cluster.askLeader(name, own[0].partition, DeleteRecords, {
+  await Promise.all(Array.from(byLeader.values(), async (matching) => {
+    const response = await cluster.askLeader(name, matching[0].partition, DeleteRecords, {
       topics: [{
         name,
-        partitions: own.map(({ partition: partitionIndex, after: offset }) => ({
+        partitions: matching.map(({ partition: partitionIndex, after: offset }) => ({
           partitionIndex,
           offset,
         })),
       }],
       timeoutMs: TIMEOUT_MS,
     });
-    for (const { errorCode } of answer.topics.flatMap(({ partitions }) => partitions)) {
+    for (const { errorCode } of response.topics.flatMap(({ partitions }) => partitions)) {
       requireNoError(errorCode);
     }
   }));

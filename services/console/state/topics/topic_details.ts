@@ -1,4 +1,4 @@
-/** One topic, as its page shows it. */
+/** The details of one topic: its partitions and configs. */
 import { LATEST } from "../../../../client/consumer/reader.ts";
 import type { TopicDetails } from "../../api/topics.ts";
 import type { By } from "../caller_context.ts";
@@ -21,7 +21,7 @@ export async function topicDetails(
   const topic = requireTopic(by, name);
   const { nodes, sizes } = stateOf(surface);
   const found = topicOffsets(nodes, [topic]);
-  const [[row], offsets, stable, size, configs, told] = await Promise.all([
+  const [[row], offsets, stable, size, configs, metadata] = await Promise.all([
     topicRows(surface, asker, [topic], { found }),
     found,
     offsetsAt(nodes, [topic], LATEST, READ_COMMITTED),
@@ -30,7 +30,7 @@ export async function topicDetails(
     cluster.metadata([name]),
   ]);
   const offline = new Map(
-    told.topics[0].partitions.map((p) => [p.partitionIndex, p.offlineReplicas]),
+    metadata.topics[0].partitions.map((p) => [p.partitionIndex, p.offlineReplicas]),
   );
   const { beginnings, ends } = offsets.get(name)!;
   return {

@@ -1,4 +1,4 @@
-/** Where partitions begin and end, for many topics at once. */
+/** Looks up the start and end offsets of many topics with batched requests. */
 import type { TopicImage } from "../../../host.ts";
 import { partitionsUnavailableError } from "../../../../client/availability.ts";
 import { EARLIEST, LATEST } from "../../../../client/consumer/reader.ts";
@@ -7,10 +7,10 @@ import { ListOffsets } from "../../../../protocol/messages/02_list_offsets.ts";
 import type { Nodes } from "../nodes.ts";
 import { lowerBound } from "../partial.ts";
 
-/** Partitions that are asked about in one request: a few milliseconds' work. */
-const PARTITIONS_AT_ONCE = 1_000;
+/** Sized so that a request takes a few milliseconds to handle. */
+const PARTITIONS_PER_REQUEST = 1_000;
 
-/** By partition; null where its leader did not tell. */
+/** Indexed by partition. An entry is null if its leader did not respond. */
 export type Offsets = readonly (number | null)[];
 
 /** The offset for a timestamp that is later than all records of an available partition. */
@@ -37,25 +37,28 @@ function paired(beginnings: Offsets, ends: Offsets): TopicOffsets {
   return { beginnings: known(beginnings), ends: known(ends), unavailable };
 }
 
-interface Place {
+interface TopicPartition {
   readonly topic: string;
   readonly partition: number;
 }
 
-/** Partitions by the node that leads them. */
-function byLeader(topics: Iterable<TopicImage>): Map<number, Place[]> {
-  const led = new Map<number, Place[]>();
+/** Groups partitions by leader. */
+function byLeader(topics: Iterable<TopicImage>): Map<number, TopicPartition[]> {
+  const led = new Map<number, TopicPartition[]>();
   for (const { name: topic, partitions } of topics) {
     for (const [partition, { leader }] of partitions.entries()) {
-      const own = led.get(leader);
-      if (own === undefined) led.set(leader, [{ topic, partition }]);
-      else own.push({ topic, partition });
+      const group = led.get(leader);
+      if (group === undefined) led.set(leader, [{ topic, partition }]);
+      else group.push({ topic, partition });
     }
   }
   return led;
 }
 
-/** For the ends, `LATEST` or `EARLIEST`; for the first records of a time or later, that time. */
+/**
+ * Lists offsets for `LATEST`, `EARLIEST` or a timestamp. For a timestamp, returns the first offset
+ * at or after it.
+ */
 export async function offsetsAt(
   nodes: Nodes,
   topics: readonly TopicImage[],
@@ -66,22 +69,27 @@ export async function offsetsAt(
     topics.map(({ name, partitions }) => [name, new Array<number | null>(partitions.length)]),
   );
   for (const offsets of found.values()) offsets.fill(null);
-  const answers = await nodes.ask(byLeader(topics), PARTITIONS_AT_ONCE, async (node, piece) => {
-    const question = {
-      replicaId: -1,
-      isolationLevel,
-      topics: Array.from(Map.groupBy(piece, ({ topic }) => topic), ([name, own]) => ({
-        name,
-        partitions: own.map(({ partition: partitionIndex }) => ({ partitionIndex, timestamp })),
-      })),
-    };
-    const { topics } = await nodes.whole(
-      () => nodes.client.askNode(node, ListOffsets, question),
-      ({ topics }) => topics.flatMap(({ partitions }) => partitions.map((each) => each.errorCode)),
-    );
-    return topics;
-  });
-  for (const { name, partitions } of answers) {
+  const responses = await nodes.ask(
+    byLeader(topics),
+    PARTITIONS_PER_REQUEST,
+    async (node, chunk) => {
+      const request = {
+        replicaId: -1,
+        isolationLevel,
+        topics: Array.from(Map.groupBy(chunk, ({ topic }) => topic), ([name, group]) => ({
+          name,
+          partitions: group.map(({ partition: partitionIndex }) => ({ partitionIndex, timestamp })),
+        })),
+      };
+      const { topics } = await nodes.whole(
+        () => nodes.client.askNode(node, ListOffsets, request),
+        ({ topics }) =>
+          topics.flatMap(({ partitions }) => partitions.map((each) => each.errorCode)),
+      );
+      return topics;
+    },
+  );
+  for (const { name, partitions } of responses) {
     const offsets = found.get(name)!;
     for (const { partitionIndex, errorCode, offset } of partitions) {
       if (errorCode !== ErrorCode.NONE) continue;

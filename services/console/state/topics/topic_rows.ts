@@ -1,4 +1,4 @@
-/** Topics as lists show them. */
+/** Builds the rows of the topic list. */
 import { type Caller, isInternalTopic, type ServiceHost, type TopicImage } from "../../../host.ts";
 import { mapInSteps, type Steps } from "../../../../lib/async/pacer.ts";
 import type { SortOrder } from "../../api/common.ts";
@@ -19,13 +19,20 @@ import {
   unknownOffsets,
 } from "./topic_offsets.ts";
 
-const NO_READERS: Readers = { byGroup: new Map(), byTopic: new Map(), unavailableCoordinators: [] };
+const NO_CONSUMERS: Readers = {
+  byGroup: new Map(),
+  byTopic: new Map(),
+  unavailableCoordinators: [],
+};
 
-/** Those of a topic's readers that somebody may see. */
-type ReadersOf = (topic: string) => readonly CommittedTopic[];
+/** Returns the groups that consume a topic and that the caller may describe. */
+type ConsumersOf = (topic: string) => readonly CommittedTopic[];
 
-function visibleReaders({ byTopic }: Readers, sees: (groupId: string) => boolean): ReadersOf {
-  return (topic) => (byTopic.get(topic) ?? []).filter(({ groupId }) => sees(groupId));
+function visibleConsumers(
+  { byTopic }: Readers,
+  canDescribe: (groupId: string) => boolean,
+): ConsumersOf {
+  return (topic) => (byTopic.get(topic) ?? []).filter(({ groupId }) => canDescribe(groupId));
 }
 
 interface Straggler {
@@ -33,7 +40,7 @@ interface Straggler {
   readonly position: Position;
 }
 
-/** In each partition, who has the most before him. */
+/** Returns the group with the highest lag in each partition. */
 function stragglers(
   topic: TopicImage,
   offsets: TopicOffsets,
@@ -69,7 +76,7 @@ function slowestOf(
   return slowest;
 }
 
-/** On the disks of the leaders. */
+/** Returns the topic's size on its leaders, or null if any partition's size is unknown. */
 function bytesOf({ name, partitions }: TopicImage, sizes: LogSizes): number | null {
   let sum = 0;
   for (const [partition, { leader }] of partitions.entries()) {
@@ -80,16 +87,16 @@ function bytesOf({ name, partitions }: TopicImage, sizes: LogSizes): number | nu
   return sum;
 }
 
-/** Whoever wants an answer quickly waits so long for what has to be found out, in milliseconds. */
+/** How long a `quick` request waits for values that are not cached. */
 const QUICK_MS = 100;
 
 interface RowsOptions {
-  /** The topics' offsets, if somebody asks for them anyway. */
+  /** The topics' offsets, if the caller is already fetching them. */
   readonly found?: Promise<ReadonlyMap<string, TopicOffsets>>;
   readonly quick?: boolean;
 }
 
-/** Rows of topics, with their numbers as they are now. */
+/** Returns the rows of these topics with current values. */
 export async function topicRows(
   surface: ServiceHost,
   asker: Caller,
@@ -97,22 +104,22 @@ export async function topicRows(
   { found, quick = false }: RowsOptions = {},
 ): Promise<Topic[]> {
   const state = stateOf(surface);
-  const wait = <T>(survey: Survey<T>) => quick ? survey.within(QUICK_MS) : survey.get();
+  const wait = <T>(cache: Survey<T>) => quick ? cache.within(QUICK_MS) : cache.get();
   const [offsets, sizes, readers] = await Promise.all([
     found ?? topicOffsets(state.nodes, topics),
     wait(state.sizes),
     wait(state.readers),
   ]);
-  const readersOf = visibleReaders(readers ?? NO_READERS, surface.sightOf(asker, "GROUP"));
-  const { unavailableCoordinators } = readers ?? NO_READERS;
-  // Thousands of groups may read each of them.
+  const consumersOf = visibleConsumers(readers ?? NO_CONSUMERS, surface.sightOf(asker, "GROUP"));
+  const { unavailableCoordinators } = readers ?? NO_CONSUMERS;
+  // Each topic may have thousands of groups, so yield between topics.
   const rows = await surface.pacer.run(mapInSteps(topics, (topic) => {
-    const own = offsets.get(topic.name) ?? unknownOffsets(topic);
-    const reading = readersOf(topic.name);
-    return { topic, own, reading, candidates: stragglers(topic, own, reading) };
+    const logOffsets = offsets.get(topic.name) ?? unknownOffsets(topic);
+    const reading = consumersOf(topic.name);
+    return { topic, logOffsets, reading, candidates: stragglers(topic, logOffsets, reading) };
   }));
   await state.times.find(rows.flatMap(({ candidates }) => candidates.map((each) => each.position)));
-  return await surface.pacer.run(mapInSteps(rows, ({ topic, own, reading, candidates }) => {
+  return await surface.pacer.run(mapInSteps(rows, ({ topic, logOffsets, reading, candidates }) => {
     const { name, id, partitions } = topic;
     return {
       name,
@@ -124,22 +131,22 @@ export async function topicRows(
       underReplicated: partitions.filter(({ replicas, isr }) =>
         isr.length < replicas.length
       ).length,
-      unavailablePartitions: [...own.unavailable],
+      unavailablePartitions: [...logOffsets.unavailable],
       unavailableCoordinators: [...unavailableCoordinators],
-      records: recordsIn(own),
+      records: recordsIn(logOffsets),
       bytes: sizes === null ? null : bytesOf(topic, sizes),
-      recordsPerSecond: state.rates.observe(id, producedTo(own)),
+      recordsPerSecond: state.rates.observe(id, producedTo(logOffsets)),
       groups: readers === null
         ? null
         : lowerBound(reading.length, unavailableCoordinators.length === 0),
-      slowestGroup: slowestOf(state, topic, own, candidates),
+      slowestGroup: slowestOf(state, topic, logOffsets, candidates),
     };
   }));
 }
 
 type Sort = typeof TOPIC_SORTS[number];
 
-/** What topics are sorted by, for all of them at once. */
+/** Returns a function that gives each topic's sort value, after loading the data for all topics. */
 async function sortValues(
   surface: ServiceHost,
   asker: Caller,
@@ -158,38 +165,39 @@ async function sortValues(
     }
     case "groups": {
       const readers = await state.readers.get();
-      const readersOf = visibleReaders(readers, surface.sightOf(asker, "GROUP"));
+      const consumersOf = visibleConsumers(readers, surface.sightOf(asker, "GROUP"));
       const isComplete = readers.unavailableCoordinators.length === 0;
-      return ({ name }) => lowerBound(readersOf(name).length, isComplete);
+      return ({ name }) => lowerBound(consumersOf(name).length, isComplete);
     }
   }
   const offsets = await state.offsets.get();
-  const own = (topic: TopicImage) => offsets.get(topic.name) ?? unknownOffsets(topic);
-  if (sort === "records") return (topic) => recordsIn(own(topic));
+  const offsetsOf = (topic: TopicImage) => offsets.get(topic.name) ?? unknownOffsets(topic);
+  if (sort === "records") return (topic) => recordsIn(offsetsOf(topic));
   if (sort === "recordsPerSecond") {
-    // The same offsets, seen again later, would say that nothing is written.
+    // Use the time when the offsets were loaded. With the current time, cached offsets would yield
+    // a rate of zero.
     const { foundMs } = state.offsets;
-    return (topic) => state.rates.observe(`all/${topic.id}`, producedTo(own(topic)), foundMs);
+    return (topic) => state.rates.observe(`all/${topic.id}`, producedTo(offsetsOf(topic)), foundMs);
   }
-  const readersOf = visibleReaders(await state.readers.get(), surface.sightOf(asker, "GROUP"));
-  const positions = await surface.pacer.run(positionsOf(topics, own, readersOf));
+  const consumersOf = visibleConsumers(await state.readers.get(), surface.sightOf(asker, "GROUP"));
+  const positions = await surface.pacer.run(positionsOf(topics, offsetsOf, consumersOf));
   await state.times.find([...positions.values()].flat());
   return (topic) =>
     lowerBound(
       secondsSince(state, positions.get(topic.name) ?? []),
-      own(topic).unavailable.length === 0,
+      offsetsOf(topic).unavailable.length === 0,
     );
 }
 
 function* positionsOf(
   topics: readonly TopicImage[],
   offsetsOf: (topic: TopicImage) => TopicOffsets,
-  readersOf: ReadersOf,
+  consumersOf: ConsumersOf,
 ): Steps<Map<string, Position[]>> {
   const positions = new Map<string, Position[]>();
   for (const topic of topics) {
     yield;
-    const found = stragglers(topic, offsetsOf(topic), readersOf(topic.name));
+    const found = stragglers(topic, offsetsOf(topic), consumersOf(topic.name));
     positions.set(topic.name, found.map(({ position }) => position));
   }
   return positions;
@@ -198,7 +206,7 @@ function* positionsOf(
 export interface TopicsWanted {
   readonly q?: string;
   readonly internal?: boolean;
-  /** Leaves out what would take long to find out. */
+  /** Omits values that would be slow to load. */
   readonly quick?: boolean;
   readonly sort?: Sort;
   readonly order?: SortOrder;
@@ -209,7 +217,7 @@ export interface TopicsWanted {
 function* visibleTopics(
   { topics }: ServiceHost,
   { q = "", internal = false }: TopicsWanted,
-  sees: (name: string) => boolean,
+  canDescribe: (name: string) => boolean,
 ): Steps<TopicImage[]> {
   const text = q.toLowerCase();
   const visible: TopicImage[] = [];
@@ -217,7 +225,7 @@ function* visibleTopics(
     yield;
     const { name } = topic;
     if (!internal && isInternalTopic(name)) continue;
-    if (name.toLowerCase().includes(text) && sees(name)) visible.push(topic);
+    if (name.toLowerCase().includes(text) && canDescribe(name)) visible.push(topic);
   }
   return visible;
 }
@@ -225,18 +233,18 @@ function* visibleTopics(
 export async function topicsPage(
   surface: ServiceHost,
   asker: Caller,
-  wanted: TopicsWanted,
+  options: TopicsWanted,
 ): Promise<Topics> {
-  const { sort = "name", quick, limit, after } = wanted;
+  const { sort = "name", quick, limit, after } = options;
   const { pacer } = surface;
   const topics = await pacer.run(
-    visibleTopics(surface, wanted, surface.sightOf(asker, "TOPIC")),
+    visibleTopics(surface, options, surface.sightOf(asker, "TOPIC")),
   );
   const valueOf = await sortValues(surface, asker, sort, topics);
   const entries = function* (): Generator<Entry<TopicImage>> {
     for (const topic of topics) yield { item: topic, name: topic.name, value: valueOf(topic) };
   };
-  const order = wanted.order ?? (sort === "name" ? "asc" : "desc");
+  const order = options.order ?? (sort === "name" ? "asc" : "desc");
   const { items, total, next } = await pacer.run(pageOf(entries(), { order, limit, after }));
   return { items: await topicRows(surface, asker, items, { quick }), total, next };
 }
