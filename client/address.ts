@@ -1,16 +1,16 @@
-/** The addresses of brokers. */
+/** Broker addresses. */
 
 export interface Address {
   readonly host: string;
   readonly port: number;
 }
 
-/** A broker by its id, and where it is reached. */
+/** A broker's ID and address. */
 export interface Node extends Address {
   readonly id: number;
 }
 
-/** An address that is none. */
+/** An address is not in the form `host:port`. */
 export class AddressError extends Error {
   override name = "AddressError";
 }

@@ -8,7 +8,8 @@ const STEP_MS = 250;
 
 function setUp(probe: () => Promise<unknown>) {
   const clock = new ManualClock();
-  const open = () => ({ askNode: probe, close() {} }) as unknown as ClusterClient;
+  const client: Partial<ClusterClient> = { askNode: probe as never, close() {} };
+  const open = () => client as ClusterClient;
   const monitor = new BrokerMonitor({ open, clock });
   const settle = () => new Promise((resolve) => setTimeout(resolve));
   return {

@@ -1,6 +1,6 @@
 /**
- * A cluster as a client sees it: finds it by bootstrap servers, speaks the newest version that both
- * sides know, and sends each request where it belongs.
+ * The client's view of a cluster: it discovers brokers from the bootstrap servers, negotiates API
+ * versions, and routes each request to the right broker.
  */
 import { errorMessage, errorName, isRetriable, KafkaError } from "../protocol/errors.ts";
 import type { Connect } from "../lib/net/sockets.ts";
@@ -17,9 +17,9 @@ import { type Address, keyOf, type Node, parseAddress } from "./address.ts";
 import { CONNECT_HEDGE_MS, hedge } from "./hedge.ts";
 import { STALL_MS, StallWatch } from "./stall_watch.ts";
 
-/** How often something that may pass is tried again, and how long in between, in milliseconds. */
+/** The attempt limit and the backoff for retriable errors. */
 const ATTEMPTS_MAX = 20;
-const RETRY_MS = 250;
+const RETRY_BACKOFF_MS = 250;
 
 const API_VERSIONS_VERSION = 3;
 
@@ -27,12 +27,12 @@ const API_VERSIONS_VERSION = 3;
 const GROUP_KEY = 0;
 
 export interface ClusterOptions {
-  /** `host:port`, several separated by commas. */
+  /** Comma-separated `host:port` addresses. */
   readonly bootstrapServers: string;
   readonly clientId?: string;
   readonly requestTimeoutMs?: number;
   readonly clock?: Clock;
-  /** How connections are made; over the machine's own network unless given. */
+  /** Opens connections (default: the operating system's network). */
   readonly connect?: Connect;
   /**
    * Opens connections for a client inside a broker's process. They must fail automatically once the
@@ -49,12 +49,14 @@ interface Broker {
   readonly versions: ReadonlyMap<number, { readonly min: number; readonly max: number }>;
 }
 
-/** Throws the error that a code stands for; nothing for 0. An empty message is as good as none. */
+/**
+ * Throws a `KafkaError` unless the code is NONE. An empty message is replaced by the default one.
+ */
 export function requireNoError(code: number, message?: string | null): void {
   if (code !== 0) throw new KafkaError(errorName(code), message || undefined);
 }
 
-/** Whether an error may be gone when the same is tried again. */
+/** Whether a retry may succeed. */
 export function mayPass(error: unknown): error is ConnectionError | KafkaError {
   return error instanceof ConnectionError ||
     (error instanceof KafkaError && isRetriable(error.code));
@@ -83,7 +85,7 @@ export class ClusterClient {
     });
   }
 
-  /** The broker at an address; whoever asks for it at the same time gets the same connection. */
+  /** Returns the connection to a broker. Concurrent callers share one connection attempt. */
   private broker(address: Address): Promise<Broker> {
     const key = keyOf(address);
     const known = this.brokers.get(key);
@@ -109,14 +111,14 @@ export class ClusterClient {
     this.handshakes.add(connection);
     try {
       if (this.closed) throw new ConnectionError("the client is closed");
-      const answer = await connection.request(ApiVersions, API_VERSIONS_VERSION, {
+      const response = await connection.request(ApiVersions, API_VERSIONS_VERSION, {
         clientSoftwareName: "takhin",
         clientSoftwareVersion: "1",
       });
-      requireNoError(answer.errorCode);
+      requireNoError(response.errorCode);
       if (this.closed) throw new ConnectionError("the client is closed");
       const versions = new Map(
-        answer.apiKeys.map(({ apiKey, minVersion, maxVersion }) => [
+        response.apiKeys.map(({ apiKey, minVersion, maxVersion }) => [
           apiKey,
           { min: minVersion, max: maxVersion },
         ]),
@@ -209,22 +211,25 @@ export class ClusterClient {
     body: Draft<Message<Q>>,
     versionMax?: number,
   ): Promise<Decoded<Message<S>>> {
-    const own = parseVersions(api.request.versions);
-    const theirs = versions.get(api.key);
-    const version = Math.min(versionMax ?? own.max, theirs?.max ?? -1);
-    if (theirs === undefined || version < Math.max(own.min, theirs.min)) {
-      throw new KafkaError("UNSUPPORTED_VERSION", `The broker does not serve ${api.name}`);
+    const clientVersions = parseVersions(api.request.versions);
+    const brokerVersions = versions.get(api.key);
+    const version = Math.min(versionMax ?? clientVersions.max, brokerVersions?.max ?? -1);
+    if (
+      brokerVersions === undefined || version < Math.max(clientVersions.min, brokerVersions.min)
+    ) {
+      throw new KafkaError("UNSUPPORTED_VERSION", `The broker does not support ${api.name}`);
     }
     try {
       return await connection.request(api, version, body);
     } catch (error) {
-      if (!(error instanceof EncodeError) || version === own.max) throw error;
-      const why = `The broker's ${api.name} is too old for what is asked: ${error.message}`;
-      throw new KafkaError("UNSUPPORTED_VERSION", why);
+      if (!(error instanceof EncodeError) || version === clientVersions.max) throw error;
+      const message =
+        `The broker's version of ${api.name} is too old for this request: ${error.message}`;
+      throw new KafkaError("UNSUPPORTED_VERSION", message);
     }
   }
 
-  /** Asks any broker; requests for the controller are forwarded by it. */
+  /** Sends a request to any broker, which forwards it to the controller if necessary. */
   async ask<Q extends Fields, S extends Fields>(
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
@@ -239,7 +244,9 @@ export class ClusterClient {
       : this.send(broker, api, body);
   }
 
-  /** Asks the leader of a partition. Throws a retriable `KafkaError` where there is none. */
+  /**
+   * Sends a request to a partition's leader. Throws a retriable `KafkaError` if it has no leader.
+   */
   async askLeader<Q extends Fields, S extends Fields>(
     topic: string,
     partition: number,
@@ -250,7 +257,7 @@ export class ClusterClient {
     return this.sendTo(this.addresses.get(leader)!, api, body);
   }
 
-  /** Asks a certain broker, in no newer version than `versionMax`. */
+  /** Sends a request to a specific broker, using at most `versionMax`. */
   askNode<Q extends Fields, S extends Fields>(
     node: Node,
     api: Api<Q, S>,
@@ -261,8 +268,8 @@ export class ClusterClient {
   }
 
   /**
-   * Asks the coordinator of a group, in no newer version than `versionMax`. Throws a retriable
-   * `KafkaError` where there is none at present.
+   * Sends a request to a group's coordinator, using at most `versionMax`. Throws a retriable
+   * `KafkaError` if no coordinator is available.
    */
   async askCoordinator<Q extends Fields, S extends Fields>(
     groupId: string,
@@ -274,28 +281,28 @@ export class ClusterClient {
     return this.sendTo(node, api, body, versionMax);
   }
 
-  /** Who coordinates a group, as last told. Throws as `askCoordinator` does. */
+  /** Returns a group's coordinator, from the cache if possible. Throws like `sendToCoordinator`. */
   async coordinator(groupId: string): Promise<Node> {
     const known = this.coordinators.get(groupId);
     if (known !== undefined) return known;
-    const answer = await this.ask(FindCoordinator, {
+    const response = await this.ask(FindCoordinator, {
       keyType: GROUP_KEY,
       coordinatorKeys: [groupId],
     });
-    const [{ errorCode, errorMessage, nodeId: id, host, port }] = answer.coordinators;
+    const [{ errorCode, errorMessage, nodeId: id, host, port }] = response.coordinators;
     requireNoError(errorCode, errorMessage);
     const node = { id, host, port };
     this.coordinators.set(groupId, node);
     return node;
   }
 
-  /** The brokers of the cluster. */
+  /** Returns the live brokers. */
   async nodes(): Promise<Node[]> {
     const { brokers } = await this.metadata([]);
     return brokers.map(({ nodeId: id, host, port }) => ({ id, host, port }));
   }
 
-  /** Partitions of a topic by the node that leads them. Throws as `askLeader` does. */
+  /** Groups a topic's partitions by leader ID. Throws like `sendToLeader`. */
   async leaders(topic: string, partitions: readonly number[]): Promise<Map<number, number[]>> {
     const known = (await this.topic(topic)).partitions;
     return Map.groupBy(partitions, (partition) => {
@@ -312,7 +319,7 @@ export class ClusterClient {
     });
   }
 
-  /** The topic's metadata, as last told. Throws UNKNOWN_TOPIC_OR_PARTITION. */
+  /** Returns a topic's metadata, from the cache if possible. Throws UNKNOWN_TOPIC_OR_PARTITION. */
   async topic(name: string): Promise<TopicMetadata> {
     const known = this.topics.get(name);
     if (known !== undefined) return known;
@@ -322,27 +329,29 @@ export class ClusterClient {
     return topic;
   }
 
-  /** Has the topic's metadata asked for again, after an error. */
+  /** Evicts a topic's cached metadata after an error. */
   forget(topic: string): void {
     this.topics.delete(topic);
   }
 
-  /** Metadata of the given topics, or of all. */
+  /** Fetches the metadata of the given topics, or of all topics if `names` is null. */
   async metadata(
     names: readonly string[] | null,
     allowAutoTopicCreation = false,
   ): Promise<DecodedMetadata> {
-    const answer = await this.ask(Metadata, {
+    const response = await this.ask(Metadata, {
       topics: names === null ? null : names.map((name) => ({ name })),
       allowAutoTopicCreation,
     });
-    for (const { nodeId, host, port } of answer.brokers) this.addresses.set(nodeId, { host, port });
-    return answer;
+    for (const { nodeId, host, port } of response.brokers) {
+      this.addresses.set(nodeId, { host, port });
+    }
+    return response;
   }
 
   /**
-   * Runs something again while its error may pass, for some seconds. What is remembered of leaders and
-   * coordinators is asked for anew.
+   * Retries an operation for a few seconds while it fails with a retriable error. Cached leaders
+   * and coordinators are cleared before each retry.
    */
   async retrying<T>(run: () => Promise<T>): Promise<T> {
     for (let attempt = 1;; attempt++) {
@@ -351,7 +360,7 @@ export class ClusterClient {
       } catch (error) {
         if (!mayPass(error) || attempt === ATTEMPTS_MAX) throw error;
         this.forgetRoutes();
-        await pause(this.clock, RETRY_MS);
+        await pause(this.clock, RETRY_BACKOFF_MS);
       }
     }
   }

@@ -25,12 +25,12 @@ function metadataOf(brokers: readonly FakeBroker[], leaders: readonly number[]) 
 
 function clientOf(...brokers: FakeBroker[]) {
   const bootstrapServers = brokers.map(({ address }) => address).join(",");
-  const { clock, pauses } = hurriedClock();
+  const { clock, backoffs } = hurriedClock();
   const client = new ClusterClient({ bootstrapServers, clientId: "me", clock });
-  return Object.assign(client, { pauses, [Symbol.dispose]: () => client.close() });
+  return Object.assign(client, { backoffs, [Symbol.dispose]: () => client.close() });
 }
 
-Deno.test("cluster: addresses are host and port, IPv6 ones in brackets", () => {
+Deno.test("cluster: parseAddress() accepts host:port, with IPv6 hosts in brackets", () => {
   assertEquals(parseAddress("localhost:9092"), { host: "localhost", port: 9092 });
   assertEquals(parseAddress(" 10.0.0.1:1 "), { host: "10.0.0.1", port: 1 });
   assertEquals(parseAddress("[::1]:9092"), { host: "::1", port: 9092 });
@@ -40,7 +40,7 @@ Deno.test("cluster: addresses are host and port, IPv6 ones in brackets", () => {
   }
 });
 
-Deno.test("cluster: the newest version that both sides know is spoken", async () => {
+Deno.test("cluster: requests use the highest version that both sides support", async () => {
   await using broker = FakeBroker.listen()
     .on(Heartbeat, () => ({}), { min: 0, max: 2 })
     .on(Metadata, () => ({}), { min: 5, max: 99 });
@@ -51,28 +51,28 @@ Deno.test("cluster: the newest version that both sides know is spoken", async ()
   assert(broker.received.every(({ clientId }) => clientId === "me"));
 });
 
-Deno.test("cluster: an API that the broker does not serve is UNSUPPORTED_VERSION", async () => {
+Deno.test("cluster: an API that the broker does not support causes UNSUPPORTED_VERSION", async () => {
   await using broker = FakeBroker.listen().on(Heartbeat, () => ({}), { min: 5, max: 9 });
   using client = clientOf(broker);
-  const unserved: readonly Api[] = [Heartbeat, Metadata];
-  for (const api of unserved) {
+  const unsupported: readonly Api[] = [Heartbeat, Metadata];
+  for (const api of unsupported) {
     const error = await assertRejects(() => client.ask(api, {}), KafkaError);
     assertEquals(error.errorName, "UNSUPPORTED_VERSION");
     assert(error.message.includes(api.name), error.message);
   }
 });
 
-Deno.test("cluster: of the bootstrap servers the first that can be reached is taken", async () => {
-  const gone = FakeBroker.listen();
-  await gone[Symbol.asyncDispose]();
+Deno.test("cluster: the first reachable bootstrap server is used", async () => {
+  const dead = FakeBroker.listen();
+  await dead[Symbol.asyncDispose]();
   await using broker = FakeBroker.listen().on(Heartbeat, () => ({ errorCode: 5 }));
-  using client = clientOf(gone, broker);
+  using client = clientOf(dead, broker);
   assertEquals((await client.ask(Heartbeat, {})).errorCode, 5);
-  using hopeless = clientOf(gone);
-  await assertRejects(() => hopeless.ask(Heartbeat, {}), ConnectionError, gone.address);
+  using unreachable = clientOf(dead);
+  await assertRejects(() => unreachable.ask(Heartbeat, {}), ConnectionError, dead.address);
 });
 
-Deno.test("cluster: requests at the same time share one connection", async () => {
+Deno.test("cluster: concurrent requests share one connection", async () => {
   await using broker = FakeBroker.listen().on(Heartbeat, () => ({}));
   using client = clientOf(broker);
   await Promise.all([1, 2, 3].map(() => client.ask(Heartbeat, {})));
@@ -80,7 +80,7 @@ Deno.test("cluster: requests at the same time share one connection", async () =>
   assertEquals(broker.connectionCount, 1);
 });
 
-Deno.test("cluster: a connection that is being made when the client closes is not kept", async () => {
+Deno.test("cluster: closing the client discards a connection that is still opening", async () => {
   await using broker = FakeBroker.listen().on(Heartbeat, () => ({}));
   using client = clientOf(broker);
   const failed = assertRejects(() => client.ask(Heartbeat, {}), ConnectionError);
@@ -88,24 +88,24 @@ Deno.test("cluster: a connection that is being made when the client closes is no
   await failed;
 });
 
-Deno.test("cluster: a broker that refuses ApiVersions is left, and asked anew the next time", async () => {
-  let refuse = true;
+Deno.test("cluster: a failed ApiVersions request closes the connection, and the next request reconnects", async () => {
+  let shouldReject = true;
   await using broker = FakeBroker.listen().on(Heartbeat, () => ({}));
   broker.on(
     ApiVersions,
     () =>
-      refuse
+      shouldReject
         ? { errorCode: ErrorCode.UNSUPPORTED_VERSION }
         : { apiKeys: [{ apiKey: Heartbeat.key, minVersion: 0, maxVersion: 4 }] },
   );
   using client = clientOf(broker);
   await assertRejects(() => client.ask(Heartbeat, {}), KafkaError);
-  refuse = false;
+  shouldReject = false;
   await client.ask(Heartbeat, {});
   assertEquals(broker.connectionCount, 2);
 });
 
-Deno.test("cluster: requests for a partition go to its leader, whose metadata is remembered", async () => {
+Deno.test("cluster: partition requests go to the leader, using cached metadata", async () => {
   await using first = FakeBroker.listen();
   await using second = FakeBroker.listen();
   const brokers = [first, second];
@@ -121,21 +121,21 @@ Deno.test("cluster: requests for a partition go to its leader, whose metadata is
   assertEquals([...first.requestsOf(Metadata), ...second.requestsOf(Metadata)].length, 2);
 });
 
-Deno.test("cluster: a partition without a leader or that does not exist is told", async () => {
+Deno.test("cluster: a leaderless or nonexistent partition causes the specific error", async () => {
   let leader = -1;
   await using broker = FakeBroker.listen().on(ListOffsets, () => ({}));
   broker.on(Metadata, () => metadataOf([broker], [leader]));
   using client = clientOf(broker);
-  const ask = (partition: number) => client.askLeader("t", partition, ListOffsets, {});
-  const leaderless = await assertRejects(() => ask(0), KafkaError);
+  const send = (partition: number) => client.askLeader("t", partition, ListOffsets, {});
+  const leaderless = await assertRejects(() => send(0), KafkaError);
   assertEquals(leaderless.errorName, "LEADER_NOT_AVAILABLE");
   leader = 0;
-  await ask(0);
-  const unknown = await assertRejects(() => ask(3), KafkaError);
+  await send(0);
+  const unknown = await assertRejects(() => send(3), KafkaError);
   assertEquals(unknown.errorName, "UNKNOWN_TOPIC_OR_PARTITION");
 });
 
-Deno.test("cluster: an error of a topic's metadata is thrown with the topic's name", async () => {
+Deno.test("cluster: a topic's metadata error includes the topic name", async () => {
   const topics = [{ name: "t", errorCode: ErrorCode.INVALID_TOPIC_EXCEPTION }];
   await using broker = FakeBroker.listen().on(Metadata, () => ({ topics }));
   using client = clientOf(broker);
@@ -144,7 +144,7 @@ Deno.test("cluster: an error of a topic's metadata is thrown with the topic's na
   assert(error.message.includes("t:"), error.message);
 });
 
-Deno.test("cluster: a connection that was lost is made anew", async () => {
+Deno.test("cluster: a lost connection is reopened", async () => {
   await using broker = FakeBroker.listen().on(Heartbeat, () => ({}));
   using client = clientOf(broker);
   await client.ask(Heartbeat, {});
@@ -153,7 +153,7 @@ Deno.test("cluster: a connection that was lost is made anew", async () => {
   assertEquals(broker.connectionCount, 2);
 });
 
-Deno.test("cluster: what may pass is tried again with new metadata, 20 times at most", async () => {
+Deno.test("cluster: a retriable error is retried with fresh metadata, for at most 20 attempts", async () => {
   await using broker = FakeBroker.listen();
   broker.on(Metadata, () => metadataOf([broker], [0]));
   using client = clientOf(broker);
@@ -165,7 +165,7 @@ Deno.test("cluster: what may pass is tried again with new metadata, 20 times at 
   });
   assertEquals([result, attempts], ["done", 4]);
   assertEquals(broker.requestsOf(Metadata).length, 4);
-  assertEquals(client.pauses, [250, 250, 250]);
+  assertEquals(client.backoffs, [250, 250, 250]);
   attempts = 0;
   const failing = () => {
     attempts++;
@@ -175,7 +175,7 @@ Deno.test("cluster: what may pass is tried again with new metadata, 20 times at 
   assertEquals(attempts, 20);
 });
 
-Deno.test("cluster: what does not pass is not tried again", async () => {
+Deno.test("cluster: a non-retriable error is not retried", async () => {
   await using broker = FakeBroker.listen();
   using client = clientOf(broker);
   for (const error of [new KafkaError("INVALID_RECORD"), new TypeError("bug")]) {
@@ -190,21 +190,21 @@ Deno.test("cluster: what does not pass is not tried again", async () => {
 
 Deno.test("cluster: requests time out on the client's clock", async () => {
   const clock = new ManualClock();
-  const asked = Promise.withResolvers<void>();
+  const received = Promise.withResolvers<void>();
   await using broker = FakeBroker.listen().on(Heartbeat, () => {
-    asked.resolve();
+    received.resolve();
     return null;
   });
   const { address } = broker;
   const client = new ClusterClient({ bootstrapServers: address, clock, requestTimeoutMs: 700 });
   const failed = assertRejects(() => client.ask(Heartbeat, {}), ConnectionError, "700 ms");
-  await asked.promise;
+  await received.promise;
   clock.advance(700);
   await failed;
   client.close();
 });
 
-Deno.test("cluster: a group's coordinator is found once, and anew after an error", async () => {
+Deno.test("cluster: a group's coordinator is cached, and looked up again after an error", async () => {
   await using first = FakeBroker.listen();
   await using second = FakeBroker.listen().on(Heartbeat, () => ({}));
   let moved = false;
@@ -227,7 +227,7 @@ Deno.test("cluster: a group's coordinator is found once, and anew after an error
   assertEquals(error.errorName, "GROUP_AUTHORIZATION_FAILED");
 });
 
-Deno.test("cluster: each broker can be asked by itself", async () => {
+Deno.test("cluster: a request can be sent to a specific broker", async () => {
   await using first = FakeBroker.listen();
   await using second = FakeBroker.listen();
   const brokers = [first, second];
@@ -237,11 +237,11 @@ Deno.test("cluster: each broker can be asked by itself", async () => {
   using client = clientOf(first);
   const nodes = await client.nodes();
   assertEquals(nodes.map(({ id, port }) => [id, port]), [[0, first.port], [1, second.port]]);
-  const answers = await Promise.all(nodes.map((node) => client.askNode(node, Heartbeat, {})));
-  assertEquals(answers.map(({ errorCode }) => errorCode), [0, 1]);
+  const responses = await Promise.all(nodes.map((node) => client.askNode(node, Heartbeat, {})));
+  assertEquals(responses.map(({ errorCode }) => errorCode), [0, 1]);
 });
 
-Deno.test("cluster: what an older version cannot carry is UNSUPPORTED_VERSION", async () => {
+Deno.test("cluster: a field that the negotiated version lacks causes UNSUPPORTED_VERSION", async () => {
   await using broker = FakeBroker.listen().on(Heartbeat, () => ({}), { min: 0, max: 2 });
   using client = clientOf(broker);
   const error = await assertRejects(
@@ -252,7 +252,7 @@ Deno.test("cluster: what an older version cannot carry is UNSUPPORTED_VERSION", 
   assert(error.message.includes("Heartbeat is too old"), error.message);
 });
 
-Deno.test("cluster: error codes become errors", () => {
+Deno.test("cluster: requireNoError() converts an error code to a KafkaError", () => {
   requireNoError(ErrorCode.NONE, "ignored");
   const error = assertThrows(() => requireNoError(3, "no topic x"), KafkaError);
   assertEquals([error.errorName, error.message], ["UNKNOWN_TOPIC_OR_PARTITION", "no topic x"]);

@@ -1,4 +1,4 @@
-/** All groups of consumers, described: some requests to each node, however many groups there are. */
+/** Describes all consumer groups, using batched requests to each broker. */
 import { isRetriable } from "../../protocol/errors.ts";
 import { DescribeGroups } from "../../protocol/messages/15_describe_groups.ts";
 import { ListGroups } from "../../protocol/messages/16_list_groups.ts";
@@ -17,16 +17,17 @@ import {
   isNoGroup,
 } from "./groups.ts";
 
-/** So many groups are described by one request. */
-const GROUPS_AT_ONCE = 200;
+const GROUPS_PER_REQUEST = 200;
 
-/** Of consumers; empty for groups that only have committed offsets. */
+/**
+ * The protocol types of consumer groups. It is empty for a group that only has committed offsets.
+ */
 const PROTOCOL_TYPES: readonly string[] = ["consumer", ""];
 
-/** Ids in the pieces that are asked for together. */
-function* inPieces(ids: readonly string[]): Generator<string[]> {
-  for (let from = 0; from < ids.length; from += GROUPS_AT_ONCE) {
-    yield ids.slice(from, from + GROUPS_AT_ONCE);
+/** Splits group IDs into one batch per request. */
+function* inBatches(ids: readonly string[]): Generator<string[]> {
+  for (let from = 0; from < ids.length; from += GROUPS_PER_REQUEST) {
+    yield ids.slice(from, from + GROUPS_PER_REQUEST);
   }
 }
 
@@ -37,16 +38,16 @@ async function groupsOf(cluster: ClusterClient, node: Node): Promise<GroupDescri
     listed.groups.filter(({ protocolType }) => PROTOCOL_TYPES.includes(protocolType)),
     ({ groupType }) => groupType.toLowerCase(),
   );
-  const idsOf = (type: string) => inPieces((ids.get(type) ?? []).map(({ groupId }) => groupId));
+  const idsOf = (type: string) => inBatches((ids.get(type) ?? []).map(({ groupId }) => groupId));
   const groups: GroupDescription[] = [];
   for (const groupIds of idsOf("consumer")) {
-    const answer = await cluster.askNode(node, ConsumerGroupDescribe, { groupIds });
-    const found = answer.groups.filter(isDescribed);
+    const response = await cluster.askNode(node, ConsumerGroupDescribe, { groupIds });
+    const found = response.groups.filter(isDescribed);
     groups.push(...found.map((group) => consumerDescription(group, node)));
   }
   for (const classicIds of idsOf("classic")) {
-    const answer = await cluster.askNode(node, DescribeGroups, { groups: classicIds });
-    const found = answer.groups.filter((group) => isDescribed(group) && !isNoGroup(group));
+    const response = await cluster.askNode(node, DescribeGroups, { groups: classicIds });
+    const found = response.groups.filter((group) => isDescribed(group) && !isNoGroup(group));
     groups.push(...found.map((group) => classicDescription(group, node)));
   }
   return groups;
@@ -59,8 +60,9 @@ function isDescribed({ errorCode }: { readonly errorCode: number }): boolean {
 }
 
 /**
- * In the order of their ids. `offsetsPartitions` are those of the offsets topic, which the caller may not be
- * allowed to describe. Throws COORDINATOR_NOT_AVAILABLE if some groups are missing.
+ * Returns the groups sorted by ID. The caller passes the partitions of the offsets topic, because
+ * the principal may not be allowed to describe it. Throws COORDINATOR_NOT_AVAILABLE if some groups
+ * are missing.
  */
 export async function describeAllGroups(
   { cluster, monitor }: MonitoredCluster,

@@ -1,12 +1,12 @@
-/** A group's committed offsets: read, and written for a group without members. */
+/** Fetches and commits a group's offsets. */
 import { ErrorCode } from "../../protocol/errors.ts";
 import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
 import { OffsetFetch } from "../../protocol/messages/09_offset_fetch.ts";
 import { type ClusterClient, requireNoError } from "../cluster.ts";
 
 /**
- * The last version that names topics instead of giving their ids: with ids, OffsetFetch leaves out
- * what is committed for topics that are deleted.
+ * The last version that identifies topics by name. With topic IDs, OffsetFetch omits the offsets of
+ * deleted topics.
  */
 export const TOPIC_NAMES_VERSION_MAX = 9;
 
@@ -22,12 +22,12 @@ export interface PartitionOffset extends TopicPartition {
 }
 
 export interface CommittedOffset extends PartitionOffset {
-  /** Of the last record that was consumed; null where it was not told. */
+  /** The leader epoch of the last consumed record, or null if the commit did not include it. */
   readonly leaderEpoch: number | null;
   readonly metadata: string;
 }
 
-/** A partition's name in Kafka's own notation. */
+/** Formats a partition as Kafka does: `topic-0`. */
 export function partitionName(topic: string, partition: number): string {
   return `${topic}-${partition}`;
 }
@@ -38,19 +38,19 @@ export function comparePartitions(a: TopicPartition, b: TopicPartition): number 
   return a.partition - b.partition;
 }
 
-/** All that a group has committed, by `partitionName`. Throws `KafkaError`. */
+/** Returns all committed offsets of a group, keyed by `partitionName`. Throws `KafkaError`. */
 export function committedOffsets(
   cluster: ClusterClient,
   groupId: string,
 ): Promise<Map<string, CommittedOffset>> {
   return cluster.retrying(async () => {
-    const answer = await cluster.askCoordinator(
+    const response = await cluster.askCoordinator(
       groupId,
       OffsetFetch,
       { groups: [{ groupId, topics: null }] },
       TOPIC_NAMES_VERSION_MAX,
     );
-    const [{ errorCode, topics }] = answer.groups;
+    const [{ errorCode, topics }] = response.groups;
     requireNoError(errorCode);
     const committed = new Map<string, CommittedOffset>();
     for (const { name: topic, partitions } of topics) {
@@ -70,7 +70,7 @@ export function committedOffsets(
   });
 }
 
-/** An offset that was not committed, and the error code. */
+/** A partition whose commit failed. */
 export interface FailedCommit extends TopicPartition {
   readonly errorCode: number;
 }
@@ -81,15 +81,15 @@ const COORDINATOR_ERRORS: readonly number[] = [
   ErrorCode.NOT_COORDINATOR,
 ];
 
-/** An offset with what its group wants to remember of it. */
+/** An offset to commit, with optional metadata. */
 export interface NotedOffset extends PartitionOffset {
   readonly metadata?: string;
 }
 
 /**
- * Commits offsets, as a member of the group or as none, which the coordinator takes only while the group
- * has none. A group that there is not comes about. Returns what failed, UNKNOWN_MEMBER_ID where there are
- * members.
+ * Commits offsets and returns the partitions that failed. Creates the group if it does not exist.
+ * Without `member`, the commit succeeds only if the group is empty, and otherwise fails with
+ * UNKNOWN_MEMBER_ID.
  */
 export function commitOffsets(
   cluster: ClusterClient,
@@ -97,22 +97,22 @@ export function commitOffsets(
   offsets: readonly NotedOffset[],
   member: { readonly memberId: string; readonly epoch: number } = { memberId: "", epoch: -1 },
 ): Promise<FailedCommit[]> {
-  const topics = [...Map.groupBy(offsets, ({ topic }) => topic)].map(([name, own]) => ({
+  const topics = [...Map.groupBy(offsets, ({ topic }) => topic)].map(([name, topicOffsets]) => ({
     name,
-    partitions: own.map(({ partition, offset, metadata = "" }) => ({
+    partitions: topicOffsets.map(({ partition, offset, metadata = "" }) => ({
       partitionIndex: partition,
       committedOffset: offset,
       committedMetadata: metadata,
     })),
   }));
   return cluster.retrying(async () => {
-    const answer = await cluster.askCoordinator(
+    const response = await cluster.askCoordinator(
       groupId,
       OffsetCommit,
       { groupId, generationIdOrMemberEpoch: member.epoch, memberId: member.memberId, topics },
       TOPIC_NAMES_VERSION_MAX,
     );
-    const failed = answer.topics.flatMap(({ name: topic, partitions }) =>
+    const failed = response.topics.flatMap(({ name: topic, partitions }) =>
       partitions
         .filter(({ errorCode }) => errorCode !== ErrorCode.NONE)
         .map(({ partitionIndex: partition, errorCode }) => ({ topic, partition, errorCode }))

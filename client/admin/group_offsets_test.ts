@@ -5,11 +5,11 @@ import { OffsetFetch } from "../../protocol/messages/09_offset_fetch.ts";
 import { commitOffsets, committedOffsets } from "./group_offsets.ts";
 import { clusterOf } from "../testing/fake_groups.ts";
 
-Deno.test("group offsets: all that is committed is read, by topic names", async () => {
-  await using made = clusterOf({
+Deno.test("group offsets: all committed offsets are fetched by topic name", async () => {
+  await using test = clusterOf({
     groups: { g: { committed: { t: { 0: 5, 2: 0 }, gone: { 1: 9 } } } },
   });
-  const { client, fake: { brokers: [broker] } } = made;
+  const { client, fake: { brokers: [broker] } } = test;
   const committed = await committedOffsets(client, "g");
   assertEquals([...committed.keys()].sort(), ["gone-1", "t-0", "t-2"]);
   const expected = { topic: "t", partition: 0, offset: 5, leaderEpoch: null, metadata: "" };
@@ -19,41 +19,41 @@ Deno.test("group offsets: all that is committed is read, by topic names", async 
   assertEquals((await committedOffsets(client, "nix")).size, 0);
 });
 
-Deno.test("group offsets: epoch and metadata are kept, a partition without an offset is not", async () => {
-  await using made = clusterOf({});
+Deno.test("group offsets: leader epoch and metadata are returned, and a partition without an offset is omitted", async () => {
+  await using test = clusterOf({});
   const partitions = [
     { partitionIndex: 0, committedOffset: 7, committedLeaderEpoch: 3, metadata: "by hand" },
     { partitionIndex: 1, committedOffset: -1, metadata: null },
     { partitionIndex: 2, committedOffset: 4, metadata: null },
   ];
-  made.fake.brokers[0].on(OffsetFetch, () => ({
+  test.fake.brokers[0].on(OffsetFetch, () => ({
     groups: [{ groupId: "g", topics: [{ name: "t", partitions }] }],
   }));
-  assertEquals([...(await committedOffsets(made.client, "g")).values()], [
+  assertEquals([...(await committedOffsets(test.client, "g")).values()], [
     { topic: "t", partition: 0, offset: 7, leaderEpoch: 3, metadata: "by hand" },
     { topic: "t", partition: 2, offset: 4, leaderEpoch: null, metadata: "" },
   ]);
 });
 
-Deno.test("group offsets: an error of the group or of a partition is thrown", async () => {
-  await using made = clusterOf({});
+Deno.test("group offsets: a group-level or partition-level error is thrown", async () => {
+  await using test = clusterOf({});
   const errorCode = ErrorCode.GROUP_AUTHORIZATION_FAILED;
-  const ofPartition = { partitionIndex: 0, committedOffset: -1, errorCode, metadata: null };
+  const failedPartition = { partitionIndex: 0, committedOffset: -1, errorCode, metadata: null };
   for (
     const group of [
       { groupId: "g", errorCode },
-      { groupId: "g", topics: [{ name: "t", partitions: [ofPartition] }] },
+      { groupId: "g", topics: [{ name: "t", partitions: [failedPartition] }] },
     ]
   ) {
-    made.fake.brokers[0].on(OffsetFetch, () => ({ groups: [group] }));
-    const error = await assertRejects(() => committedOffsets(made.client, "g"), KafkaError);
+    test.fake.brokers[0].on(OffsetFetch, () => ({ groups: [group] }));
+    const error = await assertRejects(() => committedOffsets(test.client, "g"), KafkaError);
     assertEquals(error.errorName, "GROUP_AUTHORIZATION_FAILED");
   }
 });
 
-Deno.test("group offsets: they are committed as no member, to a coordinator that moves", async () => {
-  await using made = clusterOf({ brokerCount: 2, groups: { g: { coordinator: 0 } } });
-  const { client, fake, pauses } = made;
+Deno.test("group offsets: a commit without membership follows a coordinator that moves", async () => {
+  await using test = clusterOf({ brokerCount: 2, groups: { g: { coordinator: 0 } } });
+  const { client, fake, backoffs } = test;
   await committedOffsets(client, "g");
   fake.groups.g.coordinator = 1;
   const failed = await commitOffsets(client, "g", [
@@ -61,7 +61,7 @@ Deno.test("group offsets: they are committed as no member, to a coordinator that
     { topic: "u", partition: 0, offset: 6 },
     { topic: "t", partition: 0, offset: 0 },
   ]);
-  assertEquals([failed, pauses], [[], [250]]);
+  assertEquals([failed, backoffs], [[], [250]]);
   assertEquals(fake.groups.g.committed, { t: { 1: 5, 0: 0 }, u: { 0: 6 } });
   const [{ generationIdOrMemberEpoch, memberId, topics }] = fake.brokers[1].requestsOf(
     OffsetCommit,
@@ -71,10 +71,10 @@ Deno.test("group offsets: they are committed as no member, to a coordinator that
   assertEquals([committedLeaderEpoch, committedMetadata], [-1, ""]);
 });
 
-Deno.test("group offsets: what could not be committed is told by partition", async () => {
-  await using made = clusterOf({ groups: { g: { members: [{ memberId: "m" }] } } });
+Deno.test("group offsets: commit failures are reported per partition", async () => {
+  await using test = clusterOf({ groups: { g: { members: [{ memberId: "m" }] } } });
   const errorCode = ErrorCode.UNKNOWN_MEMBER_ID;
   const offset = { topic: "t", partition: 1, offset: 5 };
-  const failed = await commitOffsets(made.client, "g", [offset]);
+  const failed = await commitOffsets(test.client, "g", [offset]);
   assertEquals(failed, [{ topic: "t", partition: 1, errorCode }]);
 });

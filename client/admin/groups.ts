@@ -1,4 +1,4 @@
-/** Groups as their coordinators tell of them: listed, described, deleted. */
+/** Lists, describes and deletes groups. */
 import { GROUP_METADATA_TOPIC } from "../../config/internal_topics.ts";
 import { DecodeError, Reader } from "../../protocol/codec/reader.ts";
 import { decode } from "../../protocol/codec/codec.ts";
@@ -31,7 +31,7 @@ export const GROUP_STATES = [
   "Dead",
 ] as const;
 
-/** The protocol type of consumers, in both protocols. */
+/** The protocol type of consumers, under both the classic and the consumer protocol. */
 const CONSUMER_PROTOCOL = "consumer";
 
 /** ConsumerGroupDescribe's member types (KIP-1099). */
@@ -40,15 +40,15 @@ const CONSUMER_MEMBER = 1;
 
 export interface ListedGroup {
   readonly groupId: string;
-  /** One of `GROUP_TYPES`; empty where the broker is too old to tell. */
+  /** One of `GROUP_TYPES`, or empty if the broker is too old to report it. */
   readonly type: string;
-  /** Empty where offsets were committed without membership. */
+  /** Empty if the group has only committed offsets and never had members. */
   readonly protocolType: string;
-  /** One of `GROUP_STATES`; empty where the broker is too old to tell. */
+  /** One of `GROUP_STATES`, or empty if the broker is too old to report it. */
   readonly state: string;
 }
 
-/** Partitions by topic, both in order. */
+/** Partitions by topic, both sorted. */
 export type Assignment = ReadonlyMap<string, readonly number[]>;
 
 export interface GroupMember {
@@ -56,13 +56,16 @@ export interface GroupMember {
   readonly groupInstanceId: string | null;
   readonly clientId: string;
   readonly clientHost: string;
-  /** Null where its bytes are not those of a consumer (Kafka Connect, a protocol of one's own). */
+  /**
+   * Null if the assignment does not use the consumer format, as with Kafka Connect or a custom
+   * protocol.
+   */
   readonly assignment: Assignment | null;
-  /** The rest is told in the new protocol only (KIP-848). */
+  /** This and the following fields are set only for the consumer protocol (KIP-848). */
   readonly rackId: string | null;
   readonly memberEpoch: number | null;
   readonly targetAssignment: Assignment | null;
-  /** Which protocol the member itself speaks. */
+  /** The protocol that this member uses. */
   readonly memberType: "classic" | "consumer" | null;
   readonly subscribedTopicNames: readonly string[] | null;
   readonly subscribedTopicRegex: string | null;
@@ -73,10 +76,10 @@ export interface GroupDescription {
   readonly type: "Classic" | "Consumer";
   readonly state: string;
   readonly protocolType: string;
-  /** The assignor, or whatever protocol the members agreed on; empty where there is none. */
+  /** The assignor or other protocol that the members selected; empty if none is selected. */
   readonly assignor: string;
   readonly coordinator: Node;
-  /** Epochs of the new protocol, or null. */
+  /** The epochs are null for a classic group. */
   readonly groupEpoch: number | null;
   readonly assignmentEpoch: number | null;
   readonly members: readonly GroupMember[];
@@ -96,7 +99,7 @@ export interface GroupListing {
   readonly isVerified: boolean;
 }
 
-/** The groups of all available coordinators, by id. Throws `KafkaError`. */
+/** Returns the groups of all available coordinators, sorted by ID. Throws `KafkaError`. */
 export async function listAvailableGroups(
   cluster: ClusterClient,
   { states, types }: GroupFilter,
@@ -109,12 +112,12 @@ export async function listAvailableGroups(
     const node = { id, host, port };
     const list = () =>
       cluster.retrying(async () => {
-        const answer = await cluster.askNode(node, ListGroups, {
+        const response = await cluster.askNode(node, ListGroups, {
           statesFilter: states,
           typesFilter: types,
         });
-        requireNoError(answer.errorCode);
-        return answer.groups;
+        requireNoError(response.errorCode);
+        return response.groups;
       });
     const groups = await ifAvailable(monitor?.read(node, list) ?? list());
     if (groups !== null) responded.add(id);
@@ -134,7 +137,10 @@ export async function listAvailableGroups(
   };
 }
 
-/** The groups of all coordinators, by id. Throws `KafkaError`: COORDINATOR_NOT_AVAILABLE if some are missing. */
+/**
+ * Returns the groups of all coordinators, sorted by ID. Throws `KafkaError`:
+ * COORDINATOR_NOT_AVAILABLE if some are missing.
+ */
 export async function listGroups(
   cluster: ClusterClient,
   filter: GroupFilter,
@@ -145,12 +151,12 @@ export async function listGroups(
 }
 
 function merged(lists: readonly Decoded<typeof ListGroups.response>["groups"][]): ListedGroup[] {
-  // While a group moves from one coordinator to another, both may tell of it.
+  // While a group moves between coordinators, both may list it.
   const groups = new Map(lists.flat().map((group) => [group.groupId, group]));
   return [...groups.values()]
     .map(({ groupId, groupType: type, protocolType, groupState: state }) => ({
       groupId,
-      // Brokers write types in lower case here, Kafka's tools do not.
+      // Brokers return the type in lowercase, but Kafka's tools capitalize it.
       type: GROUP_TYPES.find((each) => each.toLowerCase() === type.toLowerCase()) ?? type,
       protocolType,
       state,
@@ -159,8 +165,8 @@ function merged(lists: readonly Decoded<typeof ListGroups.response>["groups"][])
 }
 
 /**
- * A group of either protocol. Throws `KafkaError`: GROUP_ID_NOT_FOUND where there is none, or one
- * of another type.
+ * Describes a classic or consumer group. Throws `KafkaError`: GROUP_ID_NOT_FOUND if the group does
+ * not exist or has another type.
  */
 export function describeGroup(cluster: ClusterClient, groupId: string): Promise<GroupDescription> {
   return cluster.retrying(async () => {
@@ -180,15 +186,15 @@ async function describeConsumerGroup(
   groupId: string,
 ): Promise<GroupDescription> {
   const coordinator = await cluster.coordinator(groupId);
-  const answer = await cluster.askCoordinator(groupId, ConsumerGroupDescribe, {
+  const response = await cluster.askCoordinator(groupId, ConsumerGroupDescribe, {
     groupIds: [groupId],
   });
-  const [group] = answer.groups;
+  const [group] = response.groups;
   requireNoError(group.errorCode, group.errorMessage);
   return consumerDescription(group, coordinator);
 }
 
-/** What ConsumerGroupDescribe tells of a group. */
+/** Converts a group from a ConsumerGroupDescribe response. */
 export function consumerDescription(
   group: Decoded<typeof ConsumerGroupDescribe.response>["groups"][number],
   coordinator: Node,
@@ -222,18 +228,21 @@ export function consumerDescription(
   };
 }
 
-/** `refusal` is why the group is none of the new protocol; it tells best that there is no group. */
+/**
+ * `consumerError` is the error from ConsumerGroupDescribe, which has the better message if the
+ * group does not exist.
+ */
 async function describeClassicGroup(
   cluster: ClusterClient,
   groupId: string,
-  refusal: KafkaError,
+  consumerError: KafkaError,
 ): Promise<GroupDescription> {
   const coordinator = await cluster.coordinator(groupId);
-  const answer = await cluster.askCoordinator(groupId, DescribeGroups, { groups: [groupId] });
-  const [group] = answer.groups;
+  const response = await cluster.askCoordinator(groupId, DescribeGroups, { groups: [groupId] });
+  const [group] = response.groups;
   const { errorCode, errorMessage } = group;
   if (isNoGroup(group)) {
-    if (refusal.errorName === "GROUP_ID_NOT_FOUND") throw refusal;
+    if (consumerError.errorName === "GROUP_ID_NOT_FOUND") throw consumerError;
     throw new KafkaError("GROUP_ID_NOT_FOUND", errorMessage ?? `Group ${groupId} not found.`);
   }
   requireNoError(errorCode, errorMessage);
@@ -242,12 +251,12 @@ async function describeClassicGroup(
 
 type ClassicGroup = Decoded<typeof DescribeGroups.response>["groups"][number];
 
-/** Before version 6 (KIP-1043) a group that there is not was described as a dead one. */
+/** Before version 6 (KIP-1043), a nonexistent group was described as Dead. */
 export function isNoGroup({ errorCode, groupState }: ClassicGroup): boolean {
   return errorCode === ErrorCode.GROUP_ID_NOT_FOUND || groupState === "Dead";
 }
 
-/** What DescribeGroups tells of a group. */
+/** Converts a group from a DescribeGroups response. */
 export function classicDescription(
   { groupId, groupState, protocolType, protocolData, members }: ClassicGroup,
   coordinator: Node,
@@ -291,9 +300,9 @@ function assignmentOf(
 }
 
 /**
- * What a member was assigned, as the consumer protocol writes it: a version and the message in it.
- * No bytes stand for nothing. Null where they are something else, for they are the members' own:
- * no broker has checked them.
+ * Decodes a classic member's assignment: a version followed by a `ConsumerProtocolAssignment`.
+ * Empty bytes are an empty assignment. Returns null if the bytes are malformed, which is possible
+ * because brokers do not validate them.
  */
 function decodeAssignment(bytes: Uint8Array): Assignment | null {
   if (bytes.length === 0) return new Map();
@@ -317,10 +326,12 @@ function decodeAssignment(bytes: Uint8Array): Assignment | null {
   }
 }
 
-/** Deletes a group without members. Throws `KafkaError`: NON_EMPTY_GROUP, GROUP_ID_NOT_FOUND. */
+/** Deletes an empty group. Throws `KafkaError`: NON_EMPTY_GROUP, GROUP_ID_NOT_FOUND. */
 export function deleteGroup(cluster: ClusterClient, groupId: string): Promise<void> {
   return cluster.retrying(async () => {
-    const answer = await cluster.askCoordinator(groupId, DeleteGroups, { groupsNames: [groupId] });
-    requireNoError(answer.results[0].errorCode);
+    const response = await cluster.askCoordinator(groupId, DeleteGroups, {
+      groupsNames: [groupId],
+    });
+    requireNoError(response.results[0].errorCode);
   });
 }

@@ -10,13 +10,13 @@ import { assignmentBytes, clusterOf } from "../testing/fake_groups.ts";
 
 const ALL = { states: [], types: [] };
 
-/** Error codes one after the other, and none after the last. */
-function codesInTurn(...codes: number[]): () => number {
+/** Returns a function that yields the given error codes in order, and then NONE. */
+function codeSequence(...codes: number[]): () => number {
   return () => codes.shift() ?? ErrorCode.NONE;
 }
 
-Deno.test("groups: the lists of all brokers become one, in order, each group once", async () => {
-  await using made = clusterOf({
+Deno.test("groups: the lists of all brokers are merged, sorted and deduplicated", async () => {
+  await using test = clusterOf({
     brokerCount: 3,
     groups: {
       b: { coordinator: 1, type: "consumer", state: "Stable" },
@@ -24,7 +24,7 @@ Deno.test("groups: the lists of all brokers become one, in order, each group onc
       c: { coordinator: 0, type: "share", protocolType: "share" },
     },
   });
-  const { client, fake } = made;
+  const { client, fake } = test;
   assertEquals(await listGroups(client, ALL), [
     { groupId: "a", type: "Classic", protocolType: "consumer", state: "Empty" },
     { groupId: "b", type: "Consumer", protocolType: "consumer", state: "Stable" },
@@ -35,9 +35,9 @@ Deno.test("groups: the lists of all brokers become one, in order, each group onc
   assertEquals((await listGroups(client, ALL)).map(({ groupId }) => groupId), ["a"]);
 });
 
-Deno.test("groups: filters are the brokers' work; one that is too old for them is told", async () => {
-  await using made = clusterOf({ groups: { a: {}, b: { state: "Stable" } } });
-  const { client, fake: { brokers: [broker] } } = made;
+Deno.test("groups: brokers apply the filters, and one that is too old causes UNSUPPORTED_VERSION", async () => {
+  await using test = clusterOf({ groups: { a: {}, b: { state: "Stable" } } });
+  const { client, fake: { brokers: [broker] } } = test;
   const listed = await listGroups(client, { states: ["Stable"], types: ["Classic"] });
   assertEquals(listed.map(({ groupId }) => groupId), ["b"]);
   broker.disconnectAll();
@@ -52,43 +52,43 @@ Deno.test("groups: filters are the brokers' work; one that is too old for them i
   assert(error.message.includes("ListGroups is too old"), error.message);
 });
 
-Deno.test("groups: a coordinator that is loading is asked again, whatever is asked", async () => {
-  await using made = clusterOf({ groups: { g: {} } });
-  const { client, pauses, fake: { brokers: [broker] } } = made;
+Deno.test("groups: list, delete and describe are retried while the coordinator is loading", async () => {
+  await using test = clusterOf({ groups: { g: {} } });
+  const { client, backoffs, fake: { brokers: [broker] } } = test;
   const busy = [ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, ErrorCode.COORDINATOR_NOT_AVAILABLE];
-  const ofList = codesInTurn(...busy);
-  const ofDeletion = codesInTurn(...busy);
-  const ofGroup = codesInTurn(...busy);
+  const nextListCode = codeSequence(...busy);
+  const nextDeleteCode = codeSequence(...busy);
+  const nextDescribeCode = codeSequence(...busy);
   const groupId = "g";
-  const notNew = { groupId, errorCode: ErrorCode.GROUP_ID_NOT_FOUND };
+  const notConsumerGroup = { groupId, errorCode: ErrorCode.GROUP_ID_NOT_FOUND };
   broker
-    .on(ListGroups, () => ({ errorCode: ofList(), groups: [{ groupId }] }))
-    .on(DeleteGroups, () => ({ results: [{ groupId, errorCode: ofDeletion() }] }))
-    .on(ConsumerGroupDescribe, () => ({ groups: [notNew] }))
+    .on(ListGroups, () => ({ errorCode: nextListCode(), groups: [{ groupId }] }))
+    .on(DeleteGroups, () => ({ results: [{ groupId, errorCode: nextDeleteCode() }] }))
+    .on(ConsumerGroupDescribe, () => ({ groups: [notConsumerGroup] }))
     .on(DescribeGroups, () => ({
-      groups: [{ groupId, errorCode: ofGroup(), groupState: "Empty" }],
+      groups: [{ groupId, errorCode: nextDescribeCode(), groupState: "Empty" }],
     }));
   assertEquals((await listGroups(client, ALL)).length, 1);
   await deleteGroup(client, "g");
   assertEquals((await describeGroup(client, "g")).state, "Empty");
-  assertEquals(pauses, [250, 250, 250, 250, 250, 250]);
+  assertEquals(backoffs, [250, 250, 250, 250, 250, 250]);
 });
 
-Deno.test("groups: a group that moves is asked for at its new coordinator", async () => {
-  await using made = clusterOf({
+Deno.test("groups: a group that has moved is described by its new coordinator", async () => {
+  await using test = clusterOf({
     brokerCount: 2,
     groups: { g: { coordinator: 0, type: "consumer" } },
   });
-  const { client, fake } = made;
+  const { client, fake } = test;
   assertEquals((await describeGroup(client, "g")).coordinator.id, 0);
   fake.groups.g.coordinator = 1;
   const { id, port } = (await describeGroup(client, "g")).coordinator;
   assertEquals([id, port], [1, fake.brokers[1].port]);
 });
 
-Deno.test("groups: a coordinator is waited for, but not for ever", async () => {
-  await using made = clusterOf({ groups: { g: { type: "consumer" } } });
-  const { client, fake: { brokers: [broker] }, pauses } = made;
+Deno.test("groups: FindCoordinator is retried a limited number of times", async () => {
+  await using test = clusterOf({ groups: { g: { type: "consumer" } } });
+  const { client, fake: { brokers: [broker] }, backoffs } = test;
   let missing = 3;
   const coordinator = { key: "g", nodeId: 0, host: "127.0.0.1", port: broker.port };
   broker.on(FindCoordinator, () => ({
@@ -99,19 +99,19 @@ Deno.test("groups: a coordinator is waited for, but not for ever", async () => {
     ],
   }));
   await describeGroup(client, "g");
-  assertEquals(pauses.length, 3);
+  assertEquals(backoffs.length, 3);
   missing = 1000;
-  await client.retrying(() => Promise.resolve()); // What was remembered stays so.
+  await client.retrying(() => Promise.resolve()); // The cached coordinator is retained.
   await describeGroup(client, "g");
-  assertEquals(pauses.length, 3);
+  assertEquals(backoffs.length, 3);
   const other = await assertRejects(() => describeGroup(client, "h"), KafkaError);
   assertEquals(other.errorName, "COORDINATOR_NOT_AVAILABLE");
   assert(other.message.length > 0);
-  assertEquals(pauses.length, 22);
+  assertEquals(backoffs.length, 22);
 });
 
-Deno.test("groups: one of the new protocol is described with epochs and targets", async () => {
-  await using made = clusterOf({
+Deno.test("groups: a consumer group is described with its epochs and target assignments", async () => {
+  await using test = clusterOf({
     groups: {
       g: {
         type: "consumer",
@@ -127,7 +127,7 @@ Deno.test("groups: one of the new protocol is described with epochs and targets"
     },
   });
   const { members: [first, second], coordinator, ...group } = await describeGroup(
-    made.client,
+    test.client,
     "g",
   );
   assertEquals(group, {
@@ -139,24 +139,24 @@ Deno.test("groups: one of the new protocol is described with epochs and targets"
     groupEpoch: 7,
     assignmentEpoch: 6,
   });
-  assertEquals(coordinator, { id: 0, host: "127.0.0.1", port: made.fake.brokers[0].port });
+  assertEquals(coordinator, { id: 0, host: "127.0.0.1", port: test.fake.brokers[0].port });
   assertEquals([...first.assignment!], [["a", [1]], ["t", [0, 2]]]);
   assertEquals([...second.targetAssignment!], [["t", [1]]]);
   assertEquals([first.memberType, second.memberType], ["consumer", "classic"]);
   assertEquals([first.memberEpoch, second.groupInstanceId], [5, "i"]);
 });
 
-Deno.test("groups: a classic one is described, also where the new protocol is not served", async () => {
+Deno.test("groups: a classic group is described even if ConsumerGroupDescribe is unsupported", async () => {
   const member = { memberId: "m", assignment: { t: [1, 0] } };
   const options = { groups: { g: { state: "Stable", assignor: "range", members: [member] } } };
   await using modern = clusterOf(options);
   await using old = clusterOf(options);
   old.fake.brokers[0].on(ConsumerGroupDescribe, () => ({}), { min: 9, max: 9 });
-  await using switchedOff = clusterOf(options);
-  switchedOff.fake.brokers[0].on(ConsumerGroupDescribe, () => ({
+  await using disabled = clusterOf(options);
+  disabled.fake.brokers[0].on(ConsumerGroupDescribe, () => ({
     groups: [{ groupId: "g", errorCode: ErrorCode.UNSUPPORTED_VERSION }],
   }));
-  for (const { client } of [modern, old, switchedOff]) {
+  for (const { client } of [modern, old, disabled]) {
     const group = await describeGroup(client, "g");
     assertEquals([group.type, group.state, group.assignor], ["Classic", "Stable", "range"]);
     assertEquals([group.groupEpoch, group.members[0].memberEpoch], [null, null]);
@@ -164,11 +164,11 @@ Deno.test("groups: a classic one is described, also where the new protocol is no
   }
 });
 
-Deno.test("groups: what members of the classic protocol were assigned is theirs to encode", async () => {
+Deno.test("groups: a classic assignment is decoded in any version, and is null if malformed", async () => {
   const assignmentOf = async (bytes: Uint8Array, protocolType = "consumer") => {
     const members = [{ memberId: "m", assignmentBytes: bytes }];
-    await using made = clusterOf({ groups: { g: { protocolType, members } } });
-    const { assignment } = (await describeGroup(made.client, "g")).members[0];
+    await using test = clusterOf({ groups: { g: { protocolType, members } } });
+    const { assignment } = (await describeGroup(test.client, "g")).members[0];
     return assignment && [...assignment];
   };
   for (const version of [0, 1, 2, 3, 9]) {
@@ -181,7 +181,7 @@ Deno.test("groups: what members of the classic protocol were assigned is theirs 
   assertEquals(await assignmentOf(assignmentBytes({ t: [3] }), "connect"), null);
 });
 
-Deno.test("groups: one that there is not is GROUP_ID_NOT_FOUND in all versions", async () => {
+Deno.test("groups: a nonexistent group causes GROUP_ID_NOT_FOUND in all versions", async () => {
   await using modern = clusterOf({ groups: { s: { type: "share" } } });
   for (const groupId of ["nix", "s"]) {
     const error = await assertRejects(() => describeGroup(modern.client, groupId), KafkaError);
@@ -199,19 +199,19 @@ Deno.test("groups: one that there is not is GROUP_ID_NOT_FOUND in all versions",
   assertEquals([error.errorName, error.message], ["GROUP_ID_NOT_FOUND", "Group nix not found."]);
 });
 
-Deno.test("groups: an error that is about something else is thrown as it is", async () => {
-  await using made = clusterOf({});
+Deno.test("groups: other errors are thrown without falling back to DescribeGroups", async () => {
+  await using test = clusterOf({});
   const errorCode = ErrorCode.GROUP_AUTHORIZATION_FAILED;
-  const [broker] = made.fake.brokers;
+  const [broker] = test.fake.brokers;
   broker.on(ConsumerGroupDescribe, () => ({ groups: [{ groupId: "g", errorCode }] }));
-  const error = await assertRejects(() => describeGroup(made.client, "g"), KafkaError);
+  const error = await assertRejects(() => describeGroup(test.client, "g"), KafkaError);
   assertEquals(error.errorName, "GROUP_AUTHORIZATION_FAILED");
   assertEquals(broker.requestsOf(DescribeGroups), []);
 });
 
-Deno.test("groups: deleting one tells why it cannot be", async () => {
-  await using made = clusterOf({ groups: { empty: {}, used: { members: [{ memberId: "m" }] } } });
-  const { client, fake } = made;
+Deno.test("groups: deleting a nonempty or nonexistent group throws the specific error", async () => {
+  await using test = clusterOf({ groups: { empty: {}, used: { members: [{ memberId: "m" }] } } });
+  const { client, fake } = test;
   await deleteGroup(client, "empty");
   assertEquals(Object.keys(fake.groups), ["used"]);
   for (const [groupId, expected] of [["used", "NON_EMPTY_GROUP"], ["nix", "GROUP_ID_NOT_FOUND"]]) {

@@ -1,6 +1,6 @@
 /**
- * Sets and removes the passwords by which users log in (SCRAM, RFC 5802): the cluster gets only what checks them.
- * A request may alter each user once, so each mechanism takes a request of its own.
+ * Sets and removes SCRAM credentials (RFC 5802). Only the salted password is sent to the cluster. A
+ * request may alter each user only once, so each mechanism needs a separate request.
  */
 import { systemRandom } from "../../lib/random.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
@@ -29,7 +29,7 @@ export interface PasswordChange extends UserChange {
   readonly iterations?: number;
 }
 
-const inOrder = ({ ownMechanism }: UserChange): ScramMechanism[] =>
+const orderedMechanisms = ({ ownMechanism }: UserChange): ScramMechanism[] =>
   SCRAM_MECHANISMS.toSorted((a, b) =>
     Number(a.name === ownMechanism) - Number(b.name === ownMechanism)
   );
@@ -69,7 +69,7 @@ export async function setPassword(
   const { mechanism: only, iterations = SCRAM_ITERATIONS_MIN } = change;
   // Clients treat a failed authentication as fatal, so a known credential is replaced without a gap.
   const existing = only === undefined ? [] : await describedMechanisms(cluster, name);
-  for (const mechanism of inOrder(change)) {
+  for (const mechanism of orderedMechanisms(change)) {
     const isWanted = only === undefined || only === mechanism.name ||
       existing.includes(mechanism.code);
     if (!isWanted && !await deleteCredential(cluster, name, mechanism)) continue;
@@ -84,7 +84,7 @@ export async function setPassword(
 }
 
 export const userNotFound = (name: string): KafkaError =>
-  new KafkaError("RESOURCE_NOT_FOUND", `The cluster keeps no password of ${name}`);
+  new KafkaError("RESOURCE_NOT_FOUND", `User ${name} has no SCRAM credentials`);
 
 /** Removes all of the user's credentials. Throws `KafkaError`: RESOURCE_NOT_FOUND if there were none. */
 export async function removeUser(
@@ -93,7 +93,7 @@ export async function removeUser(
   change: UserChange = {},
 ): Promise<void> {
   let existed = false;
-  for (const mechanism of inOrder(change)) {
+  for (const mechanism of orderedMechanisms(change)) {
     if (await deleteCredential(cluster, name, mechanism)) existed = true;
   }
   if (!existed) throw userNotFound(name);

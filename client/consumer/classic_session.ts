@@ -1,6 +1,6 @@
 /**
- * The classic protocol of groups: the members join together, and one of them assigns. For clusters or groups
- * that do not speak the new one.
+ * The classic group protocol, in which the group leader computes the assignment. It is the fallback
+ * for clusters and groups that do not support the consumer protocol.
  */
 import { decode, encodeBytes } from "../../protocol/codec/codec.ts";
 import { Reader } from "../../protocol/codec/reader.ts";
@@ -24,34 +24,34 @@ import {
 
 const PROTOCOL_TYPE = "consumer";
 
-/** The assignor that all of Kafka's clients have, and the name that it has among them. */
+/** The assignor that every Kafka client supports. */
 const RANGE = "range";
 
 const SESSION_TIMEOUT_MS = 45_000;
 const HEARTBEAT_MS = 3_000;
 
-/** Errors after which a member joins again; with the first ones as somebody new. */
-const FORGOTTEN: readonly ErrorName[] = ["UNKNOWN_MEMBER_ID", "ILLEGAL_GENERATION"];
-const JOIN_AGAIN: readonly ErrorName[] = [
-  ...FORGOTTEN,
+/** Errors after which the member must discard its member ID before it rejoins. */
+const RESET_MEMBER_ERRORS: readonly ErrorName[] = ["UNKNOWN_MEMBER_ID", "ILLEGAL_GENERATION"];
+const REJOIN_ERRORS: readonly ErrorName[] = [
+  ...RESET_MEMBER_ERRORS,
   "REBALANCE_IN_PROGRESS",
   "MEMBER_ID_REQUIRED",
 ];
 
-/** What one assigns, with each member's topics and each topic's number of partitions. */
+/** Computes a range assignment from each member's subscription and each topic's partition count. */
 function assignRange(
   members: ReadonlyMap<string, readonly string[]>,
   partitionCounts: ReadonlyMap<string, number>,
 ): Map<string, Map<string, number[]>> {
   const assigned = new Map([...members.keys()].map((id) => [id, new Map<string, number[]>()]));
   for (const [topic, count] of partitionCounts) {
-    const readers = [...members].filter(([, topics]) => topics.includes(topic))
+    const subscribers = [...members].filter(([, topics]) => topics.includes(topic))
       .map(([id]) => id).sort();
-    const each = Math.floor(count / readers.length);
-    const more = count % readers.length;
+    const each = Math.floor(count / subscribers.length);
+    const remainder = count % subscribers.length;
     let next = 0;
-    for (const [i, id] of readers.entries()) {
-      const length = each + (i < more ? 1 : 0);
+    for (const [i, id] of subscribers.entries()) {
+      const length = each + (i < remainder ? 1 : 0);
       if (length > 0) {
         assigned.get(id)!.set(topic, Array.from({ length }, (_, j) => next + j));
       }
@@ -78,14 +78,14 @@ export class ClassicSession implements Session {
     this.hasJoined = false;
   }
 
-  /** Whether the member has to join again after an error; throws another one. */
+  /** Returns whether the error requires a rejoin. Throws any other error. */
   private mustRejoin(errorCode: number): boolean {
     const name = errorName(errorCode);
-    if (!JOIN_AGAIN.includes(name)) {
+    if (!REJOIN_ERRORS.includes(name)) {
       requireNoError(errorCode);
       return false;
     }
-    if (FORGOTTEN.includes(name)) this.memberId = "";
+    if (RESET_MEMBER_ERRORS.includes(name)) this.memberId = "";
     this.hasJoined = false;
     return true;
   }
@@ -94,24 +94,24 @@ export class ClassicSession implements Session {
     if (!this.hasJoined) return await this.join();
     const { cluster, groupId } = this.options;
     const { memberId, generation: generationId } = this;
-    const answer = await cluster.retrying(async () => {
-      const answer = await cluster.askCoordinator(groupId, Heartbeat, {
+    const response = await cluster.retrying(async () => {
+      const response = await cluster.askCoordinator(groupId, Heartbeat, {
         groupId,
         memberId,
         generationId,
       });
-      this.mustRejoin(answer.errorCode);
-      return answer;
+      this.mustRejoin(response.errorCode);
+      return response;
     });
-    return answer.errorCode === 0 ? HEARTBEAT_MS : 0;
+    return response.errorCode === 0 ? HEARTBEAT_MS : 0;
   }
 
   private async join(): Promise<number> {
-    // Whoever joins has nothing until all have joined.
+    // Rebalancing is eager: the member revokes all its partitions before it joins.
     await this.options.onAssignment(NOTHING);
     const { cluster, groupId } = this.options;
     const joined = await cluster.retrying(async () => {
-      const answer = await cluster.askCoordinator(groupId, JoinGroup, {
+      const response = await cluster.askCoordinator(groupId, JoinGroup, {
         groupId,
         sessionTimeoutMs: SESSION_TIMEOUT_MS,
         rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS,
@@ -124,8 +124,8 @@ export class ClassicSession implements Session {
           ),
         }],
       });
-      this.mustRejoin(answer.errorCode);
-      return answer;
+      this.mustRejoin(response.errorCode);
+      return response;
     });
     if (errorName(joined.errorCode) === "MEMBER_ID_REQUIRED") this.memberId = joined.memberId;
     if (joined.errorCode !== 0) return 0;
@@ -137,11 +137,11 @@ export class ClassicSession implements Session {
     return HEARTBEAT_MS;
   }
 
-  /** Returns what the member gets; null where it has to join again. */
+  /** Returns the member's assignment, or null if it must rejoin. */
   private async sync(joined: Decoded<typeof JoinGroup.response>): Promise<Assigned | null> {
     const { cluster, groupId } = this.options;
     const isLeader = joined.leader === joined.memberId;
-    const answer = await cluster.askCoordinator(groupId, SyncGroup, {
+    const response = await cluster.askCoordinator(groupId, SyncGroup, {
       groupId,
       generationId: this.generation,
       memberId: this.memberId,
@@ -149,12 +149,12 @@ export class ClassicSession implements Session {
       protocolName: RANGE,
       assignments: isLeader ? await this.assign(joined.members) : [],
     });
-    if (this.mustRejoin(answer.errorCode)) return null;
-    if (answer.assignment.length === 0) return NOTHING;
+    if (this.mustRejoin(response.errorCode)) return null;
+    if (response.assignment.length === 0) return NOTHING;
     const { assignedPartitions } = decode(
       ConsumerProtocolAssignment,
       0,
-      unversioned(answer.assignment),
+      unversioned(response.assignment),
     );
     return new Map(assignedPartitions.map(({ topic, partitions }) => [topic, partitions]));
   }
@@ -164,16 +164,16 @@ export class ClassicSession implements Session {
       const { topics } = decode(ConsumerProtocolSubscription, 0, unversioned(metadata));
       return [memberId, topics];
     }));
-    const wanted = [...new Set([...topicsOf.values()].flat())];
-    const { topics } = await this.options.cluster.metadata(wanted);
+    const subscribed = [...new Set([...topicsOf.values()].flat())];
+    const { topics } = await this.options.cluster.metadata(subscribed);
     const counts = new Map(
       topics.filter(({ errorCode }) => errorCode === 0)
         .map(({ name, partitions }) => [name!, partitions.length]),
     );
-    return [...assignRange(topicsOf, counts)].map(([memberId, own]) => ({
+    return [...assignRange(topicsOf, counts)].map(([memberId, assignment]) => ({
       memberId,
       assignment: versioned(encodeBytes(ConsumerProtocolAssignment, 0, {
-        assignedPartitions: [...own].map(([topic, partitions]) => ({ topic, partitions })),
+        assignedPartitions: [...assignment].map(([topic, partitions]) => ({ topic, partitions })),
       })),
     }));
   }
@@ -186,11 +186,11 @@ export class ClassicSession implements Session {
   }
 }
 
-/** What members tell each other begins with its version, here always 0. */
+/** Prepends the version, always 0, to a subscription or an assignment. */
 function versioned(bytes: Uint8Array): Uint8Array {
-  const whole = new Uint8Array(2 + bytes.length);
-  whole.set(bytes, 2);
-  return whole;
+  const result = new Uint8Array(2 + bytes.length);
+  result.set(bytes, 2);
+  return result;
 }
 
 /** A newer version only adds fields at the end. */

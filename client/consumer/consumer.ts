@@ -1,6 +1,6 @@
 /**
- * A consumer that belongs to a group: it reads the partitions that the group's coordinator gives it, or those
- * that it is told to, and commits how far it is.
+ * A group consumer. It reads the partitions that the coordinator or the caller assigns, and commits
+ * offsets.
  */
 import { type Clock, pause, systemClock } from "../../lib/async/clock.ts";
 import type { Pattern } from "../../lib/text/re2.ts";
@@ -22,11 +22,11 @@ import { decodeRecords, resolvePosition, type StartPosition } from "./reader.ts"
 
 export type { Assigned };
 
-/** How often topics are looked for that a pattern fits, in milliseconds. */
-const PATTERN_MS = 60_000;
+/** How often a pattern subscription is matched against the cluster's topics. */
+const PATTERN_REFRESH_MS = 60_000;
 
-/** How long to wait after the coordinator could not be asked, in milliseconds. */
-const RETRY_MS = 1_000;
+/** The backoff after a failed heartbeat. */
+const RETRY_BACKOFF_MS = 1_000;
 
 /** The size limit of a fetch response, unless its first batch is larger (`fetch.max.bytes`). */
 const FETCH_BYTES_MAX = 1024 * 1024;
@@ -36,10 +36,12 @@ const FETCH_BACKOFF_MS = 100;
 /** How often a waiting poll checks for a new assignment or a failed heartbeat, in milliseconds. */
 const POLL_CHECK_MS = 100;
 
-/** How often a commit is tried again that came while the group changed. */
+/** The attempt limit for a commit that fails with a stale member epoch. */
 const COMMIT_ATTEMPTS_MAX = 5;
 
-/** The cluster or the group does not speak the new protocol. */
+/**
+ * These errors mean that the cluster or the group does not support the consumer protocol (KIP-848).
+ */
 const NEEDS_CLASSIC: readonly ErrorName[] = ["UNSUPPORTED_VERSION", "GROUP_ID_NOT_FOUND"];
 
 export interface ConsumerOptions {
@@ -48,30 +50,33 @@ export interface ConsumerOptions {
   readonly clock?: Clock;
   /** `isolation.level`: "committed" omits aborted transactions and stops at open ones (default: "uncommitted"). */
   readonly isolation?: Isolation;
-  /** Where to begin in partitions that the group has committed nothing for; null where that is an error. */
+  /**
+   * Returns the start position for a partition without a committed offset, or null if that is an
+   * error.
+   */
   readonly initial: () => StartPosition | null;
   /**
-   * Called before partitions go to others, with those that the member keeps: the last chance to commit. What
-   * it throws is the next poll's.
+   * Called with the retained partitions before the others are revoked, which is the last chance to
+   * commit. If it fails, the next poll throws the error.
    */
-  readonly onRevoked?: (kept: Assigned) => Promise<void>;
+  readonly onRevoked?: (retained: Assigned) => Promise<void>;
 }
 
-/** A record, and where it was read. */
+/** A record with its topic and partition. */
 export interface Polled {
   readonly topic: string;
   readonly partition: number;
   readonly record: Record;
 }
 
-/** What the member reads: topics that it shares with the group, or partitions of its own choice. */
+/** A topic subscription, a pattern subscription or a manual assignment. */
 type Subscription =
   | { readonly kind: "none" }
   | { readonly kind: "topics"; readonly topics: readonly string[] }
   | { readonly kind: "pattern"; readonly pattern: Pattern }
   | { readonly kind: "partitions" };
 
-/** The member was told to do what does not fit its subscription. */
+/** The operation conflicts with the consumer's subscription or assignment. */
 export class SubscriptionError extends Error {
   override name = "SubscriptionError";
 }
@@ -95,9 +100,12 @@ export class Consumer implements AsyncDisposable {
   private wake: (() => void) | null = null;
   private failure: Error | null = null;
   private assigned: Assigned = NOTHING;
-  /** Partitions whose last position is not in the log: what is committed leads nowhere, either. */
+  /**
+   * Partitions whose position was out of range. They are reset without consulting the committed
+   * offset.
+   */
   private readonly lost = new Set<string>();
-  /** Has the assigned partitions whose position is known. */
+  /** Tracks the assigned partitions whose position is known. */
   private readonly fetcher: Fetcher;
   private readonly clock: Clock;
 
@@ -113,17 +121,16 @@ export class Consumer implements AsyncDisposable {
     });
   }
 
-  /** The topics that are subscribed to, in order. */
+  /** The subscribed topics, sorted. */
   get subscription(): string[] {
     return [...this.topics].sort();
   }
 
-  /** What the member has at present. */
   get assignment(): Assigned {
     return this.assigned;
   }
 
-  /** Where it goes on in each partition that it has begun to read. */
+  /** The next offset to fetch in each partition whose position is known. */
   get fetchedTo(): readonly FetchPosition[] {
     return this.fetcher.positions;
   }
@@ -135,14 +142,19 @@ export class Consumer implements AsyncDisposable {
     );
   }
 
-  /** Shares topics with the group, from the next poll on. Throws `SubscriptionError`. */
+  /**
+   * Subscribes to topics. The consumer joins the group on the next poll. Throws
+   * `SubscriptionError`.
+   */
   subscribe(topics: readonly string[]): void {
     this.choose("topics");
     this.wanted = { kind: "topics", topics };
     this.setTopics([...new Set(topics)]);
   }
 
-  /** The same with all topics that a pattern fits, also those to come. Throws `SubscriptionError`. */
+  /**
+   * Subscribes to all current and future topics that match a pattern. Throws `SubscriptionError`.
+   */
   subscribePattern(pattern: Pattern): void {
     this.choose("pattern");
     this.wanted = { kind: "pattern", pattern };
@@ -155,7 +167,7 @@ export class Consumer implements AsyncDisposable {
     this.wake?.();
   }
 
-  /** Reads these partitions and no others, whatever the group does. Throws `SubscriptionError`. */
+  /** Assigns partitions manually, without group membership. Throws `SubscriptionError`. */
   assign(partitions: Assigned): void {
     this.choose("partitions");
     this.wanted = { kind: "partitions" };
@@ -170,7 +182,7 @@ export class Consumer implements AsyncDisposable {
     }
   }
 
-  /** Leaves the group, and reads nothing. */
+  /** Leaves the group and clears the assignment. */
   async unsubscribe(): Promise<void> {
     const { session } = this;
     this.wanted = { kind: "none" };
@@ -179,15 +191,15 @@ export class Consumer implements AsyncDisposable {
       if (this.assigned.size > 0) await this.options.onRevoked?.(NOTHING);
       this.session = null;
       this.wake?.();
-      // A request that waits for other members is given up.
-      await Promise.race([this.exchanging, pause(this.clock, RETRY_MS)]);
+      // Abandon a request that is still waiting for other members.
+      await Promise.race([this.exchanging, pause(this.clock, RETRY_BACKOFF_MS)]);
       await session.leave();
     }
     this.take(NOTHING);
   }
 
   private async matchTopics(pattern: Pattern): Promise<void> {
-    if (this.clock.monotonic() < this.matchedMs + PATTERN_MS) return;
+    if (this.clock.monotonic() < this.matchedMs + PATTERN_REFRESH_MS) return;
     this.matchedMs = this.clock.monotonic();
     const { topics } = await this.options.cluster.metadata(null);
     const names = topics.filter(({ name, isInternal }) => !isInternal && pattern.matches(name!))
@@ -196,8 +208,8 @@ export class Consumer implements AsyncDisposable {
   }
 
   /**
-   * Joins the group, if that has not happened, and goes on to talk to its coordinator. Otherwise a poll does that,
-   * within its time.
+   * Joins the group if necessary and starts sending heartbeats. `poll` also calls this, but then it
+   * counts against the poll's timeout.
    */
   async join(): Promise<void> {
     if (this.wanted.kind === "pattern") await this.matchTopics(this.wanted.pattern);
@@ -228,10 +240,10 @@ export class Consumer implements AsyncDisposable {
     this.exchanging = this.talk(session);
   }
 
-  /** Tells the coordinator from time to time that the member lives, until it has another session or none. */
+  /** Sends heartbeats until the session is replaced or closed. */
   private async talk(session: Session): Promise<void> {
     while (this.session === session) {
-      let waitMs = RETRY_MS;
+      let waitMs = RETRY_BACKOFF_MS;
       try {
         waitMs = await session.exchange();
       } catch (error) {
@@ -256,8 +268,9 @@ export class Consumer implements AsyncDisposable {
   }
 
   /**
-   * Returns records as soon as there are some, none after `waitMs`. Those that are returned count as read, but
-   * not as committed. Throws what will not pass, such as a missing right.
+   * Returns records as soon as any are available, or an empty array after `waitMs`. This advances
+   * the positions but does not commit them. Throws non-retriable errors, such as an authorization
+   * failure.
    */
   async poll(waitMs: number): Promise<Polled[]> {
     this.throwFailure();
@@ -266,12 +279,12 @@ export class Consumer implements AsyncDisposable {
         "Consumer is not subscribed to any topics or assigned any partitions",
       );
     }
-    const endMs = this.clock.monotonic() + waitMs;
+    const deadlineMs = this.clock.monotonic() + waitMs;
     await this.join();
     for (;;) {
       await this.findPositions();
-      const leftMs = Math.max(0, endMs - this.clock.monotonic());
-      const { fetched, outOfRange } = await this.fetcher.poll(Math.min(leftMs, POLL_CHECK_MS));
+      const remainingMs = Math.max(0, deadlineMs - this.clock.monotonic());
+      const { fetched, outOfRange } = await this.fetcher.poll(Math.min(remainingMs, POLL_CHECK_MS));
       for (const position of outOfRange) {
         // A seek may have replaced the position meanwhile.
         if (this.fetcher.position(position) !== position.offset) continue;
@@ -280,7 +293,7 @@ export class Consumer implements AsyncDisposable {
       }
       const records = await this.consume(fetched);
       // After an empty response, polling again sends the next request, even if no time is left.
-      if (records.length > 0 || (leftMs === 0 && fetched.length === 0)) return records;
+      if (records.length > 0 || (remainingMs === 0 && fetched.length === 0)) return records;
     }
   }
 
@@ -296,7 +309,7 @@ export class Consumer implements AsyncDisposable {
     });
   }
 
-  /** Finds out where to read what was assigned since. */
+  /** Initializes the positions of newly assigned partitions. */
   private async findPositions(): Promise<void> {
     const isMissing = (each: TopicPartition) => this.fetcher.position(each) === undefined;
     const missing = partitionsIn(this.assigned).filter(isMissing);
@@ -308,7 +321,7 @@ export class Consumer implements AsyncDisposable {
       return { topic, partition, offset: known ?? await this.initialOffset(topic, partition) };
     }));
     for (const position of found) {
-      // It may be gone, or have been set meanwhile.
+      // The partition may have been revoked or repositioned in the meantime.
       const isWanted = includes(this.assigned, position) && isMissing(position);
       if (isWanted) this.fetcher.seek(position, position.offset);
     }
@@ -327,26 +340,26 @@ export class Consumer implements AsyncDisposable {
     );
   }
 
-  /** Goes on elsewhere in a partition that the member has. Throws `SubscriptionError`. */
+  /** Sets the position of an assigned partition. Throws `SubscriptionError`. */
   async seek(topic: string, partition: number, to: StartPosition): Promise<void> {
     const name = partitionName(topic, partition);
     if (!this.assigned.get(topic)?.includes(partition)) {
       throw new SubscriptionError(`No current assignment for partition ${name}`);
     }
-    // Where an offset is told, nobody is asked: that cannot fail, and happens at once.
-    const isTold = typeof to === "object" && "offset" in to && to.offset >= 0;
-    const offset = isTold
+    // An absolute offset needs no request, so the seek is synchronous and cannot fail.
+    const isAbsolute = typeof to === "object" && "offset" in to && to.offset >= 0;
+    const offset = isAbsolute
       ? to.offset
       : await resolvePosition(this.options.cluster, topic, partition, to, this.options.isolation);
     this.fetcher.seek({ topic, partition }, offset);
   }
 
-  /** All that the group has committed, by `partitionName`. */
+  /** Returns the group's committed offsets, keyed by `partitionName`. */
   committed(): Promise<Map<string, CommittedOffset>> {
     return committedOffsets(this.options.cluster, this.options.groupId);
   }
 
-  /** Commits where to go on. Throws `KafkaError`. */
+  /** Commits the next offsets to consume. Throws `KafkaError`. */
   async commit(offsets: readonly NotedOffset[]): Promise<void> {
     if (offsets.length === 0) return;
     const { cluster, groupId } = this.options;
@@ -356,14 +369,17 @@ export class Consumer implements AsyncDisposable {
       const [{ topic, partition, errorCode }] = failed;
       const isStale = errorCode === ErrorCode.STALE_MEMBER_EPOCH;
       if (isStale && attempt < COMMIT_ATTEMPTS_MAX) {
-        // The coordinator has told a newer epoch, or will with the next heartbeat.
+        // The new epoch has already arrived, or will with the next heartbeat.
         this.wake?.();
-        await pause(this.clock, RETRY_MS / 10);
+        await pause(this.clock, RETRY_BACKOFF_MS / 10);
         continue;
       }
       const name = errorName(errorCode);
-      const why = new KafkaError(name).message;
-      throw new KafkaError(name, `${partitionName(topic, partition)} is not committed: ${why}`);
+      const reason = new KafkaError(name).message;
+      throw new KafkaError(
+        name,
+        `Offset commit failed on partition ${partitionName(topic, partition)}: ${reason}`,
+      );
     }
   }
 

@@ -1,4 +1,4 @@
-/** Reading partitions as they are stored: whole batches, and what is known beside them. */
+/** Fetches raw record batches, with each partition's offsets and aborted transactions. */
 import { pause } from "../../lib/async/clock.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
@@ -8,15 +8,15 @@ import { type ClusterClient, requireNoError } from "../cluster.ts";
 const FETCH_BYTES_MAX = 8 * 1024 * 1024;
 const FETCH_WAIT_MS = 500;
 
-/** Kafka's isolation levels: all that is written, or only what no open transaction holds up. */
+/** Kafka's isolation levels: read_uncommitted and read_committed. */
 export const ISOLATION = { uncommitted: 0, committed: 1 } as const;
 export type Isolation = keyof typeof ISOLATION;
 
 export interface FetchOptions {
   readonly isolation?: Isolation;
-  /** How long to wait where there is nothing yet, in milliseconds. */
+  /** How long the broker waits if no records are available. */
   readonly maxWaitMs?: number;
-  /** Of all partitions together; the first batch comes whatever its size. */
+  /** The size limit across all partitions. The first batch is returned even if it is larger. */
   readonly bytesMax?: number;
 }
 
@@ -31,25 +31,24 @@ export interface FetchPosition extends TopicPartition {
 
 type TopicResponse = Decoded<typeof Fetch.response>["responses"][number];
 
-/** Where a transaction begins that was aborted. */
+/** The producer and first offset of an aborted transaction. */
 export interface AbortedTransaction {
   readonly producerId: number;
   readonly firstOffset: number;
 }
 
 export interface FetchedBatches {
-  /** Whole batches; the first may begin before the offset that was asked for, the last may be cut. */
+  /** The first batch may start before the requested offset, and the last may be truncated. */
   readonly bytes: Uint8Array;
-  /** Up to where there is something to read. */
   readonly highWatermark: number;
   readonly lastStableOffset: number;
   readonly logStartOffset: number;
-  /** Those that the batches may belong to; told for `committed` only. */
+  /** The aborted transactions that overlap these batches. Set only under read_committed. */
   readonly aborted: readonly AbortedTransaction[];
 }
 
 export function offsetOutOfRangeError({ topic, partition, offset }: FetchPosition): KafkaError {
-  const message = `offset ${offset} is not in partition ${partition} of ${topic}`;
+  const message = `offset ${offset} is out of range for partition ${topic}-${partition}`;
   return new KafkaError("OFFSET_OUT_OF_RANGE", message);
 }
 
@@ -61,15 +60,18 @@ export async function sendFetch(
   { isolation = "uncommitted", maxWaitMs = FETCH_WAIT_MS, bytesMax = FETCH_BYTES_MAX }:
     FetchOptions,
 ): Promise<readonly TopicResponse[]> {
-  const topics = Array.from(Map.groupBy(positions, ({ topic }) => topic), ([topic, own]) => ({
-    topic,
-    topicId: topicIds.get(topic)!.topicId,
-    partitions: own.map(({ partition, offset }) => ({
-      partition,
-      fetchOffset: offset,
-      partitionMaxBytes: bytesMax,
-    })),
-  }));
+  const topics = Array.from(
+    Map.groupBy(positions, ({ topic }) => topic),
+    ([topic, topicPositions]) => ({
+      topic,
+      topicId: topicIds.get(topic)!.topicId,
+      partitions: topicPositions.map(({ partition, offset }) => ({
+        partition,
+        fetchOffset: offset,
+        partitionMaxBytes: bytesMax,
+      })),
+    }),
+  );
   const [{ topic, partition }] = positions;
   for (;;) {
     const { errorCode, responses, throttleTimeMs } = await cluster.askLeader(
@@ -103,9 +105,9 @@ export function batchesIn(data: TopicResponse["partitions"][number]): FetchedBat
 }
 
 /**
- * What comes next in partitions that one node leads, each from its offset on: as soon as there is something
- * in one of them. Throws `KafkaError`, such as OFFSET_OUT_OF_RANGE; after one that may pass, the leaders are
- * to be asked for again (`ClusterClient.retrying`).
+ * Fetches from partitions that have the same leader, and returns as soon as any of them has
+ * records. Throws `KafkaError`, such as OFFSET_OUT_OF_RANGE. After a retriable error, the caller
+ * must refresh the leaders (`ClusterClient.withRetries`).
  */
 export async function fetchBatches(
   cluster: ClusterClient,

@@ -1,4 +1,4 @@
-/** A member's talk with its group's coordinator: who it is, what it wants to read, what it has. */
+/** A member's session with its group coordinator: its identity, subscription and assignment. */
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { type ErrorName, errorName } from "../../protocol/errors.ts";
@@ -10,10 +10,10 @@ export type Assigned = ReadonlyMap<string, readonly number[]>;
 
 export const NOTHING: Assigned = new Map();
 
-/** How long a member may take to give partitions away, in milliseconds. */
+/** How long a member may take to revoke its partitions. */
 export const REBALANCE_TIMEOUT_MS = 60_000;
 
-/** By which commits are known to be the member's. */
+/** Identifies the member in offset commits. */
 export interface MemberIdentity {
   readonly memberId: string;
   readonly epoch: number;
@@ -23,39 +23,46 @@ export interface SessionOptions {
   readonly cluster: ClusterClient;
   readonly groupId: string;
   /**
-   * Told what the member has from now on. What it had and has no more goes to others once this is fulfilled.
+   * Called with the member's new assignment. Revoked partitions are released to other members once
+   * it resolves.
    */
   readonly onAssignment: (assigned: Assigned) => Promise<void>;
 }
 
 export interface Session {
   readonly identity: MemberIdentity;
-  /** Topics that the member wants to read. */
+  /** Replaces the subscription. */
   subscribe(topics: readonly string[]): void;
-  /** Says what is due. Returns when there is more to say, in milliseconds from now. Throws `KafkaError`. */
+  /**
+   * Sends the next heartbeat or join request. Returns the delay until the next call, in
+   * milliseconds. Throws `KafkaError`.
+   */
   exchange(): Promise<number>;
-  /** Gives everything away. */
+  /** Leaves the group. */
   leave(): Promise<void>;
 }
 
-/** The coordinator does not know the member any more: it joins anew. */
-const GONE: readonly ErrorName[] = ["UNKNOWN_MEMBER_ID", "FENCED_MEMBER_EPOCH"];
+/** Errors after which the member has lost its partitions and must rejoin. */
+const REJOIN_ERRORS: readonly ErrorName[] = ["UNKNOWN_MEMBER_ID", "FENCED_MEMBER_EPOCH"];
 
 const JOIN_EPOCH = 0;
 const LEAVE_EPOCH = -1;
 
-interface Owned {
+interface OwnedPartitions {
   readonly topicId: string;
   readonly partitions: number[];
 }
 
-/** The protocol of KIP-848: the coordinator assigns, and each heartbeat may bring something else. */
+/**
+ * The consumer protocol (KIP-848): the coordinator computes assignments and delivers them in
+ * heartbeat responses.
+ */
 export class ConsumerSession implements Session {
   private readonly memberId = randomUuid(systemRandom);
   private epoch = JOIN_EPOCH;
   private topics: readonly string[] = [];
-  private owned: Owned[] = [];
-  /** What the coordinator does not know yet. */
+  private owned: OwnedPartitions[] = [];
+  /** Whether the next heartbeat must include the subscription or the owned partitions. */
   private tellsTopics = false;
   private tellsOwned = false;
 
@@ -84,13 +91,13 @@ export class ConsumerSession implements Session {
     const [topics, owned] = [this.tellsTopics, this.tellsOwned];
     [this.tellsTopics, this.tellsOwned] = [false, false];
     return cluster.retrying(async () => {
-      const answer = await cluster.askCoordinator(groupId, ConsumerGroupHeartbeat, request);
-      if (!GONE.includes(errorName(answer.errorCode))) {
-        requireNoError(answer.errorCode, answer.errorMessage);
+      const response = await cluster.askCoordinator(groupId, ConsumerGroupHeartbeat, request);
+      if (!REJOIN_ERRORS.includes(errorName(response.errorCode))) {
+        requireNoError(response.errorCode, response.errorMessage);
       }
-      return answer;
+      return response;
     }).catch((error) => {
-      // The coordinator may not know it yet: it is told again.
+      // The coordinator may not have received these fields, so send them again.
       this.tellsTopics ||= topics;
       this.tellsOwned ||= owned;
       throw error;
@@ -113,11 +120,11 @@ export class ConsumerSession implements Session {
     return 0;
   }
 
-  private async named(owned: readonly Owned[]): Promise<Assigned> {
+  private async named(owned: readonly OwnedPartitions[]): Promise<Assigned> {
     if (owned.length === 0) return NOTHING;
     const { topics } = await this.options.cluster.metadata(this.topics);
     const names = new Map(topics.map(({ topicId, name }) => [topicId, name!]));
-    // A topic that is gone already has nothing to read.
+    // Skip topics that have been deleted.
     return new Map(
       owned.filter(({ topicId }) => names.has(topicId))
         .map(({ topicId, partitions }) => [names.get(topicId)!, partitions]),

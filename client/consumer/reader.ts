@@ -1,4 +1,4 @@
-/** Reading the records of a partition, from an offset on. */
+/** Looks up offsets and reads records from partitions, without a consumer group. */
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
 import {
   type CompressionId,
@@ -15,11 +15,11 @@ import { fetchBatches, type FetchedBatches, ISOLATION, type Isolation } from "./
 import { TransactionOutcomes } from "./transactions.ts";
 
 const CONSUMER_REPLICA_ID = -1;
-/** Timestamps that stand for the ends of a partition. */
+/** The special ListOffsets timestamps for the end and the start of a partition. */
 export const LATEST = -1;
 export const EARLIEST = -2;
 
-/** Where reading begins: at an offset, at a time in milliseconds since 1970, or at an end. */
+/** Where to start reading: the beginning, the end, an offset, or a Unix time in milliseconds. */
 export type StartPosition =
   | "beginning"
   | "end"
@@ -27,8 +27,8 @@ export type StartPosition =
   | { readonly timestamp: number };
 
 /**
- * The offset that a position stands for. A negative offset counts back from the end, to the
- * beginning at most.
+ * Resolves a position to an offset. A negative offset counts back from the end, but not past the
+ * log start offset.
  */
 export async function resolvePosition(
   cluster: ClusterClient,
@@ -49,7 +49,7 @@ export async function resolvePosition(
   return Math.max(await beginning(), end + position.offset);
 }
 
-/** The offset for a timestamp, or -1 where no record is as late (`ListOffsets`). */
+/** Returns the first offset at or after a timestamp, or -1 if no such record exists. */
 export async function listOffset(
   cluster: ClusterClient,
   topic: string,
@@ -59,7 +59,7 @@ export async function listOffset(
   return (await listOffsets(cluster, topic, [partition], timestamp)).get(partition)!;
 }
 
-/** As `listOffset`, for several partitions of a topic: one request for each of their leaders. */
+/** Like `listOffset` for several partitions of a topic, with one request per leader. */
 export function listOffsets(
   cluster: ClusterClient,
   topic: string,
@@ -69,7 +69,7 @@ export function listOffsets(
 ): Promise<Map<number, number>> {
   return cluster.retrying(async () => {
     const leaders = await cluster.leaders(topic, partitions);
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       [...leaders.values()].map((led) =>
         cluster.askLeader(topic, led[0], ListOffsets, {
           replicaId: CONSUMER_REPLICA_ID,
@@ -81,7 +81,7 @@ export function listOffsets(
         })
       ),
     );
-    const results = answers.flatMap(({ topics }) => topics[0].partitions);
+    const results = responses.flatMap(({ topics }) => topics[0].partitions);
     return new Map(results.map(({ partitionIndex, errorCode, offset }) => {
       requireNoError(errorCode);
       return [partitionIndex, offset];
@@ -92,11 +92,10 @@ export function listOffsets(
 export interface FetchedRecords {
   readonly records: Record[];
   readonly nextOffset: number;
-  /** Up to where there is something to read. */
   readonly highWatermark: number;
 }
 
-/** Reads what comes next in a partition; nothing where nothing comes within half a second. */
+/** Fetches the next records of a partition, waiting up to half a second for them. */
 export async function fetchRecords(
   cluster: ClusterClient,
   topic: string,
@@ -108,8 +107,8 @@ export async function fetchRecords(
 }
 
 /**
- * Reads what comes next in partitions, each from its offset on. As soon as something comes in one
- * of them, those with the same leader are answered; the others after half a second at most.
+ * Fetches the next records of several partitions. Each leader responds as soon as any of its
+ * partitions has records, or after half a second.
  */
 export function fetchPartitions(
   cluster: ClusterClient,
@@ -133,10 +132,12 @@ async function fetchFromLeader(
   partitions: readonly number[],
   offsets: ReadonlyMap<number, number>,
 ): Promise<[partition: number, FetchedRecords][]> {
-  const own = new Map(partitions.map((partition) => [partition, offsets.get(partition)!]));
+  const leaderOffsets = new Map(
+    partitions.map((partition) => [partition, offsets.get(partition)!]),
+  );
   const fetched: [number, FetchedRecords][] = [];
-  for (const [partition, batches] of await fetchBatches(cluster, topic, own)) {
-    const decoded = await decodeRecords(batches, own.get(partition)!);
+  for (const [partition, batches] of await fetchBatches(cluster, topic, leaderOffsets)) {
+    const decoded = await decodeRecords(batches, leaderOffsets.get(partition)!);
     fetched.push([partition, { ...decoded, highWatermark: batches.highWatermark }]);
   }
   return fetched;

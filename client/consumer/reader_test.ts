@@ -19,8 +19,8 @@ import { FakeCluster } from "../testing/fake_groups.ts";
 
 const TOPIC_ID = "AAAAAAAAAAAAAAAAAAAAQA";
 
-/** A broker with a topic of one partition that holds the given bytes. */
-function reading({ records = new Uint8Array(0), errorCode = 0, start = 0, end = 0 }) {
+/** Starts a broker with a single-partition topic that contains the given bytes. */
+function startBroker({ records = new Uint8Array(0), errorCode = 0, start = 0, end = 0 }) {
   const broker = FakeBroker.listen();
   broker
     .on(Metadata, () => ({
@@ -32,7 +32,7 @@ function reading({ records = new Uint8Array(0), errorCode = 0, start = 0, end = 
       }],
     }))
     .on(ListOffsets, ({ topics: [{ name, partitions: [{ timestamp }] }] }) => {
-      // Offsets are their own timestamps here.
+      // Each record's timestamp equals its offset.
       const known = new Map([[-1, end], [-2, start]]);
       const offset = known.get(timestamp) ?? (timestamp < end ? timestamp : -1);
       return { topics: [{ name, partitions: [{ partitionIndex: 0, offset }] }] };
@@ -70,62 +70,66 @@ function concat(...parts: Uint8Array[]): Uint8Array<ArrayBuffer> {
 const values = ({ records }: { records: readonly { value: Uint8Array | null }[] }) =>
   records.map(({ value }) => new TextDecoder().decode(value!));
 
-Deno.test("reader: positions are offsets, ends, times, or so many before the end", async () => {
-  await using made = reading({ start: 10, end: 50 });
-  const resolve = (position: StartPosition) => resolvePosition(made.cluster, "t", 0, position);
+Deno.test("reader: resolvePosition() handles both ends, absolute and relative offsets, and timestamps", async () => {
+  await using test = startBroker({ start: 10, end: 50 });
+  const resolve = (position: StartPosition) => resolvePosition(test.cluster, "t", 0, position);
   assertEquals(await resolve("beginning"), 10);
   assertEquals(await resolve("end"), 50);
   assertEquals(await resolve({ offset: 30 }), 30);
   assertEquals(await resolve({ offset: 0 }), 0);
   assertEquals(await resolve({ offset: -5 }), 45);
-  assertEquals(await resolve({ offset: -500 }), 10, "there are not so many");
+  assertEquals(await resolve({ offset: -500 }), 10, "clamped to the log start offset");
   assertEquals(await resolve({ timestamp: 33 }), 33);
-  assertEquals(await resolve({ timestamp: 99 }), 50, "nothing is as late: the end");
+  assertEquals(
+    await resolve({ timestamp: 99 }),
+    50,
+    "a timestamp after the last record resolves to the end",
+  );
 });
 
-Deno.test("reader: records come in their order, from the wanted offset on, compressed or not", async () => {
+Deno.test("reader: returns compressed and uncompressed records in order from the requested offset", async () => {
   const records = concat(
     batch(0, ["a", "b", "c"], { compression: Compression.GZIP }),
     batch(3, ["d"]),
     batch(7, ["e", "f"], { compression: Compression.LZ4 }),
   );
-  await using made = reading({ records, end: 9 });
-  const read = await made.fetch(2);
+  await using test = startBroker({ records, end: 9 });
+  const read = await test.fetch(2);
   assertEquals(values(read), ["c", "d", "e", "f"]);
   assertEquals(read.records.map(({ offset }) => offset), [2, 3, 7, 8]);
   assertEquals([read.nextOffset, read.highWatermark], [9, 9]);
-  const [{ topics: [{ topicId, partitions }] }] = made.broker.requestsOf(Fetch);
+  const [{ topics: [{ topicId, partitions }] }] = test.broker.requestsOf(Fetch);
   assertEquals([topicId, partitions[0].fetchOffset], [TOPIC_ID, 2]);
 });
 
-Deno.test("reader: a batch that is cut off at the end is left for the next time", async () => {
+Deno.test("reader: a truncated last batch is left for the next fetch", async () => {
   const records = concat(batch(0, ["a"]), batch(1, ["b"]).subarray(0, 65));
-  await using made = reading({ records, end: 2 });
-  const read = await made.fetch(0);
+  await using test = startBroker({ records, end: 2 });
+  const read = await test.fetch(0);
   assertEquals([values(read), read.nextOffset], [["a"], 1]);
 });
 
-Deno.test("reader: control batches are passed over, and the offset goes on behind them", async () => {
+Deno.test("reader: control batches are skipped, and the next offset advances past them", async () => {
   const records = concat(batch(0, ["a"]), batch(1, ["commit"], { control: true }));
-  await using made = reading({ records, end: 2 });
-  const read = await made.fetch(0);
+  await using test = startBroker({ records, end: 2 });
+  const read = await test.fetch(0);
   assertEquals([values(read), read.nextOffset], [["a"], 2]);
 });
 
-Deno.test("reader: where there is nothing the offset stays", async () => {
-  await using made = reading({ end: 4 });
-  const read = await made.fetch(4);
+Deno.test("reader: an empty fetch leaves the offset unchanged", async () => {
+  await using test = startBroker({ end: 4 });
+  const read = await test.fetch(4);
   assertEquals([read.records, read.nextOffset], [[], 4]);
 });
 
-Deno.test("reader: an offset that the log does not have is told with its partition", async () => {
-  await using made = reading({ errorCode: ErrorCode.OFFSET_OUT_OF_RANGE });
-  const error = await assertRejects(() => made.fetch(77), KafkaError);
+Deno.test("reader: an out-of-range error names the offset and the partition", async () => {
+  await using test = startBroker({ errorCode: ErrorCode.OFFSET_OUT_OF_RANGE });
+  const error = await assertRejects(() => test.fetch(77), KafkaError);
   assertEquals(error.errorName, "OFFSET_OUT_OF_RANGE");
-  assert(error.message.includes("offset 77 is not in partition 0 of t"), error.message);
+  assert(error.message.includes("offset 77 is out of range for partition t-0"), error.message);
 });
 
-Deno.test("reader: partitions with one leader are read with one request, others beside it", async () => {
+Deno.test("reader: partitions are fetched with one request per leader", async () => {
   await using first = FakeBroker.listen();
   await using second = FakeBroker.listen();
   const brokers = [first, second];
@@ -154,19 +158,19 @@ Deno.test("reader: partitions with one leader are read with one request, others 
   const cluster = new ClusterClient({ bootstrapServers: first.address });
   const fetched = await fetchPartitions(cluster, "t", new Map([[0, 5], [1, 6], [2, 7]]));
   cluster.close();
-  const told = [...fetched].map((
+  const results = [...fetched].map((
     [partition, each],
   ) => [partition, ...values(each), each.nextOffset]);
-  assertEquals(told.toSorted(), [[0, "of 0", 6], [1, "of 1", 7], [2, "of 2", 8]]);
-  const asked = brokers.map((broker) =>
+  assertEquals(results.toSorted(), [[0, "of 0", 6], [1, "of 1", 7], [2, "of 2", 8]]);
+  const requested = brokers.map((broker) =>
     broker.requestsOf(Fetch).map(({ topics: [{ partitions }] }) =>
       partitions.map(({ partition }) => partition)
     )
   );
-  assertEquals(asked, [[[0, 2]], [[1]]]);
+  assertEquals(requested, [[[0, 2]], [[1]]]);
 });
 
-Deno.test("reader: offsets of many partitions are asked of each leader once", async () => {
+Deno.test("reader: listOffsets() sends one request per leader", async () => {
   await using fake = new FakeCluster({
     brokerCount: 2,
     topics: {

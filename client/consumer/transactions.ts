@@ -32,7 +32,7 @@ export class TransactionOutcomes {
   }
 }
 
-/** Whether a batch is part of a transaction that has ended: it may have been aborted. */
+/** Whether any batch belongs to a completed transaction, which may have been aborted. */
 function hasEndedTransaction({ bytes, lastStableOffset }: FetchedBatches): boolean {
   for (const batch of batchesOf(bytes)) {
     if (batch.isTransactional && batch.baseOffset < lastStableOffset) return true;
@@ -41,8 +41,8 @@ function hasEndedTransaction({ bytes, lastStableOffset }: FetchedBatches): boole
 }
 
 /**
- * What comes next in partitions that one node leads, open transactions included unless told otherwise. Such a
- * Fetch tells of no aborted ones: they are asked for where there may be some.
+ * Like `fetchBatches`, but always lists aborted transactions. A read_uncommitted response omits
+ * them, so this sends a second request if there may be any.
  */
 export async function fetchStored(
   client: ClusterClient,

@@ -1,4 +1,7 @@
-/** Has the leaders of a topic's partitions write batches. A batch that is sent again is never written twice. */
+/**
+ * Sends idempotent batches to a topic's partition leaders, so that a retry never duplicates a
+ * batch.
+ */
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { ErrorCode, errorName, isRetriable, KafkaError } from "../../protocol/errors.ts";
 import { buildBatch, type RecordInput } from "../../protocol/records/builder.ts";
@@ -9,11 +12,11 @@ import type { ProducerIdentity } from "./producer_identity.ts";
 const ACKS_ALL = -1;
 const PRODUCE_TIMEOUT_MS = 30_000;
 
-/** Of a batch with one of these errors, a part may still be taken. */
+/** After these errors, the batch may succeed if it is split. */
 const TOO_LARGE: readonly number[] = [ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE];
 
-/** The broker remembers something else of who writes: nothing more is taken from this identity. */
-const LOST: readonly number[] = [
+/** The broker's producer state differs from ours, so this producer ID can no longer be used. */
+const PRODUCER_STATE_ERRORS: readonly number[] = [
   ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
   ErrorCode.INVALID_PRODUCER_EPOCH,
   ErrorCode.UNKNOWN_PRODUCER_ID,
@@ -31,14 +34,17 @@ const NOT_APPENDED: readonly number[] = [
   ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
   ErrorCode.SASL_AUTHENTICATION_FAILED,
   ...TOO_LARGE,
-  ...LOST,
+  ...PRODUCER_STATE_ERRORS,
 ];
 
-/** Told what became of the records of a batch. */
+/** Callbacks for the results of a batch's records. */
 export interface BatchOutcome<R extends RecordInput> {
-  /** They have the offsets from `baseOffset` on. `logAppendTimeMs` is -1 where their own times count. */
+  /**
+   * The records have consecutive offsets from `baseOffset`. `logAppendTimeMs` is -1 if the topic
+   * uses CreateTime.
+   */
   written(records: readonly R[], baseOffset: number, logAppendTimeMs: number): void;
-  /** The broker will never take this one; the others are written. */
+  /** The broker rejected this record permanently. The rest of the batch is sent again. */
   refused(record: R, error: KafkaError): void;
   /** Called with true before the records are sent, and with false if no attempt so far can have written them. */
   inDoubt?(records: readonly R[], isInDoubt: boolean): void;
@@ -54,7 +60,10 @@ export interface BatchWriterOptions {
 export class BatchWriter {
   constructor(private readonly options: BatchWriterOptions) {}
 
-  /** One batch for each partition at a time. Throws what concerns all records that were not told of. */
+  /**
+   * Only one batch per partition may be in flight. A thrown error applies to all records whose
+   * result was not reported.
+   */
   async write<R extends RecordInput>(
     partition: number,
     records: readonly R[],
@@ -68,7 +77,7 @@ export class BatchWriter {
       return outcome.written(records, result.baseOffset, result.logAppendTimeMs);
     }
     const error = new KafkaError(errorName(result.errorCode), result.errorMessage || undefined);
-    if (LOST.includes(error.code)) this.options.identity.isSpoilt = true;
+    if (PRODUCER_STATE_ERRORS.includes(error.code)) this.options.identity.isSpoilt = true;
     if (count > 1 && TOO_LARGE.includes(error.code)) {
       const half = count >> 1;
       await this.write(partition, records.slice(0, half), outcome);
@@ -78,15 +87,18 @@ export class BatchWriter {
       result.recordErrors.map((each) => [each.batchIndex, each.batchIndexErrorMessage]),
     );
     if (count === 1) causes.set(0, causes.get(0) ?? null);
-    const others = records.filter((_, i) => !causes.has(i));
-    if (others.length === count) throw error; // It is not about single records.
+    const remaining = records.filter((_, i) => !causes.has(i));
+    if (remaining.length === count) throw error; // The error applies to the whole batch.
     for (const [i, cause] of causes) {
       outcome.refused(records[i], new KafkaError(error.errorName, cause || error.message));
     }
-    if (others.length > 0) await this.write(partition, others, outcome);
+    if (remaining.length > 0) await this.write(partition, remaining, outcome);
   }
 
-  /** The leader's answer, which tells no error that may pass. */
+  /**
+   * Sends the batch, retrying retriable errors, and returns the leader's response for the
+   * partition.
+   */
   private async produce<R extends RecordInput>(
     partition: number,
     records: readonly R[],
@@ -108,7 +120,7 @@ export class BatchWriter {
         const { topicId } = await cluster.topic(topic);
         attemptsInDoubt++;
         outcome.inDoubt?.(records, true);
-        const answer = await cluster.askLeader(topic, partition, Produce, {
+        const response = await cluster.askLeader(topic, partition, Produce, {
           acks: ACKS_ALL,
           timeoutMs: PRODUCE_TIMEOUT_MS,
           topicData: [{
@@ -120,7 +132,7 @@ export class BatchWriter {
           if (error instanceof KafkaError) failed(error.code);
           throw error;
         });
-        const result = answer.responses[0].partitionResponses[0];
+        const result = response.responses[0].partitionResponses[0];
         failed(result.errorCode);
         if (isRetriable(result.errorCode)) requireNoError(result.errorCode, result.errorMessage);
         return result;

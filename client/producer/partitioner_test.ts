@@ -4,8 +4,8 @@ import { murmur2, partitionForKey } from "./partitioner.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-Deno.test("partitioner: murmur2 gives what Kafka's Java client gives", () => {
-  // The vectors of Kafka's own test of its hash.
+Deno.test("partitioner: murmur2 matches Kafka's Java client", () => {
+  // The test vectors are from Kafka's `UtilsTest`.
   const vectors: [text: string, hash: number][] = [
     ["21", -973932308],
     ["foobar", -790332482],
@@ -17,12 +17,12 @@ Deno.test("partitioner: murmur2 gives what Kafka's Java client gives", () => {
   for (const [text, hash] of vectors) assertEquals(murmur2(bytes(text)), hash, text);
 });
 
-Deno.test("partitioner: a key that is a view into other bytes has the same hash", () => {
+Deno.test("partitioner: a key that is a view into a larger buffer has the same hash", () => {
   const around = bytes("..foobar..");
   assertEquals(murmur2(around.subarray(2, 8)), -790332482);
 });
 
-Deno.test("partitioner: every key has one partition, and many keys have all of them", () => {
+Deno.test("partitioner: a key always maps to the same partition, and keys spread over all partitions", () => {
   const random = new SeededRandom(1);
   const counts = [0, 0, 0, 0, 0];
   for (let i = 0; i < 1000; i++) {
@@ -32,5 +32,5 @@ Deno.test("partitioner: every key has one partition, and many keys have all of t
     counts[partition]++;
   }
   assert(counts.every((count) => count > 100), counts.join());
-  assertEquals(partitionForKey(bytes("21"), 7), 3, "of a negative hash the sign is cut off");
+  assertEquals(partitionForKey(bytes("21"), 7), 3, "the sign bit of a negative hash is cleared");
 });

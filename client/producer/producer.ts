@@ -205,7 +205,7 @@ export class Producer implements AsyncDisposable {
     const target = partition ?? (key == null ? this.stickyPartition : partitionForKey(key, count));
     const queue = this.queues[target];
     if (queue === undefined) {
-      throw new RangeError(`${topic} has ${count} partitions, not a partition ${target}`);
+      throw new RangeError(`Invalid partition ${target}: topic ${topic} has ${count} partitions`);
     }
     const bytes = sizeOf(record);
     let batch = queue.batches.at(-1);

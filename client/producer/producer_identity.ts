@@ -1,36 +1,38 @@
-/** Who writes, to the brokers: an id, and a number for each batch, by which they know one that comes again. */
+/** The producer ID, epoch and sequence numbers by which brokers detect duplicate batches. */
 import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
 import { incrementSequence } from "../../protocol/records/batch.ts";
 import { type ClusterClient, requireNoError } from "../cluster.ts";
 
 const TRANSACTION_TIMEOUT_MS = 60_000;
 
-/** So many identities are kept for others to come. */
+/** The maximum number of idle identities in the pool. */
 const IDLE_MAX = 32;
 
-/** One that has written to so many partitions is not used again. */
+/** An identity that has written to this many partitions is not reused. */
 const PARTITIONS_MAX = 1_000;
 
 export class ProducerIdentity {
   private readonly sequences = new Map<string, number>();
-  /** Set where it is not known what was written last: the next number cannot be told then. */
+  /**
+   * Set if the outcome of a batch is unknown, because the next sequence number is then unknown too.
+   */
   isSpoilt = false;
 
   constructor(readonly producerId: number, readonly producerEpoch: number) {}
 
-  /** Asks for a new one. Throws `KafkaError`. */
+  /** Requests a new producer ID. Throws `KafkaError`. */
   static create(cluster: ClusterClient): Promise<ProducerIdentity> {
     return cluster.retrying(async () => {
-      const answer = await cluster.ask(InitProducerId, {
+      const response = await cluster.ask(InitProducerId, {
         transactionalId: null,
         transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
       });
-      requireNoError(answer.errorCode);
-      return new ProducerIdentity(answer.producerId, answer.producerEpoch);
+      requireNoError(response.errorCode);
+      return new ProducerIdentity(response.producerId, response.producerEpoch);
     });
   }
 
-  /** The number of the next record for a partition: one that is refused takes none. */
+  /** Returns the next sequence number for a partition. Rejected records do not consume one. */
   sequence(topic: string, partition: number): number {
     return this.sequences.get(`${topic}-${partition}`) ?? 0;
   }
@@ -46,15 +48,15 @@ export class ProducerIdentity {
 }
 
 /**
- * Identities that are used by one writer after the other. A broker remembers each for a day, so that
- * thousands of short writes must not have one each.
+ * A pool of producer IDs. A broker retains each ID's state for a day, so thousands of short-lived
+ * producers must not each get a new one.
  */
 export class ProducerIdentities {
   private readonly idle: ProducerIdentity[] = [];
 
   constructor(private readonly cluster: ClusterClient) {}
 
-  /** One that nobody else uses until it is given back. */
+  /** Returns an identity for exclusive use until it is released. */
   async take(): Promise<ProducerIdentity> {
     return this.idle.pop() ?? await ProducerIdentity.create(this.cluster);
   }

@@ -17,7 +17,7 @@ const PRODUCER_ID = 4000;
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (value: Uint8Array | null) => value === null ? null : new TextDecoder().decode(value);
 
-/** What a batch that was produced says. */
+/** A batch as the broker received it. */
 interface Batch {
   readonly partition: number;
   readonly baseSequence: number;
@@ -31,8 +31,11 @@ type Outcome = {
   recordErrors?: { batchIndex: number; batchIndexErrorMessage?: string }[];
 };
 
-/** A broker with a topic, and a producer to it. `outcome` decides what a batch comes to. */
-async function producing({ partitions = 1, ...options }: Partial<ProducerOptions> & {
+/**
+ * Starts a broker with one topic, and a producer for it. `outcome` determines the response to each
+ * batch.
+ */
+async function startProducer({ partitions = 1, ...options }: Partial<ProducerOptions> & {
   partitions?: number;
   outcome?: (batch: Batch, attempt: number) => Outcome | Promise<Outcome>;
 } = {}) {
@@ -66,7 +69,7 @@ async function producing({ partitions = 1, ...options }: Partial<ProducerOptions
       const result = await outcome(batch, batches.length);
       return { responses: [{ name, topicId, partitionResponses: [{ index, ...result }] }] };
     });
-  // Pauses before retries are over at once.
+  // Skip the retry backoff.
   const clock: Clock = {
     ...systemClock,
     schedule: (delayMs, run) => systemClock.schedule(delayMs === 250 ? 0 : delayMs, run),
@@ -96,100 +99,104 @@ const record = (value: string, key: string | null = null) => ({
   timestamp: 1_700_000_000_000,
 });
 
-Deno.test("producer: records wait for each other and leave in batches, in their order", async () => {
-  await using made = await producing({ outcome: () => ({ baseOffset: 70 }) });
-  for (const value of ["a", "b", "c"]) await made.producer.send(record(value));
-  assertEquals(made.batches, []);
-  await made.producer.flush();
-  assertEquals(made.batches, [{ partition: 0, baseSequence: 0, values: ["a", "b", "c"] }]);
-  assertEquals(made.deliveries, [{ partition: 0, baseOffset: 70, count: 3 }]);
-  await made.producer.flush();
-  assertEquals(made.batches.length, 1, "nothing is left to be sent");
+Deno.test("producer: records are batched in order until flush", async () => {
+  await using test = await startProducer({ outcome: () => ({ baseOffset: 70 }) });
+  for (const value of ["a", "b", "c"]) await test.producer.send(record(value));
+  assertEquals(test.batches, []);
+  await test.producer.flush();
+  assertEquals(test.batches, [{ partition: 0, baseSequence: 0, values: ["a", "b", "c"] }]);
+  assertEquals(test.deliveries, [{ partition: 0, baseOffset: 70, count: 3 }]);
+  await test.producer.flush();
+  assertEquals(test.batches.length, 1, "a second flush sends nothing");
 });
 
-Deno.test("producer: a batch of half a MiB leaves by itself; sequence numbers go on", async () => {
-  await using made = await producing();
+Deno.test("producer: a batch is sent automatically at 512 KiB, with consecutive sequence numbers", async () => {
+  await using test = await startProducer();
   const large = "x".repeat(200 * 1024);
-  for (let i = 0; i < 7; i++) await made.producer.send(record(large));
-  await made.producer.flush();
-  assertEquals(made.batches.map(({ baseSequence, values }) => [baseSequence, values.length]), [
+  for (let i = 0; i < 7; i++) await test.producer.send(record(large));
+  await test.producer.flush();
+  assertEquals(test.batches.map(({ baseSequence, values }) => [baseSequence, values.length]), [
     [0, 3],
     [3, 3],
     [6, 1],
   ]);
 });
 
-Deno.test("producer: a batch that failed for a while is sent again as it was", async () => {
-  await using made = await producing({
+Deno.test("producer: a batch is resent unchanged after a retriable error", async () => {
+  await using test = await startProducer({
     outcome: (_, attempt) => ({
       errorCode: [ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.REQUEST_TIMED_OUT][attempt - 1] ?? 0,
     }),
   });
-  const before = made.broker.requestsOf(Metadata).length;
-  await made.producer.send(record("a"));
-  await made.producer.flush();
-  await made.producer.send(record("b"));
-  await made.producer.flush();
+  const before = test.broker.requestsOf(Metadata).length;
+  await test.producer.send(record("a"));
+  await test.producer.flush();
+  await test.producer.send(record("b"));
+  await test.producer.flush();
   const first = { partition: 0, baseSequence: 0, values: ["a"] };
-  assertEquals(made.batches, [first, first, first, { ...first, baseSequence: 1, values: ["b"] }]);
-  assertEquals(made.broker.requestsOf(Metadata).length, before + 2, "the leader is looked up anew");
-  assertEquals(made.deliveries.length, 2, "each batch is delivered once");
+  assertEquals(test.batches, [first, first, first, { ...first, baseSequence: 1, values: ["b"] }]);
+  assertEquals(
+    test.broker.requestsOf(Metadata).length,
+    before + 2,
+    "each retry refreshes the metadata",
+  );
+  assertEquals(test.deliveries.length, 2, "each batch is delivered once");
 });
 
-Deno.test("producer: a connection that is lost before the answer is no loss", async () => {
-  await using made = await producing({
+Deno.test("producer: a batch is resent if the connection is lost before the response", async () => {
+  await using test = await startProducer({
     outcome: (_, attempt) => {
-      if (attempt === 1) made.broker.disconnectAll();
+      if (attempt === 1) test.broker.disconnectAll();
       return {};
     },
   });
-  await made.producer.send(record("a"));
-  await made.producer.flush();
+  await test.producer.send(record("a"));
+  await test.producer.flush();
   const batch = { partition: 0, baseSequence: 0, values: ["a"] };
-  assertEquals(made.batches, [batch, batch], "the sequence number tells the broker that it is one");
+  assertEquals(test.batches, [batch, batch], "the retry has the same sequence number");
 });
 
-Deno.test("producer: an error that stays is thrown by flush, with the broker's message", async () => {
-  await using made = await producing({
+Deno.test("producer: flush throws a non-retriable error with the broker's message", async () => {
+  await using test = await startProducer({
     outcome: () => ({ errorCode: ErrorCode.INVALID_RECORD, errorMessage: "no key" }),
   });
-  await made.producer.send(record("a"));
-  const error = await assertRejects(() => made.producer.flush(), KafkaError, "no key");
+  await test.producer.send(record("a"));
+  const error = await assertRejects(() => test.producer.flush(), KafkaError, "no key");
   assertEquals(error.errorName, "INVALID_RECORD");
-  assertEquals(made.deliveries, []);
+  assertEquals(test.deliveries, []);
 });
 
-/** What a record was refused for, by its value. */
-const refusals = () => {
-  const refused: [value: string | null, message: string][] = [];
+/** Collects the value and the error of each rejected record. */
+const collectRejections = () => {
+  const rejected: [value: string | null, message: string][] = [];
   const onRejected: ProducerOptions["onRejected"] = ({ value }, error) => {
-    refused.push([text(value!), `${error.errorName}: ${error.message}`]);
+    rejected.push([text(value!), `${error.errorName}: ${error.message}`]);
   };
-  return { refused, onRejected };
+  return { refused: rejected, onRejected };
 };
 
-Deno.test("producer: a record that is too large fails alone", async () => {
-  const { refused, onRejected } = refusals();
-  await using made = await producing({
+Deno.test("producer: an oversized record fails without failing the rest of its batch", async () => {
+  const { refused: rejected, onRejected } = collectRejections();
+  await using test = await startProducer({
     onRejected,
     outcome: ({ values }) =>
       values.join("").length <= 4
         ? {}
         : { errorCode: ErrorCode.MESSAGE_TOO_LARGE, errorMessage: "at most 4" },
   });
-  for (const value of ["a", "b", "large", "c", "d"]) await made.producer.send(record(value));
-  await made.producer.flush();
-  await made.producer.send(record("e"));
-  await made.producer.flush();
-  assertEquals(refused, [["large", "MESSAGE_TOO_LARGE: at most 4"]]);
-  const written = made.batches.filter(({ values }) => values.join("").length <= 4);
+  for (const value of ["a", "b", "large", "c", "d"]) await test.producer.send(record(value));
+  await test.producer.flush();
+  await test.producer.send(record("e"));
+  await test.producer.flush();
+  assertEquals(rejected, [["large", "MESSAGE_TOO_LARGE: at most 4"]]);
+  const written = test.batches.filter(({ values }) => values.join("").length <= 4);
   assertEquals(written.flatMap(({ values }) => values), ["a", "b", "c", "d", "e"]);
-  assertEquals(written.at(-1)!.baseSequence, 4, "what is refused takes no sequence number");
+  assertEquals(written.at(-1)!.baseSequence, 4, "a rejected record consumes no sequence number");
 });
 
-Deno.test("producer: records that the broker names fail, the rest of their batch is written", async () => {
-  const { refused, onRejected } = refusals();
-  await using made = await producing({
+Deno.test("producer: records listed in recordErrors fail, and the rest of their batch is written", async () => {
+  const { refused: rejected, onRejected } = collectRejections();
+  await using test = await startProducer({
     onRejected,
     outcome: ({ values }) => {
       const recordErrors = values.flatMap((value, batchIndex) =>
@@ -199,102 +206,102 @@ Deno.test("producer: records that the broker names fail, the rest of their batch
       return { errorCode, recordErrors };
     },
   });
-  for (const value of ["bad", "a", "bad", "b"]) await made.producer.send(record(value));
-  await made.producer.flush();
-  assertEquals(refused, Array(2).fill(["bad", "INVALID_RECORD: no key"]));
-  assertEquals(made.batches.at(-1), { partition: 0, baseSequence: 0, values: ["a", "b"] });
+  for (const value of ["bad", "a", "bad", "b"]) await test.producer.send(record(value));
+  await test.producer.flush();
+  assertEquals(rejected, Array(2).fill(["bad", "INVALID_RECORD: no key"]));
+  assertEquals(test.batches.at(-1), { partition: 0, baseSequence: 0, values: ["a", "b"] });
 });
 
-Deno.test("producer: an error that is about no single record ends the work", async () => {
-  const { refused, onRejected } = refusals();
-  await using made = await producing({
+Deno.test("producer: a batch-level error fails the producer", async () => {
+  const { refused: rejected, onRejected } = collectRejections();
+  await using test = await startProducer({
     onRejected,
     outcome: () => ({ errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED }),
   });
-  for (const value of ["a", "b"]) await made.producer.send(record(value));
-  const error = await assertRejects(() => made.producer.flush(), KafkaError);
-  assertEquals([error.errorName, refused], ["TOPIC_AUTHORIZATION_FAILED", []]);
+  for (const value of ["a", "b"]) await test.producer.send(record(value));
+  const error = await assertRejects(() => test.producer.flush(), KafkaError);
+  assertEquals([error.errorName, rejected], ["TOPIC_AUTHORIZATION_FAILED", []]);
 });
 
-Deno.test("producer: keys decide the partition as in Kafka's Java client", async () => {
-  await using made = await producing({ partitions: 5 });
+Deno.test("producer: keys determine the partition as in Kafka's Java client", async () => {
+  await using test = await startProducer({ partitions: 5 });
   const keys = ["21", "foobar", "a-little-bit-long-string", "abc", ""];
-  for (const key of keys) await made.producer.send(record(key, key));
-  await made.producer.flush();
-  const found = made.batches.flatMap(({ partition, values }) =>
+  for (const key of keys) await test.producer.send(record(key, key));
+  await test.producer.flush();
+  const found = test.batches.flatMap(({ partition, values }) =>
     values.map((value) => [value, partition])
   );
   const expected = keys.map((key) => [key, partitionForKey(bytes(key), 5)]);
   assertEquals(found.toSorted(), expected.toSorted());
 });
 
-Deno.test("producer: records without a key stay together until their batch is full", async () => {
-  await using made = await producing({ partitions: 3 });
+Deno.test("producer: records without a key stick to one partition until its batch is full", async () => {
+  await using test = await startProducer({ partitions: 3 });
   const large = "x".repeat(300 * 1024);
-  for (let i = 0; i < 5; i++) await made.producer.send(record(large));
-  await made.producer.flush();
-  const counts = made.batches.map(({ partition, values }) => [partition, values.length]);
+  for (let i = 0; i < 5; i++) await test.producer.send(record(large));
+  await test.producer.flush();
+  const counts = test.batches.map(({ partition, values }) => [partition, values.length]);
   assertEquals(counts.toSorted(), [[0, 2], [1, 2], [2, 1]]);
 });
 
-Deno.test("producer: a partition may be chosen, one that there is not is refused", async () => {
-  await using made = await producing({ partitions: 2 });
-  assertEquals(made.producer.partitionCount, 2);
-  await made.producer.send(record("a", "key"), 1);
-  await made.producer.flush();
-  assertEquals(made.batches.map(({ partition }) => partition), [1]);
-  await assertRejects(() => made.producer.send(record("b"), 2), RangeError, "not a partition 2");
+Deno.test("producer: an explicit partition is used, and a nonexistent one is rejected", async () => {
+  await using test = await startProducer({ partitions: 2 });
+  assertEquals(test.producer.partitionCount, 2);
+  await test.producer.send(record("a", "key"), 1);
+  await test.producer.flush();
+  assertEquals(test.batches.map(({ partition }) => partition), [1]);
+  await assertRejects(() => test.producer.send(record("b"), 2), RangeError, "Invalid partition 2");
 });
 
-Deno.test("producer: one batch of a partition is under way at a time", async () => {
+Deno.test("producer: only one batch per partition is in flight", async () => {
   const arrived: string[] = [];
   const gates = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
-  const begun = Promise.withResolvers<void>();
-  await using made = await producing({
+  const started = Promise.withResolvers<void>();
+  await using test = await startProducer({
     outcome: async (_, attempt) => {
       arrived.push(`batch ${attempt}`);
-      begun.resolve();
+      started.resolve();
       await gates[attempt - 1].promise;
-      arrived.push(`answer ${attempt}`);
+      arrived.push(`response ${attempt}`);
       return {};
     },
   });
   const large = "x".repeat(600 * 1024);
-  await made.producer.send(record(large));
-  const second = made.producer.send(record(large));
-  await begun.promise;
-  // On the same connection, so whatever is sent before it has arrived with it.
-  for (let i = 0; i < 3; i++) await made.cluster.metadata(["t"]);
+  await test.producer.send(record(large));
+  const second = test.producer.send(record(large));
+  await started.promise;
+  // These requests share the connection, so any batch sent earlier has arrived once they complete.
+  for (let i = 0; i < 3; i++) await test.cluster.metadata(["t"]);
   assertEquals(arrived, ["batch 1"]);
   for (const gate of gates) gate.resolve();
   await second;
-  await made.producer.flush();
-  assertEquals(arrived, ["batch 1", "answer 1", "batch 2", "answer 2"]);
+  await test.producer.flush();
+  assertEquals(arrived, ["batch 1", "response 1", "batch 2", "response 2"]);
 });
 
-Deno.test("producer: batches are compressed as asked for", async () => {
-  await using made = await producing({ compression: Compression.ZSTD });
-  await made.producer.send(record("a"));
-  await made.producer.flush();
-  const [{ topicData }] = made.broker.requestsOf(Produce);
+Deno.test("producer: batches use the configured compression", async () => {
+  await using test = await startProducer({ compression: Compression.ZSTD });
+  await test.producer.send(record("a"));
+  await test.producer.flush();
+  const [{ topicData }] = test.broker.requestsOf(Produce);
   const view = new BatchView(topicData[0].partitionData[0].records!);
   assertEquals(view.compression, Compression.ZSTD);
-  assertEquals(made.batches[0].values, ["a"]);
+  assertEquals(test.batches[0].values, ["a"]);
 });
 
 Deno.test("producer: after a failed send, later batches are not sent", async () => {
-  await using made = await producing({
+  await using test = await startProducer({
     outcome: () => ({ errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED }),
   });
   const large = "x".repeat(600 * 1024);
-  await made.producer.send(record(large));
-  await assertRejects(() => made.producer.send(record(large)), KafkaError);
-  await assertRejects(() => made.producer.flush(), KafkaError);
-  assertEquals(made.batches.length, 1);
+  await test.producer.send(record(large));
+  await assertRejects(() => test.producer.send(record(large)), KafkaError);
+  await assertRejects(() => test.producer.flush(), KafkaError);
+  assertEquals(test.batches.length, 1);
 });
 
 Deno.test("producer: a failed batch from enqueue fails only its records, and a lost ID is replaced", async () => {
-  await using made = await producing({
+  await using test = await startProducer({
     linger: () => Promise.resolve(),
     batchRecordsMax: 2,
     outcome: (_, attempt) =>
@@ -302,25 +309,25 @@ Deno.test("producer: a failed batch from enqueue fails only its records, and a l
   });
   const results: (RecordMetadata | Error)[] = [];
   for (const value of "abcde") {
-    made.producer.enqueue(record(value), 0, (result) => results.push(result));
+    test.producer.enqueue(record(value), 0, (result) => results.push(result));
   }
-  await made.producer.flush();
+  await test.producer.flush();
   assertEquals(
     results.map((result) => result instanceof Error ? "failed" : result.offset),
     [10, 11, "failed", "failed", 30],
   );
-  assertEquals(made.batches.map(({ baseSequence }) => baseSequence), [0, 2, 0]);
-  assertEquals(made.broker.requestsOf(InitProducerId).length, 2);
+  assertEquals(test.batches.map(({ baseSequence }) => baseSequence), [0, 2, 0]);
+  assertEquals(test.broker.requestsOf(InitProducerId).length, 2);
 });
 
 Deno.test("producer: partial batches are sent when the buffer is full", async () => {
-  await using made = await producing({ partitions: 30 });
+  await using test = await startProducer({ partitions: 30 });
   const large = record("x".repeat(400 * 1024));
   for (let partition = 0; partition < 30; partition++) {
-    await made.producer.send(large, partition);
-    assert(!made.producer.isFull);
+    await test.producer.send(large, partition);
+    assert(!test.producer.isFull);
   }
-  assert(made.deliveries.length > 0);
-  await made.producer.flush();
-  assertEquals(made.deliveries.length, 30);
+  assert(test.deliveries.length > 0);
+  await test.producer.flush();
+  assertEquals(test.deliveries.length, 30);
 });

@@ -1,4 +1,7 @@
-/** Brokers with topics and groups, as a test tells them; commits and deletions take effect. */
+/**
+ * A fake cluster with the topics and groups that a test specifies. Commits and deletions take
+ * effect.
+ */
 import { encodeBytes } from "../../protocol/codec/codec.ts";
 import { ConsumerProtocolAssignment } from "../../protocol/data/consumer_protocol_assignment.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
@@ -21,7 +24,7 @@ const EARLIEST = -2;
 export interface FakePartition {
   readonly start?: number;
   readonly end: number;
-  /** Index of the broker that leads it, or -1. */
+  /** The index of the leader, or -1. */
   readonly leader?: number;
 }
 
@@ -32,7 +35,7 @@ export interface FakeMember {
   readonly clientId?: string;
   readonly groupInstanceId?: string;
   readonly assignment?: Assignment;
-  /** In place of an assignment that is encoded. */
+  /** Raw bytes to return instead of the encoded `assignment`. */
   readonly assignmentBytes?: Uint8Array;
   readonly targetAssignment?: Assignment;
   readonly memberEpoch?: number;
@@ -40,7 +43,7 @@ export interface FakeMember {
 }
 
 export interface FakeGroup {
-  /** In lower case, as brokers list it. */
+  /** Lowercase, as in a ListGroups response. */
   readonly type?: string;
   readonly state?: string;
   readonly protocolType?: string;
@@ -50,7 +53,7 @@ export interface FakeGroup {
   readonly members?: readonly FakeMember[];
   /** Committed offsets, by topic and partition. */
   committed?: Record<string, Record<number, number>>;
-  /** Index of the broker that coordinates it. */
+  /** The index of the coordinator. */
   coordinator?: number;
 }
 
@@ -60,7 +63,7 @@ export interface FakeClusterOptions {
   readonly groups?: Record<string, FakeGroup>;
 }
 
-/** An assignment as members get it in the classic protocol. */
+/** Encodes an assignment for the classic protocol. */
 export function assignmentBytes(assignment: Assignment, version = 3): Uint8Array {
   const body = encodeBytes(ConsumerProtocolAssignment, Math.min(version, 3), {
     assignedPartitions: Object.entries(assignment)
@@ -69,7 +72,7 @@ export function assignmentBytes(assignment: Assignment, version = 3): Uint8Array
   return Uint8Array.of(version >> 8, version & 0xff, ...body);
 }
 
-/** An assignment as ConsumerGroupDescribe has it. */
+/** Converts an assignment for a ConsumerGroupDescribe response. */
 function described(assignment: Assignment = {}) {
   return {
     topicPartitions: Object.entries(assignment)
@@ -123,7 +126,7 @@ export class FakeCluster implements AsyncDisposable {
           name,
           partitions: partitions.map(({ partitionIndex, timestamp }) => {
             const { start = 0, end } = this.topics[name][partitionIndex];
-            // Offsets are their own timestamps here.
+            // Each record's timestamp equals its offset.
             const found = timestamp < end ? Math.max(start, timestamp) : -1;
             const offset = timestamp === LATEST ? end : timestamp === EARLIEST ? start : found;
             return { partitionIndex, offset };
@@ -132,7 +135,10 @@ export class FakeCluster implements AsyncDisposable {
       }));
   }
 
-  /** The group's error at a broker: it may be another one's, or none at all. */
+  /**
+   * Returns the error code if the group does not exist, has another type, or has another
+   * coordinator.
+   */
   private errorOf(groupId: string, index: number, type?: string): number {
     const group = this.groups[groupId];
     if (group === undefined) return ErrorCode.GROUP_ID_NOT_FOUND;
@@ -271,15 +277,15 @@ export class FakeCluster implements AsyncDisposable {
   }
 }
 
-/** Such brokers, and a client of theirs that pauses for no time before it tries again. */
+/** Starts a fake cluster and a client that retries without backoff. */
 export function clusterOf(options: FakeClusterOptions) {
   const fake = new FakeCluster(options);
-  const { clock, pauses } = hurriedClock();
+  const { clock, backoffs } = hurriedClock();
   const client = new ClusterClient({ bootstrapServers: fake.address, clock });
   return {
     fake,
     client,
-    pauses,
+    backoffs,
     async [Symbol.asyncDispose]() {
       client.close();
       await fake[Symbol.asyncDispose]();

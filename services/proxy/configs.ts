@@ -1,13 +1,13 @@
-/** Reads and changes the configs of topics, brokers and the cluster. */
+/** Describes and alters the configs of topics, brokers and the cluster. */
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
 import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { notFound } from "./http/errors.ts";
 
-/** What has configs. */
+/** A resource that has configs. */
 export interface Target {
   readonly type: "TOPIC" | "BROKER";
-  /** Empty for what holds for all brokers. */
+  /** Empty for the cluster-wide broker defaults. */
   readonly name: string;
 }
 
@@ -21,15 +21,18 @@ export interface Change {
   readonly operation: typeof CHANGE_TYPES[number];
 }
 
-/** A broker tells of its own configs only. */
-async function askAbout(client: ClusterClient, { type, name }: Target) {
+/**
+ * Returns the broker that must receive the request, or null if any will do. A broker reports only
+ * its own configs.
+ */
+async function brokerFor(client: ClusterClient, { type, name }: Target) {
   if (type === "TOPIC" || name === "") return null;
   const node = (await client.nodes()).find(({ id }) => String(id) === name);
   if (node === undefined) throw notFound();
   return node;
 }
 
-/** The configs of things of the same kind, each in order of their names. */
+/** Describes resources of the same type. Each resource's configs are sorted by name. */
 export async function describeConfigs(client: ClusterClient, targets: readonly Target[]) {
   if (targets.length === 0) return [];
   const request = {
@@ -40,7 +43,7 @@ export async function describeConfigs(client: ClusterClient, targets: readonly T
     })),
     includeSynonyms: true,
   };
-  const node = await askAbout(client, targets[0]);
+  const node = await brokerFor(client, targets[0]);
   const { results } = node === null
     ? await client.ask(DescribeConfigs, request)
     : await client.askNode(node, DescribeConfigs, request);
@@ -61,7 +64,7 @@ export function unknownConfig(config: string, { type, name }: Target, clusterId:
   return `Config ${config} cannot be found for ${type} ${name} in cluster ${clusterId}.`;
 }
 
-/** Throws where a change names a config that there is not. */
+/** Throws a 404 error if any of `names` is not a config of the target. */
 export async function requireConfigs(
   client: ClusterClient,
   target: Target,
@@ -73,17 +76,17 @@ export async function requireConfigs(
   if (unknown !== undefined) throw notFound(message(unknown));
 }
 
-/** Makes changes, or only says whether they could be made. Returns what is wrong with each target. */
+/** Applies or only validates the changes. Returns a result with an error code for each target. */
 export async function alterConfigs(
   client: ClusterClient,
   changes: readonly (readonly [Target, readonly Change[]])[],
   validateOnly = false,
 ) {
   const request = {
-    resources: changes.map(([{ type, name }, own]) => ({
+    resources: changes.map(([{ type, name }, targetChanges]) => ({
       resourceType: TYPE_NUMBERS[type],
       resourceName: name,
-      configs: own.map((change) => ({
+      configs: targetChanges.map((change) => ({
         name: change.name,
         value: change.value,
         configOperation: CHANGE_TYPES.indexOf(change.operation),
@@ -91,14 +94,14 @@ export async function alterConfigs(
     })),
     validateOnly,
   };
-  const node = await askAbout(client, changes[0][0]);
+  const node = await brokerFor(client, changes[0][0]);
   const { responses } = node === null
     ? await client.ask(IncrementalAlterConfigs, request)
     : await client.askNode(node, IncrementalAlterConfigs, request);
   return responses;
 }
 
-/** Throws what is wrong with the only target. */
+/** Alters a single target, and throws its error. */
 export async function alterOne(
   client: ClusterClient,
   target: Target,

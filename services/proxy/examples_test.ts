@@ -13,7 +13,7 @@ async function run(code: string): Promise<string> {
   return out;
 }
 
-Deno.test("docs/rest-proxy.md: the examples do what they are for", async () => {
+Deno.test("docs/rest-proxy.md: the examples produce, consume and report lag as documented", async () => {
   await using proxy = await ProxyNode.start();
   const address = proxy.url.replace("http://", "");
   const [write, stream, read, manage] = EXAMPLES.map((each) =>

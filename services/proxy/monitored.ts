@@ -7,12 +7,12 @@ import type { Call } from "./http/call.ts";
 
 const monitors = new WeakMap<ServiceHost, BrokerMonitor>();
 
-export function monitoredOf({ surface, client }: Call): MonitoredCluster {
-  let monitor = monitors.get(surface);
+export function monitoredOf({ surface: serviceHost, client }: Call): MonitoredCluster {
+  let monitor = monitors.get(serviceHost);
   if (monitor === undefined) {
-    const open = () => surface.ownClient("rest-proxy");
-    monitor = new BrokerMonitor({ open, clock: surface.clock, localId: surface.nodeId });
-    monitors.set(surface, monitor);
+    const open = () => serviceHost.ownClient("rest-proxy");
+    monitor = new BrokerMonitor({ open, clock: serviceHost.clock, localId: serviceHost.nodeId });
+    monitors.set(serviceHost, monitor);
   }
   return { cluster: client, monitor };
 }

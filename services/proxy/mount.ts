@@ -1,12 +1,12 @@
-/** Where a node has the REST proxy. */
+/** Registers the REST proxy as an HTTP service of the node. */
 import type { HttpService } from "../host.ts";
 
 export const PROXY: HttpService = {
   path: "/proxy",
   own: { key: "takhin.proxy.address", portStep: 2 },
   takesStreams: /\/v3\/clusters\/[^/]+\/topics\/[^/]+\/records\/*$/,
-  async open(surface) {
+  async open(serviceHost) {
     const { RestProxy } = await import("./proxy.ts");
-    return new RestProxy(surface);
+    return new RestProxy(serviceHost);
   },
 };

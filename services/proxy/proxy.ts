@@ -1,4 +1,4 @@
-/** The REST proxy of a node: both versions of the API. */
+/** A node's REST proxy, which serves APIs v2 and v3. */
 import type { Mounted, ServiceHost, Visit } from "../host.ts";
 import { App, type ProxyOperation } from "./http/app.ts";
 import { documentOperation } from "./http/openapi.ts";
@@ -20,9 +20,9 @@ export class RestProxy implements Mounted {
   /** For tests that must cover every route. */
   readonly operations: readonly ProxyOperation[];
 
-  constructor(surface: ServiceHost) {
-    this.services = new Services(surface);
-    // Where two paths fit, the one that comes first is taken.
+  constructor(serviceHost: ServiceHost) {
+    this.services = new Services(serviceHost);
+    // If several paths match a request, the first one wins.
     const operations: ProxyOperation[] = [
       ...TOPIC_OPERATIONS_V2,
       ...produceOperationsV2(this.services),
@@ -36,11 +36,11 @@ export class RestProxy implements Mounted {
       ...CLUSTER_OPERATIONS,
     ];
     this.operations = [...operations, documentOperation(operations)];
-    this.app = new App(surface, this.operations);
+    this.app = new App(serviceHost, this.operations);
   }
 
-  handle(request: Request, visit: Visit): Promise<Response> {
-    return this.app.handle(request, visit);
+  handle(request: Request, httpContext: Visit): Promise<Response> {
+    return this.app.handle(request, httpContext);
   }
 
   async close(): Promise<void> {

@@ -1,4 +1,4 @@
-/** What the operations of the proxy share on a node. */
+/** The state that all proxy operations on a node share. */
 import type { ClusterClient } from "../../client/cluster.ts";
 import { ProducerIdentities } from "../../client/producer/producer_identity.ts";
 import type { ServiceHost } from "../host.ts";
@@ -8,7 +8,7 @@ export class Services implements AsyncDisposable {
   private readonly client: ClusterClient;
   readonly identities: ProducerIdentities;
   readonly instances: ConsumerInstances;
-  /** What ends each request that goes on for as long as the client likes. */
+  /** A function for each open produce stream that ends it. */
   readonly streams = new Set<() => void>();
 
   constructor(readonly surface: ServiceHost) {

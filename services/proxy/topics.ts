@@ -1,11 +1,11 @@
-/** Topics as both versions of the API tell of them. */
+/** Topic metadata for APIs v2 and v3. */
 import { type ClusterClient, requireNoError, type TopicMetadata } from "../../client/cluster.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 
 export type { TopicMetadata };
 export type PartitionMetadata = TopicMetadata["partitions"][number];
 
-/** One topic. Throws `KafkaError`: UNKNOWN_TOPIC_OR_PARTITION. */
+/** Throws UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist. */
 export async function describeTopic(
   client: ClusterClient,
   name: string,
@@ -20,7 +20,7 @@ export async function describeTopic(
   return topic;
 }
 
-/** All topics but the cluster's own, in order. */
+/** Returns all non-internal topics, sorted by name. */
 export async function listTopics(
   client: ClusterClient,
   includeTopicAuthorizedOperations = false,

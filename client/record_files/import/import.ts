@@ -3,6 +3,7 @@ import type { Clock } from "../../../lib/async/clock.ts";
 import type { Turns } from "../../../lib/async/event_loop_yield.ts";
 import type { CompressionId } from "../../../protocol/records/compression/compression.ts";
 import { BatchWriter } from "../../producer/batch_writer.ts";
+import { partitionName } from "../../admin/group_offsets.ts";
 import type { ClusterClient } from "../../cluster.ts";
 import { partitionForKey } from "../../producer/partitioner.ts";
 import { sizeOf } from "../../producer/producer.ts";
@@ -192,8 +193,8 @@ export class RecordImport {
         this.stopped.signal.throwIfAborted();
         const busy = this.handle(item);
         if (busy !== undefined) await busy;
-        const pause = turns.next();
-        if (pause !== undefined) await pause;
+        const yielded = turns.next();
+        if (yielded !== undefined) await yielded;
       }
     } catch (error) {
       if (error instanceof EndOfPrefix) return;
@@ -240,7 +241,7 @@ export class RecordImport {
         serialized = await this.schemas.serialize(source, warn);
       }
       partition = this.partitionOf(source, serialized, ordinal);
-      if (sizeOf(serialized) > UNCHECKED_BYTES_MAX) await this.checkSize(serialized);
+      if (sizeOf(serialized) > UNCHECKED_BYTES_MAX) await this.checkSize(serialized, partition);
     } catch (error) {
       if (!(error instanceof RejectedRecordError)) throw error;
       return this.rejectInvalid({ line, ordinal, message: error.message, options: error.options });
@@ -273,8 +274,10 @@ export class RecordImport {
   }
 
   /** Throws `RejectedRecordError`. */
-  private async checkSize(record: SerializedRecord): Promise<void> {
-    (await this.loadRules())?.checkSize({ ...record, timestamp: 0 }, this.options.compression);
+  private async checkSize(record: SerializedRecord, partition: number): Promise<void> {
+    const { topic, compression } = this.options;
+    const rules = await this.loadRules();
+    rules?.checkSize({ ...record, timestamp: 0 }, partitionName(topic, partition), compression);
   }
 
   private loadRules(): Promise<TopicRules | null> {
@@ -299,10 +302,11 @@ export class RecordImport {
     rules: TopicRules,
     record: QueuedRecord & SerializedRecord,
   ): Promise<boolean> {
-    const { clock, compression, openSchemas } = this.options;
+    const { topic, clock, compression, openSchemas } = this.options;
     const { validation } = rules;
     try {
-      rules.check(record, clock.now(), compression);
+      const log = partitionName(topic, record.partition);
+      rules.check(record, log, Math.round(clock.now()), compression);
       if (openSchemas !== null && (validation.key ?? validation.value) !== null) {
         this.schemas ??= await openSchemas();
         await this.schemas.validate(record, validation);

@@ -76,34 +76,40 @@ export class TopicRules {
     return new TopicRules(new Map(configs.map(({ name, value }) => [name, value])));
   }
 
-  /** Throws `RejectedRecordError` if the broker would reject the record. */
-  check(record: RecordInput, nowMs: number, compression?: CompressionId): void {
+  /**
+   * Throws `RejectedRecordError` with the broker's message if the broker would reject the record.
+   * `log` is the `partitionName` of its partition.
+   */
+  check(record: RecordInput, log: string, nowMs: number, compression?: CompressionId): void {
     const { key, timestamp } = record;
     if (this.isCompacted && key == null) {
-      throw new RejectedRecordError("A compacted topic does not accept a record without a key");
+      throw new RejectedRecordError("Compacted topic cannot accept message without key");
     }
     if (this.timestampLimits !== null && timestamp !== NO_TIMESTAMP) {
       const [beforeMs, afterMs] = this.timestampLimits;
-      const side = nowMs - timestamp > beforeMs ? "before" : timestamp - nowMs > afterMs && "after";
-      if (side) {
+      const oldest = Math.max(nowMs - beforeMs, Number.MIN_SAFE_INTEGER);
+      const newest = Math.min(nowMs + afterMs, Number.MAX_SAFE_INTEGER);
+      if (timestamp < oldest || timestamp > newest) {
         throw new RejectedRecordError(
-          `Timestamp ${timestamp} is outside message.timestamp.${side}.max.ms of the topic`,
+          `Timestamp ${timestamp} is out of range. The timestamp should be within ` +
+            `[${oldest}, ${newest}]`,
           ["discardTimestamps"],
         );
       }
     }
-    this.checkSize(record, compression);
+    this.checkSize(record, log, compression);
   }
 
   /** Throws `RejectedRecordError` if the record exceeds `max.message.bytes`. */
-  checkSize(record: RecordInput, compression?: CompressionId): void {
+  checkSize(record: RecordInput, log: string, compression?: CompressionId): void {
     const { headers = [] } = record;
     const overhead = BATCH_OVERHEAD_BYTES_MAX + headers.length * HEADER_OVERHEAD_BYTES_MAX;
     if (sizeOf(record) + overhead <= this.bytesMax) return;
     const { length } = buildBatch([record], { compression });
     if (length <= this.bytesMax) return;
     throw new RejectedRecordError(
-      `The record takes ${length} bytes, but max.message.bytes of the topic is ${this.bytesMax}`,
+      `The record batch size in the append to ${log} is ${length} bytes which exceeds the ` +
+        `maximum configured value of ${this.bytesMax} (max.message.bytes)`,
     );
   }
 }

@@ -1,4 +1,4 @@
-/** Finds the operation that a request asks for, and writes its answer. */
+/** Routes a request to its operation and writes the response. */
 import { type Context, Hono } from "hono";
 import type { ServiceHost, Visit } from "../../host.ts";
 import { JSON_TYPE, requestType, responseType } from "../../http/media_types.ts";
@@ -11,17 +11,17 @@ import { jsonBody } from "./json_text.ts";
 export interface ProxyOperation extends Operation {
   readonly summary: string;
   readonly contentTypes: readonly string[];
-  /** Validates the request, and returns JSON, nothing (204), an `Answer` or a `Response`. */
+  /** Validates the request, and returns JSON, nothing (204), a `Reply` or a `Response`. */
   run(call: Call): unknown;
 }
 
 interface Bindings {
-  readonly visit: Visit;
+  readonly httpContext: Visit;
 }
 
-type RequestOf = Context<{ Bindings: Bindings }>;
+type RequestContext = Context<{ Bindings: Bindings }>;
 
-/** An answer that has a status of its own, or headers. */
+/** An operation's result with an explicit status or headers. */
 export class Answer {
   constructor(
     readonly status: number,
@@ -34,8 +34,11 @@ function httpError(status: number, reason: string): HttpError {
   return new HttpError(status, status, `HTTP ${status} ${reason}`);
 }
 
-/** The form of the body; null for one that is not understood. Requests that need none may say anything. */
-function sentType(
+/**
+ * Returns the body's media type, or null if it is unsupported. GET and DELETE accept any
+ * Content-Type.
+ */
+function bodyTypeOf(
   { method, headers }: Request,
   supported: readonly string[] = [""],
 ): string | null {
@@ -43,10 +46,10 @@ function sentType(
   return method === "GET" || method === "DELETE" ? type ?? supported[0] : type;
 }
 
-/** The path below the proxy, without a slash at its end. */
+/** Returns the path relative to the proxy's base path, without a trailing slash. */
 function pathOf(request: Request, options?: { readonly env?: Bindings }): string {
-  const { pathname } = options?.env?.visit.url ?? new URL(request.url);
-  const path = pathname.slice(options?.env?.visit.base.length ?? 0).replace(/\/+$/, "");
+  const { pathname } = options?.env?.httpContext.url ?? new URL(request.url);
+  const path = pathname.slice(options?.env?.httpContext.base.length ?? 0).replace(/\/+$/, "");
   return path === "" ? "/" : path;
 }
 
@@ -61,31 +64,31 @@ export class App {
     this.hono.notFound(() => this.failure(notFound(), JSON_TYPE));
   }
 
-  async handle(request: Request, visit: Visit): Promise<Response> {
-    return await this.hono.fetch(request, { visit });
+  async handle(request: Request, httpContext: Visit): Promise<Response> {
+    return await this.hono.fetch(request, { httpContext });
   }
 
-  private async run(operation: ProxyOperation, context: RequestOf): Promise<Response> {
-    const { req: { raw: request }, env: { visit } } = context;
+  private async run(operation: ProxyOperation, context: RequestContext): Promise<Response> {
+    const { req: { raw: request }, env: { httpContext } } = context;
     const { bodyTypes, contentTypes } = operation;
-    const sent = sentType(request, bodyTypes);
-    if (sent === null) {
+    const bodyType = bodyTypeOf(request, bodyTypes);
+    if (bodyType === null) {
       return this.failure(httpError(415, "Unsupported Media Type"), contentTypes[0]);
     }
-    const wanted = responseType(request.headers.get("accept"), contentTypes, "named");
-    if (wanted === null) return this.failure(httpError(406, "Not Acceptable"), JSON_TYPE);
+    const acceptedType = responseType(request.headers.get("accept"), contentTypes, "named");
+    if (acceptedType === null) return this.failure(httpError(406, "Not Acceptable"), JSON_TYPE);
     using call = new Call({
       surface: this.surface,
-      visit,
+      httpContext,
       request,
       path: context.req.param(),
-      bodyType: sent,
-      answerType: wanted,
+      bodyType,
+      answerType: acceptedType,
     });
     try {
-      return this.respond(await operation.run(call), wanted);
+      return this.respond(await operation.run(call), acceptedType);
     } catch (error) {
-      return this.failure(this.toldError(error, request), wanted);
+      return this.failure(this.toldError(error, request), acceptedType);
     }
   }
 
@@ -99,18 +102,18 @@ export class App {
 
   private respond(value: unknown, type: string): Response {
     if (value instanceof Response) return value;
-    const { status, headers, value: told } = value instanceof Answer
+    const { status, headers, value: result } = value instanceof Answer
       ? value
       : new Answer(value === undefined ? 204 : 200, value);
-    if (told === undefined) return new Response(null, { status, headers });
-    const body = jsonBody(told, this.surface.pacer);
+    if (result === undefined) return new Response(null, { status, headers });
+    const body = jsonBody(result, this.surface.pacer);
     return new Response(body, { status, headers: { ...headers, "content-type": type } });
   }
 
   private toldError(error: unknown, request: Request): HttpError {
-    const told = httpErrorOf(error);
-    if (told !== null) return told;
-    this.surface.logger.error("a request to the REST proxy failed unexpectedly", {
+    const result = httpErrorOf(error);
+    if (result !== null) return result;
+    this.surface.logger.error("unexpected error in REST proxy request", {
       request: `${request.method} ${new URL(request.url).pathname}`,
       error: error instanceof Error ? error.stack : String(error),
     });

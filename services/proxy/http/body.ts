@@ -1,16 +1,16 @@
-/** Reads the body of a request, up to a bound, and JSON in it. */
+/** Reads a size-limited request body and parses it as JSON. */
 import { parseExactJson } from "../../../lib/text/exact_json.ts";
 import { withBody } from "../../../lib/net/get_request_body.ts";
 import { type BodyLimit, readBody } from "../../http/body.ts";
 import { badBody, HttpError } from "./errors.ts";
 
-/** A body that is read as a whole, in bytes. Streams of records have a bound for each record. */
+/** The size limit of a buffered body. In a record stream, it applies to each record. */
 export const BODY_BYTES_MAX = 32 * 1024 * 1024;
 
 const LIMIT: BodyLimit = {
   bytesMax: BODY_BYTES_MAX,
   tooLarge: () =>
-    new HttpError(413, 413, `The body is larger than ${BODY_BYTES_MAX} bytes, which is the most.`),
+    new HttpError(413, 413, `The request body exceeds the limit of ${BODY_BYTES_MAX} bytes.`),
 };
 
 /** Reads the body, even that of a GET request. Throws an `HttpError` if it is too large. */
@@ -32,7 +32,7 @@ export function decodeBody(bytes: Uint8Array): string {
   }
 }
 
-/** Throws an `HttpError` for what is no JSON. */
+/** Throws an `HttpError` if the text is not valid JSON. */
 export function parseBody(text: string): unknown {
   try {
     return parseExactJson(text);

@@ -1,4 +1,4 @@
-/** A request to the proxy, as its operations see it. */
+/** The context of one proxy request, passed to its operation. */
 import type { ClusterClient } from "../../../client/cluster.ts";
 import type { ServiceHost, Visit } from "../../host.ts";
 import { bodyBytes, decodeBody, parseBody } from "./body.ts";
@@ -7,11 +7,11 @@ import { Links } from "./links.ts";
 
 export interface CallOptions {
   readonly surface: ServiceHost;
-  readonly visit: Visit;
+  readonly httpContext: Visit;
   readonly request: Request;
-  /** The parts of the path that have names, decoded. */
+  /** The decoded path parameters. */
   readonly path: Readonly<Record<string, string>>;
-  /** The forms that the body has and the answer gets. */
+  /** The negotiated media types of the request and the response. */
   readonly bodyType: string;
   readonly answerType: string;
 }
@@ -25,8 +25,8 @@ export class Call implements Disposable {
     return this.options.surface;
   }
 
-  get visit(): Visit {
-    return this.options.visit;
+  get httpContext(): Visit {
+    return this.options.httpContext;
   }
 
   get request(): Request {
@@ -41,14 +41,14 @@ export class Call implements Disposable {
     return this.options.answerType;
   }
 
-  /** Asks the cluster in the name of whoever asks the proxy; until there is an answer. */
+  /** A client that acts as the caller. It is closed when the operation returns. */
   get client(): ClusterClient {
-    return this.opened ??= this.surface.clientOf(this.visit.asker);
+    return this.opened ??= this.surface.clientOf(this.httpContext.asker);
   }
 
-  /** Addresses as the client has to write them. */
+  /** Builds URLs from the origin that the client used. */
   get links(): Links {
-    const { url, base } = this.visit;
+    const { url, base } = this.httpContext;
     return new Links(`${url.origin}${base}`);
   }
 
@@ -56,7 +56,7 @@ export class Call implements Disposable {
     return this.options.path[name];
   }
 
-  /** A part of the path that is a whole number; where it is none, the path leads to nothing. */
+  /** Returns an integer path parameter. Throws a 404 error if it is not an integer. */
   number(name: string): number {
     const text = this.part(name);
     if (!/^[+-]?\d{1,10}$/.test(text)) throw notFound();
@@ -64,16 +64,18 @@ export class Call implements Disposable {
   }
 
   query(name: string): string | null {
-    return this.visit.url.searchParams.get(name);
+    return this.httpContext.url.searchParams.get(name);
   }
 
-  /** The body; undefined where there is none. Throws an `HttpError` for what is no JSON. */
+  /**
+   * Returns the parsed body, or undefined if it is empty. Throws an `HttpError` for invalid JSON.
+   */
   async json(): Promise<unknown> {
     const text = decodeBody(await bodyBytes(this.request));
     return text.trim() === "" ? undefined : parseBody(text) ?? undefined;
   }
 
-  /** As `json`; throws where there is no body. */
+  /** Like `json`, but throws if the body is empty. */
   async requiredJson(why = "Null input provided. Data is required."): Promise<unknown> {
     const body = await this.json();
     if (body === undefined) throw payloadError(why);

@@ -1,9 +1,9 @@
-/** What the REST proxy answers where something fails: a status, a code that clients know, and a sentence. */
+/** The REST proxy's error responses: an HTTP status, Confluent's error code, and a message. */
 import { mayPass } from "../../../client/cluster.ts";
 import { BodyAbortedError } from "../../../lib/net/body_aborted.ts";
 import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 
-/** The status and the code of a request that is understood, but says something that cannot be. */
+/** The status and default error code of a well-formed but semantically invalid request. */
 const UNPROCESSABLE = 422;
 
 export class HttpError extends Error {
@@ -13,7 +13,10 @@ export class HttpError extends Error {
     super(message);
   }
 
-  /** As it is told: a stream of answers, whose status is sent already, has only the status as the code. */
+  /**
+   * Returns the JSON body. In a streamed response the HTTP status is already sent, so a 422 error
+   * uses the status as its code and moves the specific code into the message.
+   */
   body(inStream = false) {
     const { status, code, message } = this;
     return inStream && status === UNPROCESSABLE
@@ -22,44 +25,44 @@ export class HttpError extends Error {
   }
 }
 
-/** Where an address leads to nothing, the sentence is HTTP's own. */
+/** The default message is the one for an unknown path. */
 export function notFound(message = "HTTP 404 Not Found"): HttpError {
   return new HttpError(404, 404, message);
 }
 
-export function badRequest(why: string): HttpError {
-  return new HttpError(400, 400, `Bad Request: ${why}`);
+export function badRequest(reason: string): HttpError {
+  return new HttpError(400, 400, `Bad Request: ${reason}`);
 }
 
-/** The body is JSON, but a part of it is of the wrong kind. */
-export function badBody(why: string): HttpError {
-  return new HttpError(400, 400, why);
+/** The body is malformed, or one of its fields has the wrong type. */
+export function badBody(reason: string): HttpError {
+  return new HttpError(400, 400, reason);
 }
 
-/** The body has the right form, but may not be so. */
+/** The body is well-formed but violates a constraint. */
 export function unprocessable(message: string, code = UNPROCESSABLE): HttpError {
   return new HttpError(UNPROCESSABLE, code, message);
 }
 
-/** Version 2 says it so where a body is needed; version 3 has `payloadError`. */
+/** The v2 error for a missing body. API v3 uses `payloadError`. */
 export function missingBody(): HttpError {
   return unprocessable("The body must not be null (was null)");
 }
 
-export function payloadError(why: string): HttpError {
-  return unprocessable(`Payload error. ${why}`, 42206);
+export function payloadError(reason: string): HttpError {
+  return unprocessable(`Payload error. ${reason}`, 42206);
 }
 
 export function partitionNotFound(): HttpError {
   return new HttpError(404, 40402, "Partition not found.");
 }
 
-/** Something is not known to whoever writes to it: `what` ends with "is". */
-export function notInMetadata(what: string): HttpError {
-  return new HttpError(404, 40401, `${what} not present in metadata.`);
+/** The topic or partition of a produce request does not exist. `subject` must end with "is". */
+export function notInMetadata(subject: string): HttpError {
+  return new HttpError(404, 40401, `${subject} not present in metadata.`);
 }
 
-/** A field that there is not is another error for records of a stream than for a body. */
+/** An unknown field is reported differently in a record stream than in a regular body. */
 class UnknownField extends HttpError {
   constructor(private readonly field: string) {
     super(UNPROCESSABLE, UNPROCESSABLE, `Unrecognized field: ${field}`);
@@ -82,7 +85,7 @@ const UNKNOWN_TOPIC = [404, 40403] as const;
 const RETRIABLE = [500, 50003] as const;
 const FAILED = [500, 50002] as const;
 
-const OF_KAFKA: Partial<Record<ErrorName, readonly [status: number, code: number]>> = {
+const KAFKA_ERROR_STATUSES: Partial<Record<ErrorName, readonly [status: number, code: number]>> = {
   SASL_AUTHENTICATION_FAILED: UNAUTHENTICATED,
   ILLEGAL_SASL_STATE: UNAUTHENTICATED,
   UNSUPPORTED_SASL_MECHANISM: UNAUTHENTICATED,
@@ -109,20 +112,20 @@ const OF_KAFKA: Partial<Record<ErrorName, readonly [status: number, code: number
   THROTTLING_QUOTA_EXCEEDED: [429, 42901],
 };
 
-function ofKafka(error: KafkaError): HttpError {
-  const own = mayPass(error) ? RETRIABLE : FAILED;
-  const [status, code] = OF_KAFKA[error.errorName] ?? own;
+function fromKafkaError(error: KafkaError): HttpError {
+  const fallback = mayPass(error) ? RETRIABLE : FAILED;
+  const [status, code] = KAFKA_ERROR_STATUSES[error.errorName] ?? fallback;
   const isUnknown = error.errorName === "UNKNOWN_TOPIC_OR_PARTITION";
   const message = isUnknown ? "This server does not host this topic-partition." : error.message;
   return new HttpError(status, code, message);
 }
 
-/** What a failure is to whoever asks; null for one that nobody expects. */
+/** Maps an error to its HTTP response, or returns null if the error is unexpected. */
 export function httpErrorOf(error: unknown): HttpError | null {
   if (error instanceof HttpError) return error;
   if (error instanceof BodyAbortedError) return badRequest(error.message);
-  if (error instanceof KafkaError) return ofKafka(error);
-  // What else may pass is a lost connection to another node.
+  if (error instanceof KafkaError) return fromKafkaError(error);
+  // The only other retriable error is a lost connection to another node.
   if (mayPass(error)) return new HttpError(...RETRIABLE, (error as Error).message);
   return null;
 }

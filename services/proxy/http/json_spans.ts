@@ -1,6 +1,6 @@
 /**
- * Finds where objects and lists begin and end in bytes of JSON, without parsing them: so that many can be
- * parsed one by one, with pauses, or before all of them have come.
+ * Finds the boundaries of JSON objects and arrays without parsing them, so that they can be parsed
+ * one at a time, yielding to the event loop, or before the whole input has arrived.
  */
 
 const QUOTE = 0x22;
@@ -15,17 +15,17 @@ export class JsonSpans {
   private isInString = false;
   private isEscaped = false;
 
-  /** Finds what is so deep inside of others: 0 for values that follow each other. */
+  /** `level` is the nesting depth of the values to find: 0 for a sequence of top-level values. */
   constructor(private readonly level: number) {}
 
-  /** Whether the bytes so far end within one of those that are looked for. */
+  /** Whether the input so far ends inside a value at that level. */
   get isInside(): boolean {
     return this.depth > this.level;
   }
 
   /**
-   * Goes on from `from` to the next place where one begins or ends. Returns the index after its brace, or
-   * -1 where the bytes end first.
+   * Scans from `from` to the next start or end of a value. Returns the index after its brace or
+   * bracket, or -1 if the input ends first.
    */
   next(bytes: Uint8Array, from: number): number {
     const { level } = this;

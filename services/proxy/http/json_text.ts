@@ -1,29 +1,33 @@
-/** Writes JSON in pieces: a list of thousands must neither hold up everything else nor be in memory at once. */
+/**
+ * Serializes JSON in chunks, so that a long array neither blocks the event loop nor is held in
+ * memory as a whole.
+ */
 import type { Pacer } from "../../../lib/async/pacer.ts";
 
-/** So many items of a list are written in one go. */
-const ITEMS_AT_ONCE = 64;
+const ITEMS_PER_CHUNK = 64;
 
 function isList(value: unknown): value is Iterable<unknown> {
   return typeof value === "object" && value !== null && Symbol.iterator in value;
 }
 
-function* listPieces(items: Iterable<unknown>): Generator<string> {
+function* listChunks(items: Iterable<unknown>): Generator<string> {
   let text = "[";
   let count = 0;
   for (const item of items) {
     if (count > 0) text += ",";
     text += JSON.stringify(item);
-    if (++count % ITEMS_AT_ONCE > 0) continue;
+    if (++count % ITEMS_PER_CHUNK > 0) continue;
     yield text;
     text = "";
   }
   yield `${text}]`;
 }
 
-/** As `JSON.stringify`, for a value whose long lists are at its top or one level below. */
-function* jsonPieces(value: unknown): Generator<string> {
-  if (isList(value)) return yield* listPieces(value);
+/**
+ * Like `JSON.stringify`, but splits arrays at the top level, or one level below it, into chunks.
+ */
+function* jsonChunks(value: unknown): Generator<string> {
+  if (isList(value)) return yield* listChunks(value);
   if (typeof value !== "object" || value === null) return yield JSON.stringify(value);
   let text = "{";
   let separator = "";
@@ -35,39 +39,39 @@ function* jsonPieces(value: unknown): Generator<string> {
       text += JSON.stringify(member);
       continue;
     }
-    for (const piece of listPieces(member)) {
-      yield text + piece;
+    for (const chunk of listChunks(member)) {
+      yield text + chunk;
       text = "";
     }
   }
   yield `${text}}`;
 }
 
-/** So many pieces are written before others have their turn: a few milliseconds' work. */
-const PIECES_AT_ONCE = 8;
+/** The number of chunks between yields to the event loop, which is a few milliseconds of work. */
+const CHUNKS_PER_SLICE = 8;
 
-async function* withPauses(
+async function* encodePaced(
   first: string,
   rest: Generator<string>,
   pacer: Pacer,
 ): AsyncGenerator<Uint8Array> {
   const encoder = new TextEncoder();
   yield encoder.encode(first);
-  let pieces = 0;
-  for (const piece of rest) {
-    if (++pieces % PIECES_AT_ONCE === 0) await pacer.rest();
-    yield encoder.encode(piece);
+  let chunks = 0;
+  for (const chunk of rest) {
+    if (++chunks % CHUNKS_PER_SLICE === 0) await pacer.rest();
+    yield encoder.encode(chunk);
   }
 }
 
-/** A body with the value: whole where it is short, else as it is written. */
+/** Returns the response body for a value: a string if it is short, otherwise a stream. */
 export function jsonBody(value: unknown, pacer: Pacer): BodyInit {
-  const pieces = jsonPieces(value);
+  const chunks = jsonChunks(value);
   let text = "";
-  for (let i = 0; i < PIECES_AT_ONCE; i++) {
-    const { value: piece, done } = pieces.next();
+  for (let i = 0; i < CHUNKS_PER_SLICE; i++) {
+    const { value: chunk, done } = chunks.next();
     if (done === true) return text;
-    text += piece;
+    text += chunk;
   }
-  return ReadableStream.from(withPauses(text, pieces, pacer));
+  return ReadableStream.from(encodePaced(text, chunks, pacer));
 }

@@ -1,31 +1,34 @@
-/** Addresses and names of what the proxy tells of. */
+/** Builds the URLs and resource names in the proxy's responses. */
 
-/** What may stand in a path as it is (RFC 3986, pchar), but `encodeURIComponent` would write otherwise. */
-const PLAIN = /%(?:3A|40|24|26|2B|2C|3B|3D)/g;
+/**
+ * Escapes that `encodeURIComponent` produces for characters that are valid in a path (RFC 3986,
+ * pchar).
+ */
+const NEEDLESS_ESCAPES = /%(?:3A|40|24|26|2B|2C|3B|3D)/g;
 
 function segment(text: string): string {
-  return encodeURIComponent(text).replace(PLAIN, decodeURIComponent);
+  return encodeURIComponent(text).replace(NEEDLESS_ESCAPES, decodeURIComponent);
 }
 
 export class Links {
-  /** `root` is how the client calls the proxy: `http://host:port`, and the path below which it is. */
+  /** `root` is the proxy's URL as the client sees it: `http://host:port` plus the base path. */
   constructor(readonly root: string) {}
 
-  /** The address of something; empty parts are left out. */
+  /** Returns the URL of a resource. Empty segments are omitted. */
   to(...path: readonly (string | number)[]): string {
     return [this.root, ...path.map(String).filter((part) => part !== "").map(segment)].join("/");
   }
 
-  /** A list with a filter. */
+  /** Returns a URL with a query string. */
   query(path: readonly string[], parameters: Readonly<Record<string, string>>): string {
     return `${this.to(...path)}?${new URLSearchParams(parameters)}`;
   }
 }
 
-/** A name that is good anywhere, in Confluent's form: `crn:///kafka=CLUSTER/topic=NAME`. */
+/** Returns a Confluent Resource Name: `crn:///kafka=CLUSTER/topic=NAME`. */
 export function crn(
   ...parts: readonly (readonly [kind: string, name?: string | number])[]
 ): string {
-  const written = parts.map(([kind, name]) => name === undefined ? kind : `${kind}=${name}`);
-  return ["crn://", ...written].join("/");
+  const segments = parts.map(([kind, name]) => name === undefined ? kind : `${kind}=${name}`);
+  return ["crn://", ...segments].join("/");
 }

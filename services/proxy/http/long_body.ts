@@ -1,17 +1,17 @@
-/** Parses a body whose list is long, in steps. */
+/** Incrementally parses a body that contains a long array. */
 import type { Steps } from "../../../lib/async/pacer.ts";
 import { decodeBody, parseBody } from "./body.ts";
 import { JsonSpans } from "./json_spans.ts";
 
-/** The items of a list that is a member of the body: `{"records":[{...},...]}`. */
+/** The nesting depth of the items in `{"records":[{...},...]}`. */
 const ITEM_LEVEL = 2;
 
-/** So many bytes are looked through in one step. */
-const SCANNED_AT_ONCE = 256 * 1024;
+const SCAN_STEP_BYTES = 256 * 1024;
 
 /**
- * The body without the items of its lists, and these; undefined where there is no body. Items that are no
- * objects stay in the body. Throws an `HttpError` for what is no JSON.
+ * Returns the array items separately from the rest of the body, in which each is replaced by 0, or
+ * undefined if the body is empty. Scalar items stay in the body. Throws an `HttpError` for invalid
+ * JSON.
  */
 export function* parseLongBody(
   bytes: Uint8Array,
@@ -19,16 +19,16 @@ export function* parseLongBody(
   const spans = new JsonSpans(ITEM_LEVEL);
   const items: unknown[] = [];
   let rest = "";
-  let begin = 0;
+  let start = 0;
   let end = 0;
-  for (let from = 0; from < bytes.length; from += SCANNED_AT_ONCE) {
-    const piece = bytes.subarray(0, Math.min(from + SCANNED_AT_ONCE, bytes.length));
-    for (let at = from; (at = spans.next(piece, at)) >= 0;) {
+  for (let from = 0; from < bytes.length; from += SCAN_STEP_BYTES) {
+    const scanned = bytes.subarray(0, Math.min(from + SCAN_STEP_BYTES, bytes.length));
+    for (let at = from; (at = spans.next(scanned, at)) >= 0;) {
       if (spans.isInside) {
-        begin = at - 1;
-        rest += `${decodeBody(bytes.subarray(end, begin))}0`;
+        start = at - 1;
+        rest += `${decodeBody(bytes.subarray(end, start))}0`;
       } else {
-        items.push(parseBody(decodeBody(bytes.subarray(begin, at))));
+        items.push(parseBody(decodeBody(bytes.subarray(start, at))));
         end = at;
         yield;
       }

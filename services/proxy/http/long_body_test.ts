@@ -5,7 +5,7 @@ import { parseLongBody } from "./long_body.ts";
 
 const parse = (text: string) => atOnce(parseLongBody(new TextEncoder().encode(text)));
 
-Deno.test("a body's list is parsed item by item, whatever is in texts", () => {
+Deno.test("parseLongBody() splits an array into items, ignoring brackets inside strings", () => {
   const items = [{ value: { a: [1, ']}\\"'] } }, { value: "{[" }, ["x"]];
   const text = JSON.stringify({ records: items, schema: '{"type":["null"]}' });
   assertEquals(parse(text), {
@@ -15,7 +15,7 @@ Deno.test("a body's list is parsed item by item, whatever is in texts", () => {
   assertEquals(parse('{"records":[1,null]}'), { body: { records: [1, null] }, items: [] });
 });
 
-Deno.test("no body is none, and what is no JSON is refused", () => {
+Deno.test("parseLongBody() returns undefined for an empty body and rejects invalid JSON", () => {
   for (const text of ["", " \n", "null"]) assertEquals(parse(text), undefined);
   for (const text of ["{", '{"records":[{"a":1}}', '{"records":[{"a":}]}', '{"records":[{}{}]}']) {
     assertThrows(() => parse(text), HttpError);

@@ -5,16 +5,17 @@ import { type Json, openApiDocument } from "../../http/openapi.ts";
 import type { ProxyOperation } from "./app.ts";
 import { INTEGER } from "./response_types.ts";
 
-const DESCRIPTION = `Records by HTTP, in the two versions of the API of Confluent's REST proxy.
-
-Whatever is refused is told as \`{"error_code": ..., "message": ...}\`; the first three digits of the code are the
-status. In a stream of answers, whose status is 200, look at the \`error_code\` of each line.`;
+const DESCRIPTION =
+  "Produce, consume and administer over HTTP, using the Confluent REST Proxy v2 and v3 " +
+  `APIs.\nErrors are returned as \`{"error_code": ..., "message": ...}\`; the first three ` +
+  "digits of the code are the HTTP status. A streamed response always has status 200, so check " +
+  "the `error_code` of each line.";
 
 const ERROR = z.object({ error_code: INTEGER, message: z.string() }).meta({ id: "Error" });
 
 function proxyDocument(operations: readonly ProxyOperation[], server: string): Json {
   return openApiDocument({
-    title: "Takhin's REST proxy",
+    title: "Takhin REST Proxy",
     description: DESCRIPTION,
     server,
     operations: operations.map((operation) => ({
@@ -25,7 +26,7 @@ function proxyDocument(operations: readonly ProxyOperation[], server: string): J
       isBodyOptional: true,
     })),
     errorResponse: ({ contentTypes }) => ({
-      description: "Refused",
+      description: "Error",
       contentType: contentTypes[0],
       schema: ERROR,
     }),
@@ -37,7 +38,7 @@ export function documentOperation(operations: readonly ProxyOperation[]): ProxyO
   return {
     method: "get",
     path: "/openapi.json",
-    summary: "The OpenAPI document",
+    summary: "Get the OpenAPI document",
     contentTypes: [JSON_TYPE],
     run: ({ links }) => proxyDocument(operations, links.root),
   };

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";
 
-Deno.test("the OpenAPI document has every operation, under a name of its own", async () => {
+Deno.test("proxy: the OpenAPI document lists every operation with a unique operationId", async () => {
   await using proxy = await ProxyNode.start();
   const { status, body } = await proxy.ask("GET", "/openapi.json");
   assertEquals([status, body.openapi, body.servers], [200, "3.1.0", [{ url: proxy.url }]]);
@@ -9,8 +9,8 @@ Deno.test("the OpenAPI document has every operation, under a name of its own", a
   for (
     const [path, operations] of Object.entries<Record<string, { operationId: string }>>(body.paths)
   ) {
-    const asked = path.replaceAll(/\{(\w+)\}/g, "0");
-    const allowed = (await proxy.ask("OPTIONS", asked)).headers.get("allow")!.split(", ");
+    const concretePath = path.replaceAll(/\{(\w+)\}/g, "0");
+    const allowed = (await proxy.ask("OPTIONS", concretePath)).headers.get("allow")!.split(", ");
     const documented = Object.keys(operations).map((method) => method.toUpperCase());
     assertEquals(allowed, ["OPTIONS", ...documented], path);
     for (const { operationId } of Object.values(operations)) {

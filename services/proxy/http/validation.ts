@@ -41,7 +41,7 @@ function integer(max: number): Lenient<z.ZodNumber> {
     const number = isDigits ? Number(value) : numberOf(value);
     return number === null || Math.abs(number) > max ? NaN : Math.trunc(number);
   };
-  return lenient(convert, z.number("a whole number").meta({ type: "integer" }));
+  return lenient(convert, z.number("an integer").meta({ type: "integer" }));
 }
 
 function toMilliseconds(value: unknown): number {
@@ -75,7 +75,7 @@ export function enumOf<const T extends readonly string[]>(names: T) {
 }
 
 export function arrayOf<T extends z.ZodType>(item: T): Lenient<z.ZodArray<T>> {
-  return lenient((value) => value, z.array(item, "a list"));
+  return lenient((value) => value, z.array(item, "an array"));
 }
 
 export function mapOf<T extends z.ZodType>(values: T): z.ZodRecord<z.ZodString, T> {

@@ -40,7 +40,7 @@ Deno.test("validate() reports the first problem with Confluent's status code", (
     ["1.0", 400, "The body must be a JSON object, not 1.0"],
     ['{"id":null}', 400, "id is missing"],
     ['{"id":""}', 400, "id is missing"],
-    ['{"id":2147483648}', 400, "id must be a whole number, not 2147483648"],
+    ['{"id":2147483648}', 400, "id must be an integer, not 2147483648"],
     ['{"id":1,"items":[null]}', 400, "items[0] must be a JSON object, not null"],
     ['{"id":1,"items":[{"kind":5}]}', 400, "items[0].kind must be one of A, B, not 5"],
     ['{"id":"x","other":1}', 422, "Unrecognized field: other"],

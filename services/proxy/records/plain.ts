@@ -1,4 +1,4 @@
-/** Keys and values in JSON that need no schema. */
+/** Converts keys and values that need no schema from JSON to bytes. */
 import { badRequest } from "../http/errors.ts";
 import { shown } from "../http/validation.ts";
 import type { TextBytes } from "./text_bytes.ts";
@@ -8,8 +8,8 @@ export type PlainFormat = typeof PLAIN_FORMATS[number];
 
 /** Throws `SyntaxError`. */
 export function fromBase64(text: string): Uint8Array {
-  // The runtime's own function skips white space, which would hide mistakes.
-  if (/\s/.test(text)) throw new SyntaxError("white space is no base64");
+  // `Uint8Array.fromBase64` skips whitespace, which would hide mistakes.
+  if (/\s/.test(text)) throw new SyntaxError("whitespace is not valid in base64");
   return Uint8Array.fromBase64(text);
 }
 
@@ -22,18 +22,21 @@ function fromBinary(data: unknown): Uint8Array {
   }
 }
 
-/** The bytes of a key or value; null for none. Throws an `HttpError` where the data does not fit. */
+/**
+ * Returns the bytes of a key or value, or null if it is absent. Throws an `HttpError` if the data
+ * does not match the format.
+ */
 export function plainBytes(
   format: PlainFormat,
   data: unknown,
-  texts: TextBytes,
+  encoder: TextBytes,
 ): Uint8Array | null {
   if (data === null || data === undefined) return null;
   if (format === "BINARY") return fromBinary(data);
-  if (format === "JSON") return texts.of(JSON.stringify(data));
+  if (format === "JSON") return encoder.of(JSON.stringify(data));
   if (typeof data !== "string") throw badRequest(`data=${shown(data)} is not a string.`);
   if (!data.isWellFormed()) {
     throw badRequest(`data=${shown(data)} has an unpaired surrogate, which UTF-8 cannot encode.`);
   }
-  return texts.of(data);
+  return encoder.of(data);
 }

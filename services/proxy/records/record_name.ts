@@ -1,4 +1,4 @@
-/** What a schema calls its record: subjects may be named after it. */
+/** Extracts a schema's record name, for the subject name strategies that use it. */
 import type { SchemaType } from "../../registry/schemas/parsed_schema.ts";
 
 interface Named {
@@ -11,7 +11,7 @@ function parsed(text: string): Named {
   try {
     return JSON.parse(text) ?? {};
   } catch {
-    return {}; // The registry says what is wrong with it.
+    return {}; // The registry reports the syntax error.
   }
 }
 
@@ -22,7 +22,7 @@ function avroName({ name, namespace }: Named): string | null {
     : name;
 }
 
-/** The first message, with its package. */
+/** Returns the fully qualified name of the first Protobuf message. */
 function messageName(text: string): string | null {
   const code = text.replace(/\/\/.*|\/\*[\s\S]*?(?:\*\/|$)/g, "");
   const message = /(?:^|[;}\s])message\s+(\w+)/.exec(code)?.[1];
@@ -30,7 +30,7 @@ function messageName(text: string): string | null {
   return message === undefined ? null : scope === undefined ? message : `${scope}.${message}`;
 }
 
-/** Null where the schema has no name. */
+/** Returns null if the schema has no name. */
 export function recordName(
   { type, text }: { readonly type: SchemaType; readonly text: string },
 ): string | null {

@@ -45,14 +45,14 @@ Deno.test("proxy: consumers read keys and values whose schema ID or GUID is in a
     const byId = Uint8Array.fromHex(`00${id.toString(16).padStart(8, "0")}${indexes}`);
     const byGuid = Uint8Array.fromHex(`01${guid.replaceAll("-", "")}${indexes}`);
     const [bare, prefixed] = [hex, byId.toHex() + hex].map((each) => Uint8Array.fromHex(each));
-    const ofKey = [encoder.encode("__key_schema_id"), byId] as const;
-    const ofValue = [encoder.encode("__value_schema_id"), byGuid] as const;
+    const keyHeader = [encoder.encode("__key_schema_id"), byId] as const;
+    const valueHeader = [encoder.encode("__value_schema_id"), byGuid] as const;
     await write(
       proxy,
       topic,
-      { key: bare, value: bare, headers: [ofKey, ofValue] },
-      { key: prefixed, value: bare, headers: [ofValue] },
-      { key: bare, value: prefixed, headers: [ofKey] },
+      { key: bare, value: bare, headers: [keyHeader, valueHeader] },
+      { key: prefixed, value: bare, headers: [valueHeader] },
+      { key: bare, value: prefixed, headers: [keyHeader] },
     );
     const { body } = await consume(
       proxy,

@@ -1,4 +1,4 @@
-/** Keys and values that are written and read by schemas of the registry. */
+/** Serializes and deserializes keys and values with schemas from the registry. */
 import { LRUCache } from "lru-cache";
 import type { Call } from "../http/call.ts";
 import { badRequest, HttpError, unprocessable } from "../http/errors.ts";
@@ -14,7 +14,7 @@ import type {
 import type { SchemaType } from "../../registry/schemas/parsed_schema.ts";
 import { recordName } from "./record_name.ts";
 
-/** The registry's types as the proxy calls them. */
+/** The proxy's names for the registry's schema types. */
 export const TYPE_NAMES: Readonly<Record<SchemaType, string>> = {
   AVRO: "AVRO",
   JSON: "JSONSCHEMA",
@@ -30,19 +30,22 @@ export const SCHEMA_TYPES: Readonly<Record<string, SchemaType>> = {
 /** Confluent's proxy adds JSON Schema defaults, ignores unknown Avro fields, and takes logical types raw. */
 const ENCODE_OPTIONS: EncodeOptions = { addDefaults: true, lenient: true };
 
-/** So many schemas are remembered that came with records as a text. */
-const TEXTS_MAX = 100;
+/** The cache size for schemas that requests specify inline. */
+const INLINE_SCHEMAS_MAX = 100;
 
 /**
- * A schema that was found counts for so long, in milliseconds: looking it up, and whether it may be used, takes ten
- * times as long as to write a record. A new version is used that much later.
+ * How long a resolved schema stays cached, and so the delay before a new version is used. Resolving
+ * and authorizing a schema takes ten times as long as producing a record.
  */
-const FOUND_MS = 1_000;
+const CACHE_TTL_MS = 1_000;
 
-/** How the subject of a schema is found that is not told. */
+/** The subject name strategy, which applies if the request specifies no subject. */
 export type Strategy = "TOPIC_NAME" | "RECORD_NAME" | "TOPIC_RECORD_NAME";
 
-/** A schema by its id, by a version of its subject, as a text, or else the subject's latest. */
+/**
+ * Selects a schema by ID, by subject and version, or by its text. The default is the subject's
+ * latest version.
+ */
 export interface SchemaRequest {
   readonly isKey: boolean;
   readonly subject?: string;
@@ -53,7 +56,7 @@ export interface SchemaRequest {
   readonly text?: string;
 }
 
-interface Found {
+interface CacheEntry {
   readonly request: SchemaRequest;
   readonly schema: RegisteredSchema;
   readonly untilMs: number;
@@ -68,27 +71,27 @@ const REQUEST_FIELDS = [
   "text",
 ] as const satisfies readonly (keyof SchemaRequest)[];
 
-/** The parts of the registry that records are written by. */
-async function loadWriting(surface: ServiceHost) {
+/** Loads the registry modules that serialization needs. */
+async function loadSerializer(serviceHost: ServiceHost) {
   const { SchemaDataError } = await import("../../registry/schemas/parsed_schema.ts");
-  return { serdes: await serdesOf(surface), SchemaDataError };
+  return { serdes: await serdesOf(serviceHost), SchemaDataError };
 }
 
-function serializationError(why: string): HttpError {
-  return unprocessable(`Error serializing message. ${why}`, 42207);
+function serializationError(reason: string): HttpError {
+  return unprocessable(`Error serializing message. ${reason}`, 42207);
 }
 
-/** Loads the registry with the first record that needs it. */
-async function serdesOf(surface: ServiceHost): Promise<Serdes> {
+/** Loads the registry lazily, for the first record that needs it. */
+async function serdesOf(serviceHost: ServiceHost): Promise<Serdes> {
   const { registryOf } = await import("../../registry/serdes.ts");
-  return registryOf(surface);
+  return registryOf(serviceHost);
 }
 
 export class RecordSchemas {
-  private readonly texts = new LRUCache<string, RegisteredSchema>({ max: TEXTS_MAX });
-  /** What was found last, for keys and for values. */
-  private readonly found = new Map<boolean, Found>();
-  private writing: Awaited<ReturnType<typeof loadWriting>> | null = null;
+  private readonly texts = new LRUCache<string, RegisteredSchema>({ max: INLINE_SCHEMAS_MAX });
+  /** The last resolved schema for keys (true) and for values (false). */
+  private readonly found = new Map<boolean, CacheEntry>();
+  private writing: Awaited<ReturnType<typeof loadSerializer>> | null = null;
 
   constructor(
     private readonly surface: ServiceHost,
@@ -96,8 +99,11 @@ export class RecordSchemas {
     private readonly topic: string,
   ) {}
 
-  static of({ surface, visit: { asker } }: Call, topic: string): RecordSchemas {
-    return new RecordSchemas(surface, asker, topic);
+  static of(
+    { surface: serviceHost, httpContext: { asker: caller } }: Call,
+    topic: string,
+  ): RecordSchemas {
+    return new RecordSchemas(serviceHost, caller, topic);
   }
 
   private subjectOf(
@@ -114,10 +120,10 @@ export class RecordSchemas {
     return strategy === "RECORD_NAME" ? name : `${this.topic}-${name}`;
   }
 
-  /** Runs a request to the registry, whose errors are told as `what` failing. */
+  /** Authorizes and runs a registry call. Its errors are prefixed with `context`. */
   private async asking<T>(
-    right: "Read" | "Write",
-    what: string,
+    permission: "Read" | "Write",
+    context: string,
     run: () => Promise<T>,
   ): Promise<T> {
     const [{ RegistryError }, { requireRight }] = await Promise.all([
@@ -125,29 +131,31 @@ export class RecordSchemas {
       import("../../registry/http/rights.ts"),
     ]);
     try {
-      await requireRight(this.surface, this.asker, right);
+      await requireRight(this.surface, this.asker, permission);
       return await run();
     } catch (error) {
       if (!(error instanceof RegistryError)) throw error;
       if (error.status === 403) throw new HttpError(403, 40301, error.message);
-      throw serializationError(`${what}\n${error.message}`);
+      throw serializationError(`${context}\n${error.message}`);
     }
   }
 
-  /** The schema for a request like the last one, if that was a moment ago. */
+  /** Returns the cached schema if the request equals the last one and the entry has not expired. */
   known(request: SchemaRequest): RegisteredSchema | null {
-    const found = this.found.get(request.isKey);
-    if (found === undefined || this.surface.clock.monotonic() >= found.untilMs) return null;
-    return REQUEST_FIELDS.every((name) => found.request[name] === request[name])
-      ? found.schema
+    const lastResolved = this.found.get(request.isKey);
+    if (lastResolved === undefined || this.surface.clock.monotonic() >= lastResolved.untilMs) {
+      return null;
+    }
+    return REQUEST_FIELDS.every((name) => lastResolved.request[name] === request[name])
+      ? lastResolved.schema
       : null;
   }
 
-  /** Throws an `HttpError` where there is no such schema. */
+  /** Throws an `HttpError` if the schema does not exist. */
   async resolve(request: SchemaRequest): Promise<RegisteredSchema> {
     const schema = await this.find(request);
-    const untilMs = this.surface.clock.monotonic() + FOUND_MS;
-    this.found.set(request.isKey, { request, schema, untilMs });
+    const expiresMs = this.surface.clock.monotonic() + CACHE_TTL_MS;
+    this.found.set(request.isKey, { request, schema, untilMs: expiresMs });
     return schema;
   }
 
@@ -158,14 +166,14 @@ export class RecordSchemas {
     if (id !== undefined) return await this.ofId(serdes, request, id);
     const subject = this.subjectOf(request, null);
     if (version === undefined) {
-      const what = `Error when fetching latest schema version. subject = ${subject}`;
-      return await this.asking("Read", what, () => serdes.resolve({ subject, version: -1 }));
+      const context = `Error when fetching latest schema version. subject = ${subject}`;
+      return await this.asking("Read", context, () => serdes.resolve({ subject, version: -1 }));
     }
-    const what = `Schema does not exist for subject: ${subject}, version: ${version}`;
+    const context = `Schema does not exist for subject: ${subject}, version: ${version}`;
     try {
-      return await this.asking("Read", what, () => serdes.resolve({ subject, version }));
+      return await this.asking("Read", context, () => serdes.resolve({ subject, version }));
     } catch (error) {
-      if (error instanceof HttpError && error.status === 422) throw badRequest(what);
+      if (error instanceof HttpError && error.status === 422) throw badRequest(context);
       throw error;
     }
   }
@@ -175,17 +183,17 @@ export class RecordSchemas {
     request: SchemaRequest,
     id: number,
   ): Promise<RegisteredSchema> {
-    const what = `Error when fetching schema by id. schemaId = ${id}`;
-    const schema = await this.asking("Read", what, () => serdes.resolve({ id }));
+    const context = `Error when fetching schema by id. schemaId = ${id}`;
+    const schema = await this.asking("Read", context, () => serdes.resolve({ id }));
     const subject = this.subjectOf(request, recordName(schema));
-    const own = subject === schema.subject ? schema : await serdes.schemaById(id, subject);
-    if (own?.subject === subject) return own;
+    const inSubject = subject === schema.subject ? schema : await serdes.schemaById(id, subject);
+    if (inSubject?.subject === subject) return inSubject;
     throw serializationError(
       `Error when fetching schema version. subject = ${subject}, schema = ${schema.text}`,
     );
   }
 
-  /** A text is registered, unless its subject has it. */
+  /** Registers an inline schema, unless the subject already has it. */
   private async ofText(
     serdes: Serdes,
     request: SchemaRequest,
@@ -194,13 +202,13 @@ export class RecordSchemas {
     const { type = "AVRO" } = request;
     const subject = this.subjectOf(request, recordName({ type, text }));
     const key = JSON.stringify([subject, type, text]);
-    const known = this.texts.get(key);
-    if (known !== undefined) return known;
+    const cached = this.texts.get(key);
+    if (cached !== undefined) return cached;
     const format = TYPE_NAMES[type];
     const { RegistryError, invalidSchema } = await import("../../registry/core/errors.ts");
-    const what =
+    const context =
       `Error when registering schema. format = ${format}, subject = ${subject}, schema = ${text}`;
-    const schema = await this.asking("Write", what, async () => {
+    const schema = await this.asking("Write", context, async () => {
       try {
         return await serdes.resolve({ subject, type, text }, this.surface.auditOf(this.asker));
       } catch (error) {
@@ -215,7 +223,7 @@ export class RecordSchemas {
     return schema;
   }
 
-  /** The bytes of data by a schema. Throws an `HttpError` where they do not fit each other. */
+  /** Serializes data with a schema. Throws an `HttpError` if the data does not match it. */
   encode(schema: RegisteredSchema, data: unknown): Uint8Array | Promise<Uint8Array> {
     return this.encoding(data, (serdes, json) => serdes.encode(schema, json, ENCODE_OPTIONS));
   }
@@ -234,8 +242,8 @@ export class RecordSchemas {
 
   private encoding<T>(data: unknown, encode: (serdes: Serdes, json: string) => T): T | Promise<T> {
     if (this.writing === null) {
-      return loadWriting(this.surface).then((writing) => {
-        this.writing = writing;
+      return loadSerializer(this.surface).then((serializer) => {
+        this.writing = serializer;
         return this.encoding(data, encode);
       });
     }
@@ -251,9 +259,9 @@ export class RecordSchemas {
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** The data of a key or value. Throws an `HttpError` for what no schema of the registry has written. */
+/** Deserializes a key or value. Throws an `HttpError` if no registered schema can decode it. */
 export async function decodeData(
-  surface: ServiceHost,
+  serviceHost: ServiceHost,
   topic: string,
   record: KafkaRecord,
   part: "key" | "value",
@@ -261,7 +269,7 @@ export async function decodeData(
   const bytes = record[part];
   if (bytes === null) return null;
   const headers = record.headers.map(([name, value]) => [decoder.decode(name), value] as const);
-  const serdes = await serdesOf(surface);
+  const serdes = await serdesOf(serviceHost);
   const decoded = await serdes.decodeOrExplain(bytes, topic, part === "key", headers);
   if ("json" in decoded) return parseExactJson(decoded.json);
   throw new HttpError(

@@ -3,12 +3,12 @@ import { ProxyNode } from "../testing/proxy_node.ts";
 
 const AVRO = "application/vnd.kafka.avro.v2+json";
 const V2 = "application/vnd.kafka.v2+json";
-/** Its answers come with the first records, however long these take. */
-const PATIENT = { "fetch.min.bytes": 0, "consumer.request.timeout.ms": 60_000 };
+/** Makes a poll wait for the first records, however long they take, and then return immediately. */
+const WAIT_FOR_RECORDS = { "fetch.min.bytes": 0, "consumer.request.timeout.ms": 60_000 };
 const PERSON =
   '{"type":"record","name":"Person","namespace":"a.b","fields":[{"name":"id","type":"long"}]}';
 
-Deno.test("version 2 writes records by a schema that they bring, or by its id", async () => {
+Deno.test("proxy v2: produces Avro records with an inline schema or a schema ID", async () => {
   await using proxy = await ProxyNode.start();
   await proxy.createTopic("t");
   const produce = (body: unknown) => proxy.ask("POST", "/topics/t", { type: AVRO, body });
@@ -29,14 +29,19 @@ Deno.test("version 2 writes records by a schema that they bring, or by its id", 
 
   const missing = await produce({ records: [{ value: 1 }] });
   assertEquals([missing.status, missing.body.error_code], [422, 42202]);
-  const misfit = await produce({ value_schema_id, records: [{ value: { id: "one" } }] });
-  assertEquals(misfit.status, 400);
-  const wrong = await produce({ value_schema: '{"type":"nothing"}', records: [{ value: 1 }] });
-  assertEquals([wrong.status, wrong.body.error_code], [422, 42205]);
+  const mismatch = await produce({ value_schema_id, records: [{ value: { id: "one" } }] });
+  assertEquals(mismatch.status, 400);
+  const invalid = await produce({ value_schema: '{"type":"nothing"}', records: [{ value: 1 }] });
+  assertEquals([invalid.status, invalid.body.error_code], [422, 42205]);
   const unknown = await produce({ value_schema_id: 99, records: [{ value: 1 }] });
   assertEquals([unknown.status, unknown.body.error_code], [422, 42207]);
 
-  const settings = { name: "c", format: "avro", "auto.offset.reset": "earliest", ...PATIENT };
+  const settings = {
+    name: "c",
+    format: "avro",
+    "auto.offset.reset": "earliest",
+    ...WAIT_FOR_RECORDS,
+  };
   await proxy.ask("POST", "/consumers/g", { type: V2, body: settings });
   const consumer = "/consumers/g/instances/c";
   await proxy.ask("POST", `${consumer}/assignments`, {
@@ -51,7 +56,7 @@ Deno.test("version 2 writes records by a schema that they bring, or by its id", 
   );
 });
 
-Deno.test("version 3 takes schemas as texts, ids, versions, and by their subjects", async () => {
+Deno.test("proxy v3: selects a schema by text, ID, version or subject", async () => {
   await using proxy = await ProxyNode.start();
   await proxy.createTopic("t");
   const produce = async (value: unknown) =>
@@ -59,26 +64,26 @@ Deno.test("version 3 takes schemas as texts, ids, versions, and by their subject
   const data = { id: 1 };
   const first = await produce({ type: "AVRO", schema: PERSON, data });
   const { schema_id } = first.value;
-  const told = { type: "AVRO", subject: "t-value", schema_id, schema_version: 1, size: 6 };
-  assertEquals(first.value, told);
-  assertEquals((await produce({ schema_id, data })).value, told);
-  assertEquals((await produce({ schema_version: 1, data })).value, told);
-  assertEquals((await produce({ data })).value, told);
-  assertEquals((await produce({ subject: "t-value", schema_version: 1, data })).value, told);
+  const expected = { type: "AVRO", subject: "t-value", schema_id, schema_version: 1, size: 6 };
+  assertEquals(first.value, expected);
+  assertEquals((await produce({ schema_id, data })).value, expected);
+  assertEquals((await produce({ schema_version: 1, data })).value, expected);
+  assertEquals((await produce({ data })).value, expected);
+  assertEquals((await produce({ subject: "t-value", schema_version: 1, data })).value, expected);
 
   const subjectOf = async (subject_name_strategy: string) =>
     (await produce({ type: "AVRO", subject_name_strategy, schema: PERSON, data })).value.subject;
   assertEquals(await subjectOf("RECORD_NAME"), "a.b.Person");
   assertEquals(await subjectOf("TOPIC_RECORD_NAME"), "t-a.b.Person");
 
-  const wrong = await produce({ type: "AVRO", schema: "nothing", data });
-  assertMatch(wrong.message, /42205 : Invalid schema/);
+  const invalid = await produce({ type: "AVRO", schema: "nothing", data });
+  assertMatch(invalid.message, /42205 : Invalid schema/);
   assertEquals((await produce({ schema_id, data: { id: true } })).error_code, 400);
   assertEquals((await produce({ schema_version: 7, data })).error_code, 400);
   assertEquals((await produce({ subject: "none", data })).error_code, 422);
 });
 
-Deno.test("both versions write by JSON Schema and Protobuf too", async () => {
+Deno.test("proxy: v2 and v3 produce records with JSON Schema and Protobuf", async () => {
   await using proxy = await ProxyNode.start();
   const schemas = {
     jsonschema: '{"type":"object","title":"P","properties":{"id":{"type":"integer"}}}',
@@ -88,12 +93,12 @@ Deno.test("both versions write by JSON Schema and Protobuf too", async () => {
     const topic = `t-${format}`;
     await proxy.createTopic(topic);
     const type = `application/vnd.kafka.${format}.v2+json`;
-    const second = await proxy.ask("POST", `/topics/${topic}`, {
+    const v2 = await proxy.ask("POST", `/topics/${topic}`, {
       type,
       body: { value_schema: schema, records: [{ value: { id: 1 } }] },
     });
-    assertEquals([second.status, second.body.offsets[0].offset], [200, 0]);
-    const third = await proxy.ask("POST", `${proxy.cluster}/topics/${topic}/records`, {
+    assertEquals([v2.status, v2.body.offsets[0].offset], [200, 0]);
+    const v3 = await proxy.ask("POST", `${proxy.cluster}/topics/${topic}/records`, {
       body: {
         value: {
           type: format.toUpperCase(),
@@ -103,11 +108,11 @@ Deno.test("both versions write by JSON Schema and Protobuf too", async () => {
         },
       },
     });
-    assertEquals(third.body.value.subject, format === "protobuf" ? "a.P" : "P");
+    assertEquals(v3.body.value.subject, format === "protobuf" ? "a.P" : "P");
 
     await proxy.ask("POST", "/consumers/g", {
       type: V2,
-      body: { name: format, format, ...PATIENT },
+      body: { name: format, format, ...WAIT_FOR_RECORDS },
     });
     const consumer = `/consumers/g/instances/${format}`;
     const partitions = [{ topic, partition: 0 }];
@@ -118,14 +123,14 @@ Deno.test("both versions write by JSON Schema and Protobuf too", async () => {
   }
 });
 
-Deno.test("a record whose key and value both do not fit is refused, and does no harm", async () => {
+Deno.test("proxy: a record with an invalid key and an invalid value is rejected without an unhandled rejection", async () => {
   await using proxy = await ProxyNode.start();
   await proxy.createTopic("t");
-  const second = await proxy.ask("POST", "/topics/t", {
+  const v2 = await proxy.ask("POST", "/topics/t", {
     type: AVRO,
     body: { key_schema: '"int"', records: [{ key: "one", value: 1 }] },
   });
-  assertEquals([second.status, second.body.error_code], [400, 400]);
+  assertEquals([v2.status, v2.body.error_code], [400, 400]);
   const key = { type: "AVRO", schema: '"int"', data: "one" };
   for (const value of [{ type: "BINARY", data: 1 }, key]) {
     const path = `${proxy.cluster}/topics/t/records`;

@@ -1,7 +1,7 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { TextBytes } from "./text_bytes.ts";
 
-Deno.test("texts become UTF-8, and none is overwritten by those after it", () => {
+Deno.test("TextBytes: encodes strings as UTF-8 without overwriting earlier results", () => {
   const texts = new TextBytes();
   const samples = ["", "plain", "Grüße", "漢字 \u{1f600}", "\ud800", "x".repeat(5_000)];
   const all = Array.from({ length: 3_000 }, (_, i) => `${samples[i % samples.length]}${i}`);

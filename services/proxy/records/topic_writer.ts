@@ -1,4 +1,4 @@
-/** Writes records to a topic for somebody who only gives its name. */
+/** Produces records to one topic on behalf of a proxy request. */
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { Producer, type SendCallback } from "../../../client/producer/producer.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
@@ -22,16 +22,19 @@ export class TopicWriter implements AsyncDisposable {
     private readonly topic: string,
   ) {}
 
-  /** As any producer does, this has a topic made that there is not, if the cluster makes topics by itself. */
+  /** Triggers automatic topic creation, as any producer does, if the cluster allows it. */
   private async makeTopic(): Promise<void> {
     const { cluster, topic } = this;
-    const makesTopics = this.services.surface.config.boolean("auto.create.topics.enable");
-    if (!makesTopics) throw notInMetadata(`Topic ${topic} is`);
+    const autoCreates = this.services.surface.config.boolean("auto.create.topics.enable");
+    if (!autoCreates) throw notInMetadata(`Topic ${topic} is`);
     await cluster.metadata([topic], true);
     await cluster.retrying(() => cluster.topic(topic));
   }
 
-  /** Looks the topic up, once. Throws an `HttpError` or `KafkaError` where there is none. */
+  /**
+   * Starts the producer on the first call. Throws an `HttpError` or `KafkaError` if the topic does
+   * not exist.
+   */
   async open(): Promise<void> {
     if (this.producer !== null) return;
     const { cluster, topic, services: { identities, surface: { pacer } } } = this;
@@ -53,32 +56,32 @@ export class TopicWriter implements AsyncDisposable {
     this.producer = producer;
   }
 
-  /** Takes a record, once the topic is open. */
+  /** Queues a record. The writer must be open. */
   write(record: RecordInput, partition: number | undefined, callback: SendCallback): void {
     const { partitionCount: count } = this.producer!;
     if (partition !== undefined && (partition < 0 || partition >= count)) {
-      const what = `Partition ${partition} of topic ${this.topic} with partition count ${count} is`;
-      return callback(notInMetadata(what));
+      const subject =
+        `Partition ${partition} of topic ${this.topic} with partition count ${count} is`;
+      return callback(notInMetadata(subject));
     }
     this.producer!.enqueue(record, partition, callback);
   }
 
-  /** Whether the topic was looked up. */
   get isOpen(): boolean {
     return this.producer !== null;
   }
 
-  /** Whether whoever writes has to wait for `room`. */
+  /** Whether the caller must wait for `waitForCapacity`. */
   get isFull(): boolean {
     return this.producer !== null && this.producer.isFull;
   }
 
-  /** Fulfils once more may be written. */
+  /** Resolves once more records can be queued. */
   async room(): Promise<void> {
     await this.producer?.waitForCapacity();
   }
 
-  /** Fulfils once all records are told of. */
+  /** Resolves once every record's callback has been called. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.producer?.[Symbol.asyncDispose]();
   }

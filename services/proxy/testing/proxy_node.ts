@@ -1,19 +1,19 @@
-/** A node with the REST proxy, asked by HTTP. */
+/** A test node with the REST proxy, and an HTTP client for it. */
 import { type Configs, TestBroker } from "../../../tests/support/test_broker.ts";
 import type { HttpService, Role } from "../../host.ts";
 import { PROXY } from "../mount.ts";
 
 export interface Answer {
   readonly status: number;
-  // deno-lint-ignore no-explicit-any -- tests look at what they expect.
+  // deno-lint-ignore no-explicit-any -- tests inspect arbitrary JSON.
   readonly body: any;
   readonly headers: Headers;
 }
 
 export interface Ask {
-  /** Written as JSON unless it is a text. */
+  /** Serialized as JSON unless it is a string. */
   readonly body?: unknown;
-  /** Of the body; `application/json` unless given. Null for none. */
+  /** The body's Content-Type (default: `application/json`). Null omits the header. */
   readonly type?: string | null;
   readonly accept?: string;
 }
@@ -22,23 +22,26 @@ export class ProxyNode implements AsyncDisposable {
   private constructor(readonly node: TestBroker, private readonly asker: { role: Role }) {}
 
   static async start(configs: Configs = {}): Promise<ProxyNode> {
-    const asked: { role: Role } = { role: "admin" };
-    const mount: HttpService = {
+    const overrides: { role: Role } = { role: "admin" };
+    const service: HttpService = {
       ...PROXY,
-      async open(surface) {
-        const proxy = await PROXY.open(surface);
+      async open(serviceHost) {
+        const proxy = await PROXY.open(serviceHost);
         return {
-          handle: (request, visit) =>
-            proxy.handle(request, { ...visit, asker: { ...visit.asker, ...asked } }),
+          handle: (request, httpContext) =>
+            proxy.handle(request, {
+              ...httpContext,
+              asker: { ...httpContext.asker, ...overrides },
+            }),
           close: () => proxy.close(),
         };
       },
     };
-    const options = { httpAddress: "127.0.0.1:0", mounts: [mount] };
-    return new ProxyNode(await TestBroker.start(configs, options), asked);
+    const options = { httpAddress: "127.0.0.1:0", mounts: [service] };
+    return new ProxyNode(await TestBroker.start(configs, options), overrides);
   }
 
-  /** The role of whoever asks from now on. */
+  /** Sets the caller's role for subsequent requests. */
   set role(role: Role) {
     this.asker.role = role;
   }
@@ -47,13 +50,13 @@ export class ProxyNode implements AsyncDisposable {
     return `${this.node.broker.httpUrl}/proxy`;
   }
 
-  /** Where version 3 has the cluster. */
+  /** The v3 path of the cluster. */
   get cluster(): string {
     return `/v3/clusters/${this.node.broker.surface.clusterId}`;
   }
 
-  async ask(method: string, path: string, ask: Ask = {}): Promise<Answer> {
-    const { body, type = "application/json", accept } = ask;
+  async ask(method: string, path: string, options: Ask = {}): Promise<Answer> {
+    const { body, type = "application/json", accept } = options;
     const headers = new Headers(accept === undefined ? {} : { accept });
     if (body !== undefined && type !== null) headers.set("content-type", type);
     const response = await fetch(path.startsWith("http") ? path : this.url + path, {
@@ -80,7 +83,7 @@ export class ProxyNode implements AsyncDisposable {
   async createTopic(name: string, partitions = 1): Promise<void> {
     const body = { topic_name: name, partitions_count: partitions, replication_factor: 1 };
     const { status } = await this.ask("POST", `${this.cluster}/topics`, { body });
-    if (status !== 201) throw new Error(`topic ${name} was not made: ${status}`);
+    if (status !== 201) throw new Error(`failed to create topic ${name}: HTTP ${status}`);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,4 +1,4 @@
-/** Confluent's REST proxy answers these with the same status, code and contents. */
+/** Confluent REST Proxy responds to these requests with the same status, error code and fields. */
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { askAll, type Question } from "../testing/questions.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";
@@ -8,7 +8,7 @@ const BINARY = "application/vnd.kafka.binary.v2+json";
 const JSON_V2 = "application/vnd.kafka.json.v2+json";
 const AVRO = "application/vnd.kafka.avro.v2+json";
 
-const done = { error_code: null, error: null };
+const NO_ERROR = { error_code: null, error: null };
 
 const TOPICS: readonly Question[] = [
   ["GET /", 200, {}],
@@ -40,13 +40,13 @@ const PRODUCE_JSON: readonly Question[] = [
     'POST /topics/t {"records":[{"key":"k","value":{"a":1},"partition":0},{"value":null,"partition":0}]}',
     200,
     {
-      offsets: [{ partition: 0, offset: 0, ...done }, { partition: 0, offset: 1, ...done }],
+      offsets: [{ partition: 0, offset: 0, ...NO_ERROR }, { partition: 0, offset: 1, ...NO_ERROR }],
       key_schema_id: null,
       value_schema_id: null,
     },
   ],
   ['POST /topics/t/partitions/1 {"records":[{"value":[53.4,"x",null]}]}', 200, {
-    offsets: [{ partition: 1, offset: 0, ...done }],
+    offsets: [{ partition: 1, offset: 0, ...NO_ERROR }],
   }],
   ['POST /topics/t {"records":[{"value":1,"partition":9}]}', 200, {
     offsets: [{ partition: null, offset: null }],
@@ -66,7 +66,7 @@ const PRODUCE_JSON: readonly Question[] = [
 
 const PRODUCE_BINARY: readonly Question[] = [
   ['POST /topics/t {"records":[{"key":"a2V5","value":"dmFsdWU=","partition":0}]}', 200, {
-    offsets: [{ partition: 0, offset: 2, ...done }],
+    offsets: [{ partition: 0, offset: 2, ...NO_ERROR }],
   }],
   ['POST /topics/t {"records":[{"value":"fooba"}]}', 400, 400],
   ['POST /topics/t {"records":[{"value":{"a":1}}]}', 400, 400],
@@ -82,7 +82,7 @@ const PRODUCE_AVRO: readonly Question[] = [
     message: "Request includes keys but does not include key schema",
   }],
   [`POST /topics/t {"value_schema":"\\"int\\"","records":[{"value":1,"partition":1}]}`, 200, {
-    offsets: [{ partition: 1, offset: 1, ...done }],
+    offsets: [{ partition: 1, offset: 1, ...NO_ERROR }],
     key_schema_id: null,
     value_schema_id: 1,
   }],
@@ -137,7 +137,7 @@ const CONSUMERS: readonly Question[] = [
   [`POST ${INSTANCE}/offsets`, 404, 40403],
 ];
 
-Deno.test("version 2 answers as Confluent's proxy does", async () => {
+Deno.test("proxy v2: responses match Confluent REST Proxy", async () => {
   await using proxy = await ProxyNode.start({ "auto.create.topics.enable": "false" });
   await proxy.createTopic("t", 2);
   await askAll(proxy, TOPICS, { type: V2 });
@@ -147,12 +147,12 @@ Deno.test("version 2 answers as Confluent's proxy does", async () => {
   await askAll(proxy, CONSUMERS, { type: V2 });
 });
 
-Deno.test("each version says in which form it answers, and refuses others", async () => {
+Deno.test("proxy: each API version responds with its own media type and rejects unsupported ones", async () => {
   await using proxy = await ProxyNode.start();
   await proxy.createTopic("t");
   const body = { records: [{ value: "YQ==" }] };
   for (
-    const [method, path, ask, status, type] of [
+    const [method, path, options, status, type] of [
       ["GET", "/topics", {}, 200, V2],
       ["GET", "/topics", { accept: "application/json" }, 406, "application/json"],
       ["GET", "/topics", { accept: "*/*" }, 200, V2],
@@ -167,8 +167,8 @@ Deno.test("each version says in which form it answers, and refuses others", asyn
       ["POST", `${proxy.cluster}/topics`, { type: V2, body: {} }, 415, "application/json"],
     ] as const
   ) {
-    const answer = await proxy.ask(method, path, ask);
-    const seen = [answer.status, answer.headers.get("content-type")];
-    assertEquals(seen, [status, type], `${method} ${path} ${JSON.stringify(ask)}`);
+    const response = await proxy.ask(method, path, options);
+    const actual = [response.status, response.headers.get("content-type")];
+    assertEquals(actual, [status, type], `${method} ${path} ${JSON.stringify(options)}`);
   }
 });

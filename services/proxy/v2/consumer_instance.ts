@@ -1,4 +1,7 @@
-/** A consumer that lives on the node between requests, for clients that cannot keep one themselves. */
+/**
+ * A consumer that stays on the node between HTTP requests, for clients that cannot run one
+ * themselves.
+ */
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { type Assigned, Consumer, type Polled } from "../../../client/consumer/consumer.ts";
 import { originTopics } from "../../../client/dead_letters.ts";
@@ -9,32 +12,35 @@ import { appliesToTopic, type Mask, masksForRole } from "../../../config/mask_fi
 import { OneAtATime } from "../../../lib/async/serial_queue.ts";
 import type { Format } from "./media_types.ts";
 
-/** How often what was read is committed, where the client leaves that to the proxy, in milliseconds. */
+/** The auto-commit interval. */
 const AUTO_COMMIT_MS = 5_000;
 
-/** One answer has so many bytes of keys and values at most. */
-const ANSWER_BYTES_MAX = 64 * 1024 * 1024;
+/** The maximum total size of the keys and values in one response. */
+const RESPONSE_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
- * No answer waits longer for records, in milliseconds, whatever its client wants. One that has hung up is not noticed
- * before, and an instance that nobody asks for goes after five minutes.
+ * The maximum wait for records, whatever the client requests. A disconnected client goes unnoticed
+ * until then, and an idle instance expires after five minutes.
  */
 const WAIT_MS_MAX = 4 * 60 * 1000;
 
-/** Whoever else wants something of an instance waits no longer for one that reads, in milliseconds. */
+/** The duration of one poll, which bounds how long a read blocks other requests to the instance. */
 const POLL_MS_MAX = 250;
 
-/** So many records are converted before others have their turn. */
-const CONVERTED_AT_ONCE = 500;
+/** The number of records converted between yields to the event loop. */
+const RECORDS_PER_SLICE = 500;
 
 export interface InstanceSettings {
   readonly format: Format;
-  /** Where to begin where nothing is committed; null where that is an error. */
+  /**
+   * Returns the start position if no offset is committed, or null if that is an error
+   * (`auto.offset.reset`).
+   */
   readonly initial: () => StartPosition | null;
   readonly commitsItself: boolean;
-  /** An answer leaves once it has more bytes than that; undefined for not before its time is over. */
+  /** A read returns once it has more bytes than this. If undefined, it waits for its timeout. */
   readonly bytesMin: number | undefined;
-  /** How long an answer may wait for records, in milliseconds. */
+  /** The maximum time that a read waits for records. */
   readonly waitMsMax: number;
 }
 
@@ -45,7 +51,7 @@ export interface InstanceOptions {
   readonly settings: InstanceSettings;
 }
 
-/** Makes JSON of a record; throws where it is none. */
+/** Converts a record to JSON. Throws if the record cannot be decoded. */
 export type Convert<T> = (polled: Polled) => T | Promise<T>;
 
 export interface ReadOptions {
@@ -53,8 +59,8 @@ export interface ReadOptions {
   readonly bytesMax: number | undefined;
 }
 
-/** A record, and what an answer will have of it. */
-interface Taken<T> {
+/** A record and its representation in the response. */
+interface ConvertedRecord<T> {
   readonly polled: Polled;
   readonly converted: T;
 }
@@ -68,30 +74,33 @@ export class ConsumerInstance implements AsyncDisposable {
   private readonly client: ClusterClient;
   private readonly masks: readonly Mask[];
   private readonly turns = new OneAtATime();
-  /** What was fetched, but is not read yet; the next one is last. */
+  /** Fetched records that have not been returned yet, in reverse order. */
   private buffer: Polled[] = [];
   private committedMs: number;
-  /** Stands for the request for records that came last; null once the instance ends. */
+  /** A token that identifies the latest read request; null once the instance is closed. */
   private newest: object | null = null;
-  /** Whether the buffer has what an earlier request left: it is answered at once, or would be left again and again. */
+  /**
+   * Whether a superseded read put records back into the buffer. The next read returns them
+   * immediately, or a client that keeps timing out would never get them.
+   */
   private hasLeft = false;
-  /** How often a client has said that it goes on elsewhere. */
+  /** Counts seeks and unsubscribes, which invalidate the records of a read in progress. */
   private jumps = 0;
-  /** When somebody asked for the instance last, on the monotonic clock. */
+  /** The time of the last request to this instance, on the monotonic clock. */
   usedMs: number;
 
   constructor(private readonly options: InstanceOptions) {
-    const { surface, asker, groupId, settings: { initial } } = options;
-    this.client = surface.clientOf(asker);
-    this.masks = masksForRole(surface.config, asker.role);
+    const { surface: serviceHost, asker: caller, groupId, settings: { initial } } = options;
+    this.client = serviceHost.clientOf(caller);
+    this.masks = masksForRole(serviceHost.config, caller.role);
     this.member = new Consumer({
       cluster: this.client,
       groupId,
-      clock: surface.clock,
+      clock: serviceHost.clock,
       initial,
-      onRevoked: (kept) => this.giveUp(kept),
+      onRevoked: (retained) => this.giveUp(retained),
     });
-    this.usedMs = this.committedMs = surface.clock.monotonic();
+    this.usedMs = this.committedMs = serviceHost.clock.monotonic();
   }
 
   get asker(): Caller {
@@ -102,15 +111,15 @@ export class ConsumerInstance implements AsyncDisposable {
     return this.options.settings;
   }
 
-  /** Partitions go to others: what was read of them is committed, what was not is theirs. */
-  private async giveUp(kept: Assigned): Promise<void> {
+  /** Commits the consumed offsets and drops the buffered records of revoked partitions. */
+  private async giveUp(retained: Assigned): Promise<void> {
     await this.commitItself();
     this.buffer = this.buffer.filter(({ topic, partition }) =>
-      kept.get(topic)?.includes(partition)
+      retained.get(topic)?.includes(partition)
     );
   }
 
-  /** Where to go on in each partition: after what was read. */
+  /** Returns the offset after the last consumed record in each partition. */
   private readOffsets(): NotedOffset[] {
     const unread = new Map(
       this.buffer.map(({ topic, partition, record }) => [
@@ -130,26 +139,29 @@ export class ConsumerInstance implements AsyncDisposable {
     await this.member.commit(this.readOffsets());
   }
 
-  /** A commit that nobody has asked for: if it fails, the next one may do. Whoever may only read has none. */
+  /**
+   * Commits if auto-commit is enabled and the caller has the write role. A failure is only logged,
+   * because the next commit may succeed.
+   */
   private async commitItself(): Promise<void> {
-    const { surface: { logger }, groupId, asker } = this.options;
-    if (!this.settings.commitsItself || !includes(asker.role, "write")) return;
+    const { surface: { logger }, groupId, asker: caller } = this.options;
+    if (!this.settings.commitsItself || !includes(caller.role, "write")) return;
     await this.commitRead().catch((error) => {
-      logger.warn("a consumer of the REST proxy could not commit", {
+      logger.warn("REST proxy consumer failed to auto-commit offsets", {
         group: groupId,
         reason: error instanceof Error ? error.message : String(error),
       });
     });
   }
 
-  /** Commits certain offsets, or else all that was read. */
+  /** Commits the given offsets, or by default the offsets of all consumed records. */
   commit(offsets?: readonly NotedOffset[]): Promise<void> {
     return this.turns.run(() =>
       offsets === undefined ? this.commitRead() : this.member.commit(offsets)
     );
   }
 
-  /** Goes on elsewhere in partitions that the instance has. */
+  /** Sets the position of assigned partitions. */
   seek(to: readonly (readonly [topic: string, partition: number, StartPosition])[]): Promise<void> {
     return this.turns.run(async () => {
       this.jumps++;
@@ -170,13 +182,13 @@ export class ConsumerInstance implements AsyncDisposable {
     });
   }
 
-  /** Forgets what was fetched, but not where to go on: it can be fetched again. */
+  /** Drops the buffered records and rewinds the positions, so that they are fetched again. */
   rest(): Promise<void> {
     if (this.buffer.length === 0) return Promise.resolve();
     return this.turns.run(async () => {
       const offsets = this.readOffsets();
       this.buffer = [];
-      // All at once: no partition may change hands in between.
+      // Seek concurrently, so that no partition can be reassigned in between.
       await Promise.all(
         offsets.map(({ topic, partition, offset }) =>
           this.member.seek(topic, partition, { offset })
@@ -186,48 +198,57 @@ export class ConsumerInstance implements AsyncDisposable {
   }
 
   /**
-   * The next records, until there are enough, the time is over, or one more would be too much: then there may be
-   * none. Where another request for records comes meanwhile, this one ends, and leaves to it what it has: its client
-   * may have given it up. A record that cannot be converted fails the answer of which it would be the first.
+   * Returns the next records once there are enough, the timeout expires, or another record would
+   * exceed the size limit. The result may be empty.
+   *
+   * A newer read supersedes this one and takes over its records, because the client may have
+   * abandoned this request. A record that cannot be converted fails the read in which it would be
+   * the first.
    */
   async read<T>(convert: Convert<T>, { waitMs, bytesMax }: ReadOptions): Promise<T[]> {
     const { surface: { clock }, settings: { waitMsMax, bytesMin = Infinity } } = this.options;
-    const own = this.newest = {};
+    const token = this.newest = {};
     await this.turns.run(() => this.begin());
-    const endMs = clock.monotonic() + Math.min(waitMs ?? waitMsMax, waitMsMax, WAIT_MS_MAX);
-    const { jumps } = this;
-    const records: Taken<T>[] = [];
-    let leftBytes = Math.min(bytesMax ?? ANSWER_BYTES_MAX, ANSWER_BYTES_MAX);
+    const deadlineMs = clock.monotonic() + Math.min(waitMs ?? waitMsMax, waitMsMax, WAIT_MS_MAX);
+    const { jumps: seekCount } = this;
+    const records: ConvertedRecord<T>[] = [];
+    let remainingBytes = Math.min(bytesMax ?? RESPONSE_BYTES_MAX, RESPONSE_BYTES_MAX);
     let bytes = 0;
-    /** Whether the answer is of no use any more. What it had is left, unless it is not what comes next by now. */
-    const isOutdone = () => {
-      if (this.newest === own) return false;
-      if (this.newest !== null && this.jumps === jumps && records.length > 0) {
+    /**
+     * Whether this read was superseded. If so, returns its records to the buffer, unless the
+     * position has changed.
+     */
+    const isSuperseded = () => {
+      if (this.newest === token) return false;
+      if (this.newest !== null && this.jumps === seekCount && records.length > 0) {
         this.hasLeft = true;
         this.buffer = this.buffer.concat(records.splice(0).reverse().map(({ polled }) => polled));
       }
       return true;
     };
-    /** Returns whether the answer may leave. */
-    const goOn = async () => {
-      if (isOutdone()) return true;
-      const taken = await this.take(records, convert, leftBytes);
-      bytes += taken;
-      leftBytes -= taken;
-      const isWaitedFor = this.hasLeft;
+    /** Returns true if the read is complete. */
+    const step = async () => {
+      if (isSuperseded()) return true;
+      const drainedBytes = await this.take(records, convert, remainingBytes);
+      bytes += drainedBytes;
+      remainingBytes -= drainedBytes;
+      const hadRequeued = this.hasLeft;
       this.hasLeft = false;
-      const leftMs = endMs - clock.monotonic();
-      if (isWaitedFor || this.buffer.length > 0 || bytes > bytesMin || leftMs <= 0) return true;
+      const remainingMs = deadlineMs - clock.monotonic();
+      if (hadRequeued || this.buffer.length > 0 || bytes > bytesMin || remainingMs <= 0) {
+        return true;
+      }
       try {
-        this.buffer = (await this.member.poll(Math.min(leftMs, POLL_MS_MAX))).reverse();
+        this.buffer = (await this.member.poll(Math.min(remainingMs, POLL_MS_MAX))).reverse();
       } catch (error) {
-        // What was taken counts as read, so it has to be given out; the next request is told what lasts.
+        // These records count as consumed, so they must be returned. The next read reports the
+        // error if it persists.
         if (records.length === 0) throw error;
         return true;
       }
-      return isOutdone();
+      return isSuperseded();
     };
-    while (!await this.turns.run(goOn));
+    while (!await this.turns.run(step));
     return records.map(({ converted }) => converted);
   }
 
@@ -237,32 +258,32 @@ export class ConsumerInstance implements AsyncDisposable {
     if (nowMs >= this.committedMs + AUTO_COMMIT_MS) await this.commitItself();
   }
 
-  /** Converts what was fetched, as far as it is less than some bytes. Returns how many these are. */
+  /** Converts buffered records while their total size stays below `bytesMax`. Returns that size. */
   private async take<T>(
-    records: Taken<T>[],
+    records: ConvertedRecord<T>[],
     convert: Convert<T>,
     bytesMax: number,
   ): Promise<number> {
-    const { surface, asker } = this.options;
+    const { surface: serviceHost, asker: caller } = this.options;
     let bytes = 0;
     let checkedTopic: string | null = null;
     for (let polled; (polled = this.buffer.at(-1)) !== undefined;) {
       if (bytes + bytesOf(polled) >= bytesMax) break;
       try {
         // The buffer can outlive the ACL that allowed the fetch.
-        if (polled.topic !== checkedTopic) surface.requireAccess(asker, polled.topic);
+        if (polled.topic !== checkedTopic) serviceHost.requireAccess(caller, polled.topic);
         checkedTopic = polled.topic;
         this.requireUnmaskedOrigin(polled);
-        const made = convert(polled);
-        records.push({ polled, converted: made instanceof Promise ? await made : made });
+        const result = convert(polled);
+        records.push({ polled, converted: result instanceof Promise ? await result : result });
       } catch (error) {
         if (records.length === 0) throw error;
         break;
       }
-      // Its partition may have gone to somebody else meanwhile.
+      // The partition may have been revoked in the meantime.
       if (this.buffer.at(-1) === polled) this.buffer.pop();
       bytes += bytesOf(polled);
-      if (records.length % CONVERTED_AT_ONCE === 0) await surface.pacer.rest();
+      if (records.length % RECORDS_PER_SLICE === 0) await serviceHost.pacer.rest();
     }
     return bytes;
   }

@@ -4,7 +4,7 @@ import { ProxyNode } from "../testing/proxy_node.ts";
 import { ConsumerInstance } from "./consumer_instance.ts";
 import { settingsFrom } from "./consumer_settings.ts";
 
-const ASKER: Caller = {
+const CALLER: Caller = {
   principal: { type: "User", name: "ANONYMOUS" },
   role: "admin",
   host: "127.0.0.1",
@@ -12,7 +12,10 @@ const ASKER: Caller = {
   clientId: "http",
 };
 
-/** A consumer of a topic with one record; `taken` is fulfilled once a request has that, and waits for more. */
+/**
+ * Starts a consumer of a topic with one record. `taken` resolves once a read has that record and is
+ * waiting for more.
+ */
 async function start() {
   const proxy = await ProxyNode.start();
   await proxy.createTopic("t");
@@ -21,13 +24,18 @@ async function start() {
     body: { records: [{ value: 1 }] },
   });
   assertEquals(status, 200);
-  // Without a least size, an answer waits for more until its time is over.
+  // Without fetch.min.bytes, a read waits for more records until it times out.
   const { settings } = settingsFrom({
     "auto.offset.reset": "earliest",
     "consumer.request.timeout.ms": 600_000,
   });
-  const { surface } = proxy.node.broker;
-  const instance = new ConsumerInstance({ surface, asker: ASKER, groupId: "g", settings });
+  const { surface: serviceHost } = proxy.node.broker;
+  const instance = new ConsumerInstance({
+    surface: serviceHost,
+    asker: CALLER,
+    groupId: "g",
+    settings,
+  });
   instance.member.subscribe(["t"]);
   const taken = Promise.withResolvers<void>();
   const read = () =>
@@ -46,18 +54,18 @@ async function start() {
   };
 }
 
-Deno.test("what was read is given out, even if the consumer cannot go on reading", async () => {
-  await using made = await start();
-  const reading = made.read();
-  await made.taken;
-  await made.instance.unsubscribe();
+Deno.test("ConsumerInstance: a read returns its records even if the next poll fails", async () => {
+  await using test = await start();
+  const reading = test.read();
+  await test.taken;
+  await test.instance.unsubscribe();
   assertEquals(await reading, [0]);
 });
 
-Deno.test("whoever gives up waiting and asks again gets at once what had come by then", async () => {
-  await using made = await start();
-  const givenUp = made.read();
-  await made.taken;
-  assertEquals(await made.read(), [0]);
-  assertEquals(await givenUp, []);
+Deno.test("ConsumerInstance: a new read immediately returns the records of the read that it supersedes", async () => {
+  await using test = await start();
+  const abandoned = test.read();
+  await test.taken;
+  assertEquals(await test.read(), [0]);
+  assertEquals(await abandoned, []);
 });

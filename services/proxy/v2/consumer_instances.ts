@@ -1,25 +1,28 @@
-/** The consumers that live on this node: each belongs to who made it, and goes when nobody asks for it. */
+/**
+ * The consumer instances on this node. Each belongs to the principal that created it, and expires
+ * when idle.
+ */
 import { type Caller, includes, type ServiceHost } from "../../host.ts";
 import { every, type Timer } from "../../../lib/async/clock.ts";
 import { HttpError } from "../http/errors.ts";
 import { ConsumerInstance, type InstanceSettings } from "./consumer_instance.ts";
 
-/** An instance that nobody has asked for so long is closed, in milliseconds. */
+/** An instance is closed after this long without a request. */
 const IDLE_MS_MAX = 5 * 60 * 1000;
 
-/** What an instance has fetched is forgotten after so long, in milliseconds. */
+/** An instance drops its buffered records after this long without a request. */
 const BUFFER_MS_MAX = 10_000;
 
-const CHECK_MS = 5_000;
+const IDLE_CHECK_MS = 5_000;
 
-/** So many instances may be on a node. */
+/** The maximum number of instances per node. */
 const INSTANCES_MAX = 1_000;
 
 function instanceNotFound(): HttpError {
   return new HttpError(404, 40403, "Consumer instance not found.");
 }
 
-/** Another user's instance is as good as none. */
+/** The key includes the principal, so that other users' instances are not found. */
 function keyOf({ principal: { type, name } }: Caller, group: string, instance: string): string {
   return JSON.stringify([type, name, group, instance]);
 }
@@ -37,9 +40,9 @@ export class ConsumerInstances implements AsyncDisposable {
 
   constructor(private readonly surface: ServiceHost) {}
 
-  /** Throws an `HttpError` where there is one with this name already, or too many. */
-  create(asker: Caller, groupId: string, name: string, settings: InstanceSettings): void {
-    const key = keyOf(asker, groupId, name);
+  /** Throws an `HttpError` if the name is in use or the node has too many instances. */
+  create(caller: Caller, groupId: string, name: string, settings: InstanceSettings): void {
+    const key = keyOf(caller, groupId, name);
     if (this.instances.has(key)) {
       throw new HttpError(
         409,
@@ -51,45 +54,46 @@ export class ConsumerInstances implements AsyncDisposable {
       throw new HttpError(
         429,
         42901,
-        `This node has ${INSTANCES_MAX} consumer instances, which is the most. Delete those that are done; ` +
-          "they go by themselves after five minutes without a request.",
+        `This node has reached its limit of ${INSTANCES_MAX} consumer instances. Delete ` +
+          "unused instances, or wait until they expire after five minutes without a request.",
       );
     }
-    const { surface } = this;
-    const owner: Caller = { ...asker, revocation: () => entry.lastAsker.revocation?.() ?? null };
+    const { surface: serviceHost } = this;
+    const owner: Caller = { ...caller, revocation: () => entry.lastAsker.revocation?.() ?? null };
     const entry: Entry = {
-      instance: new ConsumerInstance({ surface, asker: owner, groupId, settings }),
-      lastAsker: asker,
-      unwatch: surface.watchAccess(owner, null, () => this.tell(this.remove(key, entry))),
+      instance: new ConsumerInstance({ surface: serviceHost, asker: owner, groupId, settings }),
+      lastAsker: caller,
+      unwatch: serviceHost.watchAccess(owner, null, () => this.tell(this.remove(key, entry))),
     };
     this.instances.set(key, entry);
-    this.check ??= every(surface.clock, CHECK_MS, () => this.closeIdle());
+    this.check ??= every(serviceHost.clock, IDLE_CHECK_MS, () => this.closeIdle());
   }
 
-  /** Throws an `HttpError` where there is none, or it may do more than whoever asks. */
-  find(asker: Caller, group: string, name: string): ConsumerInstance {
-    return this.entryOf(asker, group, name).instance;
+  /** Throws an `HttpError` if the instance does not exist or has a higher role than the caller. */
+  find(caller: Caller, group: string, name: string): ConsumerInstance {
+    return this.entryOf(caller, group, name).instance;
   }
 
-  private entryOf(asker: Caller, group: string, name: string): Entry {
-    const entry = this.instances.get(keyOf(asker, group, name));
+  private entryOf(caller: Caller, group: string, name: string): Entry {
+    const entry = this.instances.get(keyOf(caller, group, name));
     // A key that is created again under the same name does not inherit the revoked key's instances.
     if (entry === undefined || entry.lastAsker.revocation?.()) throw instanceNotFound();
     const { instance } = entry;
-    if (!includes(asker.role, instance.asker.role)) {
+    if (!includes(caller.role, instance.asker.role)) {
       throw new HttpError(
         403,
         40301,
-        `The consumer instance was made with the role "${instance.asker.role}", and needs it`,
+        `This consumer instance requires the role "${instance.asker.role}", with which it ` +
+          "was created",
       );
     }
     instance.usedMs = this.surface.clock.monotonic();
-    entry.lastAsker = asker;
+    entry.lastAsker = caller;
     return entry;
   }
 
-  async delete(asker: Caller, group: string, name: string): Promise<void> {
-    await this.remove(keyOf(asker, group, name), this.entryOf(asker, group, name));
+  async delete(caller: Caller, group: string, name: string): Promise<void> {
+    await this.remove(keyOf(caller, group, name), this.entryOf(caller, group, name));
   }
 
   private async remove(key: string, { instance, unwatch }: Entry): Promise<void> {
@@ -114,19 +118,19 @@ export class ConsumerInstances implements AsyncDisposable {
     this.check = null;
   }
 
-  /** Nobody waits for this: what fails is in the log. */
-  private tell(done: Promise<void>): void {
-    done.catch((error) => {
+  /** Logs the failure of a background operation. */
+  private tell(operation: Promise<void>): void {
+    operation.catch((error) => {
       this.surface.logger.warn("failed to close a consumer instance of the REST proxy", {
         reason: error instanceof Error ? error.message : String(error),
       });
     });
   }
 
-  /** Has all leave their groups. */
+  /** Closes all instances, which leave their groups. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.check?.cancel();
-    // Where the node ends with its group, nobody is left to be told.
+    // Failures are ignored, because the coordinator may be shutting down with this node.
     await Promise.allSettled([...this.instances].map(([key, entry]) => this.remove(key, entry)));
   }
 }

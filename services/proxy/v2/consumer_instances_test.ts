@@ -6,7 +6,7 @@ import { HttpError } from "../http/errors.ts";
 import { ConsumerInstances } from "./consumer_instances.ts";
 import { settingsFrom } from "./consumer_settings.ts";
 
-const ASKER: Caller = {
+const CALLER: Caller = {
   principal: { type: "User", name: "ANONYMOUS" },
   role: "admin",
   host: "127.0.0.1",
@@ -14,14 +14,14 @@ const ASKER: Caller = {
   clientId: "http",
 };
 
-Deno.test("an instance goes after five minutes without a request, and makes room for another", async () => {
+Deno.test("ConsumerInstances: an instance expires after five idle minutes and frees its slot", async () => {
   await using node = await TestBroker.start();
   const clock = new ManualClock();
-  const surface = Object.create(node.broker.surface, { clock: { value: clock } });
-  await using instances = new ConsumerInstances(surface);
+  const serviceHost = Object.create(node.broker.surface, { clock: { value: clock } });
+  await using instances = new ConsumerInstances(serviceHost);
   const { settings } = settingsFrom({});
-  const create = (name: string) => instances.create(ASKER, "g", name, settings);
-  const find = (name: string) => instances.find(ASKER, "g", name);
+  const create = (name: string) => instances.create(CALLER, "g", name, settings);
+  const find = (name: string) => instances.find(CALLER, "g", name);
 
   for (let i = 0; i < 1_000; i++) create(`${i}`);
   assertEquals(assertThrows(() => create("more"), HttpError).code, 42901);

@@ -1,4 +1,4 @@
-/** How a consumer's records are told, in the format that it was made with. */
+/** Converts consumed records to JSON in the instance's embedded format. */
 import type { Polled } from "../../../client/consumer/consumer.ts";
 import { parseExactJson } from "../../../lib/text/exact_json.ts";
 import { HttpError } from "../http/errors.ts";
@@ -14,28 +14,32 @@ function jsonOf(bytes: Uint8Array | null): unknown {
   try {
     return parseExactJson(decoder.decode(bytes));
   } catch (error) {
-    throw new HttpError(408, 40801, `The record is no JSON: ${(error as Error).message}`);
+    throw new HttpError(408, 40801, `The record is not valid JSON: ${(error as Error).message}`);
   }
 }
 
-function told({ topic, partition, record: { offset } }: Polled, key: unknown, value: unknown) {
+function recordData(
+  { topic, partition, record: { offset } }: Polled,
+  key: unknown,
+  value: unknown,
+) {
   return { topic, key, value, partition, offset };
 }
 
-/** Formats with schemas are told alike. */
+/** All schema-based formats have the same representation. */
 function kindOf(format: Format): "binary" | "json" | "schema" {
   return format === "binary" || format === "json" ? format : "schema";
 }
 
-/** Throws an `HttpError` where another format is asked for than the consumer has. */
+/** Throws an `HttpError` if the requested format differs from the instance's. */
 export function converterFor(
   services: Services,
   format: Format,
-  answerType: string,
+  responseType: string,
 ): Convert<unknown> {
   const kind = kindOf(format);
-  const asked = answerType === V2_TYPE ? "binary" : kindOf(formatOf(answerType));
-  if (asked !== kind) {
+  const requested = responseType === V2_TYPE ? "binary" : kindOf(formatOf(responseType));
+  if (requested !== kind) {
     throw new HttpError(
       406,
       40601,
@@ -44,15 +48,19 @@ export function converterFor(
   }
   if (kind === "binary") {
     return (polled) =>
-      told(polled, polled.record.key?.toBase64() ?? null, polled.record.value?.toBase64() ?? null);
+      recordData(
+        polled,
+        polled.record.key?.toBase64() ?? null,
+        polled.record.value?.toBase64() ?? null,
+      );
   }
   if (kind === "json") {
-    return (polled) => told(polled, jsonOf(polled.record.key), jsonOf(polled.record.value));
+    return (polled) => recordData(polled, jsonOf(polled.record.key), jsonOf(polled.record.value));
   }
-  const { surface } = services;
+  const { surface: serviceHost } = services;
   return async (polled) => {
     const { topic, record } = polled;
-    const key = await decodeData(surface, topic, record, "key");
-    return told(polled, key, await decodeData(surface, topic, record, "value"));
+    const key = await decodeData(serviceHost, topic, record, "key");
+    return recordData(polled, key, await decodeData(serviceHost, topic, record, "value"));
   };
 }

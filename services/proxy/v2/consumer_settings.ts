@@ -1,4 +1,4 @@
-/** What a client says of a consumer instance that it wants. */
+/** Parses the settings of a new consumer instance. */
 import { hyphenatedUuid, randomUuidBytes } from "../../../lib/uuid.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import type { StartPosition } from "../../../client/consumer/reader.ts";
@@ -8,21 +8,21 @@ import type { InstanceSettings } from "./consumer_instance.ts";
 import { FORMATS } from "./media_types.ts";
 import { NEW_CONSUMER } from "./requests.ts";
 
-/** How long an answer may wait for records unless the client says it, in milliseconds. */
-const WAIT_MS = 1_000;
+/** The default of `consumer.request.timeout.ms`. */
+const DEFAULT_WAIT_MS = 1_000;
 
 const BYTES_MIN_MAX = 10_000_000;
 
-function badConfig(name: string, value: string, why: string): Error {
+function badConfig(name: string, value: string, reason: string): Error {
   const message =
-    `Invalid consumer configuration: Invalid value ${value} for configuration ${name}: ${why}`;
+    `Invalid consumer configuration: Invalid value ${value} for configuration ${name}: ${reason}`;
   return unprocessable(message, 42204);
 }
 
 const DURATION = /^by_duration:P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?$/;
 
-/** Where a consumer begins, by Kafka's names. */
-function initialFrom(text: string): () => StartPosition | null {
+/** Parses `auto.offset.reset`. */
+function parseOffsetReset(text: string): () => StartPosition | null {
   if (text === "earliest") return () => "beginning";
   if (text === "latest") return () => "end";
   if (text === "none") return () => null;
@@ -52,11 +52,11 @@ function bytesMinFrom(bytes: number | undefined): number | undefined {
   );
 }
 
-/** Throws an `HttpError` for what cannot be. */
+/** Throws an `HttpError` for an invalid setting. */
 export function settingsFrom(body: unknown): { name: string; settings: InstanceSettings } {
   const fields = validate(NEW_CONSUMER, body ?? {});
-  const wanted = (fields.format ?? "binary").toLowerCase();
-  const format = FORMATS.find((each) => each === wanted);
+  const requested = (fields.format ?? "binary").toLowerCase();
+  const format = FORMATS.find((each) => each === requested);
   if (format === undefined) throw unprocessable("Invalid format type.");
   const bytesMin = bytesMinFrom(
     fields["fetch.min.bytes"] ??
@@ -74,10 +74,10 @@ export function settingsFrom(body: unknown): { name: string; settings: InstanceS
     name,
     settings: {
       format,
-      initial: initialFrom(fields["auto.offset.reset"] ?? "latest"),
+      initial: parseOffsetReset(fields["auto.offset.reset"] ?? "latest"),
       commitsItself: commits === "true",
       bytesMin,
-      waitMsMax: waitMs ?? WAIT_MS,
+      waitMsMax: waitMs ?? DEFAULT_WAIT_MS,
     },
   };
 }

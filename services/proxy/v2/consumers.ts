@@ -1,4 +1,4 @@
-/** `/consumers`: instances that read in a group, by the requests of a client. */
+/** The `/consumers` routes, which create and control consumer instances. */
 import { z } from "zod";
 import { type Assigned, SubscriptionError } from "../../../client/consumer/consumer.ts";
 import { partitionName } from "../../../client/admin/group_offsets.ts";
@@ -34,8 +34,10 @@ import { ASSIGNMENT, COMMITTED, CONSUMER, READ, SUBSCRIPTION } from "./schemas.t
 
 const INSTANCE = "/consumers/{group}/instances/{instance}";
 
-/** The forms of records are understood everywhere here, so that a client may always send the same headers. */
-const FORM: Pick<ProxyOperation, "bodyTypes" | "contentTypes"> = {
+/**
+ * Every route accepts the record media types, so that a client can always send the same headers.
+ */
+const MEDIA_TYPES: Pick<ProxyOperation, "bodyTypes" | "contentTypes"> = {
   bodyTypes: [V2_TYPE, ...RECORD_TYPES],
   contentTypes: [V2_TYPE, ...RECORD_TYPES],
 };
@@ -50,36 +52,38 @@ function partitionsFrom(body: unknown): (readonly [topic: string, partition: num
   return validate(PARTITIONS, body).partitions.map(({ topic, partition }) => [topic, partition]);
 }
 
-function inOrder(assigned: Assigned): { topic: string; partition: number }[] {
+function sortedPartitions(assigned: Assigned): { topic: string; partition: number }[] {
   return [...assigned].sort(([a], [b]) => a < b ? -1 : 1).flatMap(([topic, partitions]) =>
     partitions.toSorted((a, b) => a - b).map((partition) => ({ topic, partition }))
   );
 }
 
-async function subscribe({ member }: ConsumerInstance, call: Call): Promise<void> {
+async function subscribe({ member: consumer }: ConsumerInstance, call: Call): Promise<void> {
   const { topics, topic_pattern: pattern } = validate(NEW_SUBSCRIPTION, await bodyOf(call));
   if (topics !== undefined) {
     if (!topics.every((topic): topic is string => typeof topic === "string" && topic !== "")) {
-      throw badBody("topics must be a list of names");
+      throw badBody("topics must be an array of topic names");
     }
-    if (topics.length === 0) return await member.unsubscribe();
-    return member.subscribe(topics);
+    if (topics.length === 0) return await consumer.unsubscribe();
+    return consumer.subscribe(topics);
   }
   if (pattern === undefined) return;
   try {
-    member.subscribePattern(compilePattern(pattern));
+    consumer.subscribePattern(compilePattern(pattern));
   } catch (error) {
     if (!(error instanceof PatternError)) throw error;
-    throw unprocessable(`topic_pattern is no regular expression: ${error.message}`);
+    throw unprocessable(`topic_pattern is not a valid regular expression: ${error.message}`);
   }
 }
 
-async function assign({ member }: ConsumerInstance, call: Call): Promise<void> {
+async function assign({ member: consumer }: ConsumerInstance, call: Call): Promise<void> {
   const partitions = partitionsFrom(await bodyOf(call));
-  if (partitions.length === 0) return await member.unsubscribe();
+  if (partitions.length === 0) return await consumer.unsubscribe();
   const byTopic = Map.groupBy(partitions, ([topic]) => topic);
-  member.assign(
-    new Map([...byTopic].map(([topic, own]) => [topic, [...new Set(own.map(([, id]) => id))]])),
+  consumer.assign(
+    new Map(
+      [...byTopic].map(([topic, entries]) => [topic, [...new Set(entries.map(([, id]) => id))]]),
+    ),
   );
 }
 
@@ -91,18 +95,18 @@ async function commit(instance: ConsumerInstance, call: Call): Promise<unknown> 
   }
   await instance.commit(
     validate(COMMIT, body).offsets.map(({ topic, partition, offset, metadata }) => {
-      // What is told is the last record that was read; what is committed is where to go on.
+      // The request has the offset of the last consumed record, but Kafka commits the next offset.
       return { topic, partition, offset: offset + 1, metadata: metadata ?? undefined };
     }),
   );
   return [];
 }
 
-async function committed({ member }: ConsumerInstance, call: Call) {
+async function committed({ member: consumer }: ConsumerInstance, call: Call) {
   const body = await call.json();
   if (body === undefined) throw partitionNotFound();
   const partitions = partitionsFrom(body);
-  const all = await member.committed();
+  const all = await consumer.committed();
   return {
     offsets: partitions.flatMap(([topic, partition]) => {
       const found = all.get(partitionName(topic, partition));
@@ -122,22 +126,25 @@ async function seek(instance: ConsumerInstance, call: Call): Promise<void> {
   ]);
 }
 
-/** To an end of some partitions, or of all that the instance has. */
+/**
+ * Seeks to the beginning or end of the given partitions, or of all assigned partitions if the list
+ * is empty.
+ */
 async function seekTo(
   end: StartPosition,
   instance: ConsumerInstance,
   call: Call,
 ): Promise<void> {
-  const told = partitionsFrom(await bodyOf(call));
-  const partitions = told.length > 0
-    ? told
-    : inOrder(instance.member.assignment).map(({ topic, partition }) =>
+  const requested = partitionsFrom(await bodyOf(call));
+  const partitions = requested.length > 0
+    ? requested
+    : sortedPartitions(instance.member.assignment).map(({ topic, partition }) =>
       [topic, partition] as const
     );
   await instance.seek(partitions.map(([topic, partition]) => [topic, partition, end]));
 }
 
-/** A whole number in the query, of which what is not above 0 stands for none. */
+/** Parses an integer query parameter. Zero or a negative value means no limit. */
 function limitFrom(call: Call, name: string): number | undefined {
   const text = call.query(name);
   if (text === null) return undefined;
@@ -148,7 +155,7 @@ function limitFrom(call: Call, name: string): number | undefined {
 function createInstance({ instances }: Services, call: Call, body: unknown) {
   const { name, settings } = settingsFrom(body);
   const group = call.part("group");
-  instances.create(call.visit.asker, group, name, settings);
+  instances.create(call.httpContext.asker, group, name, settings);
   const root = call.surface.config.text("takhin.proxy.url");
   const links = root === null ? call.links : new Links(root);
   return {
@@ -167,41 +174,41 @@ const INSTANCE_OPERATIONS: readonly InstanceOperation[] = [
   {
     method: "post",
     path: "/subscription",
-    summary: "Subscribes to topics",
+    summary: "Subscribe to topics",
     body: NEW_SUBSCRIPTION,
     run: subscribe,
   },
   {
     method: "get",
     path: "/subscription",
-    summary: "The topics of the consumer",
+    summary: "Get the consumer's subscription",
     response: SUBSCRIPTION,
-    run: ({ member }) => ({ topics: member.subscription }),
+    run: ({ member: consumer }) => ({ topics: consumer.subscription }),
   },
   {
     method: "delete",
     path: "/subscription",
-    summary: "Leaves all topics",
+    summary: "Unsubscribe from all topics",
     run: (instance) => instance.unsubscribe(),
   },
   {
     method: "post",
     path: "/assignments",
-    summary: "Chooses partitions, without the group",
+    summary: "Assign partitions manually",
     body: PARTITIONS,
     run: assign,
   },
   {
     method: "get",
     path: "/assignments",
-    summary: "The partitions of the consumer",
+    summary: "Get the consumer's assigned partitions",
     response: ASSIGNMENT,
-    run: ({ member }) => ({ partitions: inOrder(member.assignment) }),
+    run: ({ member: consumer }) => ({ partitions: sortedPartitions(consumer.assignment) }),
   },
   {
     method: "get",
     path: "/records",
-    summary: "The next records",
+    summary: "Fetch records",
     contentTypes: [RECORD_TYPES[0], V2_TYPE, ...RECORD_TYPES.slice(1)],
     query: LIMITS,
     response: READ,
@@ -216,7 +223,7 @@ const INSTANCE_OPERATIONS: readonly InstanceOperation[] = [
   {
     method: "post",
     path: "/offsets",
-    summary: "Commits offsets",
+    summary: "Commit offsets",
     body: COMMIT,
     response: z.array(z.unknown()),
     run: commit,
@@ -224,7 +231,7 @@ const INSTANCE_OPERATIONS: readonly InstanceOperation[] = [
   {
     method: "get",
     path: "/offsets",
-    summary: "Committed offsets of the partitions in the body",
+    summary: "Get the committed offsets of the given partitions",
     body: PARTITIONS,
     response: COMMITTED,
     run: committed,
@@ -232,21 +239,21 @@ const INSTANCE_OPERATIONS: readonly InstanceOperation[] = [
   {
     method: "post",
     path: "/positions",
-    summary: "Goes on at offsets or times",
+    summary: "Seek to offsets or timestamps",
     body: POSITIONS,
     run: seek,
   },
   {
     method: "post",
     path: "/positions/beginning",
-    summary: "Goes on at the beginning of partitions",
+    summary: "Seek to the beginning of partitions",
     body: PARTITIONS,
     run: (instance, call) => seekTo("beginning", instance, call),
   },
   {
     method: "post",
     path: "/positions/end",
-    summary: "Goes on at the end of partitions",
+    summary: "Seek to the end of partitions",
     body: PARTITIONS,
     run: (instance, call) => seekTo("end", instance, call),
   },
@@ -254,12 +261,12 @@ const INSTANCE_OPERATIONS: readonly InstanceOperation[] = [
 
 function onInstance(services: Services, operation: InstanceOperation): ProxyOperation {
   return {
-    ...FORM,
+    ...MEDIA_TYPES,
     ...operation,
     path: INSTANCE + operation.path,
     async run(call) {
-      const { asker } = call.visit;
-      const instance = services.instances.find(asker, call.part("group"), call.part("instance"));
+      const { asker: caller } = call.httpContext;
+      const instance = services.instances.find(caller, call.part("group"), call.part("instance"));
       try {
         return await operation.run(instance, call, services);
       } catch (error) {
@@ -275,8 +282,8 @@ export function consumerOperations(services: Services): readonly ProxyOperation[
     {
       method: "post",
       path: "/consumers/{group}",
-      ...FORM,
-      summary: "Makes a consumer of a group",
+      ...MEDIA_TYPES,
+      summary: "Create a consumer instance",
       body: NEW_CONSUMER,
       response: CONSUMER,
       run: async (call) => createInstance(services, call, await call.json()),
@@ -284,10 +291,14 @@ export function consumerOperations(services: Services): readonly ProxyOperation[
     {
       method: "delete",
       path: INSTANCE,
-      ...FORM,
-      summary: "Ends a consumer",
+      ...MEDIA_TYPES,
+      summary: "Delete a consumer instance",
       run: (call) =>
-        services.instances.delete(call.visit.asker, call.part("group"), call.part("instance")),
+        services.instances.delete(
+          call.httpContext.asker,
+          call.part("group"),
+          call.part("instance"),
+        ),
     },
     ...INSTANCE_OPERATIONS.map((operation) => onInstance(services, operation)),
   ];

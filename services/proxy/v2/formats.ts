@@ -1,4 +1,4 @@
-/** Turns keys and values of version 2 into bytes, in the format that the body's media type says. */
+/** Serializes v2 keys and values in the embedded format that the Content-Type specifies. */
 import type { Call } from "../http/call.ts";
 import { badRequest, unprocessable } from "../http/errors.ts";
 import { plainBytes, type PlainFormat } from "../records/plain.ts";
@@ -8,7 +8,7 @@ import type { RegisteredSchema } from "../../registry/serdes.ts";
 import type { SchemaType } from "../../registry/schemas/parsed_schema.ts";
 import type { Format } from "./media_types.ts";
 
-/** A schema by its id, or as it is written. */
+/** A schema ID or an inline schema. */
 export interface SchemaChoice {
   readonly id: number | undefined;
   readonly text: string | undefined;
@@ -52,12 +52,12 @@ async function schemaOf(
   throw badRequest(`${name}_id=${id} is a schema of type ${schema.type}, not ${type}`);
 }
 
-/** Throws an `HttpError` where a schema that is asked for cannot be had. */
+/** Throws an `HttpError` if a requested schema cannot be resolved. */
 export async function serializerOf(
   call: Call,
   format: Format,
   topic: string,
-  wanted: BodySchemas,
+  requested: BodySchemas,
 ): Promise<Serializer> {
   const plain = PLAIN[format];
   if (plain !== undefined) {
@@ -67,8 +67,8 @@ export async function serializerOf(
   }
   const schemas = RecordSchemas.of(call, topic);
   const type = TYPES[format]!;
-  const key = await schemaOf(schemas, type, wanted.key, true);
-  const value = await schemaOf(schemas, type, wanted.value, false);
+  const key = await schemaOf(schemas, type, requested.key, true);
+  const value = await schemaOf(schemas, type, requested.value, false);
   const serialize = (schema: RegisteredSchema | null, missing: Error): Serialize => (data) => {
     if (schema !== null) return schemas.encode(schema, data);
     if (data === undefined) return null;

@@ -1,17 +1,17 @@
-/** The forms of version 2 of the API. */
+/** The media types of API v2. */
 
 export const V2_TYPE = "application/vnd.kafka.v2+json";
 
-/** How keys and values stand in JSON. */
+/** The embedded formats, which determine how keys and values are represented in JSON. */
 export const FORMATS = ["binary", "json", "avro", "jsonschema", "protobuf"] as const;
 export type Format = typeof FORMATS[number];
 
-/** Each format in a media type of its own. */
+/** The media type of each embedded format. */
 export const RECORD_TYPES: readonly string[] = FORMATS.map((format) =>
   `application/vnd.kafka.${format}.v2+json`
 );
 
-/** The format that a media type says; binary for one that says none. */
+/** Returns the embedded format of a media type (default: binary). */
 export function formatOf(type: string): Format {
   return FORMATS[RECORD_TYPES.indexOf(type)] ?? "binary";
 }

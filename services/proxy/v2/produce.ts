@@ -1,4 +1,4 @@
-/** `POST /topics/{topic}`: several records at once, and an offset for each. */
+/** `POST /topics/{topic}`: produces several records and returns an offset for each. */
 import type { z } from "zod";
 import type { Steps } from "../../../lib/async/pacer.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
@@ -17,8 +17,8 @@ import { RECORD, RECORDS, RECORDS_ENVELOPE } from "./requests.ts";
 import { WRITTEN } from "./schemas.ts";
 import { getPartition, getTopic } from "./topics.ts";
 
-/** So many records are turned into bytes before others have their turn. */
-const SERIALIZED_AT_ONCE = 500;
+/** The number of records serialized between yields to the event loop. */
+const RECORDS_PER_SLICE = 500;
 
 interface Body {
   readonly records: readonly z.output<typeof RECORD>[];
@@ -43,14 +43,14 @@ function* parseRecords(bytes: Uint8Array): Steps<Body> {
   return { records, schemas };
 }
 
-/** How a record's failure is told among the offsets. */
+/** Returns the entry in `offsets` for a record that failed. */
 function failureData(error: Error) {
-  const told = httpErrorOf(error);
-  if (told === null) throw error;
-  const { status, code, message } = told;
-  const isLogin = status === 401 || status === 403;
-  // Whatever may pass, such as a topic that is not known yet, has one code; the rest another.
-  const errorCode = isLogin ? code : status === 404 || code === 50003 ? 50003 : 50002;
+  const httpError = httpErrorOf(error);
+  if (httpError === null) throw error;
+  const { status, code, message } = httpError;
+  const isAuthError = status === 401 || status === 403;
+  // Retriable errors, including an unknown topic, are 50003. All others are 50002.
+  const errorCode = isAuthError ? code : status === 404 || code === 50003 ? 50003 : 50002;
   return { partition: null, offset: null, error_code: errorCode, error: message };
 }
 
@@ -68,7 +68,7 @@ async function produce(services: Services, call: Call, partition?: number): Prom
   const timestamp = Date.now();
   const inputs: { record: RecordInput; partition: number | undefined }[] = [];
   for (const record of records) {
-    // One after the other: nobody would hear of a key that fails after its value did.
+    // Serialize the key first, so that a failed value cannot leave the key's rejection unhandled.
     const serializedKey = serializer.key(record.key ?? undefined);
     const key = serializedKey instanceof Promise ? await serializedKey : serializedKey;
     const serializedValue = serializer.value(record.value ?? undefined);
@@ -77,7 +77,7 @@ async function produce(services: Services, call: Call, partition?: number): Prom
       partition: record.partition ?? partition,
       record: { key, value, timestamp },
     });
-    if (inputs.length % SERIALIZED_AT_ONCE === 0) await call.surface.pacer.rest();
+    if (inputs.length % RECORDS_PER_SLICE === 0) await call.surface.pacer.rest();
   }
   await using writer = new TopicWriter(services, call.client, topic);
   let outcomes: (RecordMetadata | Error)[];
@@ -93,9 +93,9 @@ async function produce(services: Services, call: Call, partition?: number): Prom
     outcomes = inputs.map(() => error);
   }
   const offsets = outcomes.map(offsetData);
-  const refused = outcomes.map((outcome) => outcome instanceof Error ? httpErrorOf(outcome) : null)
+  const denial = outcomes.map((outcome) => outcome instanceof Error ? httpErrorOf(outcome) : null)
     .find((error): error is HttpError => error?.status === 401 || error?.status === 403);
-  return new Answer(refused?.status ?? 200, {
+  return new Answer(denial?.status ?? 200, {
     offsets,
     key_schema_id: serializer.keySchemaId,
     value_schema_id: serializer.valueSchemaId,
@@ -103,7 +103,7 @@ async function produce(services: Services, call: Call, partition?: number): Prom
 }
 
 export function produceOperations(services: Services): readonly ProxyOperation[] {
-  const form = {
+  const common = {
     bodyTypes: RECORD_TYPES,
     contentTypes: [V2_TYPE],
     body: RECORDS,
@@ -116,16 +116,16 @@ export function produceOperations(services: Services): readonly ProxyOperation[]
     {
       method: "post",
       path: topic,
-      ...form,
-      summary: "Writes records to a topic",
+      ...common,
+      summary: "Produce records to a topic",
       run: (call) => produce(services, call),
     },
     { method: "get", path: partition, ...getPartition },
     {
       method: "post",
       path: partition,
-      ...form,
-      summary: "Writes records to a partition",
+      ...common,
+      summary: "Produce records to a partition",
       run: (call) => produce(services, call, call.number("partition")),
     },
   ];

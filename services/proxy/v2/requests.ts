@@ -38,19 +38,25 @@ export const RECORDS_ENVELOPE = RECORDS.extend({ records: optional(arrayOf(z.unk
 
 /** An alias is validated only if the field that overrides it is absent. */
 export const NEW_CONSUMER = objectOf({
-  format: optional(STRING).describe("binary unless given; or json, avro, jsonschema, protobuf"),
+  format: optional(STRING).describe(
+    "Embedded format: binary, json, avro, jsonschema or protobuf (default: binary)",
+  ),
   "fetch.min.bytes": optional(INT32).describe(
-    "Answers with records leave once there is more than that",
+    "Return records as soon as they exceed this many bytes",
   ),
-  responseMinBytes: unchecked({ type: "integer" }).describe("Another name for fetch.min.bytes"),
-  "auto.commit.enable": optional(STRING).describe("true unless given"),
-  "consumer.request.timeout.ms": optional(INT32).describe("How long answers may wait for records"),
+  responseMinBytes: unchecked({ type: "integer" }).describe("Alias of fetch.min.bytes"),
+  "auto.commit.enable": optional(STRING).describe("Commit offsets automatically (default: true)"),
+  "consumer.request.timeout.ms": optional(INT32).describe(
+    "Maximum time to wait for records, in milliseconds (default: 1000)",
+  ),
   requestWaitMs: unchecked({ type: "integer" }).describe(
-    "Another name for consumer.request.timeout.ms",
+    "Alias of consumer.request.timeout.ms",
   ),
-  id: optional(STRING).describe("The same as name, which it goes before"),
+  id: optional(STRING).describe("Name of the instance; overrides name"),
   name: unchecked({ type: "string" }),
-  "auto.offset.reset": optional(STRING).describe("latest unless given; or earliest, none"),
+  "auto.offset.reset": optional(STRING).describe(
+    "Where to start if no offset is committed: earliest, latest or none (default: latest)",
+  ),
 }).meta({ id: "NewConsumer" });
 
 export const NEW_SUBSCRIPTION = objectOf({
@@ -65,7 +71,7 @@ const IGNORED_METADATA = unchecked({ anyOf: [{ type: "string" }, { type: "null" 
 export const PARTITIONS = objectOf({ partitions: arrayOf(objectOf(TOPIC_PARTITION)) });
 export const COMMIT = objectOf({
   offsets: arrayOf(objectOf({ ...TOPIC_PARTITION, offset: OFFSET, metadata: STRING.nullish() }))
-    .describe("The last offsets that were read. Without a body, all that was read is committed"),
+    .describe("Offsets of the last consumed records. Omit the body to commit all consumed records"),
 });
 export const POSITIONS = objectOf({
   offsets: optional(
@@ -77,6 +83,6 @@ export const POSITIONS = objectOf({
 });
 
 export const LIMITS = z.object({
-  timeout: INTEGER.describe("How long to wait for records, in milliseconds"),
-  max_bytes: INTEGER.describe("So many bytes of keys and values may come at most"),
+  timeout: INTEGER.describe("Maximum time to wait for records, in milliseconds"),
+  max_bytes: INTEGER.describe("Maximum total size of the returned keys and values, in bytes"),
 }).partial();

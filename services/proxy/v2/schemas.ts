@@ -7,7 +7,7 @@ export const BROKERS = z.object({ brokers: z.array(INTEGER) });
 export const NAMES = z.array(z.string());
 export const PARTITION = z.object({
   partition: INTEGER,
-  leader: INTEGER.describe("-1 for none"),
+  leader: INTEGER.describe("Broker ID of the leader, or -1 if there is no leader"),
   replicas: z.array(z.object({ broker: INTEGER, leader: z.boolean(), in_sync: z.boolean() })),
 }).meta({ id: "Partition" });
 export const TOPIC = z.object({

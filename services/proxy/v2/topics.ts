@@ -1,4 +1,4 @@
-/** Brokers, topics and partitions in version 2 of the API. */
+/** The v2 routes for brokers, topics and partitions. */
 import { z } from "zod";
 import type { ProxyOperation } from "../http/app.ts";
 import { partitionNotFound } from "../http/errors.ts";
@@ -44,14 +44,14 @@ async function topicData(call: Call) {
 
 export const getPartition = {
   ...V2_ONLY,
-  summary: "A partition of a topic",
+  summary: "Get a partition",
   response: PARTITION,
   run: async (call: Call) => partitionData(await findPartition(call)),
 } as const;
 
 export const getTopic = {
   ...V2_ONLY,
-  summary: "A topic with its configs and partitions",
+  summary: "Get a topic with its configs and partitions",
   response: TOPIC,
   run: topicData,
 } as const;
@@ -61,7 +61,7 @@ export const TOPIC_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: "/",
     ...V2_ONLY,
-    summary: "Whether the proxy answers",
+    summary: "Check that the proxy is running",
     response: NOTHING,
     run: () => ({}),
   },
@@ -70,7 +70,7 @@ export const TOPIC_OPERATIONS: readonly ProxyOperation[] = [
     path: "/",
     ...V2_ONLY,
     bodyTypes: [V2_TYPE],
-    summary: "Whether the proxy answers, with a body",
+    summary: "Check that the proxy accepts POST requests",
     body: NOTHING,
     response: NOTHING,
     run: () => ({}),
@@ -79,7 +79,7 @@ export const TOPIC_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: "/brokers",
     ...V2_ONLY,
-    summary: "The ids of all brokers",
+    summary: "List broker IDs",
     response: BROKERS,
     run: async (call) => ({
       brokers: (await call.client.nodes()).map(({ id }) => id).sort((a, b) => a - b),
@@ -89,7 +89,7 @@ export const TOPIC_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: "/topics",
     ...V2_ONLY,
-    summary: "The names of all topics",
+    summary: "List topic names",
     response: NAMES,
     run: async (call) => (await listTopics(call.client)).map(({ name }) => name),
   },
@@ -97,7 +97,7 @@ export const TOPIC_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: "/topics/{topic}/partitions",
     ...V2_ONLY,
-    summary: "The partitions of a topic",
+    summary: "List the partitions of a topic",
     response: z.array(PARTITION),
     run: async (call) =>
       partitionsOf(await describeTopic(call.client, call.part("topic"))).map(partitionData),
@@ -106,7 +106,7 @@ export const TOPIC_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: "/topics/{topic}/partitions/{partition}/offsets",
     ...V2_ONLY,
-    summary: "Where a partition begins and ends",
+    summary: "Get the start and end offsets of a partition",
     response: ENDS,
     async run(call) {
       const { partitionIndex } = await findPartition(call);

@@ -1,6 +1,6 @@
-/** Names of what rights are about, with Kafka's numbers. */
+/** The names of Kafka's ACL enums. */
 
-/** The number is the place in the list. */
+/** In each of these arrays, the index is the protocol code. */
 export const RESOURCE_TYPES = [
   "UNKNOWN",
   "ANY",
@@ -31,12 +31,15 @@ export const OPERATIONS = [
 
 export const PERMISSIONS = ["UNKNOWN", "ANY", "DENY", "ALLOW"] as const;
 
-/** The name for a number; what the API has no name for is unknown. */
+/** Returns the name for a code, or UNKNOWN if the API has no name for it. */
 export function nameOf<T extends string>(names: readonly T[], number: number): T {
   return names[number] ?? names[0];
 }
 
-/** What somebody may do, by Kafka's bit field; nothing where it was not asked for. */
+/**
+ * Decodes Kafka's bit field of authorized operations. The result is empty if they were not
+ * requested.
+ */
 export function operationsOf(bits: number): string[] {
   if (bits === -(2 ** 31)) return [];
   return OPERATIONS.filter((_, number) => (bits >>> number) & 1);

@@ -1,4 +1,4 @@
-/** Rights: search, give, take. */
+/** The v3 routes that search, create and delete ACLs. */
 import { requireNoError } from "../../../client/cluster.ts";
 import { DescribeAcls } from "../../../protocol/messages/29_describe_acls.ts";
 import { CreateAcls } from "../../../protocol/messages/30_create_acls.ts";
@@ -14,7 +14,7 @@ import { ACLS, DELETED_ACLS } from "./schemas.ts";
 
 const PATH = ["v3", "clusters"];
 
-/** A right, or a filter for some, as the API writes it. */
+/** An ACL or an ACL filter in the API's representation. */
 interface Acl {
   readonly resource_type: string;
   readonly resource_name: string;
@@ -35,7 +35,7 @@ const FIELDS: readonly (keyof Acl)[] = [
   "permission",
 ];
 
-function addressOf(call: Call, acl: Acl): string {
+function urlOf(call: Call, acl: Acl): string {
   const parameters = Object.fromEntries(FIELDS.map((name) => [name, acl[name]]));
   return call.links.query([...PATH, call.surface.clusterId, "acls"], parameters);
 }
@@ -43,13 +43,13 @@ function addressOf(call: Call, acl: Acl): string {
 function aclData(call: Call, acl: Acl) {
   return {
     kind: "KafkaAcl",
-    metadata: { self: addressOf(call, acl) },
+    metadata: { self: urlOf(call, acl) },
     cluster_id: call.surface.clusterId,
     ...acl,
   };
 }
 
-/** A right in Kafka's numbers. */
+/** An ACL with Kafka's protocol codes. */
 interface Binding {
   readonly resourceType: number;
   readonly resourceName: string;
@@ -60,7 +60,7 @@ interface Binding {
   readonly permissionType: number;
 }
 
-function inOrder(bindings: readonly Binding[]): Acl[] {
+function toSortedAcls(bindings: readonly Binding[]): Acl[] {
   const key = (b: Binding) => [
     b.resourceType,
     b.resourceName,
@@ -85,34 +85,39 @@ function inOrder(bindings: readonly Binding[]): Acl[] {
   }));
 }
 
-/** A name in the query, in whatever letters. */
-function chosen<T extends string>(call: Call, name: string, names: readonly T[], initial: T): T {
+/** Parses an enum query parameter, ignoring case. */
+function enumParameter<T extends string>(
+  call: Call,
+  name: string,
+  names: readonly T[],
+  fallback: T,
+): T {
   const text = call.query(name);
-  if (text === null) return initial;
+  if (text === null) return fallback;
   const found = names.find((each) => each === text.toUpperCase());
   if (found === undefined) throw notFound(`The valid values for ${name} do not include '${text}'`);
   return found;
 }
 
-function filterFrom(call: Call, initial: "ANY" | "UNKNOWN"): Acl {
+function filterFrom(call: Call, fallback: "ANY" | "UNKNOWN"): Acl {
   const filter = {
-    resource_type: chosen(call, "resource_type", RESOURCE_TYPES, initial),
+    resource_type: enumParameter(call, "resource_type", RESOURCE_TYPES, fallback),
     resource_name: call.query("resource_name") ?? "",
-    pattern_type: chosen(call, "pattern_type", PATTERN_TYPES, initial),
+    pattern_type: enumParameter(call, "pattern_type", PATTERN_TYPES, fallback),
     principal: call.query("principal") ?? "",
     host: call.query("host") ?? "",
-    operation: chosen(call, "operation", OPERATIONS, initial),
-    permission: chosen(call, "permission", PERMISSIONS, initial),
+    operation: enumParameter(call, "operation", OPERATIONS, fallback),
+    permission: enumParameter(call, "permission", PERMISSIONS, fallback),
   };
   const unknown = FIELDS.find((name) => filter[name] === "UNKNOWN");
   if (unknown !== undefined) {
-    const what = initial === "UNKNOWN" ? "unspecified or UNKNOWN" : "UNKNOWN";
+    const what = fallback === "UNKNOWN" ? "unspecified or UNKNOWN" : "UNKNOWN";
     throw badRequest(`${unknown} cannot be ${what}`);
   }
   return filter;
 }
 
-function inNumbers(filter: Acl) {
+function toProtocolFilter(filter: Acl) {
   return {
     resourceTypeFilter: RESOURCE_TYPES.indexOf(filter.resource_type as "ANY"),
     resourceNameFilter: filter.resource_name || null,
@@ -127,34 +132,34 @@ function inNumbers(filter: Acl) {
 async function searchAcls(call: Call) {
   const filter = filterFrom(call, "ANY");
   requireCluster(call);
-  const answer = await call.client.ask(DescribeAcls, inNumbers(filter));
-  requireNoError(answer.errorCode, answer.errorMessage);
-  const bindings = answer.resources.flatMap(({ acls, ...resource }) =>
+  const response = await call.client.ask(DescribeAcls, toProtocolFilter(filter));
+  requireNoError(response.errorCode, response.errorMessage);
+  const bindings = response.resources.flatMap(({ acls, ...resource }) =>
     acls.map((acl) => ({ ...resource, ...acl }))
   );
   return {
     kind: "KafkaAclList",
-    metadata: { self: addressOf(call, filter), next: null },
-    data: inOrder(bindings).map((acl) => aclData(call, acl)),
+    metadata: { self: urlOf(call, filter), next: null },
+    data: toSortedAcls(bindings).map((acl) => aclData(call, acl)),
   };
 }
 
 async function deleteAcls(call: Call) {
   const filter = filterFrom(call, "UNKNOWN");
   requireCluster(call);
-  const answer = await call.client.ask(DeleteAcls, { filters: [inNumbers(filter)] });
-  const [{ errorCode, errorMessage, matchingAcls }] = answer.filterResults;
+  const response = await call.client.ask(DeleteAcls, { filters: [toProtocolFilter(filter)] });
+  const [{ errorCode, errorMessage, matchingAcls }] = response.filterResults;
   requireNoError(errorCode, errorMessage);
   for (const { errorCode, errorMessage } of matchingAcls) requireNoError(errorCode, errorMessage);
-  return { data: inOrder(matchingAcls).map((acl) => aclData(call, acl)) };
+  return { data: toSortedAcls(matchingAcls).map((acl) => aclData(call, acl)) };
 }
 
 /** Rejects the values that are valid only in a filter. */
 function requireConcrete(acl: Acl): Acl {
-  const vague = FIELDS.find((name) =>
+  const wildcard = FIELDS.find((name) =>
     ["UNKNOWN", "ANY"].includes(acl[name]) && !["resource_name", "principal", "host"].includes(name)
   );
-  if (vague !== undefined) throw badRequest(`${vague} cannot be ${acl[vague]}`);
+  if (wildcard !== undefined) throw badRequest(`${wildcard} cannot be ${acl[wildcard]}`);
   if (acl.pattern_type === "MATCH") throw badRequest("pattern_type cannot be MATCH");
   return acl;
 }
@@ -163,15 +168,15 @@ async function createAcls(call: Call, acls: readonly Acl[]): Promise<void> {
   requireCluster(call);
   const { results } = await call.client.ask(CreateAcls, {
     creations: acls.map((acl) => {
-      const numbers = inNumbers(acl);
+      const codes = toProtocolFilter(acl);
       return {
-        resourceType: numbers.resourceTypeFilter,
+        resourceType: codes.resourceTypeFilter,
         resourceName: acl.resource_name,
-        resourcePatternType: numbers.patternTypeFilter,
+        resourcePatternType: codes.patternTypeFilter,
         principal: acl.principal,
         host: acl.host,
-        operation: numbers.operation,
-        permissionType: numbers.permissionType,
+        operation: codes.operation,
+        permissionType: codes.permissionType,
       };
     }),
   });
@@ -183,7 +188,7 @@ export const ACL_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: `${CLUSTER}/acls`,
     ...JSON_ONLY,
-    summary: "Rights, by a filter",
+    summary: "Search ACLs",
     query: ACL_FILTER,
     response: ACLS,
     run: searchAcls,
@@ -192,20 +197,20 @@ export const ACL_OPERATIONS: readonly ProxyOperation[] = [
     method: "post",
     path: `${CLUSTER}/acls`,
     ...WITH_BODY,
-    summary: "Gives a right",
+    summary: "Create an ACL",
     body: NEW_ACL,
     status: 201,
     async run(call) {
       const acl = requireConcrete(validate(NEW_ACL, await call.requiredJson()));
       await createAcls(call, [acl]);
-      return new Answer(201, undefined, { location: addressOf(call, acl) });
+      return new Answer(201, undefined, { location: urlOf(call, acl) });
     },
   },
   {
     method: "delete",
     path: `${CLUSTER}/acls`,
     ...JSON_ONLY,
-    summary: "Takes rights, by a filter",
+    summary: "Delete the ACLs that match a filter",
     query: ACL_FILTER,
     response: DELETED_ACLS,
     run: deleteAcls,
@@ -214,7 +219,7 @@ export const ACL_OPERATIONS: readonly ProxyOperation[] = [
     method: "post",
     path: `${CLUSTER}/acls:batch`,
     ...WITH_BODY,
-    summary: "Gives several rights",
+    summary: "Create several ACLs",
     body: NEW_ACLS,
     async run(call) {
       const entries = validate(NEW_ACLS, await call.requiredJson()).data;

@@ -1,4 +1,4 @@
-/** Confluent's REST proxy answers these with the same status, code and contents. */
+/** Confluent REST Proxy responds to these requests with the same status, error code and fields. */
 import { askAll, type Question } from "../testing/questions.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";
 import { Deadline } from "../../../lib/testing/wait.ts";
@@ -269,7 +269,7 @@ const ACLS: readonly Question[] = [
   ['POST /acls:batch {"data":[{"resource_type":"TOPIC"}]}', 400],
 ];
 
-Deno.test("version 3 answers as Confluent's proxy does", async () => {
+Deno.test("proxy v3: responses match Confluent REST Proxy", async () => {
   await using proxy = await ProxyNode.start({
     "auto.create.topics.enable": "false",
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -279,12 +279,12 @@ Deno.test("version 3 answers as Confluent's proxy does", async () => {
   await askAll(proxy, RESOURCES, {}, proxy.cluster);
   await proxy.ask("DELETE", `${proxy.cluster}/topics/t`);
   for (const topic of ["t", "u"]) await proxy.createTopic(topic, 2);
-  for (const questions of [CONFIGS, GROUPS, RECORDS, ACLS]) {
-    await askAll(proxy, questions, {}, proxy.cluster);
+  for (const cases of [CONFIGS, GROUPS, RECORDS, ACLS]) {
+    await askAll(proxy, cases, {}, proxy.cluster);
   }
 });
 
-Deno.test("version 3 tells of groups as Confluent's proxy does", async () => {
+Deno.test("proxy v3: consumer group responses match Confluent REST Proxy", async () => {
   await using proxy = await ProxyNode.start();
   await proxy.createTopic("t");
   const type = "application/vnd.kafka.v2+json";
@@ -303,7 +303,7 @@ Deno.test("version 3 tells of groups as Confluent's proxy does", async () => {
   const { data: [member] } =
     (await proxy.ask("GET", `${proxy.cluster}/consumer-groups/g/consumers`)).body;
   const id = member.consumer_id;
-  const place = { topic_name: "t", partition_id: 0 };
+  const topicPartition = { topic_name: "t", partition_id: 0 };
   await askAll(
     proxy,
     [
@@ -312,11 +312,13 @@ Deno.test("version 3 tells of groups as Confluent's proxy does", async () => {
       ["GET /g/consumers", 200, { kind: "KafkaConsumerList", data: [{ instance_id: null }] }],
       [`GET /g/consumers/${id}`, 200, { kind: "KafkaConsumer", consumer_id: id }],
       ["GET /g/consumers/other", 404, 404],
-      [`GET /g/consumers/${id}/assignments`, 200, { data: [place] }],
-      [`GET /g/consumers/${id}/assignments/t/partitions/0`, 200, place],
+      [`GET /g/consumers/${id}/assignments`, 200, { data: [topicPartition] }],
+      [`GET /g/consumers/${id}/assignments/t/partitions/0`, 200, topicPartition],
       [`GET /g/consumers/${id}/assignments/t/partitions/1`, 404, 404],
-      ["GET /g/lags", 200, { data: [{ ...place, consumer_id: id, current_offset: 2, lag: 0 }] }],
-      ["GET /g/lags/t/partitions/0", 200, { ...place, log_end_offset: 0 }],
+      ["GET /g/lags", 200, {
+        data: [{ ...topicPartition, consumer_id: id, current_offset: 2, lag: 0 }],
+      }],
+      ["GET /g/lags/t/partitions/0", 200, { ...topicPartition, log_end_offset: 0 }],
       ["GET /g/lags/t/partitions/1", 404, 404],
       ["GET /g/lag-summary", 200, { max_lag: 0, total_lag: 0, max_lag_consumer_id: id }],
     ],

@@ -1,4 +1,4 @@
-/** The cluster and its brokers. */
+/** The v3 routes for the cluster and its brokers. */
 import { DescribeCluster } from "../../../protocol/messages/60_describe_cluster.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { requireNoError } from "../../../client/cluster.ts";
@@ -9,14 +9,14 @@ import { CLUSTER, collection, JSON_ONLY, related, requireCluster, resource } fro
 import { BROKER, BROKERS, CLUSTER_DATA, CLUSTERS } from "./schemas.ts";
 
 async function describeCluster(client: ClusterClient) {
-  const answer = await client.ask(DescribeCluster, {});
-  requireNoError(answer.errorCode, answer.errorMessage);
-  return answer;
+  const response = await client.ask(DescribeCluster, {});
+  requireNoError(response.errorCode, response.errorMessage);
+  return response;
 }
 
 type Broker = Awaited<ReturnType<typeof describeCluster>>["brokers"][number];
 
-/** The brokers that are there, by id. */
+/** Returns the live brokers, sorted by ID. */
 export async function brokersOf(client: ClusterClient): Promise<Broker[]> {
   return (await describeCluster(client)).brokers.toSorted((a, b) => a.brokerId - b.brokerId);
 }
@@ -51,7 +51,7 @@ export const CLUSTER_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: "/v3/clusters",
     ...JSON_ONLY,
-    summary: "The cluster, in a list of its own",
+    summary: "List clusters (always exactly one)",
     response: CLUSTERS,
     run: async (call) => ({
       kind: "KafkaClusterList",
@@ -63,7 +63,7 @@ export const CLUSTER_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: CLUSTER,
     ...JSON_ONLY,
-    summary: "The cluster",
+    summary: "Get the cluster",
     response: CLUSTER_DATA,
     run(call) {
       requireCluster(call, notFound().message);
@@ -74,7 +74,7 @@ export const CLUSTER_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: `${CLUSTER}/brokers`,
     ...JSON_ONLY,
-    summary: "All brokers",
+    summary: "List brokers",
     response: BROKERS,
     async run(call) {
       requireCluster(call);
@@ -87,7 +87,7 @@ export const CLUSTER_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: `${CLUSTER}/brokers/{broker}`,
     ...JSON_ONLY,
-    summary: "A broker",
+    summary: "Get a broker",
     response: BROKER,
     async run(call) {
       const id = call.number("broker");

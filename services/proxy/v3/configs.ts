@@ -1,4 +1,4 @@
-/** Configs of topics, of a broker, and of all brokers: the same operations for each. */
+/** The v3 routes for topic, broker and cluster-wide configs, which share the same operations. */
 import { z } from "zod";
 import { Answer, type ProxyOperation } from "../http/app.ts";
 import type { Call } from "../http/call.ts";
@@ -31,7 +31,7 @@ import {
 } from "./resources.ts";
 import { collectionOf, configSchema, FAILED_TOPICS } from "./schemas.ts";
 
-/** Kafka's numbers for where a value comes from. */
+/** Config sources, indexed by their protocol code. */
 const SOURCES = [
   "UNKNOWN",
   "DYNAMIC_TOPIC_CONFIG",
@@ -48,8 +48,8 @@ function sourceOf(number: number): string {
   return SOURCES[number] ?? "UNKNOWN";
 }
 
-/** How the API calls something that has configs. */
-interface Place {
+/** A config resource and its representation in the API. */
+interface ConfigScope {
   readonly target: Target;
   readonly kind: string;
   readonly path: readonly (string | number)[];
@@ -58,7 +58,7 @@ interface Place {
   readonly configKind?: string;
 }
 
-function topicPlace(name: string): Place {
+function topicScope(name: string): ConfigScope {
   return {
     target: { type: "TOPIC", name },
     kind: "KafkaTopicConfig",
@@ -68,7 +68,7 @@ function topicPlace(name: string): Place {
   };
 }
 
-function brokerPlace(id: number): Place {
+function brokerScope(id: number): ConfigScope {
   return {
     target: { type: "BROKER", name: String(id) },
     kind: "KafkaBrokerConfig",
@@ -78,7 +78,7 @@ function brokerPlace(id: number): Place {
   };
 }
 
-const CLUSTER_PLACE: Place = {
+const CLUSTER_SCOPE: ConfigScope = {
   target: { type: "BROKER", name: "" },
   kind: "KafkaClusterConfig",
   path: ["broker-configs"],
@@ -87,8 +87,8 @@ const CLUSTER_PLACE: Place = {
   configKind: "broker-config",
 };
 
-function configData(call: Call, place: Place, config: Config) {
-  const { kind, path, names, fields, configKind = "config" } = place;
+function configData(call: Call, scope: ConfigScope, config: Config) {
+  const { kind, path, names, fields, configKind = "config" } = scope;
   const { name, value, readOnly, isSensitive, configSource, synonyms } = config;
   return resource(call, kind, [...path, name], [...names, [configKind, name]], {
     ...fields,
@@ -110,117 +110,117 @@ function toChange({ name, value, operation = "SET" }: z.output<typeof CHANGE>): 
   return { name, value: value ?? null, operation };
 }
 
-/** Changes several configs of one thing. */
-async function alterMany(call: Call, place: Place): Promise<void> {
+/** Alters several configs of one resource. */
+async function alterMany(call: Call, scope: ConfigScope): Promise<void> {
   const fields = validate(CHANGES, await call.requiredJson());
   const changes = fields.data.map(toChange);
   const validateOnly = fields.validate_only ?? false;
-  const isCluster = place === CLUSTER_PLACE;
+  const isCluster = scope === CLUSTER_SCOPE;
   requireCluster(call, isCluster ? undefined : notFound().message);
-  // Of what holds for all brokers, only what was set before is known.
+  // Cluster-wide defaults list only the configs that are set, so their names cannot be checked.
   if (!isCluster) {
-    await requireConfigs(call.client, place.target, changes.map(({ name }) => name));
+    await requireConfigs(call.client, scope.target, changes.map(({ name }) => name));
   }
-  await alterOne(call.client, place.target, changes, validateOnly);
+  await alterOne(call.client, scope.target, changes, validateOnly);
 }
 
-/** Sets or deletes the config that the path names. */
+/** Sets or deletes the config named in the path. */
 async function alterNamed(
   call: Call,
-  place: Place,
+  scope: ConfigScope,
   operation: Change["operation"],
   value: string | null,
 ): Promise<void> {
   const name = call.part("name");
-  requireCluster(call, place === CLUSTER_PLACE ? undefined : notFound().message);
-  if (operation === "DELETE" || place !== CLUSTER_PLACE) {
-    const message = (name: string) => unknownConfig(name, place.target, call.surface.clusterId);
-    await requireConfigs(call.client, place.target, [name], message);
+  requireCluster(call, scope === CLUSTER_SCOPE ? undefined : notFound().message);
+  if (operation === "DELETE" || scope !== CLUSTER_SCOPE) {
+    const message = (name: string) => unknownConfig(name, scope.target, call.surface.clusterId);
+    await requireConfigs(call.client, scope.target, [name], message);
   }
-  await alterOne(call.client, place.target, [{ name, value, operation }]);
+  await alterOne(call.client, scope.target, [{ name, value, operation }]);
 }
 
-/** The operations on the configs below a path. */
+/** Returns the config operations under a path. */
 function configOperations(
   path: string,
-  what: string,
+  label: string,
   config: z.ZodType,
-  placeOf: (call: Call) => Place,
+  scopeOf: (call: Call) => ConfigScope,
 ): ProxyOperation[] {
   return [
     {
       method: "post",
       path: `${path}:alter`,
       ...WITH_BODY,
-      summary: `Changes several configs of ${what}`,
+      summary: `Alter several configs of ${label}`,
       body: CHANGES,
-      run: (call) => alterMany(call, placeOf(call)),
+      run: (call) => alterMany(call, scopeOf(call)),
     },
     {
       method: "get",
       path,
       ...JSON_ONLY,
-      summary: `The configs of ${what}`,
+      summary: `List the configs of ${label}`,
       response: collectionOf(config),
       async run(call) {
-        const place = placeOf(call);
+        const scope = scopeOf(call);
         requireCluster(call, notFound().message);
-        const configs = await configsOf(call.client, place.target);
-        const data = configs.map((config) => configData(call, place, config));
-        return collection(call, `${place.kind}List`, place.path, data);
+        const configs = await configsOf(call.client, scope.target);
+        const data = configs.map((config) => configData(call, scope, config));
+        return collection(call, `${scope.kind}List`, scope.path, data);
       },
     },
     {
       method: "get",
       path: `${path}/{name}`,
       ...JSON_ONLY,
-      summary: `A config of ${what}`,
+      summary: `Get a config of ${label}`,
       response: config,
       async run(call) {
-        const place = placeOf(call);
+        const scope = scopeOf(call);
         requireCluster(call, notFound().message);
-        const configs = await configsOf(call.client, place.target);
+        const configs = await configsOf(call.client, scope.target);
         const config = configs.find(({ name }) => name === call.part("name"));
         if (config === undefined) throw notFound();
-        return configData(call, place, config);
+        return configData(call, scope, config);
       },
     },
     {
       method: "put",
       path: `${path}/{name}`,
       ...WITH_BODY,
-      summary: `Sets a config of ${what}`,
+      summary: `Set a config of ${label}`,
       body: NEW_VALUE,
       async run(call) {
         const { value } = validate(NEW_VALUE, await call.requiredJson());
-        await alterNamed(call, placeOf(call), "SET", value ?? null);
+        await alterNamed(call, scopeOf(call), "SET", value ?? null);
       },
     },
     {
       method: "delete",
       path: `${path}/{name}`,
       ...JSON_ONLY,
-      summary: `Has a config of ${what} go back to its default`,
-      run: (call) => alterNamed(call, placeOf(call), "DELETE", null),
+      summary: `Reset a config of ${label} to its default`,
+      run: (call) => alterNamed(call, scopeOf(call), "DELETE", null),
     },
   ];
 }
 
-async function listAll(call: Call, kind: string, places: readonly Place[], path: string[]) {
+async function listAll(call: Call, kind: string, scopes: readonly ConfigScope[], path: string[]) {
   const described = await Promise.all(
-    Map.groupBy(places, ({ target }) => target.type === "TOPIC" ? "" : target.name).values()
-      .map((own) => describeConfigs(call.client, own.map(({ target }) => target))),
+    Map.groupBy(scopes, ({ target }) => target.type === "TOPIC" ? "" : target.name).values()
+      .map((entries) => describeConfigs(call.client, entries.map(({ target }) => target))),
   );
   const configs = described.flat();
   function* data() {
-    for (const [i, place] of places.entries()) {
-      for (const config of configs[i].configs) yield configData(call, place, config);
+    for (const [i, scope] of scopes.entries()) {
+      for (const config of configs[i].configs) yield configData(call, scope, config);
     }
   }
   return collection(call, kind, path, data());
 }
 
-/** Changes configs of several topics, and says for which ones it failed. */
+/** Alters the configs of several topics, and reports the topics that failed. */
 async function alterTopics(call: Call): Promise<Answer> {
   const fields = validate(TOPICS_CHANGES, await call.requiredJson());
   const changes = fields.data.map(({ topic_name: name, configs }) =>
@@ -229,9 +229,9 @@ async function alterTopics(call: Call): Promise<Answer> {
   requireCluster(call);
   if (changes.length === 0) return new Answer(204);
   const described = await describeConfigs(call.client, changes.map(([target]) => target));
-  for (const [i, [, own]] of changes.entries()) {
+  for (const [i, [, entries]] of changes.entries()) {
     const known = new Set(described[i].configs.map(({ name }) => name));
-    if (own.some(({ name }) => !known.has(name))) throw notFound();
+    if (entries.some(({ name }) => !known.has(name))) throw notFound();
   }
   const validateOnly = validate(optional(BOOLEAN), fields.validate_only, ["validate_only"]) ??
     false;
@@ -253,7 +253,7 @@ export const CONFIG_OPERATIONS: readonly ProxyOperation[] = [
     method: "post",
     path: `${CLUSTER}/topics/-/configs:alter`,
     ...WITH_BODY,
-    summary: "Changes configs of several topics; 207 where some could not be",
+    summary: "Alter the configs of several topics (status 207 if some fail)",
     body: TOPICS_CHANGES,
     otherResponses: { 207: FAILED_TOPICS },
     run: alterTopics,
@@ -262,43 +262,43 @@ export const CONFIG_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: `${CLUSTER}/topics/-/configs`,
     ...JSON_ONLY,
-    summary: "The configs of all topics",
+    summary: "List the configs of all topics",
     response: collectionOf(TOPIC_CONFIG),
     async run(call) {
       requireCluster(call);
       const topics = await listTopics(call.client);
-      const places = topics.map(({ name }) => topicPlace(name!));
-      return listAll(call, "KafkaTopicConfigList", places, ["topics", "-", "configs"]);
+      const scopes = topics.map(({ name }) => topicScope(name!));
+      return listAll(call, "KafkaTopicConfigList", scopes, ["topics", "-", "configs"]);
     },
   },
   {
     method: "get",
     path: `${CLUSTER}/brokers/-/configs`,
     ...JSON_ONLY,
-    summary: "The configs of all brokers",
+    summary: "List the configs of all brokers",
     response: collectionOf(BROKER_CONFIG),
     async run(call) {
       requireCluster(call);
-      const places = (await brokersOf(call.client)).map(({ brokerId }) => brokerPlace(brokerId));
-      return listAll(call, "KafkaBrokerConfigList", places, ["brokers", "-", "configs"]);
+      const scopes = (await brokersOf(call.client)).map(({ brokerId }) => brokerScope(brokerId));
+      return listAll(call, "KafkaBrokerConfigList", scopes, ["brokers", "-", "configs"]);
     },
   },
   ...configOperations(
     `${CLUSTER}/topics/{topic}/configs`,
     "a topic",
     TOPIC_CONFIG,
-    (call) => topicPlace(call.part("topic")),
+    (call) => topicScope(call.part("topic")),
   ),
   ...configOperations(
     `${CLUSTER}/brokers/{broker}/configs`,
     "a broker",
     BROKER_CONFIG,
-    (call) => brokerPlace(call.number("broker")),
+    (call) => brokerScope(call.number("broker")),
   ),
   ...configOperations(
     `${CLUSTER}/broker-configs`,
     "the cluster",
     CLUSTER_CONFIG,
-    () => CLUSTER_PLACE,
+    () => CLUSTER_SCOPE,
   ),
 ];

@@ -1,4 +1,4 @@
-/** Consumer groups, their members, what these have, and how far behind they are. */
+/** The v3 routes for consumer groups, their members, assignments and lag. */
 import { describeAllGroups } from "../../../client/admin/all_groups.ts";
 import {
   availableOffsets,
@@ -34,13 +34,13 @@ import {
 const GROUP = `${CLUSTER}/consumer-groups/{group}`;
 const CONSUMER = `${GROUP}/consumers/{consumer}`;
 
-/** `PreparingRebalance` as the API writes it: `PREPARING_REBALANCE`. */
-function inCapitals(name: string): string {
+/** Converts `PreparingRebalance` to `PREPARING_REBALANCE`. */
+function toUpperSnakeCase(name: string): string {
   return name.replace(/(?<=[a-z])(?=[A-Z])/g, "_").toUpperCase();
 }
 
-/** A group that cannot be seen is as good as none. */
-const UNSEEN: readonly ErrorName[] = ["GROUP_ID_NOT_FOUND", "GROUP_AUTHORIZATION_FAILED"];
+/** A group that the caller may not describe is reported as not found. */
+const NOT_FOUND_ERRORS: readonly ErrorName[] = ["GROUP_ID_NOT_FOUND", "GROUP_AUTHORIZATION_FAILED"];
 
 async function findGroup(call: Call, message: string): Promise<GroupDescription> {
   const id = call.part("group");
@@ -48,7 +48,9 @@ async function findGroup(call: Call, message: string): Promise<GroupDescription>
   try {
     return await readGroup(monitoredOf(call), id, () => describeGroup(call.client, id));
   } catch (error) {
-    if (error instanceof KafkaError && UNSEEN.includes(error.errorName)) throw notFound(message);
+    if (error instanceof KafkaError && NOT_FOUND_ERRORS.includes(error.errorName)) {
+      throw notFound(message);
+    }
     throw error;
   }
 }
@@ -59,7 +61,7 @@ function groupData(call: Call, group: GroupDescription) {
     consumer_group_id: group.groupId,
     is_simple: group.protocolType === "",
     partition_assignor: group.assignor,
-    state: inCapitals(group.state),
+    state: toUpperSnakeCase(group.state),
     type: group.type.toUpperCase(),
     is_mixed_consumer_group: group.type === "Consumer" &&
       group.members.some(({ memberType }) => memberType !== "consumer"),
@@ -94,12 +96,12 @@ async function findMember(call: Call, message?: string): Promise<GroupMember> {
   return member;
 }
 
-interface Assigned {
+interface TopicPartition {
   readonly topic: string;
   readonly partition: number;
 }
 
-function assignmentData(call: Call, { topic, partition }: Assigned) {
+function assignmentData(call: Call, { topic, partition }: TopicPartition) {
   const [group, consumer] = [call.part("group"), call.part("consumer")];
   const path = ["consumer-groups", group, "consumers", consumer, "assignments", topic];
   return resource(call, "KafkaConsumerAssignment", [...path, "partitions", partition], [
@@ -117,8 +119,8 @@ function assignmentData(call: Call, { topic, partition }: Assigned) {
   });
 }
 
-/** What the member of the path has, in order. */
-async function assignmentsOf(call: Call): Promise<Assigned[]> {
+/** Returns the sorted assignment of the member named in the path. */
+async function assignmentsOf(call: Call): Promise<TopicPartition[]> {
   const { assignment } = await findMember(
     call,
     `Consumer ${call.part("consumer")} does not exist.`,
@@ -128,7 +130,7 @@ async function assignmentsOf(call: Call): Promise<Assigned[]> {
   );
 }
 
-interface Lag extends Assigned {
+interface Lag extends TopicPartition {
   readonly current: number;
   readonly end: number;
   readonly lag: number;
@@ -136,20 +138,20 @@ interface Lag extends Assigned {
 }
 
 /**
- * How far the group is behind in each partition that it has committed an offset for; the worst first. The API
- * cannot express an unknown lag, so this throws LEADER_NOT_AVAILABLE if a wanted partition is unavailable.
+ * Returns the lag of each partition with a committed offset, highest first. The API cannot express
+ * an unknown lag, so this throws LEADER_NOT_AVAILABLE if a requested partition is unavailable.
  */
 async function lagsOf(
   call: Call,
   group: GroupDescription,
-  isWanted: (partition: Assigned) => boolean,
+  isRequested: (partition: TopicPartition) => boolean,
 ): Promise<Lag[]> {
   const committed = [...(await committedOffsets(call.client, group.groupId)).values()];
   if (committed.length === 0) throw notFound("Consumer group offsets could not be found.");
-  const byTopic = Map.groupBy(committed.filter(isWanted), ({ topic }) => topic);
+  const byTopic = Map.groupBy(committed.filter(isRequested), ({ topic }) => topic);
   const ends = new Map(
-    await Promise.all([...byTopic].map(async ([topic, own]) => {
-      const partitions = own.map(({ partition }) => partition);
+    await Promise.all([...byTopic].map(async ([topic, offsetsOfTopic]) => {
+      const partitions = offsetsOfTopic.map(({ partition }) => partition);
       const { offsets, unavailable } = await availableOffsets(
         monitoredOf(call),
         topic,
@@ -173,10 +175,10 @@ async function lagsOf(
 
 async function findLags(
   call: Call,
-  isWanted: (partition: Assigned) => boolean = () => true,
+  isRequested: (partition: TopicPartition) => boolean = () => true,
 ): Promise<Lag[]> {
   const message = `Consumer Group ${call.part("group")} could not be found.`;
-  return await lagsOf(call, await findGroup(call, message), isWanted);
+  return await lagsOf(call, await findGroup(call, message), isRequested);
 }
 
 function lagData(call: Call, { topic, partition, current, end, lag, member }: Lag) {
@@ -228,7 +230,7 @@ export const GROUP_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: `${CLUSTER}/consumer-groups`,
     ...JSON_ONLY,
-    summary: "All consumer groups",
+    summary: "List consumer groups",
     response: GROUPS,
     async run(call) {
       requireCluster(call, `Cluster ${call.part("cluster")} could not be found.`);
@@ -242,7 +244,7 @@ export const GROUP_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: GROUP,
     ...JSON_ONLY,
-    summary: "A consumer group",
+    summary: "Get a consumer group",
     response: GROUP_DATA,
     run: async (call) => groupData(call, await findGroup(call, notFound().message)),
   },
@@ -250,7 +252,7 @@ export const GROUP_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: `${GROUP}/consumers`,
     ...JSON_ONLY,
-    summary: "The members of a group",
+    summary: "List the members of a consumer group",
     response: MEMBERS,
     async run(call) {
       const { groupId, members } = await membersOf(call);
@@ -268,7 +270,7 @@ export const GROUP_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: CONSUMER,
     ...JSON_ONLY,
-    summary: "A member of a group",
+    summary: "Get a member of a consumer group",
     response: MEMBER,
     run: async (call) => consumerData(call, call.part("group"), await findMember(call)),
   },
@@ -276,7 +278,7 @@ export const GROUP_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: `${CONSUMER}/assignments`,
     ...JSON_ONLY,
-    summary: "The partitions of a member",
+    summary: "List a member's assigned partitions",
     response: ASSIGNMENTS,
     async run(call) {
       const data = (await assignmentsOf(call)).map((each) => assignmentData(call, each));
@@ -289,7 +291,7 @@ export const GROUP_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: `${CONSUMER}/assignments/{topic}/partitions/{partition}`,
     ...JSON_ONLY,
-    summary: "A partition of a member",
+    summary: "Get one of a member's assigned partitions",
     response: ASSIGNMENT,
     async run(call) {
       const id = call.number("partition");
@@ -304,7 +306,7 @@ export const GROUP_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: `${GROUP}/lag-summary`,
     ...JSON_ONLY,
-    summary: "How far a group is behind in all",
+    summary: "Get the total and maximum lag of a consumer group",
     response: LAG_SUMMARY,
     run: lagSummary,
   },
@@ -312,7 +314,7 @@ export const GROUP_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: `${GROUP}/lags`,
     ...JSON_ONLY,
-    summary: "How far a group is behind in each partition",
+    summary: "List a consumer group's lag by partition",
     response: LAGS,
     async run(call) {
       const data = (await findLags(call)).map((lag) => lagData(call, lag));
@@ -325,7 +327,7 @@ export const GROUP_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: `${GROUP}/lags/{topic}/partitions/{partition}`,
     ...JSON_ONLY,
-    summary: "How far a group is behind in a partition",
+    summary: "Get a consumer group's lag in one partition",
     response: LAG,
     async run(call) {
       const id = call.number("partition");

@@ -1,10 +1,13 @@
-/** Lines that leave in the order in which they were begun, each once all before it are there. */
+/**
+ * A queue of response lines that complete in any order but are emitted in the order in which they
+ * were reserved.
+ */
 
-/** So many lines may be under way before whoever begins them has to wait. */
+/** The maximum number of pending lines before the writer must wait. */
 const LINES_MAX = 10_000;
 
-/** So much text is handed on in one piece, in characters, unless a line is longer. */
-const PIECE_CHARS_MAX = 64 * 1024;
+/** A chunk ends with the line that reaches this size. */
+const CHUNK_CHARS_MAX = 64 * 1024;
 
 export interface Line {
   text: string | null;
@@ -12,10 +15,10 @@ export interface Line {
 
 export class OrderedLines {
   private readonly lines: Line[] = [];
-  /** The first line that has not left. */
+  /** The index of the first line that has not been emitted. */
   private head = 0;
   private isEnded = false;
-  /** Set once nobody takes lines any more. */
+  /** Set once the reader has stopped taking lines. */
   isClosed = false;
   private onReady: (() => void) | null = null;
   private onRoom: (() => void) | null = null;
@@ -31,13 +34,13 @@ export class OrderedLines {
     if (this.lines[this.head] === line) this.wake();
   }
 
-  /** There are no more lines to come. */
+  /** Signals that no more lines will be reserved. */
   end(): void {
     this.isEnded = true;
     this.wake();
   }
 
-  /** Nobody takes lines any more: whoever waits for room is let go. */
+  /** Signals that the reader has stopped, and releases a writer that is waiting for capacity. */
   close(): void {
     this.isClosed = true;
     this.onRoom?.();
@@ -48,30 +51,32 @@ export class OrderedLines {
     this.onReady = null;
   }
 
-  /** Whether whoever begins lines has to wait for `room`. */
+  /** Whether the writer must wait for `waitForCapacity`. */
   get isFull(): boolean {
     return !this.isClosed && this.lines.length - this.head >= LINES_MAX;
   }
 
-  /** Fulfils once more lines may be begun. There is one who waits, at most. */
+  /** Resolves once more lines can be reserved. Only one caller may wait at a time. */
   room(): Promise<void> {
     if (!this.isFull) return Promise.resolve();
     return new Promise((resolve) => this.onRoom = resolve);
   }
 
-  /** What may leave, as soon as there is something; null once all have left. */
+  /**
+   * Waits for the next completed lines and returns them as one chunk, or null after the last line.
+   */
   async take(): Promise<string | null> {
     while (typeof this.lines[this.head]?.text !== "string") {
       if (this.isEnded && this.head === this.lines.length) return null;
       await new Promise<void>((resolve) => this.onReady = resolve);
     }
-    let piece = "";
-    for (; piece.length < PIECE_CHARS_MAX; this.head++) {
+    let chunk = "";
+    for (; chunk.length < CHUNK_CHARS_MAX; this.head++) {
       const text = this.lines[this.head]?.text;
       if (typeof text !== "string") break;
-      piece += text;
+      chunk += text;
     }
-    // What has left is forgotten from time to time: each time would move all that wait.
+    // Remove emitted lines only occasionally, because each removal moves all pending lines.
     if (this.head * 2 >= this.lines.length) {
       this.lines.splice(0, this.head);
       this.head = 0;
@@ -80,6 +85,6 @@ export class OrderedLines {
       this.onRoom?.();
       this.onRoom = null;
     }
-    return piece;
+    return chunk;
   }
 }

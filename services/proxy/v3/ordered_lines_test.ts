@@ -1,7 +1,7 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { OrderedLines } from "./ordered_lines.ts";
 
-Deno.test("lines leave in their order, each as soon as those before it are there", async () => {
+Deno.test("OrderedLines: a line is emitted as soon as it and all earlier lines are complete", async () => {
   const lines = new OrderedLines();
   const [a, b, c] = [lines.begin(), lines.begin(), lines.begin()];
   lines.finish(b, "b");
@@ -14,14 +14,14 @@ Deno.test("lines leave in their order, each as soon as those before it are there
   assertEquals([await second, await lines.take()], ["c", null]);
 });
 
-Deno.test("whoever begins too many lines waits until some have left", async () => {
+Deno.test("OrderedLines: a full queue blocks the writer until lines are taken", async () => {
   const lines = new OrderedLines();
   const all = Array.from({ length: 10_000 }, () => lines.begin());
-  let hasRoom = false;
-  const room = lines.room().then(() => hasRoom = true);
+  let hasCapacity = false;
+  const capacity = lines.room().then(() => hasCapacity = true);
   for (const line of all) lines.finish(line, "x");
   await Promise.resolve();
-  assertEquals(hasRoom, false);
+  assertEquals(hasCapacity, false);
   assertEquals((await lines.take())!.length, 10_000);
-  await room;
+  await capacity;
 });

@@ -1,4 +1,4 @@
-/** Partitions of a topic, their replicas, offsets and reassignments. */
+/** The v3 routes for partitions and their replicas, offsets and reassignments. */
 import { z } from "zod";
 import { requireNoError } from "../../../client/cluster.ts";
 import { comparePartitions } from "../../../client/admin/group_offsets.ts";
@@ -29,7 +29,7 @@ import {
 const PARTITIONS = `${CLUSTER}/topics/{topic}/partitions`;
 const PARTITION = `${PARTITIONS}/{partition}`;
 
-function placeOf(topic: string, partition: number) {
+function partitionIdentity(topic: string, partition: number) {
   return {
     path: ["topics", topic, "partitions", partition],
     names: [["topic", topic], ["partition", partition]],
@@ -38,7 +38,7 @@ function placeOf(topic: string, partition: number) {
 }
 
 function partitionData(call: Call, topic: string, partition: PartitionMetadata) {
-  const { path, names, fields } = placeOf(topic, partition.partitionIndex);
+  const { path, names, fields } = partitionIdentity(topic, partition.partitionIndex);
   const { leaderId } = partition;
   return resource(call, "KafkaPartition", path, names, {
     ...fields,
@@ -49,7 +49,7 @@ function partitionData(call: Call, topic: string, partition: PartitionMetadata) 
 }
 
 function replicaData(call: Call, topic: string, partition: PartitionMetadata, broker: number) {
-  const { path, names, fields } = placeOf(topic, partition.partitionIndex);
+  const { path, names, fields } = partitionIdentity(topic, partition.partitionIndex);
   return resource(call, "KafkaReplica", [...path, "replicas", broker], [
     ...names,
     ["replica", broker],
@@ -62,7 +62,7 @@ function replicaData(call: Call, topic: string, partition: PartitionMetadata, br
   });
 }
 
-/** The partition of the path, or undefined. Throws for a topic that there is not. */
+/** Returns the partition named in the path, or undefined. Throws if the topic does not exist. */
 async function findPartition(call: Call): Promise<PartitionMetadata | undefined> {
   const id = call.number("partition");
   requireCluster(call, notFound().message);
@@ -98,7 +98,7 @@ function replicasOf(call: Call): Promise<PartitionMetadata> {
   });
 }
 
-/** The only one that there is. */
+/** The only supported `offset_type`. */
 const OFFSET_TYPE = "earliest_and_latest";
 
 async function offsetData(call: Call) {
@@ -106,7 +106,7 @@ async function offsetData(call: Call) {
   if (type !== OFFSET_TYPE) throw badRequest(`offset_type:${type} is invalid`);
   const { partitionIndex } = await requirePartition(call, partitionNotFound);
   const topic = call.part("topic");
-  const { path, names, fields } = placeOf(topic, partitionIndex);
+  const { path, names, fields } = partitionIdentity(topic, partitionIndex);
   const { earliest, latest } = await partitionOffsets(call, topic, partitionIndex);
   return resource(call, "KafkaPartitionWithOffsets", [...path, "offset"], [
     ...names,
@@ -114,7 +114,7 @@ async function offsetData(call: Call) {
   ], { ...fields, earliest_offset: earliest, latest_offset: latest });
 }
 
-/** The replicas that a broker has. */
+/** Lists the replicas that a broker hosts. */
 async function brokerReplicas(call: Call) {
   const id = call.number("broker");
   requireCluster(call);
@@ -123,7 +123,7 @@ async function brokerReplicas(call: Call) {
   const { errorCode, results } = await call.client.askNode(node, DescribeLogDirs, { topics: null });
   requireNoError(errorCode);
   for (const { errorCode } of results) requireNoError(errorCode, errorMessage(errorCode));
-  const held = new Set(
+  const hosted = new Set(
     results.flatMap(({ topics }) =>
       topics.flatMap(({ name, partitions }) =>
         partitions.map(({ partitionIndex }) => `${name}-${partitionIndex}`)
@@ -136,7 +136,7 @@ async function brokerReplicas(call: Call) {
     for (const topic of sorted as TopicMetadata[]) {
       for (const partition of partitionsOf(topic)) {
         const name = topic.name!;
-        if (!held.has(`${name}-${partition.partitionIndex}`)) continue;
+        if (!hosted.has(`${name}-${partition.partitionIndex}`)) continue;
         if (partition.replicaNodes.includes(id)) yield replicaData(call, name, partition, id);
       }
     }
@@ -151,11 +151,11 @@ interface Reassignment {
   readonly removing: readonly number[];
 }
 
-/** What moves at present, in order. */
+/** Returns the ongoing reassignments, sorted by topic and partition. */
 async function reassignments(call: Call): Promise<Reassignment[]> {
-  const answer = await call.client.ask(ListPartitionReassignments, { topics: null });
-  requireNoError(answer.errorCode, answer.errorMessage);
-  return answer.topics.flatMap(({ name: topic, partitions }) =>
+  const response = await call.client.ask(ListPartitionReassignments, { topics: null });
+  requireNoError(response.errorCode, response.errorMessage);
+  return response.topics.flatMap(({ name: topic, partitions }) =>
     partitions.map(({ partitionIndex, addingReplicas, removingReplicas }) => ({
       topic,
       partition: partitionIndex,
@@ -165,23 +165,23 @@ async function reassignments(call: Call): Promise<Reassignment[]> {
   ).sort(comparePartitions);
 }
 
-/** `word` is what the address ends with: a list says it otherwise than a single one. */
-function reassignmentData(call: Call, moved: Reassignment, word: string) {
-  const { path, names, fields } = placeOf(moved.topic, moved.partition);
-  return resource(call, "KafkaReassignment", [...path, word], [...names, [word]], {
+/** `suffix` is the last URL segment, which is plural in a list and singular otherwise. */
+function reassignmentData(call: Call, ongoing: Reassignment, suffix: string) {
+  const { path, names, fields } = partitionIdentity(ongoing.topic, ongoing.partition);
+  return resource(call, "KafkaReassignment", [...path, suffix], [...names, [suffix]], {
     ...fields,
-    adding_replicas: moved.adding,
-    removing_replicas: moved.removing,
+    adding_replicas: ongoing.adding,
+    removing_replicas: ongoing.removing,
     replicas: related(call, ...path, "replicas"),
   });
 }
 
 async function listReassignments(call: Call, topic: string | null) {
   requireCluster(call);
-  const moved = (await reassignments(call)).filter((each) =>
+  const ongoing = (await reassignments(call)).filter((each) =>
     topic === null || each.topic === topic
   );
-  const data = moved.map((each) => reassignmentData(call, each, "reassignments"));
+  const data = ongoing.map((each) => reassignmentData(call, each, "reassignments"));
   const path = ["topics", topic ?? "-", "partitions", "-", "reassignments"];
   return collection(call, "KafkaReassignmentList", path, data);
 }
@@ -191,7 +191,7 @@ export const PARTITION_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: `${CLUSTER}/topics/-/partitions/-/reassignment`,
     ...JSON_ONLY,
-    summary: "What moves in all topics",
+    summary: "List the ongoing reassignments of all topics",
     response: REASSIGNMENTS,
     run: (call) => listReassignments(call, null),
   },
@@ -199,7 +199,7 @@ export const PARTITION_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: `${PARTITIONS}/-/reassignment`,
     ...JSON_ONLY,
-    summary: "What moves in a topic",
+    summary: "List the ongoing reassignments of a topic",
     response: REASSIGNMENTS,
     run: (call) => listReassignments(call, call.part("topic")),
   },
@@ -207,7 +207,7 @@ export const PARTITION_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: PARTITIONS,
     ...JSON_ONLY,
-    summary: "The partitions of a topic",
+    summary: "List the partitions of a topic",
     response: PARTITIONS_DATA,
     async run(call) {
       requireCluster(call);
@@ -221,7 +221,7 @@ export const PARTITION_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: PARTITION,
     ...JSON_ONLY,
-    summary: "A partition",
+    summary: "Get a partition",
     response: PARTITION_DATA,
     run: async (call) =>
       partitionData(call, call.part("topic"), await requirePartition(call, notFound)),
@@ -230,7 +230,7 @@ export const PARTITION_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: `${PARTITION}/offset`,
     ...JSON_ONLY,
-    summary: "Where a partition begins and ends",
+    summary: "Get the start and end offsets of a partition",
     query: z.object({ offset_type: z.enum([OFFSET_TYPE]).optional() }),
     response: OFFSETS,
     run: offsetData,
@@ -239,13 +239,13 @@ export const PARTITION_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: `${PARTITION}/replicas`,
     ...JSON_ONLY,
-    summary: "The replicas of a partition",
+    summary: "List the replicas of a partition",
     response: REPLICAS,
     async run(call) {
       const partition = await replicasOf(call);
       const topic = call.part("topic");
       const data = partition.replicaNodes.map((id) => replicaData(call, topic, partition, id));
-      const { path } = placeOf(topic, partition.partitionIndex);
+      const { path } = partitionIdentity(topic, partition.partitionIndex);
       return collection(call, "KafkaReplicaList", [...path, "replicas"], data);
     },
   },
@@ -253,7 +253,7 @@ export const PARTITION_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: `${PARTITION}/replicas/{broker}`,
     ...JSON_ONLY,
-    summary: "The replica of a partition on a broker",
+    summary: "Get a partition's replica on a broker",
     response: REPLICA,
     async run(call) {
       const id = call.number("broker");
@@ -266,23 +266,23 @@ export const PARTITION_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: `${PARTITION}/reassignment`,
     ...JSON_ONLY,
-    summary: "How a partition moves",
+    summary: "Get the ongoing reassignment of a partition",
     response: REASSIGNMENT,
     async run(call) {
       const id = call.number("partition");
       requireCluster(call);
-      const moved = (await reassignments(call)).find(({ topic, partition }) =>
+      const ongoing = (await reassignments(call)).find(({ topic, partition }) =>
         topic === call.part("topic") && partition === id
       );
-      if (moved === undefined) throw notFound();
-      return reassignmentData(call, moved, "reassignment");
+      if (ongoing === undefined) throw notFound();
+      return reassignmentData(call, ongoing, "reassignment");
     },
   },
   {
     method: "get",
     path: `${CLUSTER}/brokers/{broker}/partition-replicas`,
     ...JSON_ONLY,
-    summary: "The replicas on a broker",
+    summary: "List the replicas on a broker",
     response: REPLICAS,
     run: brokerReplicas,
   },

@@ -1,6 +1,6 @@
 /**
- * `POST .../records`: one record, or many that follow each other in one request for as long as it lasts. Each
- * is answered as soon as it is written, in their order.
+ * `POST .../records`: produces one record, or a stream of records for as long as the request stays
+ * open. Each record gets a response line as soon as it is acknowledged, in request order.
  */
 import { concatenate } from "../../../lib/bytes.ts";
 import { charsetOf } from "../../../lib/text/text_encoding.ts";
@@ -23,63 +23,65 @@ import { WRITTEN, WRITTEN_BATCH } from "./schemas.ts";
 const LINE_END = "\r\n";
 
 /**
- * How long a stream may hold the event loop, in milliseconds. It does so in every turn, and a producer beside it
- * waits for a few turns until its records are acknowledged.
+ * How long a stream may block the event loop. It does so in every iteration, and a concurrent
+ * producer needs several iterations to get an acknowledgment.
  */
-const HELD_MS_MAX = 1;
+const SLICE_MS_MAX = 1;
 
 const CHARSETS = ["utf-8", "iso-8859-1"];
 
 const decoder = new TextDecoder();
 
-/** Nothing but JSON values may stand in a stream, with white space between them. */
+/** Only whitespace may separate the JSON values of a stream. */
 function requireBlank(between: Uint8Array): void {
   if (between.length === 0) return;
   const text = decoder.decode(between).trim();
   if (text === "") return;
-  throw badRequest(`Error processing message: ${JSON.stringify(text.slice(0, 20))} is no record`);
+  throw badRequest(
+    `Error processing message: ${JSON.stringify(text.slice(0, 20))} is not a record`,
+  );
 }
 
-/** The values of a stream, each in bytes of its own, as soon as it is complete. */
+/** Splits a stream into JSON values, and yields each as soon as it is complete. */
 export async function* valuesOf(
   body: AsyncIterable<Uint8Array>,
   bytesMax = BODY_BYTES_MAX,
 ): AsyncGenerator<Uint8Array[]> {
   const spans = new JsonSpans(0);
-  // The pieces of a value that is not complete.
-  let begun: Uint8Array[] = [];
-  let begunBytes = 0;
-  for await (const piece of body) {
+  // The chunks of the incomplete value.
+  let partial: Uint8Array[] = [];
+  let partialBytes = 0;
+  for await (const chunk of body) {
     const values: Uint8Array[] = [];
     let end = 0;
-    for (let at = 0; (at = spans.next(piece, at)) >= 0;) {
+    for (let at = 0; (at = spans.next(chunk, at)) >= 0;) {
       if (spans.isInside) {
-        requireBlank(piece.subarray(end, at - 1));
+        requireBlank(chunk.subarray(end, at - 1));
         end = at - 1;
         continue;
       }
-      const last = piece.subarray(end, at);
-      values.push(begun.length === 0 ? last : concatenate([...begun, last]));
-      begun = [];
-      begunBytes = 0;
+      const last = chunk.subarray(end, at);
+      values.push(partial.length === 0 ? last : concatenate([...partial, last]));
+      partial = [];
+      partialBytes = 0;
       end = at;
     }
-    const rest = piece.subarray(end);
+    const rest = chunk.subarray(end);
     if (spans.isInside) {
-      begun.push(rest);
-      begunBytes += rest.length;
+      partial.push(rest);
+      partialBytes += rest.length;
     } else {
       requireBlank(rest);
     }
     if (values.length > 0) yield values;
-    if (begunBytes > bytesMax) {
+    if (partialBytes > bytesMax) {
       throw badRequest(
         "Error processing message: Produce request size is larger than allowed threshold",
       );
     }
   }
   if (spans.isInside) {
-    throw badBody("Unexpected end of JSON input: the last record is not complete");
+    throw badBody("Unexpected end of JSON input: the last record is incomplete");
   }
 }
 
@@ -87,26 +89,26 @@ function parse(bytes: Uint8Array): RecordFields {
   return recordFrom(validate(RECORD, parseBody(decodeBody(bytes))));
 }
 
-/** Reads records and has them written until there are no more; `lines` gets an answer for each. */
-async function takeRecords(
+/** Produces records until the body ends, and adds a response line for each to `lines`. */
+async function produceAll(
   body: AsyncIterable<Uint8Array>,
   producer: RecordProducer,
   lines: OrderedLines,
-  turns: Turns,
+  yielder: Turns,
 ): Promise<void> {
-  const finish = (line: ReturnType<OrderedLines["begin"]>, answer: object) =>
-    lines.finish(line, JSON.stringify(answer) + LINE_END);
+  const finish = (line: ReturnType<OrderedLines["begin"]>, result: object) =>
+    lines.finish(line, JSON.stringify(result) + LINE_END);
   try {
     for await (const values of valuesOf(body)) {
       for (const bytes of values) {
-        const turn = turns.next();
-        if (turn !== undefined) await turn;
+        const yielded = yielder.next();
+        if (yielded !== undefined) await yielded;
         if (producer.isFull) await producer.room();
         if (lines.isFull) await lines.room();
         if (lines.isClosed) return;
         const line = lines.begin();
         try {
-          const taken = producer.produce(parse(bytes), (outcome) => {
+          const queued = producer.produce(parse(bytes), (outcome) => {
             finish(
               line,
               outcome instanceof Error
@@ -114,49 +116,51 @@ async function takeRecords(
                 : { error_code: 200, ...outcome },
             );
           });
-          if (taken !== undefined) await taken;
+          if (queued !== undefined) await queued;
         } catch (error) {
           finish(line, producer.failure(error));
         }
       }
     }
   } catch (error) {
-    // The stream itself is wrong: it is told, and nothing more is read.
+    // The stream itself is malformed, so report the error and stop reading.
     finish(lines.begin(), producer.failure(error));
   }
 }
 
-/** What comes in, until the reader is cancelled. */
-async function* piecesOf(
+/** Yields the body's chunks until it ends or the reader is canceled. */
+async function* chunksOf(
   reader: ReadableStreamDefaultReader<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
   for (let read; (read = await reader.read()).done !== true;) yield read.value;
 }
 
-async function* answers(services: Services, call: Call): AsyncGenerator<Uint8Array> {
-  const { visit, request } = call;
-  using client = services.surface.clientOf(visit.asker);
+async function* responseLines(services: Services, call: Call): AsyncGenerator<Uint8Array> {
+  const { httpContext, request } = call;
+  using client = services.surface.clientOf(httpContext.asker);
   await using producer = new RecordProducer({
     services,
     client,
-    asker: visit.asker,
+    asker: httpContext.asker,
     clusterId: call.part("cluster"),
     topic: call.part("topic"),
   });
   const lines = new OrderedLines();
   const encoder = new TextEncoder();
   const reader = request.body!.getReader();
-  const turns = new Turns(services.surface, HELD_MS_MAX);
-  const taking = takeRecords(piecesOf(reader), producer, lines, turns).finally(() => lines.end());
+  const yielder = new Turns(services.surface, SLICE_MS_MAX);
+  const producing = produceAll(chunksOf(reader), producer, lines, yielder).finally(() =>
+    lines.end()
+  );
   const end = () => {
     lines.close();
-    // The client may have gone already.
+    // The client may have disconnected already.
     reader.cancel().catch(() => {});
   };
   services.streams.add(end);
   let revoked: Error | null = null;
   // The records that are in flight still get their lines.
-  const unwatch = services.surface.watchAccess(visit.asker, null, (error) => {
+  const unwatch = services.surface.watchAccess(httpContext.asker, null, (error) => {
     revoked = error;
     reader.cancel().catch(() => {});
   });
@@ -169,7 +173,7 @@ async function* answers(services: Services, call: Call): AsyncGenerator<Uint8Arr
     unwatch();
     services.streams.delete(end);
     end();
-    await taking;
+    await producing;
   }
 }
 
@@ -186,15 +190,18 @@ function produce(services: Services, call: Call): Response {
     if (contentType === null) throw payloadError("Request body is empty. Data is required.");
     return new Response(null, { headers: { "content-type": JSON_TYPE } });
   }
-  return new Response(ReadableStream.from(answers(services, call)), {
+  return new Response(ReadableStream.from(responseLines(services, call)), {
     headers: { "content-type": JSON_TYPE },
   });
 }
 
-/** So many records may be in one batch. */
+/** The maximum number of records in a batch request. */
 const ENTRIES_MAX = 10;
 
-/** `POST .../records:batch`: some records with ids, and an answer with all of them. */
+/**
+ * `POST .../records:batch`: produces records with IDs, and returns all their results in one
+ * response.
+ */
 async function produceBatch(services: Services, call: Call) {
   const body = await call.json();
   if (body === undefined) throw invalidBatch("Request body is empty. Data is required.");
@@ -208,9 +215,9 @@ async function produceBatch(services: Services, call: Call) {
   }
   if (records.length === 0) throw invalidBatch("Empty batch.");
   if (records.length > ENTRIES_MAX) throw invalidBatch("Too many entries in batch.");
-  const { client, visit: { asker } } = call;
+  const { client, httpContext: { asker: caller } } = call;
   const [clusterId, topic] = [call.part("cluster"), call.part("topic")];
-  await using producer = new RecordProducer({ services, client, asker, clusterId, topic });
+  await using producer = new RecordProducer({ services, client, asker: caller, clusterId, topic });
   const outcomes: Promise<object>[] = [];
   for (const { record } of records) {
     const { promise, resolve } = Promise.withResolvers<object>();
@@ -237,7 +244,7 @@ export function produceOperations(services: Services): readonly ProxyOperation[]
       method: "post",
       path: `${CLUSTER}/topics/{topic}/records`,
       ...WITH_BODY,
-      summary: "Writes a record, or many that follow each other, each answered in a line",
+      summary: "Produce a record or a stream of records, with one response line for each",
       body: RECORD,
       response: WRITTEN,
       run: (call) => produce(services, call),
@@ -246,7 +253,7 @@ export function produceOperations(services: Services): readonly ProxyOperation[]
       method: "post",
       path: `${CLUSTER}/topics/{topic}/records:batch`,
       ...WITH_BODY,
-      summary: "Writes some records together",
+      summary: "Produce a batch of records",
       body: BATCH,
       status: 207,
       response: WRITTEN_BATCH,

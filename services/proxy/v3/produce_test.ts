@@ -20,7 +20,7 @@ async function recordsOf({ node }: ProxyNode, topic: string, partition = 0) {
   }));
 }
 
-Deno.test("a record is written as it is given, and its place is told", async () => {
+Deno.test("proxy v3: a record is produced unchanged, and the response has its partition and offset", async () => {
   await using proxy = await ProxyNode.start();
   await proxy.createTopic("t", 2);
   const { status, body } = await proxy.ask("POST", `${proxy.cluster}/topics/t/records`, {
@@ -47,7 +47,7 @@ Deno.test("a record is written as it is given, and its place is told", async () 
   }]);
 });
 
-Deno.test("many records in one request are answered in their order, wrong ones among them", async () => {
+Deno.test("proxy v3: valid and invalid records in a stream get their responses in order", async () => {
   await using proxy = await ProxyNode.start({ "auto.create.topics.enable": "false" });
   await proxy.createTopic("t");
   const { body } = await proxy.ask("POST", `${proxy.cluster}/topics/t/records`, {
@@ -65,7 +65,7 @@ Deno.test("many records in one request are answered in their order, wrong ones a
   assertEquals([unknown.status, unknown.body.error_code], [200, 40401]);
 });
 
-Deno.test("a record is answered while the request goes on", async () => {
+Deno.test("proxy v3: a record is acknowledged while the request is still open", async () => {
   await using proxy = await ProxyNode.start();
   await proxy.createTopic("t");
   const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>();
@@ -79,7 +79,7 @@ Deno.test("a record is answered while the request goes on", async () => {
   });
   const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
   assertMatch((await reader.read()).value!, /"offset":0/);
-  // A record may come in pieces.
+  // A record may span several chunks.
   void send('{"value":{"type":"STR');
   void send('ING","data":"2"}}');
   assertMatch((await reader.read()).value!, /"offset":1/);
@@ -87,13 +87,13 @@ Deno.test("a record is answered while the request goes on", async () => {
   assertEquals((await reader.read()).done, true);
 });
 
-Deno.test("a batch tells of each of its records by its id", async () => {
+Deno.test("proxy v3: a batch reports each record's result by its ID", async () => {
   await using proxy = await ProxyNode.start();
   await proxy.createTopic("t");
-  const ask = (entries: unknown) =>
+  const produceBatch = (entries: unknown) =>
     proxy.ask("POST", `${proxy.cluster}/topics/t/records:batch`, { body: { entries } });
   const value = { type: "STRING", data: "x" };
-  const { status, body } = await ask([
+  const { status, body } = await produceBatch([
     { id: "a", value },
     { id: "b", value: { type: "STRING", data: 1 } },
   ]);
@@ -108,12 +108,12 @@ Deno.test("a batch tells of each of its records by its id", async () => {
       Array.from({ length: 11 }, (_, i) => ({ id: `${i}` })),
     ]
   ) {
-    const refused = await ask(entries);
-    assertEquals([refused.status, refused.body.error_code], [422, 42208]);
+    const rejected = await produceBatch(entries);
+    assertEquals([rejected.status, rejected.body.error_code], [422, 42208]);
   }
 });
 
-Deno.test("a node that ends does not wait for a stream of records to end", async () => {
+Deno.test("proxy v3: shutdown does not wait for an open record stream", async () => {
   const proxy = await ProxyNode.start();
   await proxy.createTopic("t");
   const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>();
@@ -133,12 +133,12 @@ Deno.test("a node that ends does not wait for a stream of records to end", async
   await writer.abort().catch(() => {});
 });
 
-Deno.test("a client that hangs up in the middle of a record leaves nothing behind", async () => {
+Deno.test("proxy v3: a disconnect in the middle of a record releases the stream", async () => {
   await using proxy = await ProxyNode.start();
   await proxy.createTopic("t");
   const services = new Services(proxy.node.broker.surface);
   const [stream] = produceOperations(services);
-  const asker: Caller = {
+  const caller: Caller = {
     principal: { type: "User", name: "ANONYMOUS" },
     role: "admin",
     host: "127.0.0.1",
@@ -152,7 +152,7 @@ Deno.test("a client that hangs up in the middle of a record leaves nothing behin
   const response = stream.run(
     new Call({
       surface: proxy.node.broker.surface,
-      visit: { asker, url, base: "" },
+      httpContext: { asker: caller, url, base: "" },
       request,
       path: { cluster: "-", topic: "t" },
       bodyType: "",
@@ -163,7 +163,7 @@ Deno.test("a client that hangs up in the middle of a record leaves nothing behin
   void writer.write(new TextEncoder().encode('{"value":{"type":"STRING","data":"1"}}{"value":'));
   assertMatch((await reader.read()).value!, /"offset":0/);
   assertEquals(services.streams.size, 1);
-  // The runtime tells both ends.
+  // On a disconnect, the runtime aborts both the request and the response.
   await writer.abort(new Error("connection reset"));
   await reader.cancel();
   await waitUntil(() => services.streams.size === 0);

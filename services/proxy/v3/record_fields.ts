@@ -1,4 +1,4 @@
-/** A record as version 3 of the API writes it: `{partition_id, headers, key, value, timestamp}`. */
+/** Parses a v3 produce record: `{partition_id, headers, key, value, timestamp}`. */
 import type { z } from "zod";
 import { badBody } from "../http/errors.ts";
 import { fromBase64, PLAIN_FORMATS } from "../records/plain.ts";
@@ -8,7 +8,7 @@ type DataFormat = typeof DATA_FORMATS[number];
 
 export type SubjectNameStrategy = typeof STRATEGIES[number];
 
-/** A key or a value, and how it is to be written. */
+/** A key or value with its serialization settings. */
 export interface RecordData {
   readonly format: DataFormat | undefined;
   readonly subject: string | undefined;
@@ -31,12 +31,12 @@ const encoder = new TextEncoder();
 
 const PLAIN: readonly DataFormat[] = PLAIN_FORMATS;
 
-/** Which fields go together: a schema is told in one way only. */
-function checkChoice(data: RecordData, where: string): void {
+/** Rejects invalid field combinations, such as a schema that is specified in more than one way. */
+function checkSchemaFields(data: RecordData, where: string): void {
   const { format, subject, strategy, schemaId, schemaVersion, schema } = data;
   const needsSchema = format !== undefined && !PLAIN.includes(format);
   if ((subject ?? strategy ?? schemaId ?? schemaVersion ?? schema) === undefined && !needsSchema) {
-    return; // Most records have no schema, and this is done for each.
+    return; // Fast path: this runs for every record, and most have no schema.
   }
   const given = Object.entries({
     subject_name_strategy: strategy,
@@ -54,7 +54,7 @@ function checkChoice(data: RecordData, where: string): void {
   if (format === undefined) return;
   if (!needsSchema) throw badBody(`${where}: type ${format} cannot be used with ${given[0]}`);
   if (schema === undefined) {
-    throw badBody(`${where}: type ${format} needs the text of a schema in schema`);
+    throw badBody(`${where}: type ${format} requires the schema field`);
   }
 }
 
@@ -72,7 +72,7 @@ function dataFrom(
     schema: fields.schema,
     data: fields.data ?? undefined,
   };
-  checkChoice(data, name);
+  checkSchemaFields(data, name);
   return data;
 }
 
@@ -81,14 +81,14 @@ function headerFrom(fields: z.output<typeof HEADER>): readonly [Uint8Array, Uint
   const { value } = fields;
   if (value === undefined || value === null) return [name, null];
   try {
-    if (value.length % 4 > 0) throw new SyntaxError("the end is missing");
+    if (value.length % 4 > 0) throw new SyntaxError("missing padding");
     return [name, fromBase64(value)];
   } catch {
-    throw badBody(`the header's value "${value}" is not a valid base64 string`);
+    throw badBody(`header value "${value}" is not a valid base64 string`);
   }
 }
 
-/** Throws an `HttpError` where something does not fit. */
+/** Throws an `HttpError` if the record is invalid. */
 export function recordFrom(fields: z.output<typeof RECORD>): RecordFields {
   return {
     partition: fields.partition_id,

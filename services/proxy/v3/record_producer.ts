@@ -1,4 +1,4 @@
-/** Writes records of version 3 of the API, and says what became of each. */
+/** Serializes and produces v3 records, and reports the result of each. */
 import type { ClusterClient } from "../../../client/cluster.ts";
 import type { Caller } from "../../host.ts";
 import type { RecordMetadata } from "../../../client/producer/producer.ts";
@@ -11,7 +11,7 @@ import type { Services } from "../services.ts";
 import type { RecordFields } from "./record_fields.ts";
 import { schemaBytes } from "./schema_data.ts";
 
-/** A key or value in bytes, and what is told of how it was written. */
+/** A serialized key or value, with the format and schema details for the response. */
 export interface Serialized {
   readonly bytes: Uint8Array | null;
   /** The new value for the record's schema ID header at `index`. */
@@ -24,16 +24,16 @@ export interface Serialized {
   };
 }
 
-const NOTHING: Serialized = { bytes: null };
+const ABSENT: Serialized = { bytes: null };
 
-/** `2026-02-05T19:14:42Z`, with a fraction only where there is one. */
+/** Formats a time as `2026-02-05T19:14:42Z`, with a fraction only if it is nonzero. */
 function timeText(milliseconds: number): string {
   const text = new Date(milliseconds).toISOString();
   return milliseconds % 1000 === 0 ? `${text.slice(0, -5)}Z` : text;
 }
 
-function dataTold({ bytes, told }: Serialized) {
-  return told && { ...told, size: bytes?.length ?? -1 };
+function dataSummary({ bytes, told: details }: Serialized) {
+  return details && { ...details, size: bytes?.length ?? -1 };
 }
 
 function withSchemaHeader(
@@ -48,19 +48,22 @@ export interface ProducerOptions {
   readonly services: Services;
   readonly client: ClusterClient;
   readonly asker: Caller;
-  /** As the client calls the cluster. */
+  /** The cluster ID from the request path. */
   readonly clusterId: string;
   readonly topic: string;
 }
 
-/** What was written, in the form of an answer. */
+/** The response for a record that was written. */
 export type Success = object;
 
 export class RecordProducer implements AsyncDisposable {
   private readonly writer: TopicWriter;
   private readonly schemas: RecordSchemas;
   private readonly texts = new TextBytes();
-  /** Many records have the same time, and to write it takes long. */
+  /**
+   * The last formatted timestamp. Formatting is slow, and consecutive records often share a
+   * timestamp.
+   */
   private time = { milliseconds: 0, text: timeText(0) };
 
   constructor(private readonly options: ProducerOptions) {
@@ -73,7 +76,7 @@ export class RecordProducer implements AsyncDisposable {
     isKey: boolean,
   ): Serialized | Promise<Serialized> {
     const data = isKey ? record.key : record.value;
-    if (data === undefined) return NOTHING;
+    if (data === undefined) return ABSENT;
     const { format } = data;
     if (format === "BINARY" || format === "JSON" || format === "STRING") {
       return { bytes: plainBytes(format, data.data, this.texts), told: { type: format } };
@@ -93,47 +96,51 @@ export class RecordProducer implements AsyncDisposable {
       partition_id: written.partition,
       offset: written.offset,
       timestamp: this.time.text,
-      key: dataTold(key),
-      value: dataTold(value),
+      key: dataSummary(key),
+      value: dataSummary(value),
     };
   }
 
   /**
-   * Takes a record, at once where that can be, else by a promise: so records keep their order. `tell` is called
-   * once it is written. Throws where it cannot be.
+   * Queues a record. If that cannot be done synchronously, returns a promise that the caller must
+   * await to preserve the order. Calls `callback` with the result. Throws if the record cannot be
+   * queued.
    */
   produce(
     record: RecordFields,
-    tell: (outcome: Success | Error) => void,
+    callback: (outcome: Success | Error) => void,
   ): void | Promise<void> {
     if (record.partition !== undefined && record.partition < 0) throw partitionNotFound();
     const key = this.serialize(record, true);
-    if (key instanceof Promise) return this.produceLater(record, key, null, tell);
+    if (key instanceof Promise) return this.produceLater(record, key, null, callback);
     const value = this.serialize(record, false);
     if (value instanceof Promise || !this.writer.isOpen) {
-      return this.produceLater(record, key, value, tell);
+      return this.produceLater(record, key, value, callback);
     }
-    this.write(record, key, value, tell);
+    this.write(record, key, value, callback);
   }
 
-  /** `value` is null where it waits for the key: nobody would hear of a key that fails after its value did. */
+  /**
+   * `value` is null if it must be serialized after the key, so that a failed value cannot leave the
+   * key's rejection unhandled.
+   */
   private async produceLater(
     record: RecordFields,
     key: Serialized | Promise<Serialized>,
     value: Serialized | Promise<Serialized> | null,
-    tell: (outcome: Success | Error) => void,
+    callback: (outcome: Success | Error) => void,
   ): Promise<void> {
     const keyBytes = key instanceof Promise ? await key : key;
     const valueBytes = await (value ?? this.serialize(record, false));
     await this.writer.open();
-    this.write(record, keyBytes, valueBytes, tell);
+    this.write(record, keyBytes, valueBytes, callback);
   }
 
   private write(
     { partition, headers, timestamp = Date.now() }: RecordFields,
     key: Serialized,
     value: Serialized,
-    tell: (outcome: Success | Error) => void,
+    callback: (outcome: Success | Error) => void,
   ): void {
     const input = {
       key: key.bytes,
@@ -142,25 +149,28 @@ export class RecordProducer implements AsyncDisposable {
       timestamp,
     };
     this.writer.write(input, partition, (outcome) => {
-      tell(outcome instanceof Error ? outcome : this.success(outcome, key, value));
+      callback(outcome instanceof Error ? outcome : this.success(outcome, key, value));
     });
   }
 
-  /** Whether whoever produces has to wait for `room`. */
+  /** Whether the caller must wait for `waitForCapacity`. */
   get isFull(): boolean {
     return this.writer.isFull;
   }
 
-  /** Fulfils once more may be written. */
+  /** Resolves once more records can be queued. */
   room(): Promise<void> {
     return this.writer.room();
   }
 
-  /** How a failure is told within an answer whose status says nothing of it. */
+  /**
+   * Returns the error body for one record, in a response whose HTTP status does not reflect the
+   * failure.
+   */
   failure(error: unknown) {
-    const told = httpErrorOf(error);
-    if (told !== null) return told.body(true);
-    this.options.services.surface.logger.error("a record could not be written by the REST proxy", {
+    const details = httpErrorOf(error);
+    if (details !== null) return details.body(true);
+    this.options.services.surface.logger.error("REST proxy failed to produce a record", {
       error: error instanceof Error ? error.stack : String(error),
     });
     return internalError().body();

@@ -18,7 +18,9 @@ import { PLAIN_FORMATS } from "../records/plain.ts";
 import { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from "./acl_names.ts";
 
 export const WITH_RIGHTS = z.object({
-  include_authorized_operations: z.boolean().describe("true: also what the asker may do with it"),
+  include_authorized_operations: z.boolean().describe(
+    "Include the operations that the caller is authorized to perform (default: false)",
+  ),
 }).partial();
 
 export const NEW_TOPIC = objectOf({
@@ -26,7 +28,8 @@ export const NEW_TOPIC = objectOf({
   replicas_assignments: unchecked({
     type: "object",
     additionalProperties: { type: "array", items: { type: "integer" } },
-    description: "The brokers of each partition, instead of the two numbers",
+    description:
+      "Broker IDs for each partition, instead of partitions_count and replication_factor",
   }),
   partitions_count: optional(INT32),
   replication_factor: optional(INT32),
@@ -75,13 +78,16 @@ export const RECORD_DATA = objectOf({
   schema: optional(STRING),
   data: z.unknown(),
 }).meta({ id: "RecordData" });
-export const HEADER = objectOf({ name: STRING, value: STRING.nullish().describe("In base64") });
+export const HEADER = objectOf({
+  name: STRING,
+  value: STRING.nullish().describe("Base64-encoded value"),
+});
 export const RECORD = objectOf({
   partition_id: optional(INT32),
   headers: optional(arrayOf(HEADER)),
   key: RECORD_DATA.nullish(),
   value: RECORD_DATA.nullish(),
-  timestamp: optional(TIMESTAMP).describe("Such as 2026-02-05T19:14:42Z"),
+  timestamp: optional(TIMESTAMP).describe("ISO 8601 timestamp, such as 2026-02-05T19:14:42Z"),
 }).meta({ id: "Record" });
 
 export function invalidBatch(message: string): HttpError {

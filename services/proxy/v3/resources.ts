@@ -1,4 +1,4 @@
-/** What all resources of the API have: a kind, an address, a name. */
+/** Builds the fields that all v3 resources share: a kind, a URL and a resource name. */
 import { JSON_TYPE } from "../../http/media_types.ts";
 import type { Call } from "../http/call.ts";
 import { notFound } from "../http/errors.ts";
@@ -6,13 +6,13 @@ import { crn } from "../http/links.ts";
 
 export const CLUSTER = "/v3/clusters/{cluster}";
 
-/** Nearly all operations speak JSON and nothing else. */
+/** Most v3 operations support only JSON. */
 export const JSON_ONLY = { contentTypes: [JSON_TYPE] } as const;
 export const WITH_BODY = { bodyTypes: [JSON_TYPE], contentTypes: [JSON_TYPE] } as const;
 
 type Path = readonly (string | number)[];
 
-/** The address of something in the cluster. */
+/** Returns the URL of a resource in the cluster. */
 function selfOf(call: Call, path: Path): string {
   return call.links.to("v3", "clusters", call.surface.clusterId, ...path);
 }
@@ -21,7 +21,7 @@ export function related(call: Call, ...path: Path): { readonly related: string }
   return { related: selfOf(call, path) };
 }
 
-/** The kinds of which a resource's name consists, with their names, below the cluster. */
+/** The segments of a resource name that follow the cluster. */
 export type Names = readonly (readonly [kind: string, name?: string | number])[];
 
 export function resource<T extends object>(
@@ -40,14 +40,14 @@ export function resource<T extends object>(
   };
 }
 
-/** `data` is made as it is written, if it is a generator. */
+/** If `data` is a generator, its items are built as the response is written. */
 export function collection(call: Call, kind: string, path: Path, data: Iterable<unknown>) {
   return { kind, metadata: { self: selfOf(call, path), next: null }, data };
 }
 
-/** Throws where the path names another cluster than this one. */
+/** Throws a 404 error if the path names another cluster. */
 export function requireCluster(call: Call, message?: string): void {
-  const asked = call.part("cluster");
-  if (asked === call.surface.clusterId) return;
-  throw notFound(message ?? `Cluster ${asked} cannot be found.`);
+  const requested = call.part("cluster");
+  if (requested === call.surface.clusterId) return;
+  throw notFound(message ?? `Cluster ${requested} cannot be found.`);
 }

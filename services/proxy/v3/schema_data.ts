@@ -1,4 +1,4 @@
-/** Keys and values that are written by a schema of the registry. */
+/** Serializes v3 keys and values with a schema from the registry. */
 import {
   type RecordSchemas,
   SCHEMA_TYPES,
@@ -45,7 +45,10 @@ async function writeWithHeader(
   return { ...serialized(payload, schema), header: { index, value: header[1] } };
 }
 
-/** At once where the schema is that of the last record. Throws an `HttpError` where there is none, or it does not fit. */
+/**
+ * Returns synchronously if the previous record used the same schema. Throws an `HttpError` if the
+ * schema does not exist or the data does not match it.
+ */
 export function schemaBytes(
   schemas: RecordSchemas,
   { data, ...choice }: RecordData,

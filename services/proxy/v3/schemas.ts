@@ -5,7 +5,7 @@ import { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from "./acl_na
 
 const RELATED = z.object({ related: z.string() }).meta({ id: "Related" });
 
-/** A resource by its kind, such as `KafkaTopic`. */
+/** Builds the schema of a resource kind, such as `KafkaTopic`. */
 function resourceOf(kind: string, fields: z.ZodRawShape, hasName = true): z.ZodType {
   const metadata = hasName
     ? z.object({ self: z.string(), resource_name: z.string() })
@@ -54,22 +54,22 @@ export const TOPIC = resourceOf("KafkaTopic", {
 });
 export const TOPICS = collectionOf(TOPIC);
 
-const OF_PARTITION = { topic_name: z.string(), partition_id: INTEGER };
+const PARTITION_FIELDS = { topic_name: z.string(), partition_id: INTEGER };
 
 export const PARTITION_DATA = resourceOf("KafkaPartition", {
-  ...OF_PARTITION,
+  ...PARTITION_FIELDS,
   leader: RELATED.nullable(),
   replicas: RELATED,
   reassignment: RELATED,
 });
 export const PARTITIONS_DATA = collectionOf(PARTITION_DATA);
 export const OFFSETS = resourceOf("KafkaPartitionWithOffsets", {
-  ...OF_PARTITION,
+  ...PARTITION_FIELDS,
   earliest_offset: INTEGER,
   latest_offset: INTEGER,
 });
 export const REPLICA = resourceOf("KafkaReplica", {
-  ...OF_PARTITION,
+  ...PARTITION_FIELDS,
   broker_id: INTEGER,
   is_leader: z.boolean(),
   is_in_sync: z.boolean(),
@@ -77,14 +77,14 @@ export const REPLICA = resourceOf("KafkaReplica", {
 });
 export const REPLICAS = collectionOf(REPLICA);
 export const REASSIGNMENT = resourceOf("KafkaReassignment", {
-  ...OF_PARTITION,
+  ...PARTITION_FIELDS,
   adding_replicas: z.array(INTEGER),
   removing_replicas: z.array(INTEGER),
   replicas: RELATED,
 });
 export const REASSIGNMENTS = collectionOf(REASSIGNMENT);
 
-/** A config of a topic, a broker or all brokers, by its kind. */
+/** Builds the schema of a topic, broker or cluster-wide config. */
 export function configSchema(kind: string, fields: z.ZodRawShape): z.ZodType {
   const value = { name: z.string(), value: z.string().nullable(), source: z.string() };
   return resourceOf(kind, {
@@ -101,7 +101,7 @@ export const FAILED_TOPICS = z.object({
   failures: z.array(z.object({ topic_name: z.string(), error_code: INTEGER, message: z.string() })),
 });
 
-const OF_MEMBER = {
+const MEMBER_FIELDS = {
   consumer_id: z.string(),
   instance_id: z.string().nullable(),
   client_id: z.string(),
@@ -121,22 +121,22 @@ export const GROUP_DATA = resourceOf("KafkaConsumerGroup", {
 export const GROUPS = collectionOf(GROUP_DATA);
 export const MEMBER = resourceOf("KafkaConsumer", {
   consumer_group_id: z.string(),
-  ...OF_MEMBER,
+  ...MEMBER_FIELDS,
   assignments: RELATED,
 });
 export const MEMBERS = collectionOf(MEMBER);
 export const ASSIGNMENT = resourceOf("KafkaConsumerAssignment", {
   consumer_group_id: z.string(),
   consumer_id: z.string(),
-  ...OF_PARTITION,
+  ...PARTITION_FIELDS,
   partition: RELATED,
   lag: RELATED,
 });
 export const ASSIGNMENTS = collectionOf(ASSIGNMENT);
 export const LAG = resourceOf("KafkaConsumerLag", {
   consumer_group_id: z.string(),
-  ...OF_PARTITION,
-  ...OF_MEMBER,
+  ...PARTITION_FIELDS,
+  ...MEMBER_FIELDS,
   current_offset: INTEGER,
   log_end_offset: INTEGER,
   lag: INTEGER,
@@ -170,7 +170,7 @@ export const DELETED_ACLS = z.object({ data: z.array(ACL) });
 
 const WRITTEN_DATA = z.object({
   type: z.string(),
-  size: INTEGER.describe("In bytes; -1 for null"),
+  size: INTEGER.describe("Size in bytes, or -1 for null"),
   subject: z.string().optional(),
   schema_id: INTEGER.optional(),
   schema_version: INTEGER.optional(),
@@ -184,7 +184,10 @@ const WRITTEN_FIELDS = z.object({
   key: WRITTEN_DATA,
   value: WRITTEN_DATA,
 }).partial().shape;
-/** A stream's status says nothing of the records: each answer does. */
+/**
+ * The HTTP status of a stream does not reflect its records, so each response line has an error
+ * code.
+ */
 export const WRITTEN = z.object({
   error_code: INTEGER,
   message: z.string().optional(),

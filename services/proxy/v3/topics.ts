@@ -1,4 +1,4 @@
-/** Topics: list, create, add partitions, delete. */
+/** The v3 routes that list, create, expand and delete topics. */
 import { z } from "zod";
 import { topicNameProblem } from "../../host.ts";
 import { requireNoError } from "../../../client/cluster.ts";
@@ -23,10 +23,10 @@ import {
 } from "./resources.ts";
 import { TOPIC, TOPICS } from "./schemas.ts";
 
-/** How long the controller may take, in milliseconds. */
+/** The timeout for controller operations. */
 const TIMEOUT_MS = 30_000;
 
-/** Leaves the number of partitions or replicas to the broker. */
+/** Selects the broker's default partition count or replication factor. */
 const BROKER_DEFAULT = -1;
 
 interface Topic {
@@ -51,7 +51,7 @@ function topicData(call: Call, topic: Topic) {
   });
 }
 
-function ofMetadata(topic: TopicMetadata): Topic {
+function fromMetadata(topic: TopicMetadata): Topic {
   return {
     name: topic.name!,
     isInternal: topic.isInternal,
@@ -67,17 +67,17 @@ function isTrue(text: string | null): boolean {
 
 const ASSIGNMENTS = mapOf(optional(arrayOf(z.unknown())));
 
-/** Which brokers have the replicas of each partition: `{"0": [1, 2], ...}`. */
+/** Parses a manual replica assignment: `{"0": [1, 2], ...}`. */
 function assignmentsFrom(given: unknown) {
   if (given === undefined || given === null) return [];
   if (typeof given !== "object" || Array.isArray(given)) {
-    throw badBody("replicas_assignments must be an object of lists of broker ids");
+    throw badBody("replicas_assignments must map partitions to arrays of broker IDs");
   }
   const assignments = validate(ASSIGNMENTS, given, ["replicas_assignments"]);
   return Object.keys(given).map((key) => {
     const brokerIds = assignments[key] ?? [];
     if (!/^\d+$/.test(key) || !brokerIds.every((id) => Number.isInteger(id))) {
-      throw badBody(`replicas_assignments: partition ${key} must have a list of broker ids`);
+      throw badBody(`replicas_assignments: partition ${key} must have an array of broker IDs`);
     }
     return { partitionIndex: Number(key), brokerIds: brokerIds as number[] };
   });
@@ -93,7 +93,7 @@ async function createTopic(call: Call): Promise<Answer> {
   if (topicNameProblem(name) !== null) throw payloadError("Invalid topic name.");
   requireCluster(call);
   const isAssigned = assignments.length > 0;
-  const answer = await call.client.ask(CreateTopics, {
+  const response = await call.client.ask(CreateTopics, {
     topics: [{
       name,
       numPartitions: isAssigned ? BROKER_DEFAULT : partitions ?? BROKER_DEFAULT,
@@ -104,15 +104,16 @@ async function createTopic(call: Call): Promise<Answer> {
     timeoutMs: TIMEOUT_MS,
     validateOnly,
   });
-  const [{ errorCode, errorMessage, numPartitions, replicationFactor }] = answer.topics;
+  const [{ errorCode, errorMessage, numPartitions, replicationFactor }] = response.topics;
   requireNoError(errorCode, errorMessage);
-  // Whoever may not see configs is not told these numbers.
-  const told = (number: number, asked: number | undefined) => number >= 0 ? number : asked ?? 0;
+  // The response omits these numbers if the caller lacks the DescribeConfigs permission.
+  const orRequested = (number: number, requested: number | undefined) =>
+    number >= 0 ? number : requested ?? 0;
   const data = topicData(call, {
     name,
     isInternal: false,
-    replicationFactor: told(replicationFactor, assignments[0]?.brokerIds.length ?? replicas),
-    partitionsCount: told(numPartitions, isAssigned ? assignments.length : partitions),
+    replicationFactor: orRequested(replicationFactor, assignments[0]?.brokerIds.length ?? replicas),
+    partitionsCount: orRequested(numPartitions, isAssigned ? assignments.length : partitions),
     authorizedOperations: [],
   });
   return new Answer(validateOnly ? 200 : 201, data, { location: data.metadata.self });
@@ -121,12 +122,12 @@ async function createTopic(call: Call): Promise<Answer> {
 async function deleteTopic(call: Call): Promise<void> {
   requireCluster(call);
   const name = call.part("topic");
-  const answer = await call.client.ask(DeleteTopics, {
+  const response = await call.client.ask(DeleteTopics, {
     topics: [{ name }],
     topicNames: [name],
     timeoutMs: TIMEOUT_MS,
   });
-  requireNoError(answer.responses[0].errorCode, answer.responses[0].errorMessage);
+  requireNoError(response.responses[0].errorCode, response.responses[0].errorMessage);
 }
 
 async function addPartitions(call: Call) {
@@ -136,12 +137,12 @@ async function addPartitions(call: Call) {
   const count = validate(PARTITIONS_COUNT, body).partitions_count;
   requireCluster(call);
   const name = call.part("topic");
-  const answer = await call.client.ask(CreatePartitions, {
+  const response = await call.client.ask(CreatePartitions, {
     topics: [{ name, count, assignments: null }],
     timeoutMs: TIMEOUT_MS,
   });
-  requireNoError(answer.results[0].errorCode, answer.results[0].errorMessage);
-  return topicData(call, ofMetadata(await describeTopic(call.client, name)));
+  requireNoError(response.results[0].errorCode, response.results[0].errorMessage);
+  return topicData(call, fromMetadata(await describeTopic(call.client, name)));
 }
 
 export const TOPIC_OPERATIONS: readonly ProxyOperation[] = [
@@ -149,15 +150,15 @@ export const TOPIC_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: `${CLUSTER}/topics`,
     ...JSON_ONLY,
-    summary: "All topics but those of Kafka itself",
+    summary: "List topics, excluding internal topics",
     query: WITH_RIGHTS,
     response: TOPICS,
     async run(call) {
       requireCluster(call);
-      const withRights = isTrue(call.query("includeAuthorizedOperations")) ||
+      const includeOperations = isTrue(call.query("includeAuthorizedOperations")) ||
         isTrue(call.query("include_authorized_operations"));
-      const topics = await listTopics(call.client, withRights);
-      const data = topics.map((topic) => topicData(call, ofMetadata(topic)));
+      const topics = await listTopics(call.client, includeOperations);
+      const data = topics.map((topic) => topicData(call, fromMetadata(topic)));
       return collection(call, "KafkaTopicList", ["topics"], data);
     },
   },
@@ -165,7 +166,7 @@ export const TOPIC_OPERATIONS: readonly ProxyOperation[] = [
     method: "post",
     path: `${CLUSTER}/topics`,
     ...WITH_BODY,
-    summary: "Makes a topic",
+    summary: "Create a topic",
     body: NEW_TOPIC,
     status: 201,
     response: TOPIC,
@@ -176,21 +177,21 @@ export const TOPIC_OPERATIONS: readonly ProxyOperation[] = [
     method: "get",
     path: `${CLUSTER}/topics/{topic}`,
     ...JSON_ONLY,
-    summary: "A topic",
+    summary: "Get a topic",
     query: WITH_RIGHTS,
     response: TOPIC,
     async run(call) {
       requireCluster(call);
-      const withRights = isTrue(call.query("include_authorized_operations"));
-      const topic = await describeTopic(call.client, call.part("topic"), withRights);
-      return topicData(call, ofMetadata(topic));
+      const includeOperations = isTrue(call.query("include_authorized_operations"));
+      const topic = await describeTopic(call.client, call.part("topic"), includeOperations);
+      return topicData(call, fromMetadata(topic));
     },
   },
   {
     method: "patch",
     path: `${CLUSTER}/topics/{topic}`,
     ...WITH_BODY,
-    summary: "Adds partitions to a topic",
+    summary: "Increase the partition count of a topic",
     body: PARTITIONS_COUNT,
     response: TOPIC,
     run: addPartitions,
@@ -199,7 +200,7 @@ export const TOPIC_OPERATIONS: readonly ProxyOperation[] = [
     method: "delete",
     path: `${CLUSTER}/topics/{topic}`,
     ...JSON_ONLY,
-    summary: "Deletes a topic",
+    summary: "Delete a topic",
     run: deleteTopic,
   },
 ];
