@@ -216,16 +216,16 @@ export class QuorumDriver {
 
   private async send(to: number, request: PeerRequest): Promise<void> {
     const { peers, addresses, ownEndpoints: localEndpoints, logger } = this.options;
-    let answer: PeerAnswer | null = null;
+    let reply: PeerAnswer | null = null;
     try {
-      answer = await askPeer(peers!, to, request, localEndpoints);
+      reply = await askPeer(peers!, to, request, localEndpoints);
     } catch (error) {
       logger.debug("request to voter failed", { voter: to, error: String(error) });
       if (error instanceof PeerGoneError) this.step({ kind: "disconnected", from: to });
     }
-    if (answer?.leaderAddress) addresses.note(answer.response.leaderId, answer.leaderAddress);
-    const response = answer?.response ?? null;
-    this.step({ kind: "response", from: to, request, response }, answer?.records);
+    if (reply?.leaderAddress) addresses.note(reply.response.leaderId, reply.leaderAddress);
+    const response = reply?.response ?? null;
+    this.step({ kind: "response", from: to, request, response }, reply?.records);
   }
 
   /**

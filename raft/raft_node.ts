@@ -94,10 +94,11 @@ export class RaftNode {
    * committed records.
    */
   private get leads(): boolean {
-    const { told } = this.delivery;
+    const delivered = this.delivery.told;
     const quorum = this.driver?.quorum;
     if (quorum === undefined || this.isClosed || this.failure !== null) return false;
-    return quorum.isLeader && told.leaderId === this.options.nodeId && told.epoch === quorum.epoch;
+    return quorum.isLeader && delivered.leaderId === this.options.nodeId &&
+      delivered.epoch === quorum.epoch;
   }
 
   get leaderAndEpoch(): LeaderAndEpoch {
@@ -304,12 +305,12 @@ export class RaftNode {
   /** Handles a peer's request. `endpoints` are the sender's, if the request includes them. */
   async answer(request: PeerRequest, endpoints: readonly Endpoint[] = []): Promise<PeerAnswer> {
     if (this.driver === null) throw new KafkaError("BROKER_NOT_AVAILABLE");
-    const answer = await this.driver.answer(request);
+    const reply = await this.driver.answer(request);
     const address = endpoints.find(({ name }) => name === this.options.peers?.listenerName);
-    const { leaderId } = answer.response;
+    const { leaderId } = reply.response;
     const isAccepted = request.kind === "beginEpoch" && request.leaderId === leaderId;
     if (isAccepted && address !== undefined) this.addresses?.note(leaderId, address);
-    return answer;
+    return reply;
   }
 
   /** Handles FetchSnapshot (59). */
@@ -355,14 +356,16 @@ export class RaftNode {
     const known = this.leads ? this.driver!.quorum.describe(nowMs) : null;
     if (known === null) return null;
     const toWall = (ms: number) => ms < 0 ? -1 : Math.trunc(clock.now() - nowMs + ms);
-    const told = ({ replica, endOffset, lastFetchMs, caughtUpMs }: Progress): ReplicaProgress => ({
+    const toProgress = (
+      { replica, endOffset, lastFetchMs, caughtUpMs }: Progress,
+    ): ReplicaProgress => ({
       replicaId: replica.id,
       directoryId: replica.directoryId,
       logEndOffset: endOffset,
       lastFetchMs: toWall(lastFetchMs),
       lastCaughtUpMs: toWall(caughtUpMs),
     });
-    return { voters: known.voters.map(told), observers: known.observers.map(told) };
+    return { voters: known.voters.map(toProgress), observers: known.observers.map(toProgress) };
   }
 
   /**

@@ -233,8 +233,8 @@ export class TestQuorum {
     const connection = { from, end: () => reject(new PeerGoneError(`${to.id} disconnected`)) };
     to.connections.add(connection);
     this.deliver(from, to, async (node) => {
-      const answer = await answerAny(node, api.key, decodeBytes(api.request, version, bytes));
-      const responseBytes = encodeBytes(api.response, version, answer as Draft<Message<S>>);
+      const response = await answerAny(node, api.key, decodeBytes(api.request, version, bytes));
+      const responseBytes = encodeBytes(api.response, version, response as Draft<Message<S>>);
       return () => resolve(responseBytes);
     }).catch(reject);
     try {
@@ -249,12 +249,12 @@ export class TestQuorum {
   private async deliver(
     from: TestMember,
     to: TestMember,
-    answer: (node: RaftNode) => Promise<() => void>,
+    handle: (node: RaftNode) => Promise<() => void>,
   ): Promise<void> {
     await this.later();
     if (!this.reaches(from, to)) return;
     if (to.node === null) throw new PeerGoneError(`${to.id} is down`);
-    const send = await answer(to.node);
+    const send = await handle(to.node);
     await this.later();
     if (this.reaches(to, from)) send();
   }

@@ -68,12 +68,13 @@ export class TestVoter {
       error: (message) => void this.errors.push(message),
     };
     this.node = new RaftNode(voterOptions(files, this.clock, { nodeId, config, logger }));
-    const texts = (values: readonly Uint8Array[]) => values.map((value) => decoder.decode(value));
+    const decodeAll = (values: readonly Uint8Array[]) =>
+      values.map((value) => decoder.decode(value));
     this.node.addListener({
       handleSnapshot: ({ endOffset, epoch }, values) =>
-        void this.told.push({ snapshot: [endOffset, epoch], values: texts(values) }),
+        void this.told.push({ snapshot: [endOffset, epoch], values: decodeAll(values) }),
       handleCommit: ({ baseOffset, lastOffset, values }) =>
-        void this.told.push({ commit: [baseOffset, lastOffset], values: texts(values) }),
+        void this.told.push({ commit: [baseOffset, lastOffset], values: decodeAll(values) }),
       handleLeaderChange: ({ leaderId, epoch }) => void this.told.push({ leader: leaderId, epoch }),
     });
   }

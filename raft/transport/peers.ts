@@ -54,7 +54,7 @@ export function askPeer(
   ownEndpoints: readonly Endpoint[],
 ): Promise<PeerAnswer | null> {
   const settings = { clusterId, fetchBytesMax, ownEndpoints };
-  const ask = async <K extends PeerRequest, Q extends Fields, S extends Fields>(
+  const sendRequest = async <K extends PeerRequest, Q extends Fields, S extends Fields>(
     { api, writeRequest, readAnswer }: Dialect<K, Q, S>,
     request: K,
   ) =>
@@ -64,13 +64,13 @@ export function askPeer(
     );
   switch (request.kind) {
     case "vote":
-      return ask(DIALECTS.vote, request);
+      return sendRequest(DIALECTS.vote, request);
     case "beginEpoch":
-      return ask(DIALECTS.beginEpoch, request);
+      return sendRequest(DIALECTS.beginEpoch, request);
     case "endEpoch":
-      return ask(DIALECTS.endEpoch, request);
+      return sendRequest(DIALECTS.endEpoch, request);
     case "fetch":
-      return ask(DIALECTS.fetch, request);
+      return sendRequest(DIALECTS.fetch, request);
   }
 }
 
@@ -93,7 +93,7 @@ export async function answerPeer<K extends PeerRequest, Q extends Fields, S exte
 export class OpenRequests {
   private readonly open = new Map<
     ReplyToken,
-    { resolve: (answer: PeerAnswer) => void; reject: (error: unknown) => void }
+    { resolve: (reply: PeerAnswer) => void; reject: (error: unknown) => void }
   >();
   private nextToken = 0;
 
@@ -106,8 +106,8 @@ export class OpenRequests {
     });
   }
 
-  settle(token: ReplyToken, answer: PeerAnswer): void {
-    this.open.get(token)?.resolve(answer);
+  settle(token: ReplyToken, reply: PeerAnswer): void {
+    this.open.get(token)?.resolve(reply);
     this.open.delete(token);
   }
 

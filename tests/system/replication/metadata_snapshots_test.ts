@@ -96,7 +96,7 @@ Deno.test("metadata that is damaged stops the start, with the file and the remed
   assertEquals(refused.code, 2, refused.stderr);
   assertMatch(refused.stderr, /^takhin: [^\n]+\n$/);
   assertStringIncludes(refused.stderr, newest);
-  assertStringIncludes(refused.stderr, "Restore the file from a copy");
+  assertStringIncludes(refused.stderr, "Restore the file from a backup");
   await Deno.writeFile(newest, whole);
   await using node = await start(folder.path);
   assertEquals((await topicsOf(node)).size, 10);
