@@ -1,29 +1,28 @@
-/** Byte arrays between the runtime's own type and Node's. */
+/** Helpers for byte arrays, and conversions between `Uint8Array` and Node's `Buffer`. */
 import { Buffer } from "node:buffer";
 
-/** The same memory as a plain `Uint8Array`, whatever subclass a Node API gave. */
+/** Returns a plain `Uint8Array` view of a subclass such as `Buffer`, without copying. */
 export function plainBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** The same memory as a Node `Buffer`, for bindings that insist on one. */
+/** Returns a `Buffer` view for bindings that require one, without copying. */
 export function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** Whether both hold the same bytes. */
 export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && a.every((byte, i) => byte === b[i]);
 }
 
-/** Joins the parts into one array; a single part is given back as it is. */
+/** Concatenates the parts. A single part is returned without copying. */
 export function concatenate(parts: readonly Uint8Array[]): Uint8Array {
   if (parts.length === 1) return parts[0];
-  const whole = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-  let at = 0;
+  const result = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
+  let offset = 0;
   for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
+    result.set(part, offset);
+    offset += part.length;
   }
-  return whole;
+  return result;
 }

@@ -1,13 +1,13 @@
-/** Randomness as a parameter: what is pure takes a `Random`. */
+/** Pure code takes a `Random` as a parameter, so that tests and simulations can seed it. */
 
 export interface Random {
-  /** Fills an array with random bytes. */
+  /** Returns `length` random bytes. */
   bytes(length: number): Uint8Array;
-  /** A number from 0 up to, not including, 1. */
+  /** Returns a number in [0, 1). */
   fraction(): number;
 }
 
-/** The machine's own randomness. */
+/** The system's random source. */
 export const systemRandom: Random = {
   bytes: (length) => crypto.getRandomValues(new Uint8Array(length)),
   fraction: () => Math.random(),

@@ -1,4 +1,4 @@
-/** Random uuids (RFC 9562, version 4), as bytes. */
+/** Generates the bytes of a random UUID (RFC 9562, version 4). */
 import type { Random } from "./random.ts";
 
 export function randomUuidBytes(random: Random): Uint8Array {
@@ -8,7 +8,7 @@ export function randomUuidBytes(random: Random): Uint8Array {
   return bytes;
 }
 
-/** The 16 bytes as RFC 9562 writes them: hexadecimal, with hyphens (36 characters). */
+/** Formats 16 bytes in the 36-character hexadecimal notation of RFC 9562. */
 export function hyphenatedUuid(bytes: Uint8Array): string {
   const hex = bytes.toHex();
   const part = (from: number, to: number) => hex.slice(from, to);

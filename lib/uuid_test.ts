@@ -2,7 +2,7 @@ import { assertEquals, assertMatch } from "./testing/assert.ts";
 import { SeededRandom } from "./testing/seeded_random.ts";
 import { hyphenatedUuid, randomUuidBytes } from "./uuid.ts";
 
-Deno.test("uuids: hexadecimal with hyphens, version and variant where RFC 9562 has them", () => {
+Deno.test("hyphenatedUuid() formats a UUID with the version and variant in their RFC 9562 positions", () => {
   const bytes = Uint8Array.from({ length: 16 }, (_, i) => i);
   assertEquals(hyphenatedUuid(bytes), "00010203-0405-0607-0809-0a0b0c0d0e0f");
   assertMatch(

@@ -1,4 +1,3 @@
-/** Which Takhin this is. */
 import project from "../deno.json" with { type: "json" };
 
 export const VERSION: string = project.version;

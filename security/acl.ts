@@ -1,4 +1,4 @@
-/** What ACLs are made of, by Kafka's codes (`AclOperation`, `ResourceType` and their neighbours). */
+/** ACL types, with Kafka's codes (`AclOperation`, `ResourceType` and related enums). */
 import type { MetadataRecordData } from "../protocol/metadata_records/mod.ts";
 
 export const ResourceType = {
@@ -38,22 +38,22 @@ export const PermissionType = { UNKNOWN: 0, ANY: 1, DENY: 2, ALLOW: 3 } as const
 export type OperationName = keyof typeof AclOperation;
 export type ResourceTypeName = keyof typeof ResourceType;
 
-/** An ACL as the metadata log has it. */
+/** An ACL as stored in the metadata log. */
 export type Acl = MetadataRecordData<"AccessControlEntryRecord">;
 
-/** The name that the only resource of type CLUSTER has. */
+/** The name of the single CLUSTER resource. */
 export const CLUSTER_NAME = "kafka-cluster";
 
-/** As a resource's name, a host, or a user: any. */
+/** Matches any resource name, host or user. */
 export const WILDCARD = "*";
 export const ANY_USER = "User:*";
 
-/** The name of a code, as Kafka's tools write it. */
+/** Returns the enum name of a code, as Kafka's tools print it. */
 function nameOf(codes: Readonly<Record<string, number>>, code: number): string {
   return Object.keys(codes).find((name) => codes[name] === code) ?? "UNKNOWN";
 }
 
-/** A resource type as Kafka's log lines have it: `TransactionalId`. */
+/** Formats a resource type as in Kafka's log lines: `TransactionalId`. */
 export function resourceTypeText(code: number): string {
   return nameOf(ResourceType, code).split("_").map((word) => word[0] + word.slice(1).toLowerCase())
     .join("");
@@ -61,7 +61,7 @@ export function resourceTypeText(code: number): string {
 
 export const operationText = (code: number) => nameOf(AclOperation, code);
 
-/** An ACL in one line, in the words of Kafka's own log. */
+/** Formats an ACL like Kafka's `StandardAcl.toString`. */
 export function aclText(acl: Acl): string {
   return `StandardAcl(resourceType=${nameOf(ResourceType, acl.resourceType)}, ` +
     `resourceName=${acl.resourceName}, patternType=${nameOf(PatternType, acl.patternType)}, ` +

@@ -1,4 +1,4 @@
-/** Which ACLs somebody asks for (`AclBindingFilter`). */
+/** Selects ACLs to describe or delete (`AclBindingFilter`). */
 import {
   type Acl,
   AclOperation,
@@ -25,7 +25,7 @@ function matchesName(
 ): boolean {
   if (name === null) return true;
   if (patternTypeFilter !== PatternType.MATCH) return name === resourceName;
-  // What covers the resource of that name.
+  // MATCH selects every ACL that applies to a resource with this name.
   if (patternType === PatternType.PREFIXED) return name.startsWith(resourceName);
   return name === resourceName || resourceName === WILDCARD;
 }

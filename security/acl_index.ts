@@ -1,4 +1,4 @@
-/** ACLs by the resources that they cover: those of one name are found without a look at the others. */
+/** Indexes ACLs by resource pattern, so that a lookup visits only those that match the resource. */
 import { type Acl, PatternType, WILDCARD } from "./acl.ts";
 
 /** The ACLs of one resource pattern by principal, so that a check skips those of other principals. */
@@ -8,7 +8,7 @@ export type AclsByPrincipal = ReadonlyMap<string, ReadonlySet<Acl>>;
 class AclsOfType {
   readonly literals = new Map<string, Map<string, Set<Acl>>>();
   readonly prefixes = new Map<string, Map<string, Set<Acl>>>();
-  /** The lengths that prefixes have. */
+  /** The distinct prefix lengths, or null if they must be recomputed. */
   private lengths: readonly number[] | null = null;
 
   private byPattern({ patternType }: Acl): Map<string, Map<string, Set<Acl>>> {
@@ -36,7 +36,7 @@ class AclsOfType {
     this.lengths = null;
   }
 
-  /** Calls `visit` with the ACLs that cover a name, list by list. */
+  /** Calls `visit` with the ACLs of each pattern that matches `name`. */
   covering(name: string, visit: (acls: AclsByPrincipal) => void): void {
     const exact = this.literals.get(name);
     if (exact !== undefined) visit(exact);
@@ -46,21 +46,21 @@ class AclsOfType {
       const acls = this.prefixes.get(name.slice(0, length));
       if (acls !== undefined) visit(acls);
     }
-    // Kafka's search does not come by the literal `*` where a name begins with it.
-    const any = name.startsWith(WILDCARD) ? undefined : this.literals.get(WILDCARD);
-    if (any !== undefined) visit(any);
+    // As in Kafka, the wildcard pattern is not applied to a name that starts with `*`.
+    const wildcard = name.startsWith(WILDCARD) ? undefined : this.literals.get(WILDCARD);
+    if (wildcard !== undefined) visit(wildcard);
   }
 }
 
 export class AclIndex {
   private readonly byId = new Map<string, Acl>();
   private readonly byType = new Map<number, AclsOfType>();
-  /** Grows with each change. */
+  /** Incremented on every change. */
   version = 0;
 
   /**
-   * Takes over the ACLs of an image. `changed` are the ids of those that may differ from before; without
-   * it, all are looked at.
+   * Applies the ACLs of a metadata image. `changed` lists the IDs that may differ. If it is
+   * omitted, all ACLs are compared.
    */
   update(acls: ReadonlyMap<string, Acl>, changed?: Iterable<string>): void {
     for (const id of changed ?? new Set([...this.byId.keys(), ...acls.keys()])) {
@@ -83,12 +83,12 @@ export class AclIndex {
     return acls;
   }
 
-  /** Calls `visit` with the ACLs that cover a resource, list by list. */
+  /** Calls `visit` with the ACLs of each pattern that matches a resource. */
   covering(type: number, name: string, visit: (acls: AclsByPrincipal) => void): void {
     this.byType.get(type)?.covering(name, visit);
   }
 
-  /** The ACLs of these principals for resources of a type. */
+  /** Yields the ACLs of the given principals for a resource type. */
   *allOf(type: number, principals: readonly string[]): Generator<Acl> {
     const acls = this.byType.get(type);
     if (acls === undefined) return;

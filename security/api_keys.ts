@@ -1,6 +1,6 @@
 /**
- * API keys: `takhin_NAME_SECRET`. The secret is 192 random bits, which nobody can guess: so one round of a
- * hash is enough, and a request costs microseconds.
+ * API keys have the form `takhin_NAME_SECRET`. The secret is 192 random bits and cannot be
+ * brute-forced, so a single hash round is enough and verification takes microseconds.
  */
 import { createHash, timingSafeEqual } from "node:crypto";
 import { type ApiKeyValue, parseApiKeyValue, type Role } from "../config/api_keys.ts";
@@ -13,20 +13,20 @@ const SALT_BYTES = 16;
 
 const KEY = /^takhin_([A-Za-z0-9.-]+)_([0-9a-f]{48})$/;
 
-/** What a new key may do. */
+/** The permissions and lifetime of a new key. */
 export interface ApiKeyGrant {
   readonly role: Role;
   readonly principal: Principal | null;
-  /** In milliseconds since 1970; null for never. */
+  /** Unix time in milliseconds, or null if the key does not expire. */
   readonly expiresMs: number | null;
 }
 
-/** Whom a key stands for. */
+/** The identity that a verified key authenticates. */
 export interface KeyHolder {
   readonly name: string;
   readonly principal: Principal;
   readonly role: Role;
-  /** In Unix milliseconds; null if the key does not expire. */
+  /** Unix time in milliseconds, or null if the key does not expire. */
   readonly expiresMs: number | null;
   /** Reports any change of the stored key, which includes its role and principal. */
   readonly revocation: RevocationCheck;
@@ -35,13 +35,16 @@ export interface KeyHolder {
 const hashOf = (salt: Uint8Array, secret: string) =>
   createHash("sha256").update(salt).update(secret).digest();
 
-/** Whether a text has the whole form of an API key. */
+/** Whether a string is a well-formed API key. */
 export const isApiKey = (text: string) => KEY.test(text);
 
-/** Whether a text is meant to be an API key. */
+/** Whether a string has the API key prefix, even if it is malformed. */
 export const looksLikeApiKey = (text: string) => text.startsWith("takhin_");
 
-/** Makes a key. Returns it with what the cluster keeps of it. */
+/**
+ * Generates a key. Returns it with the value to store, which contains only a salted hash of the
+ * secret.
+ */
 export function makeApiKey(
   name: string,
   { role, principal, expiresMs }: ApiKeyGrant,
@@ -61,13 +64,14 @@ export function makeApiKey(
   return { key: `takhin_${name}_${secret}`, value };
 }
 
-/** Why a key does not count: for the log, and for whoever shows it. */
+/** An API key is invalid. The message is safe to log and to return to the client. */
 export class ApiKeyError extends Error {
   override name = "ApiKeyError";
 }
 
 /**
- * Finds whom a key stands for. `valueOf` gives what the cluster keeps of a key, or null. Throws `ApiKeyError`.
+ * Verifies a key and returns its identity. `valueOf` returns the stored value for a key name, or
+ * null. Throws `ApiKeyError`.
  */
 export function holderOf(
   key: string,
@@ -76,13 +80,13 @@ export function holderOf(
 ): KeyHolder {
   const [, name, secret] = KEY.exec(key) ?? [];
   const text = name === undefined ? null : valueOf(name);
-  // Nobody learns which keys there are.
-  const unknown = () => new ApiKeyError("there is no such API key, or it was revoked");
+  // An unknown name and an incorrect secret get the same error, so that names cannot be probed.
+  const unknown = () => new ApiKeyError("the API key is unknown or was revoked");
   if (text === null) throw unknown();
   const value = parseApiKeyValue(text);
   const hash = Uint8Array.fromBase64(value.hash);
-  const shown = hashOf(Uint8Array.fromBase64(value.salt), secret);
-  if (hash.length !== shown.length || !timingSafeEqual(hash, shown)) throw unknown();
+  const presented = hashOf(Uint8Array.fromBase64(value.salt), secret);
+  if (hash.length !== presented.length || !timingSafeEqual(hash, presented)) throw unknown();
   const expiresMs = value.expires === undefined ? null : Date.parse(value.expires);
   if (expiresMs !== null && expiresMs <= nowMs) {
     throw new ApiKeyError(`the API key ${name} expired at ${value.expires}`);

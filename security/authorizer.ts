@@ -1,6 +1,6 @@
 /**
- * Who may do what, as Kafka's `StandardAuthorizer` decides it. All operations that a client may carry out
- * on a resource are found at once and kept, so that a request costs a look into a map.
+ * Authorizes operations like Kafka's `StandardAuthorizer`. All of a client's allowed operations on
+ * a resource are computed together and cached, so a check costs one map lookup.
  */
 import { LRUCache } from "lru-cache";
 import {
@@ -15,43 +15,43 @@ import {
 import { AclIndex, type AclsByPrincipal } from "./acl_index.ts";
 import { type Principal, principalText } from "./principal.ts";
 
-/** For how many names of resources the operations of one client are kept. */
-const KEPT_NAMES_MAX = 10_000;
+/** The maximum number of cached resources per client. */
+const CACHED_NAMES_MAX = 10_000;
 
 /** Longer names are not cached, which bounds the memory of the cache. Topic names have at most 249 characters. */
 const CACHED_NAME_LENGTH_MAX = 255;
 
-/** Of how many clients (user and address) they are kept. */
-const KEPT_CLIENTS_MAX = 10_000;
+/** The maximum number of cached clients. A client is a principal and a host. */
+const CACHED_CLIENTS_MAX = 10_000;
 
 const bitOf = (operation: number) => 1 << operation;
 
-/** Every operation, as a bit field by code. */
-const EVERYTHING = Object.values(AclOperation).filter((code) => code > AclOperation.ALL)
+/** All operations, as a bit field indexed by operation code. */
+const ALL_OPERATIONS = Object.values(AclOperation).filter((code) => code > AclOperation.ALL)
   .reduce<number>((bits, code) => bits | bitOf(code), 0);
 
 const { READ, WRITE, DELETE, ALTER, DESCRIBE, ALTER_CONFIGS, DESCRIBE_CONFIGS } = AclOperation;
 
-/** What ACLs that allow something allow besides. */
+/** Allowing an operation also allows the one that it maps to. */
 const IMPLIED: ReadonlyMap<number, number> = new Map([
   ...[READ, WRITE, DELETE, ALTER].map((code): [number, number] => [code, DESCRIBE]),
   [ALTER_CONFIGS, DESCRIBE_CONFIGS],
 ]);
 
 function operationsOf({ operation, permissionType }: Acl): number {
-  if (operation === AclOperation.ALL) return EVERYTHING;
+  if (operation === AclOperation.ALL) return ALL_OPERATIONS;
   const implied = permissionType === PermissionType.ALLOW ? IMPLIED.get(operation) : undefined;
   return bitOf(operation) | (implied === undefined ? 0 : bitOf(implied));
 }
 
 export interface AuthorizerSettings {
-  /** As texts: `User:admin`. They may do everything, whatever ACLs say. */
+  /** Principals that bypass ACL checks, such as `User:admin`. */
   readonly superUsers: ReadonlySet<string>;
-  /** Whether resources that no ACL covers are everybody's. */
+  /** Whether all users may access a resource that has no ACL (`allow.everyone.if.no.acl.found`). */
   readonly allowIfNoAcl: boolean;
 }
 
-/** Why something is allowed or not, in Kafka's words. */
+/** A decision and the rule behind it, in the format of Kafka's authorizer log. */
 export interface Ruling {
   readonly allowed: boolean;
   readonly rule: string;
@@ -59,30 +59,33 @@ export interface Ruling {
 
 export class Authorizer {
   readonly acls = new AclIndex();
-  private readonly kept = new LRUCache<string, Rights>({ max: KEPT_CLIENTS_MAX });
+  private readonly kept = new LRUCache<string, Rights>({ max: CACHED_CLIENTS_MAX });
 
   constructor(readonly settings: AuthorizerSettings) {}
 
-  /** What a client may do: who it is, and its address as Java writes it. Follows the ACLs. */
+  /**
+   * Returns a client's permissions, which track later ACL changes. `host` is its address in Java's
+   * notation.
+   */
   rightsOf(principal: Principal, host: string): Rights {
     const key = `${host} ${principalText(principal)}`;
-    let rights = this.kept.get(key);
-    if (rights === undefined) {
-      this.kept.set(key, rights = new Rights(this, principalText(principal), host));
+    let permissions = this.kept.get(key);
+    if (permissions === undefined) {
+      this.kept.set(key, permissions = new Rights(this, principalText(principal), host));
     }
-    return rights;
+    return permissions;
   }
 }
 
 export class Rights {
-  /** By resource type and name, the operations that are allowed, as a bit field. */
+  /** The allowed operations as a bit field, by resource type and name. */
   private readonly operations: Map<string, number>[] = [];
   private keptNames = 0;
-  /** The version of the ACLs that `operations` comes from. */
+  /** The ACL version from which `operations` was computed. */
   private version = -1;
   private readonly isSuperUser: boolean;
 
-  /** Use `Authorizer.rightsOf`. */
+  /** Use `Authorizer.permissionsOf`. */
   constructor(
     private readonly authorizer: Authorizer,
     private readonly user: string,
@@ -95,19 +98,19 @@ export class Rights {
     return (this.operationsOn(type, name) & bitOf(operation)) !== 0;
   }
 
-  /** The operations that are allowed on a resource, as a bit field by code. */
+  /** Returns the allowed operations on a resource, as a bit field indexed by operation code. */
   operationsOn(type: number, name: string): number {
-    if (this.isSuperUser) return EVERYTHING;
+    if (this.isSuperUser) return ALL_OPERATIONS;
     if (name.length > CACHED_NAME_LENGTH_MAX) return this.findOperations(type, name);
     const { version } = this.authorizer.acls;
-    if (version !== this.version || this.keptNames >= KEPT_NAMES_MAX) {
+    if (version !== this.version || this.keptNames >= CACHED_NAMES_MAX) {
       this.operations.length = 0;
       this.keptNames = 0;
       this.version = version;
     }
     const byName = this.operations[type] ??= new Map();
-    const known = byName.get(name);
-    if (known !== undefined) return known;
+    const cached = byName.get(name);
+    if (cached !== undefined) return cached;
     const found = this.findOperations(type, name);
     byName.set(name, found);
     this.keptNames++;
@@ -123,24 +126,24 @@ export class Rights {
   }
 
   private findOperations(type: number, name: string): number {
-    let isCovered = false;
+    let hasAcls = false;
     let allowed = 0;
     let denied = 0;
     this.authorizer.acls.covering(type, name, (acls) => {
-      isCovered = true;
+      hasAcls = true;
       for (const acl of this.ownAcls(acls)) {
         if (!this.concerns(acl)) continue;
         if (acl.permissionType === PermissionType.ALLOW) allowed |= operationsOf(acl);
         else denied |= operationsOf(acl);
       }
     });
-    if (!isCovered) return this.authorizer.settings.allowIfNoAcl ? EVERYTHING : 0;
+    if (!hasAcls) return this.authorizer.settings.allowIfNoAcl ? ALL_OPERATIONS : 0;
     return allowed & ~denied;
   }
 
   /** Whether the operation is allowed on any resource of a type (`Authorizer.authorizeByResourceType`). */
   permitsAny(operation: number, type: number): boolean {
-    // A name like any other: what is allowed for all, or to a super user, is allowed for it.
+    // As in Kafka, probing an arbitrary name handles super users and rules that allow every name.
     if (this.permits(operation, type, "hardcode")) return true;
     const allowed: Acl[] = [];
     const denied = new Set<string>();
@@ -164,20 +167,20 @@ export class Rights {
     });
   }
 
-  /** The decision with its reason, for the log. */
+  /** Returns the decision with the rule behind it, for logging. */
   rulingOn(operation: number, type: number, name: string): Ruling {
     if (this.isSuperUser) return { allowed: true, rule: "SuperUser" };
     const allowed = this.permits(operation, type, name);
-    let isCovered = false;
+    let hasAcls = false;
     let decisive: Acl | undefined;
     this.authorizer.acls.covering(type, name, (acls) => {
-      isCovered = true;
+      hasAcls = true;
       decisive ??= this.ownAcls(acls).find((acl) =>
         this.concerns(acl) && (operationsOf(acl) & bitOf(operation)) !== 0 &&
         (acl.permissionType === PermissionType.ALLOW) === allowed
       );
     });
     if (decisive !== undefined) return { allowed, rule: `MatchingAcl(acl=${aclText(decisive)})` };
-    return { allowed, rule: allowed && !isCovered ? "DefaultAllow" : "DefaultDeny" };
+    return { allowed, rule: allowed && !hasAcls ? "DefaultAllow" : "DefaultDeny" };
   }
 }

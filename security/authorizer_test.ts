@@ -21,63 +21,69 @@ function authorizerWith(acls: Map<string, Acl>, allowIfNoAcl = false): Authorize
   return authorizer;
 }
 
-const rights = (drafts: AclDraft[], user = "alice", allowIfNoAcl = false): Rights =>
+const permissionsFor = (drafts: AclDraft[], user = "alice", allowIfNoAcl = false): Rights =>
   authorizerWith(aclsOf(...drafts), allowIfNoAcl).rightsOf(userNamed(user), HOST);
 
-const may = (of: Rights, operation: OperationName, name = "t") =>
+const isAllowed = (of: Rights, operation: OperationName, name = "t") =>
   of.permits(AclOperation[operation], TOPIC, name);
 
-Deno.test("authorizer: a denial wins over whatever allows, and a super user over both", () => {
+Deno.test("authorizer: DENY overrides ALLOW, and super users bypass both", () => {
   const drafts: AclDraft[] = [
     { operation: "ALL", name: "*", user: "*" },
     { operation: "WRITE", name: "t", pattern: "PREFIXED", permission: "DENY", user: "*" },
   ];
-  assertEquals(may(rights(drafts), "READ"), true);
-  assertEquals(may(rights(drafts), "WRITE", "t1"), false);
-  assertEquals(may(rights(drafts), "WRITE", "s"), true);
-  assertEquals(may(rights(drafts, "admin"), "WRITE", "t1"), true);
+  assertEquals(isAllowed(permissionsFor(drafts), "READ"), true);
+  assertEquals(isAllowed(permissionsFor(drafts), "WRITE", "t1"), false);
+  assertEquals(isAllowed(permissionsFor(drafts), "WRITE", "s"), true);
+  assertEquals(isAllowed(permissionsFor(drafts, "admin"), "WRITE", "t1"), true);
 });
 
-Deno.test("authorizer: what is allowed implies to describe it, what is denied implies nothing", () => {
-  assertEquals(may(rights([{ operation: "WRITE" }]), "DESCRIBE"), true);
-  assertEquals(may(rights([{ operation: "CREATE" }]), "DESCRIBE"), false);
-  assertEquals(may(rights([{ operation: "ALTER_CONFIGS" }]), "DESCRIBE_CONFIGS"), true);
+Deno.test("authorizer: ALLOW can imply DESCRIBE, but DENY implies nothing", () => {
+  assertEquals(isAllowed(permissionsFor([{ operation: "WRITE" }]), "DESCRIBE"), true);
+  assertEquals(isAllowed(permissionsFor([{ operation: "CREATE" }]), "DESCRIBE"), false);
+  assertEquals(
+    isAllowed(permissionsFor([{ operation: "ALTER_CONFIGS" }]), "DESCRIBE_CONFIGS"),
+    true,
+  );
   const drafts: AclDraft[] = [{ operation: "READ", permission: "DENY" }, { operation: "ALL" }];
-  assertEquals(["READ", "DESCRIBE"].map((name) => may(rights(drafts), name as "READ")), [
-    false,
-    true,
-  ]);
+  assertEquals(
+    ["READ", "DESCRIBE"].map((name) => isAllowed(permissionsFor(drafts), name as "READ")),
+    [
+      false,
+      true,
+    ],
+  );
 });
 
-Deno.test("authorizer: everybody may use what no ACL covers, if that is asked for, and no more", () => {
+Deno.test("authorizer: allowIfNoAcl opens only resources without any ACL", () => {
   const drafts: AclDraft[] = [{ user: "bob", name: "t" }];
-  assertEquals(may(rights(drafts, "alice", true), "READ", "other"), true);
-  assertEquals(may(rights(drafts, "alice", true), "READ", "t"), false);
-  assertEquals(may(rights(drafts), "READ", "other"), false);
+  assertEquals(isAllowed(permissionsFor(drafts, "alice", true), "READ", "other"), true);
+  assertEquals(isAllowed(permissionsFor(drafts, "alice", true), "READ", "t"), false);
+  assertEquals(isAllowed(permissionsFor(drafts), "READ", "other"), false);
 });
 
-Deno.test("authorizer: a literal * does not cover a name that begins with it", () => {
+Deno.test("authorizer: the wildcard does not match a longer name that starts with *", () => {
   const drafts: AclDraft[] = [{ name: "*" }];
-  assertEquals(["t", "*", "*t"].map((name) => may(rights(drafts), "READ", name)), [
+  assertEquals(["t", "*", "*t"].map((name) => isAllowed(permissionsFor(drafts), "READ", name)), [
     true,
     true,
     false,
   ]);
 });
 
-Deno.test("authorizer: a change of the ACLs counts for rights that are in use", () => {
+Deno.test("authorizer: an ACL change applies to cached permissions", () => {
   const authorizer = authorizerWith(new Map());
   const alice = authorizer.rightsOf(userNamed("alice"), HOST);
-  assertEquals(may(alice, "READ"), false);
+  assertEquals(isAllowed(alice, "READ"), false);
   const acls = aclsOf({});
   authorizer.acls.update(acls, ["0"]);
-  assertEquals(may(alice, "READ"), true);
+  assertEquals(isAllowed(alice, "READ"), true);
   authorizer.acls.update(new Map(), ["0"]);
-  assertEquals(may(alice, "READ"), false);
+  assertEquals(isAllowed(alice, "READ"), false);
 });
 
-Deno.test("authorizer: a right on any resource of a type, if nothing denies all of them", () => {
-  const any = (drafts: AclDraft[]) => rights(drafts).permitsAny(AclOperation.WRITE, TOPIC);
+Deno.test("authorizer: permitsAny() needs an ALLOW that no DENY fully overrides", () => {
+  const any = (drafts: AclDraft[]) => permissionsFor(drafts).permitsAny(AclOperation.WRITE, TOPIC);
   assertEquals(any([]), false);
   assertEquals(any([{ operation: "WRITE" }]), true);
   assertEquals(any([{ operation: "WRITE", type: "GROUP" }]), false);
@@ -88,8 +94,12 @@ Deno.test("authorizer: a right on any resource of a type, if nothing denies all 
   assertEquals(any([{ operation: "ALL", name: "abc" }, all]), false);
 });
 
-Deno.test("authorizer: the log names the ACL that decided", () => {
-  const alice = rights([{ operation: "READ" }, { user: "*", permission: "DENY", name: "u" }]);
+Deno.test("authorizer: explain() names the deciding ACL", () => {
+  const alice = permissionsFor([{ operation: "READ" }, {
+    user: "*",
+    permission: "DENY",
+    name: "u",
+  }]);
   const { allowed, rule } = alice.rulingOn(AclOperation.READ, TOPIC, "u");
   assertEquals(allowed, false);
   assertEquals(
@@ -101,8 +111,14 @@ Deno.test("authorizer: the log names the ACL that decided", () => {
   assertEquals(alice.rulingOn(AclOperation.READ, GROUP, "g"), unknown);
 });
 
-/** The rules as they are written down, one ACL after the other. */
-function ruled(acls: Acl[], user: string, operation: number, type: number, name: string): boolean {
+/** A reference implementation that scans every ACL. */
+function referenceDecision(
+  acls: Acl[],
+  user: string,
+  operation: number,
+  type: number,
+  name: string,
+): boolean {
   const covers = ({ resourceType, resourceName, patternType }: Acl) =>
     resourceType === type && (resourceName === name ||
       (patternType === PatternType.PREFIXED
@@ -127,7 +143,7 @@ function ruled(acls: Acl[], user: string, operation: number, type: number, name:
   );
 }
 
-Deno.test("authorizer: decides as the rules say, whatever ACLs come and go", () => {
+Deno.test("authorizer: matches the reference implementation after random ACL changes", () => {
   const name = fc.constantFrom("*", "*a", "a", "ab", "abc", "b");
   const operation = fc.constantFrom(
     ...(Object.keys(AclOperation) as OperationName[]).filter((each) => AclOperation[each] > 1),
@@ -142,8 +158,8 @@ Deno.test("authorizer: decides as the rules say, whatever ACLs come and go", () 
     permission: fc.constantFrom("ALLOW", "ALLOW", "DENY"),
   });
   const change = fc.tuple(fc.nat(9), fc.option(draft));
-  const question = fc.tuple(operation.filter((each) => each !== "ALL"), name);
-  fc.assert(fc.property(fc.array(change), fc.array(question), (changes, questions) => {
+  const check = fc.tuple(operation.filter((each) => each !== "ALL"), name);
+  fc.assert(fc.property(fc.array(change), fc.array(check), (changes, checks) => {
     const authorizer = authorizerWith(new Map());
     const alice = authorizer.rightsOf(userNamed("alice"), HOST);
     const acls = new Map<string, Acl>();
@@ -151,10 +167,16 @@ Deno.test("authorizer: decides as the rules say, whatever ACLs come and go", () 
       if (draft === null) acls.delete(String(id));
       else acls.set(String(id), makeAcl(String(id), draft));
       authorizer.acls.update(acls, [String(id)]);
-      for (const [asked, of] of questions) {
-        const expected = ruled([...acls.values()], "alice", AclOperation[asked], TOPIC, of);
-        assertEquals(may(alice, asked, of), expected);
-        assertEquals(alice.rulingOn(AclOperation[asked], TOPIC, of).allowed, expected);
+      for (const [operationName, of] of checks) {
+        const expected = referenceDecision(
+          [...acls.values()],
+          "alice",
+          AclOperation[operationName],
+          TOPIC,
+          of,
+        );
+        assertEquals(isAllowed(alice, operationName, of), expected);
+        assertEquals(alice.rulingOn(AclOperation[operationName], TOPIC, of).allowed, expected);
       }
     }
   }));

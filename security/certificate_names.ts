@@ -1,29 +1,35 @@
-/** From the name in a client's certificate to a user: `ssl.principal.mapping.rules` (KIP-371). */
+/**
+ * Maps the distinguished name of a client certificate to a user name: `ssl.principal.mapping.rules`
+ * (KIP-371).
+ */
 import { javaPattern, javaReplace, requireGroups } from "./java_pattern.ts";
 
-/** `DEFAULT`, or `RULE:pattern/replacement/` with `L` or `U`; slashes in both parts are escaped. */
+/**
+ * `DEFAULT`, or `RULE:pattern/replacement/` with an optional `L` or `U`. Slashes within a part are
+ * escaped.
+ */
 const RULE =
   /\s*(?:(DEFAULT)|RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?)|(?=,|$))\s*(?:,\s*|$)/y;
 
-/** Returns null where the rule does not fit the name. */
+/** Returns null if the rule does not match. */
 type Rule = (name: string) => string | null;
 
-/** Makes the function that turns a certificate's name into a user's; null if no rule fits. */
+/** Returns the user name for a distinguished name, or null if no rule matches. */
 export type NameMapper = (distinguishedName: string) => string | null;
 
-function makeRule(source: string, replacement: string, letters: string): Rule {
+function createRule(source: string, replacement: string, caseFlag: string): Rule {
   requireGroups(replacement);
   const pattern = javaPattern(source);
-  const whole = new RegExp(`^(?:${pattern.source})$`, pattern.flags);
-  const everywhere = new RegExp(pattern.source, `${pattern.flags}g`);
+  const anchored = new RegExp(`^(?:${pattern.source})$`, pattern.flags);
+  const globalPattern = new RegExp(pattern.source, `${pattern.flags}g`);
   return (name) => {
-    if (!whole.test(name)) return null;
-    const user = javaReplace(name, everywhere, replacement);
-    return letters === "L" ? user.toLowerCase() : letters === "U" ? user.toUpperCase() : user;
+    if (!anchored.test(name)) return null;
+    const user = javaReplace(name, globalPattern, replacement);
+    return caseFlag === "L" ? user.toLowerCase() : caseFlag === "U" ? user.toUpperCase() : user;
   };
 }
 
-/** Reads the rules; the first that fits counts. Throws `SyntaxError` for what is none. */
+/** Parses the rules. The first matching rule applies. Throws `SyntaxError` for an invalid rule. */
 export function nameMapper(text: string): NameMapper {
   const rules: Rule[] = [];
   const trimmed = text.trim();
@@ -31,10 +37,10 @@ export function nameMapper(text: string): NameMapper {
   while (RULE.lastIndex < trimmed.length) {
     const at = RULE.lastIndex;
     const found = RULE.exec(trimmed);
-    if (found === null) throw new SyntaxError(`"${trimmed.slice(at)}" is no rule`);
-    const [, isDefault, pattern, replacement, letters] = found;
+    if (found === null) throw new SyntaxError(`invalid rule "${trimmed.slice(at)}"`);
+    const [, isDefault, pattern, replacement, caseFlag] = found;
     if (isDefault !== undefined) rules.push((name) => name);
-    else if (pattern !== undefined) rules.push(makeRule(pattern, replacement, letters));
+    else if (pattern !== undefined) rules.push(createRule(pattern, replacement, caseFlag));
   }
   return (name) => {
     for (const rule of rules) {

@@ -1,4 +1,7 @@
-/** How to connect to nodes, from the same keys as those of a listener: for other nodes and for commands. */
+/**
+ * Reads the TLS and SASL settings for outgoing connections of nodes and commands. The keys are the
+ * same as for a listener.
+ */
 import type { ListenerConfig } from "../config/listener_config.ts";
 import type { Clock } from "../lib/async/clock.ts";
 import type { FileSystem } from "../lib/fs/files.ts";
@@ -12,7 +15,7 @@ export interface ClientSecuritySource {
   readonly clock: Clock;
 }
 
-/** `mechanism` is null where nobody logs in. Throws `ConfigError`. */
+/** `mechanism` is null if SASL is not used. Throws `ConfigError`. */
 export async function readClientSecurity(
   source: ClientSecuritySource,
   hasTls: boolean,

@@ -1,6 +1,6 @@
 /**
- * The cluster's own logins for whoever says everything at once, as HTTP's clients do: a user with a password, or
- * a token. Users are those of SCRAM and of PLAIN.
+ * Authenticates a password or a token in a single step, for HTTP clients. Passwords are checked
+ * against the cluster's SCRAM and PLAIN users.
  */
 import { timingSafeEqual } from "node:crypto";
 import type { LoginMechanism } from "./login.ts";
@@ -23,7 +23,7 @@ export interface HttpMechanisms {
 
 export interface DirectLoginsOptions {
   readonly users: ScramUsers;
-  /** Whether there is anybody among them. */
+  /** Whether any SCRAM user exists. */
   readonly hasUsers: () => boolean;
   readonly listeners: HttpMechanisms;
   readonly hashes: HashQueue;
@@ -33,7 +33,8 @@ const INTERNAL_USER = "This user is for connections between nodes and cannot aut
   "HTTP. Use another user, or create an API key: takhin api-key create NAME --role admin " +
   "--principal User:USER --command-config FILE";
 
-const isSame = (a: Uint8Array, b: Uint8Array) => a.length === b.length && timingSafeEqual(a, b);
+const constantTimeEqual = (a: Uint8Array, b: Uint8Array) =>
+  a.length === b.length && timingSafeEqual(a, b);
 
 export class DirectLogins {
   constructor(private readonly options: DirectLoginsOptions) {}
@@ -42,22 +43,25 @@ export class DirectLogins {
     return this.options.listeners.forHttp(user).flatMap((each) => each.get(mechanism) ?? []);
   }
 
-  /** Whether anybody can log in by a password. */
+  /** Whether password authentication is possible. */
   get takePasswords(): boolean {
     return this.options.hasUsers() || this.named("PLAIN").length > 0;
   }
 
-  /** Whether anybody can log in by a token. */
+  /** Whether token authentication is possible. */
   get takeTokens(): boolean {
     return this.named("OAUTHBEARER").length > 0;
   }
 
-  /** For the mechanisms that listeners take; for all where none takes SCRAM. */
+  /**
+   * Returns a user's credentials for the SCRAM mechanisms that the listeners enable. If they enable
+   * none, all mechanisms apply, except for an internal user.
+   */
   private scramCredentials(user: string) {
     const { users, listeners } = this.options;
-    const taken = SCRAM_MECHANISMS.filter(({ name }) => this.named(name, user).length > 0);
-    const mechanisms = taken.length > 0 || listeners.isInternalUser(user)
-      ? taken
+    const enabled = SCRAM_MECHANISMS.filter(({ name }) => this.named(name, user).length > 0);
+    const mechanisms = enabled.length > 0 || listeners.isInternalUser(user)
+      ? enabled
       : SCRAM_MECHANISMS;
     return mechanisms.flatMap((mechanism) => {
       const credential = users.credentialOf(mechanism, user);
@@ -69,11 +73,11 @@ export class DirectLogins {
     return this.options.listeners.hasPlainUser(user) || this.scramCredentials(user).length > 0;
   }
 
-  /** Throws `LoginRefusedError` and `TooManyLoginsError`. */
+  /** Throws `SaslAuthenticationError` or `TooManyAuthenticationsError`. */
   async logIn(user: string, password: string): Promise<Proven> {
-    const proven = await this.scram(user, password) ??
+    const identity = await this.scram(user, password) ??
       await this.firstOf(this.named("PLAIN", user), plainMessage(user, password));
-    if (proven !== null) return proven;
+    if (identity !== null) return identity;
     // The response does not depend on the password, so it does not help to guess it.
     if (this.options.listeners.isInternalUser(user) && this.scramCredentials(user).length === 0) {
       throw new LoginRefusedError(`user ${user} is for connections between nodes`, INTERNAL_USER);
@@ -92,25 +96,27 @@ export class DirectLogins {
     for (const { mechanism, credential: { salt, iterations, storedKey } } of all) {
       const hash = () => saltPassword(mechanism, password, salt, iterations);
       const salted = await this.options.hashes.run(hash);
-      if (!isSame(credentialOf(mechanism, salted, salt, iterations).storedKey, storedKey)) continue;
+      if (
+        !constantTimeEqual(credentialOf(mechanism, salted, salt, iterations).storedKey, storedKey)
+      ) continue;
       return { principal: userNamed(user), expiresMs: null, revocation };
     }
     return null;
   }
 
-  /** Throws `LoginRefusedError`. */
+  /** Throws `SaslAuthenticationError`. */
   async token(token: string): Promise<Proven> {
-    const proven = await this.firstOf(this.named("OAUTHBEARER"), bearerMessage(token));
-    if (proven !== null) return proven;
+    const identity = await this.firstOf(this.named("OAUTHBEARER"), bearerMessage(token));
+    if (identity !== null) return identity;
     throw new LoginRefusedError("the token is not valid");
   }
 
-  /** Tries a message at all listeners. Null if none accepts it. */
+  /** Tries a message with each listener's mechanism. Returns null if none accepts it. */
   private async firstOf(mechanisms: LoginMechanism[], message: Uint8Array): Promise<Proven | null> {
     for (const each of mechanisms) {
       try {
-        const { proven } = await each.begin().next(message);
-        if (proven !== null) return proven;
+        const { proven: identity } = await each.begin().next(message);
+        if (identity !== null) return identity;
       } catch (error) {
         if (!(error instanceof LoginRefusedError)) throw error;
       }

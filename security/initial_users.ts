@@ -1,4 +1,4 @@
-/** The users that a new cluster begins with (`initial.users`), since somebody has to make the others. */
+/** Bootstraps the users of a new cluster (`initial.users`), who can then create other users. */
 import type { Random } from "../lib/random.ts";
 import { type MetadataRecord, metadataRecord } from "../protocol/metadata_records/mod.ts";
 import {
@@ -10,7 +10,7 @@ import {
 
 const SALT_BYTES = 16;
 
-/** Passwords by name, from `NAME:PASSWORD` parted by semicolons. */
+/** Parses semicolon-separated `NAME:PASSWORD` entries into passwords by name. */
 export function parseInitialUsers(text: string): Map<string, string> {
   const entries = text.split(";").filter((each) => each.trim() !== "");
   return new Map(entries.map((entry) => {
@@ -19,7 +19,7 @@ export function parseInitialUsers(text: string): Map<string, string> {
   }));
 }
 
-/** What lets these users log in by every SCRAM mechanism. */
+/** Returns the metadata records that give each user a credential for every SCRAM mechanism. */
 export function initialUserRecords(
   users: ReadonlyMap<string, string>,
   random: Random,

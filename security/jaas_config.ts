@@ -1,12 +1,12 @@
-/** `sasl.jaas.config`: the login module of a mechanism with its options, as Java's configuration has it. */
+/** Parses Java's JAAS syntax, as in `sasl.jaas.config`: a login module and its options. */
 
 export interface JaasModule {
-  /** The class, by whose last name we know what is meant. */
+  /** The class name of the login module. */
   readonly module: string;
   readonly options: ReadonlyMap<string, string>;
 }
 
-/** Blanks and comments, a text in quotes, a word, or any other sign. */
+/** Whitespace or a comment, a quoted string, a word, or a single symbol. */
 const TOKEN =
   /(?:[\0-\x20]+|\/\*[^]*?\*\/|\/.*)|"((?:\\.|[^"\\\n\r])*)"|'((?:\\.|[^'\\\n\r])*)'|([\w.$\x80-\uffff-]+)|([^])/y;
 
@@ -31,7 +31,7 @@ const unescape = (text: string) =>
 
 interface Token {
   readonly text: string;
-  /** Whether it is a sign, such as `=` or `;`. */
+  /** Whether the token is a symbol, such as `=` or `;`. */
   readonly isSign: boolean;
 }
 
@@ -39,31 +39,31 @@ function tokensOf(text: string): Token[] {
   const tokens: Token[] = [];
   TOKEN.lastIndex = 0;
   for (let found = TOKEN.exec(text); found !== null; found = TOKEN.exec(text)) {
-    const [, double, single, word, sign] = found;
+    const [, double, single, word, symbol] = found;
     const quoted = double ?? single;
     if (quoted !== undefined) tokens.push({ text: unescape(quoted), isSign: false });
     else if (word !== undefined) tokens.push({ text: word, isSign: false });
-    else if (sign !== undefined) tokens.push({ text: sign, isSign: true });
+    else if (symbol !== undefined) tokens.push({ text: symbol, isSign: true });
   }
   return tokens;
 }
 
-const isSign = (token: Token | undefined, sign: string) =>
-  token?.isSign === true && token.text === sign;
+const isSymbol = (token: Token | undefined, symbol: string) =>
+  token?.isSign === true && token.text === symbol;
 
-/** Takes the module that the tokens begin with away from them. Throws `SyntaxError`. */
+/** Parses one module and removes its tokens. Throws `SyntaxError`. */
 function takeModule(tokens: Token[]): JaasModule {
-  const [{ text: module, isSign: isBad }, flag] = tokens.splice(0, 2);
-  if (isBad) throw new SyntaxError(`a login module is expected, not "${module}"`);
+  const [{ text: module, isSign: isInvalid }, flag] = tokens.splice(0, 2);
+  if (isInvalid) throw new SyntaxError(`expected a login module, got "${module}"`);
   if (flag === undefined || !FLAGS.includes(flag.text.toLowerCase())) {
-    throw new SyntaxError(`"required" is expected after ${module}`);
+    throw new SyntaxError(`expected "required" after ${module}`);
   }
   const options = new Map<string, string>();
-  while (!isSign(tokens[0], ";")) {
+  while (!isSymbol(tokens[0], ";")) {
     const [key, equals, value] = tokens.splice(0, 3);
     if (key === undefined) throw new SyntaxError("it must end with a semicolon");
-    if (key.isSign || !isSign(equals, "=") || value === undefined || value.isSign) {
-      throw new SyntaxError(`a value in quotes is expected after "${key.text}="`);
+    if (key.isSign || !isSymbol(equals, "=") || value === undefined || value.isSign) {
+      throw new SyntaxError(`expected a quoted value after "${key.text}="`);
     }
     options.set(key.text, value.text);
   }
@@ -71,7 +71,10 @@ function takeModule(tokens: Token[]): JaasModule {
   return { module, options };
 }
 
-/** Reads the modules; what is wrong is told without the values, which are secret. Throws `SyntaxError`. */
+/**
+ * Parses a list of modules. Throws `SyntaxError`, which omits option values because they are
+ * secret.
+ */
 function parseJaasConfig(text: string): JaasModule[] {
   const tokens = tokensOf(text);
   const modules: JaasModule[] = [];
@@ -79,19 +82,19 @@ function parseJaasConfig(text: string): JaasModule[] {
   return modules;
 }
 
-/** Reads a file with several sections, each with its modules in braces. Throws `SyntaxError`. */
+/** Parses a JAAS file into its modules by section. Throws `SyntaxError`. */
 export function parseJaasFile(text: string): Map<string, JaasModule[]> {
   const tokens = tokensOf(text);
   const sections = new Map<string, JaasModule[]>();
   while (tokens.length > 0) {
     const [name, brace] = tokens.splice(0, 2);
-    if (name.isSign || !isSign(brace, "{")) {
-      throw new SyntaxError(`a section such as "KafkaServer {" is expected at "${name.text}"`);
+    if (name.isSign || !isSymbol(brace, "{")) {
+      throw new SyntaxError(`expected a section such as "KafkaServer {" at "${name.text}"`);
     }
     const modules: JaasModule[] = [];
-    while (tokens.length > 0 && !isSign(tokens[0], "}")) modules.push(takeModule(tokens));
+    while (tokens.length > 0 && !isSymbol(tokens[0], "}")) modules.push(takeModule(tokens));
     const [end, semicolon] = tokens.splice(0, 2);
-    if (end === undefined || !isSign(semicolon, ";")) {
+    if (end === undefined || !isSymbol(semicolon, ";")) {
       throw new SyntaxError(`section ${name.text} must end with "};"`);
     }
     if (sections.has(name.text)) throw new SyntaxError(`section ${name.text} appears twice`);
@@ -100,11 +103,11 @@ export function parseJaasFile(text: string): Map<string, JaasModule[]> {
   return sections;
 }
 
-/** Reads the one module that a mechanism has. Throws `SyntaxError`. */
+/** Parses a value that must contain exactly one module. Throws `SyntaxError`. */
 export function parseJaasModule(text: string): JaasModule {
   const modules = parseJaasConfig(text);
   if (modules.length !== 1) {
-    throw new SyntaxError(`exactly one login module is expected, not ${modules.length}`);
+    throw new SyntaxError(`expected exactly one login module, got ${modules.length}`);
   }
   return modules[0];
 }

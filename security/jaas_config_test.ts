@@ -3,7 +3,7 @@ import { parseJaasFile, parseJaasModule } from "./jaas_config.ts";
 
 const PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule";
 
-Deno.test("jaas config: options of one module, over several lines, with comments and escapes", () => {
+Deno.test("jaas config: parses a multiline module with comments and escapes", () => {
   const { module, options } = parseJaasModule(`${PLAIN} REQUIRED // who
     username="a" password='b"c' /* and
     more */ user_x.y-z="q\\"\\\\\\101";`);
@@ -11,19 +11,19 @@ Deno.test("jaas config: options of one module, over several lines, with comments
   assertEquals([...options], [["username", "a"], ["password", 'b"c'], ["user_x.y-z", 'q"\\A']]);
 });
 
-Deno.test("jaas config: what is wrong is told without the secret", () => {
-  const of = (text: string) => assertThrows(() => parseJaasModule(text), SyntaxError).message;
-  assertEquals(of(""), "exactly one login module is expected, not 0");
-  assertEquals(of(`${PLAIN} password="x";`), `"required" is expected after ${PLAIN}`);
-  assertEquals(of(`${PLAIN} required password="x"`), "it must end with a semicolon");
+Deno.test("jaas config: syntax errors do not include secrets", () => {
+  const errorOf = (text: string) => assertThrows(() => parseJaasModule(text), SyntaxError).message;
+  assertEquals(errorOf(""), "expected exactly one login module, got 0");
+  assertEquals(errorOf(`${PLAIN} password="x";`), `expected "required" after ${PLAIN}`);
+  assertEquals(errorOf(`${PLAIN} required password="x"`), "it must end with a semicolon");
   assertEquals(
-    of(`${PLAIN} required password=;`),
-    'a value in quotes is expected after "password="',
+    errorOf(`${PLAIN} required password=;`),
+    'expected a quoted value after "password="',
   );
-  assertEquals(of("a required; b required;"), "exactly one login module is expected, not 2");
+  assertEquals(errorOf("a required; b required;"), "expected exactly one login module, got 2");
 });
 
-Deno.test("jaas file: sections with their modules", () => {
+Deno.test("jaas file: parses sections and their modules", () => {
   const sections = parseJaasFile(`
     // For clients
     sasl_ssl.KafkaServer {
@@ -35,10 +35,10 @@ Deno.test("jaas file: sections with their modules", () => {
     ["sasl_ssl.KafkaServer", 2],
     ["KafkaClient", 0],
   ]);
-  const of = (text: string) => assertThrows(() => parseJaasFile(text), SyntaxError).message;
+  const errorOf = (text: string) => assertThrows(() => parseJaasFile(text), SyntaxError).message;
   assertEquals(
-    of("KafkaServer required;"),
-    'a section such as "KafkaServer {" is expected at "KafkaServer"',
+    errorOf("KafkaServer required;"),
+    'expected a section such as "KafkaServer {" at "KafkaServer"',
   );
-  assertEquals(of(`A { ${PLAIN} required;`), 'section A must end with "};"');
+  assertEquals(errorOf(`A { ${PLAIN} required;`), 'section A must end with "};"');
 });

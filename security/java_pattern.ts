@@ -1,6 +1,6 @@
-/** Regular expressions as Java has them, in rules that people bring along from Kafka. */
+/** Translates Java regular expressions, so that mapping rules written for Kafka work unchanged. */
 
-/** Java's own classes of signs: what stands between brackets for each. */
+/** Java's POSIX character classes, as the contents of a bracket expression. */
 const CLASSES: Readonly<Record<string, string>> = {
   Lower: "a-z",
   Upper: "A-Z",
@@ -12,31 +12,34 @@ const CLASSES: Readonly<Record<string, string>> = {
   ASCII: "\\x00-\\x7f",
 };
 
-/** Where the text begins and ends, whatever the flags. */
+/** Anchors for the start and end of input, regardless of the multiline flag. */
 const ANCHORS: Readonly<Record<string, string>> = {
   A: "(?<![^])",
   z: "(?![^])",
   Z: "(?=\\n?(?![^]))",
 };
 
-/** What Java writes otherwise: quoted text, classes, anchors, other escapes, and where brackets begin and end. */
-const DIFFERENT = /\\Q(.*?)(?:\\E|$)|\\p\{(\w+)\}|\\([^])|\[|\]|&&/g;
+/** Syntax that may need translation: quoted text, classes, anchors, other escapes, and brackets. */
+const JAVA_SYNTAX = /\\Q(.*?)(?:\\E|$)|\\p\{(\w+)\}|\\([^])|\[|\]|&&/g;
 
-/** What may be escaped in a pattern that knows Unicode's classes. */
+/** The characters that may be escaped in Unicode mode. */
 const ESCAPABLE = /[\w^$\\.*+?()[\]{}|/]/;
 
-/** Translates a pattern, with flags at its beginning as in `(?i)`, and `more` of them. Throws `SyntaxError` for what has no like. */
-export function javaPattern(pattern: string, more = ""): RegExp {
+/**
+ * Translates a pattern, including leading flags such as `(?i)`, and adds `extraFlags`. Throws
+ * `SyntaxError` for syntax without a JavaScript equivalent.
+ */
+export function javaPattern(pattern: string, extraFlags = ""): RegExp {
   const flags = /^\(\?([ims]+)\)/.exec(pattern);
   const isUnicode = /\\[pP]\{/.test(pattern);
   let isInBrackets = false;
   const source = pattern.slice(flags?.[0].length ?? 0).replace(
-    DIFFERENT,
+    JAVA_SYNTAX,
     (text, quoted?: string, name?: string, escaped?: string) => {
       if (quoted !== undefined) return RegExp.escape(quoted);
       if (name !== undefined) {
-        const signs = CLASSES[name];
-        return signs === undefined ? text : isInBrackets ? signs : `[${signs}]`;
+        const characters = CLASSES[name];
+        return characters === undefined ? text : isInBrackets ? characters : `[${characters}]`;
       }
       if (escaped !== undefined) {
         if (!isInBrackets && escaped in ANCHORS) return ANCHORS[escaped];
@@ -44,18 +47,21 @@ export function javaPattern(pattern: string, more = ""): RegExp {
         return isPlain ? escaped : text;
       }
       if (isInBrackets && (text === "[" || text === "&&")) {
-        throw new SyntaxError(`"${pattern}" has brackets within brackets, which are not supported`);
+        throw new SyntaxError(`"${pattern}" has nested character classes, which are not supported`);
       }
       if (text !== "&&") isInBrackets = text === "[";
       return text;
     },
   );
-  return new RegExp(source, (flags?.[1] ?? "") + more + (isUnicode ? "u" : ""));
+  return new RegExp(source, (flags?.[1] ?? "") + extraFlags + (isUnicode ? "u" : ""));
 }
 
 type Groups = readonly (string | undefined)[];
 
-/** A replacement as Java takes it: `$1` or `${name}` is a group, and `\` takes a sign as it is. */
+/**
+ * Expands a Java replacement string: `$1` and `${name}` are groups, and `\` escapes the next
+ * character.
+ */
 function expand(replacement: string, groups: Groups, named: Readonly<Record<string, string>>) {
   return replacement.replace(
     /\\(.)|\$\{(\w+)\}|\$(\d+)/g,
@@ -70,7 +76,9 @@ function expand(replacement: string, groups: Groups, named: Readonly<Record<stri
   );
 }
 
-/** Throws `SyntaxError` where a `$` names no group: Java would refuse every name. */
+/**
+ * Throws `SyntaxError` if a `$` does not refer to a group, because Java would fail for every name.
+ */
 export function requireGroups(replacement: string): void {
   const rest = replacement.replace(/\\.|\$(?:\d|\{\w+\})/g, "");
   if (rest.includes("$")) {
@@ -78,7 +86,7 @@ export function requireGroups(replacement: string): void {
   }
 }
 
-/** What Java's `replaceAll` makes of a text, or `replaceFirst` where the pattern has no flag `g`. */
+/** Java's `replaceAll`, or `replaceFirst` if the pattern lacks the `g` flag. */
 export function javaReplace(text: string, pattern: RegExp, replacement: string): string {
   return text.replace(pattern, (...found) => {
     const named = found.at(-1);

@@ -1,42 +1,48 @@
-/** From a Kerberos principal to a user: `sasl.kerberos.principal.to.local.rules`, Hadoop's `auth_to_local`. */
+/**
+ * Maps a Kerberos principal to a user name: `sasl.kerberos.principal.to.local.rules`, like Hadoop's
+ * `auth_to_local`.
+ */
 import { javaPattern, javaReplace, requireGroups } from "./java_pattern.ts";
 
-/** `DEFAULT`, or `RULE:[parts:format](match)s/from/to/g/L`, of which all but the bracket may be absent. */
+/**
+ * `DEFAULT`, or `RULE:[parts:format](match)s/from/to/g/L`. Everything after the brackets is
+ * optional.
+ */
 const RULE =
   /^(?:(DEFAULT)|RULE:\[(\d+):([^\]]*)\](?:\(([^)]*)\))?(?:s\/([^/]*)\/([^/]*)\/(g)?)?\/?([LU])?)$/;
 
-/** `service/host@REALM`, the host being optional. */
+/** `service/host@REALM`. The host is optional. */
 const NAME = /^([^/@]*)(?:\/([^/@]*))?@([^/@]*)$/;
 
 type Rule = (realm: string, parts: readonly string[]) => string | null;
 
-/** Makes the rules' functions. Throws `SyntaxError` for what is none. */
+/** Throws `SyntaxError` for an invalid rule. */
 function parseRule(text: string, defaultRealm: string | null): Rule {
   const found = RULE.exec(text);
-  if (found === null) throw new SyntaxError(`"${text}" is no rule`);
-  const [, isDefault, count, format, match, from, to, everywhere, letters] = found;
+  if (found === null) throw new SyntaxError(`invalid rule "${text}"`);
+  const [, isDefault, count, format, match, from, to, globalFlag, caseFlag] = found;
   if (isDefault !== undefined) {
     return (realm, parts) => realm === defaultRealm ? parts[0] : null;
   }
-  const beyond = format.match(/\$\d*/g)
+  const outOfRange = format.match(/\$\d*/g)
     ?.find((part) => part === "$" || Number(part.slice(1)) > Number(count));
-  if (beyond !== undefined) {
-    throw new SyntaxError(`"${text}": a name of ${count} parts has no ${beyond}`);
+  if (outOfRange !== undefined) {
+    throw new SyntaxError(`"${text}": a name with ${count} components has no ${outOfRange}`);
   }
   if (to !== undefined) requireGroups(to);
   const accepted = match === undefined ? null : javaPattern(`^(?:${match})$`);
-  const replaced = from === undefined ? null : javaPattern(from, everywhere);
+  const replaced = from === undefined ? null : javaPattern(from, globalFlag);
   return (realm, parts) => {
     if (parts.length !== Number(count)) return null;
     const base = format.replace(/\$(\d+)/g, (_, i) => [realm, ...parts][Number(i)] ?? "");
     if (accepted !== null && !accepted.test(base)) return null;
     const user = replaced === null ? base : javaReplace(base, replaced, to);
-    return letters === "L" ? user.toLowerCase() : letters === "U" ? user.toUpperCase() : user;
+    return caseFlag === "L" ? user.toLowerCase() : caseFlag === "U" ? user.toUpperCase() : user;
   };
 }
 
 /**
- * Makes the function that turns a Kerberos principal into a user's name; null if no rule fits. `DEFAULT`
+ * Returns a function that maps a principal to a user name, or to null if no rule matches. `DEFAULT`
  * applies only to the default realm. Throws `SyntaxError`.
  */
 export function kerberosMapper(

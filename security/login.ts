@@ -1,7 +1,7 @@
 /**
- * A client's way from nobody to somebody, as messages tell it and without a connection: which may come
- * when, what they lead to, and when a session ends (KIP-43, KIP-152, KIP-368). There is a session only
- * after an exchange whose mechanism says that the client has proved who it is.
+ * The SASL state machine of one connection, without I/O: request order, authentication,
+ * re-authentication and session expiry (KIP-43, KIP-152, KIP-368). A session exists only after a
+ * mechanism has authenticated the client.
  */
 import type { Clock } from "../lib/async/clock.ts";
 import { type Principal, principalText } from "./principal.ts";
@@ -13,14 +13,14 @@ import {
   type SaslExchange,
 } from "./sasl/exchange.ts";
 
-/** A client may not begin to log in again before so long after the last time, in milliseconds. */
-const REPEAT_MS_MIN = 1_000;
+/** The minimum interval between two re-authentications. */
+const REAUTH_INTERVAL_MS_MIN = 1_000;
 
 export interface LoginMechanism {
   begin(): SaslExchange;
-  /** How long a session lasts at most, in milliseconds; 0 without a limit. */
+  /** The maximum session lifetime, or 0 for no limit. */
   readonly sessionMsMax: number;
-  /** Weaknesses of the configuration that the operator must be told about. */
+  /** Security weaknesses in the configuration, which must be logged. */
   readonly warnings?: readonly string[];
   /** Reads the local files that the mechanism depends on. Rejects with `ConfigError`. */
   readonly prepare?: () => Promise<void>;
@@ -29,36 +29,36 @@ export interface LoginMechanism {
 export interface Session {
   readonly mechanism: string;
   readonly principal: Principal;
-  /** On the monotonic clock; null where the session does not end. */
+  /** The expiry on the monotonic clock, or null if the session does not expire. */
   readonly endsMs: number | null;
   /** Reports whether the credential has been revoked since authentication. */
   readonly revocation?: RevocationCheck;
 }
 
-export type HandshakeResult = "begun" | "unknown mechanism" | "not now";
+export type HandshakeResult = "started" | "unknown mechanism" | "not allowed";
 
 export interface TokenReply {
   readonly bytes: Uint8Array;
-  /** How long the session will last, in milliseconds; 0 without a limit, or while there is none. */
+  /** The session lifetime. It is 0 if there is no limit or the exchange is incomplete. */
   readonly sessionMs: number;
 }
 
 type Phase =
-  /** Nothing is known of the client. */
+  /** No request has been received. */
   | "new"
-  /** It has asked for the versions of the APIs. */
-  | "versions told"
-  /** It has chosen a mechanism, and its messages follow. */
+  /** The client has received an ApiVersions response. */
+  | "versions sent"
+  /** The client has chosen a mechanism, and SASL tokens follow. */
   | "exchange"
   | "session"
-  /** Nothing that follows counts. */
-  | "over";
+  /** Every further request is rejected. */
+  | "failed";
 
 export class Login {
   private phase: Phase = "new";
   private mechanism = "";
   private exchange: SaslExchange | null = null;
-  /** The last one that began; while the client logs in anew it is not in force. */
+  /** The most recent session. It is suspended during re-authentication. */
   private last: Session | null = null;
   private repeatedMs = -Infinity;
 
@@ -67,20 +67,20 @@ export class Login {
     private readonly clock: Clock,
   ) {}
 
-  /** Null until the client has proved who it is, and while it does so again. */
+  /** Null until the client has authenticated, and during re-authentication. */
   get session(): Session | null {
     return this.phase === "session" ? this.last : null;
   }
 
-  /** The mechanism that the client has chosen last; empty while it has not. */
+  /** The mechanism of the last handshake, or empty before the first. */
   get chosenMechanism(): string {
     return this.mechanism;
   }
 
-  /** What somebody hears whose proof is not good: not whether there is such a user. */
+  /** The error message for the client. It does not reveal whether the user exists. */
   get refusalText(): string {
-    const what = this.last === null ? "authentication" : "re-authentication";
-    return `Authentication failed during ${what} due to invalid credentials with SASL mechanism ` +
+    const stage = this.last === null ? "authentication" : "re-authentication";
+    return `Authentication failed during ${stage} due to invalid credentials with SASL mechanism ` +
       this.mechanism;
   }
 
@@ -88,44 +88,54 @@ export class Login {
     return this.phase === "exchange";
   }
 
-  /** Whether the session's time is over, so that no request is served any more. */
+  /** Whether the session has expired, after which no request is served. */
   get isExpired(): boolean {
     const endsMs = this.last?.endsMs ?? null;
     return endsMs !== null && this.clock.monotonic() > endsMs;
   }
 
-  /** The client asks for versions before it logs in; `isKnown` if it got them. Throws `LoginOrderError`. */
-  versionsAsked(isKnown: boolean): void {
+  /**
+   * Handles ApiVersions before authentication. `isSupported` is false if its version was rejected.
+   * Throws `IllegalSaslStateError`.
+   */
+  versionsAsked(isSupported: boolean): void {
     if (this.phase !== "new") this.misplaced("ApiVersions");
-    if (isKnown) this.phase = "versions told";
+    if (isSupported) this.phase = "versions sent";
   }
 
-  /** The client chooses a mechanism. Throws `LoginOrderError`. */
+  /** Handles SaslHandshake. Throws `IllegalSaslStateError`. */
   handshake(mechanism: string): HandshakeResult {
-    const isRepeated = this.phase === "session";
-    if (isRepeated) {
+    const isReauthentication = this.phase === "session";
+    if (isReauthentication) {
       const nowMs = this.clock.monotonic();
-      if (this.last!.endsMs === null || nowMs - this.repeatedMs < REPEAT_MS_MIN) return "not now";
+      if (this.last!.endsMs === null || nowMs - this.repeatedMs < REAUTH_INTERVAL_MS_MIN) {
+        return "not allowed";
+      }
       this.repeatedMs = nowMs;
-    } else if (this.phase !== "new" && this.phase !== "versions told") {
+    } else if (this.phase !== "new" && this.phase !== "versions sent") {
       this.misplaced("SaslHandshake");
     }
     const chosen = this.mechanisms.get(mechanism);
     if (chosen === undefined) {
-      if (isRepeated) this.misplaced(`SaslHandshake for ${mechanism}`);
-      this.phase = "over";
+      if (isReauthentication) this.misplaced(`SaslHandshake for ${mechanism}`);
+      this.phase = "failed";
       return "unknown mechanism";
     }
     this.phase = "exchange";
-    this.exchange = isRepeated && mechanism !== this.last!.mechanism ? null : chosen.begin();
+    this.exchange = isReauthentication && mechanism !== this.last!.mechanism
+      ? null
+      : chosen.begin();
     this.mechanism = mechanism;
-    return "begun";
+    return "started";
   }
 
-  /** Whatever comes after a handshake: throws `LoginOrderError` where it was for another mechanism than before. */
+  /**
+   * Call this for any request after a handshake. Throws `IllegalSaslStateError` if a
+   * re-authentication changed the mechanism.
+   */
   requireExchange(): SaslExchange {
     if (this.exchange !== null) return this.exchange;
-    this.phase = "over";
+    this.phase = "failed";
     throw new LoginOrderError(
       `SASL mechanism '${this.mechanism}' requested by client is not supported for ` +
         `re-authentication of mechanism '${this.last!.mechanism}'`,
@@ -133,34 +143,34 @@ export class Login {
   }
 
   /**
-   * Takes in a message of the mechanism, one at a time. Throws `LoginRefusedError` if the login has failed,
-   * `LoginOrderError` if there is none under way.
+   * Handles one SASL token. Throws `SaslAuthenticationError` if authentication fails, and
+   * `IllegalSaslStateError` if no exchange is in progress.
    */
   async token(message: Uint8Array): Promise<TokenReply> {
     if (this.phase !== "exchange") this.misplaced("SaslAuthenticate");
     const exchange = this.requireExchange();
     const { mechanism } = this;
-    // Until the mechanism has answered, no other message has a place.
-    this.phase = "over";
-    const { bytes, proven } = await exchange.next(message);
-    if (proven === null) {
+    // Reject other requests until the mechanism responds, and permanently if it throws.
+    this.phase = "failed";
+    const { bytes, proven: identity } = await exchange.next(message);
+    if (identity === null) {
       this.phase = "exchange";
       return { bytes, sessionMs: 0 };
     }
-    this.requireSamePrincipal(proven.principal);
-    const sessionMs = this.sessionMs(proven);
+    this.requireSamePrincipal(identity.principal);
+    const sessionMs = this.sessionMs(identity);
     this.last = {
       mechanism,
-      principal: proven.principal,
+      principal: identity.principal,
       endsMs: sessionMs === null ? null : this.clock.monotonic() + sessionMs,
-      revocation: proven.revocation,
+      revocation: identity.revocation,
     };
     this.phase = "session";
     this.exchange = null;
     return { bytes, sessionMs: sessionMs ?? 0 };
   }
 
-  /** Null where the session does not end. */
+  /** Returns the session lifetime, or null if it is unlimited. */
   private sessionMs({ expiresMs }: Proven): number | null {
     const { sessionMsMax } = this.mechanisms.get(this.mechanism)!;
     const limits = [
@@ -174,13 +184,15 @@ export class Login {
     const before = this.last?.principal;
     if (before === undefined || principalText(before) === principalText(principal)) return;
     const text = ({ type, name }: Principal) => `${type}.${name}`;
-    const why = "Cannot change principals during re-authentication from " +
+    const message = "Cannot change principals during re-authentication from " +
       `${text(before)}: ${text(principal)}`;
-    throw new LoginRefusedError(why, why);
+    throw new LoginRefusedError(message, message);
   }
 
   private misplaced(request: string): never {
-    this.phase = "over";
-    throw new LoginOrderError(`${request} has no place in this login`);
+    this.phase = "failed";
+    throw new LoginOrderError(
+      `Unexpected Kafka request of type ${request} during SASL authentication`,
+    );
   }
 }

@@ -13,34 +13,41 @@ import { logIn, PASSWORDS, testMechanisms, TOKEN_SECRET } from "./testing/logins
 const ALICE = { user: "alice", password: "alice-secret" };
 const MALLORY = { user: "mallory", password: "mallory-secret" };
 
-function newLogin(clock = new ManualClock(), sessionMsMax = 0): Login {
+function createAuthenticator(clock = new ManualClock(), sessionMsMax = 0): Login {
   return new Login(testMechanisms(clock, { sessionMsMax }), clock);
 }
 
 for (const mechanism of ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]) {
-  Deno.test(`login: by ${mechanism}, with the password and not without it`, async () => {
-    const login = newLogin();
-    assertEquals(login.session, null);
-    assertEquals(await logIn(login, mechanism, ALICE), 0);
-    assertEquals(principalText(login.session!.principal), "User:alice");
-    for (const wrong of [{ ...ALICE, password: "x" }, { user: "nobody", password: "x" }]) {
-      const other = newLogin();
-      await assertRejects(() => logIn(other, mechanism, wrong), LoginRefusedError);
+  Deno.test(`SASL ${mechanism}: authenticates only with the correct password`, async () => {
+    const authenticator = createAuthenticator();
+    assertEquals(authenticator.session, null);
+    assertEquals(await logIn(authenticator, mechanism, ALICE), 0);
+    assertEquals(principalText(authenticator.session!.principal), "User:alice");
+    for (const invalid of [{ ...ALICE, password: "x" }, { user: "nobody", password: "x" }]) {
+      const other = createAuthenticator();
+      await assertRejects(() => logIn(other, mechanism, invalid), LoginRefusedError);
       assertEquals(other.session, null);
       await assertRejects(() => logIn(other, mechanism, ALICE), LoginOrderError);
     }
   });
 }
 
-Deno.test("login: a delegation token stands for its owner", async () => {
-  const login = newLogin();
-  await logIn(login, "SCRAM-SHA-256", { user: "token-1", password: TOKEN_SECRET, isToken: true });
-  assertEquals(login.session!.principal, { type: "User", name: "alice", byToken: true });
-  const wrong = { user: "token-2", password: TOKEN_SECRET, isToken: true };
-  await assertRejects(() => logIn(newLogin(), "SCRAM-SHA-256", wrong), LoginRefusedError);
+Deno.test("SASL: a delegation token authenticates as its owner", async () => {
+  const authenticator = createAuthenticator();
+  await logIn(authenticator, "SCRAM-SHA-256", {
+    user: "token-1",
+    password: TOKEN_SECRET,
+    isToken: true,
+  });
+  assertEquals(authenticator.session!.principal, { type: "User", name: "alice", byToken: true });
+  const invalid = { user: "token-2", password: TOKEN_SECRET, isToken: true };
+  await assertRejects(
+    () => logIn(createAuthenticator(), "SCRAM-SHA-256", invalid),
+    LoginRefusedError,
+  );
 });
 
-Deno.test("login: a token of an identity provider lasts as long as the session", async () => {
+Deno.test("SASL: an OAuth session expires with its token, and invalid tokens are rejected", async () => {
   const clock = new ManualClock();
   const seconds = clock.now() / 1000;
   const bearer = (claims: Record<string, unknown>) => ({
@@ -50,53 +57,61 @@ Deno.test("login: a token of an identity provider lasts as long as the session",
       clock,
     ),
   });
-  const login = newLogin(clock);
-  assertEquals(await logIn(login, "OAUTHBEARER", bearer({})), 60_000);
-  assertEquals(login.session!.principal.name, "alice");
+  const authenticator = createAuthenticator(clock);
+  assertEquals(await logIn(authenticator, "OAUTHBEARER", bearer({})), 60_000);
+  assertEquals(authenticator.session!.principal.name, "alice");
   for (const bad of [{ exp: seconds }, { sub: null }, { iat: seconds + 1 }, { exp: "x" }]) {
     const error = await assertRejects(
-      () => logIn(newLogin(clock), "OAUTHBEARER", bearer(bad)),
+      () => logIn(createAuthenticator(clock), "OAUTHBEARER", bearer(bad)),
       LoginRefusedError,
     );
     assertEquals(error.told, '{"status":"invalid_token"}');
   }
 });
 
-Deno.test("login: a session ends, unless the same user logs in again", async () => {
+Deno.test("SASL: a session expires unless the same user re-authenticates", async () => {
   const clock = new ManualClock();
-  const login = newLogin(clock, 5_000);
-  assertEquals(await logIn(login, "PLAIN", ALICE), 5_000);
+  const authenticator = createAuthenticator(clock, 5_000);
+  assertEquals(await logIn(authenticator, "PLAIN", ALICE), 5_000);
   clock.advance(4_000);
-  await logIn(login, "PLAIN", ALICE);
-  assertEquals(login.handshake("PLAIN"), "not now");
+  await logIn(authenticator, "PLAIN", ALICE);
+  assertEquals(authenticator.handshake("PLAIN"), "not allowed");
   clock.advance(5_000);
-  assertEquals(login.isExpired, false);
+  assertEquals(authenticator.isExpired, false);
   clock.advance(1);
-  assertEquals(login.isExpired, true);
-  await assertRejects(() => logIn(login, "PLAIN", MALLORY), LoginRefusedError, "change principals");
-  assertEquals(login.session, null);
+  assertEquals(authenticator.isExpired, true);
+  await assertRejects(
+    () => logIn(authenticator, "PLAIN", MALLORY),
+    LoginRefusedError,
+    "change principals",
+  );
+  assertEquals(authenticator.session, null);
 });
 
-Deno.test("login: who logs in again keeps to his mechanism", async () => {
+Deno.test("SASL: re-authentication must use the same mechanism", async () => {
   const clock = new ManualClock();
-  const login = newLogin(clock, 5_000);
-  await logIn(login, "PLAIN", ALICE);
-  await assertRejects(() => logIn(login, "SCRAM-SHA-256", ALICE), LoginOrderError, "mechanism");
+  const authenticator = createAuthenticator(clock, 5_000);
+  await logIn(authenticator, "PLAIN", ALICE);
+  await assertRejects(
+    () => logIn(authenticator, "SCRAM-SHA-256", ALICE),
+    LoginOrderError,
+    "mechanism",
+  );
 });
 
-Deno.test("login: requests have their order", async () => {
-  const login = newLogin();
-  login.versionsAsked(false);
-  login.versionsAsked(true);
-  assertThrows(() => login.versionsAsked(true), LoginOrderError);
-  const early = newLogin();
+Deno.test("SASL: out-of-order requests are rejected", async () => {
+  const authenticator = createAuthenticator();
+  authenticator.versionsAsked(false);
+  authenticator.versionsAsked(true);
+  assertThrows(() => authenticator.versionsAsked(true), LoginOrderError);
+  const early = createAuthenticator();
   await assertRejects(() => early.token(plainMessage("alice", "alice-secret")), LoginOrderError);
-  const unknown = newLogin();
+  const unknown = createAuthenticator();
   assertEquals(unknown.handshake("NONE"), "unknown mechanism");
   assertThrows(() => unknown.handshake("PLAIN"), LoginOrderError);
 });
 
-/** What somebody may try who has heard alice log in, and whose own password is mallory's. */
+/** An action of an attacker who has recorded alice's exchange and knows only mallory's password. */
 type Attempt =
   | { readonly kind: "versions" | "wait" | "final" }
   | { readonly kind: "handshake"; readonly mechanism: string }
@@ -125,44 +140,45 @@ const attempt: fc.Arbitrary<Attempt> = fc.oneof(
         "n,,n=alice,r=x,tokenauth=true",
         "n,a=alice,n=mallory,r=x",
         "c=biws,r=x,p=",
-        "heard",
+        "replay",
       ),
       fc.string(),
     ),
   }),
 );
 
-Deno.test("login: no order of messages gives a session without its proof", async () => {
-  const heard: Uint8Array[] = [];
-  const honest = newLogin();
-  const recorded = { token: (bytes: Uint8Array) => (heard.push(bytes), honest.token(bytes)) };
+Deno.test("SASL: no message sequence authenticates a user without their password", async () => {
+  const captured: Uint8Array[] = [];
+  const honest = createAuthenticator();
+  const recorded = { token: (bytes: Uint8Array) => (captured.push(bytes), honest.token(bytes)) };
   await logIn(
     Object.assign(Object.create(honest), { handshake: honest.handshake.bind(honest) }, recorded),
     "SCRAM-SHA-256",
     ALICE,
   );
-  assertEquals(heard.length, 2);
+  assertEquals(captured.length, 2);
   const attempts = fc.array(attempt, { minLength: 2, maxLength: 12 });
   await fc.assert(fc.asyncProperty(attempts, fc.nat(), async (attempts, seed) => {
     const clock = new ManualClock();
     const random = new SeededRandom(seed);
-    const login = new Login(testMechanisms(clock, { sessionMsMax: 5_000, random }), clock);
+    const authenticator = new Login(testMechanisms(clock, { sessionMsMax: 5_000, random }), clock);
     let client: ClientExchange | null = null;
     let reply: Uint8Array = new Uint8Array();
-    let overheard = 0;
-    const send = async (bytes: Uint8Array) => void ({ bytes: reply } = await login.token(bytes));
+    let replays = 0;
+    const send = async (bytes: Uint8Array) =>
+      void ({ bytes: reply } = await authenticator.token(bytes));
     for (const each of attempts) {
       try {
-        if (each.kind === "versions") login.versionsAsked(true);
+        if (each.kind === "versions") authenticator.versionsAsked(true);
         else if (each.kind === "wait") clock.advance(2_000);
-        else if (each.kind === "handshake") login.handshake(each.mechanism);
+        else if (each.kind === "handshake") authenticator.handshake(each.mechanism);
         else if (each.kind === "first") {
           const credentials = { user: each.as, password: PASSWORDS.get("mallory")! };
           client = clientExchange(each.mechanism, credentials, random, "localhost");
           await send((await client.next(reply))!);
         } else if (each.kind === "message") {
-          const isHeard = each.text === "heard";
-          await send(isHeard ? heard[overheard++ % 2] : new TextEncoder().encode(each.text));
+          const isReplay = each.text === "replay";
+          await send(isReplay ? captured[replays++ % 2] : new TextEncoder().encode(each.text));
         } else {
           const message = await client?.next(reply);
           if (message) await send(message);
@@ -170,9 +186,9 @@ Deno.test("login: no order of messages gives a session without its proof", async
       } catch (error) {
         const isExpected = error instanceof LoginRefusedError || error instanceof LoginOrderError;
         if (!isExpected) throw error;
-        assertEquals(login.session, null);
+        assertEquals(authenticator.session, null);
       }
-      assertEquals(login.session?.principal.name ?? "mallory", "mallory");
+      assertEquals(authenticator.session?.principal.name ?? "mallory", "mallory");
     }
   }));
 });

@@ -2,7 +2,7 @@ import { assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { nameMapper } from "./certificate_names.ts";
 import { kerberosMapper } from "./kerberos_names.ts";
 
-Deno.test("certificate names: the first rule that fits counts, in capitals or small letters", () => {
+Deno.test("certificate names: the first matching rule applies, with its case conversion", () => {
   const map = nameMapper(
     "RULE:^CN=([^,]+),OU=Sales,.*$/$1/U,RULE:^CN=([^,]+),.*$/$1@\\/$2/L, DEFAULT",
   );
@@ -11,23 +11,23 @@ Deno.test("certificate names: the first rule that fits counts, in capitals or sm
   assertEquals(map("O=Peers"), "O=Peers");
 });
 
-Deno.test("certificate names: without DEFAULT, who fits no rule has no name", () => {
+Deno.test("certificate names: without DEFAULT, an unmatched name maps to null", () => {
   assertEquals(nameMapper("RULE:^CN=(.*?),.*$/$1/")("O=Peers"), null);
   assertEquals(nameMapper("RULE:(?i)^cn=(.*)$/$10/")("CN=a"), "a0");
   assertThrows(() => nameMapper("RULE:^CN=(.*)$"), SyntaxError);
   assertThrows(() => nameMapper("DEFAULT,nothing"), SyntaxError);
 });
 
-Deno.test("certificate names: patterns are Java's", () => {
+Deno.test("certificate names: patterns use Java's syntax", () => {
   const userOf = (rule: string, name = "CN=zoë-7,O=a") => nameMapper(`RULE:${rule}/`)(name);
   assertEquals(userOf("^CN=(\\p{Alpha}+).*$/$1"), "zo");
   assertEquals(userOf("^CN=([\\p{L}\\-]+).*\\,.*$/$1"), "zoë-");
   assertEquals(userOf("\\ACN=(?<user>[\\p{Alnum}ë-]+)\\Q,\\E.*\\z/${user}\\$"), "zoë-7$");
   assertThrows(() => userOf("CN=(.*)/$"), SyntaxError, "without a group");
-  assertThrows(() => userOf("CN=([a-z&&[^b]]*)/$1"), SyntaxError, "brackets within brackets");
+  assertThrows(() => userOf("CN=([a-z&&[^b]]*)/$1"), SyntaxError, "nested character classes");
 });
 
-Deno.test("kerberos names: the first part, or what the rules make of all", () => {
+Deno.test("kerberos names: DEFAULT takes the first component, and rules can use all of them", () => {
   assertEquals(kerberosMapper(["DEFAULT"], "R")("alice/host@R"), "alice");
   assertEquals(kerberosMapper(["DEFAULT"], "R")("alice@OTHER"), null);
   const rules = ["RULE:[1:$1@$0](.*@OTHER)s/@.*///U", "RULE:[2:$1-$2]", "DEFAULT"];

@@ -1,24 +1,30 @@
-/** Who somebody is: what ACLs, quotas and the audit log know of a client. */
+/** The identity of a client, as used by ACLs, quotas and the audit log. */
 
 export interface Principal {
-  /** `User`, but for what other systems have written into ACLs. */
+  /** Usually `User`. API keys and ACLs from other systems may use other types. */
   readonly type: string;
   readonly name: string;
-  /** Whether a delegation token proved it (KIP-48): whoever came so gets no further tokens. */
+  /**
+   * Set if the client authenticated with a delegation token. It then cannot create more tokens
+   * (KIP-48).
+   */
   readonly byToken?: true;
-  /** If a client certificate proved it: when the certificate expires, in Unix milliseconds. */
+  /**
+   * The expiry of the client certificate, as Unix time in milliseconds, if one was used to
+   * authenticate.
+   */
   readonly certificateExpiresMs?: number;
 }
 
-/** Whoever has not said who he is. */
+/** The principal of unauthenticated clients. */
 export const ANONYMOUS: Principal = { type: "User", name: "ANONYMOUS" };
 
 export const userNamed = (name: string): Principal => ({ type: "User", name });
 
-/** `User:alice`. */
+/** Formats a principal as `User:alice`. */
 export const principalText = ({ type, name }: Principal) => `${type}:${name}`;
 
-/** A principal from its text, or null where it is none. */
+/** Parses `type:name`. Returns null if the text is malformed. */
 export function parsePrincipal(text: string): Principal | null {
   const colon = text.indexOf(":");
   if (colon < 1 || colon === text.length - 1) return null;

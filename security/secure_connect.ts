@@ -1,4 +1,6 @@
-/** Connecting as somebody: TLS and a login before the connection is handed on. */
+/**
+ * Wraps `Connect` so that TLS and SASL authentication complete before the connection is returned.
+ */
 import type { Random } from "../lib/random.ts";
 import type { Connect, LimitedSocket, Socket } from "../lib/net/sockets.ts";
 import { secureAsClient, type TlsClientSettings } from "../lib/tls/tls_client.ts";
@@ -10,9 +12,9 @@ import type { Api, Decoded, Draft, Fields, Message } from "../protocol/schema/sc
 import { type Asked, type ClientLogin, logInAt } from "./sasl/client_login.ts";
 
 export interface ClientSecurity {
-  /** Null where the connection is not encrypted. */
+  /** Null for a plaintext connection. */
   readonly tls: TlsClientSettings | null;
-  /** What to log in with, asked for each connection; null where nobody logs in. */
+  /** Provides the SASL credentials for each connection. Null if SASL is not used. */
   readonly login: (() => ClientLogin | Promise<ClientLogin>) | null;
 }
 
@@ -21,11 +23,11 @@ export interface SecurityFailure {
   readonly error: unknown;
 }
 
-/** The largest answer to a login, in bytes. */
-const ANSWER_BYTES_MAX = 1024 * 1024;
+/** The maximum size of a SASL response. */
+const RESPONSE_BYTES_MAX = 1024 * 1024;
 
-/** Requests and answers by turns, before a connection has anything that reads on. */
-class ByTurns implements Asked {
+/** Sends one request at a time on a socket that has no read loop yet. */
+class SocketTransport implements Asked {
   private correlationId = 0;
 
   constructor(private readonly socket: Socket) {}
@@ -43,8 +45,8 @@ class ByTurns implements Asked {
       sent += await this.socket.write(bytes.subarray(sent));
     }
     const length = new DataView((await this.read(4)).buffer).getInt32(0);
-    if (length < 4 || length > ANSWER_BYTES_MAX) {
-      throw new Error(`the server answers the login with ${length} bytes`);
+    if (length < 4 || length > RESPONSE_BYTES_MAX) {
+      throw new Error(`invalid response size during authentication: ${length} bytes`);
     }
     return decodeFrame(api, version, await this.read(length));
   }
@@ -53,7 +55,7 @@ class ByTurns implements Asked {
     const bytes = new Uint8Array(length);
     for (let at = 0; at < length;) {
       const read = await this.socket.read(bytes.subarray(at));
-      if (read === null) throw new Error("the server closed the connection during the login");
+      if (read === null) throw new Error("the server closed the connection during authentication");
       at += read;
     }
     return bytes;
@@ -89,8 +91,8 @@ function watchFirstRead(socket: Socket, report: (error: unknown) => void): void 
 }
 
 /**
- * Makes a way to connect that ends with a connection on which requests are served. `report` is
- * called for failures of TLS and authentication, but not if the server is unreachable.
+ * Returns a `Connect` whose connections are ready for requests. `report` is called for TLS and
+ * authentication failures, but not if the server is unreachable.
  */
 export function secureConnect(
   connect: Connect,
@@ -102,10 +104,10 @@ export function secureConnect(
   return async (options) => {
     const { hostname, signal } = options;
     const plain = await connect(options);
-    // Closing the connection is what ends the waiting for an answer.
-    const giveUp = () => closeSocket(plain);
-    signal?.addEventListener("abort", giveUp);
-    // A handshake that fails has closed the connection itself.
+    // Closing the connection aborts any pending read.
+    const abort = () => closeSocket(plain);
+    signal?.addEventListener("abort", abort);
+    // A failed TLS handshake closes the connection itself.
     let open: LimitedSocket | null = tls === null ? plain : null;
     try {
       const socket: LimitedSocket = open ??= await secureAsClient(plain, hostname, tls!);
@@ -113,7 +115,7 @@ export function secureConnect(
         watchFirstRead(socket, (error) => report({ step: "tls", error }));
         return socket;
       }
-      const sessionMs = await logInAt(new ByTurns(socket), await login(), random, hostname);
+      const sessionMs = await logInAt(new SocketTransport(socket), await login(), random, hostname);
       return sessionMs === 0 ? socket : Object.assign(socket, { sessionMs });
     } catch (error) {
       const step = open === null || error instanceof TlsError ? "tls" : "authentication";
@@ -122,7 +124,7 @@ export function secureConnect(
       if (signal?.aborted) throw signal.reason;
       throw error;
     } finally {
-      signal?.removeEventListener("abort", giveUp);
+      signal?.removeEventListener("abort", abort);
     }
   };
 }

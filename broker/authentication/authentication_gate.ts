@@ -178,7 +178,7 @@ export class LoginGate {
     requireVersion(version, HANDSHAKE, "SaslHandshake");
     const { mechanism } = decode(SaslHandshake.request, version, reader);
     const result = this.login.handshake(mechanism);
-    if (result === "not now") return null;
+    if (result === "not allowed") return null;
     this.hasHeaders = version > 0;
     const mechanisms = [...this.options.mechanisms.keys()];
     const response = (errorCode: number): OutgoingResponse => ({
@@ -188,7 +188,7 @@ export class LoginGate {
       correlationId: request.correlationId,
       body: { errorCode, mechanisms } as Draft<Message>,
     });
-    if (result === "begun") return response(ErrorCode.NONE);
+    if (result === "started") return response(ErrorCode.NONE);
     const reason = `SASL mechanism ${redactSecrets(mechanism)} is not enabled`;
     return this.refused(reason, response(ErrorCode.UNSUPPORTED_SASL_MECHANISM));
   }

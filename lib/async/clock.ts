@@ -1,24 +1,24 @@
-/** Time as a parameter: what is pure takes a `Clock`, so that tests and simulations own it. */
+/** Pure code takes a `Clock` as a parameter, so that tests and simulations control time. */
 import { setImmediate } from "node:timers";
 
-/** A pending call, to be cancelled. */
+/** A scheduled call that can be canceled. */
 export interface Timer {
   cancel(): void;
 }
 
 export interface Clock {
-  /** Wall-clock time, in milliseconds since 1970. */
+  /** Unix time in milliseconds. */
   now(): number;
-  /** Time that only grows, in milliseconds from an arbitrary beginning. */
+  /** Monotonic time in milliseconds, from an arbitrary origin. */
   monotonic(): number;
   /** Calls `run` once, `delayMs` milliseconds from now. */
   schedule(delayMs: number, run: () => void): Timer;
 }
 
-/** The largest delay that the runtime's timers take, in milliseconds. */
+/** The maximum delay that the runtime's timers accept. */
 const DELAY_MS_MAX = 0x7fffffff;
 
-/** The machine's own time. Its timers do not keep the process alive, but for those that are due at once. */
+/** The system clock. Only timers with no delay keep the process alive. */
 export const systemClock: Clock = {
   now: () => Date.now(),
   monotonic: () => performance.now(),
@@ -30,60 +30,59 @@ export const systemClock: Clock = {
 };
 
 /**
- * Calls `run` once whoever is running now has ended. It costs next to nothing, and is no way to let
- * others have their turn: the runtime looks at its sockets and timers only when it has nothing else to
- * run, or has gone round 61 times (`event_interval` of its tokio runtime). So many calls that each lead
- * to the next hold up everybody. What has much to do takes `afterSockets`.
+ * Calls `run` after the current task. This is cheap, but it does not yield to I/O: the runtime
+ * polls sockets and timers only when it is idle or after 61 ticks (tokio's `event_interval`), so a
+ * long chain of these calls starves all connections. Long-running work must use `afterSockets`.
  */
 export function inLaterTurn(run: () => void): void {
   setImmediate(run);
 }
 
 /**
- * Calls `run` once sockets have had their turn: what others have sent by then is taken in first. A timer
- * fires only after a look at the sockets; it takes one to two milliseconds.
+ * Calls `run` after the runtime has polled its sockets, so that pending input is handled first. It
+ * relies on timers firing only after a poll, and takes one to two milliseconds.
  */
 export function afterSockets(clock: Clock, run: () => void): void {
   clock.schedule(0, run);
 }
 
-/** Fulfils `ms` milliseconds from now. */
+/** Resolves after `ms` milliseconds. */
 export function pause(clock: Clock, ms: number): Promise<void> {
   return new Promise((resolve) => void clock.schedule(ms, resolve));
 }
 
-/** The same while nothing else keeps the process alive. */
+/** Like `sleep`, but keeps the process alive while it waits. */
 export async function pauseAlive(clock: Clock, ms: number): Promise<void> {
-  const held = setInterval(() => {}, DELAY_MS_MAX);
+  const keepAlive = setInterval(() => {}, DELAY_MS_MAX);
   try {
     await pause(clock, ms);
   } finally {
-    clearInterval(held);
+    clearInterval(keepAlive);
   }
 }
 
-/** Waits for `work`, but no longer than `ms` milliseconds: then it is null. Rejects where it does so by then. */
+/** Settles as `work` does, or resolves to null if that takes longer than `ms` milliseconds. */
 export async function atMost<T>(clock: Clock, ms: number, work: Promise<T>): Promise<T | null> {
-  const late = Promise.withResolvers<null>();
-  const timer = clock.schedule(ms, () => late.resolve(null));
+  const timeout = Promise.withResolvers<null>();
+  const timer = clock.schedule(ms, () => timeout.resolve(null));
   try {
-    return await Promise.race([work, late.promise]);
+    return await Promise.race([work, timeout.promise]);
   } finally {
     timer.cancel();
   }
 }
 
-/** Calls `run` every `periodMs` milliseconds until cancelled. */
+/** Calls `run` every `periodMs` milliseconds until canceled. */
 export function every(clock: Clock, periodMs: number, run: () => void): Timer {
   let timer = clock.schedule(periodMs, tick);
-  let cancelled = false;
+  let canceled = false;
   function tick() {
     run();
-    if (!cancelled) timer = clock.schedule(periodMs, tick);
+    if (!canceled) timer = clock.schedule(periodMs, tick);
   }
   return {
     cancel() {
-      cancelled = true;
+      canceled = true;
       timer.cancel();
     },
   };

@@ -2,29 +2,29 @@ import { assert, assertEquals, assertGreaterOrEqual, assertRejects } from "../te
 import { atMost, every, systemClock } from "./clock.ts";
 import { ManualClock } from "../testing/manual_clock.ts";
 
-Deno.test("manual clock: time stands still until it is advanced", () => {
+Deno.test("ManualClock: time changes only when it is advanced", () => {
   const clock = new ManualClock(1000);
   assertEquals([clock.now(), clock.monotonic()], [1000, 1000]);
   clock.advance(250);
   assertEquals([clock.now(), clock.monotonic()], [1250, 1250]);
 });
 
-Deno.test("manual clock: what comes due runs in order of its time, then of its scheduling", () => {
+Deno.test("ManualClock: timers fire by due time, then in scheduling order", () => {
   const clock = new ManualClock(0);
   const ran: string[] = [];
-  const note = (name: string) => () => void ran.push(`${name}@${clock.now()}`);
-  clock.schedule(30, note("late"));
-  clock.schedule(10, note("first"));
-  clock.schedule(10, note("second"));
-  clock.schedule(-5, note("at once"));
+  const record = (name: string) => () => void ran.push(`${name}@${clock.now()}`);
+  clock.schedule(30, record("late"));
+  clock.schedule(10, record("first"));
+  clock.schedule(10, record("second"));
+  clock.schedule(-5, record("immediate"));
   clock.advance(29);
-  assertEquals(ran, ["at once@0", "first@10", "second@10"]);
+  assertEquals(ran, ["immediate@0", "first@10", "second@10"]);
   clock.advance(1);
   assertEquals(ran.at(-1), "late@30");
   assertEquals(clock.now(), 30);
 });
 
-Deno.test("manual clock: what a call schedules within the same step runs in it", () => {
+Deno.test("ManualClock: a timer scheduled during advance() fires in the same call if it is due", () => {
   const clock = new ManualClock(0);
   const ran: number[] = [];
   clock.schedule(10, () => clock.schedule(10, () => ran.push(clock.now())));
@@ -32,7 +32,7 @@ Deno.test("manual clock: what a call schedules within the same step runs in it",
   assertEquals(ran, [20]);
 });
 
-Deno.test("manual clock: a cancelled call does not run", () => {
+Deno.test("ManualClock: a canceled timer does not fire", () => {
   const clock = new ManualClock();
   let ran = false;
   clock.schedule(10, () => ran = true).cancel();
@@ -40,7 +40,7 @@ Deno.test("manual clock: a cancelled call does not run", () => {
   assertEquals(ran, false);
 });
 
-Deno.test("every() calls again and again until it is cancelled, from within the call too", () => {
+Deno.test("every() repeats until it is canceled, even from inside the callback", () => {
   const clock = new ManualClock(0);
   const ran: number[] = [];
   const timer = every(clock, 10, () => {
@@ -56,12 +56,12 @@ Deno.test("every() calls again and again until it is cancelled, from within the 
   assertEquals(ran, [10, 20, 30, 110]);
 });
 
-Deno.test("system clock: it runs what is due, and not what was cancelled", async () => {
+Deno.test("systemClock: due timers fire and canceled timers do not", async () => {
   const before = systemClock.monotonic();
-  const alive = setInterval(() => {}, 1000); // Timers of the clock do not keep the process alive.
+  const alive = setInterval(() => {}, 1000); // The clock's timers do not keep the process alive.
   try {
     const ran: string[] = [];
-    systemClock.schedule(0, () => ran.push("cancelled")).cancel();
+    systemClock.schedule(0, () => ran.push("canceled")).cancel();
     systemClock.schedule(Number.MAX_SAFE_INTEGER, () => ran.push("much later")).cancel();
     await new Promise<void>((resolve) => systemClock.schedule(-1, resolve));
     await new Promise<void>((resolve) => systemClock.schedule(1, resolve));
@@ -73,14 +73,14 @@ Deno.test("system clock: it runs what is due, and not what was cancelled", async
   assert(Math.abs(systemClock.now() - Date.now()) < 60_000);
 });
 
-Deno.test("work is waited for until it is done, or its time is over", async () => {
+Deno.test("awaitWithTimeout() waits until the work settles or the timeout expires", async () => {
   const clock = new ManualClock(0);
   const work = Promise.withResolvers<void>();
-  let isOver = false;
-  const waiting = atMost(clock, 100, work.promise).then(() => isOver = true);
+  let isSettled = false;
+  const waiting = atMost(clock, 100, work.promise).then(() => isSettled = true);
   clock.advance(99);
   await new Promise((resolve) => setTimeout(resolve));
-  assertEquals(isOver, false);
+  assertEquals(isSettled, false);
   clock.advance(1);
   await waiting;
   await atMost(clock, 100, Promise.resolve());

@@ -1,30 +1,36 @@
 /**
- * A timer for what is put off or called off all the time, as with every request of a client. Only its
- * time changes then: the clock's own timer stays, and looks at the time when it fires.
+ * A timer that is cheap to postpone or clear, such as on every client request. Both only update the
+ * due time: the underlying timer stays scheduled and checks the due time when it fires.
  */
 import type { Clock, Timer } from "./clock.ts";
 
 export class Deadline {
-  /** When it is due, and when the clock's timer fires: on the monotonic clock, Infinity for never. */
+  /**
+   * The due time and the underlying timer's fire time, on the monotonic clock. Infinity means
+   * never.
+   */
   private dueMs = Infinity;
   private firesMs = Infinity;
   private timer: Timer | null = null;
 
-  /** `onDue` is called each time that a deadline is reached. */
+  /** `onDue` is called each time the deadline expires. */
   constructor(private readonly clock: Clock, private readonly onDue: () => void) {}
 
-  /** It is due in `delayMs` milliseconds, whatever was said before. */
+  /** Sets the deadline to `delayMs` milliseconds from now, replacing any earlier value. */
   set(delayMs: number): void {
     this.dueMs = this.clock.monotonic() + delayMs;
     if (this.dueMs < this.firesMs) this.arm(delayMs);
   }
 
-  /** It is not due any more, until it is set again. */
+  /** Clears the deadline until it is set again. */
   clear(): void {
     this.dueMs = Infinity;
   }
 
-  /** The same for what is not going to be set again: nothing of it stays. */
+  /**
+   * Clears the deadline and cancels the underlying timer. Call this when the deadline is no longer
+   * needed.
+   */
   end(): void {
     this.clear();
     this.timer?.cancel();
@@ -42,8 +48,8 @@ export class Deadline {
     this.timer = null;
     this.firesMs = Infinity;
     if (this.dueMs === Infinity) return;
-    const restMs = this.dueMs - this.clock.monotonic();
-    if (restMs > 0) return this.arm(restMs);
+    const remainingMs = this.dueMs - this.clock.monotonic();
+    if (remainingMs > 0) return this.arm(remainingMs);
     this.dueMs = Infinity;
     this.onDue();
   }

@@ -1,9 +1,12 @@
-/** For work that waits for others here and there, and so cannot be a generator: lets everybody have a turn. */
+/**
+ * Yields the event loop periodically, for work that awaits promises and therefore cannot be a
+ * generator.
+ */
 import type { Clock } from "./clock.ts";
 import type { Pacer } from "./pacer.ts";
 
-/** How long it may hold the event loop, in milliseconds, unless something else is given. */
-const HELD_MS_MAX = 3;
+/** The default for how long the work may hold the event loop. */
+const SLICE_MS_MAX = 3;
 
 export interface LoopOwner {
   readonly clock: Clock;
@@ -13,11 +16,14 @@ export interface LoopOwner {
 export class Turns {
   private sinceMs: number;
 
-  constructor(private readonly loop: LoopOwner, private readonly heldMsMax = HELD_MS_MAX) {
+  constructor(private readonly loop: LoopOwner, private readonly heldMsMax = SLICE_MS_MAX) {
     this.sinceMs = loop.clock.monotonic();
   }
 
-  /** To be called wherever others may come in between. Returns what to wait for, if it is their turn. */
+  /**
+   * Call this wherever the work can be interrupted. Returns a promise to await if the time slice is
+   * used up.
+   */
   next(): Promise<void> | undefined {
     const { clock, pacer } = this.loop;
     if (clock.monotonic() - this.sinceMs < this.heldMsMax) return undefined;
@@ -26,7 +32,7 @@ export class Turns {
     });
   }
 
-  /** It has waited for something else. */
+  /** Starts a new time slice. Call this after awaiting something else. */
   hadRest(): void {
     this.sinceMs = this.loop.clock.monotonic();
   }

@@ -1,16 +1,16 @@
 /**
- * Long work that does not belong on the event loop: a job goes to a runner as plain values, events and
- * a result come back as such. A runner is a worker (`worker_jobs.ts`) or, in tests and for what is
- * small, the thread that asks.
+ * Long-running work that must stay off the event loop. Jobs, their events and their results are
+ * plain values. A runner uses a worker (`worker_jobs.ts`) or, for tests and small jobs, the calling
+ * thread.
  */
 import { errorCodeOf } from "../fs/files.ts";
 
-/** The job ended early because it was asked to. */
+/** The job stopped early because it was aborted. */
 export class JobAbortedError extends Error {
   override name = "JobAbortedError";
 }
 
-/** The job failed: on the disk where there is a code (`ENOSPC`), else on what it worked on. */
+/** The job failed. `code` is set for a disk error (`ENOSPC`) and is empty for any other failure. */
 export class JobFailedError extends Error {
   override name = "JobFailedError";
   constructor(message: string, readonly code: string) {
@@ -18,52 +18,55 @@ export class JobFailedError extends Error {
   }
 }
 
-/** What a job threw, as those that asked for it are told. */
+/** Converts an error thrown by a job to the error that the caller receives. */
 export function failureOf(error: unknown): JobFailedError {
   const message = error instanceof Error ? error.message : String(error);
   return new JobFailedError(message, errorCodeOf(error));
 }
 
-/** A job that is under way. */
 export interface RunningJob<Result> {
   /** Rejects with `JobAbortedError` or `JobFailedError`. */
   readonly done: Promise<Result>;
-  /** Asks it to end soon. */
+  /** Requests that the job stop soon. */
   abort(): void;
 }
 
-/** Does jobs, one at a time. */
+/** Runs jobs one at a time. */
 export interface JobRunner<Job, Event, Result> {
-  /** Begins a job. `onEvent` is told in order what it has to say before it is done. */
+  /** Starts a job. `onEvent` receives the job's events in order, before `done` settles. */
   run(job: Job, onEvent: (event: Event) => void): RunningJob<Result>;
-  /** Gives up threads and memory; nothing may be under way. */
+  /** Releases threads and memory. No job may be running. */
   close(): void;
 }
 
-/** What work knows of whoever asked for it. */
+/** A running job's link to its caller. */
 export interface JobContext<Event> {
   tell(event: Event): void;
   isAborted(): boolean;
-  /** Waits for so many milliseconds, or until the job is aborted. */
+  /** Blocks for `ms` milliseconds, or until the job is aborted. */
   pause(ms: number): void;
 }
 
-/** Does one job; it blocks. Throws `JobAbortedError` where nobody wants it any more. */
+/** Runs one job synchronously. Throws `JobAbortedError` if the job is aborted. */
 export type Work<Job, Event, Result> = (job: Job, context: JobContext<Event>) => Result;
 
-/** Does jobs in the thread that asks for them. */
+/** Runs jobs on the calling thread. */
 export class JobsInProcess<Job, Event, Result> implements JobRunner<Job, Event, Result> {
   constructor(
     private readonly work: Work<Job, Event, Result>,
     private readonly pause: (ms: number) => void,
-    /** Whoever asked has the running job in hand before anything of it is heard. */
+    /** Defers the job, so that the caller has the `RunningJob` before the first event. */
     private readonly defer: (run: () => void) => void = queueMicrotask,
   ) {}
 
   run(job: Job, onEvent: (event: Event) => void): RunningJob<Result> {
     let aborted = false;
     const { promise, resolve, reject } = Promise.withResolvers<Result>();
-    const context = { tell: onEvent, isAborted: () => aborted, pause: this.pause };
+    const context: JobContext<Event> = {
+      tell: onEvent,
+      isAborted: () => aborted,
+      pause: this.pause,
+    };
     this.defer(() => {
       try {
         resolve(this.work(job, context));

@@ -2,21 +2,21 @@ import { assertEquals, assertRejects } from "../testing/assert.ts";
 import { JobAbortedError, JobFailedError, JobsInProcess } from "./jobs.ts";
 import { FileSystemError } from "../testing/memory_files.ts";
 
-Deno.test("jobs: a runner hands over a job, its events in order, and its result", async () => {
+Deno.test("InProcessJobRunner: delivers a job's events in order, then its result", async () => {
   const runner = new JobsInProcess<number, number, string>((job, { tell }) => {
     for (let i = 0; i < job; i++) tell(i);
     return "done";
   }, () => {});
   const events: number[] = [];
   const running = runner.run(3, (event) => void events.push(event));
-  assertEquals(events, [], "whoever asked goes first");
+  assertEquals(events, [], "run() returns before the job starts");
   assertEquals(await running.done, "done");
   assertEquals(events, [0, 1, 2]);
 });
 
-Deno.test("jobs: one that was asked to end says so", async () => {
+Deno.test("InProcessJobRunner: an aborted job rejects with JobAbortedError", async () => {
   const runner = new JobsInProcess<null, never, string>((_job, { isAborted }) => {
-    if (isAborted()) throw new JobAbortedError("nobody wants it any more");
+    if (isAborted()) throw new JobAbortedError("the job was aborted");
     return "done";
   }, () => {});
   const running = runner.run(null, () => {});
@@ -25,7 +25,7 @@ Deno.test("jobs: one that was asked to end says so", async () => {
   assertEquals(await runner.run(null, () => {}).done, "done");
 });
 
-Deno.test("jobs: one that fails tells why, on the disk with the system's code", async () => {
+Deno.test("InProcessJobRunner: a failed job has an error code only for a disk error", async () => {
   const runner = new JobsInProcess<Error, never, string>((job) => {
     throw job;
   }, () => {});

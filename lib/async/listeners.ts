@@ -1,4 +1,4 @@
-/** Whoever wants to be told of something, in the order in which they came; none replaces another. */
+/** A list of event listeners, called in the order in which they were added. */
 export class Listeners<Event extends readonly unknown[]> {
   private readonly all: ((...event: Event) => void)[] = [];
 

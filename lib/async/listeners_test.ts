@@ -1,12 +1,12 @@
 import { assertEquals } from "../testing/assert.ts";
 import { Listeners } from "./listeners.ts";
 
-Deno.test("listeners: everybody is told, in the order in which they came", () => {
-  const told: string[] = [];
+Deno.test("Listeners: emit() calls every listener in registration order", () => {
+  const calls: string[] = [];
   const listeners = new Listeners<[name: string, count: number]>();
   listeners.tell("nobody", 0);
-  listeners.add((name, count) => told.push(`first ${name} ${count}`));
-  listeners.add((name) => told.push(`second ${name}`));
+  listeners.add((name, count) => calls.push(`first ${name} ${count}`));
+  listeners.add((name) => calls.push(`second ${name}`));
   listeners.tell("a", 1);
-  assertEquals(told, ["first a 1", "second a"]);
+  assertEquals(calls, ["first a 1", "second a"]);
 });

@@ -1,19 +1,22 @@
 /**
- * Shares the event loop between one job that is done in short steps, between which sockets have their
- * turn (`afterSockets`), and everything else: both get half of it while the job gets on; a job that
- * everything else outruns gets more, bit by bit.
+ * Shares the event loop between one job and all other work. The job runs in short steps, with a
+ * socket poll (`afterSockets`) between them. It gets half of the time while it makes progress, and
+ * a growing share while it falls behind.
  */
 import type { Clock } from "./clock.ts";
 
-/** How long a step may take, in milliseconds. */
+/** The maximum duration of a step. */
 export const STEP_MS_MAX = 2;
 
-/** By how much a job may be preferred to everything else. */
+/** The maximum ratio of the job's time to the time of all other work. */
 const WEIGHT_MAX = 16;
 
-/** How often is looked whether it gets on, in milliseconds, and what share of it must be done by then. */
-const PROGRESS_MS = 250;
-const PROGRESS_SHARE = 0.05;
+/**
+ * How often progress is checked, and the fraction of the remaining work that must be done per
+ * interval.
+ */
+const PROGRESS_INTERVAL_MS = 250;
+const PROGRESS_FRACTION_MIN = 0.05;
 
 export class LoopShare {
   private weight = 1;
@@ -27,7 +30,7 @@ export class LoopShare {
     this.stepBeginMs = this.stepEndMs = this.progressMs = clock.monotonic();
   }
 
-  /** Whether the job may take its next step. */
+  /** Whether the job may run its next step. */
   mayStep(): boolean {
     return this.clock.monotonic() - this.stepEndMs >= this.lastStepMs / this.weight;
   }
@@ -36,20 +39,22 @@ export class LoopShare {
     this.stepBeginMs = this.clock.monotonic();
   }
 
-  /** Whether the step has taken as long as it may. */
+  /** Whether the current step has used up its time. */
   get isStepOver(): boolean {
     return this.clock.monotonic() - this.stepBeginMs >= STEP_MS_MAX;
   }
 
-  /** Ends the step; `left` tells how much is left to be done, in any unit. */
-  endStep(left: () => number): void {
+  /** Ends the step. `remaining` returns the amount of work left, in any unit. */
+  endStep(remaining: () => number): void {
     this.stepEndMs = this.clock.monotonic();
     this.lastStepMs = this.stepEndMs - this.stepBeginMs;
-    if (this.stepEndMs - this.progressMs < PROGRESS_MS) return;
-    const now = left();
-    const getsOn = now <= this.leftThen * (1 - PROGRESS_SHARE);
-    this.weight = getsOn ? Math.max(1, this.weight / 2) : Math.min(WEIGHT_MAX, this.weight * 2);
+    if (this.stepEndMs - this.progressMs < PROGRESS_INTERVAL_MS) return;
+    const current = remaining();
+    const isProgressing = current <= this.leftThen * (1 - PROGRESS_FRACTION_MIN);
+    this.weight = isProgressing
+      ? Math.max(1, this.weight / 2)
+      : Math.min(WEIGHT_MAX, this.weight * 2);
     this.progressMs = this.stepEndMs;
-    this.leftThen = now;
+    this.leftThen = current;
   }
 }

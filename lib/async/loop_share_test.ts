@@ -2,17 +2,19 @@ import { assertEquals } from "../testing/assert.ts";
 import { ManualClock } from "../testing/manual_clock.ts";
 import { LoopShare, STEP_MS_MAX } from "./loop_share.ts";
 
-/** A job of so much that a step of it takes some time, and turns in between that do. */
+/**
+ * A simulated job whose steps, and the event loop iterations between them, advance a manual clock.
+ */
 class Job {
   readonly clock = new ManualClock();
   private readonly share = new LoopShare(this.clock);
   left = Infinity;
 
-  /** Runs turns that take so long besides, until the next step. Returns how many that were. */
-  turnsUntilStep(turnMs: number): number {
-    for (let turns = 1;; turns++) {
-      this.clock.advance(turnMs);
-      if (this.share.mayStep()) return turns;
+  /** Runs iterations of `iterationMs` each until the next step is allowed. Returns their count. */
+  turnsUntilStep(iterationMs: number): number {
+    for (let iterations = 1;; iterations++) {
+      this.clock.advance(iterationMs);
+      if (this.share.mayStep()) return iterations;
     }
   }
 
@@ -29,13 +31,13 @@ class Job {
   }
 }
 
-Deno.test("loop share: a step is over in time", () => {
+Deno.test("LoopShare: a step ends after STEP_MS_MAX", () => {
   const job = new Job();
   assertEquals(job.isOverAfter(STEP_MS_MAX - 0.5), false);
   assertEquals(job.isOverAfter(STEP_MS_MAX), true);
 });
 
-Deno.test("loop share: in a busy loop everything else has as long as the last step took", () => {
+Deno.test("LoopShare: on a busy event loop, other work gets as much time as the last step took", () => {
   const job = new Job();
   job.step(2);
   assertEquals(job.turnsUntilStep(0.5), 4);
@@ -45,25 +47,25 @@ Deno.test("loop share: in a busy loop everything else has as long as the last st
   assertEquals(job.turnsUntilStep(30), 1);
 });
 
-Deno.test("loop share: a job that does not get on has more, and less again once it does", () => {
+Deno.test("LoopShare: a stalled job gets a larger share until it makes progress again", () => {
   const job = new Job();
-  const turns = () => {
+  const iterations = () => {
     job.step(2);
     return job.turnsUntilStep(0.25);
   };
-  assertEquals(turns(), 8);
+  assertEquals(iterations(), 8);
   job.left = 1000;
   const later = () => {
     job.clock.advance(250);
-    return turns();
+    return iterations();
   };
-  assertEquals(later(), 8, "it is only known from now on how much is left");
+  assertEquals(later(), 8, "the first check only records the remaining work");
   assertEquals([later(), later(), later()], [4, 2, 1]);
   assertEquals([later(), later(), later()], [1, 1, 1]);
-  const got: number[] = [];
+  const counts: number[] = [];
   for (let i = 0; i < 4; i++) {
     job.left *= 0.9;
-    got.push(later());
+    counts.push(later());
   }
-  assertEquals(got, [1, 2, 4, 8]);
+  assertEquals(counts, [1, 2, 4, 8]);
 });

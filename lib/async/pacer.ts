@@ -1,14 +1,13 @@
 /**
- * Work that may take long is done in steps, so that everything else has its turn in between. It is
- * written as a generator, which yields wherever it may be interrupted; what is done within one step
- * never leaves its turn of the event loop.
+ * Runs long work incrementally, so that it does not block the event loop. The work is a generator
+ * that yields wherever it can be interrupted. Work that fits in one step completes synchronously.
  */
 import type { Clock } from "./clock.ts";
 
-/** Work that yields wherever other work may come in between. */
+/** Work that yields wherever it can be interrupted. */
 export type Steps<R> = Generator<void, R, void>;
 
-/** How long all work in steps may hold the event loop in one turn, in milliseconds. */
+/** How long all incremental work together may hold the event loop per iteration. */
 export const STEP_MS_MAX = 5;
 
 /**
@@ -17,43 +16,45 @@ export const STEP_MS_MAX = 5;
  */
 const YIELDS_MAX = 8;
 
-/** So many come before it is looked at for the first time: requests about one thing are done by then. */
+/**
+ * The number of yields before the first clock read. Requests for a single item finish within it.
+ */
 const UNTIMED_YIELDS = 2;
 
-/** Does a step of somebody's, and may take the time. */
+/** Runs one step and may measure its duration. */
 export type Measure = (step: () => void) => void;
 
 const unmeasured: Measure = (step) => step();
 
-/** Goes on with some work until a time. Returns whether it is done. */
+/** Resumes work until `untilMs`. Returns whether the work is done. */
 type Resume = (untilMs: number) => boolean;
 
 export class Pacer {
-  /** Who comes next is first. There is one for each request and shard that has long work, at most. */
+  /** A round-robin queue, with at most one entry per request or shard that has long work. */
   private readonly waiting: Resume[] = [];
 
   constructor(
     private readonly clock: Clock,
-    /** Runs something once everything else that is there to be done has had its turn. */
+    /** Schedules a call after all other pending work. */
     private readonly pause: (run: () => void) => void,
   ) {}
 
   /**
-   * Does the work: at once where one step is enough, else the rest in later turns, by a promise.
-   * `measure` is given the steps after the first one.
+   * Runs the work. Returns its result directly if one step is enough, and otherwise a promise.
+   * `measure` wraps every step after the first.
    */
   run<R>(steps: Steps<R>, measure: Measure = unmeasured): R | Promise<R> {
     for (let yields = 0; yields < UNTIMED_YIELDS; yields++) {
       const first = steps.next();
       if (first.done === true) return first.value;
     }
-    const then = this.advance(steps, this.clock.monotonic() + STEP_MS_MAX);
-    return then.done === true ? then.value : this.runLater(steps, measure);
+    const result = this.advance(steps, this.clock.monotonic() + STEP_MS_MAX);
+    return result.done === true ? result.value : this.runLater(steps, measure);
   }
 
   /**
-   * Does all of the work in later turns: for what many begin at the same moment, whose first steps would
-   * together hold the event loop.
+   * Runs all of the work in later event loop iterations. Use this if many callers start at the same
+   * moment, because their first steps together would block the event loop.
    */
   runLater<R>(steps: Steps<R>, measure: Measure = unmeasured): Promise<R> {
     return new Promise((resolve, reject) => {
@@ -73,7 +74,7 @@ export class Pacer {
     });
   }
 
-  /** Fulfils in a later turn, after everything else that is there to be done. */
+  /** Resolves in a later event loop iteration, after all other pending work. */
   rest(): Promise<void> {
     return new Promise((resolve) => {
       this.enqueue(() => {
@@ -110,12 +111,14 @@ export class Pacer {
   }
 }
 
-/** Whether a result is still to be computed in steps. The result itself must not be iterable. */
+/**
+ * Whether a result still has to be computed incrementally. The result itself must not be iterable.
+ */
 export function isSteps<R extends object>(result: R | Steps<R>): result is Steps<R> {
   return Symbol.iterator in result;
 }
 
-/** Does all the work now, whatever waits. */
+/** Runs all steps synchronously, without yielding the event loop. */
 export function atOnce<R>(steps: Steps<R>): R {
   for (;;) {
     const next = steps.next();
@@ -123,7 +126,7 @@ export function atOnce<R>(steps: Steps<R>): R {
   }
 }
 
-/** What `each` makes of the items, in steps. */
+/** Maps the items, yielding between them. */
 export function* mapInSteps<T, R>(items: Iterable<T>, each: (item: T) => R): Steps<R[]> {
   const results: R[] = [];
   for (const item of items) {
@@ -166,15 +169,15 @@ export function* duplicatesInSteps<T, K>(items: Iterable<T>, keyOf: (item: T) =>
   return duplicates;
 }
 
-/** How many items are sorted in one go: a few milliseconds' work. */
-const SORTED_AT_ONCE = 4096;
+/** The number of items sorted between yields, which takes a few milliseconds. */
+const SORT_CHUNK_ITEMS = 4096;
 
-/** The texts in the order of their UTF-16 units, as `sort` has it, in steps. */
-export function* sortInSteps(texts: Iterable<string>): Steps<string[]> {
-  const all = [...texts];
+/** Sorts strings incrementally by UTF-16 code units, like `Array.prototype.sort`. */
+export function* sortInSteps(strings: Iterable<string>): Steps<string[]> {
+  const all = [...strings];
   let sorted: string[][] = [];
-  for (let from = 0; from < all.length; from += SORTED_AT_ONCE) {
-    sorted.push(all.slice(from, from + SORTED_AT_ONCE).sort());
+  for (let from = 0; from < all.length; from += SORT_CHUNK_ITEMS) {
+    sorted.push(all.slice(from, from + SORT_CHUNK_ITEMS).sort());
     yield;
   }
   while (sorted.length > 1) {
@@ -193,7 +196,7 @@ function* mergeInSteps(a: readonly string[], b: readonly string[]): Steps<string
   const merged: string[] = [];
   for (let i = 0, j = 0; i < a.length || j < b.length;) {
     merged.push(j === b.length || (i < a.length && a[i] <= b[j]) ? a[i++] : b[j++]);
-    if (merged.length % SORTED_AT_ONCE === 0) yield;
+    if (merged.length % SORT_CHUNK_ITEMS === 0) yield;
   }
   return merged;
 }

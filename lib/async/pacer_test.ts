@@ -3,21 +3,21 @@ import { ManualClock } from "../testing/manual_clock.ts";
 import { fc } from "../testing/fast_check.ts";
 import { atOnce, mapInSteps, Pacer, sortInSteps, STEP_MS_MAX, type Steps } from "./pacer.ts";
 
-/** A pacer whose time passes with the work, and whose turns the test ends. */
+/** A fake event loop. Work advances its clock, and the test runs its iterations. */
 class Loop {
   readonly clock = new ManualClock();
   private readonly later: (() => void)[] = [];
   readonly pacer = new Pacer(this.clock, (run) => this.later.push(run));
 
-  /** Lets a turn pass. Returns how long it took, in milliseconds; null where nothing was to do. */
+  /** Runs one iteration. Returns its duration in milliseconds, or null if nothing was pending. */
   turn(): number | null {
     const run = this.later.shift();
-    const beganMs = this.clock.monotonic();
+    const startMs = this.clock.monotonic();
     run?.();
-    return run === undefined ? null : this.clock.monotonic() - beganMs;
+    return run === undefined ? null : this.clock.monotonic() - startMs;
   }
 
-  /** Work of so many items, each of which takes a millisecond. */
+  /** Work in which each item takes one millisecond. */
   *work(items: number, done: string[] = [], name = ""): Steps<number> {
     for (let i = 0; i < items; i++) {
       this.clock.advance(1);
@@ -28,46 +28,49 @@ class Loop {
   }
 }
 
-Deno.test("pacer: what is done within a step never leaves its turn", () => {
+Deno.test("Pacer: work that fits in one step completes synchronously", () => {
   const loop = new Loop();
   assertEquals(loop.pacer.run(loop.work(3)), 3);
   assertEquals(loop.turn(), null);
 });
 
-Deno.test("pacer: what takes long is done in later turns, none of which is much longer than a step", async () => {
+Deno.test("Pacer: long work is spread over iterations of about one step each", async () => {
   const loop = new Loop();
   const result = loop.pacer.run(loop.work(100));
   assert(result instanceof Promise);
-  const turns: number[] = [];
-  for (let ms = loop.turn(); ms !== null; ms = loop.turn()) turns.push(ms);
+  const durations: number[] = [];
+  for (let ms = loop.turn(); ms !== null; ms = loop.turn()) durations.push(ms);
   assertEquals(await result, 100);
-  assert(turns.length > 10, `${turns}`);
-  assert(turns.every((ms) => ms <= 2 * STEP_MS_MAX), `${turns}`);
+  assert(durations.length > 10, `${durations}`);
+  assert(durations.every((ms) => ms <= 2 * STEP_MS_MAX), `${durations}`);
 });
 
-Deno.test("pacer: several works take turns, and share the time of one", async () => {
+Deno.test("Pacer: concurrent tasks alternate and share one time slice", async () => {
   const loop = new Loop();
   const done: string[] = [];
-  const works = ["a", "b", "c"].map((name) => loop.pacer.run(loop.work(50, done, name)));
-  const turns: number[] = [];
-  for (let ms = loop.turn(); ms !== null; ms = loop.turn()) turns.push(ms);
-  assertEquals(await Promise.all(works), [50, 50, 50]);
-  assert(turns.every((ms) => ms <= 2 * STEP_MS_MAX), `${turns}`);
-  assert(done.indexOf("c") < done.lastIndexOf("a") && done.lastIndexOf("a") > 100, "one by one");
+  const tasks = ["a", "b", "c"].map((name) => loop.pacer.run(loop.work(50, done, name)));
+  const durations: number[] = [];
+  for (let ms = loop.turn(); ms !== null; ms = loop.turn()) durations.push(ms);
+  assertEquals(await Promise.all(tasks), [50, 50, 50]);
+  assert(durations.every((ms) => ms <= 2 * STEP_MS_MAX), `${durations}`);
+  assert(
+    done.indexOf("c") < done.lastIndexOf("a") && done.lastIndexOf("a") > 100,
+    "the tasks did not interleave",
+  );
 });
 
-Deno.test("pacer: work that is done later shares the turns from its first step on", async () => {
+Deno.test("Pacer: runLater() defers the first step too", async () => {
   const loop = new Loop();
-  const beganMs = loop.clock.monotonic();
+  const startMs = loop.clock.monotonic();
   const results = Array.from({ length: 50 }, () => loop.pacer.runLater(loop.work(10)));
-  assertEquals(loop.clock.monotonic(), beganMs);
-  const turns: number[] = [];
-  for (let ms = loop.turn(); ms !== null; ms = loop.turn()) turns.push(ms);
+  assertEquals(loop.clock.monotonic(), startMs);
+  const durations: number[] = [];
+  for (let ms = loop.turn(); ms !== null; ms = loop.turn()) durations.push(ms);
   assertEquals(await Promise.all(results), results.map(() => 10));
-  assert(turns.every((ms) => ms <= 2 * STEP_MS_MAX), `${turns}`);
+  assert(durations.every((ms) => ms <= 2 * STEP_MS_MAX), `${durations}`);
 });
 
-Deno.test("pacer: work that fails says so, at once or later, and holds up nobody", async () => {
+Deno.test("Pacer: a failing task throws or rejects without blocking other tasks", async () => {
   const loop = new Loop();
   function* failing(after: number): Steps<void> {
     yield* loop.work(after);
@@ -82,43 +85,46 @@ Deno.test("pacer: work that fails says so, at once or later, and holds up nobody
   assertEquals(await other, 30);
 });
 
-Deno.test("pacer: the steps after the first are given to whoever measures them", async () => {
+Deno.test("Pacer: every step after the first goes through the measure callback", async () => {
   const loop = new Loop();
   let measuredMs = 0;
   const result = loop.pacer.run(loop.work(100), (step) => {
-    const beganMs = loop.clock.monotonic();
+    const startMs = loop.clock.monotonic();
     step();
-    measuredMs += loop.clock.monotonic() - beganMs;
+    measuredMs += loop.clock.monotonic() - startMs;
   });
   const firstMs = loop.clock.monotonic() - new ManualClock().monotonic();
   while (loop.turn() !== null);
   assertEquals([await result, firstMs + measuredMs], [100, 100]);
 });
 
-Deno.test("steps: texts come in the order that sort gives them", () => {
+Deno.test("sortInSteps() produces the same order as sort()", () => {
   fc.assert(
-    fc.property(fc.array(fc.string(), { maxLength: 200 }), fc.nat(9000), (few, count) => {
-      const texts = Array.from({ length: few.length && count }, (_, i) => few[i % few.length] + i);
-      assertEquals(atOnce(sortInSteps(texts)), texts.toSorted());
+    fc.property(fc.array(fc.string(), { maxLength: 200 }), fc.nat(9000), (prefixes, count) => {
+      const strings = Array.from(
+        { length: prefixes.length && count },
+        (_, i) => prefixes[i % prefixes.length] + i,
+      );
+      assertEquals(atOnce(sortInSteps(strings)), strings.toSorted());
     }),
     { numRuns: 20 },
   );
 });
 
-Deno.test("steps: each item is mapped, with a pause after it", () => {
+Deno.test("mapInSteps() yields after each item", () => {
   const steps = mapInSteps([1, 2, 3], (item) => item * 2);
-  let pauses = 0;
+  let yields = 0;
   for (;;) {
     const next = steps.next();
     if (next.done === true) {
-      assertEquals([next.value, pauses], [[2, 4, 6], 3]);
+      assertEquals([next.value, yields], [[2, 4, 6], 3]);
       return;
     }
-    pauses++;
+    yields++;
   }
 });
 
-Deno.test("pacer: a step overruns by few items if slow items follow fast ones", () => {
+Deno.test("Pacer: a step overruns by few items if slow items follow fast ones", () => {
   const loop = new Loop();
   const done: string[] = [];
   function* fastThenSlow(): Steps<void> {

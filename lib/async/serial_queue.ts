@@ -1,14 +1,14 @@
-/** Shared, since there is one of these for each log. */
+/** Shared, because every log has a queue. */
 const DONE = Promise.resolve();
 
-/** Does asynchronous work one piece after the other, in the order in which it is given. */
+/** Runs asynchronous tasks one at a time, in FIFO order. */
 export class OneAtATime {
   private last: Promise<unknown> = DONE;
 
-  /** Settles as `work` does. What fails does not hold up what comes after it. */
-  run<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.last.then(work);
-    this.last = done.catch(() => {}); // Whoever gave the work is told.
+  /** Settles as `task` does. A failed task does not block later ones. */
+  run<T>(task: () => Promise<T>): Promise<T> {
+    const done = this.last.then(task);
+    this.last = done.catch(() => {}); // The caller gets the error through `done`.
     return done;
   }
 }

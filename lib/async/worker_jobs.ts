@@ -1,7 +1,7 @@
 /**
- * Jobs in a worker, off the event loop: `JobsInWorker` is the side that asks, `serveJobs` what the
- * worker's module calls. The worker is started by the first job and kept from then on: starting it
- * holds the event loop for some milliseconds.
+ * Runs jobs in a worker thread. `WorkerJobRunner` submits them, and the worker's module calls
+ * `serveJobs`. The worker starts with the first job and is then reused, because starting it blocks
+ * the event loop for a few milliseconds.
  */
 import {
   failureOf,
@@ -12,21 +12,21 @@ import {
   type Work,
 } from "./jobs.ts";
 
-/** To the worker. */
+/** A message to the worker. */
 interface JobRequest<Job> {
   readonly job: Job;
-  /** One int32; not 0 once the job shall end. */
+  /** One int32, which becomes nonzero when the job is aborted. */
   readonly abort: SharedArrayBuffer;
 }
 
-/** From the worker, in this order: any number of `event`, then one of the others. */
+/** A message from the worker: any number of `event`, then exactly one of the other kinds. */
 type JobMessage<Event, Result> =
   | { readonly kind: "event"; readonly event: Event }
   | { readonly kind: "done"; readonly result: Result }
   | { readonly kind: "aborted" }
   | { readonly kind: "failed"; readonly message: string; readonly code: string };
 
-interface UnderWay<Event, Result> {
+interface ActiveJob<Event, Result> {
   readonly onEvent: (event: Event) => void;
   readonly resolve: (result: Result) => void;
   readonly reject: (error: Error) => void;
@@ -34,11 +34,11 @@ interface UnderWay<Event, Result> {
 
 export class JobsInWorker<Job, Event, Result> implements JobRunner<Job, Event, Result> {
   private worker: Worker | null = null;
-  private underWay: UnderWay<Event, Result> | null = null;
+  private underWay: ActiveJob<Event, Result> | null = null;
 
   /**
-   * `module` calls `serveJobs`; `name` is what the worker is called in messages. `given` are parts of a job that
-   * the worker takes over, so that they are not copied.
+   * `module` must call `serveJobs`. `name` identifies the worker in errors. `transferablesOf`
+   * returns the parts of a job that are transferred to the worker instead of copied.
    */
   constructor(
     private readonly module: URL,
@@ -47,7 +47,7 @@ export class JobsInWorker<Job, Event, Result> implements JobRunner<Job, Event, R
   ) {}
 
   run(job: Job, onEvent: (event: Event) => void): RunningJob<Result> {
-    if (this.underWay !== null) throw new Error(`${this.name} is at work already`);
+    if (this.underWay !== null) throw new Error(`Worker ${this.name} is already running a job`);
     const { promise, resolve, reject } = Promise.withResolvers<Result>();
     this.underWay = { onEvent, resolve, reject };
     const abort = new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT);
@@ -68,17 +68,17 @@ export class JobsInWorker<Job, Event, Result> implements JobRunner<Job, Event, R
     const worker = new Worker(this.module, { type: "module", name: this.name });
     worker.onmessage = ({ data }: MessageEvent<JobMessage<Event, Result>>) => this.hear(data);
     worker.onerror = (event) => {
-      event.preventDefault(); // It would end the broker.
-      this.take()?.reject(new JobFailedError(`The worker ${this.name}: ${event.message}`, ""));
+      event.preventDefault(); // An unhandled worker error would terminate the process.
+      this.take()?.reject(new JobFailedError(`Worker ${this.name} failed: ${event.message}`, ""));
       this.close();
     };
     return worker;
   }
 
-  private take(): UnderWay<Event, Result> | null {
-    const { underWay } = this;
+  private take(): ActiveJob<Event, Result> | null {
+    const { underWay: active } = this;
     this.underWay = null;
-    return underWay;
+    return active;
   }
 
   private hear(message: JobMessage<Event, Result>): void {
@@ -88,17 +88,17 @@ export class JobsInWorker<Job, Event, Result> implements JobRunner<Job, Event, R
       case "done":
         return this.take()?.resolve(message.result);
       case "aborted":
-        return this.take()?.reject(new JobAbortedError("as was asked for"));
+        return this.take()?.reject(new JobAbortedError("the job was aborted"));
       case "failed":
         return this.take()?.reject(new JobFailedError(message.message, message.code));
     }
   }
 
-  /** What is under way is given up. */
+  /** Terminates the worker and aborts the running job, if any. */
   close(): void {
     this.worker?.terminate();
     this.worker = null;
-    this.take()?.reject(new JobAbortedError("the worker has ended"));
+    this.take()?.reject(new JobAbortedError("the worker was terminated"));
   }
 }
 
@@ -108,7 +108,7 @@ interface WorkerScope<Job, Event, Result> {
   postMessage(message: JobMessage<Event, Result>): void;
 }
 
-/** Has this worker do the jobs that come, one after the other. */
+/** Makes the current worker run incoming jobs, one at a time. */
 export function serveJobs<Job, Event, Result>(
   work: Work<Job, Event, Result> | Work<Job, Event, Promise<Result>>,
 ): void {

@@ -1,11 +1,13 @@
-/** A map for what any of many things could have and few have: it takes no room while it is empty. */
+/**
+ * A map that allocates nothing until the first insert, for fields that are empty in most instances.
+ */
 
 const EMPTY = new Map<never, never>();
 
 export class LazyMap<K, V> {
   private map: Map<K, V> | null = null;
 
-  /** What it holds, for reading and walking through. */
+  /** A read-only view of the entries. */
   get all(): ReadonlyMap<K, V> {
     return this.map ?? EMPTY as ReadonlyMap<K, V>;
   }

@@ -1,39 +1,42 @@
 /**
- * An immutable map whose next version shares with it whatever did not change: a change takes about a
- * microsecond, however much the map holds. It iterates as `Map` does, in the order of insertion.
+ * A persistent (immutable) map whose versions share unchanged data. A change takes about a
+ * microsecond, regardless of the size. Like `Map`, it iterates in insertion order.
  *
- * Each key has a slot. Where it is stands in an index, a plain `Map` that all versions share and that
- * only grows; what is in the slots belongs to a version: a tree of short arrays, of which a change copies
- * those that lead to one slot. A key that was deleted and comes back gets a new slot, at the end.
+ * An append-only index, shared by all versions, maps each key to a slot. Each version stores its
+ * slots' values in a tree of short arrays, and a change copies only the path to one slot. A key
+ * that is deleted and inserted again gets a new slot at the end.
  */
 
 const BITS = 5;
 const WIDTH = 1 << BITS;
 const MASK = WIDTH - 1;
 
-/** So many more slots than values there may be before the next version begins an index of its own. */
+/**
+ * The next version rebuilds the index once there are this many slots beyond twice the number of
+ * values.
+ */
 const SPARE_SLOTS = 1024;
 
-const UNCHANGEABLE = "This map does not change; VersionedMap.edit begins another version";
+const IMMUTABLE_MESSAGE = "This map is immutable; use VersionedMap.edit to create a new version";
 
 interface Index<K> {
   /** The newest slot of a key. */
   readonly slots: Map<K, number>;
-  /** The slot that the key of a slot had before, where it had one. */
+  /** Maps a slot to the previous slot of the same key, if any. */
   readonly earlier: Map<number, number>;
-  /** By slot. */
+  /** Indexed by slot. */
   readonly keys: K[];
 }
 
-/** Inner arrays hold arrays, the lowest ones values; what is absent is undefined. */
+/** Inner nodes hold nodes and leaves hold values. Absent entries are undefined. */
 type Node = unknown[];
 
 interface Version<K> {
   readonly index: Index<K>;
   readonly root: Node;
-  /** By how many bits a slot is shifted at the root. */
+  /** The number of bits by which a slot is shifted to index the root. */
   readonly shift: number;
-  /** One more than the last slot that may hold something. */
+  /** The exclusive upper bound of the occupied slots. */
   readonly end: number;
   readonly size: number;
 }
@@ -43,7 +46,7 @@ function emptyVersion<K>(): Version<K> {
   return { index, root: [], shift: 0, end: 0, size: 0 };
 }
 
-/** The array that the value of a slot is in. */
+/** Returns the leaf that holds a slot's value. */
 function leafAt({ root, shift, end }: Version<unknown>, slot: number): Node | undefined {
   if (slot >= end) return undefined;
   let node: Node | undefined = root;
@@ -56,7 +59,7 @@ function leafAt({ root, shift, end }: Version<unknown>, slot: number): Node | un
 const valueAt = (version: Version<unknown>, slot: number): unknown =>
   leafAt(version, slot)?.[slot & MASK];
 
-/** The slot in which a version has something for a key, or undefined. */
+/** Returns the slot that holds a key's value in this version, or undefined. */
 function slotOf<K>(version: Version<K>, key: K): number | undefined {
   const { slots, earlier } = version.index;
   let slot = slots.get(key);
@@ -65,8 +68,8 @@ function slotOf<K>(version: Version<K>, key: K): number | undefined {
 }
 
 /**
- * A `Map`, so that whoever takes one takes this, but that only `edit` leads to a changed one. Values
- * are never undefined.
+ * Extends `Map` so that it can be passed as one, but its mutators throw: use `edit`. Values are
+ * never undefined.
  */
 export class VersionedMap<K, V> extends Map<K, V> {
   constructor(protected version: Version<K>) {
@@ -77,7 +80,7 @@ export class VersionedMap<K, V> extends Map<K, V> {
     return new VersionedMap(emptyVersion<K>());
   }
 
-  /** What the next version begins as; of a plain map a copy. */
+  /** Starts the next version. A plain map is copied. */
   static edit<K, V>(map: ReadonlyMap<K, V>): MapEdit<K, V> {
     if (map instanceof VersionedMap) {
       const { size, end } = map.version;
@@ -135,21 +138,21 @@ export class VersionedMap<K, V> extends Map<K, V> {
   }
 
   override set(_key: K, _value: V): this {
-    throw new TypeError(UNCHANGEABLE);
+    throw new TypeError(IMMUTABLE_MESSAGE);
   }
 
   override delete(_key: K): boolean {
-    throw new TypeError(UNCHANGEABLE);
+    throw new TypeError(IMMUTABLE_MESSAGE);
   }
 
   override clear(): void {
-    throw new TypeError(UNCHANGEABLE);
+    throw new TypeError(IMMUTABLE_MESSAGE);
   }
 }
 
-/** The next version while it is made. */
+/** A mutable draft of the next version. */
 export class MapEdit<K, V> extends VersionedMap<K, V> {
-  /** Arrays that no other version has. */
+  /** Nodes that no other version shares, which can be modified in place. */
   private readonly own = new Set<Node>();
 
   private writable(node: Node | undefined): Node {
@@ -195,7 +198,7 @@ export class MapEdit<K, V> extends VersionedMap<K, V> {
     return true;
   }
 
-  /** The version as it is made by now. */
+  /** Returns an immutable snapshot of the draft. */
   finish(): VersionedMap<K, V> {
     this.own.clear();
     return new VersionedMap(this.version);

@@ -5,13 +5,13 @@ import { VersionedMap } from "./versioned_map.ts";
 const from = (values: Record<string, number>) =>
   VersionedMap.edit(new Map(Object.entries(values))).finish();
 
-Deno.test("versioned map: with any changes, each version stays what a copied Map is", () => {
+Deno.test("VersionedMap: every version matches a copied Map after random changes", () => {
   for (let seed = 1; seed <= 20; seed++) {
     const random = new SeededRandom(seed);
     const below = (n: number) => Math.floor(random.fraction() * n);
     const versions = [{ map: VersionedMap.empty<string, number>(), model: new Map() }];
     for (let i = 0; i < 60; i++) {
-      // Mostly the newest goes on, sometimes an old one does.
+      // Usually edit the newest version, and sometimes an older one.
       const base = versions[below(8) === 0 ? below(versions.length) : versions.length - 1];
       const edit = VersionedMap.edit(base.map);
       const model = new Map(base.model);
@@ -35,9 +35,9 @@ Deno.test("versioned map: with any changes, each version stays what a copied Map
   }
 });
 
-Deno.test("versioned map: only an edit changes it, and not once it is finished", () => {
+Deno.test("VersionedMap: a finished version is immutable", () => {
   const map = from({ a: 1 });
-  assertThrows(() => map.set("b", 2), TypeError, "does not change");
+  assertThrows(() => map.set("b", 2), TypeError, "is immutable");
   assertThrows(() => map.delete("a"), TypeError);
   assertThrows(() => map.clear(), TypeError);
   const edit = VersionedMap.edit(map);
@@ -46,14 +46,14 @@ Deno.test("versioned map: only an edit changes it, and not once it is finished",
   assertEquals([map, first, second].map((each) => each.get("b")), [undefined, 2, 3]);
 });
 
-Deno.test("versioned map: two are equal that hold the same, however they came to it", () => {
+Deno.test("VersionedMap: maps with the same entries are equal, regardless of history", () => {
   const edit = VersionedMap.edit(from({ c: 0, a: 1 }));
   edit.delete("c");
   assertEquals(edit.set("b", 2).finish(), from({ a: 1, b: 2 }));
   assert(!Object.is(from({}), from({})));
 });
 
-Deno.test("versioned map: what was deleted is not kept for ever", () => {
+Deno.test("VersionedMap: deleted keys are eventually dropped from the index", () => {
   let map = VersionedMap.empty<number, string>();
   const indexes = new Set<unknown>();
   for (let i = 0; i < 5000; i++) {
@@ -68,7 +68,7 @@ Deno.test("versioned map: what was deleted is not kept for ever", () => {
   assertStrictEquals(map.get(4989), undefined);
 });
 
-/** The arrays that a version is made of. */
+/** Returns all nodes of a version's tree. */
 function arraysOf(map: VersionedMap<number, string>): Set<unknown> {
   const found = new Set<unknown>();
   const add = (node: unknown) => {
@@ -80,7 +80,7 @@ function arraysOf(map: VersionedMap<number, string>): Set<unknown> {
   return found;
 }
 
-Deno.test("versioned map: a change copies what leads to it, and shares all else", () => {
+Deno.test("VersionedMap: a change copies only the path to its slot", () => {
   const before = VersionedMap.edit(
     new Map(Array.from({ length: 50_000 }, (_, i) => [i, "value"])),
   ).finish();
@@ -92,7 +92,7 @@ Deno.test("versioned map: a change copies what leads to it, and shares all else"
   for (const change of changes) {
     const edit = VersionedMap.edit(before);
     change(edit);
-    const own = arraysOf(edit.finish()).difference(arraysOf(before));
-    assert(own.size <= 4, `${own.size} arrays of ${arraysOf(before).size}`);
+    const copied = arraysOf(edit.finish()).difference(arraysOf(before));
+    assert(copied.size <= 4, `${copied.size} arrays of ${arraysOf(before).size}`);
   }
 });

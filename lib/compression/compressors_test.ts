@@ -5,9 +5,12 @@ import { lz4Compress, lz4Decompress } from "./lz4.ts";
 import { snappyCompress, snappyLength, snappyUncompress } from "./snappy.ts";
 import { zstdCompress, zstdCompressAsync, zstdDecompress, zstdDecompressAsync } from "./zstd.ts";
 
-/** A text as other programs wrote it: gzip 1.12, lz4 1.9.4, zstd 1.5.4; snappy by its description. */
+/**
+ * Compressed below by gzip 1.12, lz4 1.9.4 and zstd 1.5.4, and by hand from the snappy
+ * specification.
+ */
 const HELLO = "hello hello hello\n";
-const FOREIGN: [name: string, hex: string, decompress: (bytes: Uint8Array) => Uint8Array][] = [
+const THIRD_PARTY: [name: string, hex: string, decompress: (bytes: Uint8Array) => Uint8Array][] = [
   [
     "gzip",
     "1f8b0800000000000003cb48cdc9c957c840905c003b7c8adf12000000",
@@ -31,13 +34,13 @@ const FOREIGN: [name: string, hex: string, decompress: (bytes: Uint8Array) => Ui
   ["snappy", "121468656c6c6f202a0600000a", snappyUncompress],
 ];
 
-for (const [name, hex, decompress] of FOREIGN) {
-  Deno.test(`${name}: what another program wrote is read`, () => {
+for (const [name, hex, decompress] of THIRD_PARTY) {
+  Deno.test(`${name}: decompresses the output of another implementation`, () => {
     assertEquals(new TextDecoder().decode(decompress(Uint8Array.fromHex(hex))), HELLO);
   });
 }
 
-/** Words without long repeats: a higher level finds more of them. */
+/** Text without long repeats, so that higher levels compress it better. */
 const words = Uint8Array.from({ length: 60_000 }, (_, i) => 97 + ((i * i) >> 7) % 17);
 
 const CODECS: [name: string, (b: Uint8Array) => Uint8Array, (b: Uint8Array) => Uint8Array][] = [
@@ -48,32 +51,32 @@ const CODECS: [name: string, (b: Uint8Array) => Uint8Array, (b: Uint8Array) => U
 ];
 
 for (const [name, compress, decompress] of CODECS) {
-  Deno.test(`${name}: what is compressed is smaller and comes back, a part of a buffer too`, () => {
-    const whole = compress(words);
-    assertLess(whole.length, words.length);
-    assertEquals(decompress(whole), words);
+  Deno.test(`${name}: shrinks and round-trips data, including subarrays`, () => {
+    const compressed = compress(words);
+    assertLess(compressed.length, words.length);
+    assertEquals(decompress(compressed), words);
     const part = words.subarray(1000, 1500);
     assertEquals(decompress(compress(part)), part.slice());
-    const within = new Uint8Array(whole.length + 20);
-    within.set(whole, 7);
-    assertEquals(decompress(within.subarray(7, 7 + whole.length)), words);
+    const padded = new Uint8Array(compressed.length + 20);
+    padded.set(compressed, 7);
+    assertEquals(decompress(padded.subarray(7, 7 + compressed.length)), words);
   });
 
-  Deno.test(`${name}: damaged data is an error`, () => {
-    const damaged = compress(words).slice(0, 100);
-    damaged.fill(0xff, 2);
-    assertThrows(() => decompress(damaged));
+  Deno.test(`${name}: throws on corrupt data`, () => {
+    const corrupt = compress(words).slice(0, 100);
+    corrupt.fill(0xff, 2);
+    assertThrows(() => decompress(corrupt));
   });
 }
 
-Deno.test("gzip and zstd: the level counts, and no more than the limit is decompressed", () => {
+Deno.test("gzip and zstd: honor the compression level and the decompression limit", () => {
   assertLess(gzip(words, 9).length, gzip(words, 1).length);
   assertLess(zstdCompress(words, 19).length, zstdCompress(words, -50).length);
   assertThrows(() => gunzip(gzip(words), words.length - 1));
   assertThrows(() => zstdDecompress(zstdCompress(words, 3), words.length - 1));
 });
 
-Deno.test("snappy: the length in front of the data is read, or said to be missing", () => {
+Deno.test("snappyLength() reads the length prefix, or returns -1 if it is invalid", () => {
   assertEquals(snappyLength(snappyCompress(new Uint8Array(300))), 300);
   assertEquals(snappyLength(new Uint8Array([0xff, 0xff, 0xff, 0xff, 0x0f])), 2 ** 32 - 1);
   for (const bytes of [[], [0x80], [0xff, 0xff, 0xff, 0xff, 0xff, 0x01]]) {
@@ -81,13 +84,13 @@ Deno.test("snappy: the length in front of the data is read, or said to be missin
   }
 });
 
-Deno.test("zstd: the thread pool's codec gives and takes the same frames", async () => {
+Deno.test("zstd: the asynchronous and synchronous codecs are interoperable", async () => {
   const frame = await zstdCompressAsync(words);
   assertEquals(zstdDecompress(frame, words.length), words);
   assertEquals(await zstdDecompressAsync(zstdCompress(words, 3)), words);
 });
 
-Deno.test("bytes of Node and of the runtime share their memory", () => {
+Deno.test("asBuffer() and plainBytes() do not copy", () => {
   const bytes = Uint8Array.of(1, 2, 3, 4);
   const buffer = asBuffer(bytes.subarray(1, 3));
   buffer[0] = 9;

@@ -1,4 +1,4 @@
-/** LZ4's frame format: the one place that imports the `lz4-napi` binding. */
+/** The LZ4 frame format. Only this file imports the `lz4-napi` binding. */
 import { compressFrameSync, decompressFrameSync } from "lz4-napi";
 import { asBuffer, plainBytes } from "../bytes.ts";
 
@@ -8,8 +8,9 @@ export function lz4Compress(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * Decompresses exactly one frame. The binding has no limit of its own and stops after the first
- * frame: bound the size and split frames before (`protocol/records/compression/lz4_frames.ts`).
+ * Decompresses exactly one frame. The binding has no output limit and stops after the first frame,
+ * so the caller must bound the size and split the frames
+ * (`protocol/records/compression/lz4_frames.ts`).
  */
 export function lz4Decompress(frame: Uint8Array): Uint8Array {
   return plainBytes(decompressFrameSync(asBuffer(frame)));

@@ -1,4 +1,4 @@
-/** Snappy's raw format: the one place that imports the `snappy` binding. */
+/** The raw Snappy format. Only this file imports the `snappy` binding. */
 import { compressSync, uncompressSync } from "snappy";
 import { plainBytes } from "../bytes.ts";
 
@@ -7,14 +7,14 @@ export function snappyCompress(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * Decompresses. The binding allocates what the length in front of the data claims: check it with
- * `snappyLength` first. Throws where the data is damaged.
+ * Throws if the data is corrupt. The binding allocates whatever the length prefix specifies, so
+ * check it with `snappyLength` first.
  */
 export function snappyUncompress(bytes: Uint8Array): Uint8Array {
   return plainBytes(uncompressSync(bytes as never) as Uint8Array);
 }
 
-/** The decompressed length that raw snappy data announces, or -1 where there is none. */
+/** Returns the decompressed length from the length prefix, or -1 if the prefix is invalid. */
 export function snappyLength(bytes: Uint8Array): number {
   let length = 0;
   for (let i = 0; i < 5 && i < bytes.length; i++) {

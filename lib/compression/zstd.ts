@@ -1,6 +1,6 @@
 /**
- * Zstandard. Synchronous and bounded by the runtime's zlib, off the event loop by
- * `@mongodb-js/zstd` (docs/adr/0003-zstd.md has the figures behind the choice).
+ * Zstandard. The synchronous, size-limited functions use the runtime's zlib, and the asynchronous
+ * ones use `@mongodb-js/zstd`. See docs/adr/0003-zstd.md for measurements.
  */
 import { constants, zstdCompressSync, zstdDecompressSync } from "node:zlib";
 import { asBuffer, plainBytes } from "../bytes.ts";
@@ -11,26 +11,32 @@ export function zstdCompress(bytes: Uint8Array, level: number): Uint8Array {
   return plainBytes(zstdCompressSync(bytes, { params }));
 }
 
-/** What the runtime decompresses into at a time where nothing else is said, in bytes. */
+/** The runtime's default output chunk size. */
 const CHUNK_BYTES_MIN = 16 * 1024;
 
-/** Decompresses one frame into at most `bytesMax` bytes. Throws where it is damaged or longer. */
+/**
+ * Decompresses one frame. Throws if it is corrupt or decompresses to more than `bytesMax` bytes.
+ */
 export function zstdDecompress(frame: Uint8Array, bytesMax: number): Uint8Array {
-  // What fits into one chunk is not copied together, which costs a third of a usual batch's time.
+  // Output that fits in one chunk needs no concatenation, which is a third of the time for a
+  // typical batch.
   const chunkSize = Math.max(CHUNK_BYTES_MIN, 2 * frame.length);
   return plainBytes(zstdDecompressSync(frame, { maxOutputLength: bytesMax, chunkSize }));
 }
 
-/** The binding is only loaded where a client uses it: the broker starts faster without. */
+/** Loaded on first use, so that it does not slow down broker startup. */
 const loadBinding = () => import("@mongodb-js/zstd");
 
-/** Compresses on the thread pool, at the binding's own level. */
+/** Compresses on the thread pool, at the binding's default level. */
 export async function zstdCompressAsync(bytes: Uint8Array): Promise<Uint8Array> {
   const { compress } = await loadBinding();
   return plainBytes(await compress(asBuffer(bytes)));
 }
 
-/** Decompresses one frame on the thread pool. The binding has no limit: bound the frame before. */
+/**
+ * Decompresses one frame on the thread pool. The binding has no output limit, so the caller must
+ * bound the size.
+ */
 export async function zstdDecompressAsync(frame: Uint8Array): Promise<Uint8Array> {
   const { decompress } = await loadBinding();
   return plainBytes(await decompress(asBuffer(frame)));

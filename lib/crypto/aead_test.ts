@@ -42,42 +42,42 @@ const VECTORS: readonly Vector[] = [
   },
 ];
 
-Deno.test("AEAD: both ways of encrypting give what the standards say", () => {
+Deno.test("AEAD: both implementations match the published test vectors", () => {
   for (const { aead, text, sealed, ...input } of VECTORS) {
     const { key, nonce, associated } = input;
-    const given = { key: hex(key), nonce: hex(nonce), associated: hex(associated) };
+    const parameters = { key: hex(key), nonce: hex(nonce), associated: hex(associated) };
     for (const cipher of ciphers) {
-      const clear = hex(text);
-      const output = new Uint8Array(clear.length + AEAD_TAG_BYTES);
-      cipher.seal(aead, given, clear, output);
+      const plaintext = hex(text);
+      const output = new Uint8Array(plaintext.length + AEAD_TAG_BYTES);
+      cipher.seal(aead, parameters, plaintext, output);
       assertEquals(output.toHex(), sealed, aead);
-      const opened = new Uint8Array(clear.length);
-      assert(cipher.open(aead, given, output, opened), aead);
-      assertEquals(opened, clear, aead);
+      const opened = new Uint8Array(plaintext.length);
+      assert(cipher.open(aead, parameters, output, opened), aead);
+      assertEquals(opened, plaintext, aead);
     }
   }
 });
 
-Deno.test("AEAD: whatever is changed is noticed", () => {
+Deno.test("AEAD: decryption fails if any input is modified", () => {
   const input = {
     key: new Uint8Array(32).fill(1),
     nonce: new Uint8Array(12).fill(2),
     associated: new Uint8Array(5).fill(3),
   };
-  const changed = (bytes: Uint8Array) => bytes.with(1, bytes[1] ^ 1);
+  const tampered = (bytes: Uint8Array) => bytes.with(1, bytes[1] ^ 1);
   for (const { aead } of VECTORS) {
     for (const cipher of ciphers) {
       const sealed = new Uint8Array(10 + AEAD_TAG_BYTES);
       cipher.seal(aead, input, new Uint8Array(10), sealed);
-      const opens = (given: typeof input, bytes: Uint8Array) =>
-        cipher.open(aead, given, bytes, new Uint8Array(10));
+      const opens = (parameters: typeof input, bytes: Uint8Array) =>
+        cipher.open(aead, parameters, bytes, new Uint8Array(10));
       assertEquals(opens(input, sealed), true);
-      assertEquals(opens(input, changed(sealed)), false);
+      assertEquals(opens(input, tampered(sealed)), false);
       assertEquals(opens(input, sealed.with(-1, sealed.at(-1)! ^ 1)), false);
-      assertEquals(opens({ ...input, key: changed(input.key) }, sealed), false);
-      assertEquals(opens({ ...input, nonce: changed(input.nonce) }, sealed), false);
-      assertEquals(opens({ ...input, associated: changed(input.associated) }, sealed), false);
-      assertEquals(opens(input, sealed), true, "a failure leaves no trace");
+      assertEquals(opens({ ...input, key: tampered(input.key) }, sealed), false);
+      assertEquals(opens({ ...input, nonce: tampered(input.nonce) }, sealed), false);
+      assertEquals(opens({ ...input, associated: tampered(input.associated) }, sealed), false);
+      assertEquals(opens(input, sealed), true, "a failure does not affect the next call");
     }
   }
 });

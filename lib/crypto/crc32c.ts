@@ -1,9 +1,9 @@
 /**
- * CRC-32C (Castagnoli; RFC 3720, appendix B.4), which Kafka keeps over every record batch.
+ * CRC-32C (Castagnoli; RFC 3720, appendix B.4), the checksum of Kafka record batches.
  *
- * The native binding wins from a few hundred bytes up; below that the call costs more than
- * slice-by-16 in place (`bench/micro.ts` has the figures). Its version is 1.10.7 and not the next: that
- * one was built so that it takes three to four times as long for the same bytes.
+ * The native binding is faster from a few hundred bytes up. Below that, the call overhead exceeds
+ * the cost of slice-by-16 (see `bench/micro.ts`). The binding is pinned to 1.10.7, because the next
+ * release is three to four times slower.
  */
 import { crc32c as nativeCrc32c } from "@node-rs/crc32";
 
@@ -11,9 +11,9 @@ const NATIVE_BYTES_MIN = 200;
 const POLYNOMIAL = 0x82f63b78;
 
 /** Sixteen tables of 256 entries: table k advances a byte over k further zero bytes. */
-const TABLES = makeTables();
+const TABLES = createTables();
 
-function makeTables(): Uint32Array {
+function createTables(): Uint32Array {
   const tables = new Uint32Array(16 * 256);
   for (let n = 0; n < 256; n++) {
     let crc = n;
@@ -29,18 +29,18 @@ function makeTables(): Uint32Array {
   return tables;
 }
 
-/** The checksum of `bytes[start .. end - 1]`, as an unsigned 32-bit number. */
+/** Returns the checksum of `bytes[start .. end - 1]` as an unsigned 32-bit integer. */
 export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length): number {
   if (end - start < NATIVE_BYTES_MIN) return crc32cSliced(bytes, start, end);
   return nativeCrc32c(bytes.subarray(start, end) as never);
 }
 
-/** The checksum of `bytes` behind others whose checksum is `crc`; that of nothing is 0. */
+/** Extends the checksum `crc` with `bytes`. The initial value is 0. */
 export function crc32cAppend(crc: number, bytes: Uint8Array): number {
   return nativeCrc32c(bytes as never, crc);
 }
 
-/** Slice-by-16 in TypeScript: for short input, and the check of the native binding in tests. */
+/** Slice-by-16 in TypeScript, used for short input and to verify the native binding in tests. */
 export function crc32cSliced(bytes: Uint8Array, start = 0, end = bytes.length): number {
   const t = TABLES;
   let crc = 0xffffffff;

@@ -2,7 +2,7 @@ import { assertEquals } from "../testing/assert.ts";
 import { crc32c, crc32cAppend, crc32cSliced } from "./crc32c.ts";
 import { fc } from "../testing/fast_check.ts";
 
-/** RFC 3720, appendix B.4; the last one is the check value of the CRC catalogues. */
+/** From RFC 3720, appendix B.4, plus the standard CRC check value of "123456789". */
 const EXAMPLES: [name: string, bytes: Uint8Array, crc: number][] = [
   ["32 zeros", new Uint8Array(32), 0x8a9136aa],
   ["32 ones", new Uint8Array(32).fill(0xff), 0x62a8ab43],
@@ -17,17 +17,17 @@ const EXAMPLES: [name: string, bytes: Uint8Array, crc: number][] = [
     0xd9963a56,
   ],
   ["123456789", new TextEncoder().encode("123456789"), 0xe3069283],
-  ["nothing", new Uint8Array(0), 0],
+  ["empty input", new Uint8Array(0), 0],
 ];
 
 for (const [name, bytes, crc] of EXAMPLES) {
-  Deno.test(`crc32c: the published value of ${name}`, () => {
+  Deno.test(`crc32c: matches the published value for ${name}`, () => {
     assertEquals(crc32c(bytes), crc);
     assertEquals(crc32cSliced(bytes), crc);
   });
 }
 
-Deno.test("crc32c: native and sliced agree at any length, on any part", () => {
+Deno.test("crc32c: the native and sliced implementations agree on any range", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 2000 }), fc.nat(100), fc.nat(100), (bytes, a, b) => {
       const start = Math.min(a, bytes.length);
@@ -38,11 +38,11 @@ Deno.test("crc32c: native and sliced agree at any length, on any part", () => {
   );
 });
 
-Deno.test("crc32c: pieces one after the other come to the checksum of the whole", () => {
+Deno.test("crc32c: appending chunks gives the checksum of their concatenation", () => {
   fc.assert(
-    fc.property(fc.array(fc.uint8Array({ maxLength: 500 })), (pieces) => {
-      const whole = new Uint8Array(pieces.flatMap((piece) => [...piece]));
-      assertEquals(pieces.reduce(crc32cAppend, 0), crc32c(whole));
+    fc.property(fc.array(fc.uint8Array({ maxLength: 500 })), (chunks) => {
+      const joined = new Uint8Array(chunks.flatMap((chunk) => [...chunk]));
+      assertEquals(chunks.reduce(crc32cAppend, 0), crc32c(joined));
     }),
     { numRuns: 100, seed: 3 },
   );

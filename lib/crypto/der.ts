@@ -1,6 +1,6 @@
-/** Reading and writing DER (X.690): the encoding of certificates and keys. */
+/** Reads and writes DER (X.690), the encoding of certificates and keys. */
 
-/** One value: its tag, its content, and the whole with tag and length. */
+/** One value. `encoded` includes the tag and the length. */
 export interface DerValue {
   readonly tag: number;
   readonly content: Uint8Array;
@@ -23,28 +23,28 @@ export const DerTag = {
   SET: 0x31,
 } as const;
 
-/** Reads the values that follow each other in `bytes`. Throws `SyntaxError` for anything else. */
+/** Parses a series of consecutive values. Throws `SyntaxError` if the input is malformed. */
 export function derValues(bytes: Uint8Array): DerValue[] {
   const values: DerValue[] = [];
   for (let at = 0; at < bytes.length;) {
-    const begin = at;
+    const start = at;
     const tag = bytes[at++];
     let length = bytes[at++];
-    if (length > 0x84 || length === 0x80) throw new SyntaxError("it is not DER");
+    if (length > 0x84 || length === 0x80) throw new SyntaxError("it is not valid DER");
     if (length > 0x80) {
       const digits = length - 0x80;
       length = 0;
       for (let i = 0; i < digits; i++) length = length * 256 + bytes[at++];
     }
     const end = at + length;
-    if (!(end <= bytes.length)) throw new SyntaxError("it is truncated, or not DER");
-    values.push({ tag, content: bytes.subarray(at, end), whole: bytes.subarray(begin, end) });
+    if (!(end <= bytes.length)) throw new SyntaxError("it is truncated or not valid DER");
+    values.push({ tag, content: bytes.subarray(at, end), whole: bytes.subarray(start, end) });
     at = end;
   }
   return values;
 }
 
-/** An object identifier as numbers with dots. */
+/** Decodes an object identifier to dotted notation. */
 export function objectId(content: Uint8Array): string {
   const numbers: number[] = [];
   let number = 0;
@@ -75,7 +75,7 @@ export function derEncode(tag: number, ...parts: Uint8Array[]): Uint8Array {
   return value;
 }
 
-/** Encodes an object identifier that is given as numbers with dots. */
+/** Encodes an object identifier from dotted notation. */
 export function derObjectId(id: string): Uint8Array {
   const [first, second, ...others] = id.split(".").map(Number);
   const bytes = [first * 40 + second, ...others].flatMap((number) => {

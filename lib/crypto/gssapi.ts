@@ -1,4 +1,4 @@
-/** Kerberos on the side that accepts somebody. */
+/** The acceptor (server) side of Kerberos authentication. */
 import {
   bytesOf,
   CONTINUE_NEEDED,
@@ -13,26 +13,28 @@ import {
 
 export { defaultRealm, GssapiError, hasGssapi } from "./gssapi_library.ts";
 
-/** Where the library looks for the node's own key: one file for the process. */
+/** The environment variable that names the keytab. It applies to the whole process. */
 const KEYTAB = "KRB5_KTNAME";
 
-/** Has the library take the node's key from a file. Returns false where it uses another one already. */
+/** Sets the keytab of the process. Returns false if a different keytab is already set. */
 export function useKeytab(path: string): boolean {
-  const known = Deno.env.get(KEYTAB);
-  if (known === undefined) Deno.env.set(KEYTAB, path);
-  return known === undefined || known === path;
+  const current = Deno.env.get(KEYTAB);
+  if (current === undefined) Deno.env.set(KEYTAB, path);
+  return current === undefined || current === path;
 }
 
-/** One client that proves who it is. */
+/** Authenticates one client. */
 export class GssapiAcceptor extends GssapiContext {
   private name: string | null = null;
 
-  /** The client's principal, such as `alice@EXAMPLE.ORG`; null until it is known. */
+  /**
+   * The client's principal, such as `alice@EXAMPLE.ORG`, or null until the context is established.
+   */
   get principal(): string | null {
     return this.name;
   }
 
-  /** Takes in a token. Returns the one for the client. Rejects with `GssapiError`. */
+  /** Processes the client's token and returns the response token. Rejects with `GssapiError`. */
   async accept(token: Uint8Array): Promise<Uint8Array> {
     const { gss, context } = this;
     const [source, output] = [newPointer(), new BigUint64Array(2)];
@@ -52,7 +54,7 @@ export class GssapiAcceptor extends GssapiContext {
       null,
     );
     const reply = take(gss, output);
-    // The call knows the token's address only, which this keeps valid until here.
+    // The call has only the token's address. This use prevents garbage collection until it returns.
     copy.fill(0);
     try {
       requireGood(gss, major, status[0]);

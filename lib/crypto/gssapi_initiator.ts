@@ -1,4 +1,4 @@
-/** Kerberos on the side that proves who it is: with a key in a file, or a ticket that is there already. */
+/** The initiator (client) side of Kerberos authentication, using a keytab or a cached ticket. */
 import {
   bytesOf,
   CONTINUE_NEEDED,
@@ -15,30 +15,30 @@ import {
   USER_NAME,
 } from "./gssapi_library.ts";
 
-/** A name of a service on a host, such as `kafka@localhost`: its object identifier, 1.2.840.113554.1.2.1.4. */
+/** The name type of a host-based service such as `kafka@localhost`: OID 1.2.840.113554.1.2.1.4. */
 const HOST_SERVICE = Uint8Array.of(0x2a, 0x86, 0x48, 0x86, 0xf7, 0x12, 0x01, 0x02, 0x01, 0x04);
 
 const INITIATE = 1;
-/** The server is to prove who it is as well, and messages can be signed. */
-const MUTUAL_AND_SIGNED = 2 | 32;
+/** `GSS_C_MUTUAL_FLAG | GSS_C_INTEG_FLAG`: mutual authentication and message integrity. */
+const MUTUAL_AND_INTEGRITY = 2 | 32;
 
 const addressOf = (bytes: ArrayBufferView<ArrayBuffer>) =>
   BigInt(Deno.UnsafePointer.value(Deno.UnsafePointer.of(bytes)));
 
-/** Text as C has it. */
-const cText = (text: string) => new TextEncoder().encode(`${text}\0`);
+/** Encodes a null-terminated string. */
+const cString = (text: string) => new TextEncoder().encode(`${text}\0`);
 
-/** Whom to prove oneself to, and by what. */
+/** The service to authenticate to, and the credentials to use. */
 export interface GssapiTarget {
   /** `kafka@HOST`. */
   readonly service: string;
-  /** Whose key is in a file; null for whoever has a ticket already (`kinit`). */
+  /** The principal and its keytab, or null to use a cached ticket (`kinit`). */
   readonly identity: { readonly principal: string; readonly keytab: string } | null;
   /** The credential cache to use without `identity`, if it is not the default one. */
   readonly ticketCache?: string;
 }
 
-/** Proves to a server who this is. */
+/** Authenticates to one server. */
 export class GssapiInitiator extends GssapiContext {
   private target: BigUint64Array | null = null;
   private readonly credential = newPointer();
@@ -48,7 +48,7 @@ export class GssapiInitiator extends GssapiContext {
     super();
   }
 
-  /** Acquires a credential from the keytab or cache that the keys and values of `source` name. */
+  /** Acquires a credential from a keytab or cache. `source` holds alternating keys and values. */
   private async acquire(principal: string | null, source: readonly string[]): Promise<void> {
     const { gss, credential } = this;
     if (gss.gss_acquire_cred_from === null) {
@@ -56,10 +56,10 @@ export class GssapiInitiator extends GssapiContext {
         "the system's Kerberos library supports neither keyTab nor ticketCache",
       );
     }
-    // `gss_key_value_set_desc`: how many pairs there are, and where they are.
-    const texts = source.map(cText);
-    const pairs = new BigUint64Array(texts.map(addressOf));
-    const store = new BigUint64Array([BigInt(texts.length / 2), addressOf(pairs)]);
+    // `gss_key_value_set_desc`: the number of pairs and their address.
+    const strings = source.map(cString);
+    const pairs = new BigUint64Array(strings.map(addressOf));
+    const store = new BigUint64Array([BigInt(strings.length / 2), addressOf(pairs)]);
     const name = principal === null ? newPointer() : importName(gss, principal, USER_NAME);
     const status = new Uint32Array(1);
     const major = await gss.gss_acquire_cred_from(
@@ -74,13 +74,16 @@ export class GssapiInitiator extends GssapiContext {
       null,
     );
     releaseName(gss, name);
-    // The call knows only their addresses, which this keeps valid until here.
-    for (const text of texts) text.fill(0);
+    // The call has only their addresses. This use prevents garbage collection until it returns.
+    for (const text of strings) text.fill(0);
     pairs.fill(0n);
     requireGood(gss, major, status[0]);
   }
 
-  /** Takes in what the server says, at first nothing. Returns what it is to hear. Rejects with `GssapiError`. */
+  /**
+   * Processes the server's token (empty at first) and returns the token to send. Rejects with
+   * `GssapiError`.
+   */
   async next(token: Uint8Array): Promise<Uint8Array> {
     const { gss, context, credential, options: { service, identity, ticketCache } } = this;
     if (this.target === null) {
@@ -103,7 +106,7 @@ export class GssapiInitiator extends GssapiContext {
       bytesOf(context),
       pointerIn(this.target),
       null,
-      MUTUAL_AND_SIGNED,
+      MUTUAL_AND_INTEGRITY,
       0,
       null,
       bytesOf(input),

@@ -1,5 +1,6 @@
 /**
- * Kerberos by the system's own library (GSSAPI, RFC 2744): its functions, and what both sides of a login have.
+ * Bindings to the system's Kerberos library (GSSAPI, RFC 2744), shared by the initiator and the
+ * acceptor.
  */
 
 const LIBRARIES: Partial<Record<typeof Deno.build.os, string>> = {
@@ -10,7 +11,7 @@ const LIBRARIES: Partial<Record<typeof Deno.build.os, string>> = {
 const CALL = ["buffer"] as const;
 
 const SYMBOLS = {
-  // It reads the key's file, so it runs off the event loop.
+  // Reads the keytab, so it runs off the event loop.
   gss_accept_sec_context: {
     parameters: [
       ...CALL, // minor status
@@ -28,7 +29,7 @@ const SYMBOLS = {
     result: "u32",
     nonblocking: true,
   },
-  // It asks for tickets over the network.
+  // Requests tickets over the network, so it runs off the event loop.
   gss_init_sec_context: {
     parameters: [
       ...CALL,
@@ -56,7 +57,7 @@ const SYMBOLS = {
       "u32", // lifetime
       "pointer", // mechanisms
       "i32", // usage
-      "buffer", // where the key is
+      "buffer", // credential store
       "buffer", // credential
       "pointer", // actual mechanisms
       "pointer", // actual lifetime
@@ -107,7 +108,7 @@ type Library = ReturnType<typeof load>;
 
 let loaded: Library | null | undefined;
 
-/** The library; null where the system has none. */
+/** Returns the library, or null if it is not installed. */
 function library(): Library | null {
   if (loaded !== undefined) return loaded;
   const path = LIBRARIES[Deno.build.os];
@@ -120,31 +121,31 @@ function library(): Library | null {
 
 export const hasGssapi = (): boolean => library() !== null;
 
-/** The library refuses; the message is its own. */
+/** A GSSAPI call failed. The message comes from the library. */
 export class GssapiError extends Error {
   override name = "GssapiError";
 }
 
 export const CONTINUE_NEEDED = 1;
-/** Errors are in the upper half of a status. */
+/** The upper 16 bits of a major status hold the error. */
 const ERROR_MASK = 0xffff0000;
 const MECHANISM_CODE = 2;
 
-/** A pointer that the library writes or reads. */
+/** Allocates storage for a pointer that the library reads or writes. */
 export const newPointer = () => new BigUint64Array(1);
 export const bytesOf = (array: BigUint64Array | Uint32Array) => new Uint8Array(array.buffer);
 export const pointerIn = (array: BigUint64Array) => Deno.UnsafePointer.create(array[0]);
 
-/** What a call says besides its result. */
+/** Receives the minor status of synchronous calls. */
 export const minor = new Uint32Array(1);
 
-/** `gss_buffer_desc`: a length, and where the bytes are. */
+/** Builds a `gss_buffer_desc`: a length and an address. */
 export function describe(bytes: Uint8Array<ArrayBuffer>): BigUint64Array {
   const address = bytes.length === 0 ? 0n : Deno.UnsafePointer.value(Deno.UnsafePointer.of(bytes));
   return new BigUint64Array([BigInt(bytes.length), BigInt(address)]);
 }
 
-/** Copies a buffer that the library has filled, and lets it go. */
+/** Copies a buffer that the library allocated, then releases it. */
 export function take(gss: Library, buffer: BigUint64Array): Uint8Array<ArrayBuffer> {
   const [length, address] = buffer;
   const pointer = Deno.UnsafePointer.create(address);
@@ -189,7 +190,8 @@ export function importName(
     bytesOf(name),
   );
   const code = minor[0];
-  // The call knew only the address of the bytes, which this has kept valid.
+  // The call had only the address of the bytes. This use prevents garbage collection until it
+  // returns.
   bytes.fill(0);
   requireGood(gss, major, code);
   return name;
@@ -229,7 +231,7 @@ export function defaultRealm(): string | null {
   }
 }
 
-/** Contexts of clients that left in the middle of a login. */
+/** Releases the contexts of clients that disconnected during authentication. */
 const abandoned = new FinalizationRegistry((context: BigUint64Array) => release(context));
 
 function release(context: BigUint64Array): void {
@@ -237,7 +239,7 @@ function release(context: BigUint64Array): void {
   context[0] = 0n;
 }
 
-/** What both sides have once they agree. */
+/** A security context, on either side. */
 export class GssapiContext {
   protected readonly gss = library()!;
   protected readonly context = newPointer();
@@ -270,7 +272,7 @@ export class GssapiContext {
     }
   }
 
-  /** Signs a message for the other side. Throws `GssapiError`. */
+  /** Signs a message for the peer. Throws `GssapiError`. */
   wrap(message: Uint8Array): Uint8Array {
     const [copy, output] = [new Uint8Array(message), new BigUint64Array(2)];
     const { gss, context } = this;
@@ -289,7 +291,7 @@ export class GssapiContext {
     return wrapped;
   }
 
-  /** Checks a message that the other side has signed. Throws `GssapiError`. */
+  /** Verifies a message that the peer signed. Throws `GssapiError`. */
   unwrap(message: Uint8Array): Uint8Array {
     const [copy, output] = [new Uint8Array(message), new BigUint64Array(2)];
     const { gss, context } = this;

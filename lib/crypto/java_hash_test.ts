@@ -1,7 +1,7 @@
 import { assertEquals } from "../testing/assert.ts";
 import { javaHash } from "./java_hash.ts";
 
-Deno.test("Java's hash codes: signed, of UTF-16 units", () => {
+Deno.test("javaHash() matches Java's String.hashCode", () => {
   // Computed by Java 17.
   assertEquals(javaHash(""), 0);
   assertEquals(javaHash("range"), 108280125);

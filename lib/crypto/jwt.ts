@@ -1,4 +1,4 @@
-/** Signed JSON web tokens: the one place that imports `jose`, and only once there is a token to check. */
+/** Verifies signed JSON Web Tokens. Only this file imports `jose`, and it does so lazily. */
 import type { JWK, JWTVerifyGetKey } from "jose";
 
 export type Claims = Readonly<Record<string, unknown>>;

@@ -1,13 +1,13 @@
 /**
- * What old keystores need and the runtime lacks: BER, RC2 and RC4. This is the one place that
- * imports `node-forge`, and only if such a file is read.
+ * Algorithms that old keystores need and the runtime lacks: BER, RC2 and RC4. Only this file
+ * imports `node-forge`, and it does so lazily.
  */
 
 interface ForgeBuffer {
   getBytes(): string;
 }
 
-/** What of node-forge is used here; it comes without types. */
+/** The subset of node-forge used here. The package has no type declarations. */
 interface Forge {
   readonly asn1: {
     fromDer(
@@ -30,7 +30,7 @@ interface Forge {
 const forge = async () => (await import("node-forge") as unknown as { default: Forge }).default;
 const toBinary = (bytes: Uint8Array) =>
   Array.from(bytes, (byte) => String.fromCharCode(byte)).join("");
-const fromBinary = (text: string) => Uint8Array.from(text, (sign) => sign.charCodeAt(0));
+const fromBinary = (text: string) => Uint8Array.from(text, (char) => char.charCodeAt(0));
 
 /** Rewrites BER with definite lengths. Throws if it is not BER. */
 export async function withDefiniteLengths(ber: Uint8Array): Promise<Uint8Array> {

@@ -1,10 +1,10 @@
 /**
- * Encryption by the system's own OpenSSL (`EVP_CIPHER`, OpenSSL 1.1 and 3): several times as fast as what the
- * runtime has, which uses neither AES nor vector instructions of the processor for it.
+ * Bindings to the system's OpenSSL ciphers (`EVP_CIPHER`, OpenSSL 1.1 and 3). They are several
+ * times faster than the runtime's, which use neither AES nor SIMD instructions.
  */
 import { type LibraryPaths, systemLibrary } from "../os/system_library.ts";
 
-/** Homebrew's on macOS: the system's own must not be loaded by programs. */
+/** macOS does not allow programs to load its system libcrypto, so Homebrew's is used. */
 const LIBRARIES: LibraryPaths = {
   linux: ["libcrypto.so.3", "libcrypto.so.1.1"],
   darwin: [
@@ -14,11 +14,11 @@ const LIBRARIES: LibraryPaths = {
 };
 
 function load(path: string) {
-  const none = { parameters: [], result: "pointer" } as const;
+  const getter = { parameters: [], result: "pointer" } as const;
   return Deno.dlopen(path, {
-    EVP_CIPHER_CTX_new: none,
-    EVP_aes_256_gcm: none,
-    EVP_chacha20_poly1305: none,
+    EVP_CIPHER_CTX_new: getter,
+    EVP_aes_256_gcm: getter,
+    EVP_chacha20_poly1305: getter,
     EVP_CipherInit_ex: {
       parameters: [
         "pointer", // context
@@ -41,5 +41,5 @@ function load(path: string) {
 
 export type Library = ReturnType<typeof load>;
 
-/** The library; null where the system has none. */
+/** Returns the library, or null if it is not installed. */
 export const libcrypto = systemLibrary(LIBRARIES, load);

@@ -1,4 +1,4 @@
-/** Decrypts keys and certificates that a password protects (RFC 8018, and RFC 7292 appendix B). */
+/** Decrypts password-protected keys and certificates (RFC 8018, and RFC 7292 appendix B). */
 import { createDecipheriv, createHash, pbkdf2 } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
 import { promisify } from "node:util";
@@ -21,7 +21,7 @@ interface Cipher {
 
 /** The same limit as in Java. */
 const ITERATIONS_MAX = 5_000_000;
-/** So many hashes take about two milliseconds; then the event loop gets a turn. */
+/** The number of hashes between yields to the event loop, which takes about two milliseconds. */
 const ITERATIONS_PER_STEP = 512;
 
 const DES_BLOCK_BYTES = 8;
@@ -59,7 +59,7 @@ const PBES2_CIPHERS: ReadonlyMap<string, Cipher> = new Map([
   ["2.16.840.1.101.3.4.1.42", { keyBytes: 32, decrypt: cbc("aes-256-cbc") }],
 ]);
 
-/** By the identifiers of hashes, and of HMAC with them. */
+/** Hash names by the OID of the hash or of its HMAC. */
 const HASHES: ReadonlyMap<string, string> = new Map([
   ["1.2.840.113549.2.5", "md5"],
   ["1.3.14.3.2.26", "sha1"],
@@ -89,7 +89,7 @@ function supported<T>(table: ReadonlyMap<string, T>, id: DerValue): T {
   return found;
 }
 
-/** The hash that an algorithm identifier names. */
+/** Returns the name of the hash in an AlgorithmIdentifier. */
 export const hashOf = (algorithm: DerValue): string =>
   supported(HASHES, derValues(algorithm.content)[0]);
 
@@ -165,9 +165,14 @@ async function derive(
   }
   if (objectId(id.content) !== PBES2) {
     const { keyBytes, decrypt } = supported(PKCS12_CIPHERS, id);
-    const from = { hash: "sha1", password, salt: first.content, iterations: iterationsOf(second) };
-    const key = await pkcs12Key(from, Pkcs12Purpose.KEY, keyBytes);
-    return [decrypt, key, await pkcs12Key(from, Pkcs12Purpose.IV, DES_BLOCK_BYTES)];
+    const derivation = {
+      hash: "sha1",
+      password,
+      salt: first.content,
+      iterations: iterationsOf(second),
+    };
+    const key = await pkcs12Key(derivation, Pkcs12Purpose.KEY, keyBytes);
+    return [decrypt, key, await pkcs12Key(derivation, Pkcs12Purpose.IV, DES_BLOCK_BYTES)];
   }
   const [kdf, kdfParameters] = derValues(first.content);
   if (objectId(kdf.content) !== PBKDF2) throw new UnsupportedAlgorithmError(objectId(kdf.content));
@@ -195,7 +200,7 @@ export async function decryptWithPassword(
       return plain;
     }
   } catch {
-    // It is reported below.
+    // Reported as an incorrect password below.
   }
   throw new PasswordError("incorrect password");
 }

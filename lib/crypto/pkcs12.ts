@@ -1,4 +1,4 @@
-/** Reads keystores in the format PKCS #12 (RFC 7292). */
+/** Reads PKCS #12 keystores (RFC 7292). */
 import { createHmac } from "node:crypto";
 import { sameBytes } from "../bytes.ts";
 import { derEncode, DerTag, type DerValue, derValues, objectId } from "./der.ts";
@@ -54,8 +54,8 @@ async function checkMac(mac: DerValue, content: Uint8Array, password: string): P
   const [digest, salt, count] = partsOf(mac);
   const [algorithm, expected] = partsOf(digest);
   const hash = hashOf(algorithm);
-  const from = { hash, password, salt: salt.content, iterations: iterationsOf(count) };
-  const actual = createHmac(hash, await pkcs12Key(from, Pkcs12Purpose.MAC)).update(content)
+  const derivation = { hash, password, salt: salt.content, iterations: iterationsOf(count) };
+  const actual = createHmac(hash, await pkcs12Key(derivation, Pkcs12Purpose.MAC)).update(content)
     .digest();
   if (!sameBytes(actual, expected.content)) throw new PasswordError("incorrect password");
 }
@@ -74,7 +74,7 @@ function keyIdOf(attributes: DerValue | undefined): string | undefined {
   return found && partsOf(found[1])[0].content.toHex();
 }
 
-/** Whether a file starts like such a store: with a sequence whose first element is version 3. */
+/** Whether a file starts like a PKCS #12 store: a sequence whose first element is version 3. */
 export const isPkcs12 = (bytes: Uint8Array): boolean =>
   /^30(?:[0-7].|80|81..|82.{4}|83.{6}|84.{8})020103/.test(bytes.subarray(0, 9).toHex());
 

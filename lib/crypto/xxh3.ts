@@ -1,7 +1,7 @@
-/** XXH3 in its 64-bit form, without a seed: the one place that imports `@node-rs/xxhash`. */
+/** Unseeded 64-bit XXH3. Only this file imports `@node-rs/xxhash`. */
 import { xxh3 } from "@node-rs/xxhash";
 
-/** The hash of the bytes, as a signed number of 64 bits. */
+/** Returns the hash as a signed 64-bit integer. */
 export function xxh3Hash64(bytes: Uint8Array): bigint {
   return BigInt.asIntN(64, xxh3.xxh64(bytes));
 }

@@ -3,19 +3,21 @@ import { assertEquals } from "../testing/assert.ts";
 import { isSystemDescriptor } from "./file_descriptor.ts";
 
 Deno.test({
-  name: "file descriptor: it is the system's only where both know the same file by it",
-  ignore: Deno.build.os !== "linux", // Elsewhere nothing is sent by its descriptor.
+  name: "isSystemDescriptor() is true only if the OS and the runtime see the same file",
+  ignore: Deno.build.os !== "linux", // Only Linux sends files by descriptor.
   async fn() {
-    const folder = await Deno.makeTempDir({ prefix: "takhin_" });
-    const [first, second] = ["first", "second"].map((name) => openSync(`${folder}/${name}`, "w"));
+    const directory = await Deno.makeTempDir({ prefix: "takhin_" });
+    const [first, second] = ["first", "second"].map((name) =>
+      openSync(`${directory}/${name}`, "w")
+    );
     assertEquals([isSystemDescriptor(first), isSystemDescriptor(second)], [true, true]);
-    // A runtime that counts its files itself may call one by the number of another.
+    // A runtime that numbers files itself may use another file's OS descriptor number.
     const identifyOther = () => fstatSync(second, { bigint: true });
     assertEquals(isSystemDescriptor(first, identifyOther), false);
     const unknown = 0x7fffffff;
     assertEquals(isSystemDescriptor(unknown, identifyOther), false);
     closeSync(first);
     closeSync(second);
-    await Deno.remove(folder, { recursive: true });
+    await Deno.remove(directory, { recursive: true });
   },
 });

@@ -1,36 +1,38 @@
 /**
- * Locks on files that other processes see, Java's included: POSIX record locks, by `lockf`, which
- * Linux and macOS build on `fcntl`. (`flock` would not do: Java does not look at it.) A lock goes
- * with the process, however that ends.
+ * File locks that are visible to other processes, including Java. These are POSIX record locks
+ * taken with `lockf`, which Linux and macOS implement with `fcntl`. (Java ignores `flock` locks.)
+ * The OS releases a lock when the process exits for any reason.
  */
 import { statSync } from "node:fs";
 import { libc } from "../os/libc.ts";
 
-/** A lock that is held. */
 export interface FileLock {
-  /** Gives the lock up; a second call does nothing. */
+  /** Releases the lock. Idempotent. */
   release(): void;
 }
 
-/** Take the lock, or fail at once where another process has it. */
+/** Acquires the lock, or fails immediately if another process holds it. */
 const F_TLOCK = 2;
 
 /**
- * Files that this process has locked, by path and by what the system knows them by. The system would
- * let a process lock a file twice, and drops its lock as soon as any handle of that file is closed: so
- * a file that is held here must not even be opened again, whatever it is called this time.
+ * The paths and identities of the files that this process has locked. POSIX lets a process lock a
+ * file twice, and drops the lock when any descriptor of that file is closed. So a locked file must
+ * not be opened again under any name.
  */
 const held = new Set<string>();
 
-/** What is the same for all names of a file: its device and its inode; null where there is none. */
+/**
+ * Returns the device and inode, which all names of a file share, or null if the file does not
+ * exist.
+ */
 function identityOf(path: string): string | null {
   const status = statSync(path, { bigint: true, throwIfNoEntry: false });
   return status === undefined ? null : `${status.dev}:${status.ino}`;
 }
 
 /**
- * Locks a file, which is created where it does not exist and left empty. Returns null where it is
- * locked already. On platforms without such locks (Windows) other processes are not seen.
+ * Locks a file, creating or truncating it. Returns null if it is already locked. On Windows, locks
+ * held by other processes are not detected.
  */
 export function lockFile(path: string): FileLock | null {
   if (held.has(path) || held.has(identityOf(path) ?? "")) return null;

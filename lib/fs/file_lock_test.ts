@@ -2,11 +2,11 @@ import { relative } from "node:path";
 import { assert, assertEquals, assertThrows } from "../testing/assert.ts";
 import { lockFile } from "./file_lock.ts";
 
-/** Locks the file in a process of its own, says whether that worked, and stays until it is ended. */
+/** A script that tries to lock a file, prints the outcome, and waits until it is stopped. */
 const LOCKER = `
   import { lockFile } from "${new URL("./file_lock.ts", import.meta.url)}";
   const lock = lockFile(Deno.args[0]);
-  await Deno.stdout.write(new TextEncoder().encode(lock === null ? "refused" : "locked"));
+  await Deno.stdout.write(new TextEncoder().encode(lock === null ? "rejected" : "locked"));
   await Deno.stdin.read(new Uint8Array(1));
 `;
 
@@ -19,7 +19,7 @@ async function withPath(run: (path: string) => void | Promise<void>): Promise<vo
   }
 }
 
-/** Another process that tries to lock `path`; `run` is told what came of it. */
+/** Tries to lock `path` from another process and passes the outcome to `run`. */
 async function otherProcess(
   path: string,
   run: (outcome: string, kill: () => Promise<void>) => void | Promise<void>,
@@ -39,13 +39,13 @@ async function otherProcess(
     const { value } = await output.read();
     await run(new TextDecoder().decode(value), kill);
   } finally {
-    await process.stdin.close().catch(() => {}); // It may be gone already.
+    await process.stdin.close().catch(() => {}); // The process may have exited already.
     await output.cancel();
     await process.status;
   }
 }
 
-Deno.test("lockFile(): a file is locked once, until its lock is released", () =>
+Deno.test("lockFile(): a file cannot be locked again until the lock is released", () =>
   withPath((path) => {
     const lock = lockFile(path);
     assert(lock !== null);
@@ -54,27 +54,27 @@ Deno.test("lockFile(): a file is locked once, until its lock is released", () =>
     lock.release();
     const again = lockFile(path);
     assert(again !== null);
-    lock.release(); // Of the first lock: it does not give up the second.
+    lock.release(); // Releasing the first lock again must not release the second.
     assertEquals(lockFile(path), null);
     again.release();
   }));
 
-Deno.test("lockFile(): a file is locked once under all its names, and stays so for other processes", () =>
+Deno.test("lockFile(): a lock covers all names of a file, and failed attempts do not drop it", () =>
   withPath(async (path) => {
-    const folder = path.replace(/\/[^/]*$/, "");
-    const byLink = `${folder}-link`;
-    await Deno.symlink(folder, byLink);
+    const directory = path.replace(/\/[^/]*$/, "");
+    const byLink = `${directory}-link`;
+    await Deno.symlink(directory, byLink);
     try {
       const lock = lockFile(path)!;
-      await Deno.link(path, `${folder}/other-name`);
+      await Deno.link(path, `${directory}/other-name`);
       const names = [
         relative(Deno.cwd(), path),
-        `${folder}/./.lock`,
+        `${directory}/./.lock`,
         `${byLink}/.lock`,
-        `${folder}/other-name`,
+        `${directory}/other-name`,
       ];
       for (const name of names) assertEquals(lockFile(name), null, name);
-      await otherProcess(path, (outcome) => assertEquals(outcome, "refused"));
+      await otherProcess(path, (outcome) => assertEquals(outcome, "rejected"));
       lock.release();
       const again = lockFile(`${byLink}/.lock`)!;
       assertEquals(lockFile(path), null);
@@ -84,7 +84,7 @@ Deno.test("lockFile(): a file is locked once under all its names, and stays so f
     }
   }));
 
-Deno.test("lockFile(): a lock whose file somebody removed is held all the same", () =>
+Deno.test("lockFile(): the lock stays held after its file is deleted", () =>
   withPath((path) => {
     const lock = lockFile(path)!;
     Deno.removeSync(path);
@@ -93,29 +93,29 @@ Deno.test("lockFile(): a lock whose file somebody removed is held all the same",
     lockFile(path)!.release();
   }));
 
-Deno.test("lockFile(): the file is made where there is none, and is empty", () =>
+Deno.test("lockFile(): leaves the lock file empty", () =>
   withPath((path) => {
     Deno.writeTextFileSync(path, "old content");
     lockFile(path)!.release();
     assertEquals(Deno.readFileSync(path).length, 0);
   }));
 
-Deno.test("lockFile(): a folder that does not exist is an error, not a lock", () =>
+Deno.test("lockFile(): throws if the directory does not exist", () =>
   withPath((path) => {
     assertThrows(() => lockFile(`${path}/none/.lock`), Error, "/none/.lock");
   }));
 
-Deno.test("lockFile(): another process cannot lock what this one holds, and can afterwards", () =>
+Deno.test("lockFile(): another process can lock the file only after it is released", () =>
   withPath(async (path) => {
     const lock = lockFile(path)!;
-    await otherProcess(path, (outcome) => assertEquals(outcome, "refused"));
+    await otherProcess(path, (outcome) => assertEquals(outcome, "rejected"));
     lock.release();
     await otherProcess(path, async (outcome, kill) => {
       assertEquals(outcome, "locked");
       assertEquals(lockFile(path), null);
       await kill();
       const ours = lockFile(path);
-      assert(ours !== null, "the lock went with the process that was killed");
+      assert(ours !== null, "killing the process released its lock");
       ours.release();
     });
   }));

@@ -1,10 +1,8 @@
-/** Who may do what with a file. */
-
 /** `S_IROTH` */
 const READABLE_BY_OTHERS = 0o4;
 
 /**
- * Whether everybody on the machine may read a file; false where there is none, or the system does not tell
+ * Whether a file is world-readable. Returns false if it does not exist or the OS has no mode bits
  * (Windows).
  */
 export function isPublic(path: string): boolean {

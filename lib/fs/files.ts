@@ -1,10 +1,10 @@
 /**
- * Files as a parameter: what keeps state on disk takes a `FileSystem`, so that tests can give it a
- * disk that fails, tears and forgets.
+ * Code that stores state on disk takes a `FileSystem` as a parameter, so that tests can inject I/O
+ * errors, torn writes and lost writes.
  *
- * Reads and appends are synchronous and positioned: for the sizes of a log they are several times
- * cheaper than their asynchronous forms (docs/adr/0002-synchronous-log-io.md). Only flushing to
- * the device is asynchronous.
+ * Reads and appends are synchronous and positional, which is several times cheaper than
+ * asynchronous I/O at typical log sizes (docs/adr/0002-synchronous-log-io.md). Only fsync is
+ * asynchronous.
  */
 import {
   closeSync,
@@ -33,11 +33,11 @@ import { OneAtATime } from "../async/serial_queue.ts";
 
 /** An open file. */
 export interface FileHandle {
-  /** What the system was seen to know the open file by; null where it does not, or cannot be asked. */
+  /** The verified OS file descriptor, or null if there is none or it cannot be verified. */
   readonly descriptor: number | null;
   /**
-   * Reads into `target` from `position` on. Returns how many bytes were read: fewer than asked for
-   * only at the end of the file.
+   * Reads into `target` from `position`. Returns the number of bytes read, which is short only at
+   * the end of the file.
    */
   readAt(target: Uint8Array, position: number): number;
   /** Writes all of `bytes` at `position`. */
@@ -45,9 +45,9 @@ export interface FileHandle {
   truncate(length: number): void;
   /** The size in bytes. */
   size(): number;
-  /** Forces what was written to the device, off the event loop. */
+  /** Fsyncs the written data, off the event loop. */
   syncData(): Promise<void>;
-  /** The same, blocking: only for workers, offline tools, and a node that does not listen yet. */
+  /** A blocking fsync. Use it only in workers, in offline tools, or before the node listens. */
   sync(): void;
   close(): void;
 }
@@ -59,21 +59,21 @@ export interface DirectoryEntry {
 
 export interface FileStatus {
   readonly size: number;
-  /** When it was last written, in milliseconds since 1970. */
+  /** The modification time, as Unix time in milliseconds. */
   readonly modifiedMs: number;
-  /** What tells it from every other file of its file system, whatever its names. */
+  /** Identifies the file within its file system, regardless of its names. */
   readonly inode: number;
   /**
-   * What of it takes room on the disk, in bytes: less than its size where there are holes, which read
-   * as zeros. Its size where the system does not tell.
+   * The disk space used, which is less than `size` for a sparse file. Equals `size` if the OS does
+   * not report it.
    */
   readonly allocatedBytes: number;
 }
 
-/** What a file system has room for, in bytes. */
+/** The capacity of a file system. */
 export interface DiskSpace {
   readonly totalBytes: number;
-  /** What this process may still write. */
+  /** The space available to this process. */
   readonly usableBytes: number;
 }
 
@@ -85,69 +85,77 @@ export interface FileSystem {
   /** Opens for reading and writing; a missing file is created, with `mode` if that is given. */
   openWrite(path: string, mode?: number): FileHandle;
   exists(path: string): boolean;
-  /** Size and time of a file, or null where there is none. */
+  /** Returns a file's status, or null if it does not exist. */
   status(path: string): FileStatus | null;
-  /** The path from the root, whatever the working directory. */
+  /** Resolves a path against the working directory. */
   absolutePath(path: string): string;
-  /** The room of the file system that a path lies on. */
+  /** Returns the capacity of the file system that contains `path`. */
   space(path: string): DiskSpace;
   readFile(path: string): Uint8Array;
   /**
-   * Replaces a file as a whole: after a crash either the old or the new content is there. With `sync`
-   * it is the new one once this returns; with "content" once its directory has been synced.
+   * Replaces a file atomically: a crash leaves either the old or the new content. If `sync` is
+   * true, the new content is durable on return. If it is "content", it is durable once the
+   * directory has been synced.
    */
   writeFileAtomic(path: string, content: Uint8Array, sync: boolean | "content"): void;
-  /** Writes a file that may be torn by a crash, which its readers notice: that is much cheaper. */
+  /**
+   * Writes a file non-atomically, which is much cheaper. Readers must be able to detect a torn
+   * write.
+   */
   writeFile(path: string, content: Uint8Array): void;
   /**
-   * The same, synced, off the event loop: a device that is busy may take seconds for a few bytes. Fulfils
-   * with whether the file was replaced: it is not where somebody else has written it meanwhile, or its
-   * directory has another name now.
+   * Replaces a file atomically and fsyncs it off the event loop, because a busy disk can take
+   * seconds for a few bytes. Resolves to false if the file was not replaced, because of a
+   * concurrent write or because its directory was renamed.
    */
   replaceInBackground(path: string, content: Uint8Array): Promise<boolean>;
   list(directory: string): DirectoryEntry[];
   makeDirectory(path: string): void;
   /**
-   * Forces to the device which files a directory has, and by which names: a power loss may undo what was
-   * made, renamed or removed there before. One that does not exist is no error.
+   * Fsyncs a directory. Until then, a power failure can undo the creation, renaming or removal of
+   * its entries. A missing directory is ignored.
    */
   syncDirectory(path: string): void;
-  /** The same off the event loop. */
+  /** Like `syncDirectory`, but off the event loop. */
   syncDirectoryInBackground(path: string): Promise<void>;
-  /** Whether `syncDisk` can be used here. */
+  /** Whether this system supports `syncDisk`. */
   readonly canSyncDisk: boolean;
   /**
-   * Forces everything to the device that was written to the disk a path lies on, off the event loop: for
-   * thousands of files that takes a fraction of the time that they take one by one.
+   * Syncs the whole file system that contains `path`, off the event loop. For thousands of files,
+   * this is much faster than syncing each one.
    */
   syncDisk(path: string): Promise<void>;
   rename(from: string, to: string): void;
-  /** Gives a file a second name, which must be free. Not every pair of file systems can. */
+  /**
+   * Creates a hard link. `to` must not exist. Fails across file systems and on some types of them.
+   */
   link(from: string, to: string): void;
-  /** Sets when a file counts as last written, in milliseconds since 1970. */
+  /** Sets the modification time, as Unix time in milliseconds. */
   setModified(path: string, modifiedMs: number): void;
-  /** Removes a file or a whole directory; one that does not exist is no error. */
+  /** Removes a file, or a directory recursively. A missing path is ignored. */
   remove(path: string): void;
   /**
-   * The same off the event loop, since a large file takes the system a while; one after the other, since
-   * dozens at a time leave the event loop no processor.
+   * Like `remove`, but off the event loop, because deleting a large file is slow. Removals run one
+   * at a time, because dozens in parallel would starve the event loop of CPU.
    */
   removeInBackground(path: string): Promise<void>;
 }
 
-/** The device did not take what was written; why, the system tells the thread that asked it alone. */
-class DeviceError extends Error {
+/**
+ * A sync failed. The cause is unknown, because `errno` is local to the thread that made the call.
+ */
+class SyncError extends Error {
   readonly code = "EIO";
   constructor() {
-    super("EIO: the device did not take what was written, fdatasync");
+    super("EIO: failed to sync data to disk, fdatasync");
   }
 }
 
 class SystemFile implements FileHandle {
-  /** How many syncs are under way; the file is closed after them. */
+  /** The number of syncs in flight. Closing is deferred until they finish. */
   private syncs = 0;
   private isClosed = false;
-  /** Looked at when it is first needed. */
+  /** Determined on first use. */
   private isSystems: boolean | null = null;
 
   constructor(private readonly fd: number) {}
@@ -183,26 +191,26 @@ class SystemFile implements FileHandle {
   }
 
   /**
-   * Past the runtime where that is possible. It takes one more descriptor for this, and where there is
-   * none, the file itself: whoever writes meanwhile is told that the file is busy.
+   * Calls libc directly if possible. The runtime's fdatasync needs a second descriptor; if none is
+   * available it borrows the file itself, and concurrent writes fail as busy.
    */
   async syncData(): Promise<void> {
     this.syncs++;
     try {
       const { descriptor } = this;
       if (descriptor === null) await syncByRuntime(this.fd);
-      else if (await linuxLibc()!.fdatasync(descriptor) !== 0) throw new DeviceError();
+      else if (await linuxLibc()!.fdatasync(descriptor) !== 0) throw new SyncError();
     } finally {
       this.syncs--;
       this.closeIfUnused();
     }
   }
 
-  /** The same for the whole disk that the file lies on; on Linux only. */
+  /** Syncs the whole file system that contains this file. Linux only. */
   async syncDisk(): Promise<void> {
     const { descriptor } = this;
-    if (descriptor === null) throw new Error("This disk cannot be synced as a whole");
-    if (await linuxLibc()!.syncfs(descriptor) !== 0) throw new DeviceError();
+    if (descriptor === null) throw new Error("syncfs is not available for this file system");
+    if (await linuxLibc()!.syncfs(descriptor) !== 0) throw new SyncError();
   }
 
   sync(): void {
@@ -225,13 +233,15 @@ function syncByRuntime(fd: number): Promise<void> {
   });
 }
 
-/** Whether syncfs(2) of a Linux kernel says what the device did not take: from version 5.8 on. */
+/** Whether a Linux kernel's syncfs(2) reports write errors, which it does since version 5.8. */
 export function tellsSyncErrors(kernelRelease: string): boolean {
   const [major, minor] = kernelRelease.split(".").map(Number);
   return major > 5 || (major === 5 && minor >= 8);
 }
 
-/** An open directory; null where there is none, or the system opens none (Windows). */
+/**
+ * Opens a directory. Returns null if it does not exist or the OS cannot open directories (Windows).
+ */
 function openDirectory(path: string): SystemFile | null {
   if (Deno.build.os === "windows") return null;
   try {
@@ -242,10 +252,12 @@ function openDirectory(path: string): SystemFile | null {
   }
 }
 
-/** What stat(2) counts in, whatever the blocks of the file system. */
+/** The unit of `st_blocks` in stat(2), regardless of the file system's block size. */
 const STAT_BLOCK_BYTES = 512;
 
-/** What the system says of a file; null where there is none. `statSync` takes four times as long. */
+/**
+ * Returns a file's metadata, or null if it does not exist. Node's `statSync` is four times slower.
+ */
 function infoOf(path: string): Deno.FileInfo | null {
   try {
     return Deno.statSync(path);
@@ -255,10 +267,10 @@ function infoOf(path: string): Deno.FileInfo | null {
   }
 }
 
-/** None of the named forms ("r+", "w+") opens what is there and makes what is not. */
+/** No string flag ("r+", "w+") both preserves an existing file and creates a missing one. */
 const WRITE_FLAGS = constants.O_RDWR | constants.O_CREAT;
 
-function writeWhole(path: string, content: Uint8Array, sync: boolean): void {
+function overwriteFile(path: string, content: Uint8Array, sync: boolean): void {
   const file = new SystemFile(openSync(path, "w"));
   try {
     file.writeAt(content, 0);
@@ -268,17 +280,17 @@ function writeWhole(path: string, content: Uint8Array, sync: boolean): void {
   }
 }
 
-/** Files that are being replaced off the event loop, by path, and by what: the last one counts. */
+/** The background replacements in progress, by path. The last writer wins. */
 const replacements = new Map<string, SystemFile>();
 
 const removals = new OneAtATime();
 
-/** The machine's file system. */
+/** The real file system. */
 export const systemFiles: FileSystem = {
   openRead: (path) => new SystemFile(openSync(path, "r")),
   openExisting: (path) => new SystemFile(openSync(path, "r+")),
   openWrite: (path, mode = 0o666) => new SystemFile(openSync(path, WRITE_FLAGS, mode)),
-  // `existsSync` would take for missing what a broken disk does not show; it would be made anew.
+  // `existsSync` reports a file on a failed disk as missing, and the caller would then recreate it.
   exists: (path) => infoOf(path) !== null,
   status(path) {
     const info = infoOf(path);
@@ -299,11 +311,11 @@ export const systemFiles: FileSystem = {
   writeFileAtomic(path, content, sync) {
     const temporary = `${path}.tmp`;
     replacements.delete(path);
-    writeWhole(temporary, content, sync !== false);
+    overwriteFile(temporary, content, sync !== false);
     renameSync(temporary, path);
     if (sync === true) this.syncDirectory(dirname(path));
   },
-  writeFile: (path, content) => writeWhole(path, content, false),
+  writeFile: (path, content) => overwriteFile(path, content, false),
   async replaceInBackground(path, content) {
     const temporary = `${path}.tmp`;
     const file = new SystemFile(openSync(temporary, "w"));
@@ -366,7 +378,7 @@ export function joinPath(directory: string, name: string): string {
   return directory.endsWith("/") ? directory + name : `${directory}/${name}`;
 }
 
-/** The directory that something lies in. */
+/** Returns the parent directory of a path. */
 export function parentPath(path: string): string {
   return dirname(path);
 }
@@ -375,24 +387,27 @@ const ERROR_NAMES = new Map(
   Object.entries(systemConstants.errno).map(([name, number]) => [number, name]),
 );
 
-/** The code of a file-system error (`ENOSPC`, `ENOENT`), or an empty text for any other. */
+/**
+ * Returns the code of a file system error (`ENOSPC`, `ENOENT`), or an empty string for any other
+ * error.
+ */
 export function errorCodeOf(error: unknown): string {
   const { code, message } = error as { code?: unknown; message?: unknown };
   if (typeof code === "string") return /^E[A-Z0-9]+$|^os error/.test(code) ? code : "";
-  // Deno gives the rarer ones (EFBIG, EDQUOT) no code.
+  // Deno sets no code for rarer errors (EFBIG, EDQUOT).
   const number = typeof message === "string" ? /\(os error (\d+)\)/.exec(message)?.[1] : undefined;
   return number === undefined ? "" : ERROR_NAMES.get(Number(number)) ?? `os error ${number}`;
 }
 
 /**
- * The process, or the system, has as many files and connections open as it may. A file that the runtime
- * then syncs without a second descriptor is busy meanwhile.
+ * Whether the process or the system has run out of file descriptors. This includes `Busy`, which
+ * occurs while the runtime syncs a file without a spare descriptor.
  */
 export function isOutOfDescriptors(error: unknown): boolean {
   return error instanceof Deno.errors.Busy || ["EMFILE", "ENFILE"].includes(errorCodeOf(error));
 }
 
-/** Whether the disk has failed, is full, or has lost what was on it. */
+/** Whether an error means that the disk has failed, is full, or has lost files. */
 export function isDiskFailure(error: unknown): boolean {
   return errorCodeOf(error) !== "" && !isOutOfDescriptors(error);
 }

@@ -1,48 +1,48 @@
-/** What is on the device, and when: files, the names that directories have for them, whole disks. */
+/** Tests for syncing files, directories and whole file systems. */
 import { assertEquals } from "../testing/assert.ts";
 import { isOutOfDescriptors, joinPath, systemFiles, tellsSyncErrors } from "./files.ts";
 import { MemoryFiles } from "../testing/memory_files.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-async function withFolder(run: (folder: string) => void | Promise<void>): Promise<void> {
-  const folder = await Deno.makeTempDir({ prefix: "takhin_" });
+async function withDirectory(run: (directory: string) => void | Promise<void>): Promise<void> {
+  const directory = await Deno.makeTempDir({ prefix: "takhin_" });
   try {
-    await run(folder);
+    await run(directory);
   } finally {
-    await Deno.remove(folder, { recursive: true });
+    await Deno.remove(directory, { recursive: true });
   }
 }
 
-Deno.test("files: one that is closed while it is being synced is synced to the end", () =>
-  withFolder(async (folder) => {
-    const file = systemFiles.openWrite(joinPath(folder, "a"));
+Deno.test("files: closing a file lets in-flight syncs finish", () =>
+  withDirectory(async (directory) => {
+    const file = systemFiles.openWrite(joinPath(directory, "a"));
     file.writeAt(bytes("a"), 0);
     const synced = [file.syncData(), file.syncData()];
     file.close();
     await Promise.all(synced);
   }));
 
-Deno.test("files: a directory is synced, and one that is gone needs it no more", () =>
-  withFolder(async (folder) => {
-    for (const path of [folder, joinPath(folder, "gone")]) {
+Deno.test("files: syncing a directory succeeds even if it does not exist", () =>
+  withDirectory(async (directory) => {
+    for (const path of [directory, joinPath(directory, "gone")]) {
       systemFiles.syncDirectory(path);
       await systemFiles.syncDirectoryInBackground(path);
     }
   }));
 
 Deno.test({
-  name: "files: the whole disk is synced where the system says whether that went well",
-  ignore: !systemFiles.canSyncDisk, // On other systems than Linux, and with old kernels.
-  fn: () => withFolder((folder) => systemFiles.syncDisk(folder)),
+  name: "files: syncDisk() succeeds if the system supports it",
+  ignore: !systemFiles.canSyncDisk, // Requires Linux 5.8 or later.
+  fn: () => withDirectory((directory) => systemFiles.syncDisk(directory)),
 });
 
-Deno.test("files: Linux says so from version 5.8 on", () => {
+Deno.test("reportsSyncErrors() is true from Linux 5.8", () => {
   const releases = ["4.19.0-26-amd64", "5.7.19", "5.8.0", "5.15.0-1", "6.1.0"];
   assertEquals(releases.map(tellsSyncErrors), [false, false, true, true, true]);
 });
 
-/** Writes to a file while it is synced, when nothing more can be opened. */
+/** A script that exhausts its file descriptors, then writes to a file during a sync. */
 const WITHOUT_DESCRIPTORS = `
   const { systemFiles } = await import(Deno.args[0]);
   const open = [systemFiles.openWrite(Deno.args[1])];
@@ -59,30 +59,31 @@ const WITHOUT_DESCRIPTORS = `
 `;
 
 Deno.test({
-  name: "files: without a descriptor to spare, a file is written while it is being synced",
-  ignore: Deno.build.os !== "linux", // Elsewhere the runtime needs one, and the write is tried again.
+  name: "files: a file is writable during a sync even with no spare descriptors",
+  // On other systems the runtime needs a spare descriptor, and the write is retried.
+  ignore: Deno.build.os !== "linux",
   fn: () =>
-    withFolder(async (folder) => {
-      const script = joinPath(folder, "script.ts");
+    withDirectory(async (directory) => {
+      const script = joinPath(directory, "script.ts");
       await Deno.writeTextFile(script, WITHOUT_DESCRIPTORS);
       const module = new URL("./files.ts", import.meta.url).href;
       const config = new URL("../../deno.json", import.meta.url).pathname;
-      // What it covers it could not write down.
+      // The process would have no descriptor left to write coverage data.
       const limited = `unset DENO_COVERAGE_DIR && ulimit -n 100 && exec "$0" "$@"`;
       const run = ["run", "--no-check", "--allow-all", `--config=${config}`, script, module];
       const { stdout, stderr } = await new Deno.Command("sh", {
-        args: ["-c", limited, Deno.execPath(), ...run, joinPath(folder, "a")],
+        args: ["-c", limited, Deno.execPath(), ...run, joinPath(directory, "a")],
       }).output();
-      const said = new TextDecoder();
-      assertEquals([said.decode(stdout), said.decode(stderr)], ["true\n10\n", ""]);
+      const decoder = new TextDecoder();
+      assertEquals([decoder.decode(stdout), decoder.decode(stderr)], ["true\n10\n", ""]);
     }),
 });
 
-Deno.test("isOutOfDescriptors(): a file that the runtime holds for its sync is busy for lack of them", () => {
+Deno.test("isOutOfDescriptors() is true for the runtime's Busy error", () => {
   assertEquals(isOutOfDescriptors(new Deno.errors.Busy("file busy")), true);
 });
 
-Deno.test("memory files: names that were not synced can be lost, and renames undone", () => {
+Deno.test("memory files: unsynced directory entries and renames can be lost", () => {
   const files = new MemoryFiles();
   const names = (of: MemoryFiles, path: string) => of.list(path).map(({ name }) => name);
   files.put("/a/old", bytes("1"));

@@ -14,7 +14,7 @@ import { SeededRandom } from "../testing/seeded_random.ts";
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (content: Uint8Array) => new TextDecoder().decode(content);
 
-/** The code of the error that `run` throws. */
+/** Returns the code of the error that `run` throws. */
 function codeOf(run: () => unknown): string {
   return errorCodeOf(assertThrows(run, Error));
 }
@@ -39,7 +39,7 @@ function test(
   });
 }
 
-test("bytes are written and read at their positions", (files, directory) => {
+test("reads and writes use the given position", (files, directory) => {
   const file = files.openWrite(joinPath(directory, "a"));
   file.writeAt(bytes("hello world"), 0);
   file.writeAt(bytes("W"), 6);
@@ -50,7 +50,7 @@ test("bytes are written and read at their positions", (files, directory) => {
   file.close();
 });
 
-test("a read at the end gives fewer bytes, beyond it none", (files, directory) => {
+test("a read is short at the end of the file and empty past it", (files, directory) => {
   const file = files.openWrite(joinPath(directory, "a"));
   file.writeAt(bytes("abc"), 0);
   assertEquals(file.readAt(new Uint8Array(10), 1), 2);
@@ -59,7 +59,7 @@ test("a read at the end gives fewer bytes, beyond it none", (files, directory) =
   file.close();
 });
 
-test("what lies before a write behind the end is zeros", (files, directory) => {
+test("a write past the end fills the gap with zeros", (files, directory) => {
   const path = joinPath(directory, "a");
   const file = files.openWrite(path);
   file.writeAt(bytes("x"), 3);
@@ -67,7 +67,7 @@ test("what lies before a write behind the end is zeros", (files, directory) => {
   assertEquals([...files.readFile(path)], [0, 0, 0, 120]);
 });
 
-test("truncating cuts, and lengthens with zeros", (files, directory) => {
+test("truncate() shrinks a file or extends it with zeros", (files, directory) => {
   const path = joinPath(directory, "a");
   const file = files.openWrite(path);
   file.writeAt(bytes("abcdef"), 0);
@@ -78,7 +78,7 @@ test("truncating cuts, and lengthens with zeros", (files, directory) => {
   assertEquals([...files.readFile(path)], [97, 98, 0, 0]);
 });
 
-test("opening for writing keeps what is there", (files, directory) => {
+test("openWrite() preserves existing content", (files, directory) => {
   const path = joinPath(directory, "a");
   files.writeFileAtomic(path, bytes("abc"), false);
   const file = files.openWrite(path);
@@ -87,7 +87,7 @@ test("opening for writing keeps what is there", (files, directory) => {
   assertEquals(text(files.readFile(path)), "aXc");
 });
 
-test("what a file is longer than was written takes no room", (files, directory) => {
+test("holes in a sparse file use no disk space", (files, directory) => {
   const path = `${directory}/sparse`;
   const file = files.openWrite(path);
   file.writeAt(Uint8Array.of(1, 2, 3), 0);
@@ -113,14 +113,14 @@ test("a missing file has no status and cannot be read", (files, directory) => {
   );
 });
 
-test("a closed handle is of no use", (files, directory) => {
+test("a closed handle fails with EBADF", (files, directory) => {
   const file = files.openWrite(joinPath(directory, "a"));
   file.close();
   assertEquals(codeOf(() => file.writeAt(bytes("x"), 0)), "EBADF");
   assertEquals(codeOf(() => file.readAt(new Uint8Array(1), 0)), "EBADF");
 });
 
-test("an atomic write replaces the file and leaves nothing else", (files, directory) => {
+test("an atomic write replaces the file and leaves no temporary file", (files, directory) => {
   const path = joinPath(directory, "a");
   files.writeFileAtomic(path, bytes("first, and long"), true);
   files.writeFileAtomic(path, bytes("second"), false);
@@ -129,7 +129,7 @@ test("an atomic write replaces the file and leaves nothing else", (files, direct
   assertEquals(files.list(directory), [{ name: "a", isDirectory: false }]);
 });
 
-test("a file is written as a whole, whatever it had before", (files, directory) => {
+test("writeFile() replaces all previous content", (files, directory) => {
   const path = joinPath(directory, "a");
   files.writeFile(path, bytes("first, and long"));
   files.writeFile(path, bytes("second"));
@@ -137,7 +137,7 @@ test("a file is written as a whole, whatever it had before", (files, directory) 
 });
 
 test(
-  "directories are made with those above them, listed, renamed, removed",
+  "directories can be created recursively, listed, renamed and removed",
   (files, directory) => {
     const deep = joinPath(directory, "one/two");
     files.makeDirectory(deep);
@@ -156,7 +156,7 @@ test(
 );
 
 test(
-  "a file is replaced in the background, unless it is written meanwhile",
+  "replaceInBackground() replaces a file unless a later write supersedes it",
   async (files, directory) => {
     const path = joinPath(directory, "a");
     assertEquals(await files.replaceInBackground(path, bytes("one")), true);
@@ -169,21 +169,21 @@ test(
   },
 );
 
-test("files are removed in the background, too", async (files, directory) => {
+test("removeInBackground() removes a file and ignores a missing one", async (files, directory) => {
   files.writeFileAtomic(joinPath(directory, "a"), bytes("a"), false);
   await files.removeInBackground(joinPath(directory, "a"));
   await files.removeInBackground(joinPath(directory, "a"));
   assertEquals(files.list(directory), []);
 });
 
-test("when a file was last written can be set", (files, directory) => {
+test("setModified() sets the modification time", (files, directory) => {
   const path = joinPath(directory, "a");
   files.writeFileAtomic(path, bytes("a"), false);
   files.setModified(path, 1_700_000_000_123);
   assertEquals(files.status(path)?.modifiedMs, 1_700_000_000_123);
 });
 
-test("a file renamed onto another takes its place", (files, directory) => {
+test("rename() replaces an existing target", (files, directory) => {
   const [a, b] = ["a", "b"].map((name) => joinPath(directory, name));
   files.writeFileAtomic(a, bytes("a"), false);
   files.writeFileAtomic(b, bytes("b"), false);
@@ -192,24 +192,27 @@ test("a file renamed onto another takes its place", (files, directory) => {
   assert(!files.exists(a));
 });
 
-test("a file with two names is one file, and goes with the last of them", (files, directory) => {
-  const [a, b] = ["a", "b"].map((name) => joinPath(directory, name));
-  files.writeFileAtomic(a, bytes("abc"), false);
-  files.link(a, b);
-  const file = files.openExisting(a);
-  file.writeAt(bytes("d"), 3);
-  file.close();
-  assertEquals(text(files.readFile(b)), "abcd");
-  assertEquals(files.status(b), files.status(a));
-  assertEquals(codeOf(() => files.link(a, b)), "EEXIST");
-  assertEquals(codeOf(() => files.link(joinPath(directory, "none"), `${b}2`)), "ENOENT");
-  files.writeFileAtomic(a, bytes("another"), false);
-  assert(files.status(a)!.inode !== files.status(b)!.inode);
-  files.remove(a);
-  assertEquals(text(files.readFile(b)), "abcd");
-});
+test(
+  "hard links share content, which survives until the last link is removed",
+  (files, directory) => {
+    const [a, b] = ["a", "b"].map((name) => joinPath(directory, name));
+    files.writeFileAtomic(a, bytes("abc"), false);
+    files.link(a, b);
+    const file = files.openExisting(a);
+    file.writeAt(bytes("d"), 3);
+    file.close();
+    assertEquals(text(files.readFile(b)), "abcd");
+    assertEquals(files.status(b), files.status(a));
+    assertEquals(codeOf(() => files.link(a, b)), "EEXIST");
+    assertEquals(codeOf(() => files.link(joinPath(directory, "none"), `${b}2`)), "ENOENT");
+    files.writeFileAtomic(a, bytes("another"), false);
+    assert(files.status(a)!.inode !== files.status(b)!.inode);
+    files.remove(a);
+    assertEquals(text(files.readFile(b)), "abcd");
+  },
+);
 
-test("a handle goes on with its file after that is renamed or removed", (files, directory) => {
+test("a handle stays usable after its file is renamed or removed", (files, directory) => {
   const path = joinPath(directory, "a");
   const file = files.openWrite(path);
   file.writeAt(bytes("abc"), 0);
@@ -222,16 +225,19 @@ test("a handle goes on with its file after that is renamed or removed", (files, 
   file.close();
 });
 
-test("files are forced to the device, waiting and not waiting", async (files, directory) => {
-  const file = files.openWrite(joinPath(directory, "a"));
-  file.writeAt(bytes("abc"), 0);
-  file.sync();
-  await file.syncData();
-  file.close();
-  await assertRejects(() => file.syncData());
-});
+test(
+  "sync() and syncData() succeed on an open file, and syncData() fails on a closed one",
+  async (files, directory) => {
+    const file = files.openWrite(joinPath(directory, "a"));
+    file.writeAt(bytes("abc"), 0);
+    file.sync();
+    await file.syncData();
+    file.close();
+    await assertRejects(() => file.syncData());
+  },
+);
 
-Deno.test("system files: the status has the time of the last write", async () => {
+Deno.test("system files: status() reports the modification time", async () => {
   const directory = await Deno.makeTempDir();
   try {
     const path = joinPath(directory, "a");
@@ -243,7 +249,7 @@ Deno.test("system files: the status has the time of the last write", async () =>
   }
 });
 
-Deno.test("system files: what cannot be removed does not hold up what is removed after it", async () => {
+Deno.test("system files: a failed removal does not block later removals", async () => {
   const directory = await Deno.makeTempDir();
   try {
     const path = joinPath(directory, "a");
@@ -263,40 +269,40 @@ Deno.test("joinPath() puts exactly one slash between directory and name", () => 
   assertEquals(joinPath("/data/", "a"), "/data/a");
 });
 
-Deno.test("errorCodeOf() is empty where an error has no code", () => {
+Deno.test("errorCodeOf() is empty for errors that are not file system errors", () => {
   assertEquals(errorCodeOf(new Error("no")), "");
   assertEquals(errorCodeOf({ code: 5 }), "");
   assertEquals(errorCodeOf(new FileSystemError("ENOSPC", "/a")), "ENOSPC");
   assertEquals(errorCodeOf(Object.assign(new Error(), { code: "ERR_OUT_OF_RANGE" })), "");
 });
 
-Deno.test("errorCodeOf() knows the errors to which the runtime gives no code", () => {
+Deno.test("errorCodeOf() parses the errno of errors that have no code", () => {
   const number = constants.errno.EFBIG;
   assertEquals(errorCodeOf(new Error(`File too large (os error ${number})`)), "EFBIG");
   assertEquals(errorCodeOf(new Error("something new (os error 99999)")), "os error 99999");
 });
 
-Deno.test("isDiskFailure(): the disk is to blame for all that the system says, but for descriptors", () => {
+Deno.test("isDiskFailure() is true for every OS error except running out of descriptors", () => {
   const of = (code: string) => new FileSystemError(code, "/a");
   const failures = ["ENOSPC", "EIO", "EROFS", "EACCES", "ENOENT", "EDQUOT", "ENOTDIR"];
   assertEquals(failures.map((code) => isDiskFailure(of(code))), failures.map(() => true));
   assertEquals(["EMFILE", "ENFILE"].map((code) => isDiskFailure(of(code))), [false, false]);
   assertEquals(["EMFILE", "EIO"].map((code) => isOutOfDescriptors(of(code))), [true, false]);
-  assertEquals(isDiskFailure(new RangeError("a mistake")), false);
+  assertEquals(isDiskFailure(new RangeError("a bug")), false);
 });
 
-Deno.test("system files: what cannot be looked at is an error, not missing", async () => {
-  const folder = await Deno.makeTempDir({ prefix: "takhin_" });
+Deno.test("system files: exists() throws if stat fails with an error other than ENOENT", async () => {
+  const directory = await Deno.makeTempDir({ prefix: "takhin_" });
   try {
-    await Deno.writeTextFile(joinPath(folder, "file"), "");
-    assertEquals(systemFiles.exists(joinPath(folder, "missing/deeper")), false);
-    assertEquals(codeOf(() => systemFiles.exists(joinPath(folder, "file/deeper"))), "ENOTDIR");
+    await Deno.writeTextFile(joinPath(directory, "file"), "");
+    assertEquals(systemFiles.exists(joinPath(directory, "missing/deeper")), false);
+    assertEquals(codeOf(() => systemFiles.exists(joinPath(directory, "file/deeper"))), "ENOTDIR");
   } finally {
-    await Deno.remove(folder, { recursive: true });
+    await Deno.remove(directory, { recursive: true });
   }
 });
 
-Deno.test("memory files: an operation fails where it is told to", () => {
+Deno.test("memory files: an injected failure affects the selected operation", () => {
   const files = new MemoryFiles();
   files.putText("/data/a", "abc");
   files.failure = (operation, path) =>
@@ -318,7 +324,7 @@ Deno.test("memory files: open handles are counted, so that a test can see a leak
   assertEquals(files.openHandles, 0);
 });
 
-Deno.test("memory files: a copy and its original go separate ways", () => {
+Deno.test("memory files: a copy is independent of the original", () => {
   const files = new MemoryFiles();
   files.putText("/data/a", "abc");
   const copy = files.copy();
@@ -328,7 +334,7 @@ Deno.test("memory files: a copy and its original go separate ways", () => {
   assertEquals(copy.paths, ["/data/a"]);
 });
 
-Deno.test("memory files: two names of a file are so in a copy as well", () => {
+Deno.test("memory files: a copy preserves hard links", () => {
   const files = new MemoryFiles();
   files.putText("/data/a", "abc");
   files.link("/data/a", "/data/b");
@@ -339,7 +345,7 @@ Deno.test("memory files: two names of a file are so in a copy as well", () => {
   assertEquals([copy.readText("/data/b"), files.readText("/data/b")], ["abcd", "abc"]);
 });
 
-Deno.test("memory files: after a power loss all that was synced is there, the rest maybe", () => {
+Deno.test("memory files: a power failure keeps synced data and may lose the rest", () => {
   const files = new MemoryFiles();
   files.makeDirectory("/data");
   const file = files.openWrite("/data/a");
@@ -355,7 +361,7 @@ Deno.test("memory files: after a power loss all that was synced is there, the re
   assert(found.some((content) => content.length > 6 && content.length < 16));
 });
 
-Deno.test("memory files: what is written while a slow device syncs is not synced with it", async () => {
+Deno.test("memory files: a sync does not cover data written while it is in flight", async () => {
   const files = new MemoryFiles();
   files.makeDirectory("/data");
   const file = files.openWrite("/data/a");
@@ -373,7 +379,7 @@ Deno.test("memory files: what is written while a slow device syncs is not synced
   assertEquals(files.readText("/data/a"), "before");
 });
 
-Deno.test("memory files: what a power loss leaves zero begins with what was not synced, or with a page", () => {
+Deno.test("memory files: zeros after a power failure start at the synced size or a page boundary", () => {
   const files = new MemoryFiles();
   files.makeDirectory("/data");
   const file = files.openWrite("/data/a");

@@ -1,20 +1,24 @@
-/** `~` in paths that no shell has seen: in files, in variables, behind an equals sign. */
+/**
+ * Expands `~` in paths that no shell has expanded: in files, in variables, or after an equals sign.
+ */
 
 /**
- * `~` and `~/...`, also as elements of a list with commas. `./~` and `~name` are folders of that
- * name.
+ * Matches `~` and `~/...`, including in comma-separated lists. `./~` and `~name` are ordinary
+ * directory names.
  */
 const HOME = /((?:^|,)\s*)~(?=\/|\s*(?:,|$))/g;
 
-/** A path begins with the home folder, and nothing says where that is. */
+/** A path starts with `~`, but the home directory is unknown. */
 export class NoHomeFolderError extends Error {
-  override name = "NoHomeFolderError";
+  override name = "NoHomeDirectoryError";
   constructor() {
-    super("~ is the home folder, but HOME is not set; write the whole path");
+    super("cannot expand ~ because HOME is not set; use the full path");
   }
 }
 
-/** Writes the home folder out. Throws `NoHomeFolderError`. */
+/**
+ * Replaces `~` with the home directory. Throws `NoHomeDirectoryError` if it is needed but unknown.
+ */
 export function expandHome(paths: string, home: string | undefined): string {
   return paths.replace(HOME, (_, before: string) => {
     if (!home) throw new NoHomeFolderError();

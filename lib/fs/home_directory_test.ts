@@ -1,7 +1,7 @@
 import { assertEquals, assertThrows } from "../testing/assert.ts";
 import { expandHome, NoHomeFolderError } from "./home_directory.ts";
 
-Deno.test("expandHome(): ~ alone or before a slash is the home folder, also in a list", () => {
+Deno.test("expandHome() expands ~ alone or before a slash, including in lists", () => {
   const home = "/home/$1";
   const expected: Record<string, string> = {
     "~": home,
@@ -16,9 +16,9 @@ Deno.test("expandHome(): ~ alone or before a slash is the home folder, also in a
   }
 });
 
-Deno.test("expandHome(): without a home folder only paths within it are refused", () => {
+Deno.test("expandHome() without HOME rejects only paths that start with ~", () => {
   assertEquals(expandHome("/a", undefined), "/a");
   for (const home of [undefined, ""]) {
-    assertThrows(() => expandHome("~/a", home), NoHomeFolderError, "write the whole path");
+    assertThrows(() => expandHome("~/a", home), NoHomeFolderError, "use the full path");
   }
 });

@@ -1,19 +1,19 @@
 /**
- * A log file that begins anew when it is full: `takhin.log` becomes `takhin.log.1`, that `takhin.log.2`, and
- * the oldest goes.
+ * A log file that rotates when it is full: `takhin.log` becomes `takhin.log.1`, `takhin.log.1`
+ * becomes `takhin.log.2`, and the oldest file is deleted.
  */
 import { errorCodeOf, type FileHandle, type FileSystem, parentPath } from "./files.ts";
 
 export interface RotatingFileOptions {
   readonly files: FileSystem;
   readonly path: string;
-  /** How large a file may become, in bytes; at least one line always fits. */
+  /** The maximum file size. A longer line is still written, to an empty file. */
   readonly bytesMax: number;
-  /** How many files there are at most, the present one included. */
+  /** The maximum number of files, including the current one. */
   readonly filesMax: number;
   /** Permissions of new files. */
   readonly mode?: number;
-  /** Told when the disk does not take lines any more, once until it does again. */
+  /** Called when a write fails, and not again until a write has succeeded. */
   readonly onFailure: (error: Error) => void;
 }
 
@@ -26,7 +26,7 @@ export class RotatingFile {
 
   constructor(private readonly options: RotatingFileOptions) {}
 
-  /** Appends text. Returns false if that failed, and the text is lost. */
+  /** Appends text. Returns false if the write failed, in which case the text is lost. */
   write(text: string): boolean {
     const bytes = encoder.encode(text);
     try {
@@ -74,7 +74,7 @@ export class RotatingFile {
     this.open();
   }
 
-  /** Lets go of the file; the next line opens it again. */
+  /** Closes the file. The next write reopens it. */
   close(): void {
     this.file?.close();
     this.file = null;

@@ -14,7 +14,7 @@ function logFile(files = new MemoryFiles(), filesMax = 3) {
   return { file, files, read, failures };
 }
 
-Deno.test("rotating file: a full one makes way, and the oldest goes", () => {
+Deno.test("RotatingFile: a full file is rotated and the oldest is deleted", () => {
   const { file, read } = logFile();
   for (const line of ["1234\n", "5678\n", "abcd\n", "a line that is too long\n", "x\n", "y\n"]) {
     file.write(line);
@@ -26,20 +26,20 @@ Deno.test("rotating file: a full one makes way, and the oldest goes", () => {
   ]);
 });
 
-Deno.test("rotating file: with one file only the present one is kept", () => {
+Deno.test("RotatingFile: with filesMax 1, only the current file is retained", () => {
   const { file, read } = logFile(undefined, 1);
   for (const line of ["12345678\n", "abcdefgh\n"]) file.write(line);
   assertEquals(read(), [["t.log", "abcdefgh\n"]]);
 });
 
-Deno.test("rotating file: a later run goes on where the last one ended", () => {
+Deno.test("RotatingFile: appends to an existing file after a restart", () => {
   const { file, files, read } = logFile();
   file.write("1234\n");
   logFile(files).file.write("5678\n");
   assertEquals(read(), [["t.log", "1234\n5678\n"]]);
 });
 
-Deno.test("rotating file: a disk that fails is told of once, and used again when it works", () => {
+Deno.test("RotatingFile: a disk failure is reported once, and writes resume afterward", () => {
   const { file, files, read, failures } = logFile();
   file.write("1\n");
   files.failure = (operation, path) =>
@@ -52,7 +52,7 @@ Deno.test("rotating file: a disk that fails is told of once, and used again when
   assertEquals(read(), [["t.log", "1\n4\n"]]);
 });
 
-Deno.test("rotating file: running out of file descriptors is reported, not thrown", () => {
+Deno.test("RotatingFile: running out of file descriptors is reported, not thrown", () => {
   const { file, files, failures } = logFile();
   files.failure = (operation, path) =>
     operation === "open" ? new FileSystemError("EMFILE", path) : null;

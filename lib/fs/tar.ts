@@ -1,9 +1,9 @@
-/** Archives in the form that every `tar` reads (POSIX ustar): small, whole files and no folders. */
+/** Writes POSIX ustar archives of small in-memory files, without directory entries. */
 import { concatenate } from "../bytes.ts";
 
 const BLOCK_BYTES = 512;
 
-/** Where the fields of a header are, and how long, in bytes. */
+/** The offset and length of each header field, in bytes. */
 const NAME = [0, 100] as const;
 const MODE = [100, 8] as const;
 const OWNER = [108, 8] as const;
@@ -15,10 +15,10 @@ const TYPE = [156, 1] as const;
 const MAGIC = [257, 8] as const;
 
 export interface TarFile {
-  /** At most 100 bytes, with `/` between folders. */
+  /** At most 100 bytes, with `/` as the directory separator. */
   readonly name: string;
   readonly content: Uint8Array;
-  /** In milliseconds since 1970. */
+  /** Unix time in milliseconds. */
   readonly modifiedMs: number;
 }
 
@@ -28,7 +28,7 @@ function header({ name, content, modifiedMs }: TarFile): Uint8Array {
   const block = new Uint8Array(BLOCK_BYTES);
   const put = ([at, length]: readonly [number, number], text: string) => {
     const bytes = encoder.encode(text);
-    if (bytes.length > length) throw new RangeError(`"${text}" is too long for an archive`);
+    if (bytes.length > length) throw new RangeError(`"${text}" is too long for a tar header`);
     block.set(bytes, at);
   };
   const putOctal = (field: readonly [number, number], value: number) =>
@@ -47,11 +47,11 @@ function header({ name, content, modifiedMs }: TarFile): Uint8Array {
   return block;
 }
 
-/** A file as it stands in an archive. Throws `RangeError` for a name that is too long. */
+/** Encodes a file as an archive entry. Throws `RangeError` if the name is too long. */
 export function tarEntry(file: TarFile): Uint8Array {
-  const rest = -file.content.length & (BLOCK_BYTES - 1);
-  return concatenate([header(file), file.content, new Uint8Array(rest)]);
+  const padding = -file.content.length & (BLOCK_BYTES - 1);
+  return concatenate([header(file), file.content, new Uint8Array(padding)]);
 }
 
-/** What an archive ends with. */
+/** The end-of-archive marker. */
 export const TAR_END: Uint8Array = new Uint8Array(2 * BLOCK_BYTES);

@@ -1,6 +1,6 @@
 /**
- * Loggers for the areas of a program. Each has the level of the log as a whole until it is given one of its
- * own, and its name in every line.
+ * Named loggers for the areas of a program. Each one inherits the root level unless it is
+ * overridden, and adds its name to every line.
  */
 import {
   type AreaLog,
@@ -11,7 +11,7 @@ import {
   type RootLog,
 } from "./log_output.ts";
 
-/** For a log that knows no areas: lines of a lower level than its own are lost. */
+/** The fallback for a root logger without areas. Lines below the root level are still dropped. */
 class FilteredLog implements AreaLog {
   constructor(private readonly root: RootLog, public level: LogLevel) {}
 
@@ -27,7 +27,7 @@ class FilteredLog implements AreaLog {
 
 export class LogAreas<Name extends string> {
   private readonly areas: ReadonlyMap<string, AreaLog>;
-  /** Those with levels of their own. */
+  /** The areas whose level is overridden. */
   private readonly own = new Set<string>();
 
   constructor(private readonly root: RootLog, readonly names: readonly Name[]) {
@@ -40,12 +40,12 @@ export class LogAreas<Name extends string> {
     return this.areas.get(name)!;
   }
 
-  /** The level of an area; null stands for the log as a whole. */
+  /** Returns the level of an area, or the root level for null. */
   levelOf(name: Name | null): LogLevel {
     return name === null ? this.root.level : this.areas.get(name)!.level;
   }
 
-  /** Sets the level of an area, or of all that have none of their own. */
+  /** Overrides the level of an area, or sets the root level for null. */
   setLevel(name: Name | null, level: LogLevel): void {
     if (name === null) {
       this.root.level = level;
@@ -56,7 +56,7 @@ export class LogAreas<Name extends string> {
     }
   }
 
-  /** The area has the level of the whole log again. */
+  /** Makes an area inherit the root level again. */
   resetLevel(name: Name): void {
     this.own.delete(name);
     this.areas.get(name)!.level = this.root.level;

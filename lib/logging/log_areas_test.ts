@@ -24,7 +24,7 @@ function areas(withAreas: boolean) {
   return { logs, all };
 }
 
-Deno.test("log areas: lines name their area, and its level can be its own", () => {
+Deno.test("LogAreas: lines name their area, and an area can override the root level", () => {
   const { logs, all } = areas(true);
   assertEquals(all(), ["warn network w", "warn storage w"]);
   logs.setLevel("network", "debug");
@@ -33,7 +33,7 @@ Deno.test("log areas: lines name their area, and its level can be its own", () =
   assertEquals(
     all(),
     ["debug network d", "warn network w"],
-    "what has a level of its own keeps it",
+    "an overridden level ignores the root level",
   );
   logs.resetLevel("network");
   assertEquals(all(), []);
@@ -41,7 +41,7 @@ Deno.test("log areas: lines name their area, and its level can be its own", () =
   assertEquals(all(), ["warn network w", "warn storage w"]);
 });
 
-Deno.test("log areas: a log that knows none can still have one told less", () => {
+Deno.test("LogAreas: an area can be made quieter even if the root logger has no areas", () => {
   const { logs, all } = areas(false);
   logs.setLevel("network", "error");
   assertEquals(all(), ["warn  w"]);

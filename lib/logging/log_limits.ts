@@ -35,12 +35,13 @@ export function loggedBytes(value: unknown): number {
  */
 export function truncate(text: string, bytesMax: number): string {
   if (text.length <= bytesMax && loggedBytes(text) <= bytesMax) return text.toWellFormed();
-  let kept = Math.min(text.length, bytesMax - NOTE_BYTES) >> 1;
+  let retained = Math.min(text.length, bytesMax - NOTE_BYTES) >> 1;
   while (true) {
-    const note = `[${text.length - 2 * kept} characters truncated]`;
-    const short = (text.slice(0, kept) + note + text.slice(text.length - kept)).toWellFormed();
-    if (kept === 0 || loggedBytes(short) <= bytesMax) return short;
-    kept >>= 1;
+    const note = `[${text.length - 2 * retained} characters truncated]`;
+    const short = (text.slice(0, retained) + note + text.slice(text.length - retained))
+      .toWellFormed();
+    if (retained === 0 || loggedBytes(short) <= bytesMax) return short;
+    retained >>= 1;
   }
 }
 

@@ -10,7 +10,7 @@ export const LOG_LINE_BYTES_MAX = 16 * 1024;
 
 const MESSAGE_BYTES_MAX = 512;
 
-/** Where log lines go. Fields are plain values. */
+/** A logger. Fields must be plain values. */
 export interface LogOutput {
   debug(message: string, fields?: LogFields): void;
   info(message: string, fields?: LogFields): void;
@@ -23,21 +23,21 @@ export type LogFields = Readonly<Record<string, unknown>>;
 export const LOG_LEVELS = ["trace", "debug", "info", "warn", "error", "fatal", "silent"] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
-/** Sees and sets from which level on lines are written. */
+/** Gets and sets the minimum level that is logged. */
 export interface LogLevelControl {
   level: LogLevel;
 }
 
-/** The log of one area of a program. */
+/** The logger for one area of a program. */
 export type AreaLog = LogOutput & LogLevelControl;
 
-/** A log that may have areas with levels of their own. */
+/** A logger that may support areas with separate levels. */
 export interface RootLog extends LogOutput, LogLevelControl {
-  /** Makes the log of an area, which is named in its lines. */
+  /** Creates the logger for an area, which adds the name to every line. */
   area?(name: string): AreaLog;
 }
 
-/** Whether lines of `line` are written at `level`. */
+/** Whether a logger set to `level` writes lines of level `line`. */
 export function logsAt(level: LogLevel, line: LogLevel): boolean {
   return LOG_LEVELS.indexOf(line) >= LOG_LEVELS.indexOf(level);
 }
@@ -45,11 +45,11 @@ export function logsAt(level: LogLevel, line: LogLevel): boolean {
 export interface LogOutputOptions {
   readonly level: LogLevel;
   readonly format: "text" | "json";
-  /** Writes one line, its end included. */
+  /** Writes one line, including its newline. */
   readonly write: (line: string, level: LogLevel) => void;
 }
 
-/** Has pino say of which level the line is that it writes. */
+/** Makes pino set `lastLevel` on the destination before each write. */
 const WITH_LEVEL = Symbol.for("pino.metadata");
 
 function asLog(logger: Logger): AreaLog {
@@ -113,7 +113,7 @@ function takeFrames(fields: Record<string, unknown>): string {
   return frames.map((frame) => FRAME + textValue(frame)).join("");
 }
 
-/** One JSON line as a person reads it: time, level, message, then `key=value`. */
+/** Formats a JSON log line as text: time, level, message, then `key=value` pairs. */
 export function textLine(line: string): string {
   const { level, time, message, ...fields } = JSON.parse(line);
   const frames = level === "error" ? takeFrames(fields) : "";
@@ -124,5 +124,5 @@ export function textLine(line: string): string {
   return `${head}${rest.join("")}${frames}\n`;
 }
 
-/** Writes nothing: for tests that do not look at it. */
+/** A logger that discards everything, for tests. */
 export const silentLog: LogOutput = { debug() {}, info() {}, warn() {}, error() {} };

@@ -15,13 +15,13 @@ Deno.test("log output: a JSON line has time, level, message and the fields", () 
   assertEquals(rest, { level: "warn", message: "it happened", topic: "a", count: 3, list: [1] });
 });
 
-Deno.test("log output: a text line is made for reading", () => {
+Deno.test("log output: a text line has time, level, message and key=value pairs", () => {
   const lines: string[] = [];
   outputTo(lines, "info", "text").info("it happened", { topic: "a b", count: 3, list: ["x"] });
   assertMatch(lines[0], /^\S+Z INFO {2}it happened topic=a b count=3 list=\["x"\]\n$/);
 });
 
-Deno.test("log output: levels below the set one are not written, and it can be changed", () => {
+Deno.test("log output: lines below the current level are dropped, and the level can be changed", () => {
   const lines: string[] = [];
   const log = outputTo(lines, "warn", "text");
   const all = () => {
@@ -40,9 +40,9 @@ Deno.test("log output: levels below the set one are not written, and it can be c
   assertEquals(all(), []);
 });
 
-Deno.test("log output: nothing is written by the silent one", () => {
+Deno.test("log output: silentLog writes nothing", () => {
   const written: unknown[] = [];
-  const write = (what: unknown) => written.push(what);
+  const write = (output: unknown) => written.push(output);
   const targets = [
     { object: Deno.stdout, name: "writeSync" },
     { object: Deno.stderr, name: "writeSync" },

@@ -1,4 +1,4 @@
-/** A warning for what may happen many times a second, and is told once a minute at most. */
+/** Logs a warning at most once per minute, for conditions that can occur many times per second. */
 import type { Clock } from "../async/clock.ts";
 import type { LogFields, LogOutput } from "./log_output.ts";
 
@@ -6,7 +6,7 @@ const PERIOD_MS = 60_000;
 
 export class RareWarning {
   private toldMs = -Infinity;
-  /** How many times it was due since it was told. */
+  /** The number of occurrences since the warning was last logged. */
   private untold = 0;
 
   constructor(

@@ -1,4 +1,7 @@
-/** Reading an HTTP request body failed because of its sender. Except for uploads, the HTTP server replaces the response. */
+/**
+ * Reading an HTTP request body failed because of the client. Except for uploads, the HTTP server
+ * replaces the response.
+ */
 export class BodyAbortedError extends Error {
   override name = "BodyAbortedError";
 

@@ -1,45 +1,44 @@
 /**
- * The descriptors of connections, which the runtime does not tell. They are found by the two addresses
- * of a connection among all descriptors that the process has open. (The runtime does not let everyone
- * read `/proc/self/fd`.)
+ * Finds the file descriptors of connections, which the runtime does not expose, by scanning the
+ * process's open descriptors for a matching pair of addresses. (The runtime restricts access to
+ * `/proc/self/fd`.)
  */
 import { descriptorLimit } from "../os/descriptor_limit.ts";
 import { canonicalAddress } from "./ip_address.ts";
 import { linuxLibc } from "../os/libc.ts";
 
-/** An address and port as the system writes them (`sockaddr_in6` is the largest that counts), in bytes. */
+/** The buffer size for a socket address. The largest relevant type is `sockaddr_in6`. */
 const SOCKET_ADDRESS_BYTES = 128;
 const AF_INET = 2;
 const AF_INET6 = 10;
 
 /**
- * How many descriptors are looked at. The system gives the lowest that is free, so that those of a
- * process with many connections lie close together.
+ * The maximum number of descriptors to scan. The OS assigns the lowest free number, so they are
+ * densely packed.
  */
 const DESCRIPTORS_MAX = 1 << 16;
 
-/** How many the system is asked about at one time, and how it answers (`struct pollfd`). */
-const POLLED_AT_ONCE = 1024;
+/** The number of descriptors per `poll` call, and the size of `struct pollfd`. */
+const POLL_BATCH_SIZE = 1024;
 const POLLFD_BYTES = 8;
 const POLLNVAL = 0x20;
 
 /**
- * Whoever asks in vain copies a piece, which costs about as much as to look at so many descriptors. A
- * search waits until as much has been spent on copies: thousands of connections that come one after the
- * other then cause few searches.
+ * After a failed lookup the caller copies a chunk instead, which costs about as much as probing
+ * this many descriptors. A scan is deferred until the copies have cost as much as it would, so
+ * thousands of consecutive connections cause few scans.
  */
-const LOOKS_PER_QUESTION = 4;
+const PROBES_PER_LOOKUP = 4;
 
-/** The two ends of a connection. */
 export interface ConnectionEnds {
   readonly localAddr: Deno.NetAddr;
   readonly remoteAddr: Deno.NetAddr;
 }
 
-/** A connection whose descriptor may be asked for. */
+/** A connection whose descriptor can be looked up. */
 export interface KnownConnection {
   readonly ends: ConnectionEnds;
-  /** Undefined until it is looked for; null where it was not found. */
+  /** Undefined until a scan has run, and null if the scan did not find it. */
   descriptor: number | null | undefined;
 }
 
@@ -48,7 +47,7 @@ const family = new Uint16Array(address.buffer, 0, 1);
 const addressLength = new Uint32Array(1);
 const addressLengthBytes = new Uint8Array(addressLength.buffer);
 
-/** What `address` says, as `host port`; null for what is no IP address. */
+/** Formats `address` as `host port`. Returns null if it is not an IP address. */
 function addressText(): string | null {
   const port = (address[2] << 8) | address[3];
   if (family[0] === AF_INET) return `${address.subarray(4, 8).join(".")} ${port}`;
@@ -62,20 +61,20 @@ function addressText(): string | null {
 
 type Library = NonNullable<ReturnType<typeof linuxLibc>>;
 
-/** One end of what may be a connection, as text; null where it is none. */
-function endOf(ask: Library["getpeername"], descriptor: number): string | null {
+/** Returns the local or remote address of a descriptor, or null if it is not an IP connection. */
+function endpointOf(getName: Library["getpeername"], descriptor: number): string | null {
   addressLength[0] = SOCKET_ADDRESS_BYTES;
-  return ask(descriptor, address, addressLengthBytes) === 0 ? addressText() : null;
+  return getName(descriptor, address, addressLengthBytes) === 0 ? addressText() : null;
 }
 
-const textOf = ({ hostname, port }: Deno.NetAddr) => `${canonicalAddress(hostname)} ${port}`;
+const formatAddress = ({ hostname, port }: Deno.NetAddr) => `${canonicalAddress(hostname)} ${port}`;
 
-/** The descriptors that the process has open, in order. */
+/** Yields the process's open descriptors in ascending order. */
 function* openDescriptors({ poll }: Library): Generator<number> {
   const end = Math.min(descriptorLimit(), DESCRIPTORS_MAX);
-  const polled = new DataView(new ArrayBuffer(POLLED_AT_ONCE * POLLFD_BYTES));
-  for (let start = 0; start < end; start += POLLED_AT_ONCE) {
-    const count = Math.min(POLLED_AT_ONCE, end - start);
+  const polled = new DataView(new ArrayBuffer(POLL_BATCH_SIZE * POLLFD_BYTES));
+  for (let start = 0; start < end; start += POLL_BATCH_SIZE) {
+    const count = Math.min(POLL_BATCH_SIZE, end - start);
     for (let i = 0; i < count; i++) {
       polled.setInt32(i * POLLFD_BYTES, start + i, true);
       polled.setInt32(i * POLLFD_BYTES + 4, 0, true);
@@ -89,63 +88,65 @@ function* openDescriptors({ poll }: Library): Generator<number> {
 }
 
 export class ConnectionDescriptors {
-  /** Connections that nobody has looked for yet. */
+  /** Connections added since the last scan. */
   private readonly unknown = new Set<KnownConnection>();
-  /** The descriptors that were found, of connections that are open. */
+  /** The resolved descriptors of open connections. */
   private readonly taken = new Set<number>();
-  /** How many descriptors the last search looked at, and how many the next one may by now. */
+  /**
+   * The number of descriptors that the last scan probed, and the budget accrued for the next one.
+   */
   private looks = 0;
   private looksAllowed = 0;
 
-  /** Takes note of a connection, until it is removed. */
+  /** Tracks a connection until it is removed. */
   add(ends: ConnectionEnds): KnownConnection {
     const connection: KnownConnection = { ends, descriptor: undefined };
     this.unknown.add(connection);
     return connection;
   }
 
-  /** To be called before the connection is closed: its descriptor may be another's at once. */
+  /** Call this before closing the connection, because its descriptor can be reused immediately. */
   remove(connection: KnownConnection): void {
     this.unknown.delete(connection);
     if (typeof connection.descriptor === "number") this.taken.delete(connection.descriptor);
     connection.descriptor = null;
   }
 
-  /** The descriptor of a connection; null where it is not known, or not yet. */
+  /** Returns a connection's descriptor, or null if it was not found or the scan is deferred. */
   find(connection: KnownConnection): number | null {
     if (connection.descriptor !== undefined) return connection.descriptor;
-    this.looksAllowed += LOOKS_PER_QUESTION;
+    this.looksAllowed += PROBES_PER_LOOKUP;
     if (this.looksAllowed < this.looks + this.unknown.size) return null;
     this.findAll();
     return connection.descriptor ?? null;
   }
 
-  /** Looks once for all connections that are not known yet. */
+  /** Resolves all pending connections in one scan. */
   private findAll(): void {
     const library = linuxLibc();
-    const { unknown, taken } = this;
-    const sought = new Map<string, KnownConnection>();
-    for (const connection of unknown) {
+    const { unknown: unresolved, taken: resolved } = this;
+    const byEndpoints = new Map<string, KnownConnection>();
+    for (const connection of unresolved) {
       const { localAddr, remoteAddr } = connection.ends;
-      sought.set(`${textOf(remoteAddr)} ${textOf(localAddr)}`, connection);
+      byEndpoints.set(`${formatAddress(remoteAddr)} ${formatAddress(localAddr)}`, connection);
       connection.descriptor = null;
     }
-    unknown.clear();
+    unresolved.clear();
     this.looks = 0;
     this.looksAllowed = 0;
     if (library === null) return;
     for (const descriptor of openDescriptors(library)) {
-      if (sought.size === 0) return;
-      if (taken.has(descriptor)) continue;
+      if (byEndpoints.size === 0) return;
+      if (resolved.has(descriptor)) continue;
       this.looks++;
-      const remote = endOf(library.getpeername, descriptor);
+      const remote = endpointOf(library.getpeername, descriptor);
       if (remote === null) continue;
-      const ends = `${remote} ${endOf(library.getsockname, descriptor)}`;
-      const connection = sought.get(ends);
+      const ends = `${remote} ${endpointOf(library.getsockname, descriptor)}`;
+      const connection = byEndpoints.get(ends);
       if (connection === undefined) continue;
       connection.descriptor = descriptor;
-      taken.add(descriptor);
-      sought.delete(ends);
+      resolved.add(descriptor);
+      byEndpoints.delete(ends);
     }
   }
 }

@@ -1,19 +1,20 @@
 /**
- * HTTP lets a GET request have a body (RFC 9110, 9.3.1), and some APIs ask for one. Deno receives it, but
- * shows none: it looks at the method first. So the object behind the request is told another method.
+ * HTTP allows a body on a GET request (RFC 9110, 9.3.1), and some APIs require one. Deno receives
+ * the body but hides it because of the method, so this overrides the method on Deno's internal
+ * request object.
  */
 
-/** Whether this is what Deno has behind a request that it serves. */
+/** Whether `value` is Deno's internal object for an incoming request. */
 function isInner(value: unknown): value is object {
   return typeof value === "object" && value !== null &&
     "headerList" in (Object.getPrototypeOf(value) ?? {});
 }
 
-/** The request, with its body even if it is a GET. It must not have been read yet. */
+/** Makes the body of a request readable, even for GET. Call this before reading the body. */
 export function withBody(request: Request): Request {
   if (request.method !== "GET") return request;
-  const inside = request as unknown as Record<symbol, unknown>;
-  const inner = Object.getOwnPropertySymbols(request).map((key) => inside[key]).find(isInner);
+  const internals = request as unknown as Record<symbol, unknown>;
+  const inner = Object.getOwnPropertySymbols(request).map((key) => internals[key]).find(isInner);
   if (inner !== undefined) Object.defineProperty(inner, "method", { value: "POST" });
   return request;
 }

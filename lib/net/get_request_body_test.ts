@@ -1,7 +1,10 @@
 import { assertEquals } from "../testing/assert.ts";
 import { withBody } from "./get_request_body.ts";
 
-/** What a server reads of a GET request that is written by hand, for clients of the runtime refuse to. */
+/**
+ * Returns the method and body that the server sees. The request is written by hand, because `fetch`
+ * rejects a GET with a body.
+ */
 async function bodyOfGet(head: string, body: string): Promise<string> {
   let seen = "";
   const options = { hostname: "127.0.0.1", port: 0, onListen() {} };
@@ -16,12 +19,12 @@ async function bodyOfGet(head: string, body: string): Promise<string> {
   return seen;
 }
 
-Deno.test("the body of a GET request can be read", async () => {
+Deno.test("withBody() exposes the body of an incoming GET request", async () => {
   assertEquals(await bodyOfGet("content-length: 2", "{}"), "GET {}");
   assertEquals(await bodyOfGet("transfer-encoding: chunked", "2\r\n{}\r\n0\r\n\r\n"), "GET {}");
   assertEquals(await bodyOfGet("accept: */*", ""), "GET ");
 });
 
-Deno.test("a request that was made here is left as it is", async () => {
+Deno.test("withBody() leaves a locally created request unchanged", async () => {
   assertEquals(await withBody(new Request("http://localhost")).text(), "");
 });

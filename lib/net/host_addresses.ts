@@ -1,8 +1,11 @@
-/** What a host's name stands for, as the system resolves it (`/etc/hosts`, DNS). */
+/** Resolves host names with the system resolver (`/etc/hosts`, DNS). */
 import { lookup } from "node:dns/promises";
 import { canonicalAddress } from "./ip_address.ts";
 
-/** All addresses of a host, an address for itself. Rejects where the name is not known. */
+/**
+ * Returns all addresses of a host. An IP address resolves to itself. Rejects if the name is
+ * unknown.
+ */
 export async function hostAddresses(host: string): Promise<string[]> {
   if (canonicalAddress(host) !== null) return [host];
   const found = await lookup(host, { all: true });

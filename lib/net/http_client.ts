@@ -74,7 +74,7 @@ const addressOf = ({ hostname, port, protocol }: URL) => ({
   port: Number(port || (protocol === "https:" ? 443 : 80)),
 });
 
-/** Object stores send a compressed file as it is, even if the request does not offer gzip. */
+/** Object stores send a compressed file as is, even if the request does not accept gzip. */
 async function* bodyOf(response: IncomingMessage): AsyncGenerator<Uint8Array> {
   const isGzip = response.headers["content-encoding"]?.toLowerCase() === "gzip";
   try {
@@ -93,7 +93,7 @@ async function sendOverTls(url: URL, request: HttpRequest, signal: AbortSignal):
   const headers = headersFor(url, request);
   const proxy = proxyFor(hostname);
   const plain = await Deno.connect({ ...addressOf(proxy ?? url), signal });
-  // Closing the connection ends whichever step is waiting.
+  // Closing the connection aborts whichever step is in progress.
   const abort = () => closeSocket(plain);
   signal.addEventListener("abort", abort);
   let socket: Socket = plain;
@@ -136,16 +136,16 @@ function redirectTarget(from: URL, location: string, request: HttpRequest): URL 
     Object.keys(request.headers ?? {}).every((name) => PUBLIC_HEADERS.includes(name.toLowerCase()));
   if (!isPublic) {
     throw new Error(
-      `it redirects to ${shown(to)}, and credentials are not sent on redirects; use that URL`,
+      `it redirects to ${redactedUrl(to)}, and credentials are not sent on redirects; use that URL`,
     );
   }
   if (to.protocol !== "https:" && to.protocol !== from.protocol) {
-    throw new Error(`it redirects to ${shown(to)}, which does not use TLS`);
+    throw new Error(`it redirects to ${redactedUrl(to)}, which does not use TLS`);
   }
   return to;
 }
 
-const shown = (url: URL) => `${url.protocol}//${url.host}${url.pathname}`;
+const redactedUrl = (url: URL) => `${url.protocol}//${url.host}${url.pathname}`;
 
 async function follow(first: URL, request: HttpRequest, signal: AbortSignal): Promise<Response> {
   if (!/^https?:$/.test(first.protocol)) throw new Error("the URL must start with http: or https:");
@@ -159,7 +159,7 @@ async function follow(first: URL, request: HttpRequest, signal: AbortSignal): Pr
   throw new Error(`more than ${REDIRECTS_MAX} redirects`);
 }
 
-/** `fetch` puts the reason into the cause, and may repeat the whole URL there. */
+/** `fetch` reports the reason in the error's cause, which may repeat the full URL. */
 function reasonOf(error: Error): string {
   const { message } = error instanceof TypeError && error.cause instanceof Error
     ? error.cause
@@ -182,7 +182,7 @@ export async function httpRequest(url: string | URL, request: HttpRequest = {}):
     return await follow(target, request, signal);
   } catch (error) {
     const reason = reasonOf(signal.aborted ? signal.reason : error);
-    throw new HttpClientError(`request to ${shown(target)} failed: ${reason}`);
+    throw new HttpClientError(`request to ${redactedUrl(target)} failed: ${reason}`);
   } finally {
     clearTimeout(timer);
   }

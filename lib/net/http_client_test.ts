@@ -6,11 +6,15 @@ import type { Socket } from "./sockets.ts";
 import { altNames, authority, certificate } from "../testing/certificates.ts";
 
 const root = authority({ name: "Root" });
-const own = certificate({ name: "server", issuer: root, extensions: [altNames("127.0.0.1")] });
+const serverCertificate = certificate({
+  name: "server",
+  issuer: root,
+  extensions: [altNames("127.0.0.1")],
+});
 const truststore = root.pem;
 
 function serve(scheme: string, handler: (request: Request) => Response | Promise<Response>) {
-  const tls = scheme === "https" ? { key: own.key, cert: own.pem } : {};
+  const tls = scheme === "https" ? { key: serverCertificate.key, cert: serverCertificate.pem } : {};
   const server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {}, ...tls }, handler);
   return {
     url: `${scheme}://127.0.0.1:${server.addr.port}`,
@@ -50,10 +54,10 @@ for (const scheme of ["http", "https"]) {
       return url.endsWith("/new") ? new Response(String(++arrived)) : redirect("/new");
     });
     for (
-      const more of [{ headers: { Authorization: "x" } }, { method: "POST", body: "x" }] as const
+      const options of [{ headers: { Authorization: "x" } }, { method: "POST", body: "x" }] as const
     ) {
       await assertRejects(
-        () => httpRequest(server.url, { truststore, ...more }),
+        () => httpRequest(server.url, { truststore, ...options }),
         HttpClientError,
         "redirects to",
       );
@@ -90,7 +94,7 @@ for (const scheme of ["http", "https"]) {
   Deno.test(`http client: times out, and errors omit credentials and query (${scheme})`, async () => {
     const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
     const url = `${scheme}://user:secret@127.0.0.1:${listener.addr.port}/a?secret`;
-    const late = await assertRejects(
+    const timedOut = await assertRejects(
       () => httpRequest(url, { truststore, timeoutMs: 20 }),
       HttpClientError,
       "timed out after 20 ms",
@@ -101,7 +105,7 @@ for (const scheme of ["http", "https"]) {
       HttpClientError,
       "refused",
     );
-    assertEquals(`${late}${refused}`.includes("secret"), false);
+    assertEquals(`${timedOut}${refused}`.includes("secret"), false);
   });
 }
 
@@ -115,7 +119,12 @@ Deno.test("http client: does not follow a redirect from https to http", async ()
 });
 
 Deno.test("http client: rejects a truncated response", async () => {
-  using listener = Deno.listenTls({ hostname: "127.0.0.1", port: 0, key: own.key, cert: own.pem });
+  using listener = Deno.listenTls({
+    hostname: "127.0.0.1",
+    port: 0,
+    key: serverCertificate.key,
+    cert: serverCertificate.pem,
+  });
   const respond = async (rest: string) => {
     using connection = await listener.accept();
     await connection.read(new Uint8Array(4096));
@@ -147,7 +156,7 @@ Deno.test("http proxy: applies to the hosts that NO_PROXY does not list", () => 
   assertThrows(() => isProxied("c.test"), Error, "must be an http: or https: URL");
 });
 
-Deno.test("http proxy: a tunnel opens only if the proxy agrees", async () => {
+Deno.test("http proxy: a tunnel opens only if the proxy accepts CONNECT", async () => {
   let sent = "";
   const responding = (text: string) => {
     const bytes = [...new TextEncoder().encode(text)];

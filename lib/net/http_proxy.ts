@@ -1,4 +1,4 @@
-/** Outgoing HTTPS through the proxy that the environment names. */
+/** Tunnels outgoing HTTPS through the proxy that is set in the environment. */
 import { BlockList, isIP } from "node:net";
 import type { Socket } from "./sockets.ts";
 
@@ -36,20 +36,22 @@ export function proxyFor(
   );
 }
 
-/** The value of an authorization header for the user and password in a URL. */
+/** Returns the Basic authorization header value for the username and password in a URL. */
 export function basicCredentials({ username, password }: URL): string {
   const credentials = decodeURIComponent(`${username}:${password}`);
   return `Basic ${new TextEncoder().encode(credentials).toBase64()}`;
 }
 
-/** Has the proxy at the other end of `socket` connect it to `target`, which is `host:port`. */
+/** Sends CONNECT on `socket` to open a tunnel to `target`, which is `host:port`. */
 export async function openTunnel(socket: Socket, proxy: URL, target: string): Promise<void> {
-  const login = proxy.username === "" ? "" : `Proxy-Authorization: ${basicCredentials(proxy)}\r\n`;
+  const authorization = proxy.username === ""
+    ? ""
+    : `Proxy-Authorization: ${basicCredentials(proxy)}\r\n`;
   const request = new TextEncoder().encode(
-    `CONNECT ${target} HTTP/1.1\r\nHost: ${target}\r\n${login}\r\n`,
+    `CONNECT ${target} HTTP/1.1\r\nHost: ${target}\r\n${authorization}\r\n`,
   );
   for (let sent = 0; sent < request.length;) sent += await socket.write(request.subarray(sent));
-  // A TLS server waits for its client, so nothing follows the head of the response.
+  // In TLS the client sends first, so no data follows the response headers.
   const head = new Uint8Array(HEAD_BYTES_MAX);
   let text = "";
   for (let length = 0; !text.includes("\r\n\r\n");) {

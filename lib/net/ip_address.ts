@@ -1,12 +1,12 @@
-/** Addresses as they are compared: the same one may be written in several ways. */
+/** Normalizes IP addresses, so that different notations of one address compare equal. */
 
 const IPV4 = /^(\d{1,3})\.(\d{1,3})\.(\d{1,3})\.(\d{1,3})$/;
 const BYTE_MAX = 255;
 
-/** The prefix of IPv4 addresses that a socket for both families tells. */
+/** The prefix that a dual-stack socket reports for IPv4 addresses. */
 const MAPPED_IPV4 = /^::ffff:(?=\d+\.)/i;
 
-/** The address at a socket's other end, IPv4 as such also where the socket is for both families. */
+/** Converts an IPv4-mapped IPv6 address to plain IPv4. */
 export const withoutMapping = (address: string) => address.replace(MAPPED_IPV4, "");
 
 /** `host:port`, with brackets around an IPv6 address. */
@@ -20,8 +20,8 @@ function ipv4Of(text: string): string | null {
 }
 
 /**
- * An address in its one form: dotted decimal, or IPv6 as RFC 5952 writes it, without brackets or a
- * zone. Null for what is no address, such as a name.
+ * Returns the canonical form of an address: dotted decimal, or RFC 5952 IPv6 without brackets or a
+ * zone. Returns null for anything else, such as a host name.
  */
 export function canonicalAddress(text: string): string | null {
   const plain = withoutMapping(text.replace(/^\[(.*)\]$/, "$1").replace(/%.*$/, ""));
@@ -36,14 +36,14 @@ export function canonicalAddress(text: string): string | null {
   return [high >> 8, high & BYTE_MAX, low >> 8, low & BYTE_MAX].join(".");
 }
 
-/** The eight groups of a canonical IPv6 address, those that `::` stands for included. */
+/** Expands a canonical IPv6 address to its eight groups. */
 function groupsOf(address: string): string[] {
   const [head, tail = []] = address.split("::").map((part) => part === "" ? [] : part.split(":"));
   const zeros = Array<string>(8 - head.length - tail.length).fill("0");
   return [...head, ...zeros, ...tail];
 }
 
-/** The bytes of an address, four or sixteen of them; null for what is none. */
+/** Returns the 4 or 16 bytes of an address, or null if it is invalid. */
 export function addressBytes(text: string): Uint8Array | null {
   const address = canonicalAddress(text);
   if (address === null) return null;
@@ -52,7 +52,7 @@ export function addressBytes(text: string): Uint8Array | null {
   return Uint8Array.from(groups.flatMap((group) => [group >> 8, group & BYTE_MAX]));
 }
 
-/** The address that four or sixteen bytes stand for; null for any other number of them. */
+/** Formats 4 or 16 bytes as an address. Returns null for any other length. */
 export function addressText(bytes: Uint8Array): string | null {
   if (bytes.length === 4) return bytes.join(".");
   if (bytes.length !== 16) return null;
@@ -60,7 +60,7 @@ export function addressText(bytes: Uint8Array): string | null {
   return canonicalAddress(groups.map((group) => group.toString(16)).join(":"));
 }
 
-/** A canonical address as Java writes one: no groups of an IPv6 address are left out or padded. */
+/** Formats a canonical address as Java does: IPv6 has all eight groups, without zero padding. */
 export function javaAddress(address: string): string {
   return address.includes(":") ? groupsOf(address).join(":") : address;
 }

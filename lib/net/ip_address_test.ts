@@ -1,7 +1,7 @@
 import { assertEquals } from "../testing/assert.ts";
 import { addressBytes, addressText, canonicalAddress, hostPort } from "./ip_address.ts";
 
-Deno.test("ip address: every way to write an address comes to the same text", () => {
+Deno.test("canonicalAddress() normalizes every notation of an address", () => {
   const cases: [string, string | null][] = [
     ["127.0.0.1", "127.0.0.1"],
     ["010.0.0.1", "10.0.0.1"],
@@ -15,13 +15,13 @@ Deno.test("ip address: every way to write an address comes to the same text", ()
   for (const [text, address] of cases) assertEquals(canonicalAddress(text), address, text);
 });
 
-Deno.test("ip address: what is none is null", () => {
+Deno.test("canonicalAddress() returns null for an invalid address", () => {
   for (const text of ["", "localhost", "1.2.3", "1.2.3.256", "1::2::3", "::1/64", "a:b@c"]) {
     assertEquals(canonicalAddress(text), null, text);
   }
 });
 
-Deno.test("ip address: as bytes and back it is the same one", () => {
+Deno.test("addressBytes() and addressText() round-trip", () => {
   const cases: [text: string, bytes: number[]][] = [
     ["127.0.0.1", [127, 0, 0, 1]],
     ["::1", [...Array(15).fill(0), 1]],
@@ -36,7 +36,7 @@ Deno.test("ip address: as bytes and back it is the same one", () => {
   assertEquals(addressText(new Uint8Array(5)), null);
 });
 
-Deno.test("ip address: with a port behind it, IPv6 stands in brackets", () => {
+Deno.test("hostPort() puts an IPv6 address in brackets", () => {
   assertEquals(hostPort("localhost", 80), "localhost:80");
   assertEquals(hostPort("::1", 80), "[::1]:80");
 });

@@ -1,20 +1,20 @@
 /**
- * From a file to a TCP connection without a copy in this process: `sendfile(2)`, on Linux. The socket
- * never blocks: when it is full, or fails, nothing is taken, and the connection's own `write` waits or
- * tells why.
+ * Zero-copy transfer from a file to a TCP connection, using `sendfile(2)` on Linux. The socket is
+ * non-blocking: if it is full or has failed, nothing is sent, and the caller falls back to the
+ * connection's `write`, which waits or reports the error.
  */
 import { linuxLibc } from "../os/libc.ts";
 
 const offset = new BigInt64Array(1);
 
-/** Whether this system can send files so. */
+/** Whether this system supports `sendFile`. */
 export function canSendFiles(): boolean {
   return linuxLibc() !== null;
 }
 
 /**
- * Sends part of an open file to a connection, both by their descriptors. Returns how many bytes were
- * taken; 0 where the connection takes none at present, or one of both has failed.
+ * Sends part of a file to a connection, both given as descriptors. Returns the number of bytes
+ * sent, which is 0 if the socket buffer is full or the call fails.
  */
 export function sendFile(
   connection: number,

@@ -12,16 +12,16 @@ function connectionDescriptor(connection: ConnectionEnds): number | null {
   return descriptors.find(descriptors.add(connection));
 }
 
-/** Both ends of a connection of this process, and a file. */
+/** Opens both ends of a loopback connection, and a file with random content. */
 async function open(hostname: string) {
   const listener = Deno.listen({ hostname, port: 0 });
   const accepted = listener.accept();
   const client = await Deno.connect({ hostname, port: listener.addr.port });
   const server = await accepted;
   listener.close();
-  const folder = await Deno.makeTempDir({ prefix: "takhin_" });
+  const directory = await Deno.makeTempDir({ prefix: "takhin_" });
   const content = new SeededRandom(1).bytes(BYTES);
-  const file = systemFiles.openWrite(joinPath(folder, "file"));
+  const file = systemFiles.openWrite(joinPath(directory, "file"));
   file.writeAt(content, 0);
   return {
     client,
@@ -30,7 +30,7 @@ async function open(hostname: string) {
     file: file.descriptor!,
     async close() {
       file.close();
-      await Deno.remove(folder, { recursive: true });
+      await Deno.remove(directory, { recursive: true });
     },
   };
 }
@@ -39,7 +39,7 @@ async function receive(connection: Deno.TcpConn, length: number): Promise<Uint8A
   const bytes = new Uint8Array(length);
   for (let at = 0; at < length;) {
     const read = await connection.read(bytes.subarray(at));
-    assert(read !== null, `the connection ended after ${at} bytes`);
+    assert(read !== null, `the connection closed after ${at} bytes`);
     at += read;
   }
   return bytes;
@@ -47,21 +47,28 @@ async function receive(connection: Deno.TcpConn, length: number): Promise<Uint8A
 
 for (const hostname of ["127.0.0.1", "::1"]) {
   Deno.test({
-    name: `sendFile: what a file holds arrives, from any position, by ${hostname}`,
-    ignore: !canSendFiles(), // Only Linux has it; elsewhere everything is copied.
+    name: `sendFile() sends a file from any position over ${hostname}`,
+    ignore: !canSendFiles(), // Only Linux uses sendfile.
     async fn() {
       const { client, server, content, file, close } = await open(hostname);
       const descriptor = connectionDescriptor(server)!;
-      assert(descriptor !== connectionDescriptor(client), "the other end is another one");
+      assert(
+        descriptor !== connectionDescriptor(client),
+        "the two ends have different descriptors",
+      );
       const received = receive(client, BYTES - 7);
       for (let at = 7; at < BYTES;) {
         const sent = sendFile(descriptor, file, at, BYTES - at);
         at += sent;
-        // It is full: the connection's own write waits until there is room.
+        // The socket buffer is full, so fall back to `write`, which waits.
         if (sent === 0) at += await server.write(content.subarray(at, at + 1000));
       }
       assertEquals(await received, content.subarray(7));
-      assertEquals(sendFile(descriptor, file, BYTES, 10), 0, "there is nothing behind the end");
+      assertEquals(
+        sendFile(descriptor, file, BYTES, 10),
+        0,
+        "nothing is sent past the end of the file",
+      );
       client.close();
       server.close();
       await close();
@@ -70,14 +77,14 @@ for (const hostname of ["127.0.0.1", "::1"]) {
 }
 
 Deno.test({
-  name: "sendFile: nothing is taken where the other end has gone",
-  ignore: !canSendFiles(), // As above.
+  name: "sendFile() returns 0 after the peer has disconnected",
+  ignore: !canSendFiles(), // Only Linux uses sendfile.
   async fn() {
     const { client, server, file, close } = await open("127.0.0.1");
     const descriptor = connectionDescriptor(server)!;
     client.close();
     assertEquals(await server.read(new Uint8Array(1)), null);
-    // The first bytes make the other end say that it has gone.
+    // The first bytes are accepted, and make the peer reset the connection.
     await waitUntil(() => sendFile(descriptor, file, 0, BYTES) <= 0);
     await close();
     server.close();

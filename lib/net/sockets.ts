@@ -1,4 +1,7 @@
-/** The network as a parameter: what a node uses of Deno's, so that tests can have their own. */
+/**
+ * The subset of Deno's network API that a node uses, so that tests can substitute an in-memory
+ * network.
+ */
 
 export type Socket = Pick<
   Deno.TcpConn,
@@ -11,18 +14,18 @@ export interface ListeningSocket {
   close(): void;
 }
 
-/** Listens at an address, port 0 for any that is free. Throws what `Deno.listen` does. */
+/** Listens on an address. Port 0 selects a free port. Throws like `Deno.listen`. */
 export type Listen = (
   options: { readonly hostname: string; readonly port: number; readonly tcpBacklog: number },
 ) => ListeningSocket;
 
-/** A connection that a server ends after a while, since the login counts no longer. */
+/** A connection that the server closes when its SASL session expires. */
 export type LimitedSocket = Socket & {
-  /** For how many milliseconds it is good; without a limit where absent. */
+  /** The session lifetime. Unlimited if absent. */
   readonly sessionMs?: number;
 };
 
-/** Connects to an address. Rejects as `Deno.connect` does, also once `signal` is aborted. */
+/** Connects to an address. Rejects like `Deno.connect`, including when `signal` is aborted. */
 export type Connect = (
   options: { readonly hostname: string; readonly port: number; readonly signal?: AbortSignal },
 ) => Promise<LimitedSocket>;

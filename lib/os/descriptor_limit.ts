@@ -1,15 +1,15 @@
-/** How many files and connections the system lets this process have open. */
+/** The limit on this process's open files and connections. */
 import { libc } from "./libc.ts";
 
 const RLIMIT_NOFILE: Partial<Record<typeof Deno.build.os, number>> = { linux: 7, darwin: 8 };
 
-/** What a process may have open where the system does not say. */
+/** Assumed if the OS does not report a limit. */
 const DEFAULT_LIMIT = 1024;
 
-/** More than this counts as no limit. */
+/** Higher limits, including "unlimited", are capped at this value. */
 const LIMIT_MAX = 1_000_000;
 
-/** The soft limit of open descriptors (`ulimit -n`). */
+/** Returns the soft limit on open file descriptors (`ulimit -n`). */
 export function descriptorLimit(): number {
   const resource = RLIMIT_NOFILE[Deno.build.os];
   const library = libc();

@@ -6,8 +6,8 @@ const PROGRAM = `
 `;
 
 Deno.test({
-  name: "descriptor limit: it is what the shell that started the process set",
-  ignore: Deno.build.os === "windows", // There is no such limit.
+  name: "descriptorLimit() returns the limit set with ulimit -n",
+  ignore: Deno.build.os === "windows", // Windows has no such limit.
   async fn() {
     const file = await Deno.makeTempFile({ suffix: ".ts" });
     try {

@@ -1,52 +1,51 @@
 /**
- * The `npx` that started this program, if any. npm hands signals to the shell that it runs a program in,
- * and some shells (dash, Debian's `sh`) end by them without handing them on: the program would stay.
- * The same holds where one of the processes between them is killed. So the program looks for itself
- * whether they are still there.
+ * Detects when the `npx` that started this program exits. npm forwards signals to the shell that
+ * runs the program, but some shells (dash, Debian's `sh`) exit without forwarding them, which
+ * orphans the program. So does killing any process in between. The program therefore polls its
+ * ancestors.
  */
 import { type Clock, every, type Timer } from "../async/clock.ts";
 import { readProcFile } from "./proc_file.ts";
 
-/** What is known of a process. */
 export interface ProcessInfo {
   readonly parent: number;
   readonly commandLine: string;
 }
 
-/** What `npx` and `npm exec` call their process, and what `npm/bin.js` calls its own. */
+/** Matches the process titles of `npx`, `npm exec` and `npm/bin.js`. */
 const LAUNCHER = /^(npm exec|takhin)\b/;
 
-/** How many processes may stand between npm and the program: a shell, `deno task` and some more. */
+/** The maximum number of processes between npm and the program, such as a shell and `deno task`. */
 const GENERATIONS_MAX = 6;
 
-/** How often the processes are looked at, in milliseconds. */
-const CHECK_MS = 500;
+const POLL_INTERVAL_MS = 500;
 
-/** A process of this machine, or null where there is none. */
+/** Returns a process's parent and command line, or null if it does not exist. */
 export function processInfo(pid: number): ProcessInfo | null {
   const stat = readProcFile(`/proc/${pid}/stat`);
   const commandLine = readProcFile(`/proc/${pid}/cmdline`);
   if (stat === null || commandLine === null) return null;
-  // The name before the state and the parent's id may hold blanks and brackets.
+  // The process name, which precedes the state and the parent PID, may contain spaces and
+  // parentheses.
   const [, parent] = stat.slice(stat.lastIndexOf(") ") + 2).split(" ");
   return { parent: Number(parent), commandLine: commandLine.replaceAll("\0", " ") };
 }
 
-/** The processes from `pid` up to the one that all began with, or null where nobody is known to. */
-function descentFrom(pid: number, infoOf: typeof processInfo): number[] | null {
-  const descent = [pid];
+/** Returns the PIDs from `pid` up to the outermost launcher, or null if there is no launcher. */
+function ancestorsOf(pid: number, infoOf: typeof processInfo): number[] | null {
+  const ancestors = [pid];
   let length = 0;
-  for (let info = infoOf(pid); info !== null && descent.length <= GENERATIONS_MAX;) {
-    if (LAUNCHER.test(info.commandLine)) length = descent.length;
-    descent.push(info.parent);
+  for (let info = infoOf(pid); info !== null && ancestors.length <= GENERATIONS_MAX;) {
+    if (LAUNCHER.test(info.commandLine)) length = ancestors.length;
+    ancestors.push(info.parent);
     info = infoOf(info.parent);
   }
-  return length === 0 ? null : descent.slice(0, length);
+  return length === 0 ? null : ancestors.slice(0, length);
 }
 
 /**
- * Calls `run` once, when the `npx` that started the process `pid` has gone, or one between them. Does
- * nothing for a process that was started otherwise.
+ * Calls `run` once, when the launcher of `pid` or any process in between exits. Returns null if the
+ * process has no launcher.
  */
 export function onLauncherGone(
   pid: number,
@@ -54,14 +53,14 @@ export function onLauncherGone(
   clock: Clock,
   infoOf = processInfo,
 ): Timer | null {
-  const descent = descentFrom(pid, infoOf);
-  if (descent === null) return null;
-  const timer = every(clock, CHECK_MS, () => {
-    const isWhole = descent.every((each, i) => {
+  const ancestors = ancestorsOf(pid, infoOf);
+  if (ancestors === null) return null;
+  const timer = every(clock, POLL_INTERVAL_MS, () => {
+    const isIntact = ancestors.every((each, i) => {
       const parent = infoOf(each)?.parent;
-      return parent !== undefined && (i === descent.length - 1 || parent === descent[i + 1]);
+      return parent !== undefined && (i === ancestors.length - 1 || parent === ancestors[i + 1]);
     });
-    if (isWhole) return;
+    if (isIntact) return;
     timer.cancel();
     run();
   });

@@ -2,8 +2,8 @@ import { assert, assertEquals } from "../testing/assert.ts";
 import { ManualClock } from "../testing/manual_clock.ts";
 import { onLauncherGone, type ProcessInfo, processInfo } from "./launcher.ts";
 
-/** Processes as `npx deno task start` makes them: 10 is npm, 13 the program. */
-const family = () =>
+/** The process tree of `npx deno task start`: 10 is npm, and 13 is the program. */
+const processTree = () =>
   new Map<number, ProcessInfo>([
     [1, { parent: 0, commandLine: "init" }],
     [9, { parent: 1, commandLine: "bash" }],
@@ -15,59 +15,60 @@ const family = () =>
 
 function watch(processes: ReadonlyMap<number, ProcessInfo>) {
   const clock = new ManualClock();
-  const seen = { gone: 0 };
-  const timer = onLauncherGone(12, () => seen.gone++, clock, (pid) => processes.get(pid) ?? null);
+  const seen = { exits: 0 };
+  const timer = onLauncherGone(12, () => seen.exits++, clock, (pid) => processes.get(pid) ?? null);
   return { clock, seen, timer };
 }
 
-Deno.test("launcher: the package's own command is one, with npx and without", () => {
-  const processes = family();
+Deno.test("onLauncherExit() treats the takhin command as a launcher, with or without npx", () => {
+  const processes = processTree();
   processes.set(12, { parent: 11, commandLine: "takhin" });
   const byNpx = watch(processes);
   processes.set(12, { parent: 9, commandLine: "takhin" });
   const alone = watch(processes);
   byNpx.clock.advance(1000);
   alone.clock.advance(1000);
-  assertEquals([byNpx.seen.gone, alone.seen.gone], [1, 0]);
+  assertEquals([byNpx.seen.exits, alone.seen.exits], [1, 0]);
   processes.delete(12);
   alone.clock.advance(1000);
-  assertEquals(alone.seen.gone, 1);
+  assertEquals(alone.seen.exits, 1);
 });
 
-Deno.test("launcher: the program hears of it when any process up to npx has gone", () => {
-  for (const ended of [10, 11, 12]) {
-    const processes = family();
+Deno.test("onLauncherExit() fires if any ancestor up to npx exits", () => {
+  for (const exited of [10, 11, 12]) {
+    const processes = processTree();
     const { clock, seen } = watch(processes);
     clock.advance(10_000);
-    assertEquals(seen.gone, 0);
-    processes.delete(ended);
+    assertEquals(seen.exits, 0);
+    processes.delete(exited);
     for (const [pid, info] of processes) {
-      if (info.parent === ended) processes.set(pid, { ...info, parent: 1 });
+      if (info.parent === exited) processes.set(pid, { ...info, parent: 1 });
     }
     clock.advance(10_000);
-    assertEquals(seen.gone, 1, `after ${ended}`);
+    assertEquals(seen.exits, 1, `after process ${exited} exited`);
   }
 });
 
-Deno.test("launcher: a terminal that is closed does not concern it", () => {
-  const processes = family();
+Deno.test("onLauncherExit() ignores the exit of the shell that started npx", () => {
+  const processes = processTree();
   const { clock, seen } = watch(processes);
   processes.delete(9);
   processes.set(10, { parent: 1, commandLine: "npm exec deno task start" });
   clock.advance(10_000);
-  assertEquals(seen.gone, 0);
+  assertEquals(seen.exits, 0);
 });
 
-Deno.test("launcher: without npx nothing is watched", () => {
-  const processes = family();
+Deno.test("onLauncherExit() returns null if there is no launcher", () => {
+  const processes = processTree();
   processes.set(10, { parent: 9, commandLine: "npm run start" });
   assertEquals(watch(processes).timer, null);
   assertEquals(watch(new Map()).timer, null);
 });
 
 Deno.test({
-  name: "launcher: this process is found with its parent",
-  ignore: Deno.build.os !== "linux", // Others have no /proc; npm's shells hand signals on there.
+  name: "processInfo() returns the parent and command line of this process",
+  // Other systems have no /proc, and their shells forward signals.
+  ignore: Deno.build.os !== "linux",
   fn() {
     const info = processInfo(Deno.pid);
     assertEquals(info?.parent, Deno.ppid);

@@ -1,4 +1,4 @@
-/** Functions of the system's C library that the runtime does not offer. */
+/** Bindings to libc functions that the runtime does not expose. */
 
 const LIBRARIES: Partial<Record<typeof Deno.build.os, string>> = {
   linux: "libc.so.6",
@@ -6,7 +6,7 @@ const LIBRARIES: Partial<Record<typeof Deno.build.os, string>> = {
 };
 
 function load(path: string) {
-  // None of these has variable arguments, which some platforms pass differently.
+  // None of these is variadic, because some platforms pass variadic arguments differently.
   return Deno.dlopen(path, {
     creat: { parameters: ["buffer", "i32"], result: "i32" },
     lockf: { parameters: ["i32", "i32", "i64"], result: "i32" },
@@ -16,7 +16,7 @@ function load(path: string) {
   }).symbols;
 }
 
-/** Functions that only Linux has in this form. */
+/** Linux-specific functions. */
 function loadLinux(path: string) {
   const address = { parameters: ["i32", "buffer", "buffer"], result: "i32" } as const;
   return Deno.dlopen(path, {
@@ -26,7 +26,7 @@ function loadLinux(path: string) {
     sendfile: { parameters: ["i32", "i32", "buffer", "usize"], result: "isize" },
     syncfs: { parameters: ["i32"], result: "i32", nonblocking: true },
     fdatasync: { parameters: ["i32"], result: "i32", nonblocking: true },
-    // Null in older versions of the library.
+    // Null in older libc versions.
     statx: {
       parameters: ["i32", "buffer", "i32", "u32", "buffer"],
       result: "i32",
@@ -34,7 +34,7 @@ function loadLinux(path: string) {
     },
     socket: { parameters: ["i32", "i32", "i32"], result: "i32" },
     sendto: { parameters: ["i32", "buffer", "usize", "i32", "buffer", "u32"], result: "isize" },
-    // For `/proc`, which the runtime keeps from programs without all permissions.
+    // For `/proc`, which the runtime blocks without `--allow-all`.
     open: { parameters: ["buffer", "i32"], result: "i32" },
     read: { parameters: ["i32", "buffer", "usize"], result: "isize" },
   }).symbols;
@@ -43,13 +43,13 @@ function loadLinux(path: string) {
 let symbols: ReturnType<typeof load> | undefined;
 let linuxSymbols: ReturnType<typeof loadLinux> | undefined;
 
-/** The library's functions, or null on platforms where it is not known (Windows). */
+/** Returns the portable bindings, or null on unsupported platforms (Windows). */
 export function libc(): ReturnType<typeof load> | null {
   const path = LIBRARIES[Deno.build.os];
   return path === undefined ? null : symbols ??= load(path);
 }
 
-/** What Linux has beyond that; null elsewhere. */
+/** Returns the Linux-specific bindings, or null on other platforms. */
 export function linuxLibc(): ReturnType<typeof loadLinux> | null {
   return Deno.build.os === "linux" ? linuxSymbols ??= loadLinux(LIBRARIES.linux!) : null;
 }

@@ -1,42 +1,42 @@
-/** Files in `/proc`, which the runtime keeps from programs without all permissions. */
+/** Reads files in `/proc`, which the runtime blocks without `--allow-all`. */
 import { concatenate } from "../bytes.ts";
 import { libc, linuxLibc } from "./libc.ts";
 
-/** What is read of such a file at one time, and altogether, in bytes. */
+/** The size of one read, and the limit per file. */
 const READ_BYTES = 4096;
 const READ_BYTES_MAX = 256 * 1024;
 const READ_ONLY = 0;
 
-/** `statx(2)`: paths begin in the working directory; the size, and where in the answer it stands. */
+/** `statx(2)` arguments, the size of `struct statx`, and the offset of `stx_size` in it. */
 const AT_FDCWD = -100;
 const STATX_SIZE = 0x200;
 const STATX_BYTES = 256;
-const SIZE_AT = 40;
+const SIZE_OFFSET = 40;
 
 const encoder = new TextEncoder();
 
-/** The beginning of a file; null where there is none, or no such thing on this system. */
+/** Reads a file, up to the limit. Returns null if it cannot be read or the OS is not Linux. */
 export function readProcFile(path: string): string | null {
   const linux = linuxLibc();
   const file = linux?.open(encoder.encode(`${path}\0`), READ_ONLY) ?? -1;
   if (linux === null || file < 0) return null;
-  const pieces: Uint8Array[] = [];
+  const chunks: Uint8Array[] = [];
   let length: number;
   do {
     const bytes = new Uint8Array(READ_BYTES);
     length = Number(linux.read(file, bytes, BigInt(READ_BYTES)));
-    if (length > 0) pieces.push(bytes.subarray(0, length));
-  } while (length > 0 && pieces.length * READ_BYTES < READ_BYTES_MAX);
+    if (length > 0) chunks.push(bytes.subarray(0, length));
+  } while (length > 0 && chunks.length * READ_BYTES < READ_BYTES_MAX);
   libc()!.close(file);
-  return length < 0 ? null : new TextDecoder().decode(concatenate(pieces));
+  return length < 0 ? null : new TextDecoder().decode(concatenate(chunks));
 }
 
-/** The size that the system gives a file or directory, in bytes; null where it cannot be asked. */
+/** Returns the size that the OS reports for a file or directory, or null if it is unavailable. */
 export function procFileSize(path: string): number | null {
-  const answer = new Uint8Array(STATX_BYTES);
+  const result = new Uint8Array(STATX_BYTES);
   const statx = linuxLibc()?.statx;
-  if (!statx || statx(AT_FDCWD, encoder.encode(`${path}\0`), 0, STATX_SIZE, answer) !== 0) {
+  if (!statx || statx(AT_FDCWD, encoder.encode(`${path}\0`), 0, STATX_SIZE, result) !== 0) {
     return null;
   }
-  return Number(new DataView(answer.buffer).getBigUint64(SIZE_AT, true));
+  return Number(new DataView(result.buffer).getBigUint64(SIZE_OFFSET, true));
 }

@@ -1,26 +1,26 @@
-/** What this process uses of its machine. What a system does not tell is null. */
+/** The resource usage of this process. Values that the OS does not report are null. */
 import process from "node:process";
 import { descriptorLimit } from "./descriptor_limit.ts";
 import { procFileSize, readProcFile } from "./proc_file.ts";
 
-/** Pages of memory, as `/proc/self/statm` counts them, in bytes. */
+/** The page size, which is the unit of `/proc/self/statm`. */
 const PAGE_BYTES = 4096;
 
 export interface ProcessUse {
   readonly cpuSeconds: number;
   readonly residentBytes: number;
   readonly virtualBytes: number | null;
-  /** Linux tells it from version 6.2 on. */
+  /** Requires Linux 6.2 or later. */
   readonly openFiles: number | null;
   readonly openFilesMax: number;
-  /** When the process began, in seconds since 1970. */
+  /** The process start time, as Unix time in seconds. */
   readonly startSeconds: number;
-  /** What went to and came from storage devices, not from memory. */
+  /** Actual disk I/O, excluding page cache hits. */
   readonly diskReadBytes: number | null;
   readonly diskWrittenBytes: number | null;
 }
 
-/** A number that follows a name at the beginning of a line. */
+/** Parses the number in a line of the form `name: number`. */
 function numberIn(text: string | null, name: string): number | null {
   const found = new RegExp(`^${name}:\\s*(\\d+)`, "m").exec(text ?? "");
   return found === null ? null : Number(found[1]);
@@ -43,8 +43,8 @@ export function processUse(): ProcessUse {
 }
 
 /**
- * How long the processor has worked for this thread and its event loop, in milliseconds; elsewhere than
- * on Linux for the whole process.
+ * Returns the CPU time of the calling thread in milliseconds. Outside Linux, it is that of the
+ * whole process.
  */
 export function threadMs(): number {
   const nanoseconds = readProcFile("/proc/thread-self/schedstat")?.split(" ")[0];

@@ -1,9 +1,9 @@
 /**
- * The oldest runtime that Takhin runs on, and why its modules may fail to load. Imports nothing, since it
- * is read before anything that an older runtime cannot load.
+ * Checks the runtime version and explains module load failures. This file has no imports, because
+ * it runs before any module that an older runtime cannot load.
  */
 
-/** The oldest version of Deno on which the tests of broker, network and clients have passed. */
+/** The oldest Deno version that passes the broker, network and client tests. */
 const DENO_VERSION_MIN = "2.9.0";
 
 /** Whether a version, such as `2.9.0` or `2.10.0-rc.1`, is older than another. */
@@ -13,11 +13,11 @@ function isOlder(version: string, than: string): boolean {
   return differs >= 0 && numbers[differs] < others[differs];
 }
 
-/** Why a version of Deno cannot run Takhin, with the remedy; null where it can. */
+/** Returns an error message if this Deno version is too old, or null. */
 export function runtimeProblem(version: string = Deno.version.deno): string | null {
   if (!isOlder(version, DENO_VERSION_MIN)) return null;
-  return `Deno ${version} is too old, ${DENO_VERSION_MIN} is the oldest that Takhin runs on; ` +
-    `use \`npx -y deno@${DENO_VERSION_MIN}\` in place of \`deno\``;
+  return `Deno ${version} is too old: Takhin requires ${DENO_VERSION_MIN} or later; use \`npx -y ` +
+    `deno@${DENO_VERSION_MIN}\` instead of \`deno\``;
 }
 
 /** How many causes of an error are inspected. */

@@ -1,14 +1,14 @@
 import { assertEquals, assertStringIncludes } from "../testing/assert.ts";
 import { addonProblem, runtimeProblem } from "./runtime.ts";
 
-Deno.test("runtime: the one that runs the tests is new enough, and so is every later one", () => {
+Deno.test("runtimeProblem() accepts the current, minimum and later versions", () => {
   assertEquals(runtimeProblem(), null);
   for (const version of ["2.9.0", "2.9.10", "2.10.0", "2.10.0-rc.1", "2.9.7+1a2b3c4", "3.0.0"]) {
     assertEquals(runtimeProblem(version), null, version);
   }
 });
 
-Deno.test("runtime: an older one is refused, with the command that gets the right one", () => {
+Deno.test("runtimeProblem() rejects an older version and suggests a command", () => {
   for (const version of ["1.46.3", "2.7.11", "2.8.12", "2.8.3+1a2b3c4"]) {
     const problem = runtimeProblem(version)!;
     assertStringIncludes(problem, `Deno ${version} is too old`);
@@ -20,12 +20,12 @@ Deno.test("addonProblem() reports the loader's error instead of the package's ad
   const mapping = new Error("/tmp/a.node: failed to map segment from shared object\n  path: /tmp");
   const fallback = new Error("Cannot find module './a.wasi.cjs'", { cause: mapping });
   const error = new Error("Cannot find native binding. npm has a bug.", { cause: fallback });
-  const [reason, remedy] = addonProblem(error)!.split("\n");
+  const [reason, advice] = addonProblem(error)!.split("\n");
   assertEquals(
     reason,
     "failed to load a native library: /tmp/a.node: failed to map segment from shared object",
   );
-  assertStringIncludes(remedy, "set TMPDIR");
+  assertStringIncludes(advice, "set TMPDIR");
 });
 
 Deno.test("addonProblem() returns null for other errors", () => {

@@ -1,6 +1,6 @@
 /**
- * Telling systemd, or whoever speaks its protocol, how far the service is: `sd_notify(3)`, a datagram to
- * the socket that `NOTIFY_SOCKET` names.
+ * Reports the service state to systemd or a compatible manager (`sd_notify(3)`), by sending a
+ * datagram to the socket in `NOTIFY_SOCKET`.
  */
 import { libc, linuxLibc } from "./libc.ts";
 
@@ -11,7 +11,10 @@ const SOCK_CLOEXEC = 0o2000000;
 /** `sun_path` of `sockaddr_un`, in bytes. */
 const PATH_BYTES_MAX = 108;
 
-/** A `sockaddr_un`: the family and the path; `@` stands for the zero byte of an abstract address. */
+/**
+ * Builds a `sockaddr_un`. A leading `@` denotes an abstract address. Returns null if the path is
+ * too long.
+ */
 function socketAddress(path: string): Uint8Array<ArrayBuffer> | null {
   const name = new TextEncoder().encode(path.replace(/^@/, "\0"));
   if (name.length > PATH_BYTES_MAX) return null;
@@ -22,8 +25,7 @@ function socketAddress(path: string): Uint8Array<ArrayBuffer> | null {
 }
 
 /**
- * Tells a state such as `READY=1`. Returns whether it was told: there may be nobody who listens, or no
- * such thing on this system.
+ * Sends a state such as `READY=1`. Returns false if nothing is listening or the OS is not Linux.
  */
 export function notifyServiceManager(
   state: string,

@@ -3,7 +3,7 @@ import { notifyServiceManager } from "./service_manager.ts";
 
 const isLinux = Deno.build.os === "linux";
 
-/** A datagram socket bound to a path, and what arrives there. */
+/** Binds a Unix datagram socket to `path`. */
 function listenAt(path: string) {
   const { symbols } = Deno.dlopen("libc.so.6", {
     socket: { parameters: ["i32", "i32", "i32"], result: "i32" },
@@ -25,20 +25,20 @@ function listenAt(path: string) {
 }
 
 Deno.test({
-  name: "service manager: a state reaches the socket, at a path and at an abstract address",
-  ignore: !isLinux, // systemd and its protocol are Linux's.
+  name: "notifyServiceManager() sends the state to a path or an abstract address",
+  ignore: !isLinux, // sd_notify is Linux-only.
   async fn() {
-    const folder = await Deno.makeTempDir();
-    for (const path of [`${folder}/notify`, `@${folder}/notify`]) {
+    const directory = await Deno.makeTempDir();
+    for (const path of [`${directory}/notify`, `@${directory}/notify`]) {
       using socket = listenAt(path);
       assertEquals(notifyServiceManager("READY=1", path), true);
       assertEquals(socket.received(), "READY=1");
     }
-    await Deno.remove(folder, { recursive: true });
+    await Deno.remove(directory, { recursive: true });
   },
 });
 
-Deno.test("service manager: without one nothing is told", () => {
+Deno.test("notifyServiceManager() returns false if there is no service manager", () => {
   assertEquals(notifyServiceManager("READY=1", ""), false);
   assertEquals(notifyServiceManager("READY=1", "/nowhere/notify"), false);
   assertEquals(notifyServiceManager("READY=1", `/${"x".repeat(200)}`), false);

@@ -1,11 +1,11 @@
-/** Libraries that belong to the system and not to the program, so that they may be missing. */
+/** Loads optional shared libraries that are installed on the system. */
 
-/** Where a library may be, by system; the first that is there is taken. */
+/** Candidate paths by OS. The first one that loads is used. */
 export type LibraryPaths = Partial<Record<typeof Deno.build.os, readonly string[]>>;
 
 /**
- * Makes the function that gives a library, which is loaded once it is asked for. It gives null where there is none,
- * or none may be used (`--allow-ffi`): whoever asks has another way.
+ * Returns a getter that loads the library on first use. The getter returns null if the library is
+ * missing or FFI is not allowed (`--allow-ffi`), so callers need a fallback.
  */
 export function systemLibrary<T>(paths: LibraryPaths, load: (path: string) => T): () => T | null {
   let loaded: T | null | undefined;
@@ -14,7 +14,7 @@ export function systemLibrary<T>(paths: LibraryPaths, load: (path: string) => T)
       try {
         return load(path);
       } catch {
-        // The next one may be there.
+        // Try the next path.
       }
     }
     return null;

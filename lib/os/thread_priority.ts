@@ -1,16 +1,16 @@
-/** Work in the background that leaves the processors to what clients wait for. */
+/** Lowers the CPU priority of background threads, so that they do not delay client requests. */
 import { libc } from "./libc.ts";
 
 const PRIO_PROCESS = 0;
 const THIS_THREAD = 0;
-/** As `nice` has it: a thread of priority 0 gets about nine times as much processor time. */
-const BACKGROUND = 10;
+/** A `nice` value. A thread at 0 gets about nine times as much CPU time. */
+const BACKGROUND_NICENESS = 10;
 
 /**
- * Lets the thread that calls come after others where processors are scarce. Returns whether it does:
- * elsewhere than on Linux a priority is a whole process's, and stays.
+ * Lowers the priority of the calling thread and returns whether that succeeded. Does nothing
+ * outside Linux, because the priority would apply to the whole process.
  */
-export function toBackground(): boolean {
+export function lowerThreadPriority(): boolean {
   if (Deno.build.os !== "linux") return false;
-  return libc()?.setpriority(PRIO_PROCESS, THIS_THREAD, BACKGROUND) === 0;
+  return libc()?.setpriority(PRIO_PROCESS, THIS_THREAD, BACKGROUND_NICENESS) === 0;
 }

@@ -1,25 +1,25 @@
 import { assertEquals } from "../testing/assert.ts";
 
 const WORKER = `
-  import { toBackground } from "${new URL("./thread_priority.ts", import.meta.url)}";
-  self.postMessage(toBackground());
+  import { lowerThreadPriority } from "${new URL("./thread_priority.ts", import.meta.url)}";
+  self.postMessage(lowerThreadPriority());
 `;
 
-/** The niceness of each thread of this process, by its id. */
+/** Returns the niceness of each thread of this process, by thread ID. */
 async function niceness(): Promise<Map<number, number>> {
-  // Deno itself opens /proc only with all permissions.
+  // Deno blocks /proc without `--allow-all`.
   const args = ["-c", `cat /proc/${Deno.pid}/task/*/stat`];
   const { stdout } = await new Deno.Command("sh", { args }).output();
   const lines = new TextDecoder().decode(stdout).trim().split("\n");
   return new Map(lines.map((line) => {
-    // The second field, in parentheses, may hold blanks; niceness is the 19th.
+    // The second field, in parentheses, may contain spaces. Niceness is field 19.
     const fields = line.slice(line.lastIndexOf(")") + 2).split(" ");
     return [parseInt(line), Number(fields[16])];
   }));
 }
 
 Deno.test({
-  name: "thread priority: a worker comes after the others, whose priority stays as it was",
+  name: "lowerThreadPriority() affects only the calling worker thread",
   ignore: Deno.build.os !== "linux",
   async fn() {
     const before = await niceness();

@@ -1,3 +1,3 @@
-/** Assertions for tests: the one place that imports `@std/assert`. */
+/** Test assertions. Only this file imports `@std/assert`. */
 // @ts-types="./assert_types.d.ts"
 export * from "@std/assert";

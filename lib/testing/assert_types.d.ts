@@ -1,4 +1,4 @@
-/** Types of the parts of `@std/assert` that the tests use; the npm build has none. */
+/** Type declarations for the parts of `@std/assert` that the tests use. Its npm build has none. */
 type ErrorClass<E extends Error> = new (...args: never[]) => E;
 
 export class AssertionError extends Error {}

@@ -1,4 +1,7 @@
-/** An OpenSSL for the peer in a test: it presents weak certificates, and those of other keys. */
+/**
+ * A permissive OpenSSL for test peers. It presents weak certificates, and certificates that do not
+ * match its key.
+ */
 import { type Libssl, libssl, LIBSSL_PATHS } from "../tls/libssl.ts";
 import { systemLibrary } from "../os/system_library.ts";
 
@@ -19,7 +22,7 @@ const PUBLIC_KEY = new TextEncoder().encode("encoded-pub-key\0");
 
 /** With `hasWrongKey`, both keys must be on the same elliptic curve. */
 export function carelessLibssl(hasWrongKey = false): Libssl {
-  const [library, more] = [libssl()!, extra()!];
+  const [library, extraSymbols] = [libssl()!, extra()!];
   return {
     ...library,
     SSL_CTX_set_security_level: (context) => library.SSL_CTX_set_security_level(context, 0),
@@ -27,9 +30,11 @@ export function carelessLibssl(hasWrongKey = false): Libssl {
       if (hasWrongKey) {
         // The parsed certificate gets the other public key, but keeps the bytes that are sent.
         const [point, length] = [new Uint8Array(256), new BigUint64Array(1)];
-        more.EVP_PKEY_get_octet_string_param(key, PUBLIC_KEY, point, 256n, length);
-        const parsed = more.X509_get0_pubkey(more.SSL_CTX_get0_certificate(context));
-        more.EVP_PKEY_set1_encoded_public_key(parsed, point, length[0]);
+        extraSymbols.EVP_PKEY_get_octet_string_param(key, PUBLIC_KEY, point, 256n, length);
+        const parsed = extraSymbols.X509_get0_pubkey(
+          extraSymbols.SSL_CTX_get0_certificate(context),
+        );
+        extraSymbols.EVP_PKEY_set1_encoded_public_key(parsed, point, length[0]);
       }
       return library.SSL_CTX_use_PrivateKey(context, key);
     },

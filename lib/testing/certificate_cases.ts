@@ -52,15 +52,15 @@ const intermediate = (options: Partial<CertificateOptions> = {}) =>
 const caWith = (more: Uint8Array) => intermediate({ extensions: [basicConstraints(true), more] });
 
 /** A chain whose first certificate is issued by `issuers[0]`. */
-const below = (...issuers: TestCertificate[]) => [leaf({ issuer: issuers[0] }), ...issuers];
+const chainFrom = (...issuers: TestCertificate[]) => [leaf({ issuer: issuers[0] }), ...issuers];
 
-type More = Partial<CertificateCase> & { readonly trusted?: readonly TestCertificate[] };
+type CaseOptions = Partial<CertificateCase> & { readonly trusted?: readonly TestCertificate[] };
 
 const caseOf = (isValid: boolean) =>
 (
   name: string,
   presented: TestCertificate | TestCertificate[],
-  more: More = {},
+  more: CaseOptions = {},
 ): CertificateCase => {
   const chain = [presented].flat();
   const pemOf = (all: readonly TestCertificate[]) => all.map(({ pem }) => pem).join("");
@@ -86,16 +86,16 @@ function validCases(purpose: "server" | "client"): CertificateCase[] {
   return [
     good("version 3", leaf()),
     good("version 1", leaf({ version: 1 }), { needsOpenssl: true }),
-    good("with an intermediate", below(intermediate())),
-    good("with the root in the chain", below(intermediate(), root)),
+    good("with an intermediate", chainFrom(intermediate())),
+    good("with the root in the chain", chainFrom(intermediate(), root)),
     good("with matching usages", leafWith(keyUsage(KeyUsage.SIGN), extendedKeyUsage(purpose))),
-    good("within name constraints", below(caWith(nameConstraints("permitted", HOST)))),
+    good("within name constraints", chainFrom(caWith(nameConstraints("permitted", HOST)))),
     good("signed with RSA", leaf({ issuer: rsaRoot }), { trusted: [rsaRoot] }),
     good("signed with RSA-PSS", leaf({ issuer: rsaRoot, hash: "pss" }), { trusted: [rsaRoot] }),
     good("signed with Ed25519", leaf({ issuer: edRoot }), { trusted: [edRoot] }),
     good("signed with P-384", leaf({ issuer: p384Root }), { trusted: [p384Root] }),
     good("valid beyond 2050", leaf({ days: [-1, 36500] })),
-    good("version 1 root", below(oldRoot), { trusted: [oldRoot] }),
+    good("version 1 root", chainFrom(oldRoot), { trusted: [oldRoot] }),
     good("trusted intermediate", leaf({ issuer: trustedIssuer }), { trusted: [trustedIssuer] }),
     good("two roots with one name", leaf(), { trusted: [forgedRoot, root] }),
     good("out of order", [leaf({ issuer: second }), trustedIssuer, second]),
@@ -104,8 +104,10 @@ function validCases(purpose: "server" | "client"): CertificateCase[] {
       trusted: [expiredRoot, otherRoot],
     }),
     good("renewed root", [leaf(), expiredRoot], { trusted: [expiredRoot, root] }),
-    good("renewed intermediate", below(trustedIssuer), { trusted: [expiredIssuer, root] }),
-    good("intermediate with a new key", below(intermediate()), { trusted: [trustedIssuer, root] }),
+    good("renewed intermediate", chainFrom(trustedIssuer), { trusted: [expiredIssuer, root] }),
+    good("intermediate with a new key", chainFrom(intermediate()), {
+      trusted: [trustedIssuer, root],
+    }),
     good("trusted self-signed", selfSigned, { trusted: [selfSigned] }),
     good("trusted self-signed CA", selfSignedCa, { trusted: [selfSignedCa] }),
   ];
@@ -122,14 +124,14 @@ function violatedConstraintCases(oldIssuer: TestCertificate): CertificateCase[] 
     extensions: [basicConstraints(true), nameConstraints("excluded", HOST)],
   });
   return [
-    bad("path too long", below(intermediate({ name: "Second", issuer: limited }), limited)),
-    bad("path too long for the root", below(intermediate({ issuer: limitedRoot })), {
+    bad("path too long", chainFrom(intermediate({ name: "Second", issuer: limited }), limited)),
+    bad("path too long for the root", chainFrom(intermediate({ issuer: limitedRoot })), {
       trusted: [limitedRoot],
     }),
-    bad("name not permitted", below(caWith(nameConstraints("permitted", "example.test")))),
-    bad("name excluded", below(excluding)),
-    bad("name excluded, beside a version 1 certificate", [...below(excluding), oldIssuer]),
-    bad("name excluded, below a version 1 root", below(excludingBelowOld, oldRoot), {
+    bad("name not permitted", chainFrom(caWith(nameConstraints("permitted", "example.test")))),
+    bad("name excluded", chainFrom(excluding)),
+    bad("name excluded, with an extra version 1 certificate", [...chainFrom(excluding), oldIssuer]),
+    bad("name excluded, below a version 1 root", chainFrom(excludingBelowOld, oldRoot), {
       trusted: [oldRoot],
     }),
   ];
@@ -159,22 +161,25 @@ function invalidCases(purpose: "server" | "client"): CertificateCase[] {
       ...wrongKey,
       trusted: [pinnedVersion1],
     }),
-    bad("unknown CA", below(authority({ name: "Other" }))),
+    bad("unknown CA", chainFrom(authority({ name: "Other" }))),
     bad("missing intermediate", leaf({ issuer: intermediate() })),
-    bad("expired intermediate", below(intermediate(EXPIRED))),
-    bad("not yet valid intermediate", below(intermediate(FUTURE))),
-    bad("forged intermediate", below(intermediate({ issuer: forgedRoot }))),
-    bad("forged version 1 intermediate", below(intermediate({ version: 1, issuer: forgedRoot }))),
-    bad("version 1 intermediate", below(oldIssuer)),
-    bad("forged, beside a version 1 certificate", [leaf({ issuer: forgedRoot }), oldIssuer]),
-    bad("issuer is not a CA", below(intermediate({ extensions: [basicConstraints(false)] }))),
+    bad("expired intermediate", chainFrom(intermediate(EXPIRED))),
+    bad("not yet valid intermediate", chainFrom(intermediate(FUTURE))),
+    bad("forged intermediate", chainFrom(intermediate({ issuer: forgedRoot }))),
+    bad(
+      "forged version 1 intermediate",
+      chainFrom(intermediate({ version: 1, issuer: forgedRoot })),
+    ),
+    bad("version 1 intermediate", chainFrom(oldIssuer)),
+    bad("forged, with an extra version 1 certificate", [leaf({ issuer: forgedRoot }), oldIssuer]),
+    bad("issuer is not a CA", chainFrom(intermediate({ extensions: [basicConstraints(false)] }))),
     bad(
       "issuer has no basic constraints",
-      below(intermediate({ extensions: [altNames("a.test")] })),
+      chainFrom(intermediate({ extensions: [altNames("a.test")] })),
     ),
     bad("issuer is trusted but not a CA", leaf({ issuer: pinned }), { trusted: [pinned] }),
-    bad("issuer may not sign certificates", below(caWith(keyUsage(KeyUsage.SIGN)))),
-    bad("issuer is for another purpose", below(caWith(extendedKeyUsage("code")))),
+    bad("issuer may not sign certificates", chainFrom(caWith(keyUsage(KeyUsage.SIGN)))),
+    bad("issuer is for another purpose", chainFrom(caWith(extendedKeyUsage("code")))),
     ...violatedConstraintCases(oldIssuer),
     bad("expired root", leaf({ issuer: expiredRoot }), { trusted: [expiredRoot] }),
     bad("trusted but expired", expiredPinned, { trusted: [expiredPinned] }),
@@ -191,7 +196,7 @@ function invalidCases(purpose: "server" | "client"): CertificateCase[] {
     bad("signed with MD5", leaf({ issuer: rsaRoot, hash: "md5" }), rsa),
     bad(
       "intermediate signed with SHA-1",
-      below(intermediate({ issuer: rsaRoot, hash: "sha1" })),
+      chainFrom(intermediate({ issuer: rsaRoot, hash: "sha1" })),
       rsa,
     ),
   ];
@@ -210,7 +215,7 @@ function serverCases(): CertificateCase[] {
     bad("wrong host", leafFor("b.example.test"), { host }),
     bad("wrong common name", onlyName("b.example.test"), { host }),
     bad("wrong common name in version 1", leaf({ version: 1 }), { host }),
-    bad("common name beside other alternative names", leafFor("other.test"), { host: HOST }),
+    bad("common name overridden by alternative names", leafFor("other.test"), { host: HOST }),
     bad("common name outside name constraints", [onlyName(host, constrained), constrained], {
       host,
     }),

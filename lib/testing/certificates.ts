@@ -90,7 +90,7 @@ function signature(signed: Uint8Array, key: KeyObject, hash: string): Uint8Array
   return sign(key.asymmetricKeyType === "ed25519" ? null : hash, signed, key);
 }
 
-/** UTCTime, which reaches to 2049, or GeneralizedTime. */
+/** Encodes UTCTime through 2049, and GeneralizedTime after that. */
 function time(days: number): Uint8Array {
   const digits = new Date(Date.now() + days * DAY_MS).toISOString().replace(/\D/g, "").slice(0, 14);
   return digits < "2050" ? text(0x17, `${digits.slice(2)}Z`) : text(0x18, `${digits}Z`);

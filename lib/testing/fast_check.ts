@@ -1,6 +1,6 @@
 /**
- * Property tests: the one place that imports `fast-check`. Those that name no seed have the same one in each run,
- * so that a failure can be repeated; PROPERTY_SEED has them try other things.
+ * Property-based testing. Only this file imports `fast-check`. Tests without an explicit seed use a
+ * fixed one, so that failures are reproducible. Set PROPERTY_SEED to try other inputs.
  */
 import fc from "fast-check";
 

@@ -1,4 +1,4 @@
-/** A log output that keeps its lines, for tests that look at them. */
+/** A logger that records its lines for tests to inspect. */
 import type {
   LogFields,
   LogLevel,
@@ -25,12 +25,12 @@ export class LogRecorder implements LogOutput, LogLevelControl {
   warn = (message: string, fields?: LogFields) => this.add("warn", message, fields);
   error = (message: string, fields?: LogFields) => this.add("error", message, fields);
 
-  /** The lines with a message. */
+  /** Returns the lines with the given message. */
   of(message: string): RecordedLine[] {
     return this.lines.filter((line) => line.message === message);
   }
 
-  /** The reasons that closed connections were given. */
+  /** The logged reasons for closing connections. */
   get closeReasons(): unknown[] {
     return this.of("connection closed").map(({ fields }) => fields.reason);
   }

@@ -2,16 +2,16 @@ import type { Clock, Timer } from "../async/clock.ts";
 
 interface Scheduled {
   readonly at: number;
-  /** How many were scheduled before. */
+  /** A sequence number that breaks ties. */
   readonly order: number;
   readonly run: () => void;
 }
 
-/** A clock that stands still until it is advanced: for tests and simulations. */
+/** A clock for tests and simulations. Time changes only when it is advanced. */
 export class ManualClock implements Clock {
   private time: number;
   private scheduled = 0;
-  /** Who is due first is last. */
+  /** Sorted by descending due time, so the next timer is last. */
   private readonly pending: Scheduled[] = [];
 
   constructor(startMs = 1_700_000_000_000) {
@@ -32,13 +32,13 @@ export class ManualClock implements Clock {
     pending.splice(this.placeOf(scheduled), 0, scheduled);
     return {
       cancel: () => {
-        const place = this.placeOf(scheduled);
-        if (pending[place] === scheduled) pending.splice(place, 1);
+        const index = this.placeOf(scheduled);
+        if (pending[index] === scheduled) pending.splice(index, 1);
       },
     };
   }
 
-  /** How many are due after somebody. */
+  /** Returns a timer's index in `pending`, by binary search. */
   private placeOf({ at, order }: Scheduled): number {
     let [from, to] = [0, this.pending.length];
     while (from < to) {
@@ -50,7 +50,7 @@ export class ManualClock implements Clock {
     return from;
   }
 
-  /** Moves time on by `ms`, running what comes due, in order. */
+  /** Advances time by `ms`, firing due timers in order. */
   advance(ms: number): void {
     const end = this.time + ms;
     for (;;) {
@@ -63,7 +63,9 @@ export class ManualClock implements Clock {
     this.time = end;
   }
 
-  /** Time goes on by `ms` while nothing runs, as in a process that is paused: what came due is late. */
+  /**
+   * Advances time without firing timers, as if the process were suspended. Due timers fire late.
+   */
   jump(ms: number): void {
     this.time += ms;
   }

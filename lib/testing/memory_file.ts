@@ -1,24 +1,24 @@
-/** A file of a disk in memory: what it holds, and what of it would be there after a power loss. */
+/** An in-memory file that tracks which of its content would survive a power failure. */
 import type { Random } from "../random.ts";
 
-/** A device writes whole pages, and gives room in them, in bytes. */
+/** The unit in which the simulated disk writes and allocates. */
 const PAGE_BYTES = 4096;
 
-/** How many files there have been, on any disk. */
-let filesMade = 0;
+/** The number of files created on all disks, which provides unique inode numbers. */
+let filesCreated = 0;
 
 export class MemoryFile {
-  readonly inode = ++filesMade;
+  readonly inode = ++filesCreated;
   private bytes = new Uint8Array(0);
   private length = 0;
   private synced = new Uint8Array(0);
-  /** Behind it there is a hole: nothing was ever written there. */
+  /** The end of the written data. The rest of the file is a hole. */
   private written = 0;
-  /** The shortest that the file was since what is synced was written. */
+  /** The minimum length of the file since the synced snapshot was taken. */
   private shortest = 0;
-  /** The same for each sync that is under way. */
+  /** The minimum length since each in-flight sync started. */
   private readonly underWay = new Set<{ shortest: number }>();
-  /** How many syncs have ended. */
+  /** The number of completed syncs. */
   private syncs = 0;
   modifiedMs = 0;
 
@@ -61,8 +61,8 @@ export class MemoryFile {
   }
 
   /**
-   * Begins a sync that ends when what is returned is called. What was written meanwhile is left out,
-   * unless another sync has ended in between.
+   * Starts a sync and returns a function that completes it. The sync does not cover later writes,
+   * unless another sync completes first.
    */
   beginSync(): () => void {
     const { syncs } = this;
@@ -95,21 +95,21 @@ export class MemoryFile {
   }
 
   /**
-   * What a power loss may leave: what was synced, all, or part of what was written since, with or
-   * without zeros where pages were not written.
+   * Returns a possible state after a power failure: the synced data plus all, part or none of the
+   * later writes, possibly with zeros in place of unwritten pages.
    */
   afterPowerLoss(random: Random): MemoryFile {
     const file = new MemoryFile();
     const outcome = Math.floor(random.fraction() * 4);
     if (outcome === 0) file.write(this.content, 0);
     else {
-      // A journal has a file cut before it has what was written there since.
-      const isCut = outcome < 3 && this.shortest < this.synced.length;
-      const from = isCut ? this.shortest : this.synced.length;
+      // A journaling file system persists a truncation before the writes that follow it.
+      const isTruncated = outcome < 3 && this.shortest < this.synced.length;
+      const from = isTruncated ? this.shortest : this.synced.length;
       file.write(this.synced.subarray(0, from), 0);
-      const more = this.length - from;
-      if (outcome < 3 && more > 0) {
-        let end = from + Math.floor(random.fraction() * more);
+      const unsyncedBytes = this.length - from;
+      if (outcome < 3 && unsyncedBytes > 0) {
+        let end = from + Math.floor(random.fraction() * unsyncedBytes);
         if (outcome === 2) end = Math.max(from, end - end % PAGE_BYTES);
         file.write(this.content.subarray(from, end), from);
         if (outcome === 2) file.resize(this.length);

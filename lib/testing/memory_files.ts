@@ -1,18 +1,18 @@
 /**
- * A disk in memory, for tests and simulations: it can be made to fail, to be copied as a killed
- * process leaves it, and to forget what was written but not synced.
+ * An in-memory file system for tests and simulations. It can inject errors, be copied as a killed
+ * process would leave it, and lose unsynced writes.
  *
- * As POSIX has it, a handle goes on with its file after that was renamed or removed. Names (creating,
- * renaming, removing) are durable in their order, as on a journalling file system: at once, or where a
- * test asks for it (`withSyncedNames`) once their directory has been synced.
+ * As in POSIX, a handle stays valid after its file is renamed or removed. Directory changes
+ * (create, rename, remove) are durable in order, as on a journaling file system: immediately by
+ * default, or with `withSyncedNames` only after the directory is synced.
  */
 import type { DirectoryEntry, DiskSpace, FileHandle, FileStatus, FileSystem } from "../fs/files.ts";
 import { MemoryFile } from "./memory_file.ts";
 import type { Random } from "../random.ts";
 
 /**
- * What a disk is asked to do when it fails; what is made is directories, truncating is writing, listing
- * is reading.
+ * The operations that can be made to fail. "make" creates a directory. Truncating is a "write", and
+ * listing is a "read".
  */
 export type DiskOperation =
   | "make"
@@ -24,7 +24,7 @@ export type DiskOperation =
   | "link"
   | "remove";
 
-/** A file-system error with the code that the system would give, like `ENOSPC`. */
+/** A file system error with an OS error code, such as `ENOSPC`. */
 export class FileSystemError extends Error {
   override name = "FileSystemError";
   constructor(readonly code: string, path: string) {
@@ -32,7 +32,7 @@ export class FileSystemError extends Error {
   }
 }
 
-/** A directory, by what it was known to have when it was synced last. */
+/** A directory, with its entries as of its last sync. */
 interface MemoryDirectory {
   synced: ReadonlyMap<string, MemoryFile | MemoryDirectory>;
 }
@@ -42,41 +42,45 @@ const newDirectory = (): MemoryDirectory => ({ synced: new Map() });
 export class MemoryFiles implements FileSystem {
   private readonly files = new Map<string, MemoryFile>();
   private readonly directories = new Map([["/", newDirectory()]]);
-  /** How many handles are open. */
   openHandles = 0;
-  /** How large the disk is said to be, in bytes. */
+  /** The reported capacity of the disk. */
   bytesMax = 1 << 30;
-  /** Asked before every operation; what it returns is thrown. Null lets the operation pass. */
+  /**
+   * Called before every operation. A returned error is thrown, and null lets the operation proceed.
+   */
   failure: (operation: DiskOperation, path: string) => Error | null = () => null;
 
-  /** What syncs off the event loop wait for while the device is slow; null lets them end at once. */
+  /**
+   * Simulates a slow disk: asynchronous syncs wait for this promise. If null, they complete
+   * immediately.
+   */
   slowness: Promise<void> | null = null;
 
   /** Called for every fsync that would block the event loop. */
   onBlockingSync: (path: string) => void = () => {};
   private isInBackground = false;
 
-  /** What files are being replaced by off the event loop, by path. */
+  /** The content of the background replacements in progress, by path. */
   private readonly replacements = new Map<string, Uint8Array>();
 
   constructor(private readonly nowMs: () => number = () => 0) {}
 
-  /** The disk as it is now, apart from this one: what the next process finds after a kill. */
+  /** Returns an independent copy: the state that the next process sees after a kill. */
   copy(): MemoryFiles {
     return this.derive((file) => file.copy());
   }
 
-  /** Forgets all that was written but not synced; open handles must not be used any more. */
+  /** Discards all unsynced writes. Open handles must not be used afterward. */
   crash(): void {
     for (const file of this.files.values()) file.forgetUnsynced();
   }
 
-  /** Another disk: what this one may hold after a power loss, torn and unsynced writes included. */
+  /** Returns a copy in a possible state after a power failure, with torn and lost writes. */
   afterPowerLoss(random: Random): MemoryFiles {
     return this.derive((file) => file.afterPowerLoss(random));
   }
 
-  /** Another disk: this one as a power loss leaves it that undoes all names that were not synced. */
+  /** Returns a copy after a power failure that undoes all unsynced directory changes. */
   withSyncedNames(): MemoryFiles {
     const other = new MemoryFiles(this.nowMs);
     const add = (path: string, { synced }: MemoryDirectory) => {
@@ -92,11 +96,11 @@ export class MemoryFiles implements FileSystem {
     return other;
   }
 
-  private derive(take: (file: MemoryFile) => MemoryFile): MemoryFiles {
+  private derive(copyFile: (file: MemoryFile) => MemoryFile): MemoryFiles {
     const other = new MemoryFiles(this.nowMs);
     for (const path of this.directories.keys()) other.directories.set(path, newDirectory());
-    const taken = new Map([...new Set(this.files.values())].map((file) => [file, take(file)]));
-    for (const [path, file] of this.files) other.files.set(path, taken.get(file)!);
+    const copies = new Map([...new Set(this.files.values())].map((file) => [file, copyFile(file)]));
+    for (const [path, file] of this.files) other.files.set(path, copies.get(file)!);
     return other;
   }
 
@@ -105,13 +109,13 @@ export class MemoryFiles implements FileSystem {
     return [...this.files.keys()].sort();
   }
 
-  /** Puts a file there, synced, with the directories above it. */
+  /** Writes and syncs a file, creating its parent directories. */
   put(path: string, content: Uint8Array): void {
     this.makeDirectory(parentOf(path));
     this.writeFileAtomic(path, content, true);
   }
 
-  /** Puts a text file there, synced, with the directories above it. */
+  /** Like `put`, for text. */
   putText(path: string, text: string): void {
     this.put(path, new TextEncoder().encode(text));
   }
@@ -185,9 +189,9 @@ export class MemoryFiles implements FileSystem {
       size: () => file.size,
       syncData: async () => {
         enter("sync");
-        const end = file.beginSync();
+        const completeSync = file.beginSync();
         if (this.slowness !== null) await this.slowness;
-        end();
+        completeSync();
       },
       sync: () => {
         enter("sync");
@@ -221,7 +225,6 @@ export class MemoryFiles implements FileSystem {
     return new URL(path, "file:///").pathname;
   }
 
-  /** The disk has room for `bytesMax`. */
   space(path: string): DiskSpace {
     this.ask("open", path);
     const used = [...new Set(this.files.values())].reduce((sum, { size }) => sum + size, 0);
@@ -257,7 +260,7 @@ export class MemoryFiles implements FileSystem {
     }
   }
 
-  /** At once where the device is not slow. */
+  /** Completes immediately unless `slowness` is set. */
   async replaceInBackground(path: string, content: Uint8Array): Promise<boolean> {
     if (this.slowness !== null) {
       const directory = this.directories.get(parentOf(path));

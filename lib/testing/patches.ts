@@ -1,16 +1,19 @@
-/** Changes classes while a test runs: for faults that are planted to see that they are seen. */
+/** Monkey-patches classes during a test, to plant bugs and verify that a checker detects them. */
 
-/** Makes a change. Returns what takes it back. */
+/** Applies a patch and returns a function that reverts it. */
 export type Patch = () => () => void;
 
-/** Puts something else in the place of a method or an accessor. Returns what puts it back. */
+/**
+ * Replaces a method or an accessor and returns a function that restores it. Throws if `target` has
+ * no such own member, so that a renamed member cannot silently disable a patch.
+ */
 export function replace(target: object, name: string, change: PropertyDescriptor): () => void {
   const before = Object.getOwnPropertyDescriptor(target, name)!;
   Object.defineProperty(target, name, { ...before, ...change });
   return () => Object.defineProperty(target, name, before);
 }
 
-/** Changes what a method does, by what it did. */
+/** Replaces a method with one that is derived from the original. */
 export function patchMethod<T extends object, K extends keyof T & string>(
   { prototype }: { readonly prototype: T },
   name: K,
@@ -19,7 +22,7 @@ export function patchMethod<T extends object, K extends keyof T & string>(
   return () => replace(prototype, name, { value: change(prototype[name]) });
 }
 
-/** Changes what an accessor returns. */
+/** Replaces a getter. */
 export function patchAccessor<T extends object, K extends keyof T & string>(
   { prototype }: { readonly prototype: T },
   name: K,

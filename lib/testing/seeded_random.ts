@@ -1,11 +1,11 @@
 import type { Random } from "../random.ts";
 
-/** A generator with a seed (xorshift32): the same seed, the same numbers. */
+/** A deterministic pseudorandom generator (xorshift32). */
 export class SeededRandom implements Random {
   private state: number;
 
   constructor(seed: number) {
-    this.state = (seed ^ 0x9e3779b9) || 1; // From zero, only zeros would follow.
+    this.state = (seed ^ 0x9e3779b9) || 1; // A zero state would produce only zeros.
   }
 
   private next(): number {

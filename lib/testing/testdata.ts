@@ -1,17 +1,17 @@
-/** Reads the data that tests carry (`tests/testdata`), unpacking gzip and tar. */
+/** Reads fixtures from `tests/testdata`, unpacking gzip and tar. */
 import { fileURLToPath as fromFileUrl } from "node:url";
 
 const ROOT = new URL("../../tests/testdata/", import.meta.url);
 
-/** Where a file below `tests/testdata` lies. */
+/** Returns the absolute path of a fixture. */
 export const testdataPath = (path: string): string => fromFileUrl(new URL(path, ROOT));
 
-/** The text of a file below `tests/testdata`; `.gz` is unpacked. */
+/** Reads a fixture as text, decompressing a `.gz` file. */
 export async function readTestText(path: string): Promise<string> {
   return new TextDecoder().decode(await readTestBytes(path));
 }
 
-/** The bytes of a file below `tests/testdata`; `.gz` is unpacked. */
+/** Reads a fixture, decompressing a `.gz` file. */
 export async function readTestBytes(path: string): Promise<Uint8Array> {
   const file = await Deno.open(new URL(path, ROOT));
   const stream = path.endsWith(".gz")
@@ -20,10 +20,10 @@ export async function readTestBytes(path: string): Promise<Uint8Array> {
   return new Uint8Array(await new Response(stream).arrayBuffer());
 }
 
-/** Tar comes in blocks of this many bytes; a file's header is one. */
+/** A tar header takes one block, and file content is padded to whole blocks. */
 const TAR_BLOCK_BYTES = 512;
 
-/** The files of a tar archive below `tests/testdata`, by path; directories are left out. */
+/** Returns the files in a tar fixture, by path. Directories are skipped. */
 export async function readTestArchive(path: string): Promise<Map<string, Uint8Array>> {
   const bytes = await readTestBytes(path);
   const text = (at: number, length: number) =>

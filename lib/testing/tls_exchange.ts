@@ -22,7 +22,7 @@ export interface Engine {
 
 const library = libssl();
 
-/** The engines that this machine has. */
+/** The engines available on this machine. */
 export const ENGINES: readonly Engine[] = [
   ...library === null ? [] : [{
     name: "OpenSSL",

@@ -1,10 +1,10 @@
-/** Command-line arguments: the one place that imports `@std/cli`. */
+/** Parses command-line arguments. Only this file imports `@std/cli`. */
 // @ts-types="./args_types.d.ts"
 import { parseArgs } from "@std/cli/parse-args";
 import { expandHome, NoHomeFolderError } from "../fs/home_directory.ts";
 import { nearest } from "./spelling.ts";
 
-/** Arguments that a command does not take. */
+/** The command-line arguments are invalid. */
 export class ArgumentError extends Error {
   override name = "ArgumentError";
 }
@@ -12,20 +12,20 @@ export class ArgumentError extends Error {
 /** One option of a command. */
 export interface Option {
   /**
-   * Shown in the help if the option takes a value: `FILE`. Absent: it is a switch. In the value of an
-   * option that takes a FILE or a FOLDER, `~` is the home folder.
+   * The placeholder shown in the help, such as `FILE`. If absent, the option is a boolean flag. If
+   * it contains FILE, DIR or FOLDER, `~` in the value expands to the home directory.
    */
   readonly value?: string;
-  /** A letter that stands for it. */
+  /** The single-letter alias. */
   readonly letter?: string;
-  /** May be given several times. */
+  /** The option can be repeated. */
   readonly repeated?: true;
   readonly summary: string;
 }
 
 export type Options = Readonly<Record<string, Option>>;
 
-/** What was given: positional arguments, and the options by name. */
+/** The parsed positional arguments and options. */
 export class Arguments {
   constructor(
     readonly positional: readonly string[],
@@ -48,17 +48,19 @@ export class Arguments {
     return this.values[name] === true;
   }
 
-  /** A whole number. Throws `ArgumentError` for anything else, or below `min`. */
+  /**
+   * Returns the option as an integer. Throws `ArgumentError` if it is not one or is below `min`.
+   */
   integer(name: string, min = Number.MIN_SAFE_INTEGER): number | undefined {
     const text = this.text(name);
     if (text === undefined) return undefined;
     const value = Number(text);
     if (/^-?\d+$/.test(text) && Number.isSafeInteger(value) && value >= min) return value;
-    throw new ArgumentError(`--${name}: "${text}" is not a whole number from ${min} on`);
+    throw new ArgumentError(`--${name}: "${text}" must be an integer of at least ${min}`);
   }
 }
 
-/** Reads arguments. Throws `ArgumentError` for an unknown option or a missing value. */
+/** Parses arguments. Throws `ArgumentError` for an unknown option or a missing value. */
 export function readArguments(args: readonly string[], options: Options): Arguments {
   const names = Object.keys(options);
   const takesValue = (name: string) => options[name].value !== undefined;
@@ -67,7 +69,8 @@ export function readArguments(args: readonly string[], options: Options): Argume
     const { letter } = options[name];
     if (letter !== undefined) alias[letter] = name;
   }
-  // The library takes a value that begins with a dash, such as an offset of -10, for an option.
+  // The library would parse a value that starts with a dash, such as an offset of -10, as an
+  // option.
   const joined = joinValues(args, options);
   const parsed = parseArgs(joined, {
     boolean: names.filter((name) => !takesValue(name)),
@@ -83,21 +86,21 @@ export function readArguments(args: readonly string[], options: Options): Argume
     const values = [parsed[name]].flat();
     if (values.includes("")) throw new ArgumentError(`--${name} needs a value`);
     if (typeof parsed[name] === "string" && /FILE|FOLDER/.test(options[name].value!)) {
-      parsed[name] = pathFrom(name, parsed[name]);
+      parsed[name] = expandPath(name, parsed[name]);
     }
   }
   return new Arguments(parsed._.map(String), parsed);
 }
 
-/** `; did you mean --topic?`, for a misspelt name or for one part of a longer one. */
+/** Returns `; did you mean --topic?` for a misspelled name, or for one word of a longer name. */
 function suggestion(name: string, names: readonly string[]): string {
   if (name.length === 1) return "";
-  const meant = nearest(name, names) ?? names.find((known) => known.split("-").includes(name));
-  return meant === undefined ? "" : `; did you mean --${meant}?`;
+  const suggested = nearest(name, names) ?? names.find((known) => known.split("-").includes(name));
+  return suggested === undefined ? "" : `; did you mean --${suggested}?`;
 }
 
-/** No shell writes out the home folder in `--file=~/a`. */
-function pathFrom(name: string, value: string): string {
+/** Shells do not expand `~` in `--file=~/a`. */
+function expandPath(name: string, value: string): string {
   try {
     return expandHome(value, Deno.env.get("HOME"));
   } catch (error) {
@@ -106,7 +109,7 @@ function pathFrom(name: string, value: string): string {
   }
 }
 
-/** Writes `--name value` as `--name=value` where the value begins with a dash. */
+/** Rewrites `--name value` as `--name=value` if the value is a negative number. */
 function joinValues(args: readonly string[], options: Options): string[] {
   const letters = new Map(
     Object.entries(options).map(([name, { letter }]) => [`-${letter}`, name]),
@@ -115,8 +118,8 @@ function joinValues(args: readonly string[], options: Options): string[] {
   for (let i = 0; i < args.length; i++) {
     const long = args[i].startsWith("--") ? args[i].slice(2) : letters.get(args[i]);
     const next = args[i + 1];
-    const takes = long !== undefined && options[long]?.value !== undefined;
-    if (takes && next !== undefined && /^-\d/.test(next)) {
+    const takesValue = long !== undefined && options[long]?.value !== undefined;
+    if (takesValue && next !== undefined && /^-\d/.test(next)) {
       joined.push(`--${long}=${next}`);
       i++;
     } else joined.push(args[i]);

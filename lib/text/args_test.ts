@@ -11,13 +11,13 @@ const OPTIONS: Options = {
 
 const read = (...args: string[]) => readArguments(args, OPTIONS);
 
-Deno.test("arguments: options are given by name, by letter, with = or with a blank", () => {
+Deno.test("arguments: an option takes its name or letter, with = or a space", () => {
   for (const args of [["--topic", "a"], ["--topic=a"], ["-t", "a"], ["-t=a"]]) {
     assertEquals(read(...args).text("topic"), "a", args.join(" "));
   }
 });
 
-Deno.test("arguments: what is no option is positional, wherever it stands, and stays text", () => {
+Deno.test("arguments: non-options are positional in any order and stay strings", () => {
   const args = read("one", "--topic", "a", "2", "-v", "007");
   assertEquals(args.positional, ["one", "2", "007"]);
 });
@@ -28,7 +28,7 @@ Deno.test("arguments: after -- everything is positional", () => {
   assertEquals(args.has("verbose"), true);
 });
 
-Deno.test("arguments: what was not given is absent", () => {
+Deno.test("arguments: omitted options are undefined, empty or false", () => {
   const args = read();
   assertEquals(args.text("topic"), undefined);
   assertEquals(args.integer("offset"), undefined);
@@ -36,7 +36,7 @@ Deno.test("arguments: what was not given is absent", () => {
   assertEquals(args.has("verbose"), false);
 });
 
-Deno.test("arguments: a switch takes no value from what follows it", () => {
+Deno.test("arguments: a boolean flag does not consume the next argument", () => {
   const args = read("--verbose", "name");
   assertEquals(args.has("verbose"), true);
   assertEquals(args.positional, ["name"]);
@@ -50,22 +50,22 @@ Deno.test("arguments: a repeated option collects its values in order", () => {
   ]);
 });
 
-Deno.test("arguments: a value may begin with a dash and a digit", () => {
+Deno.test("arguments: a value may be a negative number", () => {
   for (const args of [["--offset", "-10"], ["-o", "-10"], ["--offset=-10"]]) {
     assertEquals(read(...args).integer("offset"), -10, args.join(" "));
   }
 });
 
-Deno.test("arguments: a whole number is checked, and against its smallest value", () => {
+Deno.test("arguments: integer() checks the syntax and the minimum", () => {
   assertEquals(read("--offset", "9007199254740991").integer("offset"), 9007199254740991);
   for (const text of ["1.5", "1e3", "0x10", "x", "9007199254740993", " 1"]) {
     assertThrows(() => read(`--offset=${text}`).integer("offset"), ArgumentError, "--offset");
   }
   assertEquals(read("--offset=0").integer("offset", 0), 0);
-  assertThrows(() => read("--offset=-1").integer("offset", 0), ArgumentError, "from 0 on");
+  assertThrows(() => read("--offset=-1").integer("offset", 0), ArgumentError, "at least 0");
 });
 
-Deno.test("arguments: an unknown option is refused", () => {
+Deno.test("arguments: an unknown option is rejected", () => {
   assertThrows(() => read("--tpoic", "a"), ArgumentError, "unknown option --tpoic");
   assertThrows(() => read("-x"), ArgumentError, "unknown option -x");
   assertThrows(() => read("--topik", "a"), ArgumentError, "did you mean --topic?");
@@ -74,14 +74,14 @@ Deno.test("arguments: an unknown option is refused", () => {
   assertEquals(message, "unknown option --strange");
 });
 
-Deno.test("arguments: an option without its value is refused", () => {
+Deno.test("arguments: an option without a value is rejected", () => {
   for (const args of [["--topic"], ["-t"], ["--topic="], ["--topic", "--verbose"]]) {
     assertThrows(() => read(...args), ArgumentError, "--topic needs a value");
   }
   assertThrows(() => read("--header"), ArgumentError, "--header needs a value");
 });
 
-Deno.test("arguments: ~ is the home folder where a file or folder is meant", () => {
+Deno.test("arguments: ~ expands to the home directory only in path options", () => {
   const home = Deno.env.get("HOME");
   assertEquals(read("--data-folders=~/a,./~,~b").text("data-folders"), `${home}/a,./~,~b`);
   assertEquals(read("--topic=~/a").text("topic"), "~/a");

@@ -1,4 +1,6 @@
-/** Types of the parts of `@std/cli/parse-args` that are used; the npm build has none. */
+/**
+ * Type declarations for the parts of `@std/cli/parse-args` that are used. Its npm build has none.
+ */
 export interface ParseOptions {
   readonly boolean?: readonly string[];
   readonly string?: readonly string[];

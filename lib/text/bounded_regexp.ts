@@ -1,14 +1,14 @@
 /**
- * JavaScript's regular expressions in steps that are counted: for patterns of users that RE2 does not have
- * (`(?!...)`, `\1`), as the runtime's own could hold the program for hours. The one place that imports
- * `@eslint-community/regexpp`.
+ * A backtracking matcher for JavaScript regular expressions, with a step limit. It runs user
+ * patterns that RE2 does not support (`(?!...)`, `\1`), on which the built-in engine could block
+ * for hours. Only this file imports `@eslint-community/regexpp`.
  */
 import { type AST, RegExpParser } from "@eslint-community/regexpp";
 
-/** Characters looked at for one text; a few milliseconds. */
+/** The step limit per input, which takes a few milliseconds. */
 const STEPS_MAX = 200_000;
 
-/** A text on which a pattern takes too long. */
+/** Matching exceeded the step or recursion limit. */
 export class PatternStepsError extends Error {
   override name = "PatternStepsError";
 }
@@ -16,15 +16,15 @@ export class PatternStepsError extends Error {
 interface Run {
   readonly text: string;
   steps: number;
-  /** Beginning and end of what each group has matched. */
+  /** The start and end of each group's match. */
   readonly groups: Map<AST.CapturingGroup, readonly [number, number]>;
 }
 
-/** Tries to match from `at`, and goes on with `next`, where what matched ends. */
+/** Tries to match at `at`, then calls the continuation `next` with the end of the match. */
 type Matcher = (run: Run, at: number, next: (at: number) => boolean) => boolean;
 
 function step(run: Run): void {
-  if (++run.steps > STEPS_MAX) throw new PatternStepsError("it takes too long on this text");
+  if (++run.steps > STEPS_MAX) throw new PatternStepsError("matching this text takes too long");
 }
 
 /** Throws `SyntaxError`. */
@@ -35,7 +35,7 @@ export function compileBounded(source: string): { test(text: string): boolean } 
   try {
     pattern = parse();
   } catch {
-    // The older grammar takes escapes that stand for themselves, such as `\-`.
+    // The non-Unicode grammar allows identity escapes such as `\-`.
     unicode = false;
     pattern = parse();
   }
@@ -50,7 +50,7 @@ export function compileBounded(source: string): { test(text: string): boolean } 
         }
       } catch (error) {
         if (error instanceof RangeError) {
-          throw new PatternStepsError("it goes too deep on this text");
+          throw new PatternStepsError("matching this text recurses too deeply");
         }
         throw error;
       }
@@ -59,7 +59,7 @@ export function compileBounded(source: string): { test(text: string): boolean } 
   };
 }
 
-/** How long the character at `at` is if it is one of a set; 0 if not. */
+/** Returns the length of the character at `at` if it is in a set, and 0 otherwise. */
 type CharacterTest = (text: string, at: number) => number;
 
 class Compiler {
@@ -122,7 +122,7 @@ class Compiler {
     }
   }
 
-  /** The runtime's own expression says whether a single character is in a set. */
+  /** The built-in engine is safe for matching a single character. */
   character(element: AST.Element): CharacterTest {
     const expression = new RegExp(element.raw, this.unicode ? "uy" : "y");
     return (text, at) => {
@@ -143,7 +143,7 @@ class Compiler {
       step(run);
       const more = () =>
         count < max &&
-        // A repetition that takes nothing would go on for ever.
+        // A repetition that consumes nothing would loop forever.
         match(run, at, (end) => (end > at || count < min) && repeat(run, end, count + 1, next));
       if (count < min) return more();
       return greedy ? more() || next(at) : next(at) || more();
@@ -151,23 +151,23 @@ class Compiler {
     return (run, at, next) => repeat(run, at, 0, next);
   }
 
-  /** Characters one after the other, without a call within a call for each. */
+  /** Matches a repeated character iteratively, so that long input does not overflow the stack. */
   run(test: CharacterTest, min: number, max: number, greedy: boolean): Matcher {
     return (run, at, next) => {
       const ends = [at];
-      const take = () => {
+      const consume = () => {
         step(run);
         const end = ends.at(-1)!;
         const length = ends.length <= max ? test(run.text, end) : 0;
         if (length > 0) ends.push(end + length);
         return length > 0;
       };
-      while (ends.length <= min) if (!take()) return false;
+      while (ends.length <= min) if (!consume()) return false;
       if (!greedy) {
-        do if (next(ends.at(-1)!)) return true; while (take());
+        do if (next(ends.at(-1)!)) return true; while (consume());
         return false;
       }
-      while (take());
+      while (consume());
       for (let count = ends.length - 1; count >= min; count--) if (next(ends[count])) return true;
       return false;
     };

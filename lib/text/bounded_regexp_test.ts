@@ -2,8 +2,8 @@ import { assert, assertEquals, assertThrows } from "../testing/assert.ts";
 import { compileBounded, PatternStepsError } from "./bounded_regexp.ts";
 import { fc } from "../testing/fast_check.ts";
 
-Deno.test("bounded patterns: find what JavaScript's own expressions find", () => {
-  const piece = fc.constantFrom(
+Deno.test("compileBounded() matches the same input as RegExp", () => {
+  const atom = fc.constantFrom(
     "a",
     "b",
     ".",
@@ -21,9 +21,9 @@ Deno.test("bounded patterns: find what JavaScript's own expressions find", () =>
     "$",
     "\\b",
   );
-  const repeated = fc.tuple(piece, fc.constantFrom("", "*", "+", "?", "{2}", "{1,2}", "*?", "+?"))
+  const repeated = fc.tuple(atom, fc.constantFrom("", "*", "+", "?", "{2}", "{1,2}", "*?", "+?"))
     .map(([text, times]) => times === "" ? text : `(?:${text})${times}`);
-  const pattern = fc.array(fc.oneof(piece, repeated), { maxLength: 5 }).map((all) => all.join(""));
+  const pattern = fc.array(fc.oneof(atom, repeated), { maxLength: 5 }).map((all) => all.join(""));
   const text = fc.string({ unit: fc.constantFrom("a", "b", "c"), maxLength: 7 });
   fc.assert(
     fc.property(pattern, text, (pattern, text) => {
@@ -31,7 +31,7 @@ Deno.test("bounded patterns: find what JavaScript's own expressions find", () =>
       try {
         expected = new RegExp(pattern, "u").test(text);
       } catch {
-        return; // A group may be numbered wrongly.
+        return; // The generated backreference may be invalid.
       }
       assertEquals(compileBounded(pattern).test(text), expected, `${pattern} in ${text}`);
     }),
@@ -39,16 +39,16 @@ Deno.test("bounded patterns: find what JavaScript's own expressions find", () =>
   );
 });
 
-Deno.test("bounded patterns: one that would take years gives up", () => {
+Deno.test("compileBounded() aborts catastrophic backtracking", () => {
   const evil = compileBounded("^(?!x)(a+)+$");
   assert(evil.test("a".repeat(1000)));
   assertThrows(() => evil.test(`${"a".repeat(40)}b`), PatternStepsError);
 });
 
-Deno.test("bounded patterns: a long text needs no deep stack", () => {
+Deno.test("compileBounded() matches long input without overflowing the stack", () => {
   assert(compileBounded("^(?=.*b$)[ab]*$").test(`${"a".repeat(50_000)}b`));
 });
 
-Deno.test("bounded patterns: a malformed one is a syntax error", () => {
+Deno.test("compileBounded() throws SyntaxError for a malformed pattern", () => {
   assertThrows(() => compileBounded("(a"), SyntaxError);
 });

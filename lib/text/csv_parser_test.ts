@@ -11,10 +11,10 @@ Deno.test("csv parser: quoted cells are preserved with any separator, line endin
   const cell = fc.string({ unit: fc.constantFrom(...'a", \t;\r\né'), maxLength: 8 });
   const rows = fc.array(fc.array(cell, { minLength: 1, maxLength: 3 }), { minLength: 1 });
   const [separator, end] = [fc.constantFrom(...",;\t"), fc.constantFrom("\r", "\n", "\r\n")];
-  fc.assert(fc.property(rows, separator, end, fc.nat(30), (rows, separator, end, cut) => {
+  fc.assert(fc.property(rows, separator, end, fc.nat(30), (rows, separator, end, boundary) => {
     const quoted = (text: string) => `"${text.replaceAll('"', '""')}"`;
     const text = rows.map((row) => row.map(quoted).join(separator) + end).join("");
-    const parsed = parse([text.slice(0, cut), text.slice(cut)], separator);
+    const parsed = parse([text.slice(0, boundary), text.slice(boundary)], separator);
     assertEquals(parsed.map(({ cells }) => cells), rows);
   }));
 });

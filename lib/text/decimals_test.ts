@@ -2,7 +2,7 @@ import { assertEquals } from "../testing/assert.ts";
 import { compareDecimals } from "./decimals.ts";
 import { fc } from "../testing/fast_check.ts";
 
-Deno.test("decimals are compared exactly, however they are written", () => {
+Deno.test("compareDecimals() is exact in any notation", () => {
   const cases: [string, string, number][] = [
     ["9007199254740993", "9007199254740992", 1],
     ["3", "3.0", 0],
@@ -22,7 +22,7 @@ Deno.test("decimals are compared exactly, however they are written", () => {
   }
 });
 
-Deno.test("decimals have the order of the numbers that they are", () => {
+Deno.test("compareDecimals() agrees with numeric comparison for doubles", () => {
   const text = fc.double({ noNaN: true, noDefaultInfinity: true }).map(String);
   fc.assert(fc.property(text, text, (a, b) => {
     assertEquals(compareDecimals(a, b), Math.sign(Number(a) - Number(b)) + 0);

@@ -1,6 +1,6 @@
 /**
- * JSON whose numbers come out of `JSON.stringify` as they were written: JavaScript's own have 53 bits, so
- * that ids of 64 bits would change. TypeScript does not know yet what V8 has for it.
+ * Parses JSON so that `JSON.stringify` reproduces its numbers exactly. Otherwise 64-bit IDs would
+ * be rounded to 53 bits. TypeScript has no declarations yet for the V8 API that this uses.
  */
 
 interface ExactJson {
@@ -15,8 +15,8 @@ interface ExactJson {
 const { parse, rawJSON, isRawJSON } = JSON as unknown as ExactJson;
 
 /**
- * Numbers that `JSON.parse` may change, among others: long ones, exponents, fractions that end with a zero or
- * begin with many. Up to 15 digits are kept by a double, and written again in the same way.
+ * Matches at least every number that may not round-trip: long numbers, exponents, and fractions
+ * with trailing zeros or many leading zeros. A double preserves up to 15 digits.
  */
 const INEXACT = /[\d.]{16}|\d[eE]|\.\d*0(?!\d)|\.0{6}|-0(?![\d.])/;
 
@@ -28,10 +28,12 @@ export function parseExactJson(text: string): unknown {
   });
 }
 
-/** Whether a value is a number whose text `parseExactJson` has kept. */
+/** Whether a value is a number whose source text `parseExactJson` preserved. */
 export const isExactNumber = isRawJSON;
 
-/** What a value of `parseExactJson` is as a number, however it was written; null for what is none. */
+/**
+ * Converts a plain or preserved number to a JavaScript number. Returns null for any other value.
+ */
 export function numberOf(value: unknown): number | null {
   if (typeof value === "number") return value;
   return isRawJSON(value) ? Number(value.rawJSON) : null;

@@ -31,8 +31,8 @@ Deno.test("json source: accepts the same inputs as JSON.parse", () => {
   const edit = fc.constantFrom("", ...'{}[]",:\\ \t\n0-.eu');
   fc.assert(
     fc.property(fc.json({ maxDepth: 2 }), fc.nat(), fc.nat(1), edit, (json, at, removed, edit) => {
-      const cut = at % (json.length + 1);
-      const text = json.slice(0, cut) + edit + json.slice(cut + removed);
+      const position = at % (json.length + 1);
+      const text = json.slice(0, position) + edit + json.slice(position + removed);
       assertEquals(succeeds(() => JsonSource.parse(text)), succeeds(() => JSON.parse(text)), text);
     }),
     { numRuns: 2_000 },

@@ -1,9 +1,9 @@
-/** Files in the format of `java.util.Properties`. */
+/** Reads and writes the `java.util.Properties` file format. */
 
-/** Key, separator, value. Only these three characters are blanks to Java. */
+/** Key, separator and value. Java treats only space, tab and form feed as whitespace. */
 const LINE = /^((?:\\[\s\S]|[^\\ \t\f=:])*)(?:[ \t\f]*[=:][ \t\f]*|[ \t\f]+)?([\s\S]*)$/;
 
-/** One key with its value, and the line that it begins on, counted from 1. */
+/** An entry, with the 1-based line on which it starts. */
 export interface PropertyEntry {
   readonly key: string;
   readonly value: string;
@@ -11,8 +11,8 @@ export interface PropertyEntry {
 }
 
 /**
- * Reads the entries of a properties file, in order; a key that is set twice has two entries. Comments,
- * continued lines and escapes are those of Java. Throws `SyntaxError` where Java fails.
+ * Parses a properties file in order, including duplicate keys. Comments, line continuations and
+ * escapes follow Java. Throws `SyntaxError` for input that Java rejects.
  */
 export function propertyEntries(text: string): PropertyEntry[] {
   return logicalLines(text).map(({ text, line }) => {
@@ -21,7 +21,7 @@ export function propertyEntries(text: string): PropertyEntry[] {
   });
 }
 
-/** The same without the lines. */
+/** Like `propertyEntries`, without line numbers. */
 export function parseProperties(text: string): [key: string, value: string][] {
   return propertyEntries(text).map(({ key, value }) => [key, value]);
 }
@@ -31,20 +31,20 @@ interface LogicalLine {
   readonly line: number;
 }
 
-/** Lines without comments and blank ones, those that end in an odd number of backslashes joined. */
+/** Drops comments and blank lines, and joins lines that end in an odd number of backslashes. */
 function logicalLines(text: string): LogicalLine[] {
   const lines: LogicalLine[] = [];
-  let open: LogicalLine | null = null;
+  let pending: LogicalLine | null = null;
   for (const [i, natural] of text.split(/\r\n|\n|\r/).entries()) {
     const part: string = natural.replace(/^[ \t\f]+/, "");
-    if (open === null && (part === "" || part.startsWith("#") || part.startsWith("!"))) continue;
-    const { text: before, line }: LogicalLine = open ?? { text: "", line: i + 1 };
+    if (pending === null && (part === "" || part.startsWith("#") || part.startsWith("!"))) continue;
+    const { text: before, line }: LogicalLine = pending ?? { text: "", line: i + 1 };
     const joined: string = before + part;
     const backslashes = /\\*$/.exec(joined)![0].length;
-    open = backslashes % 2 === 1 ? { text: joined.slice(0, -1), line } : null;
-    if (open === null) lines.push({ text: joined, line });
+    pending = backslashes % 2 === 1 ? { text: joined.slice(0, -1), line } : null;
+    if (pending === null) lines.push({ text: joined, line });
   }
-  if (open !== null) lines.push(open);
+  if (pending !== null) lines.push(pending);
   return lines;
 }
 
@@ -53,14 +53,14 @@ const ESCAPES: Record<string, string> = { t: "\t", n: "\n", r: "\r", f: "\f" };
 function unescape(text: string, line: number): string {
   return text.replace(/\\(u[0-9a-fA-F]{4}|[\s\S])/g, (_, escape: string) => {
     if (escape === "u") {
-      throw new SyntaxError(`line ${line}: \\u needs four hex digits; a backslash is written \\\\`);
+      throw new SyntaxError(`line ${line}: \\u needs four hex digits; write a backslash as \\\\`);
     }
     if (escape.length === 5) return String.fromCharCode(parseInt(escape.slice(1), 16));
     return ESCAPES[escape] ?? escape;
   });
 }
 
-/** Writes entries as Java does: what is not printable ASCII is escaped. */
+/** Formats entries as Java does, escaping everything except printable ASCII. */
 export function formatProperties(entries: Iterable<readonly [string, string]>): string {
   let text = "";
   for (const [key, value] of entries) {

@@ -1,13 +1,12 @@
 /**
- * Regular expressions with RE2's syntax and its promise: time to match grows with the text and the
- * pattern, never beyond. The one place that imports `re2js`.
+ * Regular expressions with RE2's syntax and linear-time matching. Only this file imports `re2js`.
  */
 import { RE2JS, RE2JSException } from "re2js";
 
 /**
- * How large a pattern may be, in instructions of its compiled program. A match takes this times the
- * length of the text, at most, so that a pattern of a few bytes (`(a{0,1000})` many times over)
- * holds up nobody; longer ones than this have not been seen in earnest.
+ * The maximum size of a compiled pattern. Matching costs up to this times the input length, so the
+ * limit keeps a short pattern, such as `(a{0,1000})` repeated, from blocking the event loop. Real
+ * patterns are smaller.
  */
 const PROGRAM_INSTRUCTIONS_MAX = 20_000;
 
@@ -17,7 +16,7 @@ const UNICODE_CLASSES_MAX = 32;
 /** The compiler visits every code point of a case-insensitive range: this many take about 30 ms. */
 const FOLDED_CODE_POINTS_MAX = 300_000;
 
-/** A text that is no pattern; its message says why. */
+/** A pattern is invalid or too large. */
 export class PatternError extends Error {
   override name = "PatternError";
 }
@@ -26,11 +25,11 @@ export class PatternError extends Error {
 export interface Pattern {
   /** Whether the pattern matches the whole text. */
   matches(text: string): boolean;
-  /** Whether it matches some part of the text. */
+  /** Whether the pattern matches any part of the text. */
   test(text: string): boolean;
 }
 
-/** Compiles a pattern. Throws `PatternError` where it is malformed or too large. */
+/** Compiles a pattern. Throws `PatternError` if it is malformed or too large. */
 export function compilePattern(
   source: string,
   instructionsMax = PROGRAM_INSTRUCTIONS_MAX,
@@ -63,7 +62,7 @@ function hasExpensiveClasses(source: string): boolean {
   return codePoints > FOLDED_CODE_POINTS_MAX;
 }
 
-/** What stands in one pair of parentheses. */
+/** The state of one parenthesized group. */
 interface Level {
   size: number;
   /** The size of the last element, which a repetition multiplies. */
@@ -74,28 +73,28 @@ const REPETITION = /\{(\d+)(?:,(\d*))?\}/y;
 const CLASS = /\[\^?\]?(?:\[:[^\]]*:\]|\\[^]|[^\]\\])*\]/y;
 
 /**
- * About how many instructions a pattern compiles to, found without compiling it: that alone can take
- * seconds. Of a malformed pattern it is just some number.
+ * Estimates the compiled size without compiling, which can itself take seconds. The result is
+ * meaningless for a malformed pattern.
  */
 function estimatedInstructions(source: string): number {
   const outer: Level[] = [];
   let level: Level = { size: 0, last: 0 };
   let at = 0;
-  /** After the first bracket without an end, no other has one. */
-  let classesEnd = true;
+  /** False after the first unclosed bracket, because no later one can be closed either. */
+  let canCloseClass = true;
   const add = (size: number) => {
     level.size += size;
     level.last = size;
   };
-  /** Moves past what the expression finds here. */
-  const take = (expression: RegExp): RegExpExecArray | null => {
+  /** Matches `expression` at the current position and advances past it. */
+  const consume = (expression: RegExp): RegExpExecArray | null => {
     expression.lastIndex = at;
     const found = expression.exec(source);
     if (found !== null) at = expression.lastIndex;
     return found;
   };
   while (at < source.length) {
-    const repetition = take(REPETITION);
+    const repetition = consume(REPETITION);
     if (repetition !== null) {
       const times = Number(repetition[2] || repetition[1]) + 1;
       level.size += level.last * (times - 1);
@@ -103,9 +102,9 @@ function estimatedInstructions(source: string): number {
       continue;
     }
     const character = source[at];
-    if (character === "[" && classesEnd) {
-      classesEnd = take(CLASS) !== null;
-      if (classesEnd) {
+    if (character === "[" && canCloseClass) {
+      canCloseClass = consume(CLASS) !== null;
+      if (canCloseClass) {
         add(1);
         continue;
       }

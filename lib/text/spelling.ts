@@ -1,17 +1,20 @@
-/** Finds what a misspelt name was meant to be. */
+/** Suggests corrections for misspelled names. */
 
-/** How many letters may differ for a name to be suggested; in a short one, every third. */
+/** The maximum edit distance of a suggestion. Short names allow one edit per three letters. */
 const NEAR_DISTANCE_MAX = 3;
 const LETTERS_PER_MISTAKE = 3;
 
-/** The name that somebody may have meant, whatever the case and whatever separates its words. */
+/** Returns the closest known name, ignoring case and word separators, or null if none is close. */
 export function nearest(name: string, known: readonly string[]): string | null {
-  const plain = plainName(name);
-  const farthest = Math.min(NEAR_DISTANCE_MAX, Math.floor(plain.length / LETTERS_PER_MISTAKE));
+  const normalized = normalize(name);
+  const distanceMax = Math.min(
+    NEAR_DISTANCE_MAX,
+    Math.floor(normalized.length / LETTERS_PER_MISTAKE),
+  );
   let best: string | null = null;
-  let bestDistance = farthest + 1;
+  let bestDistance = distanceMax + 1;
   for (const candidate of known) {
-    const distance = editDistance(plain, plainName(candidate));
+    const distance = editDistance(normalized, normalize(candidate));
     if (distance < bestDistance) {
       best = candidate;
       bestDistance = distance;
@@ -20,19 +23,19 @@ export function nearest(name: string, known: readonly string[]): string | null {
   return best;
 }
 
-function plainName(name: string): string {
+function normalize(name: string): string {
   return name.trim().toLowerCase().replace(/[_-]/g, ".");
 }
 
-/** How many letters must be put in, taken out or exchanged to make one text of the other. */
+/** The Levenshtein distance. */
 function editDistance(a: string, b: string): number {
   if (Math.abs(a.length - b.length) > NEAR_DISTANCE_MAX) return Infinity;
   let row = Array.from({ length: b.length + 1 }, (_, j) => j);
   for (let i = 1; i <= a.length; i++) {
     const next = [i];
     for (let j = 1; j <= b.length; j++) {
-      const exchange = row[j - 1] + (a[i - 1] === b[j - 1] ? 0 : 1);
-      next.push(Math.min(exchange, row[j] + 1, next[j - 1] + 1));
+      const substitution = row[j - 1] + (a[i - 1] === b[j - 1] ? 0 : 1);
+      next.push(Math.min(substitution, row[j] + 1, next[j - 1] + 1));
     }
     row = next;
   }

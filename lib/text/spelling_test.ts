@@ -1,9 +1,9 @@
 import { assertEquals } from "../testing/assert.ts";
 import { nearest } from "./spelling.ts";
 
-Deno.test("nearest(): the name with the fewest other letters, whatever separates its words", () => {
+Deno.test("nearest() returns the name with the smallest edit distance, ignoring case and separators", () => {
   const known = ["log.dirs", "log.dir", "num-partitions"];
-  const meant: Record<string, string | null> = {
+  const cases: Record<string, string | null> = {
     "log.dirs": "log.dirs",
     "LOG_DIR": "log.dir",
     "num.partition": "num-partitions",
@@ -12,5 +12,7 @@ Deno.test("nearest(): the name with the fewest other letters, whatever separates
     "": null,
     "partitions": null,
   };
-  for (const [name, near] of Object.entries(meant)) assertEquals(nearest(name, known), near, name);
+  for (const [name, expected] of Object.entries(cases)) {
+    assertEquals(nearest(name, known), expected, name);
+  }
 });

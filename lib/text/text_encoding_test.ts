@@ -111,12 +111,12 @@ Deno.test("text encoding: any bytes give the same result in any chunks, and agre
   const files = fc.array(fc.constantFrom(...parts, "\xff", "\0", "\xd8"), { maxLength: 40 })
     .map((chosen) => raw(chosen.join("")));
   const property = fc.asyncProperty(files, fc.integer({ min: 1, max: 9 }), async (bytes, size) => {
-    const whole = await streamed(bytes, 1000);
-    assertEquals(await streamed(bytes, size), whole);
-    if (whole.encoding !== "utf-8") return;
+    const unchunked = await streamed(bytes, 1000);
+    assertEquals(await streamed(bytes, size), unchunked);
+    if (unchunked.encoding !== "utf-8") return;
     const lenient = new TextDecoder().decode(bytes);
-    assertEquals(whole.error === null, utf8(lenient).toHex() === bytes.toHex());
-    assertEquals(utf8(whole.text), bytes.slice(0, utf8(whole.text).length));
+    assertEquals(unchunked.error === null, utf8(lenient).toHex() === bytes.toHex());
+    assertEquals(utf8(unchunked.text), bytes.slice(0, utf8(unchunked.text).length));
   });
   await fc.assert(property, { seed: 28, numRuns: 1000 });
 });

@@ -1,7 +1,7 @@
 import { assertEquals, assertThrows } from "../testing/assert.ts";
 import { parseYaml, yamlKeyLines } from "./yaml.ts";
 
-Deno.test("parseYaml(): mappings and sequences keep their structure, scalars their text", () => {
+Deno.test("parseYaml(): mappings and sequences keep their structure, and scalars stay strings", () => {
   const text = `
 node.id: 1
 log.retention.ms: 9223372036854775807
@@ -25,12 +25,12 @@ Deno.test("parseYaml(): an empty document is null", () => {
   assertEquals(parseYaml("# only a comment\n"), null);
 });
 
-Deno.test("parseYaml(): an error says where it is", () => {
+Deno.test("parseYaml(): an error includes its position", () => {
   assertThrows(() => parseYaml("a: 1\nb: [1, 2\n"), SyntaxError, "line 3");
   assertThrows(() => parseYaml("a: 1\na: 2\n"), SyntaxError, "duplicate");
 });
 
-Deno.test("parseYaml(): a tab may part key and value, but not indent", () => {
+Deno.test("parseYaml(): a tab may separate key and value, but not indent", () => {
   assertEquals(parseYaml("num.partitions:\t3\n"), { "num.partitions": "3" });
   assertThrows(
     () => parseYaml("a: 1\nlog:\n\tdirs: /a\n"),
@@ -39,7 +39,7 @@ Deno.test("parseYaml(): a tab may part key and value, but not indent", () => {
   );
 });
 
-Deno.test("yamlKeyLines(): a key's line is found in block style, however it is nested", () => {
+Deno.test("yamlKeyLines(): finds the line of each block-style key at any depth", () => {
   const text = `# first
 node.id: 1
 log:

@@ -1,4 +1,7 @@
-/** What connections under TLS by OpenSSL have in common: keys, certificates, versions. */
+/**
+ * An OpenSSL context (`SSL_CTX`): the keys, certificates and protocol versions that connections
+ * share.
+ */
 import type { Libssl } from "./libssl.ts";
 import { OpensslTruststore } from "./openssl_truststore.ts";
 import { CIPHER_SUITES } from "./tls_ciphers.ts";
@@ -16,7 +19,7 @@ const Ctrl = { MODE: 33, SESSION_CACHE_MODE: 44, CHAIN_CERT: 89, MIN: 123, MAX: 
 const RELEASE_BUFFERS = 0x10n;
 const VERSIONS = { "TLSv1.2": 0x0303n, "TLSv1.3": 0x0304n } as const;
 
-/** `SSL_CTX_set_options(3)`: no renegotiation, no tickets for sessions that go on, the server's order of ciphers. */
+/** `SSL_CTX_set_options(3)`: no renegotiation, no session tickets, and server cipher preference. */
 const OPTIONS = (1n << 30n) | (1n << 14n) | (1n << 22n);
 
 /**
@@ -30,20 +33,23 @@ const Verify = { PEER: 1, FAIL_IF_NO_PEER_CERT: 2 } as const;
 
 export const cString = (text: string) => new TextEncoder().encode(`${text}\0`);
 
-/** An encrypted key would otherwise have OpenSSL ask for its password on the terminal. */
+/** Without this, OpenSSL would prompt on the terminal for the password of an encrypted key. */
 const NO_PASSWORD = cString("");
 
-/** What OpenSSL says went wrong. */
+/** Returns the reason of the earliest error in OpenSSL's error queue. */
 export function reasonOf(library: Libssl): string {
   const text = new Uint8Array(256);
   const code = library.ERR_get_error();
-  if (BigInt(code) === 0n) return "unexpected end";
+  if (BigInt(code) === 0n) return "unexpected end of input";
   library.ERR_error_string_n(code, text, BigInt(text.length));
-  const words = new TextDecoder().decode(text.subarray(0, text.indexOf(0)));
-  return words.split(":").at(-1)!;
+  const message = new TextDecoder().decode(text.subarray(0, text.indexOf(0)));
+  return message.split(":").at(-1)!;
 }
 
-/** OpenSSL does not show certificates that are signed with SHA-1, though Java's clients take them. */
+/**
+ * OpenSSL will not present a certificate that is signed with SHA-1, although Java clients accept
+ * it.
+ */
 export class WeakSignatureError extends TlsError {}
 
 function requirePointer(pointer: Deno.PointerValue, library: Libssl): Pointer {
@@ -51,7 +57,7 @@ function requirePointer(pointer: Deno.PointerValue, library: Libssl): Pointer {
   throw new TlsError(reasonOf(library));
 }
 
-/** A stream in memory with a text in it. */
+/** Creates a memory BIO that contains `text`. */
 function streamOf(text: string, library: Libssl): Pointer {
   const stream = requirePointer(library.BIO_new(library.BIO_s_mem()), library);
   const bytes = new TextEncoder().encode(text);
@@ -59,8 +65,12 @@ function streamOf(text: string, library: Libssl): Pointer {
   return stream;
 }
 
-/** Calls `use` for each certificate of a PEM text. Throws `TlsError` where there is none. */
-function eachCertificate(pem: string, library: Libssl, use: (certificate: Pointer) => void): void {
+/** Calls `use` for each certificate in a PEM string. Throws `TlsError` if there is none. */
+function forEachCertificate(
+  pem: string,
+  library: Libssl,
+  use: (certificate: Pointer) => void,
+): void {
   const stream = streamOf(pem, library);
   try {
     for (let count = 0;; count++) {
@@ -85,7 +95,7 @@ const Alpn = { NEGOTIATED: 1, OK: 0, FATAL: 2 } as const;
 
 /** Selects one of `protocols` from the client's list, and fails the handshake if there is none. */
 function protocolSelector(library: Libssl, protocols: readonly string[]) {
-  const own = new TextEncoder().encode(
+  const supported = new TextEncoder().encode(
     protocols.map((name) => String.fromCharCode(name.length) + name).join(""),
   );
   return new Deno.UnsafeCallback(
@@ -100,15 +110,15 @@ function protocolSelector(library: Libssl, protocols: readonly string[]) {
         selectedLength,
         offered,
         length,
-        own,
-        own.length,
+        supported,
+        supported.length,
       );
       return result === Alpn.NEGOTIATED ? Alpn.OK : Alpn.FATAL;
     },
   );
 }
 
-/** What all connections with the same settings share. */
+/** Shared by all connections with the same settings. */
 export class OpensslContext {
   readonly pointer: Pointer;
   private truststore: OpensslTruststore | null = null;
@@ -131,7 +141,7 @@ export class OpensslContext {
     }
   }
 
-  /** `protocols` are those of ALPN. Throws `TlsError`. */
+  /** `protocols` are the ALPN protocols. Throws `TlsError`. */
   static forServer(
     library: Libssl,
     settings: TlsSettings,
@@ -147,8 +157,8 @@ export class OpensslContext {
         library.SSL_CTX_set_alpn_select_cb(pointer, selector.pointer, null);
       }
       if (settings.clientAuthorities === null) return;
-      eachCertificate(settings.clientAuthorities, library, (certificate) => {
-        // Clients with several certificates choose by that.
+      forEachCertificate(settings.clientAuthorities, library, (certificate) => {
+        // Clients with several certificates use this list to choose one.
         library.SSL_CTX_add_client_CA(pointer, certificate);
       });
       context.verifyPeers(settings.clientAuthorities, settings.requiresCertificate);
@@ -168,8 +178,8 @@ export class OpensslContext {
     });
   }
 
-  private check(isDone: boolean): void {
-    if (isDone) return;
+  private check(succeeded: boolean): void {
+    if (succeeded) return;
     const reason = reasonOf(this.library);
     throw reason.endsWith("md too weak") ? new WeakSignatureError(reason) : new TlsError(reason);
   }
@@ -202,9 +212,9 @@ export class OpensslContext {
 
   private identify({ key, certificates }: Pick<TlsSettings, "key" | "certificates">): void {
     const { library, pointer } = this;
-    const check = (isDone: boolean) => this.check(isDone);
+    const check = (succeeded: boolean) => this.check(succeeded);
     let isFirst = true;
-    eachCertificate(certificates, library, (certificate) => {
+    forEachCertificate(certificates, library, (certificate) => {
       if (isFirst) check(library.SSL_CTX_use_certificate(pointer, certificate) === 1);
       else check(library.SSL_CTX_ctrl(pointer, Ctrl.CHAIN_CERT, 1n, certificate) === 1n);
       isFirst = false;
@@ -213,9 +223,9 @@ export class OpensslContext {
     const privateKey = library.PEM_read_bio_PrivateKey(stream, null, null, NO_PASSWORD);
     library.BIO_free(stream);
     check(privateKey !== null);
-    const isTaken = library.SSL_CTX_use_PrivateKey(pointer, privateKey) === 1;
+    const isAccepted = library.SSL_CTX_use_PrivateKey(pointer, privateKey) === 1;
     library.EVP_PKEY_free(privateKey);
-    check(isTaken && library.SSL_CTX_check_private_key(pointer) === 1);
+    check(isAccepted && library.SSL_CTX_check_private_key(pointer) === 1);
   }
 
   /** If no certificate is required, the handshake continues, and the caller checks the result. */
@@ -232,7 +242,7 @@ export class OpensslContext {
     library.SSL_CTX_set_cert_verify_callback(pointer, callback.pointer, null);
   }
 
-  /** A connection's own state; `ended` is to follow. */
+  /** Creates the `SSL` object for a connection. The caller must pass it to `freeConnection`. */
   connection(): Pointer {
     const ssl = requirePointer(this.library.SSL_new(this.pointer), this.library);
     this.connections++;
@@ -245,7 +255,7 @@ export class OpensslContext {
     this.freeIfUnused();
   }
 
-  /** There are others for new connections. */
+  /** Frees the context once its last connection closes. It must not be used for new connections. */
   replaced(): void {
     this.isReplaced = true;
     this.freeIfUnused();

@@ -1,6 +1,6 @@
 /**
- * TLS by the system's OpenSSL: two thirds of the processor time of the runtime's for the same records. OpenSSL
- * sees no socket, only memory (`BIO_s_mem(3)`): what comes and goes on the connection is moved by hand.
+ * TLS using the system's OpenSSL, which needs two thirds of the CPU time of the runtime's. OpenSSL
+ * works on memory buffers (`BIO_s_mem(3)`), and this module moves the bytes to and from the socket.
  */
 import { isIP } from "node:net";
 import { type Libssl, libssl } from "./libssl.ts";
@@ -21,16 +21,22 @@ type Buffer = Uint8Array<ArrayBuffer>;
 const WANT_READ = 2;
 const ZERO_RETURN = 6;
 
-/** What a TLS record holds at most; so much is encrypted and decrypted at a time, so that no memory stays large. */
+/**
+ * The maximum payload of a TLS record. Data is processed in chunks of this size, so that the
+ * buffers stay small.
+ */
 const RECORD_BYTES = 16 * 1024;
-/** What a record is longer than what it holds, at most; clients may ask for shorter ones (RFC 6066). */
-const RECORD_MORE_BYTES = 256;
+/**
+ * The maximum overhead per record. Clients may negotiate shorter records (RFC 6066), which adds
+ * more.
+ */
+const RECORD_OVERHEAD_BYTES = 256;
 
-/** What waits for an idle connection to send something, and for a busy one, in bytes. */
+/** The read buffer sizes for idle and busy connections. */
 const IDLE_BYTES = 2 * 1024;
 const BUSY_BYTES = 64 * 1024;
 
-/** How much is sent in one go, in bytes. */
+/** The most plaintext that one `write` call sends. */
 const WRITE_BYTES_MAX = 256 * 1024;
 
 /** `SSL_set_tlsext_host_name(3)` */
@@ -55,11 +61,11 @@ export class OpensslSocket implements SecuredSocket {
   private ssl: Pointer | null;
   private readonly incoming: Pointer;
   private readonly outgoing: Pointer;
-  /** What came and is not decrypted yet. */
+  /** Received bytes that have not been passed to OpenSSL yet. */
   private encrypted: Buffer;
   private at = 0;
   private end: number;
-  /** Fulfils once all that is encrypted has left. */
+  /** Resolves when all queued records have been sent. */
   private sending: Promise<void> = Promise.resolve();
   private other: "client" | "server" = "client";
   peer: SecuredSocket["peer"] = null;
@@ -131,20 +137,22 @@ export class OpensslSocket implements SecuredSocket {
       if (!this.feed() && !await this.receive()) break;
     }
     throw new TlsError(
-      this.other === "client" ? "the client left during the TLS handshake" : SERVER_CLOSED,
+      this.other === "client" ? "the client disconnected during the TLS handshake" : SERVER_CLOSED,
     );
   }
 
-  /** Why there is no agreement with the peer. */
+  /** Describes why the handshake failed. */
   private failure(): string {
     const { library, ssl } = this;
     const reason = reasonOf(library);
     const result = library.SSL_get_verify_result(ssl);
     if (result === 0n) return `TLS handshake failed: ${reason}`;
-    const words = Deno.UnsafePointerView.getCString(library.X509_verify_cert_error_string(result)!);
-    if (this.other === "client") return `the client's certificate is refused: ${words}`;
+    const message = Deno.UnsafePointerView.getCString(
+      library.X509_verify_cert_error_string(result)!,
+    );
+    if (this.other === "client") return `the client's certificate is rejected: ${message}`;
     const advice = ADVICE[Number(result)];
-    return `the server's certificate is rejected: ${words}${advice ? `; ${advice}` : ""}`;
+    return `the server's certificate is rejected: ${message}${advice ? `; ${advice}` : ""}`;
   }
 
   private peerOf(): SecuredSocket["peer"] {
@@ -161,7 +169,7 @@ export class OpensslSocket implements SecuredSocket {
     return { certificate: der, isTrusted: library.SSL_get_verify_result(ssl) === 0n };
   }
 
-  /** Hands OpenSSL a piece of what came. Returns whether there was any. */
+  /** Passes the next chunk of received bytes to OpenSSL. Returns false if there was none. */
   private feed(): boolean {
     const length = Math.min(this.end - this.at, RECORD_BYTES);
     if (length === 0) return false;
@@ -174,11 +182,11 @@ export class OpensslSocket implements SecuredSocket {
     return true;
   }
 
-  /** Waits for more from the connection. Returns whether there is any. */
+  /** Reads from the socket. Returns false at the end of the stream. */
   private async receive(): Promise<boolean> {
-    // Who sent much will send more.
-    const wanted = this.end > IDLE_BYTES / 2 ? BUSY_BYTES : IDLE_BYTES;
-    if (this.encrypted.length !== wanted) this.encrypted = new Uint8Array(wanted);
+    // A large read predicts another one.
+    const size = this.end > IDLE_BYTES / 2 ? BUSY_BYTES : IDLE_BYTES;
+    if (this.encrypted.length !== size) this.encrypted = new Uint8Array(size);
     this.at = this.end = 0;
     try {
       this.end = await this.below.read(this.encrypted) ?? 0;
@@ -191,7 +199,7 @@ export class OpensslSocket implements SecuredSocket {
   async read(target: Uint8Array): Promise<number | null> {
     const { library } = this;
     let at = 0;
-    // What another connection has left there would count as this one's.
+    // The error queue is shared, so another connection's errors would be attributed to this one.
     library.ERR_clear_error();
     while (this.ssl !== null) {
       const rest = target.subarray(at) as Buffer;
@@ -205,7 +213,7 @@ export class OpensslSocket implements SecuredSocket {
       if (error === WANT_READ) {
         if (this.feed()) continue;
         if (at > 0) return at;
-        // An answer to the client's wish for new keys.
+        // Send any pending response to a key update request.
         if (Number(library.BIO_ctrl_pending(this.outgoing)) > 0) await this.flush();
         if (!await this.receive()) return null;
         library.ERR_clear_error();
@@ -222,24 +230,24 @@ export class OpensslSocket implements SecuredSocket {
     const { library } = this;
     const length = Math.min(bytes.length, WRITE_BYTES_MAX);
     const records = Math.ceil(length / RECORD_BYTES);
-    const sealed = new Uint8Array(length + records * RECORD_MORE_BYTES);
+    const sealed = new Uint8Array(length + records * RECORD_OVERHEAD_BYTES);
     let sealedLength = 0;
     library.ERR_clear_error();
     for (let at = 0; at < length; at += RECORD_BYTES) {
       if (this.ssl === null) throw new TlsError("the connection is closed");
-      const piece = bytes.subarray(at, Math.min(at + RECORD_BYTES, length)) as Buffer;
-      if (library.SSL_write(this.ssl, piece, piece.length) !== piece.length) {
+      const chunk = bytes.subarray(at, Math.min(at + RECORD_BYTES, length)) as Buffer;
+      if (library.SSL_write(this.ssl, chunk, chunk.length) !== chunk.length) {
         throw new TlsError(`TLS failed: ${reasonOf(library)}`);
       }
       sealedLength += this.take(sealed.subarray(sealedLength));
     }
     const sent = this.send(sealed.subarray(0, sealedLength));
-    // Many short records need more room.
+    // Short records can overflow `sealed`, so flush the remainder.
     await (sealedLength < sealed.length ? sent : Promise.all([sent, this.flush()]));
     return length;
   }
 
-  /** Moves what is encrypted to `target`. Returns how much that was. */
+  /** Moves encrypted output to `target` and returns its length. */
   private take(target: Buffer): number {
     return Math.max(0, this.library.BIO_read(this.outgoing, target, target.length));
   }
@@ -253,12 +261,13 @@ export class OpensslSocket implements SecuredSocket {
     await this.send(sealed);
   }
 
-  /** Records leave in the order in which they were encrypted. */
+  /** Sends records in the order in which they were encrypted. */
   private send(sealed: Uint8Array): Promise<void> {
     const sent = this.sending.then(async () => {
       for (let at = 0; at < sealed.length;) at += await this.below.write(sealed.subarray(at));
     });
-    this.sending = sent.catch(() => {}); // Whoever sends next fails by himself.
+    // The caller gets this error through `sent`, and later sends fail independently.
+    this.sending = sent.catch(() => {});
     return sent;
   }
 
@@ -275,12 +284,12 @@ export class OpensslSocket implements SecuredSocket {
     if (ssl === null) return;
     library.ERR_clear_error();
     library.SSL_shutdown(ssl);
-    const farewell = new Uint8Array(RECORD_MORE_BYTES);
-    const length = this.take(farewell);
+    const closeNotify = new Uint8Array(RECORD_OVERHEAD_BYTES);
+    const length = this.take(closeNotify);
     this.ssl = null;
     this.context.ended(ssl);
-    // As far as the connection takes it at once: nobody waits for it.
-    const send = async () => await this.below.write(farewell.subarray(0, length));
+    // Best effort: the close_notify alert is sent only if the socket accepts it immediately.
+    const send = async () => await this.below.write(closeNotify.subarray(0, length));
     if (length > 0) send().catch(() => {});
     closeSocket(this.below);
   }
@@ -292,7 +301,7 @@ const dropped = new FinalizationRegistry<OpensslContext>((context) => context.re
 export class OpensslTls implements TlsEngine {
   private context: OpensslContext;
 
-  /** Throws `TlsError` where key and certificates cannot be used. */
+  /** Throws `TlsError` if the key or the certificates are invalid. */
   constructor(
     private readonly library: Libssl,
     settings: TlsSettings,
@@ -322,7 +331,7 @@ export class OpensslTls implements TlsEngine {
   }
 }
 
-/** Null where the system has no OpenSSL 3. Throws as the constructor does. */
+/** Returns null if OpenSSL 3 is not installed. Throws like the `OpensslTls` constructor. */
 export function opensslTls(
   settings: TlsSettings,
   protocols: readonly string[] = [],

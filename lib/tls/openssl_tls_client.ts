@@ -1,4 +1,4 @@
-/** The client's side of TLS by the system's OpenSSL. */
+/** Client-side TLS using the system's OpenSSL. */
 import { LRUCache } from "lru-cache";
 import type { Libssl } from "./libssl.ts";
 import { OpensslContext } from "./openssl_context.ts";

@@ -28,7 +28,7 @@ interface Anchor {
  * Certificates are parsed on first use, because parsing all public CAs blocks for about 100 ms.
  */
 export class OpensslTruststore {
-  /** By the hash of their subject. */
+  /** Keyed by the hash of the subject. */
   private readonly anchors = new Map<bigint, Anchor[]>();
 
   /** Throws `TlsError` if `pem` has no certificate, or a corrupt one. */
@@ -77,16 +77,16 @@ export class OpensslTruststore {
     return store;
   }
 
-  /** The trusted certificates that are named like the peer, or like an issuer in its chain. */
+  /** Returns the trusted certificates whose subject matches the peer or an issuer in its chain. */
   private candidates(request: Deno.PointerValue): Anchor[] {
     const { library } = this;
-    const own = library.X509_STORE_CTX_get0_cert(request);
+    const leaf = library.X509_STORE_CTX_get0_cert(request);
     const chain = library.X509_STORE_CTX_get0_untrusted(request);
-    const hashes = new Set([library.X509_issuer_name_hash(own)]);
+    const hashes = new Set([library.X509_issuer_name_hash(leaf)]);
     for (let i = 0; i < library.OPENSSL_sk_num(chain); i++) {
       hashes.add(library.X509_issuer_name_hash(library.OPENSSL_sk_value(chain, i)));
     }
-    hashes.add(library.X509_subject_name_hash(own));
+    hashes.add(library.X509_subject_name_hash(leaf));
     return [...hashes].flatMap((hash) => this.anchors.get(BigInt(hash)) ?? []);
   }
 

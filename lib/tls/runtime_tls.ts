@@ -1,4 +1,4 @@
-/** The server's side of TLS by the runtime's `node:tls`, where the system has nothing faster. */
+/** Server-side TLS using the runtime's `node:tls`, for systems without OpenSSL 3. */
 import { createServer, type Server, type TlsOptions, type TLSSocket } from "node:tls";
 import { afterSockets, type Clock } from "../async/clock.ts";
 import {
@@ -11,15 +11,18 @@ import type { Socket } from "../net/sockets.ts";
 import { type SecuredSocket, type TlsEngine, TlsError, type TlsSettings } from "./tls_settings.ts";
 import { streamOver, TlsSocket } from "./tls_stream.ts";
 
-/** One handshake at a time, so that it is known whose has succeeded. */
-interface Place {
+/**
+ * A `node:tls` server that runs one handshake at a time, so that its events belong to one
+ * connection.
+ */
+interface HandshakeSlot {
   readonly server: Server;
   readonly settings: TlsSettings;
-  /** Whether a handshake is under way, or was given up and may still fail. */
+  /** Whether a handshake is in progress, or was abandoned and may still fail. */
   isTaken: boolean;
 }
 
-const makePlace = (settings: TlsSettings, protocols: readonly string[]): Place => ({
+const createSlot = (settings: TlsSettings, protocols: readonly string[]): HandshakeSlot => ({
   server: createServer({
     ...optionsOf(settings),
     ...protocols.length === 0 ? {} : { ALPNProtocols: [...protocols] },
@@ -30,36 +33,39 @@ const makePlace = (settings: TlsSettings, protocols: readonly string[]): Place =
 
 function optionsOf(settings: TlsSettings): TlsOptions {
   const { key, certificates, clientAuthorities, requiresCertificate } = settings;
-  const own = { key, cert: certificates, ...policyOptions(settings) };
-  if (clientAuthorities === null) return own;
+  const options = { key, cert: certificates, ...policyOptions(settings) };
+  if (clientAuthorities === null) return options;
   const rejectUnauthorized = requiresCertificate;
-  return { ...own, requestCert: true, rejectUnauthorized, ca: clientAuthorities };
+  return { ...options, requestCert: true, rejectUnauthorized, ca: clientAuthorities };
 }
 
 export class RuntimeTls implements TlsEngine {
-  private readonly free: Place[] = [];
+  private readonly free: HandshakeSlot[] = [];
 
-  /** `protocols` are what clients may ask for (ALPN, RFC 7301). Throws where key and certificates cannot be used. */
+  /**
+   * `protocols` are the ALPN protocols (RFC 7301). Throws if the key or the certificates are
+   * invalid.
+   */
   constructor(
     private settings: TlsSettings,
     private readonly clock: Clock,
     private readonly protocols: readonly string[] = [],
   ) {
-    this.free.push(makePlace(settings, protocols));
+    this.free.push(createSlot(settings, protocols));
   }
 
   renew(settings: TlsSettings): void {
-    const place = makePlace(settings, this.protocols);
+    const slot = createSlot(settings, this.protocols);
     this.settings = settings;
-    this.free.splice(0, Infinity, place);
+    this.free.splice(0, Infinity, slot);
   }
 
   async shake(socket: Socket, hello: Uint8Array): Promise<TlsSocket> {
-    const place = this.free.pop() ?? makePlace(this.settings, this.protocols);
+    const slot = this.free.pop() ?? createSlot(this.settings, this.protocols);
     try {
-      return await this.shakeAt(place, socket, hello);
+      return await this.shakeAt(slot, socket, hello);
     } finally {
-      if (place.settings === this.settings && !place.isTaken) this.free.push(place);
+      if (slot.settings === this.settings && !slot.isTaken) this.free.push(slot);
     }
   }
 
@@ -76,24 +82,24 @@ export class RuntimeTls implements TlsEngine {
     const expected = { purpose: "client", host: null, nowMs: this.clock.now() } as const;
     const problem = certificateProblem(tls, chain, clientAuthorities, expected);
     if (problem !== null && requiresCertificate) {
-      throw new TlsError(`the client's certificate is refused: ${problem}`);
+      throw new TlsError(`the client's certificate is rejected: ${problem}`);
     }
     return { certificate: chain[0], isTrusted: problem === null };
   }
 
-  private shakeAt(place: Place, socket: Socket, hello: Uint8Array): Promise<TlsSocket> {
-    const { server } = place;
-    place.isTaken = true;
+  private shakeAt(slot: HandshakeSlot, socket: Socket, hello: Uint8Array): Promise<TlsSocket> {
+    const { server } = slot;
+    slot.isTaken = true;
     return new Promise((resolve, reject) => {
-      const end = () => {
+      const release = () => {
         server.removeAllListeners("secureConnection");
         server.removeAllListeners("tlsClientError");
-        place.isTaken = false;
+        slot.isTaken = false;
       };
       server.once("secureConnection", (tls: TLSSocket) => {
-        end();
+        release();
         try {
-          resolve(new TlsSocket(tls, socket, this.verify(tls, place.settings)));
+          resolve(new TlsSocket(tls, socket, this.verify(tls, slot.settings)));
         } catch (error) {
           tls.on("error", () => {}); // The caller gets the first error.
           tls.destroy();
@@ -101,15 +107,16 @@ export class RuntimeTls implements TlsEngine {
         }
       });
       server.once("tlsClientError", (error: Error) => {
-        end();
+        release();
         reject(new TlsError(`TLS handshake failed: ${error.message}`));
       });
-      // What the client said last may tell more, and comes first. Its place is not used again: it may still fail.
-      const left = () =>
+      // Defer this, so that a final alert from the client is reported instead. The slot is not
+      // reused, because its handshake may still fail.
+      const onDisconnect = () =>
         afterSockets(this.clock, () => {
-          reject(new TlsError("the client left during the TLS handshake"));
+          reject(new TlsError("the client disconnected during the TLS handshake"));
         });
-      server.emit("connection", streamOver(socket, hello, left));
+      server.emit("connection", streamOver(socket, hello, onDisconnect));
     });
   }
 }

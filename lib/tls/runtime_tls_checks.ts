@@ -1,4 +1,4 @@
-/** What must be checked after a handshake by `node:tls`, before any data is exchanged (ADR 15). */
+/** Checks that must follow a `node:tls` handshake, before any data is exchanged (ADR 15). */
 import type { TLSSocket } from "node:tls";
 import { LRUCache } from "lru-cache";
 import { sameBytes } from "../bytes.ts";
@@ -45,7 +45,7 @@ interface WithHandle {
   };
 }
 
-/** All certificates that the peer presented, as DER, its own first. */
+/** Returns the peer's certificate chain as DER, leaf first. */
 export function peerChain(tls: TLSSocket): Uint8Array[] {
   const chain = (tls as unknown as WithHandle)._handle.getPeerCertificateChain();
   return chain?.certificates.map((der) => new Uint8Array(der)) ?? [];
@@ -74,7 +74,7 @@ export function certificateProblem(
   authorities: string,
   expected: Expectations,
 ): string | null {
-  if (presented.length === 0) return "there is none";
+  if (presented.length === 0) return "no certificate was presented";
   if (presented.length > CHAIN_LENGTH_MAX) return `its chain is longer than ${CHAIN_LENGTH_MAX}`;
   try {
     const chain = presented.map(parseCertificate);

@@ -1,4 +1,4 @@
-/** The client's side of TLS by the runtime's `node:tls`, for systems without OpenSSL 3. */
+/** Client-side TLS using the runtime's `node:tls`, for systems without OpenSSL 3. */
 import { isIP } from "node:net";
 import { connect, type TLSSocket } from "node:tls";
 import { systemClock } from "../async/clock.ts";
@@ -40,7 +40,7 @@ export const runtimeTlsClient: TlsClientEngine = (socket, host, settings) =>
       ca: authorities ?? defaultAuthorities(),
       ...identity === null ? {} : { key: identity.key, cert: identity.certificates },
       ...policyOptions(settings),
-      // `verify` rejects whatever the runtime does, and gives more accurate reasons.
+      // `verify` rejects everything that the runtime would, with more accurate reasons.
       rejectUnauthorized: false,
       checkServerIdentity: () => undefined,
       socket: streamOver(socket),

@@ -36,7 +36,7 @@ export interface Certificate {
   readonly commonName: string | null;
 }
 
-/** The only encoding of the version field that counts as version 3, in hex. */
+/** The only accepted encoding of version 3, in hex. */
 const VERSION_3 = "a003020102";
 const VERSION_TAG = 0xa0;
 const EXTENSIONS_TAG = 0xa3;
@@ -151,7 +151,7 @@ export function parseCertificate(der: Uint8Array): Certificate {
   };
 }
 
-/** Whether the key of `issuer` has signed a certificate with a strong algorithm. */
+/** Whether `issuer` signed the certificate with a strong algorithm. */
 export function isSignedBy(
   { algorithm, signed, signature }: Certificate,
   issuer: Certificate,
@@ -166,7 +166,7 @@ export function isSignedBy(
     };
     return verify(algorithm.hash, signed, algorithm.isPss ? pss : key, signature);
   } catch {
-    // The issuer's key is of a type that cannot have made this signature.
+    // The issuer's key type does not match the signature algorithm.
     return false;
   }
 }

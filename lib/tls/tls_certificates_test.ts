@@ -33,20 +33,25 @@ function connectTo(
   return exchange(settings, new OpensslTls(carelessLibssl(hasWrongKey), settings), client);
 }
 
-/** Describes the cases whose outcome is wrong. A peer is accepted if data was exchanged with it. */
-async function wrongOutcomes(
+/**
+ * Describes the cases with an unexpected outcome. A peer was accepted if data was exchanged with
+ * it.
+ */
+async function unexpectedOutcomes(
   cases: readonly CertificateCase[],
   engine: string,
   run: (each: CertificateCase) => Promise<Exchange>,
 ): Promise<string[]> {
-  const wrong: string[] = [];
+  const unexpected: string[] = [];
   for (const each of cases) {
     const { received, clientError, serverError } = await run(each);
     const isExpected = each.isValid && (engine === "OpenSSL" || !each.needsOpenssl);
-    if (received > 0 && !isExpected) wrong.push(`${each.name}: accepted`);
-    if (received === 0 && isExpected) wrong.push(`${each.name}: ${clientError}; ${serverError}`);
+    if (received > 0 && !isExpected) unexpected.push(`${each.name}: accepted`);
+    if (received === 0 && isExpected) {
+      unexpected.push(`${each.name}: ${clientError}; ${serverError}`);
+    }
   }
-  return wrong;
+  return unexpected;
 }
 
 const server = certificate({ name: "localhost", extensions: [altNames("localhost")] });
@@ -58,15 +63,21 @@ for (const engine of ENGINES) {
   };
 
   /** Runs a server against a client that presents the certificate of a case. */
-  const accept = (each: CertificateCase, more: Partial<TlsSettings>, readBytesMax = Infinity) => {
+  const accept = (
+    each: CertificateCase,
+    overrides: Partial<TlsSettings>,
+    readBytesMax = Infinity,
+  ) => {
     const settings = {
       ...serverSettings(server.key, server.pem),
       clientAuthorities: each.truststore,
-      ...more,
+      ...overrides,
     };
-    const own = { authorities: server.pem, identity: each, checksHost: true };
-    const careless = opensslTlsClient(carelessLibssl(each.hasWrongKey));
-    const client = sendingPassword((socket) => secureAsClient(socket, "localhost", own, careless));
+    const clientSettings = { authorities: server.pem, identity: each, checksHost: true };
+    const permissive = opensslTlsClient(carelessLibssl(each.hasWrongKey));
+    const client = sendingPassword((socket) =>
+      secureAsClient(socket, "localhost", clientSettings, permissive)
+    );
     const inner = engine.server(settings);
     const shake: TlsEngine["shake"] = (socket, hello) => {
       const read = socket.read.bind(socket);
@@ -79,7 +90,7 @@ for (const engine of ENGINES) {
   test(`tls server: accepts a valid chain that arrives in small chunks (${engine.name})`, async () => {
     const cases = CLIENT_CASES.filter(({ isValid }) => isValid);
     const run = (each: CertificateCase) => accept(each, { requiresCertificate: true }, 64);
-    assertEquals(await wrongOutcomes(cases, engine.name, run), []);
+    assertEquals(await unexpectedOutcomes(cases, engine.name, run), []);
   });
 
   for (const maxVersion of ["TLSv1.2", "TLSv1.3"] as const) {
@@ -87,13 +98,13 @@ for (const engine of ENGINES) {
 
     test(`tls client: sends data only to a server with a valid certificate ${variant}`, async () => {
       const run = (each: CertificateCase) => connectTo(each, clientFor(each), maxVersion);
-      assertEquals(await wrongOutcomes(SERVER_CASES, engine.name, run), []);
+      assertEquals(await unexpectedOutcomes(SERVER_CASES, engine.name, run), []);
     });
 
     test(`tls server: reads data only from a client with a valid certificate ${variant}`, async () => {
       const run = (each: CertificateCase) =>
         accept(each, { maxVersion, requiresCertificate: true });
-      assertEquals(await wrongOutcomes(CLIENT_CASES, engine.name, run), []);
+      assertEquals(await unexpectedOutcomes(CLIENT_CASES, engine.name, run), []);
     });
   }
 
@@ -101,7 +112,7 @@ for (const engine of ENGINES) {
     const cases = SERVER_CASES.filter(({ host }) => host === undefined)
       .map((each) => ({ ...each, host: "other.test" }));
     const run = (each: CertificateCase) => connectTo(each, clientFor(each, false));
-    assertEquals(await wrongOutcomes(cases, engine.name, run), []);
+    assertEquals(await unexpectedOutcomes(cases, engine.name, run), []);
   });
 
   test(`tls server: an optional certificate is trusted only if it is valid (${engine.name})`, async () => {
@@ -109,7 +120,7 @@ for (const engine of ENGINES) {
       const result = await accept(each, { requiresCertificate: false });
       return result.peer?.isTrusted ? result : { ...result, received: 0 };
     };
-    assertEquals(await wrongOutcomes(CLIENT_CASES, engine.name, run), []);
+    assertEquals(await unexpectedOutcomes(CLIENT_CASES, engine.name, run), []);
   });
 
   test(`tls client: errors name the reason and the fix (${engine.name})`, async () => {
@@ -134,5 +145,5 @@ test("https client: sends a request only to a server with a valid certificate", 
       each,
       (port) => httpRequest(`https://localhost:${port}`, { truststore: each.truststore }),
     );
-  assertEquals(await wrongOutcomes(LOOPBACK_CASES, "OpenSSL", run), []);
+  assertEquals(await unexpectedOutcomes(LOOPBACK_CASES, "OpenSSL", run), []);
 });

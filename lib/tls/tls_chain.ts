@@ -22,7 +22,7 @@ const PURPOSES: Readonly<Record<Purpose, string>> = {
 
 const KeyUsage = { SIGN: 0x80, ENCIPHER: 0x20, AGREE: 0x08, SIGN_CERTIFICATES: 0x04 } as const;
 
-/** The key usages of which a peer's certificate needs one; the same as in OpenSSL. */
+/** A peer's certificate needs at least one of these key usages, as in OpenSSL. */
 const PEER_USAGES: Readonly<Record<Purpose, number>> = {
   server: KeyUsage.SIGN | KeyUsage.ENCIPHER | KeyUsage.AGREE,
   client: KeyUsage.SIGN | KeyUsage.AGREE,
@@ -45,8 +45,8 @@ class PathSearch {
   /** Returns null if `path`, which starts with the peer's certificate, leads to a trusted one. */
   problem(path: readonly Certificate[]): string | null {
     const last = path.at(-1)!;
-    const own = this.ownProblem(last);
-    if (own !== null) return own;
+    const invalid = this.ownProblem(last);
+    if (invalid !== null) return invalid;
     if (this.trusted.some(({ der }) => sameBytes(der, last.der))) return null;
     if (last.algorithm === null) {
       return `${nameOf(last)} is signed with a weak or unknown algorithm; use SHA-256`;
@@ -95,14 +95,14 @@ class PathSearch {
 
 /** Returns why `chain`, the peer's certificate first, is invalid; null if it is valid. */
 export function chainProblem(
-  [own, ...intermediates]: readonly Certificate[],
+  [leaf, ...intermediates]: readonly Certificate[],
   trusted: readonly Certificate[],
   expected: Expectations,
 ): string | null {
   const { purpose, host } = expected;
-  if (own.keyUsage !== null && (own.keyUsage & PEER_USAGES[purpose]) === 0) {
-    return `the key usage of ${nameOf(own)} lacks digitalSignature`;
+  if (leaf.keyUsage !== null && (leaf.keyUsage & PEER_USAGES[purpose]) === 0) {
+    return `the key usage of ${nameOf(leaf)} lacks digitalSignature`;
   }
-  return new PathSearch(intermediates, trusted, expected).problem([own]) ??
-    (host === null ? null : hostProblem(own, host));
+  return new PathSearch(intermediates, trusted, expected).problem([leaf]) ??
+    (host === null ? null : hostProblem(leaf, host));
 }

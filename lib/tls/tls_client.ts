@@ -1,4 +1,4 @@
-/** The client's side of TLS over a connection that there is already. */
+/** Client-side TLS over an existing connection. */
 import { libssl } from "./libssl.ts";
 import { WeakSignatureError } from "./openssl_context.ts";
 import { opensslTlsClient } from "./openssl_tls_client.ts";
@@ -29,7 +29,7 @@ const preferredEngine: TlsClientEngine = async (socket, host, settings) => {
   return await runtimeTlsClient(socket, host, settings);
 };
 
-/** A host as certificates name it: without brackets, an IPv6 zone or a trailing dot. */
+/** Normalizes a host for certificate matching: no brackets, IPv6 zone or trailing dot. */
 const certifiedName = (host: string) => host.replace(/^\[|\]$/g, "").replace(/%.*$|\.$/, "");
 
 /**
@@ -44,7 +44,7 @@ export async function secureAsClient(
 ): Promise<SecuredSocket> {
   try {
     const name = certifiedName(host);
-    // OpenSSL checks nothing for an empty name, and takes a leading dot as a wildcard.
+    // OpenSSL skips the check for an empty name, and treats a leading dot as a wildcard.
     if (/^(?:\.|$)/.test(name)) throw new TlsError(`"${host}" is not a valid host name for TLS`);
     return await engine(socket, name, settings);
   } catch (error) {

@@ -4,7 +4,7 @@ import { getCACertificates } from "node:tls";
 let cached: string | undefined;
 
 /**
- * Returns them as PEM: the runtime's list, which follows `DENO_TLS_CA_STORE` and
+ * Returns the default CAs as PEM: the runtime's list, which honors `DENO_TLS_CA_STORE` and
  * `NODE_EXTRA_CA_CERTS`, and the file in `DENO_CERT`.
  */
 export function defaultAuthorities(): string {

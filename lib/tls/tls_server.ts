@@ -1,7 +1,6 @@
 /**
- * The server's side of TLS over connections that are accepted already. Handshakes take the event loop's time:
- * their messages are processed one after the other, with other work in between. A client that stalls occupies no place
- * in that queue.
+ * Server-side TLS over accepted connections. Handshakes run on the event loop, so their messages
+ * are queued and processed in time slices. A stalled client does not occupy the queue.
  */
 import { afterSockets, type Clock, inLaterTurn } from "../async/clock.ts";
 import { WeakSignatureError } from "./openssl_context.ts";
@@ -17,16 +16,16 @@ export const WAITING_MAX = 8192;
 /** A handshake takes up to about this many further reads, so those in progress finish faster than new ones start. */
 const READS_PER_HANDSHAKE = 3;
 
-/** How long a client may take for its first message, and for the rest of its handshake, in milliseconds. */
+/** The timeout for a client's first message, and again for the rest of its handshake. */
 const HANDSHAKE_MS_MAX = 10_000;
 
-/** The first byte of a TLS client. */
+/** The record type in the first byte of a ClientHello. */
 const HANDSHAKE_RECORD = 22;
 
 /** The client disconnected without sending anything, as TCP health checks do. */
 export class NoHandshakeError extends TlsError {
   constructor() {
-    super("the client left before the TLS handshake");
+    super("the client disconnected before the TLS handshake");
   }
 }
 
@@ -42,12 +41,15 @@ function engineFor(settings: TlsSettings, clock: Clock, protocols: readonly stri
 }
 
 export class TlsServer {
-  /** New handshakes, and reads of those in progress, that wait to be processed. */
+  /** New handshakes, and reads of handshakes in progress, waiting to be processed. */
   private readonly waiting: PromiseWithResolvers<void>[] = [];
   private readonly continuing: (() => void)[] = [];
   private isDraining = false;
 
-  /** `protocols` are what clients may ask for (ALPN, RFC 7301). Throws where key and certificates cannot be used. */
+  /**
+   * `protocols` are the ALPN protocols (RFC 7301). Throws if the key or the certificates are
+   * invalid.
+   */
   constructor(
     settings: TlsSettings,
     private readonly clock: Clock,
@@ -55,12 +57,12 @@ export class TlsServer {
     private readonly engine: TlsEngine = engineFor(settings, clock, protocols),
   ) {}
 
-  /** New connections get this from now on. Throws where it cannot be used, and keeps the old. */
+  /** Applies settings to new connections. If they are invalid, throws and keeps the old ones. */
   renew(settings: TlsSettings): void {
     this.engine.renew(settings);
   }
 
-  /** Agrees on keys with a client; the connection is closed where that fails. Rejects with `TlsError`. */
+  /** Runs the handshake. On failure, closes the connection and rejects with `TlsError`. */
   async secure(socket: Socket): Promise<SecuredSocket> {
     try {
       return await this.greet(socket);
@@ -68,20 +70,20 @@ export class TlsServer {
       try {
         socket.close();
       } catch {
-        // The client was faster.
+        // The connection is already closed.
       }
       throw error instanceof TlsError ? error : new TlsError(`TLS handshake failed: ${error}`);
     }
   }
 
-  /** Settles as the client's part of a handshake does. Rejects where it takes too long. */
+  /** Settles as `part` does, or rejects after the handshake timeout. */
   private async soon<T>(part: Promise<T>): Promise<T> {
-    const late = Promise.withResolvers<never>();
+    const timeout = Promise.withResolvers<never>();
     const timer = this.clock.schedule(HANDSHAKE_MS_MAX, () => {
-      late.reject(new TlsError("the TLS handshake takes too long"));
+      timeout.reject(new TlsError("the TLS handshake timed out"));
     });
     try {
-      return await Promise.race([part, late.promise]);
+      return await Promise.race([part, timeout.promise]);
     } finally {
       timer.cancel();
     }
@@ -95,15 +97,15 @@ export class TlsServer {
     });
     if (length === null) throw new NoHandshakeError();
     if (hello[0] !== HANDSHAKE_RECORD) {
-      throw new TlsError("a client without TLS came to a listener with TLS");
+      throw new TlsError("a plaintext client connected to a TLS listener");
     }
-    const turn = Promise.withResolvers<void>();
-    if (this.waiting.push(turn) > WAITING_MAX) {
+    const admission = Promise.withResolvers<void>();
+    if (this.waiting.push(admission) > WAITING_MAX) {
       this.waiting.shift()!.reject(new TlsError("too many TLS handshakes are waiting"));
     }
     void this.drain();
     // The wait in the queue does not count toward the client's timeout.
-    await turn.promise;
+    await admission.promise;
     let read = (target: Uint8Array) => this.pacedRead(socket, target);
     const paced: Socket = {
       localAddr: socket.localAddr,

@@ -22,7 +22,7 @@ Deno.test("tls server: stalled handshakes do not delay new ones, and the queue i
     const read = (target: Uint8Array) => Promise.resolve(target.fill(22).length);
     server.secure({ read, close() {} } as unknown as Socket).catch(() => dropped++);
   }
-  // No handshake ever finishes, and the clock stands still, so none of them times out either.
+  // No handshake finishes, and none times out because the clock is never advanced.
   for (let i = 0; i < 2 * clients && started + dropped < clients; i++) {
     await new Promise<void>(inLaterTurn);
   }

@@ -22,31 +22,31 @@ const SETTINGS: TlsSettings = {
   maxVersion: "TLSv1.3",
 };
 
-/** Whatever does the handshakes, clients see the same. */
+/** Clients must see the same behavior with either engine. */
 const ENGINES: Readonly<Record<string, (settings: TlsSettings) => TlsEngine | null>> = {
   OpenSSL: opensslTls,
   runtime: (settings) => new RuntimeTls(settings, systemClock),
 };
 
-type Open = (settings?: Partial<TlsSettings>) => Listening;
+type Open = (settings?: Partial<TlsSettings>) => TestListener;
 
-/** Tests each engine that there is on this machine. */
+/** Registers a test for each engine that is available on this machine. */
 function test(name: string, run: (open: Open) => Promise<void>): void {
-  for (const [engine, make] of Object.entries(ENGINES)) {
+  for (const [engine, createEngine] of Object.entries(ENGINES)) {
     Deno.test({
       name: `tls server: ${name} (${engine})`,
-      ignore: make(SETTINGS) === null,
+      ignore: createEngine(SETTINGS) === null,
       fn: () =>
-        run((more) => {
-          const settings = { ...SETTINGS, ...more };
-          return new Listening(settings, make(settings)!);
+        run((overrides) => {
+          const settings = { ...SETTINGS, ...overrides };
+          return new TestListener(settings, createEngine(settings)!);
         }),
     });
   }
 }
 
-/** A listener whose connections get TLS. */
-class Listening implements Disposable {
+/** A loopback listener that accepts TLS connections. */
+class TestListener implements Disposable {
   private readonly listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   readonly server: TlsServer;
 
@@ -75,20 +75,20 @@ async function readAll(socket: Pick<SecuredSocket, "read">, bytes: number): Prom
   const all = new Uint8Array(bytes);
   for (let at = 0; at < bytes;) {
     const read = await socket.read(all.subarray(at));
-    if (read === null) throw new Error(`${at} bytes of ${bytes}`);
+    if (read === null) throw new Error(`the connection closed after ${at} of ${bytes} bytes`);
     at += read;
   }
   return all;
 }
 
-test("what is sent arrives, both ways, in pieces of all sizes", async (open) => {
-  using listening = open();
-  const [socket, client] = await Promise.all([listening.accept(), listening.connect()]);
+test("transfers data in both directions, in chunks of any size", async (open) => {
+  using tlsListener = open();
+  const [socket, client] = await Promise.all([tlsListener.accept(), tlsListener.connect()]);
   const sent = new Uint8Array(300_000).map((_, i) => i * 7);
   const send = async (to: Pick<SecuredSocket, "write">) => {
     for (let at = 0, size = 1; at < sent.length; size = size * 3 + 1) {
-      const piece = sent.subarray(at, at + size);
-      for (let done = 0; done < piece.length;) done += await to.write(piece.subarray(done));
+      const chunk = sent.subarray(at, at + size);
+      for (let done = 0; done < chunk.length;) done += await to.write(chunk.subarray(done));
       at += size;
     }
   };
@@ -102,21 +102,21 @@ test("what is sent arrives, both ways, in pieces of all sizes", async (open) => 
   socket.close();
 });
 
-test("a client is known by its certificate, if it shows one", async (open) => {
-  using listening = open({ clientAuthorities: authority });
+test("reports whether an optional client certificate is trusted", async (open) => {
+  using tlsListener = open({ clientAuthorities: authority });
   const cases = [["alice", true], ["stranger", false], [null, null]] as const;
   for (const [name, isTrusted] of cases) {
-    const own = name === null ? undefined : await readTestText(`tls/${name}.pem`);
+    const clientPem = name === null ? undefined : await readTestText(`tls/${name}.pem`);
     const client = connectTls({
       host: "127.0.0.1",
-      port: listening.port,
+      port: tlsListener.port,
       servername: "localhost",
       ca: authority,
-      key: own,
-      cert: own,
+      key: clientPem,
+      cert: clientPem,
     });
     client.on("error", () => {});
-    const socket = await listening.accept();
+    const socket = await tlsListener.accept();
     assertEquals(socket.peer?.isTrusted ?? null, isTrusted);
     socket.close();
     const closed = new Promise((resolve) => client.once("close", resolve));
@@ -125,26 +125,26 @@ test("a client is known by its certificate, if it shows one", async (open) => {
   }
 });
 
-test("who speaks no TLS is told apart, and the next client is served", async (open) => {
-  using listening = open();
-  const plain = await Deno.connect({ hostname: "127.0.0.1", port: listening.port });
+test("rejects plaintext and malformed handshakes, then serves the next client", async (open) => {
+  using tlsListener = open();
+  const plain = await Deno.connect({ hostname: "127.0.0.1", port: tlsListener.port });
   await plain.write(new Uint8Array(20));
-  await assertRejects(() => listening.accept(), TlsError, "without TLS");
+  await assertRejects(() => tlsListener.accept(), TlsError, "plaintext client");
   plain.close();
-  const broken = await Deno.connect({ hostname: "127.0.0.1", port: listening.port });
+  const broken = await Deno.connect({ hostname: "127.0.0.1", port: tlsListener.port });
   await broken.write(Uint8Array.of(22, 3, 1, 0, 4, 99, 0, 0, 0));
-  await assertRejects(() => listening.accept(), TlsError);
+  await assertRejects(() => tlsListener.accept(), TlsError);
   broken.close();
-  const [socket, client] = await Promise.all([listening.accept(), listening.connect()]);
+  const [socket, client] = await Promise.all([tlsListener.accept(), tlsListener.connect()]);
   socket.close();
   client.close();
 });
 
-test("another certificate counts for new connections, and old ones live on", async (open) => {
-  using listening = open();
+test("a renewed certificate applies to new connections, and existing ones stay open", async (open) => {
+  using tlsListener = open();
   const fingerprint = () =>
     new Promise<string>((resolve, reject) => {
-      const options = { host: "127.0.0.1", port: listening.port, servername: "localhost" };
+      const options = { host: "127.0.0.1", port: tlsListener.port, servername: "localhost" };
       const client = connectTls({ ...options, ca: authority }, () => {
         const { fingerprint256 } = client.getPeerCertificate();
         client.once("close", () => resolve(fingerprint256));
@@ -152,12 +152,12 @@ test("another certificate counts for new connections, and old ones live on", asy
       });
       client.once("error", reject);
     });
-  const [old, client] = await Promise.all([listening.accept(), listening.connect()]);
-  const [first, socket] = await Promise.all([fingerprint(), listening.accept()]);
+  const [old, client] = await Promise.all([tlsListener.accept(), tlsListener.connect()]);
+  const [first, socket] = await Promise.all([fingerprint(), tlsListener.accept()]);
   socket.close();
   const other = await readTestText("tls/server2.pem");
-  listening.server.renew({ ...SETTINGS, key: other, certificates: other });
-  const [second, next] = await Promise.all([fingerprint(), listening.accept()]);
+  tlsListener.server.renew({ ...SETTINGS, key: other, certificates: other });
+  const [second, next] = await Promise.all([fingerprint(), tlsListener.accept()]);
   next.close();
   assertEquals(first === second, false);
   await old.write(Uint8Array.of(5));
@@ -166,38 +166,38 @@ test("another certificate counts for new connections, and old ones live on", asy
   client.close();
 });
 
-test("a client that leaves during the handshake is not waited for", async (open) => {
-  using listening = open();
-  const accepted = assertRejects(() => listening.accept(), TlsError, "during the TLS handshake");
-  const client = await Deno.connect({ hostname: "127.0.0.1", port: listening.port });
-  // The head of a record, and not all that it announces.
+test("rejects if the client disconnects during the handshake", async (open) => {
+  using tlsListener = open();
+  const accepted = assertRejects(() => tlsListener.accept(), TlsError, "during the TLS handshake");
+  const client = await Deno.connect({ hostname: "127.0.0.1", port: tlsListener.port });
+  // A record header followed by less data than its length specifies.
   await client.write(new Uint8Array([22, 3, 1, 0, 200, 1, 0, 0, 196, 3, 3]));
   client.close();
   await accepted;
 });
 
-test("a client without a trusted certificate is refused where one is required", async (open) => {
-  using listening = open({ clientAuthorities: authority, requiresCertificate: true });
+test("rejects a client without a trusted certificate if one is required", async (open) => {
+  using tlsListener = open({ clientAuthorities: authority, requiresCertificate: true });
   for (const name of ["stranger", null]) {
-    const own = name === null ? undefined : await readTestText(`tls/${name}.pem`);
-    const options = { host: "127.0.0.1", port: listening.port, servername: "localhost" };
-    const client = connectTls({ ...options, ca: authority, key: own, cert: own });
+    const clientPem = name === null ? undefined : await readTestText(`tls/${name}.pem`);
+    const options = { host: "127.0.0.1", port: tlsListener.port, servername: "localhost" };
+    const client = connectTls({ ...options, ca: authority, key: clientPem, cert: clientPem });
     const closed = new Promise((resolve) => client.once("close", resolve));
     client.on("error", () => {});
-    await assertRejects(() => listening.accept(), TlsError);
+    await assertRejects(() => tlsListener.accept(), TlsError);
     await closed;
   }
 });
 
-test("who is trusted need not be a root: a client's own certificate is enough", async (open) => {
+test("accepts a client whose leaf certificate is in the truststore", async (open) => {
   const alice = await readTestText("tls/alice.pem");
-  using listening = open({ clientAuthorities: alice, requiresCertificate: true });
-  const options = { host: "127.0.0.1", port: listening.port, servername: "localhost" };
+  using tlsListener = open({ clientAuthorities: alice, requiresCertificate: true });
+  const options = { host: "127.0.0.1", port: tlsListener.port, servername: "localhost" };
   const client = connectTls({ ...options, ca: authority, key: alice, cert: alice });
   const closed = new Promise((resolve) => client.once("close", resolve));
   client.on("error", () => {});
   try {
-    const socket = await listening.accept();
+    const socket = await tlsListener.accept();
     assertEquals(socket.peer?.isTrusted, true);
     socket.close();
   } finally {
@@ -206,19 +206,19 @@ test("who is trusted need not be a root: a client's own certificate is enough", 
   }
 });
 
-test("two authorities may have the same name, as while one takes over from the other", async (open) => {
+test("accepts two CAs with the same name, as during a CA rotation", async (open) => {
   const [older, newer] = (await readTestText("tls/renewed-ca.crt")).split(
     /(?<=END CERTIFICATE-----\n)/,
   );
   const carol = await readTestText("tls/carol.pem");
   for (const clientAuthorities of [older + newer, newer + older]) {
-    using listening = open({ clientAuthorities, requiresCertificate: true });
-    const options = { host: "127.0.0.1", port: listening.port, servername: "localhost" };
+    using tlsListener = open({ clientAuthorities, requiresCertificate: true });
+    const options = { host: "127.0.0.1", port: tlsListener.port, servername: "localhost" };
     const client = connectTls({ ...options, ca: authority, key: carol, cert: carol });
     const closed = new Promise((resolve) => client.once("close", resolve));
     client.on("error", () => {});
     try {
-      const socket = await listening.accept();
+      const socket = await tlsListener.accept();
       assertEquals(socket.peer?.isTrusted, true);
       socket.close();
     } finally {
@@ -228,41 +228,41 @@ test("two authorities may have the same name, as while one takes over from the o
   }
 });
 
-Deno.test("tls server: the node's own certificate may be signed with SHA-1: clients judge that", async () => {
+Deno.test("tls server: presents a certificate that is signed with SHA-1, leaving the decision to clients", async () => {
   const old = await readTestText("tls/sha1.pem");
-  using listening = new Listening({ ...SETTINGS, key: old, certificates: old });
-  const options = { host: "127.0.0.1", port: listening.port, servername: "localhost" };
+  using tlsListener = new TestListener({ ...SETTINGS, key: old, certificates: old });
+  const options = { host: "127.0.0.1", port: tlsListener.port, servername: "localhost" };
   const client = connectTls({ ...options, rejectUnauthorized: false });
   const closed = new Promise((resolve) => client.once("close", resolve));
-  const agreed = new Promise((resolve) => client.once("secureConnect", resolve));
-  const socket = await listening.accept();
-  await agreed;
+  const connected = new Promise((resolve) => client.once("secureConnect", resolve));
+  const socket = await tlsListener.accept();
+  await connected;
   client.destroy();
   await closed;
   socket.close();
 });
 
-/** Writes records of 512 bytes, as clients with little memory ask for (RFC 6066). */
+/** Writes 512-byte records, as memory-constrained clients request (RFC 6066). */
 const withShortRecords = (library: Libssl): Libssl => ({
   ...library,
   SSL_write(ssl, bytes, length) {
     for (let at = 0; at < length; at += 512) {
-      const piece = (bytes as Uint8Array<ArrayBuffer>).subarray(at, Math.min(at + 512, length));
-      library.SSL_write(ssl, piece, piece.length);
+      const chunk = (bytes as Uint8Array<ArrayBuffer>).subarray(at, Math.min(at + 512, length));
+      library.SSL_write(ssl, chunk, chunk.length);
     }
     return length;
   },
 });
 
 Deno.test({
-  name: "tls server: all that is sent arrives in short records, too (OpenSSL)",
+  name: "tls server: sends all data even if records are short (OpenSSL)",
   ignore: libssl() === null,
   async fn() {
-    using listening = new Listening(
+    using tlsListener = new TestListener(
       SETTINGS,
       new OpensslTls(withShortRecords(libssl()!), SETTINGS),
     );
-    const [socket, client] = await Promise.all([listening.accept(), listening.connect()]);
+    const [socket, client] = await Promise.all([tlsListener.accept(), tlsListener.connect()]);
     const sent = new Uint8Array(100_000).map((_, i) => i * 7);
     const written = socket.write(sent);
     const received = readAll(client, sent.length);
@@ -278,7 +278,7 @@ class StallingClients {
   readonly clock = new ManualClock();
   readonly secondMessages = Promise.withResolvers<number>();
   readonly failures: Promise<unknown>[] = [];
-  /** How many messages the engine has processed, and how long each takes. */
+  /** The number of messages that the engine has processed, and the time that each takes. */
   messages = 0;
   messageMs = 0;
   private nowMs = 0;

@@ -1,7 +1,7 @@
-/** The settings and results of TLS, for servers and clients. */
+/** TLS settings and interfaces for servers and clients. */
 import type { Socket } from "../net/sockets.ts";
 
-/** What may be negotiated. */
+/** The protocol versions and cipher suites that may be negotiated. */
 export interface TlsPolicy {
   readonly minVersion: "TLSv1.2" | "TLSv1.3";
   readonly maxVersion: "TLSv1.2" | "TLSv1.3";
@@ -12,7 +12,7 @@ export interface TlsPolicy {
 export interface TlsClientSettings extends Partial<TlsPolicy> {
   /** The CAs that may sign the server's certificate, as PEM; null for the default CAs. */
   readonly authorities: string | null;
-  /** The client's own key and certificates, as PEM; null if it has none. */
+  /** The client's key and certificate chain, as PEM; null if it has none. */
   readonly identity: { readonly key: string; readonly certificates: string } | null;
   /** Whether the certificate must be valid for the host that the client connects to. */
   readonly checksHost: boolean;
@@ -22,13 +22,15 @@ export interface TlsSettings extends TlsPolicy {
   /** As PEM. */
   readonly key: string;
   readonly certificates: string;
-  /** Who may sign clients' certificates; null where no client is asked for one. */
+  /**
+   * The CAs that may sign client certificates, as PEM; null if no client certificate is requested.
+   */
   readonly clientAuthorities: string | null;
-  /** Whether a client without such a certificate is refused. */
+  /** Whether a client without a trusted certificate is rejected. */
   readonly requiresCertificate: boolean;
 }
 
-/** A TLS handshake or connection failed; the message says why. */
+/** A TLS handshake or connection failed. */
 export class TlsError extends Error {
   override name = "TlsError";
 }
@@ -36,9 +38,9 @@ export class TlsError extends Error {
 export const SERVER_CLOSED =
   "the server closed the connection during the TLS handshake; check that its listener uses TLS";
 
-/** A connection under TLS, once both sides agree. */
+/** A connection whose TLS handshake is complete. */
 export interface SecuredSocket extends Socket {
-  /** The certificate that the other side has shown, as DER, and whether somebody trusted has signed it. */
+  /** The peer's certificate as DER, and whether its chain is trusted; null if it presented none. */
   readonly peer: { readonly certificate: Uint8Array; readonly isTrusted: boolean } | null;
 }
 
@@ -49,13 +51,13 @@ export type TlsClientEngine = (
   settings: TlsClientSettings,
 ) => Promise<SecuredSocket>;
 
-/** What does handshakes. */
+/** A server-side TLS implementation. */
 export interface TlsEngine {
-  /** New connections get this from now on. Throws where it cannot be used, and keeps the old. */
+  /** Applies settings to new connections. If they are invalid, throws and keeps the old ones. */
   renew(settings: TlsSettings): void;
   /**
-   * Agrees on keys with a client that has begun with `hello`. Rejects with `TlsError`; the connection is then
-   * closed by the caller, also while this is under way.
+   * Runs the handshake with a client whose first bytes are `hello`. Rejects with `TlsError`. The
+   * caller closes the connection on failure, and may also close it during the handshake.
    */
   shake(socket: Socket, hello: Uint8Array): Promise<SecuredSocket>;
 }

@@ -1,36 +1,36 @@
-/** A connection as the runtime's TLS takes it, and one under TLS as everybody else does. */
+/** Adapters between `Socket` and the streams that `node:tls` uses. */
 import { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
 import { asBuffer } from "../bytes.ts";
 import type { Socket } from "../net/sockets.ts";
 import { type SecuredSocket, TlsError } from "./tls_settings.ts";
 
-/** What waits for an idle connection to send something, and for a busy one, in bytes. */
+/** The read buffer sizes for idle and busy connections. */
 const IDLE_BYTES = 2 * 1024;
 const BUSY_BYTES = 64 * 1024;
 
 const asError = (error: unknown) => error instanceof Error ? error : new Error(String(error));
 
-/** Closes a connection that may be closed already. */
+/** Closes a connection that may already be closed. */
 export function closeSocket(socket: Socket): void {
   try {
     socket.close();
   } catch {
-    // It was closed already.
+    // Already closed.
   }
 }
 
 /**
- * `begun` is what was read of the connection before, if anything. `onEnded` is called when the other side sends
- * nothing more: during a handshake the runtime does not always say so.
+ * Wraps a socket in a stream. `prefix` holds any bytes that were already read. `onEnded` is called
+ * at the end of input, which the runtime does not always report during a handshake.
  */
 export function streamOver(
   socket: Socket,
-  begun: Uint8Array | null = null,
+  prefix: Uint8Array | null = null,
   onEnded: () => void = () => {},
 ): Duplex {
   let bytes = IDLE_BYTES;
-  let first = begun;
+  let first = prefix;
   return new Duplex({
     async read() {
       if (first !== null) {
@@ -40,7 +40,7 @@ export function streamOver(
         return;
       }
       try {
-        // The stream keeps what it is given, so each read has a buffer of its own.
+        // The stream retains each chunk, so every read needs a new buffer.
         const chunk = new Uint8Array(bytes);
         const length = await socket.read(chunk);
         bytes = length === bytes ? BUSY_BYTES : (length ?? 0) <= IDLE_BYTES ? IDLE_BYTES : bytes;
@@ -66,9 +66,9 @@ export function streamOver(
   });
 }
 
-/** A connection under TLS, once both sides agree. */
+/** A connection whose `node:tls` handshake is complete. */
 export class TlsSocket implements SecuredSocket {
-  /** Decrypted and not taken yet. */
+  /** Decrypted bytes that have not been read yet. */
   private rest: Uint8Array | null = null;
   private failure: Error | null = null;
   private hasEnded = false;
@@ -86,8 +86,8 @@ export class TlsSocket implements SecuredSocket {
       wake();
     });
     tls.on("error", (error) => {
-      const isOfNetwork = Object.hasOwn(Deno.errors, error.name);
-      this.failure ??= isOfNetwork ? error : new TlsError(error.message, { cause: error });
+      const isNetworkError = Object.hasOwn(Deno.errors, error.name);
+      this.failure ??= isNetworkError ? error : new TlsError(error.message, { cause: error });
       wake();
     });
     tls.on("close", () => {

@@ -6,12 +6,15 @@ import { jaasModule } from "./jaas_modules.ts";
 import { type RetrieverSources, tokenRetriever } from "./oauth/retriever.ts";
 
 /** Authenticates with a keytab, or with a ticket from a credential cache. */
-function kerberosLogin(options: ReadonlyMap<string, string>, config: ListenerConfig): ClientLogin {
+function kerberosCredentials(
+  options: ReadonlyMap<string, string>,
+  config: ListenerConfig,
+): ClientLogin {
   const reject = (problem: string): never => config.refuse("sasl.jaas.config", problem);
-  if (!hasGssapi()) reject("GSSAPI needs the system's library libgssapi_krb5");
+  if (!hasGssapi()) reject("GSSAPI requires the system library libgssapi_krb5");
   const keytab = options.get("keyTab") ?? null;
   const user = options.get("principal") ?? "";
-  if (keytab !== null && user === "") reject("it must say whose key is in keyTab: principal=");
+  if (keytab !== null && user === "") reject('keyTab requires the option principal="NAME"');
   const option = options.get("serviceName");
   const service = config.text("sasl.kerberos.service.name") ?? option ?? "kafka";
   if (option !== undefined && option !== service) {
@@ -29,15 +32,15 @@ export async function readClientLogin(
   const { config, files } = sources;
   const options = jaasModule(config, mechanism, files)?.options;
   if (options === undefined) {
-    return config.refuse("sasl.jaas.config", `it must say who logs in by ${mechanism}`);
+    return config.refuse("sasl.jaas.config", `it must specify the credentials for ${mechanism}`);
   }
   if (mechanism === "OAUTHBEARER") {
     const retrieve = await tokenRetriever(options, sources);
     return async () => ({ mechanism, user: "", password: await retrieve() });
   }
   if (mechanism === "GSSAPI") {
-    const login = kerberosLogin(options, config);
-    return () => login;
+    const credentials = kerberosCredentials(options, config);
+    return () => credentials;
   }
   const [user, password] = [options.get("username"), options.get("password")];
   if (user === undefined || password === undefined) {

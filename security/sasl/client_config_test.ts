@@ -11,11 +11,14 @@ import { readClientLogin } from "./client_config.ts";
 const HANDLER = "sasl.login.callback.handler.class";
 
 async function tokenOf(options: string, keys: Record<string, string>): Promise<string> {
-  const given = { "sasl.jaas.config": `OAuthBearerLoginModule required ${options};`, ...keys };
-  const config = ListenerConfig.ofClient(new BrokerConfig(new Map(Object.entries(given))));
+  const configs = { "sasl.jaas.config": `OAuthBearerLoginModule required ${options};`, ...keys };
+  const config = ListenerConfig.ofClient(new BrokerConfig(new Map(Object.entries(configs))));
   const sources = { config, files: systemFiles, clock: new ManualClock() };
-  const login = await readClientLogin("OAUTHBEARER", { ...sources, environment: () => undefined });
-  return (await login()).password;
+  const getCredentials = await readClientLogin("OAUTHBEARER", {
+    ...sources,
+    environment: () => undefined,
+  });
+  return (await getCredentials()).password;
 }
 
 Deno.test("OAuth client: a login handler overrides the unsigned placeholder claim", async () => {

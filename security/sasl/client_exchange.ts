@@ -1,4 +1,7 @@
-/** The client's side of a login: how a node or a command logs in at another node. */
+/**
+ * The client side of the SASL mechanisms, used by commands and by nodes that connect to other
+ * nodes.
+ */
 import type { Random } from "../../lib/random.ts";
 import { GssapiInitiator } from "../../lib/crypto/gssapi_initiator.ts";
 import { GssapiError } from "../../lib/crypto/gssapi_library.ts";
@@ -19,20 +22,26 @@ import {
 
 import { encodeName, parseServerFinal, parseServerFirst, scramBytes } from "./scram_messages.ts";
 
-/** How often a server may have a password hashed: a hostile one could keep a client busy. */
+/**
+ * The highest SCRAM iteration count accepted, so that a malicious server cannot tie up the client's
+ * CPU.
+ */
 const ITERATIONS_MAX = 1_000_000;
 const NONCE_BYTES = 18;
 
 export interface ClientExchange {
-  /** The next message, after what the server has said; the first one after nothing. Null at the end. */
+  /**
+   * Takes the server's challenge (empty at first) and returns the next message, or null when the
+   * exchange is complete.
+   */
   next(reply: Uint8Array): Promise<Uint8Array | null>;
 }
 
-/** Whom Kerberos is to prove this side to. */
+/** The client's Kerberos settings. */
 export interface KerberosLogin {
-  /** What brokers are called in Kerberos: `kafka`. */
+  /** The brokers' Kerberos service name, such as `kafka`. */
   readonly service: string;
-  /** The file with the user's key; null where there is a ticket already. */
+  /** The user's keytab, or null to use a cached ticket. */
   readonly keytab: string | null;
   /** The credential cache with the ticket, if it is not the default one. */
   readonly ticketCache?: string;
@@ -41,17 +50,17 @@ export interface KerberosLogin {
 export interface Credentials {
   readonly user: string;
   readonly password: string;
-  /** The user is the id of a delegation token, the password its HMAC. */
+  /** Whether `user` is a delegation token ID and `password` is its HMAC. */
   readonly isToken?: boolean;
   /** For GSSAPI, which has no password. */
   readonly kerberos?: KerberosLogin;
 }
 
-/** Messages one after the other; each waits for what the server says to the one before. */
-function conversation(talk: AsyncGenerator<Uint8Array, void, Uint8Array>): ClientExchange {
+/** Adapts a generator that yields messages and receives the server's responses. */
+function exchangeFrom(messages: AsyncGenerator<Uint8Array, void, Uint8Array>): ClientExchange {
   return {
     async next(reply) {
-      const { done, value } = await talk.next(reply);
+      const { done, value } = await messages.next(reply);
       return done ? null : value as Uint8Array;
     },
   };
@@ -71,7 +80,9 @@ async function* scram(
   const first = yield scramBytes(`n,,${bare}`);
   const { nonce, salt, iterations } = parseServerFirst(first);
   if (!nonce.startsWith(clientNonce) || nonce === clientNonce || iterations > ITERATIONS_MAX) {
-    throw new LoginRefusedError("the server's SCRAM message is not acceptable");
+    throw new LoginRefusedError(
+      "the server's first SCRAM message has an invalid nonce or too many iterations",
+    );
   }
   const salted = await saltPassword(mechanism, password, salt, iterations);
   const clientKey = clientKeyOf(mechanism, salted);
@@ -81,25 +92,25 @@ async function* scram(
   const final = yield scramBytes(`${withoutProof},p=${proof.toBase64()}`);
   const expected = hmac(mechanism, serverKeyOf(mechanism, salted), signed).toBase64();
   if (parseServerFinal(final).toBase64() !== expected) {
-    throw new LoginRefusedError("the server does not know the password either");
+    throw new LoginRefusedError("Invalid server signature in server final message");
   }
 }
 
-/** Logs in with a token of an identity provider (RFC 7628). */
+/** Authenticates with an OAuth bearer token (RFC 7628). */
 async function* bearer(token: string): AsyncGenerator<Uint8Array, void, Uint8Array> {
   const reply = yield bearerMessage(token);
-  // What it says is told with the answer to this.
+  // A non-empty response is an error. The server fails the exchange after this acknowledgment.
   if (reply.length > 0) yield Uint8Array.of(1);
 }
 
-/** The layers that this side takes: none (1), with messages of no size (RFC 4752). */
-const NO_LAYER = Uint8Array.of(1, 0, 0, 0);
+/** Selects no security layer (1), with a maximum message size of 0 (RFC 4752). */
+const NO_SECURITY_LAYER = Uint8Array.of(1, 0, 0, 0);
 
 async function* kerberos(
-  { user, kerberos: login }: Credentials,
+  { user, kerberos: settings }: Credentials,
   host: string,
 ): AsyncGenerator<Uint8Array, void, Uint8Array> {
-  const { service, keytab, ticketCache } = login!;
+  const { service, keytab, ticketCache } = settings!;
   const identity = keytab === null ? null : { principal: user, keytab };
   const context = new GssapiInitiator({ service: `${service}@${host}`, identity, ticketCache });
   try {
@@ -109,12 +120,14 @@ async function* kerberos(
     if (user !== "" && !isSamePrincipal(user, principal)) {
       throw new LoginRefusedError(`the cached ticket is for ${principal}, not ${user}; run kinit`);
     }
-    // The server offers layers, once it has nothing else to say.
+    // The server offers its security layers after the last context token.
     const [offered] = context.unwrap(reply.length > 0 ? reply : yield NOTHING);
-    if ((offered & NO_LAYER[0]) === 0) {
-      throw new LoginRefusedError("the server wants to encrypt by Kerberos, which TLS is for");
+    if ((offered & NO_SECURITY_LAYER[0]) === 0) {
+      throw new LoginRefusedError(
+        "the server requires a GSSAPI security layer, which is not supported; use TLS instead",
+      );
     }
-    yield context.wrap(NO_LAYER);
+    yield context.wrap(NO_SECURITY_LAYER);
   } catch (error) {
     if (!(error instanceof GssapiError)) throw error;
     throw new LoginRefusedError(`Kerberos: ${error.message}`);
@@ -123,17 +136,22 @@ async function* kerberos(
   }
 }
 
-/** The exchange with a server by the name of `host`. Throws `LoginRefusedError` for an unknown mechanism. */
+/**
+ * Creates an exchange with the server `host`. Throws `SaslAuthenticationError` for an unknown
+ * mechanism.
+ */
 export function clientExchange(
   mechanism: string,
   credentials: Credentials,
   random: Random,
   host: string,
 ): ClientExchange {
-  if (mechanism === "GSSAPI") return conversation(kerberos(credentials, host));
-  if (mechanism === "PLAIN") return conversation(plain(credentials));
-  if (mechanism === "OAUTHBEARER") return conversation(bearer(credentials.password));
-  const hashed = SCRAM_MECHANISMS.find(({ name }) => name === mechanism);
-  if (hashed === undefined) throw new LoginRefusedError(`${mechanism} is no mechanism for clients`);
-  return conversation(scram(hashed, credentials, random));
+  if (mechanism === "GSSAPI") return exchangeFrom(kerberos(credentials, host));
+  if (mechanism === "PLAIN") return exchangeFrom(plain(credentials));
+  if (mechanism === "OAUTHBEARER") return exchangeFrom(bearer(credentials.password));
+  const scramMechanism = SCRAM_MECHANISMS.find(({ name }) => name === mechanism);
+  if (scramMechanism === undefined) {
+    throw new LoginRefusedError(`unsupported SASL mechanism ${mechanism}`);
+  }
+  return exchangeFrom(scram(scramMechanism, credentials, random));
 }

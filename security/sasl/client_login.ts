@@ -1,4 +1,7 @@
-/** Logging in over a connection, as a client does: SaslHandshake, then SaslAuthenticate until it is done. */
+/**
+ * Authenticates a client connection: SaslHandshake, then SaslAuthenticate until the exchange is
+ * complete.
+ */
 import type { Random } from "../../lib/random.ts";
 import { ErrorCode, errorName } from "../../protocol/errors.ts";
 import { SaslHandshake } from "../../protocol/messages/17_sasl_handshake.ts";
@@ -7,7 +10,7 @@ import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema
 import { clientExchange, type Credentials } from "./client_exchange.ts";
 import { LoginRefusedError, NOTHING } from "./exchange.ts";
 
-/** What can be asked over a connection, one request at a time. */
+/** Sends requests over a connection, one at a time. */
 export interface Asked {
   request<Q extends Fields, S extends Fields>(
     api: Api<Q, S>,
@@ -22,21 +25,24 @@ export interface ClientLogin extends Credentials {
 }
 
 /**
- * Logs in at a server that is called `host`. Returns for how many milliseconds, 0 where there is no end. Throws `LoginRefusedError`, or
- * what the connection throws.
+ * Authenticates with the server `host`. Returns the session lifetime in milliseconds, or 0 if it is
+ * unlimited. Throws `SaslAuthenticationError` or a connection error.
  */
 export async function logInAt(
   server: Asked,
-  login: ClientLogin,
+  credentials: ClientLogin,
   random: Random,
   host = "localhost",
 ): Promise<number> {
-  const { mechanism } = login;
-  const exchange = clientExchange(mechanism, login, random, host);
+  const { mechanism } = credentials;
+  const exchange = clientExchange(mechanism, credentials, random, host);
   const { errorCode, mechanisms } = await server.request(SaslHandshake, 1, { mechanism });
   if (errorCode === ErrorCode.UNSUPPORTED_SASL_MECHANISM) {
     const offered = mechanisms.join(", ");
-    throw new LoginRefusedError(`the server does not take ${mechanism}, but ${offered}`);
+    throw new LoginRefusedError(
+      `SASL mechanism ${mechanism} is not enabled in the server; enabled mechanisms are ` +
+        `${offered}`,
+    );
   }
   if (errorCode !== ErrorCode.NONE) throw new LoginRefusedError(errorName(errorCode));
   let sessionMs = 0;
@@ -44,11 +50,11 @@ export async function logInAt(
   for (;;) {
     const authBytes = await exchange.next(reply);
     if (authBytes === null) return sessionMs;
-    const answer = await server.request(SaslAuthenticate, 2, { authBytes });
-    if (answer.errorCode !== ErrorCode.NONE) {
-      throw new LoginRefusedError(answer.errorMessage ?? errorName(answer.errorCode));
+    const response = await server.request(SaslAuthenticate, 2, { authBytes });
+    if (response.errorCode !== ErrorCode.NONE) {
+      throw new LoginRefusedError(response.errorMessage ?? errorName(response.errorCode));
     }
-    reply = answer.authBytes as typeof NOTHING;
-    sessionMs = answer.sessionLifetimeMs;
+    reply = response.authBytes as typeof NOTHING;
+    sessionMs = response.sessionLifetimeMs;
   }
 }

@@ -1,4 +1,7 @@
-/** One login by SASL: messages go to and fro until the client has proved who it is, or has failed. */
+/**
+ * A SASL exchange: challenges and responses alternate until the client is authenticated or
+ * rejected.
+ */
 import type { Principal } from "../principal.ts";
 
 /**
@@ -11,10 +14,10 @@ import type { Principal } from "../principal.ts";
  */
 export type RevocationCheck = () => string | null;
 
-/** What a client has proved. */
+/** The result of a successful authentication. */
 export interface Proven {
   readonly principal: Principal;
-  /** When what proved it expires, in milliseconds since 1970; null where it does not. */
+  /** The credential's expiry as Unix time in milliseconds, or null if it does not expire. */
   readonly expiresMs: number | null;
   /** Absent if the credential cannot be revoked. It need not check `expiresMs`: callers do that. */
   readonly revocation?: RevocationCheck;
@@ -22,32 +25,34 @@ export interface Proven {
 
 export interface SaslReply {
   readonly bytes: Uint8Array;
-  /** Null while further messages are to come. */
+  /** Null until the exchange is complete. */
   readonly proven: Proven | null;
 }
 
-/** The server's side of a mechanism, for one login. */
+/** The server side of a mechanism, for one authentication. */
 export interface SaslExchange {
-  /** Takes in the client's next message. Throws `LoginRefusedError`. */
+  /** Processes the client's next message. Throws `SaslAuthenticationError`. */
   next(message: Uint8Array): SaslReply | Promise<SaslReply>;
 }
 
-/** The client has not proved who it is. */
+/** Authentication failed. */
 export class LoginRefusedError extends Error {
-  override name = "LoginRefusedError";
+  override name = "SaslAuthenticationError";
 
   /**
-   * `reason` is for the log. `told` is what the client hears; without it, only that its credentials are
-   * not valid, since more may help somebody who guesses.
+   * `reason` is logged, and `clientMessage` is sent to the client. If that is null, the client gets
+   * a generic error, because details could help an attacker guess credentials.
    */
   constructor(reason: string, readonly told: string | null = null) {
     super(reason);
   }
 }
 
-/** The message is so wrong, or comes so out of order, that the connection ends without an answer, as in Kafka. */
+/**
+ * A message is malformed or out of order. As in Kafka, the connection is closed without a response.
+ */
 export class LoginOrderError extends Error {
-  override name = "LoginOrderError";
+  override name = "IllegalSaslStateError";
 }
 
 export const NOTHING = new Uint8Array();

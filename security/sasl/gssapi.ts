@@ -1,11 +1,11 @@
-/** The server's side of GSSAPI (RFC 4752): Kerberos proves who the client is. No further layer is offered. */
+/** The server side of SASL/GSSAPI (RFC 4752): Kerberos authentication without a security layer. */
 import { GssapiAcceptor, GssapiError } from "../../lib/crypto/gssapi.ts";
 import { isSamePrincipal } from "../kerberos_names.ts";
 import { userNamed } from "../principal.ts";
 import { LoginRefusedError, NOTHING, type SaslExchange, type SaslReply } from "./exchange.ts";
 
-/** The layers that the server offers: none (1), with messages of no size. */
-const NO_LAYER = Uint8Array.of(1, 0, 0, 0);
+/** Offers no security layer (1), with a maximum message size of 0. */
+const NO_SECURITY_LAYER = Uint8Array.of(1, 0, 0, 0);
 
 class GssapiExchange implements SaslExchange {
   private readonly acceptor = new GssapiAcceptor();
@@ -38,20 +38,20 @@ class GssapiExchange implements SaslExchange {
         throw new LoginRefusedError(`the ticket is for ${target}, not for ${this.service}`);
       }
     }
-    // Where the library has nothing more to say, the offer is the answer.
+    // If there is no final context token, respond with the security layer offer immediately.
     if (this.acceptor.principal !== null && bytes.length === 0) return this.offer();
     return { bytes, proven: null };
   }
 
   private offer(): SaslReply {
     this.isOffered = true;
-    return { bytes: this.acceptor.wrap(NO_LAYER), proven: null };
+    return { bytes: this.acceptor.wrap(NO_SECURITY_LAYER), proven: null };
   }
 
   private finish(message: Uint8Array, principal: string): SaslReply {
     const [layer] = this.acceptor.unwrap(message);
-    if (layer !== NO_LAYER[0]) {
-      throw new LoginRefusedError("the client wants a layer nobody offers");
+    if (layer !== NO_SECURITY_LAYER[0]) {
+      throw new LoginRefusedError("the client requested an unsupported GSSAPI security layer");
     }
     const user = this.userOf(principal);
     if (user === null) {

@@ -6,7 +6,7 @@ import { LoginRefusedError, NOTHING } from "./exchange.ts";
 import { gssapiExchange } from "./gssapi.ts";
 
 Deno.test({
-  name: "gssapi: what is no ticket is refused, with the library's reason",
+  name: "gssapi: an invalid ticket is rejected with the library's reason",
   ignore: !hasGssapi(),
   async fn() {
     for (const message of [new Uint8Array(), new TextEncoder().encode("no ticket")]) {
@@ -20,7 +20,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "gssapi: who has neither a ticket nor a key cannot log in, and hears why",
+  name: "gssapi: a client without a ticket or a keytab fails with the library's reason",
   ignore: !hasGssapi(),
   async fn() {
     const kerberos = { service: "kafka", keytab: null };

@@ -9,11 +9,14 @@ const IDLE_MS_MAX = 50;
 
 /** The client may retry later. */
 export class TooManyLoginsError extends Error {
-  override name = "TooManyLoginsError";
+  override name = "TooManyAuthenticationsError";
   override message = "too many authentication attempts are in progress; retry later";
 }
 
-/** Runs one hash at a time, and stays idle as long as it has worked: at most half of one core. */
+/**
+ * Runs one hash at a time and then idles for as long as it took, which uses at most half of one
+ * core.
+ */
 export class HashQueue {
   private readonly queue = new OneAtATime();
   private queued = 0;

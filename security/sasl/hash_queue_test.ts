@@ -3,7 +3,7 @@ import { pause } from "../../lib/async/clock.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { HashQueue, TooManyLoginsError } from "./hash_queue.ts";
 
-Deno.test("hash queue: hashing takes half of the time at most, and the queue is bounded", async () => {
+Deno.test("hash queue: hashing uses at most half of the time, and the queue is bounded", async () => {
   const clock = new ManualClock();
   const queue = new HashQueue(clock);
   let started = 0;

@@ -6,7 +6,7 @@ import { type JaasModule, parseJaasFile, parseJaasModule } from "../jaas_config.
 
 const FILE = "java.security.auth.login.config";
 
-/** A class from another package is not ours, whatever its name. The package may be omitted. */
+/** The package may be omitted, but a class from a different package never matches. */
 const isOneOf = ({ module }: JaasModule, classes: readonly string[]): boolean =>
   classes.some((name) => name === module || name.split(".").at(-1) === module);
 
@@ -39,9 +39,9 @@ function moduleInFile(
   });
   if (name === undefined) return null;
   const section = sections.get(name)!;
-  const foreign = section.find((each) => !isOneOf(each, Object.values(LOGIN_MODULES).flat()));
-  if (foreign !== undefined) {
-    reject(`login module ${foreign.module} in section ${name} is not built in; remove it`);
+  const unsupported = section.find((each) => !isOneOf(each, Object.values(LOGIN_MODULES).flat()));
+  if (unsupported !== undefined) {
+    reject(`login module ${unsupported.module} in section ${name} is not built in; remove it`);
   }
   const [module, ...others] = section.filter((each) => isOneOf(each, LOGIN_MODULES[mechanism]));
   if (module === undefined) return null;
@@ -67,7 +67,7 @@ export function jaasModule(
   if (!Object.hasOwn(LOGIN_MODULES, mechanism)) {
     const key = config.listener === null ? "sasl.jaas.config" : "sasl.enabled.mechanisms";
     const known = Object.keys(LOGIN_MODULES).join(", ");
-    config.refuse(key, `${mechanism} is not built in; there are ${known}`);
+    config.refuse(key, `${mechanism} is not built in; use one of ${known}`);
   }
   const text = config.ownText("sasl.jaas.config");
   if (text === null) return moduleInFile(config, mechanism, files);
@@ -80,7 +80,7 @@ export function jaasModule(
   }
   const classes = LOGIN_MODULES[mechanism];
   if (!isOneOf(module, classes)) {
-    reject(`${module.module} is not built in; for ${mechanism} it is ${classes[0]}`);
+    reject(`${module.module} is not built in; for ${mechanism} use ${classes[0]}`);
   }
   return module;
 }

@@ -1,4 +1,4 @@
-/** The ways to log in at a listener, from its configuration. */
+/** Builds the SASL mechanisms of a listener from its configuration. */
 import { BROKER_CONFIGS, type BrokerConfigName } from "../../config/broker/mod.ts";
 import type { ListenerConfig } from "../../config/listener_config.ts";
 import { SERVER_HANDLERS } from "../../config/sasl_classes.ts";
@@ -26,10 +26,10 @@ interface ConfiguredMechanism extends LoginMechanism {
   readonly validator?: ActiveValidator;
 }
 
-type Begin = () => SaslExchange;
+type CreateExchange = () => SaslExchange;
 
-/** Users of PLAIN: `user_NAME="password"`. */
-function plain(config: ListenerConfig, options: ReadonlyMap<string, string>): Begin {
+/** PLAIN users are the JAAS options `user_NAME="password"`. */
+function plain(config: ListenerConfig, options: ReadonlyMap<string, string>): CreateExchange {
   const users = new Map(
     [...options].filter(([name]) => name.startsWith("user_"))
       .map(([name, password]) => [name.slice("user_".length), password]),
@@ -37,7 +37,7 @@ function plain(config: ListenerConfig, options: ReadonlyMap<string, string>): Be
   if (users.size === 0) {
     config.refuse(
       "sasl.jaas.config",
-      'nobody can log in by PLAIN; name its users: PlainLoginModule required user_NAME="password";',
+      'PLAIN has no users; add them with: PlainLoginModule required user_NAME="password";',
     );
   }
   return () => plainExchange(users);
@@ -86,29 +86,31 @@ function configure(
       begin: () => bearerExchange((token) => sources.validators.check(listener, token)),
     };
   }
-  const hashed = SCRAM_MECHANISMS.find(({ name }) => name === mechanism)!;
-  return { begin: () => scramExchange(hashed, sources.users, sources.random) };
+  const scramMechanism = SCRAM_MECHANISMS.find(({ name }) => name === mechanism)!;
+  return { begin: () => scramExchange(scramMechanism, sources.users, sources.random) };
 }
 
 /**
- * The mechanisms of a listener by name. Throws `ConfigError` for what cannot work.
- * It activates the listener's token validator, so a dry run needs separate `sources`.
+ * Returns a listener's mechanisms by name. Throws `ConfigError` if the configuration is invalid.
+ * This activates the listener's token validator, so a dry run needs separate `sources`.
  */
 export function loginMechanisms(
   config: ListenerConfig,
   sources: LoginSources,
 ): Map<string, LoginMechanism> {
-  const misplaced = config.ownText("sasl.jaas.config");
+  const unprefixed = config.ownText("sasl.jaas.config");
   const names = config.list("sasl.enabled.mechanisms");
-  if (names.length === 0) config.refuse("sasl.enabled.mechanisms", "it must name a mechanism");
-  if (misplaced !== null) {
-    const meant = config.forMechanism(names[0]).ownKey("sasl.jaas.config");
-    config.refuse("sasl.jaas.config", `it belongs to one mechanism; write ${meant}`);
+  if (names.length === 0) {
+    config.refuse("sasl.enabled.mechanisms", "it must list at least one mechanism");
+  }
+  if (unprefixed !== null) {
+    const prefixedKey = config.forMechanism(names[0]).ownKey("sasl.jaas.config");
+    config.refuse("sasl.jaas.config", `it must have a mechanism prefix; use ${prefixedKey}`);
   }
   const mechanisms = new Map(names.map((name): [string, ConfiguredMechanism] => {
-    const own = config.forMechanism(name);
-    const sessionMsMax = own.number("connections.max.reauth.ms");
-    return [name, { ...configure(name, own, sources), sessionMsMax }];
+    const mechanismConfig = config.forMechanism(name);
+    const sessionMsMax = mechanismConfig.number("connections.max.reauth.ms");
+    return [name, { ...configure(name, mechanismConfig, sources), sessionMsMax }];
   }));
   // This comes last, so that an invalid configuration changes nothing.
   sources.validators.set(config.listener!, mechanisms.get("OAUTHBEARER")?.validator ?? null);

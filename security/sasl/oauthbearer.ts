@@ -1,4 +1,7 @@
-/** The server's side of OAUTHBEARER (RFC 7628): the client shows a token of an identity provider. */
+/**
+ * The server side of SASL/OAUTHBEARER (RFC 7628): the client presents a token from an identity
+ * provider.
+ */
 import {
   LoginOrderError,
   LoginRefusedError,
@@ -13,11 +16,11 @@ const VALUE = "[\\x21-\\x7e \\t\\r\\n]+";
 const MESSAGE = new RegExp(`^n,(?:a=(${NAME}))?,\\x01((?:[A-Za-z]+=${VALUE}\\x01)*)\\x01$`);
 const AUTH = /^auth=(\w+) +([-_~+/.a-zA-Z0-9]+=*)$/;
 
-/** What a client sends once it has seen why its token is refused. */
-const SEEN = 1;
+/** The byte with which a client acknowledges an error response. */
+const ERROR_ACK = 1;
 
 class BearerExchange implements SaslExchange {
-  /** What was wrong with the token, as the client was told. */
+  /** The error response that was sent to the client. */
   private error: string | null = null;
   /** The detailed reason, for the log only. */
   private reason = "";
@@ -25,19 +28,21 @@ class BearerExchange implements SaslExchange {
   constructor(private readonly check: CheckToken) {}
 
   async next(message: Uint8Array): Promise<SaslReply> {
-    if (this.error !== null && message.length === 1 && message[0] === SEEN) {
+    if (this.error !== null && message.length === 1 && message[0] === ERROR_ACK) {
       throw new LoginRefusedError(this.reason, this.error);
     }
     this.error = null;
     const { token, authorizationId } = parse(message);
     try {
-      const proven = await this.check(token);
-      const { name } = proven.principal;
-      if (authorizationId === "" || authorizationId === name) return { bytes: NOTHING, proven };
-      const why =
+      const identity = await this.check(token);
+      const { name } = identity.principal;
+      if (authorizationId === "" || authorizationId === name) {
+        return { bytes: NOTHING, proven: identity };
+      }
+      const reason =
         `Authentication failed: Client requested an authorization id (${authorizationId}) ` +
         `that is different from the token's principal name (${name})`;
-      throw new LoginRefusedError(why, why);
+      throw new LoginRefusedError(reason, reason);
     } catch (error) {
       if (error instanceof LoginRefusedError) throw error;
       this.error = errorText(error);
@@ -54,20 +59,20 @@ function errorText(error: unknown): string {
 }
 
 function parse(message: Uint8Array): { token: string; authorizationId: string } {
-  const fail = (what: string) => {
-    throw new LoginRefusedError(`Invalid OAUTHBEARER client first message${what}`);
+  const fail = (detail: string) => {
+    throw new LoginRefusedError(`Invalid OAUTHBEARER client first message${detail}`);
   };
   const found = MESSAGE.exec(new TextDecoder().decode(message)) ?? fail("");
   const auth = found[2].split("\x01").find((pair) => pair.startsWith("auth=")) ??
     fail(": 'auth' not specified");
   const [, scheme, token] = AUTH.exec(auth) ?? fail(": invalid 'auth' format");
   if (scheme.toLowerCase() !== "bearer") {
-    throw new LoginOrderError(`OAUTHBEARER has no scheme ${scheme}`);
+    throw new LoginOrderError(`Invalid OAUTHBEARER scheme ${scheme}: expected Bearer`);
   }
   return { token, authorizationId: found[1] ?? "" };
 }
 
-/** The message with which a client logs in. */
+/** Encodes the client's initial response. */
 export const bearerMessage = (token: string): Uint8Array =>
   new TextEncoder().encode(`n,,\x01auth=Bearer ${token}\x01\x01`);
 

@@ -1,19 +1,19 @@
-/** PLAIN (RFC 4616): name and password as they are, so only for connections that are encrypted. */
+/** SASL/PLAIN (RFC 4616). The password is sent in cleartext, so use it only over TLS. */
 import { createHash, timingSafeEqual } from "node:crypto";
 import { userNamed } from "../principal.ts";
 import { LoginRefusedError, NOTHING, type RevocationCheck, type SaslExchange } from "./exchange.ts";
 
-const refuse = (why: string): never => {
-  throw new LoginRefusedError(why, why);
+const reject = (reason: string): never => {
+  throw new LoginRefusedError(reason, reason);
 };
 
-/** Whether two texts are the same, in a time that does not tell where they differ. */
+/** Compares two secrets in constant time. */
 function isSameSecret(a: string, b: string): boolean {
   const digest = (text: string) => createHash("sha256").update(text).digest();
   return timingSafeEqual(digest(a), digest(b));
 }
 
-/** `passwords` by user. */
+/** `passwords` is keyed by user name. */
 export function plainExchange(
   passwords: Pick<ReadonlyMap<string, string>, "get">,
   revocationOf?: (user: string) => RevocationCheck,
@@ -23,17 +23,17 @@ export function plainExchange(
       const parts = new TextDecoder().decode(message).split("\0");
       if (parts.length !== 3) {
         const got = Math.min(parts.length, 4);
-        refuse(`Invalid SASL/PLAIN response: expected 3 tokens, got ${got}`);
+        reject(`Invalid SASL/PLAIN response: expected 3 tokens, got ${got}`);
       }
       const [authorizationId, user, password] = parts;
-      if (user === "") refuse("Authentication failed: username not specified");
-      if (password === "") refuse("Authentication failed: password not specified");
+      if (user === "") reject("Authentication failed: username not specified");
+      if (password === "") reject("Authentication failed: password not specified");
       const expected = passwords.get(user);
       if (!isSameSecret(password, expected ?? "") || expected === undefined) {
-        refuse("Authentication failed: Invalid username or password");
+        reject("Authentication failed: Invalid username or password");
       }
       if (authorizationId !== "" && authorizationId !== user) {
-        refuse(
+        reject(
           "Authentication failed: Client requested an authorization id that is different from username",
         );
       }
@@ -58,8 +58,8 @@ export class PlainUsers {
 
   update(passwords: ReadonlyMap<string, string>): void {
     this.users = new Map(Array.from(passwords, ([user, password]) => {
-      const known = this.users.get(user);
-      return [user, known?.password === password ? known : this.create(user, password)];
+      const existing = this.users.get(user);
+      return [user, existing?.password === password ? existing : this.create(user, password)];
     }));
   }
 
@@ -82,6 +82,6 @@ export class PlainUsers {
   }
 }
 
-/** The message with which a client logs in. */
+/** Encodes the client's initial response. */
 export const plainMessage = (user: string, password: string): Uint8Array =>
   new TextEncoder().encode(`\0${user}\0${password}`);

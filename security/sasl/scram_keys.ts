@@ -1,9 +1,11 @@
-/** The keys of SCRAM (RFC 5802): what a server keeps of a password, and what proves that one is known. */
+/**
+ * SCRAM key derivation (RFC 5802): the credential that a server stores, and the keys for proofs.
+ */
 import { createHash, createHmac, pbkdf2, pbkdf2Sync } from "node:crypto";
 import { promisify } from "node:util";
 import { plainBytes } from "../../lib/bytes.ts";
 
-/** A mechanism by Kafka's code (`ScramMechanism`). */
+/** A SCRAM mechanism, with its code from Kafka's `ScramMechanism`. */
 export interface ScramMechanism {
   readonly name: string;
   readonly code: number;
@@ -25,11 +27,11 @@ const SCRAM_SHA_512: ScramMechanism = {
 };
 export const SCRAM_MECHANISMS: readonly ScramMechanism[] = [SCRAM_SHA_256, SCRAM_SHA_512];
 
-/** How often a password is hashed. */
+/** The allowed range of PBKDF2 iterations. */
 export const SCRAM_ITERATIONS_MIN = 4096;
 export const SCRAM_ITERATIONS_MAX = 16384;
 
-/** What is kept of a user's password: enough to check a proof, not to make one. */
+/** A stored credential. It is enough to verify a client proof, but not to create one. */
 export interface ScramCredential {
   readonly salt: Uint8Array;
   readonly storedKey: Uint8Array;
@@ -47,10 +49,13 @@ export function digest({ hash }: ScramMechanism, data: Uint8Array): Uint8Array {
   return plainBytes(createHash(hash).update(data).digest());
 }
 
-/** Both must be of the same length. */
+/** The arrays must have the same length. */
 export const xor = (a: Uint8Array, b: Uint8Array): Uint8Array => a.map((byte, i) => byte ^ b[i]);
 
-/** The password as it is hashed: by this alone, a client can log in. Takes milliseconds, off the loop. */
+/**
+ * Derives the SaltedPassword, which is enough to authenticate. Takes milliseconds, off the event
+ * loop.
+ */
 export async function saltPassword(
   { hash, hashBytes }: ScramMechanism,
   password: string,
@@ -60,7 +65,7 @@ export async function saltPassword(
   return plainBytes(await derive(password, salt, iterations, hashBytes, hash));
 }
 
-/** The same at once: for a start, when nobody else waits. */
+/** A blocking `saltPassword`, for use during startup. */
 export const saltPasswordNow = (
   { hash, hashBytes }: ScramMechanism,
   password: string,
@@ -74,7 +79,7 @@ export const clientKeyOf = (mechanism: ScramMechanism, saltedPassword: Uint8Arra
 export const serverKeyOf = (mechanism: ScramMechanism, saltedPassword: Uint8Array) =>
   hmac(mechanism, saltedPassword, "Server Key");
 
-/** What to keep of a salted password. */
+/** Derives the stored credential from a salted password. */
 export function credentialOf(
   mechanism: ScramMechanism,
   saltedPassword: Uint8Array,
@@ -89,7 +94,7 @@ export function credentialOf(
   };
 }
 
-/** What to keep of a password. */
+/** Derives the stored credential from a password. */
 export async function makeScramCredential(
   mechanism: ScramMechanism,
   password: string,

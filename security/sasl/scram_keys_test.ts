@@ -9,7 +9,7 @@ import {
   xor,
 } from "./scram_keys.ts";
 
-Deno.test("scram keys: the example of RFC 7677", async () => {
+Deno.test("scram keys: match the example in RFC 7677", async () => {
   const salt = Uint8Array.fromBase64("W22ZaJ0SNY7soEsUEjb6gQ==");
   const nonce = "rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0";
   const signed = `n=user,r=rOprNGfwEbeRWgbNEkqO,r=${nonce},s=${salt.toBase64()},i=4096,` +

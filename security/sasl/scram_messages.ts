@@ -1,14 +1,17 @@
-/** The messages of SCRAM (RFC 5802) as text, and back. */
+/** Parses and formats SCRAM messages (RFC 5802). */
 import { LoginRefusedError } from "./exchange.ts";
 
-/** Texts without a comma; names besides without `=`, but for `=2C` and `=3D`; printable ones. */
+/** No field may contain a comma. In a name, `=` may appear only in `=2C` and `=3D`. */
 const VALUE = "[\\x01-\\x2b\\x2d-\\x7f]+";
 const NAME = "(?:[\\x01-\\x2b\\x2d-\\x3c\\x3e-\\x7f]|=2C|=3D)+";
 const PRINTABLE = "[\\x21-\\x2b\\x2d-\\x7e]+";
 const BASE64 = "(?:[a-zA-Z0-9/+]{4})*(?:[a-zA-Z0-9/+]{3}=|[a-zA-Z0-9/+]{2}==)?";
 const EXTENSIONS = `(?:,[A-Za-z]+=${VALUE})*`;
 
-/** No channel binding (`n`); a mandatory extension (`m=`) is passed over, as in Kafka, and not signed. */
+/**
+ * Channel binding is not supported (`n`). As in Kafka, a mandatory extension (`m=`) is skipped and
+ * not signed.
+ */
 const CLIENT_FIRST = new RegExp(
   `^n,(?:a=(${NAME}))?,(?:m=${VALUE},)?(n=(${NAME}),r=(${PRINTABLE})(${EXTENSIONS}))$`,
 );
@@ -23,9 +26,9 @@ const decoder = new TextDecoder();
 
 export const scramBytes = (text: string): Uint8Array => encoder.encode(text);
 
-function match(pattern: RegExp, message: Uint8Array, what: string): RegExpExecArray {
+function match(pattern: RegExp, message: Uint8Array, messageName: string): RegExpExecArray {
   const found = pattern.exec(decoder.decode(message));
-  if (found === null) throw new LoginRefusedError(`Invalid SCRAM ${what} message format`);
+  if (found === null) throw new LoginRefusedError(`Invalid SCRAM ${messageName} message format`);
   return found;
 }
 
@@ -36,9 +39,12 @@ export interface ClientFirst {
   readonly authorizationId: string;
   readonly user: string;
   readonly nonce: string;
-  /** The user is the id of a delegation token (KIP-48). */
+  /** Whether `user` is a delegation token ID (KIP-48). */
   readonly isToken: boolean;
-  /** The message without its header: part of what is signed. */
+  /**
+   * client-first-message-bare: the message without its GS2 header, which is part of the
+   * AuthMessage.
+   */
   readonly bare: string;
 }
 
@@ -82,9 +88,11 @@ export function parseClientFinal(message: Uint8Array): ClientFinal {
   return { withoutProof, nonce, proof: Uint8Array.fromBase64(proof) };
 }
 
-/** The signature with which the server proves that it knows the user. */
+/** Returns the server signature, which proves that the server has the user's credential. */
 export function parseServerFinal(message: Uint8Array): Uint8Array {
   const [, error, signature] = match(SERVER_FINAL, message, "server final");
-  if (error !== undefined) throw new LoginRefusedError(`the server refuses: ${error}`);
+  if (error !== undefined) {
+    throw new LoginRefusedError(`the server rejected SCRAM authentication: ${error}`);
+  }
   return Uint8Array.fromBase64(signature);
 }

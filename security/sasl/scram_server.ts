@@ -1,4 +1,4 @@
-/** The server's side of SCRAM (RFC 5802, RFC 7677), without channel binding. */
+/** The server side of SCRAM (RFC 5802, RFC 7677), without channel binding. */
 import { timingSafeEqual } from "node:crypto";
 import type { Random } from "../../lib/random.ts";
 import { type Principal, userNamed } from "../principal.ts";
@@ -32,26 +32,29 @@ export interface RevocableCredential extends ScramCredential {
   readonly revocation?: RevocationCheck;
 }
 
-/** A delegation token as SCRAM takes it: its id is the user, its HMAC the password (KIP-48). */
+/**
+ * The SCRAM credential of a delegation token: the ID is the user name and the HMAC is the password
+ * (KIP-48).
+ */
 export interface TokenCredential extends RevocableCredential {
   readonly owner: Principal;
   readonly expiresMs: number;
 }
 
-/** Where the server's knowledge of users comes from; null for whom it does not know. */
+/** Looks up credentials. Both methods return null for an unknown user or token. */
 export interface ScramUsers {
   credentialOf(mechanism: ScramMechanism, user: string): RevocableCredential | null;
   tokenOf(mechanism: ScramMechanism, id: string): Promise<TokenCredential | null>;
 }
 
-/** What is known once the client has said whom it takes itself for. */
+/** The state after the client-first message. */
 interface Challenge {
   readonly user: Principal;
   readonly expiresMs: number | null;
   readonly credential: RevocableCredential;
   /** The server's part of the nonce. */
   readonly ownNonce: string;
-  /** What both sides have said so far: it is signed. */
+  /** The messages so far, which form the start of the signed AuthMessage. */
   readonly said: string;
 }
 
@@ -73,7 +76,7 @@ class ScramExchange implements SaslExchange {
     const { user, isToken } = first;
     if (isToken) {
       return this.users.tokenOf(this.mechanism, user).then((token) => {
-        if (token === null) throw new LoginRefusedError("there is no such delegation token");
+        if (token === null) throw new LoginRefusedError("unknown delegation token");
         const owner: Principal = { ...token.owner, byToken: true };
         return this.challengeFor(first, token, owner, token.expiresMs);
       });
@@ -92,38 +95,49 @@ class ScramExchange implements SaslExchange {
     expiresMs: number | null,
   ): SaslReply {
     if (authorizationId !== "" && authorizationId !== name) {
-      const why =
+      const reason =
         "Authentication failed: Client requested an authorization id that is different from username";
-      throw new LoginRefusedError(why, why);
+      throw new LoginRefusedError(reason, reason);
     }
     const { salt, iterations } = credential;
     if (iterations < SCRAM_ITERATIONS_MIN) {
-      throw new LoginRefusedError(`the password of ${name} is hashed ${iterations} times only`);
+      throw new LoginRefusedError(
+        `the SCRAM credential of ${name} has ${iterations} iterations; the minimum is ` +
+          `${SCRAM_ITERATIONS_MIN}`,
+      );
     }
-    const ownNonce = this.random.bytes(NONCE_BYTES).toBase64();
-    const text = serverFirstText({ nonce: clientNonce + ownNonce, salt, iterations });
-    this.challenge = { user, expiresMs, credential, ownNonce, said: `${bare},${text}` };
+    const serverNonce = this.random.bytes(NONCE_BYTES).toBase64();
+    const text = serverFirstText({ nonce: clientNonce + serverNonce, salt, iterations });
+    this.challenge = {
+      user,
+      expiresMs,
+      credential,
+      ownNonce: serverNonce,
+      said: `${bare},${text}`,
+    };
     return { bytes: scramBytes(text), proven: null };
   }
 
   private finish(message: Uint8Array, challenge: Challenge): SaslReply {
-    const { credential, said, user: principal, expiresMs } = challenge;
+    const { credential, said: transcript, user: principal, expiresMs } = challenge;
     const { nonce, proof, withoutProof } = parseClientFinal(message);
-    // librdkafka puts its own part before it twice until 2.6.1. What was signed is what it has sent.
+    // Before 2.6.1, librdkafka repeats the client nonce. Its proof covers the nonce as it was sent.
     if (!nonce.endsWith(challenge.ownNonce)) {
-      throw new LoginRefusedError("the client answers another nonce");
+      throw new LoginRefusedError("invalid nonce in the client final message");
     }
     const { mechanism } = this;
     const { storedKey, serverKey, revocation } = credential;
-    const signed = `${said},${withoutProof}`;
+    const signed = `${transcript},${withoutProof}`;
     if (proof.length !== mechanism.hashBytes) {
-      throw new LoginOrderError(`a proof of ${proof.length} bytes is none`);
+      throw new LoginOrderError(
+        `invalid client proof: got ${proof.length} bytes, expected ${mechanism.hashBytes}`,
+      );
     }
-    const isProof = timingSafeEqual(
+    const isProofValid = timingSafeEqual(
       digest(mechanism, xor(proof, hmac(mechanism, storedKey, signed))),
       storedKey,
     );
-    if (!isProof) throw new LoginRefusedError("the password is wrong");
+    if (!isProofValid) throw new LoginRefusedError("incorrect password");
     // The client decides how long the exchange takes, and the credential may have changed meanwhile.
     const revoked = revocation?.() ?? null;
     if (revoked !== null) throw new LoginRefusedError(revoked);

@@ -12,7 +12,7 @@ import {
 import { parseServerFirst, scramBytes } from "./scram_messages.ts";
 import { scramExchange } from "./scram_server.ts";
 
-Deno.test("scram: a client that says its nonce twice can log in, as librdkafka before 2.6.1 does", async () => {
+Deno.test("scram: accepts a repeated client nonce, as librdkafka sends before 2.6.1", async () => {
   const mechanism = SCRAM_SHA_256;
   const [salt, iterations] = [new TextEncoder().encode("salt"), 4096];
   const salted = await saltPassword(mechanism, "pw", salt, iterations);

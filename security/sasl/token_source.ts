@@ -1,4 +1,4 @@
-/** Where a client gets the tokens from with which it logs in by OAUTHBEARER. */
+/** Obtains the tokens with which a client authenticates over OAUTHBEARER. */
 import type { Clock } from "../../lib/async/clock.ts";
 import { basicAuthorization, type Endpoint } from "./oauth/endpoint.ts";
 
@@ -40,7 +40,7 @@ export async function fetchToken(
   throw new Error(`the response of ${endpoint.location} has no access_token`);
 }
 
-/** A token that nobody has signed: for trying things out. */
+/** Creates an unsigned token, for development only. */
 export function unsecuredToken(claims: Readonly<Record<string, unknown>>, clock: Clock): string {
   const seconds = Math.floor(clock.now() / 1000);
   const part = (value: unknown) =>

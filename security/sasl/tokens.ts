@@ -1,11 +1,11 @@
-/** What an OAUTHBEARER token must say before its bearer is let in. */
+/** Validates OAUTHBEARER tokens and their claims. */
 import type { Clock } from "../../lib/async/clock.ts";
 import { type Claims, readJwtHeader, verifyJwt } from "../../lib/crypto/jwt.ts";
 import { userNamed } from "../principal.ts";
 import type { Proven } from "./exchange.ts";
 import type { JwksCache } from "./oauth/jwks_cache.ts";
 
-/** A token is not accepted; `scope` names what it lacks, where that is the reason. */
+/** A token is rejected. `scope` lists the required scopes if one of them is missing. */
 export class TokenError extends Error {
   override name = "TokenError";
   constructor(message: string, readonly scope: string | null = null) {
@@ -13,7 +13,7 @@ export class TokenError extends Error {
   }
 }
 
-/** Throws `TokenError`, or whatever tells why the token could not be checked. */
+/** Throws `TokenError`, or another error if the token could not be verified. */
 export type CheckToken = (token: string) => Promise<Proven>;
 
 const isTime = (value: unknown): value is number => Number.isFinite(value) && value as number >= 0;
@@ -89,47 +89,51 @@ export interface UnsecuredRules {
   readonly clockSkewMs: number;
 }
 
-function partOf(text: string): Claims {
+function decodePart(text: string): Claims {
   try {
     const bytes = Uint8Array.fromBase64(text, { alphabet: "base64url" });
     const value = JSON.parse(new TextDecoder().decode(bytes));
     if (typeof value === "object" && value !== null) return value;
   } catch {
-    // The same as any other text that is no JSON object.
+    // Reported as an invalid token below.
   }
-  throw new TokenError("the token is no JSON web token");
+  throw new TokenError("the token is not a valid JWT");
 }
 
-/** Checks tokens that nobody has signed: for trying things out, since everybody can make one. */
+/** Checks unsigned tokens. For development only, because anyone can create one. */
 export function unsecuredTokens(rules: UnsecuredRules, clock: Clock): CheckToken {
   const { subjectClaim, scopeClaim, requiredScopes, clockSkewMs } = rules;
   // deno-lint-ignore require-await
   return async (token) => {
     const parts = token.split(".");
-    if (parts.length !== 3 || parts[2] !== "") throw new TokenError("the token is signed");
-    if (partOf(parts[0]).alg !== "none") throw new TokenError('the token\'s "alg" is not "none"');
-    const claims = partOf(parts[1]);
+    if (parts.length !== 3 || parts[2] !== "") {
+      throw new TokenError("the token is not an unsigned JWT");
+    }
+    if (decodePart(parts[0]).alg !== "none") {
+      throw new TokenError('the token\'s "alg" is not "none"');
+    }
+    const claims = decodePart(parts[1]);
     const principal = userNamed(subjectOf(claims, subjectClaim));
-    const proven = { principal, expiresMs: expiryOf(claims) };
+    const identity = { principal, expiresMs: expiryOf(claims) };
     const nowMs = clock.now();
     const { iat } = claims;
     if (iat !== undefined) {
       if (!isTime(iat) || iat * 1000 > nowMs + clockSkewMs) {
-        throw new TokenError("the token is of the future");
+        throw new TokenError('the token\'s "iat" claim is invalid or in the future');
       }
-      if (iat * 1000 >= proven.expiresMs) {
-        throw new TokenError("the token expired before it began");
+      if (iat * 1000 >= identity.expiresMs) {
+        throw new TokenError("the token expires before it was issued");
       }
     }
-    if (nowMs - clockSkewMs >= proven.expiresMs) throw new TokenError("the token has expired");
+    if (nowMs - clockSkewMs >= identity.expiresMs) throw new TokenError("the token has expired");
     const scope = claims[scopeClaim];
     if (!Array.isArray(scope) && !["string", "undefined"].includes(typeof scope)) {
-      throw new TokenError(`the claim "${scopeClaim}" is neither a text nor a list`);
+      throw new TokenError(`the "${scopeClaim}" claim must be a string or a list`);
     }
     const scopes = Array.isArray(scope) ? scope : String(scope ?? "").split(/\s+/);
     if (requiredScopes.some((each) => !scopes.includes(each))) {
-      throw new TokenError("the token lacks a scope", `[${requiredScopes.join(", ")}]`);
+      throw new TokenError("the token lacks a required scope", `[${requiredScopes.join(", ")}]`);
     }
-    return proven;
+    return identity;
   };
 }

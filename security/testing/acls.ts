@@ -1,4 +1,4 @@
-/** ACLs for tests, with defaults for what a test does not care about. */
+/** Builds ACLs for tests, with defaults for omitted fields. */
 import {
   type Acl,
   AclOperation,
@@ -34,6 +34,6 @@ export function makeAcl(id: string, draft: AclDraft): Acl {
   };
 }
 
-/** The same as an image keeps them. */
+/** Builds ACLs keyed by ID, as in a metadata image. */
 export const aclsOf = (...drafts: AclDraft[]): Map<string, Acl> =>
   new Map(drafts.map((draft, i) => [String(i), makeAcl(String(i), draft)]));

@@ -1,4 +1,6 @@
-/** Mechanisms with the users alice and mallory, and clients that log in with them: for tests. */
+/**
+ * Test SASL mechanisms with the users alice and mallory, and a client that authenticates with them.
+ */
 import type { Clock } from "../../lib/async/clock.ts";
 import type { Random } from "../../lib/random.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
@@ -18,25 +20,27 @@ import { unsecuredTokens } from "../sasl/tokens.ts";
 
 export const PASSWORDS = new Map([["alice", "alice-secret"], ["mallory", "mallory-secret"]]);
 
-/** The user's credentials, by mechanism and name: they take long to make, and tests begin often. */
+/**
+ * Precomputed credentials by mechanism and user, because deriving them in every test would be slow.
+ */
 const credentials = new Map<string, ScramCredential>();
 for (const mechanism of SCRAM_MECHANISMS) {
   for (const [user, password] of PASSWORDS) {
     const salt = new TextEncoder().encode(user);
-    const made = await makeScramCredential(mechanism, password, salt, SCRAM_ITERATIONS_MIN);
-    credentials.set(`${mechanism.name}/${user}`, made);
+    const credential = await makeScramCredential(mechanism, password, salt, SCRAM_ITERATIONS_MIN);
+    credentials.set(`${mechanism.name}/${user}`, credential);
   }
 }
 
-/** Delegation tokens: `token-1` is alice's. */
+/** The HMAC of the delegation token `token-1`, which alice owns. */
 export const TOKEN_SECRET = "dG9rZW4=";
 
 export const scramUsers: ScramUsers = {
   credentialOf: ({ name }, user) => credentials.get(`${name}/${user}`) ?? null,
   async tokenOf(mechanism, id) {
     if (id !== "token-1") return null;
-    const made = await makeScramCredential(mechanism, TOKEN_SECRET, new Uint8Array([1]));
-    return { ...made, owner: userNamed("alice"), expiresMs: Infinity };
+    const credential = await makeScramCredential(mechanism, TOKEN_SECRET, new Uint8Array([1]));
+    return { ...credential, owner: userNamed("alice"), expiresMs: Infinity };
   },
 };
 
@@ -55,20 +59,20 @@ export function testMechanisms(
   ]);
 }
 
-/** Logs in as a client does. Returns how long the session lasts, as the client is told. */
+/** Runs a client exchange. Returns the session lifetime that the server reports. */
 export async function logIn(
-  login: Login,
+  authenticator: Login,
   mechanism: string,
   credentials: Credentials,
 ): Promise<number> {
-  const result = login.handshake(mechanism);
-  if (result !== "begun") throw new Error(result);
+  const result = authenticator.handshake(mechanism);
+  if (result !== "started") throw new Error(result);
   const client = clientExchange(mechanism, credentials, new SeededRandom(2), "localhost");
   let reply: Uint8Array = new Uint8Array();
   let sessionMs = 0;
   for (;;) {
     const message = await client.next(reply);
     if (message === null) return sessionMs;
-    ({ bytes: reply, sessionMs } = await login.token(message));
+    ({ bytes: reply, sessionMs } = await authenticator.token(message));
   }
 }

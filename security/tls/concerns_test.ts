@@ -4,21 +4,21 @@ import { concernsAbout } from "./concerns.ts";
 
 const text = await readTestText("tls/server.pem");
 const certificate = text.slice(text.indexOf("-----BEGIN CERTIFICATE"));
-const END_MS = Date.parse("Dec 15 18:42:42 2046 GMT");
+const EXPIRY_MS = Date.parse("Dec 15 18:42:42 2046 GMT");
 const DAY_MS = 24 * 60 * 60 * 1000;
 
-Deno.test("certificates: those that end soon, or are for another name, are worth a warning", () => {
-  const early = END_MS - 15 * DAY_MS;
+Deno.test("certificateWarnings() reports imminent expiry and a host mismatch", () => {
+  const early = EXPIRY_MS - 15 * DAY_MS;
   for (const host of ["localhost", "127.0.0.1", ""]) {
     assertEquals(concernsAbout(certificate, host, early), []);
   }
-  const names = "it is for DNS:localhost, IP Address:127.0.0.1";
+  const names = "it is valid for DNS:localhost, IP Address:127.0.0.1";
   for (const host of ["kafka.example.org", "10.0.0.1"]) {
     assertEquals(concernsAbout(certificate, host, early), [
-      `clients call this listener ${host}; ${names}`,
+      `it does not match the advertised host ${host}; ${names}`,
     ]);
   }
-  const end = "Dec 15 18:42:42 2046 GMT";
-  assertEquals(concernsAbout(certificate, "", END_MS - DAY_MS), [`it ends on ${end}`]);
-  assertEquals(concernsAbout(certificate, "", END_MS), [`it has ended on ${end}`]);
+  const expiry = "Dec 15 18:42:42 2046 GMT";
+  assertEquals(concernsAbout(certificate, "", EXPIRY_MS - DAY_MS), [`it expires on ${expiry}`]);
+  assertEquals(concernsAbout(certificate, "", EXPIRY_MS), [`it expired on ${expiry}`]);
 });

@@ -1,6 +1,6 @@
 /**
- * Java's own key stores (JKS). Keys are hidden by a chain of SHA-1 digests over password and salt, and the
- * whole is signed with the store's password.
+ * Reads Java keystores (JKS). Keys are encrypted with a SHA-1 keystream derived from the password
+ * and a salt, and a digest keyed with the store password protects the file's integrity.
  */
 import { createHash } from "node:crypto";
 import { plainBytes, sameBytes } from "../../lib/bytes.ts";
@@ -9,7 +9,7 @@ import { derValues } from "../../lib/crypto/der.ts";
 interface JksKey {
   /** Returns the key as PKCS #8. Throws `SyntaxError` for an incorrect password. */
   readonly decrypt: (password: string) => Uint8Array;
-  /** Its own certificate comes first. */
+  /** The leaf certificate comes first. */
   readonly chain: readonly Uint8Array[];
 }
 
@@ -29,7 +29,7 @@ const sha1 = (...parts: Uint8Array[]): Uint8Array => {
   return plainBytes(hash.digest());
 };
 
-/** A password as Java takes it: two bytes a letter. */
+/** Encodes a password as Java does, in UTF-16BE. */
 function passwordBytes(password: string): Uint8Array {
   const bytes = new Uint8Array(2 * password.length);
   const view = new DataView(bytes.buffer);
@@ -37,17 +37,17 @@ function passwordBytes(password: string): Uint8Array {
   return bytes;
 }
 
-/** Takes the cover off a key. Throws `SyntaxError` where the password is another one. */
-function uncover(entry: Uint8Array, password: Uint8Array): Uint8Array {
-  const covered = derValues(derValues(entry)[0].content)[1].content;
-  let digest = covered.subarray(0, DIGEST_BYTES);
-  const hidden = covered.subarray(DIGEST_BYTES, -DIGEST_BYTES);
-  const key = new Uint8Array(hidden.length);
+/** Decrypts a key. Throws `SyntaxError` if the password is incorrect. */
+function decryptKey(entry: Uint8Array, password: Uint8Array): Uint8Array {
+  const protectedKey = derValues(derValues(entry)[0].content)[1].content;
+  let digest = protectedKey.subarray(0, DIGEST_BYTES);
+  const ciphertext = protectedKey.subarray(DIGEST_BYTES, -DIGEST_BYTES);
+  const key = new Uint8Array(ciphertext.length);
   for (let at = 0; at < key.length; at++) {
     if (at % DIGEST_BYTES === 0) digest = sha1(password, digest);
-    key[at] = hidden[at] ^ digest[at % DIGEST_BYTES];
+    key[at] = ciphertext[at] ^ digest[at % DIGEST_BYTES];
   }
-  if (!sameBytes(sha1(password, key), covered.subarray(-DIGEST_BYTES))) {
+  if (!sameBytes(sha1(password, key), protectedKey.subarray(-DIGEST_BYTES))) {
     throw new SyntaxError(
       "incorrect key password (ssl.key.password, or else ssl.keystore.password)",
     );
@@ -57,7 +57,7 @@ function uncover(entry: Uint8Array, password: Uint8Array): Uint8Array {
 
 export const isJks = (bytes: Uint8Array): boolean => bytes.subarray(0, 4).toHex() === MAGIC;
 
-/** Reads a store; without a password nobody checks whether it is intact. Throws `SyntaxError`. */
+/** Reads a store. Its integrity is checked only if there is a password. Throws `SyntaxError`. */
 export function readJks(
   bytes: Uint8Array,
   storePassword: string | null,
@@ -78,15 +78,15 @@ export function readJks(
   const number = () => view.getUint32((at += 4) - 4);
   const text = () => take(view.getUint16((at += 2) - 2));
   const certificate = () => {
-    text(); // Its kind, which is X.509 always.
+    text(); // The certificate type, which is always X.509.
     return take(number());
   };
   const keys: JksKey[] = [];
   const trusted: Uint8Array[] = [];
-  for (let left = view.getUint32(8); left > 0; left--) {
+  for (let remaining = view.getUint32(8); remaining > 0; remaining--) {
     const kind = number();
     text();
-    at += 8; // When it was made.
+    at += 8; // The creation time.
     if (kind !== KEY_ENTRY) {
       trusted.push(certificate());
       continue;
@@ -94,7 +94,7 @@ export function readJks(
     const entry = take(number());
     const chain: Uint8Array[] = [];
     for (let count = number(); count > 0; count--) chain.push(certificate());
-    keys.push({ decrypt: (password) => uncover(entry, passwordBytes(password)), chain });
+    keys.push({ decrypt: (password) => decryptKey(entry, passwordBytes(password)), chain });
   }
   return { keys, trusted };
 }

@@ -1,4 +1,4 @@
-/** Keys and certificates in PEM, whatever surrounds them and however their lines are broken. */
+/** Reads PEM keys and certificates, ignoring surrounding text and line breaks. */
 import { createPrivateKey } from "node:crypto";
 import { derValues, toPem } from "../../lib/crypto/der.ts";
 import {
@@ -19,7 +19,7 @@ function decode({ label, body }: { label: string; body: string }): Uint8Array {
     const der = Uint8Array.fromBase64(body);
     if (derValues(der).length > 0) return der;
   } catch {
-    // It is reported below.
+    // Reported as corrupt below.
   }
   throw new SyntaxError(`its ${label} block is corrupt`);
 }
@@ -29,7 +29,7 @@ export const pemCertificates = (text: string): Uint8Array[] =>
   blocksOf(text).filter(({ label }) => label === "CERTIFICATE").map(decode);
 
 /** The runtime has some algorithms that `decryptPrivateKey` lacks, such as scrypt. */
-function openByRuntime(key: string, passphrase?: string): string | null {
+function parseWithRuntime(key: string, passphrase?: string): string | null {
   try {
     return createPrivateKey({ key, passphrase }).export({ type: "pkcs8", format: "pem" }) as string;
   } catch {
@@ -58,7 +58,7 @@ export async function pemPrivateKey(text: string, password: string | null): Prom
       throw new SyntaxError("incorrect key password (ssl.key.password)");
     }
     if (!(error instanceof UnsupportedAlgorithmError)) throw error;
-    const key = openByRuntime(toPem(block.label, der), password);
+    const key = parseWithRuntime(toPem(block.label, der), password);
     if (key !== null) return key;
     throw new SyntaxError(
       `the key's encryption algorithm is not supported, or ssl.key.password is incorrect; ${CONVERT}`,
@@ -68,7 +68,7 @@ export async function pemPrivateKey(text: string, password: string | null): Prom
 
 /** An unencrypted key as PKCS #8 in PEM. Throws `SyntaxError`. */
 export function usableKey(label: string, der: Uint8Array): string {
-  const key = openByRuntime(toPem(label, der));
+  const key = parseWithRuntime(toPem(label, der));
   if (key === null) {
     throw new SyntaxError(`its ${label} is corrupt, or not an RSA, EC or Ed25519 key`);
   }

@@ -1,4 +1,4 @@
-/** What a listener's `ssl.` keys come to, with the files that they name. */
+/** Builds TLS settings from the `ssl.*` keys and the files that they refer to. */
 import type { BrokerConfigName, BrokerTextName } from "../../config/broker/mod.ts";
 import type { ListenerConfig } from "../../config/listener_config.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
@@ -16,7 +16,7 @@ import {
 const STORE_TYPES: readonly StoreType[] = ["PEM", "PKCS12", "JKS"];
 const VERSIONS = ["TLSv1.2", "TLSv1.3"] as const;
 
-/** Whether clients must show a certificate, may show one, or are not asked. */
+/** Whether a client certificate is required, optional, or not requested (`ssl.client.auth`). */
 export type ClientAuth = "required" | "requested" | "none";
 
 export interface TlsSource {
@@ -25,7 +25,10 @@ export interface TlsSource {
   readonly clientAuth: ClientAuth;
 }
 
-/** The store that keys beginning with `ssl.keystore.` or `ssl.truststore.` name; null where none is. */
+/**
+ * Loads the store that `ssl.keystore.*` or `ssl.truststore.*` configures, or returns null if there
+ * is none.
+ */
 function storeOf(
   { config, files }: Pick<TlsSource, "config" | "files">,
   kind: "keystore" | "truststore",
@@ -44,8 +47,8 @@ function storeOf(
   }
 }
 
-/** Reads something of a store, and says which key is wrong where that fails. */
-async function reading<T>(
+/** Runs `read`, converting a `SyntaxError` to a `ConfigError` for `key`. */
+async function withConfigError<T>(
   config: ListenerConfig,
   key: BrokerConfigName,
   read: () => T | Promise<T>,
@@ -55,26 +58,30 @@ async function reading<T>(
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     const path = config.text(key as BrokerTextName);
-    const where = key.endsWith("location") ? `cannot use ${path}: ` : "";
-    return config.refuse(key, `${where}${error.message}`);
+    const prefix = key.endsWith("location") ? `cannot use ${path}: ` : "";
+    return config.refuse(key, `${prefix}${error.message}`);
   }
 }
 
-/** The key of this side with its certificates; null where none is configured. Throws `ConfigError`. */
+/**
+ * Returns the local key and certificate chain, or null if none is configured. Throws `ConfigError`.
+ */
 export function readKeys(source: Pick<TlsSource, "config" | "files">): Promise<TlsIdentity | null> {
   const { config } = source;
   const password = config.text("ssl.key.password");
   const store = storeOf(source, "keystore");
   if (store !== null) {
-    return reading(config, "ssl.keystore.location", () => readIdentity(store, password));
+    return withConfigError(config, "ssl.keystore.location", () => readIdentity(store, password));
   }
   const key = config.text("ssl.keystore.key");
   if (key === null) return Promise.resolve(null);
   const chain = config.text("ssl.keystore.certificate.chain") ?? "";
-  return reading(config, "ssl.keystore.key", () => identityFromPem(key, chain, password));
+  return withConfigError(config, "ssl.keystore.key", () => identityFromPem(key, chain, password));
 }
 
-/** The certificates of those who are trusted, as PEM; null where none are named. Throws `ConfigError`. */
+/**
+ * Returns the trusted certificates as PEM, or null if none are configured. Throws `ConfigError`.
+ */
 export async function readAuthorities(
   source: Pick<TlsSource, "config" | "files">,
 ): Promise<string | null> {
@@ -89,9 +96,9 @@ export async function readAuthorities(
     );
   }
   const key = store === null ? "ssl.truststore.certificates" : "ssl.truststore.location";
-  const given = store ??
+  const truststore = store ??
     { type: "PEM" as const, content: new TextEncoder().encode(text!), password: null };
-  return (await reading(config, key, () => readTrusted(given))).join("");
+  return (await withConfigError(config, key, () => readTrusted(truststore))).join("");
 }
 
 /** As in Java, a TLS version is disabled if none of the listed cipher suites belongs to it. */
@@ -99,7 +106,7 @@ function readPolicy(config: ListenerConfig): TlsPolicy {
   const enabled = config.list("ssl.enabled.protocols");
   const versions = VERSIONS.filter((each) => enabled.length === 0 || enabled.includes(each));
   if (versions.length === 0) {
-    config.refuse("ssl.enabled.protocols", `it must name ${VERSIONS.join(" or ")}`);
+    config.refuse("ssl.enabled.protocols", `it must include ${VERSIONS.join(" or ")}`);
   }
   const listed = config.list("ssl.cipher.suites");
   if (listed.length === 0) return { minVersion: versions[0], maxVersion: versions.at(-1)! };
@@ -121,16 +128,19 @@ function readPolicy(config: ListenerConfig): TlsPolicy {
   return { minVersion: usable[0], maxVersion: usable.at(-1)!, cipherSuites };
 }
 
-/** Everything that a listener's TLS needs. Throws `ConfigError`, which names the key. */
+/** Reads a listener's TLS settings. Throws `ConfigError`, which names the key. */
 export async function readTlsSettings(source: TlsSource): Promise<TlsSettings> {
   const { config, clientAuth } = source;
   const keys = await readKeys(source);
   if (keys === null) {
-    return config.refuse("ssl.keystore.location", "it must name the key of a listener with TLS");
+    return config.refuse("ssl.keystore.location", "a TLS listener requires a keystore");
   }
   const authorities = clientAuth === "none" ? null : await readAuthorities(source);
   if (clientAuth !== "none" && authorities === null) {
-    config.refuse("ssl.truststore.location", "it must name who signs the clients' certificates");
+    config.refuse(
+      "ssl.truststore.location",
+      "client certificate authentication requires a truststore",
+    );
   }
   return {
     key: keys.key,
@@ -141,7 +151,7 @@ export async function readTlsSettings(source: TlsSource): Promise<TlsSettings> {
   };
 }
 
-/** Everything that an outgoing TLS connection needs. Throws `ConfigError`, which names the key. */
+/** Reads the TLS settings for outgoing connections. Throws `ConfigError`, which names the key. */
 export async function readClientTls(
   source: Pick<TlsSource, "config" | "files">,
 ): Promise<TlsClientSettings> {

@@ -11,12 +11,12 @@ import { readClientTls, readTlsSettings } from "./settings.ts";
 type Configs = Record<string, string>;
 
 function sourceOf(configs: Configs) {
-  const given = Object.entries({
+  const entries = Object.entries({
     "ssl.keystore.location": testdataPath("tls/server.pem"),
     "ssl.truststore.location": testdataPath("tls/ca.crt"),
     ...configs,
   });
-  const config = ListenerConfig.of(new BrokerConfig(new Map(given)), "SSL");
+  const config = ListenerConfig.of(new BrokerConfig(new Map(entries)), "SSL");
   return { config, files: systemFiles, clientAuth: "required" } as const;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Keys and certificates from the files that Kafka takes: PEM, PKCS12 and JKS. The content decides
- * the format, because keytool writes PKCS12 into `.jks` files and Java reads either as the other.
+ * Reads keys and certificates in the formats that Kafka supports: PEM, PKCS12 and JKS. The format
+ * is detected from the content, because keytool writes PKCS12 into `.jks` files and Java reads
+ * either as the other.
  */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { toPem } from "../../lib/crypto/der.ts";
@@ -10,7 +11,7 @@ import { isSignedBy, parseCertificate } from "../../lib/tls/tls_certificate.ts";
 import { isJks, readJks } from "./jks.ts";
 import { pemCertificates, pemPrivateKey, usableKey } from "./pem.ts";
 
-/** A private key and what it is known by, the own certificate first; as PEM. */
+/** A private key and its certificate chain, leaf first, as PEM. */
 export interface TlsIdentity {
   readonly key: string;
   readonly certificates: readonly string[];
@@ -55,7 +56,7 @@ function formatOf(content: Uint8Array): StoreType {
 }
 
 /** Parsers fail in many ways on corrupt input; callers get a `SyntaxError` for all of them. */
-async function parsing<T>(
+async function withSyntaxError<T>(
   format: StoreType,
   password: string | null,
   parse: () => Promise<T>,
@@ -79,18 +80,18 @@ async function parsing<T>(
 function identityOf(key: string, chain: readonly Uint8Array[]): TlsIdentity {
   if (chain.length === 0) throw new SyntaxError("it has no certificate for its key");
   if (!new X509Certificate(chain[0]).checkPrivateKey(createPrivateKey(key))) {
-    throw new SyntaxError("its first certificate is not that of its key");
+    throw new SyntaxError("its first certificate does not match its private key");
   }
   return { key, certificates: chain.map(certificatePem) };
 }
 
-/** Key and certificates from PEM texts. Throws `SyntaxError`. */
+/** Reads a key and its certificates from PEM strings. Throws `SyntaxError`. */
 export function identityFromPem(
   key: string,
   chain: string,
   keyPassword: string | null,
 ): Promise<TlsIdentity> {
-  return parsing(
+  return withSyntaxError(
     "PEM",
     null,
     async () => identityOf(await pemPrivateKey(key, keyPassword), pemCertificates(chain)),
@@ -104,11 +105,12 @@ function chainOf(
   all: Pkcs12Content["certificates"],
 ): Uint8Array[] {
   const certificates = all.map((each) => ({ ...parseCertificate(each.der), id: each.id }));
-  const own = certificates.filter(({ x509 }) => x509.checkPrivateKey(createPrivateKey(key)));
+  const matching = certificates.filter(({ x509 }) => x509.checkPrivateKey(createPrivateKey(key)));
   const chain: typeof certificates = [];
-  let next: typeof own[number] | undefined = own.find((each) => each.id === id) ?? own[0];
+  let next: typeof matching[number] | undefined = matching.find((each) => each.id === id) ??
+    matching[0];
   while (next !== undefined) {
-    const last: typeof own[number] = next;
+    const last: typeof matching[number] = next;
     chain.push(last);
     if (last.subject === last.issuer) break;
     const rest = certificates.filter((each) => !chain.includes(each));
@@ -138,7 +140,7 @@ export async function readIdentity(
 ): Promise<TlsIdentity> {
   const format = formatOf(content);
   if (format === "PEM") return await identityFromPem(textOf(content), textOf(content), keyPassword);
-  return await parsing(format, password, async () => {
+  return await withSyntaxError(format, password, async () => {
     if (format === "JKS") {
       const [first] = readJks(content, password).keys;
       if (first === undefined) throw new SyntaxError("it has no private key");
@@ -160,7 +162,7 @@ export async function readIdentity(
 /** The trusted certificates, as PEM. Throws `SyntaxError`. */
 export async function readTrusted({ content, password }: Store): Promise<string[]> {
   const format = formatOf(content);
-  const trusted = await parsing(format, password, async () => {
+  const trusted = await withSyntaxError(format, password, async () => {
     if (format === "PEM") return pemCertificates(textOf(content));
     if (format === "PKCS12") {
       return (await readPkcs12(content, password)).certificates.map(({ der }) => der);

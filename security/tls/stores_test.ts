@@ -18,7 +18,7 @@ async function storeOf(type: StoreType, file: string, password: string | null): 
   return { type, content: await readTestBytes(`tls/${file}`), password };
 }
 
-Deno.test("key stores: the same key and certificates from PEM, PKCS12 and JKS", async () => {
+Deno.test("keystores: PEM, PKCS12 and JKS yield the same key and certificate", async () => {
   const ofPem = await readIdentity(await storeOf("PEM", "server.pem", null), null);
   assertEquals(subjects(ofPem.certificates), ["CN=localhost,O=Test"]);
   for (const [type, file] of [["PKCS12", "server.p12"], ["JKS", "server.jks"]] as const) {
@@ -30,7 +30,7 @@ Deno.test("key stores: the same key and certificates from PEM, PKCS12 and JKS", 
   }
 });
 
-Deno.test("key stores: an encrypted key needs its password", async () => {
+Deno.test("keystores: an encrypted key requires its password", async () => {
   const key = await readTestBytes("tls/server.encrypted.key");
   const certificate = await readTestBytes("tls/server.crt");
   const store = { type: "PEM", content: new Uint8Array([...key, ...certificate]) } as const;
@@ -41,22 +41,26 @@ Deno.test("key stores: an encrypted key needs its password", async () => {
   }
 });
 
-Deno.test("key stores: a key whose certificate is another's is refused", async () => {
+Deno.test("keystores: a certificate for a different key is rejected", async () => {
   const pem = await readTestBytes("tls/server.encrypted.key");
   const other = await readTestBytes("tls/server2.pem");
   const content = new Uint8Array([...pem, ...other]);
   const store = { type: "PEM", content, password: null } as const;
-  await assertRejects(() => readIdentity(store, PASSWORD), SyntaxError, "not that of its key");
+  await assertRejects(
+    () => readIdentity(store, PASSWORD),
+    SyntaxError,
+    "does not match its private key",
+  );
 });
 
-Deno.test("trust stores: certificates from PEM, PKCS12 and JKS", async () => {
+Deno.test("truststores: certificates are read from PEM, PKCS12 and JKS", async () => {
   for (const [type, file] of [["PEM", "ca.crt"], ["PKCS12", "trust.p12"], ["JKS", "trust.jks"]]) {
     const store = await storeOf(type as StoreType, file, type === "PEM" ? null : PASSWORD);
     assertEquals(subjects(await readTrusted(store)), ["CN=Test CA,O=Test"]);
   }
 });
 
-Deno.test("certificates: a name is written as Java writes it", async () => {
+Deno.test("subjectOf() formats a distinguished name as Java does", async () => {
   const { certificates } = await readIdentity(await storeOf("PEM", "alice.pem", null), null);
   assertEquals(subjects(certificates), [
     "CN=alice,1.2.840.113549.1.9.1=#1603614062,OU=Sales\\, North,O=Test",

@@ -1,7 +1,10 @@
-/** The name in a certificate as Java writes it (RFC 2253): what ACLs and mapping rules are made for. */
+/**
+ * Formats a certificate's subject as Java does (RFC 2253), because ACLs and mapping rules rely on
+ * that form.
+ */
 import { DerTag, type DerValue, derValues, objectId } from "../../lib/crypto/der.ts";
 
-/** Parts of names that have a short name; others are told by their object identifiers. */
+/** Attribute types that have a keyword. Other types are written as OIDs. */
 const KEYWORDS: Readonly<Record<string, string>> = {
   "2.5.4.3": "CN",
   "2.5.4.6": "C",
@@ -28,10 +31,10 @@ function valueText({ tag, content, whole }: DerValue, hasKeyword: boolean): stri
   return new TextDecoder(encoding).decode(content)
     .replace(/[,=+<>#;"\\]/g, "\\$&")
     .replaceAll("\0", "\\00")
-    .replace(/^ +| +$/g, (blanks) => "\\ ".repeat(blanks.length));
+    .replace(/^ +| +$/g, (spaces) => "\\ ".repeat(spaces.length));
 }
 
-/** A name from its DER form, the most exact part first: `CN=alice,OU=Sales,O=Peers`. */
+/** Formats a DER-encoded name, most specific attribute first: `CN=alice,OU=Sales,O=Peers`. */
 function nameText(name: Uint8Array): string {
   const parts = derValues(name).map(({ content: set }) =>
     derValues(set).map(({ content }) => {
@@ -43,12 +46,12 @@ function nameText(name: Uint8Array): string {
   return parts.reverse().join(",");
 }
 
-/** The subject of a certificate in DER. Throws `SyntaxError`. */
+/** Returns the subject of a DER certificate. Throws `SyntaxError`. */
 export function subjectOf(certificate: Uint8Array): string {
   const [outer] = derValues(certificate);
   const [signed] = derValues(outer.content);
   const fields = derValues(signed.content);
-  // The version comes first, if it is told: then serial number, algorithm, issuer, validity, subject.
+  // An optional version precedes the serial number, algorithm, issuer, validity and subject.
   const first = fields[0].tag === DerTag.INTEGER ? 0 : 1;
   return nameText(fields[first + 4].content);
 }

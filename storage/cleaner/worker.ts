@@ -2,9 +2,9 @@
 import { systemClock } from "../../lib/async/clock.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
-import { toBackground } from "../../lib/os/thread_priority.ts";
+import { lowerThreadPriority } from "../../lib/os/thread_priority.ts";
 import { serveJobs } from "../../lib/async/worker_jobs.ts";
 import { cleaningWork } from "./cleaning_in_process.ts";
 
-toBackground();
+lowerThreadPriority();
 serveJobs(cleaningWork({ files: systemFiles, clock: systemClock, random: systemRandom }));

@@ -28,8 +28,8 @@ export class ActiveValidators {
   async check(listener: string, token: string): Promise<Proven> {
     const validator = this.byListener.get(listener);
     if (!validator) throw new Error("OAUTHBEARER is disabled on this listener");
-    const proven = await validator.check(token);
-    return { ...proven, revocation: this.follow(listener, token, validator, proven) };
+    const identity = await validator.check(token);
+    return { ...identity, revocation: this.follow(listener, token, validator, identity) };
   }
 
   private follow(
@@ -43,11 +43,13 @@ export class ActiveValidators {
     const recheck = async (validator: ActiveValidator) => {
       retryMs = null;
       try {
-        const proven = await validator.check(token);
-        if (proven.principal.name !== principal.name) throw new Error("its user name has changed");
-        if (validator === checkedBy) revocation = proven.revocation;
+        const identity = await validator.check(token);
+        if (identity.principal.name !== principal.name) {
+          throw new Error("its user name has changed");
+        }
+        if (validator === checkedBy) revocation = identity.revocation;
       } catch (error) {
-        // An outage of the identity provider says nothing about the token.
+        // An identity provider outage does not make the token invalid.
         if (error instanceof JwksUnavailableError) {
           retryMs = this.clock.monotonic() + RECHECK_BACKOFF_MS;
         } else reason = `the reconfigured validator rejects the token: ${(error as Error).message}`;

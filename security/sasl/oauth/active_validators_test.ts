@@ -48,7 +48,7 @@ Deno.test("OAuth: a session is revoked if a reconfigured validator rejects its t
   assertEquals(await reasonAfter("unsecuredValidatorRequiredScope=read"), null);
   assertEquals(
     await reasonAfter("unsecuredValidatorRequiredScope=write"),
-    "the token lacks a scope",
+    "the token lacks a required scope",
   );
   assertEquals(
     await reasonAfter("unsecuredValidatorPrincipalClaimName=email"),
@@ -60,8 +60,8 @@ Deno.test("OAuth: a session is revoked if a reconfigured validator rejects its t
 Deno.test("OAuth: a reconfigured validator whose JWKS is unavailable revokes nothing, and retries", async () => {
   const clock = new ManualClock();
   const validators = new ActiveValidators(clock);
-  const proven = { principal: userNamed("alice"), expiresMs: null };
-  validators.set("a", { settings: "old", check: () => Promise.resolve(proven) });
+  const identity = { principal: userNamed("alice"), expiresMs: null };
+  validators.set("a", { settings: "old", check: () => Promise.resolve(identity) });
   const { revocation } = await validators.check("a", "token");
 
   let isReachable = false;

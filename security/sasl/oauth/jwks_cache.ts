@@ -1,6 +1,7 @@
 /**
- * The current keys of one JWKS. It has no timer of its own: authentications and revocation checks trigger
- * reloads, one at a time and with a minimum pause, so unauthenticated clients cannot flood the provider.
+ * Caches the keys of one JWKS. There is no refresh timer: authentications and revocation checks
+ * trigger reloads, one at a time and at a minimum interval, so unauthenticated clients cannot flood
+ * the provider.
  */
 import type { Clock } from "../../../lib/async/clock.ts";
 import type { JwtHeader, VerificationKey } from "../../../lib/crypto/jwt.ts";
@@ -20,7 +21,7 @@ export interface RefreshPolicy {
   readonly expiryMs: number;
   /** The minimum time between a load and the next one for an unknown key, or after a failure. */
   readonly minPauseMs: number;
-  /** The pause after a failure. It doubles with each further failure, up to `backoffMaxMs`. */
+  /** The backoff after a failure. It doubles with each further failure, up to `backoffMaxMs`. */
   readonly backoffMs: number;
   readonly backoffMaxMs: number;
 }
@@ -66,7 +67,10 @@ export class JwksCache {
     return matching();
   }
 
-  /** Whether the last JWKS that loaded has a key. Starts a reload in the background if one is due. */
+  /**
+   * Whether the last successfully loaded JWKS contains a key. Starts a background reload if one is
+   * due.
+   */
   contains(key: VerificationKey): boolean {
     const idleMs = this.clock.monotonic() - this.attemptedMs;
     if (idleMs >= REVOCATION_REFRESH_MS_MIN && this.isDue(this.policy.refreshMs)) {
@@ -87,8 +91,8 @@ export class JwksCache {
   private isDue(maxAgeMs: number): boolean {
     if (this.ageMs < maxAgeMs) return false;
     if (this.failure === null) return true;
-    const pauseMs = Math.max(this.policy.minPauseMs, this.backoffMs);
-    return this.clock.monotonic() - this.attemptedMs >= pauseMs;
+    const delayMs = Math.max(this.policy.minPauseMs, this.backoffMs);
+    return this.clock.monotonic() - this.attemptedMs >= delayMs;
   }
 
   private reloadOrTimeOut(): Promise<void> {

@@ -1,4 +1,4 @@
-/** The JAAS options of OAUTHBEARER: typed access, and rejection of those that nothing would act on. */
+/** Typed access to the JAAS options of OAUTHBEARER. Options that would be ignored are rejected. */
 import type { ListenerConfig } from "../../../config/listener_config.ts";
 
 export type Environment = (name: string) => string | undefined;

@@ -56,11 +56,13 @@ export interface TokenValidator {
   readonly prepare?: () => Promise<void>;
 }
 
-/** Rejects every option except those of `own` and those with which this node obtains its own token. */
-function rejectUnknownOptions(options: OAuthOptions, own: RegExp): void {
+/**
+ * Rejects every option that neither matches `allowed` nor is used to obtain this node's own token.
+ */
+function rejectUnknownOptions(options: OAuthOptions, allowed: RegExp): void {
   options.rejectUnknown(
     (name) =>
-      own.test(name) || KAFKA_LOGIN_OPTION.test(name) || STRIMZI_LOGIN_OPTIONS.includes(name),
+      allowed.test(name) || KAFKA_LOGIN_OPTION.test(name) || STRIMZI_LOGIN_OPTIONS.includes(name),
     (name) =>
       name.startsWith("oauth.")
         ? `would be ignored; set ${options.config.ownKey(HANDLER)}=${STRIMZI_VALIDATOR}`
@@ -106,7 +108,10 @@ function signedValidator(
 function kafkaValidator(options: OAuthOptions, sources: ValidatorSources): TokenValidator {
   const { config } = options;
   rejectUnknownOptions(options, HARMLESS_UNSECURED_OPTION);
-  const url = parseEndpointUrl(config.text(JWKS_URL)!, (why) => config.refuse(JWKS_URL, why));
+  const url = parseEndpointUrl(
+    config.text(JWKS_URL)!,
+    (problem) => config.refuse(JWKS_URL, problem),
+  );
   const refreshMs = config.number("sasl.oauthbearer.jwks.endpoint.refresh.ms");
   const settings: JwksSettings = {
     endpoint: new Endpoint(url, options, "", DEFAULT_TIMEOUT_MS, sources.files),

@@ -139,7 +139,7 @@ Deno.test("JWT validator: Strimzi's user name claims, prefixes and variables app
 Deno.test("JWT validator: unknown key IDs cause at most one request per second", async () => {
   await using provider = new IdentityProvider(jwksOf(KEY));
   const { kafka, clock } = setUp();
-  // Each validator stands for a configuration change, which must not reset the limit.
+  // Each new validator simulates a configuration change, which must not reset the rate limit.
   const flood = async () => {
     const attempt = (i: number) => userOf(kafka(provider.url), KEY.sign(VALID, { kid: `k${i}` }));
     await Promise.all(Array.from({ length: 20 }, (_, i) => attempt(i)));
