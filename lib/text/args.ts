@@ -85,7 +85,7 @@ export function readArguments(args: readonly string[], options: Options): Argume
   for (const name of names.filter(takesValue)) {
     const values = [parsed[name]].flat();
     if (values.includes("")) throw new ArgumentError(`--${name} needs a value`);
-    if (typeof parsed[name] === "string" && /FILE|FOLDER/.test(options[name].value!)) {
+    if (typeof parsed[name] === "string" && /FILE|DIR|FOLDER/.test(options[name].value!)) {
       parsed[name] = expandPath(name, parsed[name]);
     }
   }

@@ -84,5 +84,9 @@ Deno.test("arguments: an option without a value is rejected", () => {
 Deno.test("arguments: ~ expands to the home directory only in path options", () => {
   const home = Deno.env.get("HOME");
   assertEquals(read("--data-folders=~/a,./~,~b").text("data-folders"), `${home}/a,./~,~b`);
+  for (const value of ["FILE", "DIR", "DIR,..."]) {
+    const args = readArguments(["--path=~/a"], { path: { value, summary: "" } });
+    assertEquals(args.text("path"), `${home}/a`, value);
+  }
   assertEquals(read("--topic=~/a").text("topic"), "~/a");
 });
