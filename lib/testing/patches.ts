@@ -8,7 +8,10 @@ export type Patch = () => () => void;
  * no such own member, so that a renamed member cannot silently disable a patch.
  */
 export function replace(target: object, name: string, change: PropertyDescriptor): () => void {
-  const before = Object.getOwnPropertyDescriptor(target, name)!;
+  const before = Object.getOwnPropertyDescriptor(target, name);
+  if (before === undefined) {
+    throw new Error(`cannot patch "${name}": the target has no such member`);
+  }
   Object.defineProperty(target, name, { ...before, ...change });
   return () => Object.defineProperty(target, name, before);
 }
