@@ -130,7 +130,7 @@ export class RecordImport {
   }
 
   private async prepare(): Promise<void> {
-    const { cluster, topic, dryRun, compression, clock, turns, onProgress } = this.options;
+    const { cluster, topic, dryRun, compression, clock, turns: yielder, onProgress } = this.options;
     const { report, ledger } = this;
     if (dryRun) {
       if (this.options.predictsRejections === false) return;
@@ -144,7 +144,7 @@ export class RecordImport {
     this.writer = new ImportWriter({
       ledger,
       clock,
-      turns,
+      turns: yielder,
       stop: this.stopped,
       batches: new BatchWriter({ cluster, topic, identity, compression }),
       onWritten(count) {
@@ -175,25 +175,25 @@ export class RecordImport {
   }
 
   private async *chunksOf(input: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    const { isPrefix, turns, onProgress } = this.options;
+    const { isPrefix, turns: yielder, onProgress } = this.options;
     for await (const chunk of input) {
       this.stopped.signal.throwIfAborted();
       this.report.bytesRead += chunk.length;
       onProgress?.();
       yield chunk;
-      await turns.next();
+      await yielder.next();
     }
     if (isPrefix) throw new EndOfPrefix();
   }
 
   private async readAll(input: AsyncIterable<Uint8Array>): Promise<void> {
-    const { read, turns } = this.options;
+    const { read, turns: yielder } = this.options;
     try {
       for await (const item of read(this.chunksOf(input))) {
         this.stopped.signal.throwIfAborted();
         const busy = this.handle(item);
         if (busy !== undefined) await busy;
-        const yielded = turns.next();
+        const yielded = yielder.next();
         if (yielded !== undefined) await yielded;
       }
     } catch (error) {

@@ -160,7 +160,7 @@ export class ImportWriter {
   }
 
   private async writePartition(partition: number, records: readonly QueuedRecord[]): Promise<void> {
-    const { batches, turns, stop, onWritten, onRejected } = this.options;
+    const { batches, turns: yielder, stop, onWritten, onRejected } = this.options;
     const mark = (marked: readonly QueuedRecord[], state: QueuedRecord["state"]) => {
       // Throwing also keeps the batch writer from sending the rest of a split batch.
       if (this.isAbandoned) throw stop.signal.reason;
@@ -168,7 +168,7 @@ export class ImportWriter {
     };
     try {
       for (const batch of batchesOf(records)) {
-        await turns.next();
+        await yielder.next();
         if (stop.signal.aborted) return;
         await batches.write(partition, batch, {
           inDoubt: (sent, isInDoubt) => mark(sent, isInDoubt ? "sent" : "queued"),

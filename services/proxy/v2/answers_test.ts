@@ -57,9 +57,9 @@ const PRODUCE_JSON: readonly Question[] = [
   ["POST /topics/t", 422, 422],
   ["POST /topics/t {}", 422, 422],
   ['POST /topics/t {"records":[]}', 422, 422],
-  ['POST /topics/t {"records":[{"value":1,"colour":2}]}', 422, {
+  ['POST /topics/t {"records":[{"value":1,"color":2}]}', 422, {
     error_code: 422,
-    message: "Unrecognized field: colour",
+    message: "Unrecognized field: color",
   }],
   ['POST /topics/t {"records":[', 400],
 ];
@@ -110,7 +110,7 @@ const CONSUMERS: readonly Question[] = [
   ['POST /consumers/g {"auto.offset.reset":"bad-config"}', 422, 42204],
   ['POST /consumers/g {"auto.commit.enable":"maybe"}', 422, 42204],
   ['POST /consumers/g {"fetch.min.bytes":-2}', 422, 40001],
-  ['POST /consumers/g {"colour":1}', 422, 422],
+  ['POST /consumers/g {"color":1}', 422, 422],
   ["POST /consumers/other", 200],
   [`GET ${INSTANCE}/subscription`, 200, { topics: [] }],
   [`GET ${INSTANCE}/assignments`, 200, { partitions: [] }],

@@ -61,8 +61,8 @@ export async function serializerOf(
 ): Promise<Serializer> {
   const plain = PLAIN[format];
   if (plain !== undefined) {
-    const texts = new TextBytes();
-    const serialize = (data: unknown) => plainBytes(plain, data, texts);
+    const encoder = new TextBytes();
+    const serialize = (data: unknown) => plainBytes(plain, data, encoder);
     return { key: serialize, value: serialize, keySchemaId: null, valueSchemaId: null };
   }
   const schemas = RecordSchemas.of(call, topic);
