@@ -6,15 +6,15 @@ import type { HttpService } from "../host.ts";
 export const CONSOLE: HttpService = {
   path: "",
   takesUploads: /^\/api\/v1\/topics\/[^/]+\/import$/,
-  async open(surface) {
+  async open(serviceHost) {
     const { openConsole } = await import("./http/app.ts");
-    return openConsole(surface);
+    return openConsole(serviceHost);
   },
   http2: {
     key: "takhin.grpc.address",
-    async open(surface) {
+    async open(serviceHost) {
       const { openGrpc } = await import("./grpc/handlers.ts");
-      return openGrpc(surface);
+      return openGrpc(serviceHost);
     },
   },
 };

@@ -4,12 +4,12 @@ import type { Caller } from "../../host.ts";
 
 const KEY = createContextKey<Caller | null>(null, { description: "the caller of the RPC" });
 
-export function valuesFor(asker: Caller): ContextValues {
-  return createContextValues().set(KEY, asker);
+export function valuesFor(caller: Caller): ContextValues {
+  return createContextValues().set(KEY, caller);
 }
 
 export function askerOf({ values }: { readonly values: ContextValues }): Caller {
-  const asker = values.get(KEY);
-  if (asker === null) throw new Error("the RPC context has no caller");
-  return asker;
+  const caller = values.get(KEY);
+  if (caller === null) throw new Error("the RPC context has no caller");
+  return caller;
 }

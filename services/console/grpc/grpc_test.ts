@@ -28,7 +28,7 @@ async function start(configs: Record<string, string> = {}): Promise<Node & Async
     httpAddress: "127.0.0.1:0",
     mounts: [CONSOLE],
   });
-  const served = node.logger.lines.find(({ message }) => message === "gRPC is served")!;
+  const served = node.logger.lines.find(({ message }) => message === "listening for gRPC")!;
   const baseUrl = node.broker.httpUrl!;
   const grpcAddress = String(served.fields.address);
   return {

@@ -26,7 +26,7 @@ export class GrpcHandlers {
   /** Aborts open streams at shutdown. */
   private readonly ending = new AbortController();
 
-  constructor(surface: ServiceHost, operations: readonly Operation[]) {
+  constructor(serviceHost: ServiceHost, operations: readonly Operation[]) {
     const options = {
       readMaxBytes: READ_BYTES_MAX,
       shutdownSignal: this.ending.signal,
@@ -37,26 +37,26 @@ export class GrpcHandlers {
       },
     };
     const router = createConnectRouter({ ...options, grpc: false });
-    addServices(router, surface, operations);
+    addServices(router, serviceHost, operations);
     this.byPath = new Map(router.handlers.map((handler) => [handler.requestPath, handler]));
     this.native = connectNodeAdapter({
       ...options,
-      routes: (router) => addServices(router, surface, operations),
+      routes: (router) => addServices(router, serviceHost, operations),
       contextValues: (request) => valuesFor(this.askers.get(request)!),
     });
   }
 
   /** Handles a Connect or gRPC-web request. Returns null if the method is unknown. */
-  async answer(path: string, request: Request, asker: Caller): Promise<Response | null> {
+  async answer(path: string, request: Request, caller: Caller): Promise<Response | null> {
     const handler = this.byPath.get(path);
     if (handler === undefined) return null;
     const universal = universalServerRequestFromFetch(request, {});
-    const answer = await handler({ ...universal, contextValues: valuesFor(asker) });
-    return universalServerResponseToFetch(answer);
+    const response = await handler({ ...universal, contextValues: valuesFor(caller) });
+    return universalServerResponseToFetch(response);
   }
 
-  handle(request: Http2ServerRequest, response: Http2ServerResponse, asker: Caller): void {
-    this.askers.set(request, asker);
+  handle(request: Http2ServerRequest, response: Http2ServerResponse, caller: Caller): void {
+    this.askers.set(request, caller);
     this.native(request, response);
   }
 
@@ -65,6 +65,6 @@ export class GrpcHandlers {
   }
 }
 
-export function openGrpc(surface: ServiceHost): GrpcHandlers {
-  return new GrpcHandlers(surface, OPERATIONS);
+export function openGrpc(serviceHost: ServiceHost): GrpcHandlers {
+  return new GrpcHandlers(serviceHost, OPERATIONS);
 }

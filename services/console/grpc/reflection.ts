@@ -60,8 +60,8 @@ export class Reflection {
     for await (const originalRequest of requests) {
       const messageResponse = this.answerTo(originalRequest);
       const { host: validHost } = originalRequest;
-      const answer = { validHost, originalRequest, messageResponse };
-      yield create(ServerReflectionResponseSchema, answer as never);
+      const response = { validHost, originalRequest, messageResponse };
+      yield create(ServerReflectionResponseSchema, response as never);
     }
   }
 }

@@ -46,7 +46,7 @@ const UNARY: readonly (readonly [DescService, Readonly<Record<string, Unary>>])[
 ];
 
 type Stream<Request> = (
-  surface: ServiceHost,
+  serviceHost: ServiceHost,
   request: Request,
   context: HandlerContext,
 ) => AsyncGenerator<unknown>;
@@ -55,21 +55,21 @@ type Stream<Request> = (
  * Wraps a streaming call so that its errors match those of the REST API. The call is aborted if the
  * caller's credential is revoked, or if the caller loses read access to the requested topic.
  */
-function streaming<Request extends object>(surface: ServiceHost, stream: Stream<Request>) {
+function streaming<Request extends object>(serviceHost: ServiceHost, stream: Stream<Request>) {
   return async function* (request: Request, context: HandlerContext) {
-    const asker = askerOf(context);
+    const caller = askerOf(context);
     const topic = "topic" in request ? String(request.topic) : null;
     const denied = new AbortController();
-    const unwatch = surface.watchAccess(asker, topic, (error) => denied.abort(error));
+    const unwatch = serviceHost.watchAccess(caller, topic, (error) => denied.abort(error));
     const signal = AbortSignal.any([context.signal, denied.signal]);
     try {
-      for await (const message of stream(surface, request, { ...context, signal })) {
-        surface.requireAccess(asker, topic);
+      for await (const message of stream(serviceHost, request, { ...context, signal })) {
+        serviceHost.requireAccess(caller, topic);
         yield message;
       }
       denied.signal.throwIfAborted();
     } catch (error) {
-      throw connectError(denied.signal.reason ?? error, surface.logger);
+      throw connectError(denied.signal.reason ?? error, serviceHost.logger);
     } finally {
       unwatch();
     }
@@ -78,22 +78,22 @@ function streaming<Request extends object>(surface: ServiceHost, stream: Stream<
 
 export function addServices(
   router: ConnectRouter,
-  surface: ServiceHost,
+  serviceHost: ServiceHost,
   operations: readonly Operation[],
 ): void {
   const streams: Readonly<Record<string, object>> = {
     [RecordService.typeName]: {
-      tail: streaming(surface, tail),
-      search: streaming(surface, search),
+      tail: streaming(serviceHost, tail),
+      search: streaming(serviceHost, search),
     },
     [MetricsService.typeName]: {
-      watch: streaming(surface, watch),
+      watch: streaming(serviceHost, watch),
     },
   };
   const unary = new Map(UNARY);
   for (const service of SERVICES) {
     router.service(service, {
-      ...unaryMethods(surface, operations, service, unary.get(service) ?? {}),
+      ...unaryMethods(serviceHost, operations, service, unary.get(service) ?? {}),
       ...streams[service.typeName],
     } as never);
   }

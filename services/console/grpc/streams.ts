@@ -110,7 +110,7 @@ const encodingOf = (name: string | undefined) =>
   name === undefined ? name : checked(Encoding, name);
 
 export async function* tail(
-  surface: ServiceHost,
+  serviceHost: ServiceHost,
   request: TailRequest,
   context: HandlerContext,
 ): AsyncGenerator<TailResponse> {
@@ -124,7 +124,12 @@ export async function* tail(
     keyAs: encodingOf(keyAs),
     valueAs: encodingOf(valueAs),
   } as const;
-  const channelContext = { channel: "", surface, asker: askerOf(context), outlet: queue };
+  const channelContext = {
+    channel: "",
+    surface: serviceHost,
+    asker: askerOf(context),
+    outlet: queue,
+  };
   const channel = new RecordsChannel(channelContext, topic, subscribe);
   let failure: unknown = null;
   const run = channel.run().catch((error) => failure = error).finally(() => queue.end());
@@ -146,7 +151,7 @@ export async function* tail(
 }
 
 export async function* search(
-  surface: ServiceHost,
+  serviceHost: ServiceHost,
   request: SearchRequest,
   context: HandlerContext,
 ): AsyncGenerator<SearchResponse> {
@@ -160,8 +165,13 @@ export async function* search(
     keyAs,
     valueAs,
   });
-  const { worker } = searchesOf(surface);
-  const options = { surface, asker: askerOf(context), worker, order: "newest" } as const;
+  const { worker } = searchesOf(serviceHost);
+  const options = {
+    surface: serviceHost,
+    asker: askerOf(context),
+    worker,
+    order: "newest",
+  } as const;
   const { scan, client } = await openScan(topic, planned, options);
   let [searchedBytes, searchedRecords, found] = [0, 0, 0];
   try {
@@ -184,14 +194,14 @@ export async function* search(
 }
 
 export async function* watch(
-  surface: ServiceHost,
+  serviceHost: ServiceHost,
   { after = -1n }: WatchRequest,
   context: HandlerContext,
 ): AsyncGenerator<WatchResponse> {
-  const asker = askerOf(context);
+  const caller = askerOf(context);
   for (let lastTime = Number(after); !context.signal.aborted;) {
-    const history = await surface.reports.history(asker);
-    const { intervalMs, samples, missingNodes } = await withFencedBrokers(surface, history);
+    const history = await serviceHost.reports.history(caller);
+    const { intervalMs, samples, missingNodes } = await withFencedBrokers(serviceHost, history);
     const fresh = samples.filter(({ timestamp }) => timestamp > lastTime);
     if (fresh.length > 0 || lastTime < 0) {
       yield fromJson(WatchResponseSchema, {
@@ -201,7 +211,7 @@ export async function* watch(
       });
       lastTime = fresh.at(-1)?.timestamp ?? 0;
     }
-    await sleepUnlessAborted(surface, intervalMs, context.signal);
+    await sleepUnlessAborted(serviceHost, intervalMs, context.signal);
   }
 }
 

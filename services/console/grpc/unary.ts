@@ -92,16 +92,16 @@ function inputOf(operation: Operation, request: JsonObject) {
 }
 
 /** Returns a method handler that runs `operation`. */
-export function byOperation(surface: ServiceHost, operation: Operation, method: DescMethod) {
+export function byOperation(serviceHost: ServiceHost, operation: Operation, method: DescMethod) {
   return async (request: Message, context: HandlerContext): Promise<Message> => {
     try {
-      using api = new ApiContext(surface, askerOf(context));
+      using api = new ApiContext(serviceHost, askerOf(context));
       const json = toJson(method.input as DescMessage, request) as JsonObject;
       const result = await runOperation(operation, inputOf(operation, json), api);
       // The REST response may have fields that the message lacks.
       return fromJson(method.output, result as JsonValue, { ignoreUnknownFields: true });
     } catch (error) {
-      throw connectError(error, surface.logger);
+      throw connectError(error, serviceHost.logger);
     }
   };
 }
@@ -110,7 +110,7 @@ export type Unary = readonly [method: Operation["method"], path: string];
 
 /** Returns the handlers for a service's unary methods. */
 export function unaryMethods(
-  surface: ServiceHost,
+  serviceHost: ServiceHost,
   operations: readonly Operation[],
   service: DescService,
   unary: Readonly<Record<string, Unary>>,
@@ -119,7 +119,7 @@ export function unaryMethods(
     Object.entries(unary).map(([name, [method, path]]) => {
       const operation = operations.find((each) => each.method === method && each.path === path);
       if (operation === undefined) throw new Error(`Operation ${method} ${path} not found`);
-      return [name, byOperation(surface, operation, service.method[name])];
+      return [name, byOperation(serviceHost, operation, service.method[name])];
     }),
   );
 }

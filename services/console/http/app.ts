@@ -154,6 +154,6 @@ function pathNotFound(path: string): Problem {
   return new Problem(404, "RESOURCE_NOT_FOUND", `Path ${path} not found.${remedy}`);
 }
 
-export function openConsole(surface: ServiceHost, options: ConsoleOptions = {}): ConsoleApp {
-  return new ConsoleApp(surface, options);
+export function openConsole(serviceHost: ServiceHost, options: ConsoleOptions = {}): ConsoleApp {
+  return new ConsoleApp(serviceHost, options);
 }

@@ -7,20 +7,20 @@ import type { Operation } from "./operation.ts";
 import { errorBody, Problem, toldProblem } from "./problem.ts";
 import { operationAt, runOperation } from "./run_operation.ts";
 
-export function openLive(surface: ServiceHost, operations: readonly Operation[]): Live {
-  const get = async (path: string, query: Subscribe["query"], asker: Caller) => {
+export function openLive(serviceHost: ServiceHost, operations: readonly Operation[]): Live {
+  const get = async (path: string, query: Subscribe["query"], caller: Caller) => {
     const { operation, params } = operationAt(operations, "get", path);
-    using context = new ApiContext(surface, asker);
+    using context = new ApiContext(serviceHost, caller);
     const input = { params, query: query ?? {}, body: () => Promise.resolve(undefined) };
     return await runOperation(operation, input, context) as { [field: string]: unknown };
   };
   const errorOf = (error: unknown, channel: string) =>
-    errorBody(toldProblem(error, surface.logger, "live channel", { channel })).error;
-  return new Live({ surface, get, errorOf });
+    errorBody(toldProblem(error, serviceHost.logger, "live channel", { channel })).error;
+  return new Live({ surface: serviceHost, get, errorOf });
 }
 
 /** Upgrades a request to the WebSocket. Throws `Problem`. */
-export function connectLive(live: Live, request: Request, asker: Caller): Response {
+export function connectLive(live: Live, request: Request, caller: Caller): Response {
   if (request.headers.get("upgrade")?.toLowerCase() !== "websocket") {
     throw new Problem(
       426,
@@ -33,5 +33,5 @@ export function connectLive(live: Live, request: Request, asker: Caller): Respon
       "Too many live connections. Close some console tabs or WebSocket clients and try again.";
     throw new Problem(503, "THROTTLING_QUOTA_EXCEEDED", message);
   }
-  return live.connect(request, asker);
+  return live.connect(request, caller);
 }

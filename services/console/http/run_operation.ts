@@ -23,10 +23,13 @@ export interface Given {
   readonly body: () => Promise<unknown>;
 }
 
-function requireRole({ role, method, path }: Operation, { surface, asker }: ApiContext): void {
-  const callerRole = asker.role;
+function requireRole(
+  { role, method, path }: Operation,
+  { surface: serviceHost, asker: caller }: ApiContext,
+): void {
+  const callerRole = caller.role;
   if (includes(callerRole, role)) return;
-  surface.auditOf(asker).roleDenied(`${method.toUpperCase()} ${path}`);
+  serviceHost.auditOf(caller).roleDenied(`${method.toUpperCase()} ${path}`);
   const message = `This operation requires the role "${role}", but you have "${callerRole}"`;
   throw new KafkaError("CLUSTER_AUTHORIZATION_FAILED", message);
 }

@@ -19,13 +19,13 @@ export interface ChannelContext {
 /** Fails a channel as soon as its caller may no longer read `topic`, even if it is idle or has records buffered. */
 export function whileReadable(
   channel: Channel,
-  { surface, asker }: ChannelContext,
+  { surface: serviceHost, asker: caller }: ChannelContext,
   topic: string,
 ): Channel {
   return {
     run: () =>
       new Promise((resolve, reject) => {
-        const unwatch = surface.watchAccess(asker, topic, (error) => {
+        const unwatch = serviceHost.watchAccess(caller, topic, (error) => {
           reject(error);
           channel.close();
         });

@@ -31,7 +31,7 @@ export interface LiveError {
 export interface LiveOptions {
   readonly surface: ServiceHost;
   /** Returns the current REST response for a GET of a path relative to `/api/v1`. */
-  readonly get: (path: string, query: Subscribe["query"], asker: Caller) => Promise<Answer>;
+  readonly get: (path: string, query: Subscribe["query"], caller: Caller) => Promise<Answer>;
   /** Converts the error that ended a channel to what the client receives. */
   readonly errorOf: (error: unknown, channel: string) => LiveError;
 }
@@ -61,9 +61,9 @@ export class Live {
   }
 
   /** Upgrades a request to a WebSocket. The caller must check `isFull` first. */
-  connect(request: Request, asker: Caller): Response {
+  connect(request: Request, caller: Caller): Response {
     const { socket, response } = Deno.upgradeWebSocket(request);
-    const connection = new Connection(this.options, asker, socket);
+    const connection = new Connection(this.options, caller, socket);
     this.connections.add(connection);
     this.heartbeats ??= every(this.options.surface.clock, HEARTBEAT_MS, () => {
       for (const each of this.connections) each.beat();
@@ -140,8 +140,8 @@ class Connection {
         `A connection can have at most ${CHANNELS_MAX} channels. Unsubscribe from one first.`,
       );
     }
-    const { surface } = this.options;
-    const context = { channel, surface, asker: this.asker, outlet: this.outlet };
+    const { surface: serviceHost } = this.options;
+    const context = { channel, surface: serviceHost, asker: this.asker, outlet: this.outlet };
     this.run(channel, () => this.open(context, request));
   }
 

@@ -124,7 +124,7 @@ Deno.test("live: invalid subscriptions are rejected with a reason", async () => 
   assertEquals((await rejection({ subscribe: "nothing" }))[1], "INVALID_REQUEST");
   const filter = { fields: ["n == 1"] };
   const [, , reason] = await rejection({ subscribe: "records:orders", filter });
-  assert(reason.includes("does not begin with $"), reason);
+  assert(reason.includes("must start with $"), reason);
   page.send({ subscribe: "records:orders" });
   await page.next("records");
   await (await api.node.connect()).request(DeleteTopics, 5, {

@@ -32,17 +32,17 @@ export class RecordsChannel implements Channel {
     private readonly topic: string,
     private readonly request: Subscribe,
   ) {
-    const { surface, asker } = context;
+    const { surface: serviceHost, asker: caller } = context;
     const { filter = {}, keyAs, valueAs } = request;
-    this.matcher = new Matcher(filter, masksOf(surface, asker, topic));
-    this.view = viewOf(surface, asker, topic, { keyFormat: keyAs, valueFormat: valueAs });
-    this.turns = new Turns(surface);
-    this.client = maskingClientOf(surface, asker);
+    this.matcher = new Matcher(filter, masksOf(serviceHost, caller, topic));
+    this.view = viewOf(serviceHost, caller, topic, { keyFormat: keyAs, valueFormat: valueAs });
+    this.turns = new Turns(serviceHost);
+    this.client = maskingClientOf(serviceHost, caller);
   }
 
   async run(): Promise<void> {
-    const { client, topic, context: { surface, asker } } = this;
-    const { clock } = surface;
+    const { client, topic, context: { surface: serviceHost, asker: caller } } = this;
+    const { clock } = serviceHost;
     const { partitions: requested, from = "newest", filter } = this.request;
     const partitions = await partitionsOf(client, topic, requested);
     // A start position can only be resolved by the leader, but a subscriber may resume at its own offsets.
@@ -50,13 +50,13 @@ export class RecordsChannel implements Channel {
     this.unavailable = await this.findUnavailable(partitions);
     const unresolved = this.unavailable.filter((partition) => resumed[partition] === undefined);
     if (unresolved.length > 0) {
-      surface.requireAccess(asker, topic);
+      serviceHost.requireAccess(caller, topic);
       throw partitionsUnavailableError(topic, unresolved);
     }
     const offsets = await startOffsets(client, topic, partitions, from);
     if (this.closed) return;
     // The first message tells the caller that the subscription has succeeded.
-    surface.requireAccess(asker, topic);
+    serviceHost.requireAccess(caller, topic);
     // Send the start offsets, so that the client can resume every partition after a reconnect.
     this.tell([], offsets, 0);
     const isolation = filter?.isolation;
@@ -79,10 +79,10 @@ export class RecordsChannel implements Channel {
   }
 
   private async findUnavailable(partitions: readonly number[]): Promise<number[]> {
-    const { surface } = this.context;
-    const image = surface.topics.get(this.topic);
+    const { surface: serviceHost } = this.context;
+    const image = serviceHost.topics.get(this.topic);
     if (image === undefined) return [];
-    const { ends } = (await topicOffsets(stateOf(surface).nodes, [image])).get(this.topic)!;
+    const { ends } = (await topicOffsets(stateOf(serviceHost).nodes, [image])).get(this.topic)!;
     return ascending(partitions.filter((partition) => ends[partition] === null));
   }
 

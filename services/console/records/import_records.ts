@@ -37,9 +37,9 @@ const RECORD_CHARACTERS_MIN = 16 * 1024 * 1024;
 /** JSON escapes a byte in up to six characters, and an export can add the original bytes in base64. */
 const CHARACTERS_PER_BYTE_MAX = 8;
 
-async function recordCharactersMaxOf(surface: ServiceHost, topic: string): Promise<number> {
+async function recordCharactersMaxOf(serviceHost: ServiceHost, topic: string): Promise<number> {
   // The caller may lack the DescribeConfigs permission.
-  using cluster = surface.ownClient("import");
+  using cluster = serviceHost.ownClient("import");
   const rules = await TopicRules.load(cluster, topic);
   return Math.max(RECORD_CHARACTERS_MIN, CHARACTERS_PER_BYTE_MAX * (rules?.bytesMax ?? 0));
 }
@@ -73,7 +73,7 @@ function readOptionsOf(query: ImportQuery, contentType: string): ReadOptions {
 }
 
 async function openSchemas(
-  surface: ServiceHost,
+  serviceHost: ServiceHost,
   topic: string,
   { message, keyMessage }: ImportQuery,
 ): Promise<ImportSchemas> {
@@ -82,8 +82,8 @@ async function openSchemas(
   const { registryOf } = await import("../../registry/serdes.ts");
   return new RegistrySchemas({
     topic,
-    registry: sharedRegistry(surface),
-    serdes: registryOf(surface),
+    registry: sharedRegistry(serviceHost),
+    serdes: registryOf(serviceHost),
     key: { message: keyMessage, messageOption: "keyMessage=" },
     value: { message, messageOption: "message=" },
   });
@@ -99,7 +99,7 @@ export interface ImportRequest {
 
 /** Throws `Problem`. */
 export async function createImport(
-  surface: ServiceHost,
+  serviceHost: ServiceHost,
   request: ImportRequest,
 ): Promise<RecordImport> {
   const { cluster, topic, target, query, contentType } = request;
@@ -109,7 +109,7 @@ export async function createImport(
   }
   const readOptions = {
     ...readOptionsOf(query, contentType),
-    recordCharactersMax: await recordCharactersMaxOf(surface, topic),
+    recordCharactersMax: await recordCharactersMaxOf(serviceHost, topic),
   };
   try {
     return new RecordImport({
@@ -121,10 +121,10 @@ export async function createImport(
       resumeToken,
       keepPartitions,
       read: (chunks) => readRecordFile(chunks, readOptions),
-      openSchemas: () => openSchemas(surface, topic, query),
+      openSchemas: () => openSchemas(serviceHost, topic, query),
       discardTimestampsName: OPTION_NAMES.discardTimestamps,
-      clock: surface.clock,
-      turns: new Turns(surface),
+      clock: serviceHost.clock,
+      turns: new Turns(serviceHost),
     });
   } catch (error) {
     throw asProblem(error);

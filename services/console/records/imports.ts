@@ -78,9 +78,9 @@ export class Imports {
   /** Throws only if the import cannot start. */
   async run(request: ImportRun, body: AsyncIterable<Uint8Array>): Promise<ImportOutcome> {
     const run = { ...request, id: request.id ?? crypto.randomUUID() };
-    const { id, asker, topic, dryRun, job } = run;
+    const { id, asker: caller, topic, dryRun, job } = run;
     this.admit(run);
-    const unwatch = this.surface.watchAccess(asker, null, (error) => job.stop(error));
+    const unwatch = this.surface.watchAccess(caller, null, (error) => job.stop(error));
     let problem: Problem | null = null;
     let cause: unknown;
     try {
@@ -100,14 +100,14 @@ export class Imports {
       if (!dryRun) error.message += ` ${progressNote(status)}`;
       Object.assign(status, { state: "failed", error });
     }
-    if (!dryRun || request.id !== undefined) this.retain(asker, status);
+    if (!dryRun || request.id !== undefined) this.retain(caller, status);
     return { status, problem };
   }
 
   private admit(run: Running): void {
-    const { id, asker, dryRun } = run;
+    const { id, asker: caller, dryRun } = run;
     const running = [...this.running];
-    if (running.some((other) => other.id === id && isSamePrincipal(other.asker, asker))) {
+    if (running.some((other) => other.id === id && isSamePrincipal(other.asker, caller))) {
       const message = `The import ${id} is still running. Wait for it, or use another ID.`;
       throw new Problem(409, "INVALID_REQUEST", message, "id");
     }
@@ -116,14 +116,14 @@ export class Imports {
       throw new Problem(429, "THROTTLING_QUOTA_EXCEEDED", message);
     }
     this.retained = this.retained
-      .filter((old) => old.status.id !== id || !isSamePrincipal(old.asker, asker));
+      .filter((old) => old.status.id !== id || !isSamePrincipal(old.asker, caller));
     this.running.add(run);
   }
 
-  private retain(asker: Caller, status: ImportStatus): void {
+  private retain(caller: Caller, status: ImportStatus): void {
     const { retained } = this;
-    retained.push({ asker, status, endedMs: this.surface.clock.monotonic() });
-    const ofCaller = retained.filter((each) => isSamePrincipal(each.asker, asker));
+    retained.push({ asker: caller, status, endedMs: this.surface.clock.monotonic() });
+    const ofCaller = retained.filter((each) => isSamePrincipal(each.asker, caller));
     if (ofCaller.length > RETAINED_PER_PRINCIPAL_MAX) {
       retained.splice(retained.indexOf(ofCaller[0]), 1);
     }
@@ -131,10 +131,10 @@ export class Imports {
   }
 
   /** The caller's imports: the running ones, then the most recent. */
-  list(asker: Caller): ImportStatus[] {
+  list(caller: Caller): ImportStatus[] {
     const sinceMs = this.surface.clock.monotonic() - RETENTION_MS;
     this.retained = this.retained.filter(({ endedMs }) => endedMs >= sinceMs);
-    const isOwn = (entry: Running | Retained) => isOwner(entry.asker, asker);
+    const isOwn = (entry: Running | Retained) => isOwner(entry.asker, caller);
     return [
       ...[...this.running].filter(isOwn).map(runningStatus),
       ...this.retained.filter(isOwn).map(({ status }) => status).reverse(),
@@ -142,8 +142,8 @@ export class Imports {
   }
 
   /** Throws RESOURCE_NOT_FOUND. */
-  find(id: string, asker: Caller): ImportStatus {
-    const found = this.list(asker).find((status) => status.id === id);
+  find(id: string, caller: Caller): ImportStatus {
+    const found = this.list(caller).find((status) => status.id === id);
     if (found !== undefined) return found;
     const message =
       `Import ${id} not found. Its status is available for one day, and only on the node that ` +
@@ -160,8 +160,8 @@ export class Imports {
 
 const opened = new WeakMap<ServiceHost, Imports>();
 
-export function importsOf(surface: ServiceHost): Imports {
-  let imports = opened.get(surface);
-  if (imports === undefined) opened.set(surface, imports = new Imports(surface));
+export function importsOf(serviceHost: ServiceHost): Imports {
+  let imports = opened.get(serviceHost);
+  if (imports === undefined) opened.set(serviceHost, imports = new Imports(serviceHost));
   return imports;
 }

@@ -24,8 +24,8 @@ function fetched(...batches: Uint8Array[]) {
   return { bytes, highWatermark: offset, lastStableOffset: offset, logStartOffset: 0, aborted: [] };
 }
 
-function masksOf(...texts: string[]): Masks {
-  return new Masks(texts.map(parseMask), "orders");
+function masksOf(...rules: string[]): Masks {
+  return new Masks(rules.map(parseMask), "orders");
 }
 
 function show(input: Partial<RecordInput>, options: Partial<RecordViewOptions> = {}): RecordJson {
@@ -69,7 +69,7 @@ Deno.test("RecordView: long values are truncated at a character boundary", () =>
 
 Deno.test("RecordView: fields are masked by name and by path in the topics that a rule matches", () => {
   const value = encode('{"id":9007199254740993,"card":{"no":7},"items":[{"email":"a@b"},{"x":1}]}');
-  const mask = (...texts: string[]) => show({ value }, { masks: masksOf(...texts) }).value;
+  const mask = (...rules: string[]) => show({ value }, { masks: masksOf(...rules) }).value;
   assertEquals(mask("crm:email", "ord:id")?.masked, false);
   assertEquals(
     mask("orders:email", "ord*:$.card.no", "$.items.x")?.data,

@@ -120,7 +120,7 @@ export class Resending {
 
   /** Replays one partition until its end offset or the request's limits are reached. */
   private async resend(partition: number, from: Offsets, until: Offsets): Promise<void> {
-    const { client, topic, matcher, view, turns } = this.options;
+    const { client, topic, matcher, view, turns: yielder } = this.options;
     const end = until.get(partition) ?? 0;
     for (let offset = from.get(partition)!; offset < end && !this.isFull;) {
       const positions = new Map([[partition, offset]]);
@@ -146,7 +146,7 @@ export class Resending {
           const isSent = record.transaction !== "aborted" &&
             matcher.matches(await view.decode(record));
           if (isSent) await this.send(partition, record);
-          await turns.next();
+          await yielder.next();
         }
         offset = Math.min(end, batch.nextOffset);
         from.set(partition, offset);

@@ -18,22 +18,26 @@ export function masksFor(
  * The only client of a caller that can fetch masked topics. Its records may leave the node only through a
  * `RecordView`, or into a topic with the same masks.
  */
-export function maskingClientOf(surface: ServiceHost, asker: Caller): ClusterClient {
-  return surface.clientOf(asker, { appliesMasks: true });
+export function maskingClientOf(serviceHost: ServiceHost, caller: Caller): ClusterClient {
+  return serviceHost.clientOf(caller, { appliesMasks: true });
 }
 
 export type ViewOptions = Omit<RecordViewOptions, "topic" | "masks" | "decode">;
 
 /** Returns the masks that apply to a caller in a topic. */
-export function masksOf(surface: Pick<ServiceHost, "config">, asker: Caller, topic: string): Masks {
-  return new Masks(masksFor(surface, asker), topic);
+export function masksOf(
+  serviceHost: Pick<ServiceHost, "config">,
+  caller: Caller,
+  topic: string,
+): Masks {
+  return new Masks(masksFor(serviceHost, caller), topic);
 }
 
 /** Decodes records with schemas from the registry, which is loaded on first use. */
-function decoder(surface: ServiceHost): DecodeBySchema {
+function decoder(serviceHost: ServiceHost): DecodeBySchema {
   return async ({ mark, data }, topic, isKey) => {
     const { registryOf } = await import("../../registry/serdes.ts");
-    const schema = await registryOf(surface).schemaOf(mark, topic, isKey);
+    const schema = await registryOf(serviceHost).schemaOf(mark, topic, isKey);
     const rendered = schema && renderData(schema.parsed, data, { logicalTypes: true });
     if (schema === null || rendered === null) return null;
     const { id, type, subject, isAmbiguous } = schema;
@@ -42,11 +46,11 @@ function decoder(surface: ServiceHost): DecodeBySchema {
 }
 
 export function viewOf(
-  surface: ServiceHost,
-  asker: Caller,
+  serviceHost: ServiceHost,
+  caller: Caller,
   topic: string,
   options: ViewOptions = {},
 ): RecordView {
-  const [masks, decode] = [masksOf(surface, asker, topic), decoder(surface)];
+  const [masks, decode] = [masksOf(serviceHost, caller, topic), decoder(serviceHost)];
   return new RecordView({ ...options, topic, masks, decode });
 }

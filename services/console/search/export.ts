@@ -52,21 +52,21 @@ export interface StartedExport {
 
 /** Throws `KafkaError` and `ConditionError`. */
 export async function exportRecords(
-  surface: ServiceHost,
-  asker: Caller,
+  serviceHost: ServiceHost,
+  caller: Caller,
   topic: string,
   planned: PlannedSearch,
   options: ExportOptions,
 ): Promise<StartedExport> {
-  requireExport(surface, asker);
+  requireExport(serviceHost, caller);
   const request = { ...planned, isolation: planned.isolation ?? "committed" };
-  const { worker } = searchesOf(surface);
-  const slot = new ExportSlot(surface);
+  const { worker } = searchesOf(serviceHost);
+  const slot = new ExportSlot(serviceHost);
   try {
     const exportFormat = options.format;
     const opened = await openScan(topic, request, {
-      surface,
-      asker,
+      surface: serviceHost,
+      asker: caller,
       worker,
       order: "oldest",
       exportFormat,
@@ -74,7 +74,7 @@ export async function exportRecords(
     slot.onRelease(() => opened.client.close());
     const blocked = await blockedPartitions(opened.client, topic, request);
     const text = new ExportText(opened.scan, options);
-    return { body: await streamOf(text, surface, asker, topic, slot), blocked };
+    return { body: await streamOf(text, serviceHost, caller, topic, slot), blocked };
   } catch (error) {
     slot.release();
     throw error;
@@ -84,14 +84,14 @@ export async function exportRecords(
 /** Creates the response body, which releases `slot` when it ends, fails or is canceled. */
 async function streamOf(
   text: ExportText,
-  surface: ServiceHost,
-  asker: Caller,
+  serviceHost: ServiceHost,
+  caller: Caller,
   topic: string,
   slot: ExportSlot,
 ): Promise<ReadableStream<Uint8Array>> {
   const nextChunk = async () => {
     const chunk = await text.next();
-    surface.requireAccess(asker, topic);
+    serviceHost.requireAccess(caller, topic);
     return chunk;
   };
   const abort = (controller: ReadableStreamDefaultController<Uint8Array>, error: unknown) => {
@@ -99,7 +99,7 @@ async function streamOf(
     if (slot.isReleased) return;
     slot.release();
     const cause = error instanceof Error ? error.message : String(error);
-    surface.logger.warn("export aborted", { topic, records: text.records, error: cause });
+    serviceHost.logger.warn("export aborted", { topic, records: text.records, error: cause });
     // The runtime prints this reason to standard error, with a stack trace if it is an Error.
     controller.error(`The export of ${topic} was aborted; the download is incomplete.`);
   };
@@ -109,7 +109,7 @@ async function streamOf(
     start(controller) {
       if (first !== "") controller.enqueue(encoder.encode(first));
       // A stalled export never pulls, and would keep its slot after access is revoked.
-      slot.onRelease(surface.watchAccess(asker, topic, (error) => abort(controller, error)));
+      slot.onRelease(serviceHost.watchAccess(caller, topic, (error) => abort(controller, error)));
     },
     async pull(controller) {
       try {
@@ -131,11 +131,11 @@ async function streamOf(
 }
 
 /** Throws CLUSTER_AUTHORIZATION_FAILED. */
-function requireExport(surface: ServiceHost, asker: Caller): void {
-  const { role } = asker;
-  const needed = surface.config.text("takhin.export.role")!;
+function requireExport(serviceHost: ServiceHost, caller: Caller): void {
+  const { role } = caller;
+  const needed = serviceHost.config.text("takhin.export.role")!;
   if (needed !== "none" && includes(role, needed as Role)) return;
-  surface.auditOf(asker).roleDenied("Export");
+  serviceHost.auditOf(caller).roleDenied("Export");
   const message = needed === "none"
     ? "Exports are disabled (takhin.export.role=none)"
     : `Exporting requires the role "${needed}" (takhin.export.role), but you have "${role}"`;

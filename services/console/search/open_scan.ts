@@ -21,19 +21,19 @@ const DELAY_MS = 4;
  * Sleeps between chunks, but only while records are being produced, because it makes a search
  * several times slower.
  */
-function yieldingToProducers(surface: ServiceHost, search: SearchPiece): SearchPiece {
-  let written = surface.recordsWritten;
+function yieldingToProducers(serviceHost: ServiceHost, search: SearchPiece): SearchPiece {
+  let written = serviceHost.recordsWritten;
   return async (chunk) => {
     const result = await search(chunk);
-    const isIdle = surface.recordsWritten === written;
-    written = surface.recordsWritten;
-    if (!isIdle) await pause(surface.clock, DELAY_MS);
+    const isIdle = serviceHost.recordsWritten === written;
+    written = serviceHost.recordsWritten;
+    if (!isIdle) await pause(serviceHost.clock, DELAY_MS);
     return result;
   };
 }
 
-function searchInWorker(surface: ServiceHost, worker: SearchInWorker): SearchPiece {
-  const registry = async () => (await import("../../registry/serdes.ts")).registryOf(surface);
+function searchInWorker(serviceHost: ServiceHost, worker: SearchInWorker): SearchPiece {
+  const registry = async () => (await import("../../registry/serdes.ts")).registryOf(serviceHost);
   return withSchemas(registry, (chunk) =>
     // The worker takes ownership of the buffer, which other requests may share.
     worker.search({ ...chunk, fetched: { ...chunk.fetched, bytes: chunk.fetched.bytes.slice() } }));
@@ -58,19 +58,19 @@ export interface ScanOptions {
 export async function openScan(
   topic: string,
   request: PlannedSearch,
-  { surface, asker, worker, order, exportFormat: format }: ScanOptions,
+  { surface: serviceHost, asker: caller, worker, order, exportFormat: format }: ScanOptions,
 ): Promise<OpenScan> {
-  let spec = specOf(surface, asker, topic, request);
-  const client = maskingClientOf(surface, asker);
+  let spec = specOf(serviceHost, caller, topic, request);
+  const client = maskingClientOf(serviceHost, caller);
   try {
     if (format !== undefined) {
       spec = { ...spec, export: { format, topicId: (await client.topic(topic)).topicId } };
     }
-    const sizeOf = format === undefined ? await sizesOf(surface, topic) : null;
+    const sizeOf = format === undefined ? await sizesOf(serviceHost, topic) : null;
     const ranges = await rangesOf(client, topic, request, sizeOf);
     // Planning needs only DESCRIBE. A missing READ must fail here, before a response has started.
-    surface.requireAccess(asker, topic);
-    const search = yieldingToProducers(surface, searchInWorker(surface, worker));
+    serviceHost.requireAccess(caller, topic);
+    const search = yieldingToProducers(serviceHost, searchInWorker(serviceHost, worker));
     const scan = new TopicScan({ client, spec, search }, ranges, request.order ?? order);
     return { scan, client };
   } catch (error) {

@@ -12,8 +12,8 @@ export type PlannedSearch = Omit<SearchRequest, "limit">;
 
 /** Throws `ConditionError`. */
 export function specOf(
-  surface: Pick<ServiceHost, "config">,
-  asker: Caller,
+  serviceHost: Pick<ServiceHost, "config">,
+  caller: Caller,
   topic: string,
   { partitions: _, from = -Infinity, to = Infinity, order: __, keyAs, valueAs, ...filter }:
     PlannedSearch,
@@ -24,7 +24,7 @@ export function specOf(
     filter,
     fromTime: from,
     toTime: to,
-    masks: masksFor(surface, asker),
+    masks: masksFor(serviceHost, caller),
     keyFormat: keyAs ?? "auto",
     valueFormat: valueAs ?? "auto",
   };
@@ -35,11 +35,11 @@ export function specOf(
  * unknown.
  */
 export async function sizesOf(
-  surface: ServiceHost,
+  serviceHost: ServiceHost,
   topic: string,
 ): Promise<PartitionSize> {
-  const sizes = await stateOf(surface).sizes.get();
-  const partitions = surface.topics.get(topic)?.partitions ?? [];
+  const sizes = await stateOf(serviceHost).sizes.get();
+  const partitions = serviceHost.topics.get(topic)?.partitions ?? [];
   return (partition) => {
     const leader = partitions[partition]?.leader;
     return leader === undefined ? null : sizeOf(sizes, leader, topic, partition);

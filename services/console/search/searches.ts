@@ -35,18 +35,18 @@ export class Searches {
   }
 
   /** Starts a search. Throws `KafkaError` and `ConditionError`. */
-  async begin(asker: Caller, topic: string, request: SearchRequest): Promise<SearchJob> {
+  async begin(caller: Caller, topic: string, request: SearchRequest): Promise<SearchJob> {
     this.makeRoom();
-    const { surface, worker } = this;
+    const { surface: serviceHost, worker } = this;
     const { limit: matchesMax = MATCHES_LIMIT, ...planned } = request;
-    const options = { surface, asker, worker, order: "newest" } as const;
+    const options = { surface: serviceHost, asker: caller, worker, order: "newest" } as const;
     const { scan, client } = await openScan(topic, planned, options);
-    const { clock } = surface;
+    const { clock } = serviceHost;
     const id = crypto.randomUUID();
-    const describe = (error: unknown) => toldProblem(error, surface.logger, "search").message;
+    const describe = (error: unknown) => toldProblem(error, serviceHost.logger, "search").message;
     const job = new SearchJob({ id, topic, scan, client, clock, matchesMax, describe });
-    const unwatch = surface.watchAccess(asker, null, () => this.remove(job));
-    this.searches.set(id, { job, asker, request, unwatch });
+    const unwatch = serviceHost.watchAccess(caller, null, () => this.remove(job));
+    this.searches.set(id, { job, asker: caller, request, unwatch });
     this.sweep ??= every(clock, SWEEP_MS, () => this.forgetOld());
     this.enqueue(job);
     return job;
@@ -56,10 +56,10 @@ export class Searches {
    * Returns one of the caller's searches and its request. Throws RESOURCE_NOT_FOUND, or an
    * authorization error if READ was revoked.
    */
-  find(id: string, asker: Caller): SearchEntry {
+  find(id: string, caller: Caller): SearchEntry {
     const found = this.searches.get(id);
-    if (found !== undefined && isSameCaller(found.asker, asker)) {
-      this.surface.requireAccess(asker, found.job.topic);
+    if (found !== undefined && isSameCaller(found.asker, caller)) {
+      this.surface.requireAccess(caller, found.job.topic);
       return found;
     }
     const message = "The search does not exist or has expired. Start a new search.";
@@ -130,16 +130,16 @@ export class Searches {
 
 const opened = new WeakMap<ServiceHost, Searches>();
 
-export function searchesOf(surface: ServiceHost): Searches {
-  let searches = opened.get(surface);
-  if (searches === undefined) opened.set(surface, searches = new Searches(surface));
+export function searchesOf(serviceHost: ServiceHost): Searches {
+  let searches = opened.get(serviceHost);
+  if (searches === undefined) opened.set(serviceHost, searches = new Searches(serviceHost));
   return searches;
 }
 
 /** Called when the console shuts down. */
-export function closeSearches(surface: ServiceHost): void {
-  opened.get(surface)?.close();
-  opened.delete(surface);
+export function closeSearches(serviceHost: ServiceHost): void {
+  opened.get(serviceHost)?.close();
+  opened.delete(serviceHost);
 }
 
 function isSameCaller(a: Caller, b: Caller): boolean {

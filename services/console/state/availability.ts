@@ -9,8 +9,8 @@ import type { Availability } from "../api/cluster.ts";
 import { stateOf } from "./cluster_state.ts";
 
 /** The registered brokers that are fenced. Metadata omits them. */
-async function fencedBrokers(surface: ServiceHost): Promise<number[]> {
-  const { errorCode, errorMessage, brokers } = await stateOf(surface).nodes.client.ask(
+async function fencedBrokers(serviceHost: ServiceHost): Promise<number[]> {
+  const { errorCode, errorMessage, brokers } = await stateOf(serviceHost).nodes.client.ask(
     DescribeCluster,
     { includeFencedBrokers: true },
   );
@@ -20,24 +20,24 @@ async function fencedBrokers(surface: ServiceHost): Promise<number[]> {
 
 /** Reports are only requested from unfenced brokers, so fenced ones are missing too. */
 export async function withFencedBrokers<T extends { readonly missingNodes: readonly number[] }>(
-  surface: ServiceHost,
+  serviceHost: ServiceHost,
   report: T,
 ): Promise<T & { missingNodes: number[] }> {
-  const missingNodes = ascending([...report.missingNodes, ...await fencedBrokers(surface)]);
+  const missingNodes = ascending([...report.missingNodes, ...await fencedBrokers(serviceHost)]);
   return { ...report, missingNodes };
 }
 
 /** Without a quorum, no controller removes a dead leader from the metadata, so `leader >= 0` is not enough. */
 function* countUnavailable(
-  surface: ServiceHost,
+  serviceHost: ServiceHost,
   responding: ReadonlySet<number>,
   isVisible: (topic: string) => boolean,
 ): Steps<number> {
   let count = 0;
-  for (const { name, partitions } of surface.topics.values()) {
+  for (const { name, partitions } of serviceHost.topics.values()) {
     yield;
     const down = partitions.filter(({ leader }, index) =>
-      !responding.has(leader) || surface.isIsolatedLeader(name, index)
+      !responding.has(leader) || serviceHost.isIsolatedLeader(name, index)
     ).length;
     if (down > 0 && isVisible(name)) {
       count += down;
@@ -46,12 +46,15 @@ function* countUnavailable(
   return count;
 }
 
-export async function availabilityOf(surface: ServiceHost, asker: Caller): Promise<Availability> {
-  const { nodes } = stateOf(surface);
+export async function availabilityOf(
+  serviceHost: ServiceHost,
+  caller: Caller,
+): Promise<Availability> {
+  const { nodes } = stateOf(serviceHost);
   const [unfenced, fenced, problems, responded] = await Promise.all([
     nodes.client.nodes(),
-    fencedBrokers(surface),
-    surface.reports.own("problems"),
+    fencedBrokers(serviceHost),
+    serviceHost.reports.own("problems"),
     nodes.askAll(async (node) => {
       await nodes.client.askNode(node, Metadata, { topics: [] });
       return [node.id];
@@ -62,8 +65,8 @@ export async function availabilityOf(surface: ServiceHost, asker: Caller): Promi
   return {
     hasController: !problems.some(({ code }) => code === "noController"),
     unavailableBrokers: ascending([...fenced, ...unresponsive]),
-    unavailablePartitionCount: await surface.pacer.run(
-      countUnavailable(surface, responding, surface.sightOf(asker, "TOPIC")),
+    unavailablePartitionCount: await serviceHost.pacer.run(
+      countUnavailable(serviceHost, responding, serviceHost.sightOf(caller, "TOPIC")),
     ),
   };
 }

@@ -22,8 +22,8 @@ Deno.test("availability: a follower that outlives the quorum reports no controll
     "takhin.http.address": "127.0.0.1:0",
   }));
   const { other: survivor } = await cluster.controllers();
-  const { surface } = survivor.broker!;
-  using client = surface.ownClient("test");
+  const { surface: serviceHost } = survivor.broker!;
+  using client = serviceHost.ownClient("test");
   const assignments = [[1, 2, 3], [2, 3, 1], [3, 1, 2]]
     .map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds }));
   const { topics: [{ errorCode }] } = await client.ask(CreateTopics, {
@@ -33,13 +33,13 @@ Deno.test("availability: a follower that outlives the quorum reports no controll
   requireNoError(errorCode);
   const eventually = async (expected: unknown) => {
     const matches = async () =>
-      surface.topics.has("orders") &&
-      JSON.stringify(await availabilityOf(surface, ADMIN)) === JSON.stringify(expected);
+      serviceHost.topics.has("orders") &&
+      JSON.stringify(await availabilityOf(serviceHost, ADMIN)) === JSON.stringify(expected);
     for (let poll = 0; poll < POLLS_MAX; poll++) {
       if (await matches()) return;
-      await pause(surface.clock, POLL_MS);
+      await pause(serviceHost.clock, POLL_MS);
     }
-    assertEquals<unknown>(await availabilityOf(surface, ADMIN), expected);
+    assertEquals<unknown>(await availabilityOf(serviceHost, ADMIN), expected);
   };
   await eventually({ hasController: true, unavailableBrokers: [], unavailablePartitionCount: 0 });
 

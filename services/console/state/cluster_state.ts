@@ -99,14 +99,14 @@ export class ClusterState {
 
 const states = new WeakMap<ServiceHost, ClusterState>();
 
-export function stateOf(surface: ServiceHost): ClusterState {
-  let state = states.get(surface);
-  if (state === undefined) states.set(surface, state = new ClusterState(surface));
+export function stateOf(serviceHost: ServiceHost): ClusterState {
+  let state = states.get(serviceHost);
+  if (state === undefined) states.set(serviceHost, state = new ClusterState(serviceHost));
   return state;
 }
 
 /** Called when the console shuts down. */
-export function closeState(surface: ServiceHost): void {
-  states.get(surface)?.close();
-  states.delete(surface);
+export function closeState(serviceHost: ServiceHost): void {
+  states.get(serviceHost)?.close();
+  states.delete(serviceHost);
 }

@@ -191,10 +191,10 @@ async function entitiesOf(
 export async function allConfigs(
   client: ClusterClient,
   kinds: readonly ConfigKind[],
-  surface: ServiceHost,
+  serviceHost: ServiceHost,
 ): Promise<FoundConfig[]> {
-  const entities = await entitiesOf(client, kinds, surface);
-  const { pacer, config: broker } = surface;
+  const entities = await entitiesOf(client, kinds, serviceHost);
+  const { pacer, config: broker } = serviceHost;
   const found: FoundConfig[] = [];
   // Each broker is queried separately, because only it knows its configs.
   const perBroker = entities.filter(({ kind }) => kind === "broker" || kind === "broker-logger");
@@ -234,7 +234,11 @@ export type Values = Readonly<Record<string, string | null>>;
  * Returns the changes that `values` would cause. `entitySource` is the source of values set on the
  * entity.
  */
-function changesOf(configs: readonly Config[], values: Values, entitySource: ConfigSource): ConfigChange[] {
+function changesOf(
+  configs: readonly Config[],
+  values: Values,
+  entitySource: ConfigSource,
+): ConfigChange[] {
   return Object.entries(values).flatMap(([name, value]): ConfigChange[] => {
     const config = configs.find((each) => each.name === name);
     const before = config?.value ?? null;

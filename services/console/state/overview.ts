@@ -90,8 +90,8 @@ const since = new WeakMap<ServiceHost, Map<string, number>>();
 
 type Problem = Omit<Cluster["problems"][number], "since">;
 
-async function problemsOf(surface: ServiceHost, asker: Caller): Promise<Problem[]> {
-  return (await surface.reports.problems(asker)).map(({ code, problem, remedy, nodeId }) => {
+async function problemsOf(serviceHost: ServiceHost, caller: Caller): Promise<Problem[]> {
+  return (await serviceHost.reports.problems(caller)).map(({ code, problem, remedy, nodeId }) => {
     return { code, message: problem, remedy, values: {}, nodeId };
   });
 }
@@ -108,32 +108,32 @@ function offlineProblems(nodes: readonly Node[]): Problem[] {
   }));
 }
 
-function withTimes(surface: ServiceHost, problems: readonly Problem[]): Cluster["problems"] {
+function withTimes(serviceHost: ServiceHost, problems: readonly Problem[]): Cluster["problems"] {
   const keyOf = ({ code, nodeId }: Problem) => `${code} ${nodeId}`;
-  const before = since.get(surface);
-  const nowMs = Math.round(surface.clock.now());
+  const before = since.get(serviceHost);
+  const nowMs = Math.round(serviceHost.clock.now());
   const now = new Map(problems.map(keyOf).map((key) => [key, before?.get(key) ?? nowMs]));
-  since.set(surface, now);
+  since.set(serviceHost, now);
   return problems.map((problem) => ({ ...problem, since: now.get(keyOf(problem))! }));
 }
 
 export async function clusterOverview(
-  surface: ServiceHost,
-  asker: Caller,
+  serviceHost: ServiceHost,
+  caller: Caller,
   cluster: ClusterClient,
 ): Promise<Cluster> {
-  const state = stateOf(surface);
+  const state = stateOf(serviceHost);
   const [described, quorum, sizes, groups, problems, totals] = await Promise.all([
     cluster.ask(DescribeCluster, {
       includeClusterAuthorizedOperations: false,
       includeFencedBrokers: true,
     }),
-    atMost(surface.clock, QUORUM_MS_MAX, ifAvailable(quorumOf(cluster)))
+    atMost(serviceHost.clock, QUORUM_MS_MAX, ifAvailable(quorumOf(cluster)))
       .then((quorum) => quorum ?? NO_QUORUM),
     state.sizes.get(),
     state.groups.get(),
-    problemsOf(surface, asker),
-    surface.pacer.run(totalsOf(surface, surface.sightOf(asker, "TOPIC"))),
+    problemsOf(serviceHost, caller),
+    serviceHost.pacer.run(totalsOf(serviceHost, serviceHost.sightOf(caller, "TOPIC"))),
   ]);
   requireNoError(described.errorCode, described.errorMessage);
   const disks = Map.groupBy(sizes.directories, ({ nodeId }) => nodeId);
@@ -158,15 +158,17 @@ export async function clusterOverview(
         : "serving",
       partitionsLed: totals.led.get(id) ?? 0,
       replicas: totals.replicas.get(id) ?? 0,
-      bytes: directories === undefined ? null : lowerBound(bytesIn(directories), !sizes.missingNodes.includes(id)),
+      bytes: directories === undefined
+        ? null
+        : lowerBound(bytesIn(directories), !sizes.missingNodes.includes(id)),
       disks: directories?.map(diskOf) ?? [],
       metadataLag: quorum.lags.get(id) ?? null,
     };
   });
-  const canDescribe = surface.sightOf(asker, "GROUP");
+  const canDescribe = serviceHost.sightOf(caller, "GROUP");
   return {
-    clusterId: surface.clusterId,
-    nodeId: surface.nodeId,
+    clusterId: serviceHost.clusterId,
+    nodeId: serviceHost.nodeId,
     version: VERSION,
     nodes,
     topics: totals.topics,
@@ -180,6 +182,6 @@ export async function clusterOverview(
     missingNodes: [...sizes.missingNodes],
     partitionsWithoutLeader: totals.withoutLeader,
     partitionsUnderReplicated: totals.underReplicated,
-    problems: withTimes(surface, [...offlineProblems(nodes), ...problems]),
+    problems: withTimes(serviceHost, [...offlineProblems(nodes), ...problems]),
   };
 }

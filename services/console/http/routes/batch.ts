@@ -52,14 +52,14 @@ export function batchOf(operations: readonly Operation[]): Operation {
     role: "view",
     body: BatchRequest,
     response: BatchResponse,
-    async run({ body }, { surface, asker }) {
+    async run({ body }, { surface: serviceHost, asker: caller }) {
       const results = [];
       for (const step of body.operations) {
-        using context = new ApiContext(surface, asker);
+        using context = new ApiContext(serviceHost, caller);
         try {
           results.push(await runStep(operations, step, context));
         } catch (error) {
-          results.push(failureOf(error, surface));
+          results.push(failureOf(error, serviceHost));
         }
       }
       return { results };

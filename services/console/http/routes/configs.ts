@@ -36,19 +36,19 @@ const search = operation({
   role: "view",
   query: ConfigSearchQuery,
   response: FoundConfigs,
-  async run({ query }, { cluster, surface }) {
+  async run({ query }, { cluster, surface: serviceHost }) {
     const { q = "", kind = CONFIG_KINDS, set = false, limit = PAGE_LIMIT, order = "asc" } = query;
     const text = q.toLowerCase();
     const matches = ({ name, value, entity, isSet }: FoundConfig) =>
       (isSet || !set) && [name, value, entity].some((each) => each?.toLowerCase().includes(text));
-    const found = (await allConfigs(cluster, kind, surface)).filter(matches);
+    const found = (await allConfigs(cluster, kind, serviceHost)).filter(matches);
     const entries = found.map((item) => ({
       item,
       value: item.name,
       name: `${item.kind}/${item.entity}`,
     }));
     const after = query.after || undefined;
-    return await surface.pacer.run(pageOf(entries, { order, limit, after }));
+    return await serviceHost.pacer.run(pageOf(entries, { order, limit, after }));
   },
 });
 
@@ -60,9 +60,9 @@ const read = operation({
   role: "view",
   params,
   response: ConfigEntity,
-  run: async ({ params }, { cluster, surface }) => ({
+  run: async ({ params }, { cluster, surface: serviceHost }) => ({
     ...params,
-    configs: await configsOf(cluster, params, surface.config),
+    configs: await configsOf(cluster, params, serviceHost.config),
   }),
 });
 
@@ -76,13 +76,16 @@ const change = operation({
   query: ConfigPatchQuery,
   body: ConfigPatch,
   response: ConfigPlan,
-  run: async ({ params, query: { dryRun = false }, body: { configs } }, { cluster, surface }) => ({
+  run: async (
+    { params, query: { dryRun = false }, body: { configs } },
+    { cluster, surface: serviceHost },
+  ) => ({
     ...params,
     dryRun,
     warnings: [],
     changes: await changeConfigs(cluster, params, configs, {
       dryRun,
-      broker: surface.config,
+      broker: serviceHost.config,
     }),
   }),
 });

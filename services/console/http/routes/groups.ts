@@ -42,8 +42,8 @@ const list = operation({
   role: "view",
   query: GroupsQuery,
   response: Groups,
-  run: ({ query: { limit = PAGE_LIMIT, ...query } }, { surface, asker }) =>
-    groupsPage(surface, asker, { ...query, limit }),
+  run: ({ query: { limit = PAGE_LIMIT, ...query } }, { surface: serviceHost, asker: caller }) =>
+    groupsPage(serviceHost, caller, { ...query, limit }),
 });
 
 const ofTopic = operation({

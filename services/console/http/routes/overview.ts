@@ -15,7 +15,8 @@ const cluster = operation({
   summary: "Describe the cluster's nodes, disks, totals and problems",
   role: "view",
   response: Cluster,
-  run: (_, { surface, asker, cluster }) => clusterOverview(surface, asker, cluster),
+  run: (_, { surface: serviceHost, asker: caller, cluster }) =>
+    clusterOverview(serviceHost, caller, cluster),
 });
 
 const availability = operation({
@@ -25,7 +26,7 @@ const availability = operation({
   summary: "Report unavailable brokers and partitions",
   role: "view",
   response: Availability,
-  run: (_, { surface, asker }) => availabilityOf(surface, asker),
+  run: (_, { surface: serviceHost, asker: caller }) => availabilityOf(serviceHost, caller),
 });
 
 const history = operation({
@@ -35,8 +36,8 @@ const history = operation({
   summary: "Get the cluster's throughput over the last hour",
   role: "view",
   response: History,
-  run: async (_, { surface, asker }) =>
-    withFencedBrokers(surface, await surface.reports.history(asker)),
+  run: async (_, { surface: serviceHost, asker: caller }) =>
+    withFencedBrokers(serviceHost, await serviceHost.reports.history(caller)),
 });
 
 const SORTED_BY_NUMBER = ["connections", "produced", "fetched", "throttledMs"];
@@ -49,10 +50,10 @@ const clients = operation({
   role: "view",
   query: ClientsQuery,
   response: Clients,
-  run: async ({ query }, { surface, asker }) => {
+  run: async ({ query }, { surface: serviceHost, asker: caller }) => {
     const { q = "", sort = "clientId", limit = PAGE_LIMIT, after } = query;
-    const { clients, missingNodes } = await surface.reports.clients(asker, query.internal);
-    const canDescribe = surface.sightOf(asker, "TOPIC");
+    const { clients, missingNodes } = await serviceHost.reports.clients(caller, query.internal);
+    const canDescribe = serviceHost.sightOf(caller, "TOPIC");
     const visibleFlow = ({ bytes, topics }: ClientReport["produced"]) => {
       return { bytes, topics: topics.filter(canDescribe) };
     };
@@ -67,7 +68,7 @@ const clients = operation({
       [clientId, host, user, software, listener].join(" ");
     const valueOf = (client: Client) =>
       sort === "produced" || sort === "fetched" ? client[sort].bytes : client[sort];
-    const page = await listPage(surface, all, {
+    const page = await listPage(serviceHost, all, {
       q,
       order: query.order ?? (SORTED_BY_NUMBER.includes(sort) ? "desc" : "asc"),
       limit,
@@ -77,7 +78,7 @@ const clients = operation({
       nameOf,
       valueOf,
     });
-    return withFencedBrokers(surface, { ...page, missingNodes });
+    return withFencedBrokers(serviceHost, { ...page, missingNodes });
   },
 });
 

@@ -20,7 +20,7 @@ import { operation } from "../operation.ts";
 const path = "/reassignments";
 const tag = "Activity";
 
-/** How long to wait for the active controller, in milliseconds. Without a quorum there is none. */
+/** How long to wait for the active controller. Without a quorum, no controller ever responds. */
 const CONTROLLER_MS_MAX = 5_000;
 
 const list = operation({

@@ -114,8 +114,8 @@ const messages = operation({
     }),
   }),
   response: SchemaMessages,
-  run: async ({ params: { id }, query: { subject } }, { surface, asker }) => ({
-    messages: [...await messageNames(surface, asker, id, subject)],
+  run: async ({ params: { id }, query: { subject } }, { surface: serviceHost, asker: caller }) => ({
+    messages: [...await messageNames(serviceHost, caller, id, subject)],
   }),
 });
 

@@ -93,7 +93,7 @@ const cancel = operation({
 });
 
 async function exportResponse(
-  { surface, asker }: ApiContext,
+  { surface: serviceHost, asker: caller }: ApiContext,
   topic: string,
   request: z.output<typeof ExportRequest>,
   query: ExportQuery,
@@ -101,7 +101,10 @@ async function exportResponse(
   const { format = "jsonl", bom = false } = query;
   const { isolation = request.isolation, order = request.order } = query;
   const planned = { ...request, isolation, order };
-  const { body, blocked } = await exportRecords(surface, asker, topic, planned, { format, bom });
+  const { body, blocked } = await exportRecords(serviceHost, caller, topic, planned, {
+    format,
+    bom,
+  });
   return new Response(body, {
     headers: {
       "content-type": EXPORT_WRITERS[format].contentType,

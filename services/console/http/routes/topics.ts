@@ -44,8 +44,8 @@ const list = operation({
   role: "view",
   query: TopicsQuery,
   response: Topics,
-  run: ({ query: { limit = PAGE_LIMIT, ...query } }, { surface, asker }) =>
-    topicsPage(surface, asker, { ...query, limit }),
+  run: ({ query: { limit = PAGE_LIMIT, ...query } }, { surface: serviceHost, asker: caller }) =>
+    topicsPage(serviceHost, caller, { ...query, limit }),
 });
 
 const create = operation({
@@ -149,8 +149,8 @@ const history = operation({
   params,
   response: TopicHistory,
   run({ params: { topic } }, context) {
-    const { surface, asker } = context;
-    return surface.reports.topicHistory(asker, requireTopic(context, topic));
+    const { surface: serviceHost, asker: caller } = context;
+    return serviceHost.reports.topicHistory(caller, requireTopic(context, topic));
   },
 });
 

@@ -35,12 +35,12 @@ interface Listing {
 
 /** Lists all transactions, or only the one with `onlyId`. */
 async function listTransactions(
-  surface: ServiceHost,
+  serviceHost: ServiceHost,
   cluster: ClusterClient,
   onlyId?: string,
 ): Promise<Listing> {
-  const { nodes } = stateOf(surface);
-  const partitions = surface.topics.get(TRANSACTION_STATE_TOPIC)?.partitions ?? [];
+  const { nodes } = stateOf(serviceHost);
+  const partitions = serviceHost.topics.get(TRANSACTION_STATE_TOPIC)?.partitions ?? [];
   const responded = new Set<number>();
   const transactions = await nodes.askAll(async (node) => {
     const { errorCode, transactionStates } = await nodes.whole(
@@ -50,7 +50,7 @@ async function listTransactions(
     requireNoError(errorCode);
     const ids = transactionStates.map(({ transactionalId }) => transactionalId)
       .filter((id) => onlyId === undefined || id === onlyId);
-    const found = await describeTransactions(surface, cluster, node, ids);
+    const found = await describeTransactions(serviceHost, cluster, node, ids);
     responded.add(node.id);
     return found.map((transaction) => ({ transaction, node }));
   });
@@ -61,7 +61,7 @@ async function listTransactions(
 }
 
 async function describeTransactions(
-  surface: ServiceHost,
+  serviceHost: ServiceHost,
   cluster: ClusterClient,
   coordinator: Node,
   ids: readonly string[],
@@ -85,7 +85,7 @@ async function describeTransactions(
         startedAt,
         durationMs: startedAt === null
           ? null
-          : Math.max(0, Math.round(surface.clock.now()) - startedAt),
+          : Math.max(0, Math.round(serviceHost.clock.now()) - startedAt),
         timeoutMs: each.transactionTimeoutMs,
         topics: each.topics.map(({ topic, partitions }) => ({
           topic,
@@ -105,11 +105,11 @@ const list = operation({
   role: "view",
   query: TransactionsQuery,
   response: Transactions,
-  run: async ({ query }, { surface, cluster }) => {
+  run: async ({ query }, { surface: serviceHost, cluster }) => {
     const { q = "", sort = "transactionalId", limit = PAGE_LIMIT, after } = query;
-    const { transactions, unavailable } = await listTransactions(surface, cluster);
+    const { transactions, unavailable } = await listTransactions(serviceHost, cluster);
     const all = transactions.map(({ transaction }) => transaction);
-    const page = await listPage(surface, all, {
+    const page = await listPage(serviceHost, all, {
       q,
       order: query.order ?? (sort === "durationMs" ? "desc" : "asc"),
       limit,
@@ -132,10 +132,13 @@ const abort = operation({
   params: z.object({ transactionalId: z.string().min(1).max(1_000) }),
   query: ActivityChangeQuery,
   response: TransactionAborted,
-  run: async ({ params, query: { dryRun = false } }, { surface, asker, cluster }) => {
+  run: async (
+    { params, query: { dryRun = false } },
+    { surface: serviceHost, asker: caller, cluster },
+  ) => {
     const { transactionalId } = params;
     const { transactions: [found], unavailable } = await listTransactions(
-      surface,
+      serviceHost,
       cluster,
       transactionalId,
     );
@@ -163,7 +166,7 @@ const abort = operation({
         });
         requireNoError(errorCode);
       });
-      surface.auditOf(asker).changed("AbortTransaction", { transactionalId });
+      serviceHost.auditOf(caller).changed("AbortTransaction", { transactionalId });
     }
     return { dryRun, warnings: [], transaction };
   },

@@ -53,13 +53,16 @@ const importAll = operation({
   bodyTypes: ["application/jsonl", "application/json", "text/csv", "application/octet-stream"],
   response: ImportReport,
   failure: ImportFailure,
-  async run({ params: { topic }, query }, { surface, asker, cluster, request }) {
+  async run(
+    { params: { topic }, query },
+    { surface: serviceHost, asker: caller, cluster, request },
+  ) {
     const headers = request?.headers ?? new Headers();
     requireAcceptableType(headers);
     const target = await findTarget(cluster, topic);
     await requireWriteAccess(cluster, topic).catch((error) => {
       if (error instanceof KafkaError && error.errorName === "TOPIC_AUTHORIZATION_FAILED") {
-        surface.auditOf(asker).denied("Produce", {
+        serviceHost.auditOf(caller).denied("Produce", {
           operation: "WRITE",
           resource: `Topic:${topic}`,
         });
@@ -67,10 +70,13 @@ const importAll = operation({
       throw error;
     });
     const contentType = headers.get("content-type") ?? "";
-    const job = await createImport(surface, { cluster, topic, target, query, contentType });
+    const job = await createImport(serviceHost, { cluster, topic, target, query, contentType });
     const { id, dryRun = false, prefix: isPrefix = false } = query;
-    const { status, problem } = await importsOf(surface)
-      .run({ id, asker, topic, dryRun, isPrefix, job }, request?.body ?? new Blob().stream());
+    const { status, problem } = await importsOf(serviceHost)
+      .run(
+        { id, asker: caller, topic, dryRun, isPrefix, job },
+        request?.body ?? new Blob().stream(),
+      );
     const { id: _id, topic: _topic, state: _state, error, ...report } = status;
     if (problem === null) return report;
     const init = { status: problem.status, headers: { "cache-control": "no-store" } };
@@ -85,7 +91,9 @@ const listImports = operation({
   summary: "List your running and recent imports on this node",
   role: "write",
   response: z.object({ items: z.array(ImportStatus) }),
-  run: (_, { surface, asker }) => ({ items: importsOf(surface).list(asker) }),
+  run: (_, { surface: serviceHost, asker: caller }) => ({
+    items: importsOf(serviceHost).list(caller),
+  }),
 });
 
 const showImport = operation({
@@ -96,7 +104,8 @@ const showImport = operation({
   role: "write",
   params: z.strictObject({ id: ImportId }),
   response: ImportStatus,
-  run: ({ params: { id } }, { surface, asker }) => importsOf(surface).find(id, asker),
+  run: ({ params: { id } }, { surface: serviceHost, asker: caller }) =>
+    importsOf(serviceHost).find(id, caller),
 });
 
 const resend = operation({
@@ -112,13 +121,25 @@ const resend = operation({
   query: ResendQuery,
   body: ResendRequest,
   response: Resent,
-  async run({ params: { topic }, query: { dryRun = false }, body }, { surface, asker }) {
-    using cluster = maskingClientOf(surface, asker);
-    const masks = masksOf(surface, asker, topic);
+  async run(
+    { params: { topic }, query: { dryRun = false }, body },
+    { surface: serviceHost, asker: caller },
+  ) {
+    using cluster = maskingClientOf(serviceHost, caller);
+    const masks = masksOf(serviceHost, caller, topic);
     const matcher = new Matcher(body.filter ?? {}, masks);
-    const view = viewOf(surface, asker, topic);
-    const turns = new Turns(surface);
-    const options = { client: cluster, topic, request: body, dryRun, masks, matcher, view, turns };
+    const view = viewOf(serviceHost, caller, topic);
+    const yielder = new Turns(serviceHost);
+    const options = {
+      client: cluster,
+      topic,
+      request: body,
+      dryRun,
+      masks,
+      matcher,
+      view,
+      turns: yielder,
+    };
     return await new Resending(options).run();
   },
 });

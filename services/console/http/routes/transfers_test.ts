@@ -131,9 +131,9 @@ Deno.test("resend: a failure reports the records that were already written", asy
   });
   await produce(api, "dead", [letter("orders"), letter("orders"), letter("full"), letter("full")]);
   await createTopic(await api.node.connect(), "full");
-  const { surface } = api.node.broker;
-  const clientOf = surface.clientOf.bind(surface);
-  surface.clientOf = (...args) => {
+  const { surface: serviceHost } = api.node.broker;
+  const clientOf = serviceHost.clientOf.bind(serviceHost);
+  serviceHost.clientOf = (...args) => {
     const client = clientOf(...args);
     const askLeader = client.askLeader.bind(client);
     client.askLeader = (topic, ...rest) =>

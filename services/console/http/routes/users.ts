@@ -30,9 +30,9 @@ const DEFAULT_MECHANISM = "SCRAM-SHA-512";
  * Callers who change their own password revoke their credential with the first of several requests. Stopping
  * there would leave the old password valid for the other mechanism.
  */
-function uninterruptedClient({ surface, asker }: ApiContext): ClusterClient {
-  surface.requireAccess(asker);
-  return surface.clientOf({ ...asker, revocation: undefined });
+function uninterruptedClient({ surface: serviceHost, asker: caller }: ApiContext): ClusterClient {
+  serviceHost.requireAccess(caller);
+  return serviceHost.clientOf({ ...caller, revocation: undefined });
 }
 
 const UserName = z.object({ user: z.string().min(1).max(1_000).meta({ example: "alice" }) });

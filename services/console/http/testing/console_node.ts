@@ -47,8 +47,8 @@ export class ConsoleNode implements AsyncDisposable {
       mounts: [{
         ...CONSOLE,
         http2: undefined,
-        open(surface) {
-          const app = openConsole(surface, { onAnswer: requireDeclared });
+        open(serviceHost) {
+          const app = openConsole(serviceHost, { onAnswer: requireDeclared });
           return {
             handle: (request, visit) =>
               app.handle(request, { ...visit, asker: { ...visit.asker, role: role.current } }),

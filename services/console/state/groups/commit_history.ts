@@ -59,14 +59,14 @@ function commitIn({ key, value, timestamp }: StoredRecord, groupId: string) {
  * describe the group.
  */
 export async function commitsSince(
-  { surface }: By,
+  { surface: serviceHost }: By,
   groupId: string,
   sinceMs: number,
 ): Promise<Commits> {
   const byPartition = new Map<string, Commit[]>();
-  const count = surface.topics.get(GROUP_METADATA_TOPIC)?.partitions.length ?? 0;
+  const count = serviceHost.topics.get(GROUP_METADATA_TOPIC)?.partitions.length ?? 0;
   if (count === 0) return { since: sinceMs, byPartition };
-  const { client } = stateOf(surface).nodes;
+  const { client } = stateOf(serviceHost).nodes;
   const partition = hashOf(groupId) % count;
   const first = (await offsetsAt(client, GROUP_METADATA_TOPIC, [partition], sinceMs)).get(
     partition,
@@ -79,14 +79,14 @@ export async function commitsSince(
   const id = Buffer.from(groupId);
   const filter = { batch: () => true, data: (data: Uint8Array) => bufferOf(data).includes(id) };
   const limits = { maxWaitMs: 0, bytesMax: FETCH_BYTES, isolation: "committed" } as const;
-  const turns = new Turns(surface);
+  const yielder = new Turns(serviceHost);
   for (let offset = start; offset < end;) {
     const positions = new Map([[partition, offset]]);
     const fetched = (await client.retrying(() =>
       fetchStored(client, GROUP_METADATA_TOPIC, positions, limits)
     ))
       .get(partition)!;
-    turns.hadRest();
+    yielder.hadRest();
     if (fetched.bytes.length === 0) break;
     for (const { records, nextOffset, firstTime } of storedBatches(fetched, offset, filter)) {
       since ??= firstTime;
@@ -99,7 +99,7 @@ export async function commitsSince(
         else commits.push(found.commit);
       }
       offset = nextOffset;
-      await turns.next();
+      await yielder.next();
     }
   }
   return { since: since ?? sinceMs, byPartition };

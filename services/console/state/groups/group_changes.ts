@@ -24,17 +24,17 @@ import { fromCoordinator } from "./group_reads.ts";
 import { requireTopic } from "../topics/topic_changes.ts";
 import { NO_RECORD, requireAvailable, topicOffsets } from "../topics/topic_offsets.ts";
 
-function describe(by: By, groupId: string): Promise<GroupDescription> {
-  return fromCoordinator(by, groupId, () => describeGroup(by.cluster, groupId));
+function describe(context: By, groupId: string): Promise<GroupDescription> {
+  return fromCoordinator(context, groupId, () => describeGroup(context.cluster, groupId));
 }
 
 /**
  * Throws NON_EMPTY_GROUP. Active members would continue from their positions and overwrite the
  * offsets.
  */
-async function requireNoMembers(by: By, groupId: string): Promise<void> {
+async function requireNoMembers(context: By, groupId: string): Promise<void> {
   try {
-    const { members, state } = await describe(by, groupId);
+    const { members, state } = await describe(context, groupId);
     if (members.length === 0) return;
     const message = `Group "${groupId}" is ${state} with ${members.length} members`;
     throw new KafkaError("NON_EMPTY_GROUP", message);
@@ -55,9 +55,13 @@ interface OffsetReset {
 }
 
 /** Returns the partitions that a target selects, by topic. Throws UNKNOWN_TOPIC_OR_PARTITION. */
-function selectedBy(by: By, target: OffsetTarget, committed: Committed): Map<string, number[]> {
+function selectedBy(
+  context: By,
+  target: OffsetTarget,
+  committed: Committed,
+): Map<string, number[]> {
   if (target.topic !== undefined) {
-    const partitions = requireTopic(by, target.topic).partitions;
+    const partitions = requireTopic(context, target.topic).partitions;
     const wanted = target.partitions ?? [...partitions.keys()];
     for (const partition of wanted) {
       if (partitions[partition] !== undefined) continue;
@@ -67,7 +71,7 @@ function selectedBy(by: By, target: OffsetTarget, committed: Committed): Map<str
     return new Map([[target.topic, [...wanted]]]);
   }
   const matching = [...committed.values()].filter(({ topic, partition }) =>
-    target.partitions?.includes(partition) !== false && by.surface.topics.has(topic)
+    target.partitions?.includes(partition) !== false && context.surface.topics.has(topic)
   );
   return new Map(
     Array.from(Map.groupBy(matching, ({ topic }) => topic), ([topic, offsets]) => [
@@ -87,20 +91,20 @@ function requireUnchanged(name: string, expected: string | null, before: number 
 }
 
 async function resetsOf(
-  by: By,
+  context: By,
   target: OffsetTarget,
   committed: Committed,
   warnings: Notice[],
 ): Promise<OffsetReset[]> {
-  const { nodes } = stateOf(by.surface);
-  const selected = selectedBy(by, target, committed);
-  const topics = [...selected.keys()].map((name) => requireTopic(by, name));
+  const { nodes } = stateOf(context.surface);
+  const selected = selectedBy(context, target, committed);
+  const topics = [...selected.keys()].map((name) => requireTopic(context, name));
   // This throws if a leader is unavailable, which must not be mistaken for a partition with no
   // record that recent.
   const atTime = new Map<string, ReadonlyMap<number, number>>();
   if (target.to === "time") {
     for (const [topic, partitions] of selected) {
-      const monitored = { cluster: by.cluster, monitor: nodes.monitor };
+      const monitored = { cluster: context.cluster, monitor: nodes.monitor };
       atTime.set(topic, await requireOffsets(monitored, topic, partitions, target.timestamp));
     }
   }
@@ -111,17 +115,17 @@ async function resetsOf(
     const { beginnings, ends } = offsets.get(topic)!;
     for (const partition of partitions) {
       const name = partitionName(topic, partition);
-      const [begin, end] = [beginnings[partition]!, ends[partition]!];
+      const [start, end] = [beginnings[partition]!, ends[partition]!];
       const before = committed.get(name)?.offset ?? null;
       if (target.to === "offset" && target.ifCommitted !== undefined) {
         requireUnchanged(name, target.ifCommitted, before);
       }
       const wanted = targetOffset(
         target,
-        { before, begin, end, name },
+        { before, begin: start, end, name },
         atTime.get(topic)?.get(partition),
       );
-      const after = Math.min(end, Math.max(begin, wanted));
+      const after = Math.min(end, Math.max(start, wanted));
       if (after !== wanted) warnings.push(clampedOffsetWarning(name, wanted, after));
       resets.push({ topic, partition, before, after, end });
     }
@@ -131,7 +135,7 @@ async function resetsOf(
 
 function targetOffset(
   target: OffsetTarget,
-  { before, begin, end, name }: {
+  { before, begin: start, end, name }: {
     readonly before: number | null;
     readonly begin: number;
     readonly end: number;
@@ -141,7 +145,7 @@ function targetOffset(
 ): number {
   switch (target.to) {
     case "earliest":
-      return begin;
+      return start;
     case "latest":
       return end;
     case "offset":
@@ -175,7 +179,7 @@ const AUDITED_PER_EVENT = 16;
  * is audited here.
  */
 function auditReset(
-  { surface, asker }: By,
+  { surface: serviceHost, asker: caller }: By,
   groupId: string,
   offsets: readonly NotedOffset[],
 ): void {
@@ -186,24 +190,24 @@ function auditReset(
         partitionIndex,
         offset,
       }));
-    surface.auditOf(asker).changed("ResetOffsets", { groupId, topics });
+    serviceHost.auditOf(caller).changed("ResetOffsets", { groupId, topics });
   }
 }
 
 /** Computes a group's new offsets, and commits them unless this is a dry run. */
 export async function setOffsets(
-  by: By,
+  context: By,
   groupId: string,
   targets: readonly OffsetTarget[],
   dryRun: boolean,
 ): Promise<OffsetsSet> {
-  const { cluster } = by;
-  await requireNoMembers(by, groupId);
+  const { cluster } = context;
+  await requireNoMembers(context, groupId);
   const committed = await committedOffsets(cluster, groupId);
   const warnings: Notice[] = [];
   const resets = new Map<string, OffsetReset>();
   for (const target of targets) {
-    for (const reset of await resetsOf(by, target, committed, warnings)) {
+    for (const reset of await resetsOf(context, target, committed, warnings)) {
       resets.set(partitionName(reset.topic, reset.partition), reset);
     }
   }
@@ -219,7 +223,7 @@ export async function setOffsets(
       failed.map(({ topic, partition }) => partitionName(topic, partition)),
     );
     auditReset(
-      by,
+      context,
       groupId,
       offsets.filter(({ topic, partition }) => !unchanged.has(partitionName(topic, partition))),
     );
@@ -244,13 +248,13 @@ function deletedOffsets(committed: Iterable<CommittedOffset>): GroupDeleted["par
 }
 
 export async function removeGroup(
-  by: By,
+  context: By,
   groupId: string,
   dryRun: boolean,
 ): Promise<GroupDeleted> {
-  const { cluster } = by;
-  await describe(by, groupId);
-  await requireNoMembers(by, groupId);
+  const { cluster } = context;
+  await describe(context, groupId);
+  await requireNoMembers(context, groupId);
   const committed = await committedOffsets(cluster, groupId);
   if (!dryRun) await deleteGroup(cluster, groupId);
   return { dryRun, warnings: [], groupId, partitions: deletedOffsets(committed.values()) };
@@ -258,13 +262,13 @@ export async function removeGroup(
 
 /** Deletes a group's committed offsets for a topic, or for some of its partitions. */
 export async function deleteOffsets(
-  by: By,
+  context: By,
   groupId: string,
   { topic, partitions }: { readonly topic: string; readonly partitions?: readonly number[] },
   dryRun: boolean,
 ): Promise<GroupDeleted> {
-  const { cluster } = by;
-  await describe(by, groupId);
+  const { cluster } = context;
+  await describe(context, groupId);
   const matching = [...(await committedOffsets(cluster, groupId)).values()].filter((each) =>
     each.topic === topic && partitions?.includes(each.partition) !== false
   );

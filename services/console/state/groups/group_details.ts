@@ -56,11 +56,11 @@ function ownersOf({ members }: GroupDescription): Map<string, string> {
 
 /** Reports the open transaction that blocks read_committed consumers of a partition. */
 async function openTransaction(
-  by: By,
+  context: By,
   topic: TopicImage,
   partition: number,
 ): Promise<Notice[]> {
-  const open = (await producersOf(by, topic)).producers
+  const open = (await producersOf(context, topic)).producers
     .filter((each) => each.partition === partition && each.transactionStart !== null)
     .sort((a, b) => Number(a.transactionStart) - Number(b.transactionStart))[0];
   if (open === undefined) return [];
@@ -68,7 +68,7 @@ async function openTransaction(
   const whose = transactionalId ?? `producer ${producerId}`;
   const seconds = lastTimestamp === null
     ? 0
-    : Math.max(0, Math.round((by.surface.clock.now() - lastTimestamp) / 1000));
+    : Math.max(0, Math.round((context.surface.clock.now() - lastTimestamp) / 1000));
   return [{
     code: "openTransaction",
     message:
@@ -89,7 +89,7 @@ interface PartitionProgress {
 }
 
 async function stallReasons(
-  by: By,
+  context: By,
   state: ClusterState,
   { topic, partition, committed, offsets, stable }: PartitionProgress,
   { hasMembers, hasOwner }: { readonly hasMembers: boolean; readonly hasOwner: boolean },
@@ -107,7 +107,7 @@ async function stallReasons(
   }
   const stableEnd = stable[partition];
   if (stableEnd !== null && committed >= stableEnd && stableEnd < offsets.ends[partition]!) {
-    problems.push(...await openTransaction(by, topic, partition));
+    problems.push(...await openTransaction(context, topic, partition));
   }
   const bytes = state.times.bytesAt(position);
   if (bytes !== null && bytes > PARTITION_FETCH_BYTES_DEFAULT) {
@@ -175,15 +175,15 @@ interface GroupSnapshot {
 }
 
 async function partitionRow(
-  by: By,
+  context: By,
   { group, committed, owners, offsets, stable }: GroupSnapshot,
   { topic: name, partition }: TopicPartition,
 ): Promise<GroupPartition> {
-  const { surface } = by;
-  const state = stateOf(surface);
+  const { surface: serviceHost } = context;
+  const state = stateOf(serviceHost);
   const key = partitionName(name, partition);
   const committedOffset = committed.get(key) ?? null;
-  const topic = surface.topics.get(name);
+  const topic = serviceHost.topics.get(name);
   const ends = offsets.get(name) ?? { beginnings: [], ends: [], unavailable: [] };
   const [beginning, end] = [ends.beginnings[partition] ?? null, ends.ends[partition] ?? null];
   const lag = committedOffset === null ? null : lagAt(committedOffset.offset, ends, partition);
@@ -202,20 +202,22 @@ async function partitionRow(
     lagSeconds: lag === null ? null : secondsSince(state, waiting === null ? [] : [waiting]),
     trend: lag === null ? null : state.trends.observe(`${group.groupId}/${key}`, lag),
     memberId,
-    problems: committedOffset === null || topic === undefined ? [] : await stallReasons(by, state, {
-      topic,
-      partition,
-      committed: committedOffset.offset,
-      offsets: ends,
-      stable: stable.get(name)!,
-    }, { hasMembers: group.members.length > 0, hasOwner: memberId !== null }),
+    problems: committedOffset === null || topic === undefined
+      ? []
+      : await stallReasons(context, state, {
+        topic,
+        partition,
+        committed: committedOffset.offset,
+        offsets: ends,
+        stable: stable.get(name)!,
+      }, { hasMembers: group.members.length > 0, hasOwner: memberId !== null }),
   };
 }
 
-export async function groupDetails(by: By, groupId: string): Promise<GroupDetails> {
-  const { surface, cluster } = by;
-  const state = stateOf(surface);
-  const [group, committed] = await fromCoordinator(by, groupId, () =>
+export async function groupDetails(context: By, groupId: string): Promise<GroupDetails> {
+  const { surface: serviceHost, cluster } = context;
+  const state = stateOf(serviceHost);
+  const [group, committed] = await fromCoordinator(context, groupId, () =>
     Promise.all([
       describeGroup(cluster, groupId),
       committedOffsets(cluster, groupId),
@@ -223,21 +225,21 @@ export async function groupDetails(by: By, groupId: string): Promise<GroupDetail
   const owners = ownersOf(group);
   const topicPartitions = partitionsOf(group, committed);
   const topics = [...new Set(topicPartitions.map(({ topic }) => topic))]
-    .flatMap((name) => surface.topics.get(name) ?? []);
+    .flatMap((name) => serviceHost.topics.get(name) ?? []);
   const [offsets, stable] = await Promise.all([
     topicOffsets(state.nodes, topics),
     offsetsAt(state.nodes, topics, LATEST, READ_COMMITTED),
   ]);
   const { type, protocolType, coordinator: { id: coordinator } } = group;
   const listed = { groupId, type, protocolType, state: group.state, coordinator };
-  const [row] = await rowsFrom(surface, [listed], {
+  const [row] = await rowsFrom(serviceHost, [listed], {
     committed: new Map([[groupId, byTopic(groupId, [...committed.values()])]]),
     members: new Map([[groupId, group.members.length]]),
     offsets,
   });
   const snapshot = { group, committed, owners, offsets, stable };
   const partitions = await Promise.all(
-    topicPartitions.map((each) => partitionRow(by, snapshot, each)),
+    topicPartitions.map((each) => partitionRow(context, snapshot, each)),
   );
   return {
     ...row,

@@ -55,15 +55,15 @@ export interface LagSources extends LagClock {
 
 /** Computes the lag of all groups. */
 export async function groupLags(
-  surface: { readonly pacer: Pacer; readonly topics: ReadonlyMap<string, TopicImage> },
+  serviceHost: { readonly pacer: Pacer; readonly topics: ReadonlyMap<string, TopicImage> },
   state: LagSources,
 ): Promise<GroupLags> {
   const [{ byGroup, unavailableCoordinators }, offsets] = await Promise.all([
     state.readers.get(),
     state.offsets.get(),
   ]);
-  const { pacer } = surface;
-  const lags = await pacer.run(lagsOf(byGroup, surface.topics, offsets));
+  const { pacer } = serviceHost;
+  const lags = await pacer.run(lagsOf(byGroup, serviceHost.topics, offsets));
   await state.times.find([...lags.values()].flatMap(({ waiting }) => waiting));
   return {
     byGroup: await pacer.run(secondsOf(state, lags)),

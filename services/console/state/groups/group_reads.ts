@@ -8,11 +8,11 @@ import { stateOf } from "../cluster_state.ts";
 
 /** Throws COORDINATOR_NOT_AVAILABLE. `read` must have no side effects. */
 export async function fromCoordinator<T>(
-  { surface, cluster }: By,
+  { surface: serviceHost, cluster }: By,
   groupId: string,
   read: () => Promise<T>,
 ): Promise<T> {
-  const partitions = surface.topics.get(GROUP_METADATA_TOPIC)?.partitions ?? [];
+  const partitions = serviceHost.topics.get(GROUP_METADATA_TOPIC)?.partitions ?? [];
   const index = hashOf(groupId) % partitions.length;
   if (partitions.length > 0 && partitions[index].leader < 0) {
     throw groupUnavailableError(
@@ -20,5 +20,5 @@ export async function fromCoordinator<T>(
       `${partitionName(GROUP_METADATA_TOPIC, index)} has no leader`,
     );
   }
-  return await readGroup({ cluster, monitor: stateOf(surface).nodes.monitor }, groupId, read);
+  return await readGroup({ cluster, monitor: stateOf(serviceHost).nodes.monitor }, groupId, read);
 }

@@ -56,12 +56,12 @@ export interface GroupFacts {
 }
 
 export async function rowsFrom(
-  surface: ServiceHost,
+  serviceHost: ServiceHost,
   groups: readonly ListedGroup[],
   { committed, members, offsets }: GroupFacts,
 ): Promise<Group[]> {
-  const state = stateOf(surface);
-  const { topics } = surface;
+  const state = stateOf(serviceHost);
+  const { topics } = serviceHost;
   const lags = groups.map(({ groupId }) => lagOf(committed.get(groupId) ?? [], topics, offsets));
   await state.times.find(lags.flatMap(({ waiting }) => waiting));
   return groups.map((group, i) => {
@@ -80,26 +80,29 @@ export async function rowsFrom(
 }
 
 /** Returns the rows of these groups with current values. */
-async function groupRows(surface: ServiceHost, groups: readonly ListedGroup[]): Promise<Group[]> {
-  const state = stateOf(surface);
+async function groupRows(
+  serviceHost: ServiceHost,
+  groups: readonly ListedGroup[],
+): Promise<Group[]> {
+  const state = stateOf(serviceHost);
   const [committed, members] = await Promise.all([
     committedBy(state.nodes, groups),
     memberCounts(state, groups),
   ]);
   const names = new Set([...committed.values()].flat().map(({ topic }) => topic));
-  const consumed = [...names].flatMap((name) => surface.topics.get(name) ?? []);
+  const consumed = [...names].flatMap((name) => serviceHost.topics.get(name) ?? []);
   const offsets = await topicOffsets(state.nodes, consumed);
-  return await rowsFrom(surface, groups, { committed, members, offsets });
+  return await rowsFrom(serviceHost, groups, { committed, members, offsets });
 }
 
 type Sort = typeof GROUP_SORTS[number];
 
 async function sortValues(
-  surface: ServiceHost,
+  serviceHost: ServiceHost,
   sort: Sort,
   groups: readonly ListedGroup[],
 ): Promise<(group: ListedGroup) => SortValue> {
-  const state = stateOf(surface);
+  const state = stateOf(serviceHost);
   switch (sort) {
     case "groupId":
       return ({ groupId }) => groupId;
@@ -146,13 +149,13 @@ function* visibleGroups(
 }
 
 export async function groupsPage(
-  surface: ServiceHost,
-  asker: Caller,
+  serviceHost: ServiceHost,
+  caller: Caller,
   options: GroupsWanted,
 ): Promise<Groups> {
   const { sort = "groupId", topic, limit, after } = options;
-  const { pacer } = surface;
-  const state = stateOf(surface);
+  const { pacer } = serviceHost;
+  const state = stateOf(serviceHost);
   const listing = await state.groups.get();
   const known = listing.byId;
   const unavailable = [...listing.unavailableCoordinators];
@@ -163,9 +166,9 @@ export async function groupsPage(
     groups = (byTopic.get(topic) ?? []).flatMap(({ groupId }) => known.get(groupId) ?? []);
   }
   const visible = await pacer.run(
-    visibleGroups(groups, options, surface.sightOf(asker, "GROUP")),
+    visibleGroups(groups, options, serviceHost.sightOf(caller, "GROUP")),
   );
-  const valueOf = await sortValues(surface, sort, visible);
+  const valueOf = await sortValues(serviceHost, sort, visible);
   const entries = function* (): Generator<Entry<ListedGroup>> {
     for (const group of visible) {
       yield { item: group, name: group.groupId, value: valueOf(group) };
@@ -174,7 +177,7 @@ export async function groupsPage(
   const order = options.order ?? (sort === "groupId" || sort === "state" ? "asc" : "desc");
   const { items, total, next } = await pacer.run(pageOf(entries(), { order, limit, after }));
   return {
-    items: await groupRows(surface, items),
+    items: await groupRows(serviceHost, items),
     total,
     next,
     unavailableCoordinators: ascending(unavailable),

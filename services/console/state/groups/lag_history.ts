@@ -57,16 +57,20 @@ export function lagAtTime(
   return lag;
 }
 
-export async function groupHistory(by: By, groupId: string): Promise<GroupHistory> {
-  const { surface, cluster } = by;
-  const { nodes } = stateOf(surface);
+export async function groupHistory(context: By, groupId: string): Promise<GroupHistory> {
+  const { surface: serviceHost, cluster } = context;
+  const { nodes } = stateOf(serviceHost);
   // The coordinator authorizes the caller here. A nonexistent group has no offsets, so describing
   // it then throws.
-  const committed = await fromCoordinator(by, groupId, () => committedOffsets(cluster, groupId));
+  const committed = await fromCoordinator(
+    context,
+    groupId,
+    () => committedOffsets(cluster, groupId),
+  );
   if (committed.size === 0) await describeGroup(cluster, groupId);
-  const now = Math.round(surface.clock.now());
+  const now = Math.round(serviceHost.clock.now());
   const names = new Set([...committed.values()].map(({ topic }) => topic));
-  const topics = [...names].flatMap((name) => surface.topics.get(name) ?? []);
+  const topics = [...names].flatMap((name) => serviceHost.topics.get(name) ?? []);
   const partitions = topics.reduce((sum, { partitions }) => sum + partitions.length, 0);
   const current = await offsetsAt(nodes, topics, LATEST);
   const unavailable = committed.values().filter(({ topic, partition }) =>
@@ -74,12 +78,15 @@ export async function groupHistory(by: By, groupId: string): Promise<GroupHistor
   );
   const unavailablePartitions = Array.from(
     Map.groupBy(unavailable, ({ topic }) => topic),
-    ([topic, ofTopic]) => ({ topic, partitions: ascending(ofTopic.map(({ partition }) => partition)) }),
+    ([topic, ofTopic]) => ({
+      topic,
+      partitions: ascending(ofTopic.map(({ partition }) => partition)),
+    }),
   );
   if (partitions === 0 || unavailablePartitions.length > 0) {
     return { samples: [], unavailablePartitions };
   }
-  const commits = await commitsSince(by, groupId, now - SPAN_MS);
+  const commits = await commitsSince(context, groupId, now - SPAN_MS);
   const affordable = Math.floor(LOOKUPS_MAX / partitions);
   const count = Math.max(SAMPLES_MIN, Math.min(SAMPLES_MAX, affordable));
   const samples: GroupHistory["samples"] = [];

@@ -30,14 +30,14 @@ function isPlainCopy(record: EncodedRecord): boolean {
 
 /** `compression` is the codec of the request. Throws `Problem` and `KafkaError`. */
 export async function rejectMaskedCompression(
-  by: By,
+  context: By,
   topic: string,
   records: readonly EncodedRecord[],
   compression: string,
 ): Promise<void> {
   if (!records.some(({ source }) => source?.hasMasks)) return;
   if (records.length === 1 && isPlainCopy(records[0])) return;
-  if (compression === "none" && !(await produceConfigs(by, topic)).isCompressed) return;
+  if (compression === "none" && !(await produceConfigs(context, topic)).isCompressed) return;
   for (const [i, record] of records.entries()) {
     if (!await copiesMaskedBytes(record)) continue;
     const field = `records.${i}.source`;

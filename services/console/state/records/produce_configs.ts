@@ -10,9 +10,12 @@ export interface ProduceConfigs {
 }
 
 /** A producer needs no permission to describe configs, and would learn these by producing. */
-export async function produceConfigs({ surface }: By, name: string): Promise<ProduceConfigs> {
-  using cluster = surface.ownClient("console");
-  const configs = await configsOf(cluster, { kind: "topic", name }, surface.config);
+export async function produceConfigs(
+  { surface: serviceHost }: By,
+  name: string,
+): Promise<ProduceConfigs> {
+  using cluster = serviceHost.ownClient("console");
+  const configs = await configsOf(cluster, { kind: "topic", name }, serviceHost.config);
   const valueOf = (key: string) => configs.find(({ name }) => name === key)?.value;
   const compression = valueOf("compression.type");
   return {

@@ -16,21 +16,21 @@ export interface Download {
  * Throws `Problem` and `KafkaError`.
  */
 export async function downloadPart(
-  by: By,
+  context: By,
   topic: string,
   position: RecordPosition,
   part: RecordPart,
   isDecoded: boolean,
 ): Promise<Download> {
-  const { surface, asker } = by;
-  const record = await storedRecord(by, topic, position);
+  const { surface: serviceHost, asker: caller } = context;
+  const record = await storedRecord(context, topic, position);
   const bytes = record[part];
   if (bytes === null) {
     throw new Problem(404, "RESOURCE_NOT_FOUND", `The ${part} of this record is null.`);
   }
   // The view decides what the caller may see: it returns base64 only if all bytes may be shown.
   const format = isDecoded ? "auto" : "base64";
-  const view = viewOf(surface, asker, topic, {
+  const view = viewOf(serviceHost, caller, topic, {
     keyFormat: format,
     valueFormat: format,
     bytesMax: isDecoded ? Infinity : 1,
@@ -42,7 +42,7 @@ export async function downloadPart(
     return { bytes: new TextEncoder().encode(data), extension: masked ? `masked.${type}` : type };
   }
   if (encoding === "base64" && !masked) return { bytes, extension: "bin" };
-  surface.auditOf(asker)
+  serviceHost.auditOf(caller)
     .denied("Fetch", { operation: "READ", resource: `Topic:${topic}`, rule: "takhin.mask.fields" });
   throw new ReadDeniedError(
     `The raw ${part} may contain masked fields (takhin.mask.fields). Download the decoded ` +

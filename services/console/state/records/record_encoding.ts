@@ -175,11 +175,13 @@ class RecordEncoder {
 
 /** `field` is the record's path in the request. Throws `Problem` and `KafkaError`. */
 export async function encodeRecord(
-  by: By,
+  context: By,
   topic: string,
   input: NewRecord,
   field: string,
 ): Promise<EncodedRecord> {
-  const source = input.source ? await readSource(by, topic, input.source, `${field}.source`) : null;
-  return await new RecordEncoder(by, topic, input, source, field).encode();
+  const source = input.source
+    ? await readSource(context, topic, input.source, `${field}.source`)
+    : null;
+  return await new RecordEncoder(context, topic, input, source, field).encode();
 }

@@ -192,14 +192,15 @@ export interface RecordsPage {
  */
 export async function readPage(
   client: ClusterClient,
-  surface: ServiceHost,
+  serviceHost: ServiceHost,
   request: RecordsWanted,
   shownBytes: (record: StoredRecord) => number,
   bytesMax: number,
 ): Promise<RecordsPage> {
   const readers = Array.from(
     request.places,
-    ([partition, position]) => new PartitionReader(client, surface, request, partition, position),
+    ([partition, position]) =>
+      new PartitionReader(client, serviceHost, request, partition, position),
   );
   const heads = new Map<PartitionReader, StoredRecord>();
   const advance = async (reader: PartitionReader) => {

@@ -28,8 +28,11 @@ const WRITE_BIT = 1 << 4;
 
 const names = new TextDecoder();
 
-async function requireWrite({ surface, asker, cluster }: By, topic: string): Promise<void> {
-  if (!surface.config.text("authorizer.class.name")) return;
+async function requireWrite(
+  { surface: serviceHost, asker: caller, cluster }: By,
+  topic: string,
+): Promise<void> {
+  if (!serviceHost.config.text("authorizer.class.name")) return;
   const { topics: [{ errorCode, topicAuthorizedOperations }] } = await cluster.ask(Metadata, {
     topics: [{ name: topic }],
     allowAutoTopicCreation: false,
@@ -37,12 +40,16 @@ async function requireWrite({ surface, asker, cluster }: By, topic: string): Pro
   });
   requireNoError(errorCode);
   if ((topicAuthorizedOperations & WRITE_BIT) !== 0) return;
-  surface.auditOf(asker).denied("Produce", { operation: "WRITE", resource: `Topic:${topic}` });
+  serviceHost.auditOf(caller).denied("Produce", { operation: "WRITE", resource: `Topic:${topic}` });
   throw new KafkaError("TOPIC_AUTHORIZATION_FAILED", `Not authorized to write to topic ${topic}`);
 }
 
 /** Whether the source's decoded form encodes to fewer bytes than the source has. */
-async function dropsData({ surface }: By, source: Source, part: RecordPart): Promise<boolean> {
+async function dropsData(
+  { surface: serviceHost }: By,
+  source: Source,
+  part: RecordPart,
+): Promise<boolean> {
   const { record } = source;
   const decoded = (await source.view()).decoded[part];
   if (decoded?.type !== "PROTOBUF") return false;
@@ -52,7 +59,7 @@ async function dropsData({ surface }: By, source: Source, part: RecordPart): Pro
     markOf(payload, part === "key", recordHeaders)!.data.length;
   try {
     const content = { data, schemaId, subject: subject ?? undefined, message };
-    const { payload } = await encodeWithSchema(surface, content, part);
+    const { payload } = await encodeWithSchema(serviceHost, content, part);
     return sizeOf(payload, []) < sizeOf(record[part]!, headers);
   } catch (error) {
     if (error instanceof ContentError) return true;
@@ -61,7 +68,7 @@ async function dropsData({ surface }: By, source: Source, part: RecordPart): Pro
 }
 
 async function previewOf(
-  by: By,
+  context: By,
   topic: string,
   input: NewRecord,
   record: Pick<StoredRecord, "key" | "value" | "headers"> & { readonly source: Source | null },
@@ -69,7 +76,9 @@ async function previewOf(
   const { source, headers } = record;
   // Decoding reads only the key, the value and the headers of a record.
   const stored = { ...record, control: null } as unknown as StoredRecord;
-  const decoded = await withRegistry(() => viewOf(by.surface, by.asker, topic).decode(stored));
+  const decoded = await withRegistry(() =>
+    viewOf(context.surface, context.asker, topic).decode(stored)
+  );
   const partOf = async (part: RecordPart): Promise<ContentPreview | null> => {
     if (record[part] === null) return null;
     const schema = decoded[part];
@@ -79,7 +88,7 @@ async function previewOf(
       schema: schema &&
         { id: schema.id, type: schema.type, subject: schema.subject, message: schema.message },
       dropsData: source !== null && input[part]?.encoding === "schema" &&
-        await dropsData(by, source, part),
+        await dropsData(context, source, part),
     };
   };
   return {
@@ -91,13 +100,13 @@ async function previewOf(
 
 /** Throws `KafkaError` and `Problem`, as producing would. */
 export async function previewRecords(
-  by: By,
+  context: By,
   topic: string,
   { records, compression = "none" }: ProduceRequest,
 ): Promise<Produced> {
-  const encoded = await encodeRecords(by, topic, records, compression);
-  await requireWrite(by, topic);
-  const { bytesMax, isCompacted } = await produceConfigs(by, topic);
+  const encoded = await encodeRecords(context, topic, records, compression);
+  await requireWrite(context, topic);
+  const { bytesMax, isCompacted } = await produceConfigs(context, topic);
   const previews: RecordPreview[] = [];
   for (const [i, record] of encoded.entries()) {
     if (isCompacted && record.key === null) {
@@ -112,7 +121,7 @@ export async function previewRecords(
     }
     previews.push({
       partition: record.partition,
-      ...await previewOf(by, topic, records[i], record),
+      ...await previewOf(context, topic, records[i], record),
     });
   }
   return { records: [], previews };

@@ -92,15 +92,15 @@ async function resolve(
 }
 
 export async function recordsPage(
-  by: By,
+  context: By,
   name: string,
   query: z.output<typeof RecordsQuery>,
 ): Promise<Records> {
-  const { surface, asker } = by;
-  using cluster = maskingClientOf(surface, asker);
+  const { surface: serviceHost, asker: caller } = context;
+  using cluster = maskingClientOf(serviceHost, caller);
   const { limit = RECORDS_LIMIT, isolation } = query;
-  const topic = requireTopic(by, name);
-  const state = stateOf(surface);
+  const topic = requireTopic(context, name);
+  const state = stateOf(serviceHost);
   const cursor = query.after === undefined
     ? firstCursor(topic, query)
     : cursorOf(query.after, topic);
@@ -112,7 +112,7 @@ export async function recordsPage(
   const shown = (bytes: Uint8Array | null) => Math.min(bytes?.length ?? 0, SHOWN_BYTES_MAX);
   const page = await readPage(
     cluster,
-    surface,
+    serviceHost,
     {
       topic,
       isForward,
@@ -125,16 +125,16 @@ export async function recordsPage(
     ({ key, value }) => shown(key) + shown(value),
     RECORDS_BYTES_MAX,
   );
-  const view = viewOf(surface, asker, name, {
+  const view = viewOf(serviceHost, caller, name, {
     keyFormat: query.keyAs,
     valueFormat: query.valueAs,
   });
   // Decoding and masking read a whole value, however little of it is shown.
-  const turns = new Turns(surface);
+  const yielder = new Turns(serviceHost);
   const items: Record[] = [];
   for (const { partition, record } of page.records) {
     items.push(await view.show(partition, record));
-    await turns.next();
+    await yielder.next();
   }
   const unresolved = [...cursor.positions.keys()].filter((partition) => !places.has(partition));
   const unavailablePartitions = ascending([...unresolved, ...page.unavailable]);
@@ -155,14 +155,14 @@ export async function recordsPage(
  * offset.
  */
 export async function wholeRecord(
-  by: By,
+  context: By,
   name: string,
   partition: number,
   offset: number,
   query: z.output<typeof RecordQuery>,
 ): Promise<Record> {
-  const record = await storedRecord(by, name, { partition, offset });
-  const view = viewOf(by.surface, by.asker, name, {
+  const record = await storedRecord(context, name, { partition, offset });
+  const view = viewOf(context.surface, context.asker, name, {
     keyFormat: query.keyAs,
     valueFormat: query.valueAs,
     bytesMax: Infinity,

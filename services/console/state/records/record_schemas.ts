@@ -13,9 +13,9 @@ export interface Encoded {
   readonly header?: readonly [name: string, value: Uint8Array];
 }
 
-async function serdesOf(surface: ServiceHost): Promise<Serdes> {
+async function serdesOf(serviceHost: ServiceHost): Promise<Serdes> {
   const { registryOf } = await import("../../../registry/serdes.ts");
-  return registryOf(surface);
+  return registryOf(serviceHost);
 }
 
 /** Converts a `RegistryError` to the API's error; the console would report it as an internal error. */
@@ -33,36 +33,36 @@ export async function withRegistry<T>(run: () => T | Promise<T>): Promise<T> {
 
 /** Throws `Problem`. */
 export async function messageNames(
-  surface: ServiceHost,
-  asker: Caller,
+  serviceHost: ServiceHost,
+  caller: Caller,
   id: number,
   subject?: string,
 ): Promise<readonly string[]> {
   const { requireRight } = await import("../../../registry/http/rights.ts");
-  await withRegistry(() => requireRight(surface, asker, "Read"));
-  const schema = await findSchema(surface, id, subject);
+  await withRegistry(() => requireRight(serviceHost, caller, "Read"));
+  const schema = await findSchema(serviceHost, id, subject);
   if (schema === null) throw new Problem(404, "RESOURCE_NOT_FOUND", `Schema ${id} not found.`);
   return schema.parsed.messageNames?.() ?? [];
 }
 
 function findSchema(
-  surface: ServiceHost,
+  serviceHost: ServiceHost,
   id: number,
   subject?: string,
 ): Promise<RegisteredSchema | null> {
-  return withRegistry(async () => (await serdesOf(surface)).schemaById(id, subject));
+  return withRegistry(async () => (await serdesOf(serviceHost)).schemaById(id, subject));
 }
 
 /** Throws `ContentError`, and `Problem` if the registry cannot be read. */
 export async function encodeWithSchema(
-  surface: ServiceHost,
+  serviceHost: ServiceHost,
   { data, schemaId, subject, message, schemaIdIn }: NewContent,
   part: RecordPart,
 ): Promise<Encoded> {
   if (schemaId === undefined) throw new ContentError('The encoding "schema" requires a schemaId');
-  const schema = await findSchema(surface, schemaId, subject);
+  const schema = await findSchema(serviceHost, schemaId, subject);
   if (schema === null) throw new ContentError(`Schema ${schemaId} not found in the registry`);
-  const serdes = await serdesOf(surface);
+  const serdes = await serdesOf(serviceHost);
   const options = { logicalTypes: true, message };
   try {
     return schemaIdIn === "header"

@@ -23,21 +23,21 @@ export interface Source {
 
 /** Requires permission to read the topic. Throws `Problem` and `KafkaError`. */
 export async function readSource(
-  by: By,
+  context: By,
   topic: string,
   position: RecordPosition,
   field: string,
 ): Promise<Source> {
-  const record = await storedRecord(by, topic, position);
+  const record = await storedRecord(context, topic, position);
   if (record.control !== null) {
     const message = `${field}: A transaction marker cannot be produced again.`;
     throw new Problem(409, "INVALID_RECORD", message, field);
   }
-  const view = viewOf(by.surface, by.asker, topic);
+  const view = viewOf(context.surface, context.asker, topic);
   let viewed: ReturnType<Source["view"]> | undefined;
   return {
     record,
-    hasMasks: !masksOf(by.surface, by.asker, topic).forRecord(record).isEmpty,
+    hasMasks: !masksOf(context.surface, context.asker, topic).forRecord(record).isEmpty,
     view: () =>
       viewed ??= withRegistry(async () => {
         const decoded = await view.decode(record);

@@ -32,17 +32,17 @@ function retainedBytes({ key, value, headers, source }: EncodedRecord): number {
 
 /** Throws `KafkaError` and `Problem`. */
 export async function encodeRecords(
-  by: By,
+  context: By,
   topic: string,
   records: readonly NewRecord[],
   compression: string,
 ): Promise<PendingRecord[]> {
-  const { length: partitionCount } = requireTopic(by, topic).partitions;
-  const turns = new Turns(by.surface);
+  const { length: partitionCount } = requireTopic(context, topic).partitions;
+  const yielder = new Turns(context.surface);
   const pending: PendingRecord[] = [];
   let bytes = 0;
   for (const [i, input] of records.entries()) {
-    const record = await encodeRecord(by, topic, input, `records.${i}`);
+    const record = await encodeRecord(context, topic, input, `records.${i}`);
     bytes += retainedBytes(record);
     if (bytes > REQUEST_BYTES_MAX) {
       const message = `The records exceed ${REQUEST_BYTES_MAX} bytes. Send fewer per request.`;
@@ -55,11 +55,11 @@ export async function encodeRecords(
         `Topic ${topic} has no partition ${partition}; it has ${partitionCount} partitions`;
       throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", message);
     }
-    const timestamp = input.timestamp ?? Math.round(by.surface.clock.now());
+    const timestamp = input.timestamp ?? Math.round(context.surface.clock.now());
     pending.push({ ...record, partition, timestamp });
-    await turns.next();
+    await yielder.next();
   }
-  await rejectMaskedCompression(by, topic, pending, compression);
+  await rejectMaskedCompression(context, topic, pending, compression);
   return pending;
 }
 
@@ -68,17 +68,17 @@ export async function encodeRecords(
  * `KafkaError` and `Problem`.
  */
 export async function produceRecords(
-  by: By,
+  context: By,
   topic: string,
   { records, compression = "none" }: ProduceRequest,
 ): Promise<Produced> {
-  const { surface, cluster } = by;
-  const inputs = await encodeRecords(by, topic, records, compression);
+  const { surface: serviceHost, cluster } = context;
+  const inputs = await encodeRecords(context, topic, records, compression);
   // Records without a key all go to one partition, as with Kafka's sticky partitioner.
-  const keyless = Math.floor(Math.random() * requireTopic(by, topic).partitions.length);
+  const keyless = Math.floor(Math.random() * requireTopic(context, topic).partitions.length);
   const byPartition = Map.groupBy(inputs, ({ partition }) => partition ?? keyless);
   const positions = new Map<RecordInput, { readonly partition: number; readonly offset: string }>();
-  const { identities } = stateOf(surface);
+  const { identities } = stateOf(serviceHost);
   const identity = await identities.take();
   const writer = new BatchWriter({
     cluster,

@@ -16,21 +16,21 @@ export interface RecordPosition {
 
 /** Throws `Problem` if there is no readable record at the offset, and `KafkaError` if reading is denied. */
 export async function storedRecord(
-  by: By,
+  context: By,
   topic: string,
   { partition, ...position }: RecordPosition,
 ): Promise<StoredRecord> {
   const offset = Number(position.offset);
-  const leader = requireTopic(by, topic).partitions[partition]?.leader;
+  const leader = requireTopic(context, topic).partitions[partition]?.leader;
   if (leader === undefined) {
     throw new KafkaError(
       "UNKNOWN_TOPIC_OR_PARTITION",
       `Topic ${topic} has no partition ${partition}`,
     );
   }
-  using cluster = maskingClientOf(by.surface, by.asker);
+  using cluster = maskingClientOf(context.surface, context.asker);
   try {
-    const fetched = await stateOf(by.surface).nodes.readFrom(
+    const fetched = await stateOf(context.surface).nodes.readFrom(
       leader,
       () =>
         fetchStored(cluster, topic, new Map([[partition, offset]]), { maxWaitMs: 0, bytesMax: 1 }),

@@ -12,8 +12,10 @@ import { stateOf } from "../cluster_state.ts";
  * Returns transactional IDs by producer ID, omitting those that the caller may not describe or
  * whose coordinator is unavailable.
  */
-async function transactionalIds({ surface, cluster }: By): Promise<Map<number, string>> {
-  const states = await stateOf(surface).nodes.askAll(async (node) =>
+async function transactionalIds(
+  { surface: serviceHost, cluster }: By,
+): Promise<Map<number, string>> {
+  const states = await stateOf(serviceHost).nodes.askAll(async (node) =>
     (await cluster.askNode(node, ListTransactions, { producerIdFilters: [] })).transactionStates
   );
   return new Map(states.map(({ producerId, transactionalId }) => [producerId, transactionalId]));
@@ -25,12 +27,16 @@ export interface Producers {
   readonly unavailable: readonly number[];
 }
 
-export async function producersOf(by: By, { name, partitions }: TopicImage): Promise<Producers> {
+export async function producersOf(
+  context: By,
+  { name, partitions }: TopicImage,
+): Promise<Producers> {
   const byLeader = Map.groupBy(partitions.keys(), (partition) => partitions[partition].leader);
-  const { nodes } = stateOf(by.surface);
+  const { nodes } = stateOf(context.surface);
   const responses = await nodes.ask(byLeader, partitions.length, async (node, partitionIndexes) => {
     const { topics } = await nodes.whole(
-      () => by.cluster.askNode(node, DescribeProducers, { topics: [{ name, partitionIndexes }] }),
+      () =>
+        context.cluster.askNode(node, DescribeProducers, { topics: [{ name, partitionIndexes }] }),
       ({ topics }) => topics.flatMap(({ partitions }) => partitions.map((each) => each.errorCode)),
     );
     return topics.flatMap(({ partitions }) => partitions);
@@ -44,7 +50,7 @@ export async function producersOf(by: By, { name, partitions }: TopicImage): Pro
       return activeProducers.map((producer) => ({ ...producer, partition: partitionIndex }));
     },
   );
-  const ids = found.length === 0 ? new Map<number, string>() : await transactionalIds(by);
+  const ids = found.length === 0 ? new Map<number, string>() : await transactionalIds(context);
   const producers = found.map((producer) => ({
     partition: producer.partition,
     producerId: String(producer.producerId),

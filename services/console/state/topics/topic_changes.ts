@@ -44,18 +44,24 @@ const LISTED_GROUPS_MAX = 100;
  * Returns the topic from local metadata. Throws UNKNOWN_TOPIC_OR_PARTITION if it does not exist or
  * the caller may not describe it.
  */
-export function requireTopic({ surface, asker }: Omit<By, "cluster">, name: string): TopicImage {
-  const topic = surface.topics.get(name);
-  if (topic !== undefined && surface.sightOf(asker, "TOPIC")(name)) return topic;
+export function requireTopic(
+  { surface: serviceHost, asker: caller }: Omit<By, "cluster">,
+  name: string,
+): TopicImage {
+  const topic = serviceHost.topics.get(name);
+  if (topic !== undefined && serviceHost.sightOf(caller, "TOPIC")(name)) return topic;
   if (topic !== undefined) {
-    surface.auditOf(asker).denied("Metadata", { operation: "DESCRIBE", resource: `Topic:${name}` });
+    serviceHost.auditOf(caller).denied("Metadata", {
+      operation: "DESCRIBE",
+      resource: `Topic:${name}`,
+    });
   }
   throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", `Topic "${name}" does not exist`);
 }
 
 /** Waits until local metadata reflects a change, so that the caller's next request sees it. */
-async function waitForMetadata(surface: ServiceHost, isApplied: () => boolean): Promise<void> {
-  const { clock } = surface;
+async function waitForMetadata(serviceHost: ServiceHost, isApplied: () => boolean): Promise<void> {
+  const { clock } = serviceHost;
   const untilMs = clock.monotonic() + PROPAGATION_MS_MAX;
   while (!isApplied() && clock.monotonic() < untilMs) {
     await pause(clock, POLL_MS);
@@ -63,7 +69,7 @@ async function waitForMetadata(surface: ServiceHost, isApplied: () => boolean): 
 }
 
 export async function createTopic(
-  { surface, cluster }: By,
+  { surface: serviceHost, cluster }: By,
   { name, partitions, replicationFactor, configs = {} }: NewTopic,
   dryRun: boolean,
 ): Promise<TopicCreated> {
@@ -80,7 +86,7 @@ export async function createTopic(
   });
   const [{ errorCode, errorMessage, topicId, ...created }] = response.topics;
   requireNoError(errorCode, errorMessage);
-  if (!dryRun) await waitForMetadata(surface, () => surface.topics.has(name));
+  if (!dryRun) await waitForMetadata(serviceHost, () => serviceHost.topics.has(name));
   return {
     dryRun,
     warnings: [],
@@ -105,13 +111,13 @@ function partitionsWarning(before: number, after: number): Notice[] {
 }
 
 export async function changeTopic(
-  by: By,
+  context: By,
   name: string,
   { partitions: count, configs = {} }: TopicPatch,
   dryRun: boolean,
 ): Promise<TopicChanged> {
-  const { surface, cluster } = by;
-  const before = requireTopic(by, name).partitions.length;
+  const { surface: serviceHost, cluster } = context;
+  const before = requireTopic(context, name).partitions.length;
   const after = count ?? before;
   const alter = async (validateOnly: boolean) => {
     if (after === before) return;
@@ -126,14 +132,14 @@ export async function changeTopic(
   const entity = { kind: "topic", name } as const;
   // Validate all changes before applying any.
   await alter(true);
-  const broker = surface.config;
+  const broker = serviceHost.config;
   const changes = await changeConfigs(cluster, entity, configs, { dryRun: true, broker });
   if (!dryRun) {
     if (Object.keys(configs).length > 0) await alterConfigs(cluster, entity, configs, false);
     await alter(false);
     await waitForMetadata(
-      surface,
-      () => (surface.topics.get(name)?.partitions.length ?? after) >= after,
+      serviceHost,
+      () => (serviceHost.topics.get(name)?.partitions.length ?? after) >= after,
     );
   }
   return {
@@ -160,16 +166,16 @@ function hasMembers({ state }: { readonly state: string }): boolean {
 }
 
 /** Returns the groups and producers that use a topic. */
-async function usageOf(by: By, topic: TopicImage): Promise<TopicUse> {
-  const { surface, asker } = by;
-  const state = stateOf(surface);
+async function usageOf(context: By, topic: TopicImage): Promise<TopicUse> {
+  const { surface: serviceHost, asker: caller } = context;
+  const state = stateOf(serviceHost);
   const [readers, groups, offsets, { producers, unavailable }] = await Promise.all([
     state.readers.get(),
     state.groups.get(),
     topicOffsets(state.nodes, [topic]),
-    producersOf(by, topic).catch(noneIfDenied),
+    producersOf(context, topic).catch(noneIfDenied),
   ]);
-  const canDescribe = surface.sightOf(asker, "GROUP");
+  const canDescribe = serviceHost.sightOf(caller, "GROUP");
   const matching = (readers.byTopic.get(topic.name) ?? []).filter(({ groupId }) =>
     canDescribe(groupId)
   );
@@ -231,13 +237,21 @@ function usageWarnings(usage: TopicUse): Notice[] {
   return warnings;
 }
 
-export async function deleteTopic(by: By, name: string, dryRun: boolean): Promise<TopicDeleted> {
-  const { surface, asker, cluster } = by;
-  const topic = requireTopic(by, name);
-  const usedBy = await usageOf(by, topic);
-  const [{ partitions, unavailablePartitions, records, bytes }] = await topicRows(surface, asker, [
-    topic,
-  ]);
+export async function deleteTopic(
+  context: By,
+  name: string,
+  dryRun: boolean,
+): Promise<TopicDeleted> {
+  const { surface: serviceHost, asker: caller, cluster } = context;
+  const topic = requireTopic(context, name);
+  const usedBy = await usageOf(context, topic);
+  const [{ partitions, unavailablePartitions, records, bytes }] = await topicRows(
+    serviceHost,
+    caller,
+    [
+      topic,
+    ],
+  );
   if (!dryRun) {
     const response = await cluster.ask(DeleteTopics, {
       topics: [{ name }],
@@ -246,7 +260,7 @@ export async function deleteTopic(by: By, name: string, dryRun: boolean): Promis
     });
     const [{ errorCode, errorMessage }] = response.responses;
     requireNoError(errorCode, errorMessage);
-    await waitForMetadata(surface, () => surface.topics.get(name)?.id !== topic.id);
+    await waitForMetadata(serviceHost, () => serviceHost.topics.get(name)?.id !== topic.id);
   }
   return {
     dryRun,
@@ -266,14 +280,14 @@ export interface Emptying {
 }
 
 export async function emptyTopic(
-  by: By,
+  context: By,
   name: string,
   { partitions: selected, before: until = Infinity }: Emptying,
   dryRun: boolean,
 ): Promise<TopicEmptied> {
-  const { surface, cluster } = by;
-  const topic = requireTopic(by, name);
-  const policy = (await configsOf(cluster, { kind: "topic", name }, surface.config))
+  const { surface: serviceHost, cluster } = context;
+  const topic = requireTopic(context, name);
+  const policy = (await configsOf(cluster, { kind: "topic", name }, serviceHost.config))
     .find((config) => config.name === "cleanup.policy")?.value ?? "delete";
   if (!policy.includes("delete")) {
     throw new KafkaError(
@@ -282,7 +296,7 @@ export async function emptyTopic(
         "tombstones, or set cleanup.policy to compact,delete",
     );
   }
-  const offsets = (await topicOffsets(stateOf(surface).nodes, [topic])).get(name)!;
+  const offsets = (await topicOffsets(stateOf(serviceHost).nodes, [topic])).get(name)!;
   const partitions = selected ?? [...topic.partitions.keys()];
   requireAvailable(name, offsets, partitions);
   const moves = partitions.map((partition) => {
@@ -295,8 +309,8 @@ export async function emptyTopic(
     }
     return { partition, before: start, after: Math.max(start, Math.min(end, until)) };
   });
-  const usedBy = await usageOf(by, topic);
-  if (!dryRun) await deleteRecords(by, topic, moves);
+  const usedBy = await usageOf(context, topic);
+  if (!dryRun) await deleteRecords(context, topic, moves);
   return {
     dryRun,
     warnings: usageWarnings(usedBy),

@@ -14,19 +14,19 @@ const READ_COMMITTED = 1;
 const text = (offset: number | null | undefined) => offset == null ? null : String(offset);
 
 export async function topicDetails(
-  by: By,
+  context: By,
   name: string,
 ): Promise<TopicDetails> {
-  const { surface, asker, cluster } = by;
-  const topic = requireTopic(by, name);
-  const { nodes, sizes } = stateOf(surface);
+  const { surface: serviceHost, asker: caller, cluster } = context;
+  const topic = requireTopic(context, name);
+  const { nodes, sizes } = stateOf(serviceHost);
   const found = topicOffsets(nodes, [topic]);
   const [[row], offsets, stable, size, configs, metadata] = await Promise.all([
-    topicRows(surface, asker, [topic], { found }),
+    topicRows(serviceHost, caller, [topic], { found }),
     found,
     offsetsAt(nodes, [topic], LATEST, READ_COMMITTED),
     sizes.get(),
-    configsOf(cluster, { kind: "topic", name }, surface.config),
+    configsOf(cluster, { kind: "topic", name }, serviceHost.config),
     cluster.metadata([name]),
   ]);
   const offline = new Map(

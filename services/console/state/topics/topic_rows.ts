@@ -98,62 +98,67 @@ interface RowsOptions {
 
 /** Returns the rows of these topics with current values. */
 export async function topicRows(
-  surface: ServiceHost,
-  asker: Caller,
+  serviceHost: ServiceHost,
+  caller: Caller,
   topics: readonly TopicImage[],
   { found, quick = false }: RowsOptions = {},
 ): Promise<Topic[]> {
-  const state = stateOf(surface);
+  const state = stateOf(serviceHost);
   const wait = <T>(cache: Survey<T>) => quick ? cache.within(QUICK_MS) : cache.get();
   const [offsets, sizes, readers] = await Promise.all([
     found ?? topicOffsets(state.nodes, topics),
     wait(state.sizes),
     wait(state.readers),
   ]);
-  const consumersOf = visibleConsumers(readers ?? NO_CONSUMERS, surface.sightOf(asker, "GROUP"));
+  const consumersOf = visibleConsumers(
+    readers ?? NO_CONSUMERS,
+    serviceHost.sightOf(caller, "GROUP"),
+  );
   const { unavailableCoordinators } = readers ?? NO_CONSUMERS;
   // Each topic may have thousands of groups, so yield between topics.
-  const rows = await surface.pacer.run(mapInSteps(topics, (topic) => {
+  const rows = await serviceHost.pacer.run(mapInSteps(topics, (topic) => {
     const logOffsets = offsets.get(topic.name) ?? unknownOffsets(topic);
     const reading = consumersOf(topic.name);
     return { topic, logOffsets, reading, candidates: stragglers(topic, logOffsets, reading) };
   }));
   await state.times.find(rows.flatMap(({ candidates }) => candidates.map((each) => each.position)));
-  return await surface.pacer.run(mapInSteps(rows, ({ topic, logOffsets, reading, candidates }) => {
-    const { name, id, partitions } = topic;
-    return {
-      name,
-      id,
-      isInternal: isInternalTopic(name),
-      partitions: partitions.length,
-      replicationFactor: partitions[0]?.replicas.length ?? 0,
-      withoutLeader: partitions.filter(({ leader }) => leader < 0).length,
-      underReplicated: partitions.filter(({ replicas, isr }) =>
-        isr.length < replicas.length
-      ).length,
-      unavailablePartitions: [...logOffsets.unavailable],
-      unavailableCoordinators: [...unavailableCoordinators],
-      records: recordsIn(logOffsets),
-      bytes: sizes === null ? null : bytesOf(topic, sizes),
-      recordsPerSecond: state.rates.observe(id, producedTo(logOffsets)),
-      groups: readers === null
-        ? null
-        : lowerBound(reading.length, unavailableCoordinators.length === 0),
-      slowestGroup: slowestOf(state, topic, logOffsets, candidates),
-    };
-  }));
+  return await serviceHost.pacer.run(
+    mapInSteps(rows, ({ topic, logOffsets, reading, candidates }) => {
+      const { name, id, partitions } = topic;
+      return {
+        name,
+        id,
+        isInternal: isInternalTopic(name),
+        partitions: partitions.length,
+        replicationFactor: partitions[0]?.replicas.length ?? 0,
+        withoutLeader: partitions.filter(({ leader }) => leader < 0).length,
+        underReplicated: partitions.filter(({ replicas, isr }) =>
+          isr.length < replicas.length
+        ).length,
+        unavailablePartitions: [...logOffsets.unavailable],
+        unavailableCoordinators: [...unavailableCoordinators],
+        records: recordsIn(logOffsets),
+        bytes: sizes === null ? null : bytesOf(topic, sizes),
+        recordsPerSecond: state.rates.observe(id, producedTo(logOffsets)),
+        groups: readers === null
+          ? null
+          : lowerBound(reading.length, unavailableCoordinators.length === 0),
+        slowestGroup: slowestOf(state, topic, logOffsets, candidates),
+      };
+    }),
+  );
 }
 
 type Sort = typeof TOPIC_SORTS[number];
 
 /** Returns a function that gives each topic's sort value, after loading the data for all topics. */
 async function sortValues(
-  surface: ServiceHost,
-  asker: Caller,
+  serviceHost: ServiceHost,
+  caller: Caller,
   sort: Sort,
   topics: readonly TopicImage[],
 ): Promise<(topic: TopicImage) => SortValue> {
-  const state = stateOf(surface);
+  const state = stateOf(serviceHost);
   switch (sort) {
     case "name":
       return ({ name }) => name;
@@ -165,7 +170,7 @@ async function sortValues(
     }
     case "groups": {
       const readers = await state.readers.get();
-      const consumersOf = visibleConsumers(readers, surface.sightOf(asker, "GROUP"));
+      const consumersOf = visibleConsumers(readers, serviceHost.sightOf(caller, "GROUP"));
       const isComplete = readers.unavailableCoordinators.length === 0;
       return ({ name }) => lowerBound(consumersOf(name).length, isComplete);
     }
@@ -179,8 +184,11 @@ async function sortValues(
     const { foundMs } = state.offsets;
     return (topic) => state.rates.observe(`all/${topic.id}`, producedTo(offsetsOf(topic)), foundMs);
   }
-  const consumersOf = visibleConsumers(await state.readers.get(), surface.sightOf(asker, "GROUP"));
-  const positions = await surface.pacer.run(positionsOf(topics, offsetsOf, consumersOf));
+  const consumersOf = visibleConsumers(
+    await state.readers.get(),
+    serviceHost.sightOf(caller, "GROUP"),
+  );
+  const positions = await serviceHost.pacer.run(positionsOf(topics, offsetsOf, consumersOf));
   await state.times.find([...positions.values()].flat());
   return (topic) =>
     lowerBound(
@@ -231,20 +239,20 @@ function* visibleTopics(
 }
 
 export async function topicsPage(
-  surface: ServiceHost,
-  asker: Caller,
+  serviceHost: ServiceHost,
+  caller: Caller,
   options: TopicsWanted,
 ): Promise<Topics> {
   const { sort = "name", quick, limit, after } = options;
-  const { pacer } = surface;
+  const { pacer } = serviceHost;
   const topics = await pacer.run(
-    visibleTopics(surface, options, surface.sightOf(asker, "TOPIC")),
+    visibleTopics(serviceHost, options, serviceHost.sightOf(caller, "TOPIC")),
   );
-  const valueOf = await sortValues(surface, asker, sort, topics);
+  const valueOf = await sortValues(serviceHost, caller, sort, topics);
   const entries = function* (): Generator<Entry<TopicImage>> {
     for (const topic of topics) yield { item: topic, name: topic.name, value: valueOf(topic) };
   };
   const order = options.order ?? (sort === "name" ? "asc" : "desc");
   const { items, total, next } = await pacer.run(pageOf(entries(), { order, limit, after }));
-  return { items: await topicRows(surface, asker, items, { quick }), total, next };
+  return { items: await topicRows(serviceHost, caller, items, { quick }), total, next };
 }
