@@ -129,6 +129,11 @@ function validateProposal(
   if (isNomination && !isInOnlineDirectory(image, partition, members[0].brokerId)) {
     return ErrorCode.INELIGIBLE_REPLICA;
   }
+  // The leader may not know yet that the follower's disk has failed. Kafka does not check this.
+  const added = [...ids].filter((id) => !partition.isr.includes(id));
+  if (!added.every((id) => isInOnlineDirectory(image, partition, id))) {
+    return ErrorCode.INELIGIBLE_REPLICA;
+  }
   if (leaderRecoveryState === LeaderRecoveryState.RECOVERING) {
     const mayRecover = partition.leaderRecoveryState === LeaderRecoveryState.RECOVERING;
     if (!mayRecover || ids.size > 1) return ErrorCode.INVALID_REQUEST;

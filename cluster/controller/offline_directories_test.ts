@@ -2,6 +2,9 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { dataOf, idOf, TestCluster, type TestClusterOptions } from "../testing/test_cluster.ts";
 import { AssignReplicasToDirsRequest } from "../../protocol/messages/73_assign_replicas_to_dirs.ts";
 import { requestOf } from "../testing/test_cluster.ts";
+import { ErrorCode } from "../../protocol/errors.ts";
+import { AlterPartitionRequest } from "../../protocol/messages/56_alter_partition.ts";
+import { alterPartition } from "./alter_partition.ts";
 import { assignReplicasToDirs } from "./replica_directories.ts";
 
 const [ONE, TWO] = [idOf(1), idOf(2)];
@@ -124,4 +127,21 @@ Deno.test("offline directory: is ignored if metadata.version has no directory as
   const cluster = new TestCluster({ metadataVersion: 16, elr: false });
   cluster.createTopic("t");
   assertEquals(heartbeat(cluster, [idOf(1001)]), []);
+});
+
+Deno.test("offline directory: a leader cannot add its replicas back to the ISR", () => {
+  const cluster = clusterWith([2, 1]);
+  heartbeat(cluster, [TWO]);
+  const { leaderEpoch, partitionEpoch } = cluster.partition("t");
+  const request = requestOf(AlterPartitionRequest, {
+    brokerId: 2,
+    brokerEpoch: cluster.image.brokers.get(2)!.epoch,
+    topics: [{
+      topicId: cluster.image.topicsByName.get("t")!.id,
+      partitions: [{ partitionIndex: 0, leaderEpoch, partitionEpoch, newIsr: [2, 1] }],
+    }],
+  }, 2);
+  const { topics } = cluster.decide((context) => alterPartition(request, 2, context));
+  assertEquals(topics![0].partitions![0].errorCode, ErrorCode.INELIGIBLE_REPLICA);
+  assertEquals(cluster.partition("t").isr, [2]);
 });

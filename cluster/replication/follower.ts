@@ -1,4 +1,5 @@
 /** The leader's view of one follower (`ReplicaState` in Kafka). */
+import { UNASSIGNED_DIRECTORY } from "../directory_ids.ts";
 
 /** The follower has not fetched yet. */
 const UNKNOWN_OFFSET = -1;
@@ -29,6 +30,8 @@ export class Follower {
   logStartOffset = UNKNOWN_OFFSET;
   /** The broker epoch in the last fetch, or null before the first fetch. */
   brokerEpoch: number | null = null;
+  /** The log directory of the follower's replica, according to the metadata. */
+  directoryId: string = UNASSIGNED_DIRECTORY;
   private fetchedMs = -Infinity;
   /**
    * Time of the second-to-last fetch. The follower was alive after it, because it fetches again

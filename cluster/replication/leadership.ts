@@ -23,6 +23,8 @@ export interface LeadershipHost {
    * Whether the broker may join the ISR with this epoch. An epoch of -1 matches any registration.
    */
   mayBeInSync(brokerId: number, brokerEpoch: number): boolean;
+  /** Returns true unless the broker's log directory is known to be offline. */
+  isDirectoryOnline(brokerId: number, directoryId: string): boolean;
   /** Whether the broker has since registered with a newer epoch. */
   isReplaced(brokerId: number, brokerEpoch: number): boolean;
   /** Sends an ISR proposal to the controller. */
@@ -51,10 +53,14 @@ export class Leadership {
    * Applies partition state from the controller. `epochStartOffset` is null unless a new leader
    * epoch starts.
    */
-  apply({ replicas, isr, elr }: PartitionImage, epochStartOffset: number | null): void {
+  apply(image: PartitionImage, epochStartOffset: number | null): void {
+    const { replicas, directories, isr, elr } = image;
     const { host } = this;
     this.followers = replicas.filter((id) => id !== host.nodeId)
       .map((id) => this.find(id) ?? new Follower(id));
+    for (const follower of this.followers) {
+      follower.directoryId = directories[replicas.indexOf(follower.id)];
+    }
     this.proposal = null;
     for (const follower of this.followers) {
       if (this.inSync.committed.includes(follower.id) && !isr.includes(follower.id)) {
@@ -125,8 +131,14 @@ export class Leadership {
       this.isEligible(follower);
   }
 
-  private isEligible({ id, brokerEpoch }: Follower): boolean {
-    return brokerEpoch !== null && this.host.mayBeInSync(id, brokerEpoch);
+  /**
+   * A fetch that was sent before the follower's disk failed may be processed after the controller
+   * has removed it from the ISR. It must not bring the follower back, or writes would stall for
+   * `replica.lag.time.max.ms`.
+   */
+  private isEligible({ id, brokerEpoch, directoryId }: Follower): boolean {
+    return brokerEpoch !== null && this.host.mayBeInSync(id, brokerEpoch) &&
+      this.host.isDirectoryOnline(id, directoryId);
   }
 
   /**

@@ -17,7 +17,8 @@ class TestLeader {
   }
 
   apply(isr: number[], epochStartOffset: number | null = null): void {
-    const image = { replicas: [1, 2, 3], isr, elr: [] } as unknown as PartitionImage;
+    const directories = ["dir-1", "dir-2", "dir-3"];
+    const image = { replicas: [1, 2, 3], directories, isr, elr: [] } as unknown as PartitionImage;
     this.leadership.apply(image, epochStartOffset);
   }
 
@@ -187,4 +188,18 @@ Deno.test("Leadership: ISR members get a full lag period in a new epoch", () => 
   assertEquals([leader.leadership.isHeard, leader.committed], [true, 3]);
   leader.nowMs += LAG_MS_MAX + 1;
   assertEquals([leader.shrunk, leader.leadership.isHeard], [[1], false]);
+});
+
+Deno.test("Leadership: a late fetch from a replica in an offline directory is ignored", () => {
+  const leader = new TestLeader([1, 2, 3], 10);
+  leader.host.offlineDirectories.add("dir-3");
+  leader.apply([1, 2]);
+  leader.fetch(3, 10);
+  assertEquals(leader.expandedBy(3, 10), null);
+  leader.endOffset = 12;
+  leader.fetch(2, 12);
+  assertEquals(leader.committed, 12);
+  leader.host.offlineDirectories.clear();
+  leader.fetch(3, 12);
+  assertEquals(leader.expandedBy(3, 12), [1, 2, 3]);
 });

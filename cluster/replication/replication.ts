@@ -6,6 +6,7 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import { every, type Timer } from "../../lib/async/clock.ts";
 import { PeerGoneError } from "../../peers/peer_gone.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
+import { isOnlineDirectory } from "../directory_ids.ts";
 import { mayBeInSync, type MetadataImage, type PartitionImage } from "../image/metadata_image.ts";
 import type { Partition, PartitionHost } from "../replicas/partition.ts";
 import { Silence, silenceMsMax } from "../failure_detector.ts";
@@ -107,6 +108,10 @@ export class Replication implements PartitionHost {
 
   mayBeInSync(brokerId: number, brokerEpoch: number): boolean {
     return mayBeInSync(this.image(), brokerId, brokerEpoch);
+  }
+
+  isDirectoryOnline(brokerId: number, directoryId: string): boolean {
+    return isOnlineDirectory(this.image().brokers.get(brokerId), directoryId);
   }
 
   isReplaced(brokerId: number, brokerEpoch: number): boolean {

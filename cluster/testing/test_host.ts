@@ -11,6 +11,7 @@ export class TestHost implements PartitionHost {
   readonly proposed: InSyncProposal[] = [];
   /** Brokers that cannot join the ISR. */
   readonly fenced = new Set<number>();
+  readonly offlineDirectories = new Set<string>();
   isOutOfSession = false;
   get isLongAway(): boolean {
     return this.isOutOfSession;
@@ -39,6 +40,10 @@ export class TestHost implements PartitionHost {
   mayBeInSync(brokerId: number, brokerEpoch: number): boolean {
     return !this.fenced.has(brokerId) &&
       (brokerEpoch === -1 || brokerEpoch === (this.epochs.get(brokerId) ?? brokerEpoch));
+  }
+
+  isDirectoryOnline(_brokerId: number, directoryId: string): boolean {
+    return !this.offlineDirectories.has(directoryId);
   }
 
   isReplaced(brokerId: number, brokerEpoch: number): boolean {
