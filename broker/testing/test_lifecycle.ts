@@ -1,4 +1,5 @@
 /** A broker's lifecycle with a fake controller, on a manual clock. */
+import { Deadline } from "../../lib/testing/wait.ts";
 import { inLaterTurn } from "../../lib/async/clock.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { completed } from "../../protocol/codec/complete.ts";
@@ -98,7 +99,11 @@ export class Node {
     let isDone = false;
     const end = () => void (isDone = true);
     work.then(end, end);
-    for (await turn(); !isDone; await turn()) this.clock.advance(stepMs);
+    const deadline = new Deadline("the lifecycle operation to end");
+    for (await turn(); !isDone; await turn()) {
+      deadline.check();
+      this.clock.advance(stepMs);
+    }
     return await work;
   }
 

@@ -181,7 +181,11 @@ Deno.test("http overload: pipelined requests yield to the event loop until one i
   await waitUntil(() => fixture.requests > 0);
   for (let i = 0; i < 20; i++) await nextIteration();
   assert(fixture.requests < 20);
-  for (; fixture.requests <= 40; await nextIteration()) fixture.clock.advance(0);
+  await waitUntil(() => {
+    if (fixture.requests > 40) return true;
+    fixture.clock.advance(0);
+    return false;
+  }, "the rejected requests to be handled");
   await waitUntil(() => fixture.requests === 80);
 });
 
@@ -194,7 +198,10 @@ Deno.test("http overload: unauthenticated HTTP/2 connections open a bounded numb
     await waitUntil(() => fixture.requests > 0);
     for (let i = 0; i < 20; i++) await nextIteration();
     assert(fixture.requests < 10);
-    for (; fixture.requests < 50; await nextIteration()) fixture.clock.advance(0);
+    await waitUntil(() => {
+      fixture.clock.advance(0);
+      return fixture.requests >= 50;
+    }, "all requests to be handled");
   } finally {
     session.destroy();
   }

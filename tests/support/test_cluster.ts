@@ -4,6 +4,7 @@ import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
 import type { Broker } from "../../server/broker.ts";
 import { startBroker } from "../../server/start_broker.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
+import { waitFor } from "../../lib/testing/wait.ts";
 import { MemoryNetwork } from "./memory_network.ts";
 import type { Configs } from "./test_broker.ts";
 import { WireClient } from "./wire_client.ts";
@@ -105,9 +106,12 @@ export class TestCluster implements AsyncDisposable {
   async controllers(): Promise<{ active: TestNode; other: TestNode }> {
     const topics = [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }];
     const running = this.nodes.find(({ broker }) => broker !== null)!;
-    const answer = await this.connect(running).request(DescribeQuorum, 0, { topics });
-    const { leaderId } = answer.topics[0].partitions[0];
-    const active = this.nodes.find(({ id }) => id === leaderId)!;
+    const client = this.connect(running);
+    const active = await waitFor(async () => {
+      const response = await client.request(DescribeQuorum, 0, { topics });
+      const { leaderId } = response.topics[0].partitions[0];
+      return this.nodes.find(({ id }) => id === leaderId);
+    }, "a quorum leader");
     return { active, other: this.nodes.find((node) => node !== active && node.broker !== null)! };
   }
 

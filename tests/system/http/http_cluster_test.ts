@@ -12,7 +12,6 @@ import { assertEquals } from "../../../lib/testing/assert.ts";
 import { type Cluster, startCluster } from "../../../mod.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
-import { pause } from "../../support/pause.ts";
 import { waitFor, waitUntil } from "../../../lib/testing/wait.ts";
 
 const HTTP = {
@@ -143,8 +142,10 @@ Deno.test("three nodes: one that leads nothing tells as much as the others", asy
     assertEquals((await json(url, "/groups/g")).partitions[0].end, "3");
     assertEquals((await json(url, "/topics/t/records")).items.length, 6);
     const { id } = await json(url, "/topics/t/searches", { text: "b" });
-    let search = await json(url, `/searches/${id}`);
-    for (; search.state !== "done"; await pause(20)) search = await json(url, `/searches/${id}`);
+    const search = await waitFor(async () => {
+      const status = await json(url, `/searches/${id}`);
+      return status.state === "done" ? status : null;
+    }, "the search to end");
     assertEquals(search.items.length, 2);
     const { nodes } = await json(url, "/cluster");
     assertEquals(nodes.map(({ state }: { state: string }) => state), Array(3).fill("serving"));
