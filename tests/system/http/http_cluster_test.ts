@@ -24,7 +24,7 @@ const HTTP = {
 async function httpUrl(logger: LogRecorder, node: number): Promise<string> {
   return await waitFor(
     () => {
-      const line = logger.of("HTTP is served").findLast(({ fields }) => fields.node === node);
+      const line = logger.of("listening for HTTP").findLast(({ fields }) => fields.node === node);
       if (line !== undefined) return String(line.fields.address);
     },
     `the HTTP address of node ${node}`,

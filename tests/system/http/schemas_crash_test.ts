@@ -22,7 +22,7 @@ async function startRegistry(dataFolder: string) {
     dataFolder,
     settings: { "takhin.registry.address": "127.0.0.1:0" },
   });
-  const { address } = await node.logged("HTTP is served");
+  const { address } = await node.logged("listening for HTTP");
   const ask = async (path: string, body?: unknown) => {
     const response = await fetch(`${address}${path}`, {
       method: body === undefined ? "GET" : "POST",

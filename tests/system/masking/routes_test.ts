@@ -156,7 +156,7 @@ const PROBES: Readonly<Record<string, Probe>> = {
     const subscriptions = [{ topics: ["orders"] }, { topic_pattern: "ord.*" }, {
       partitions: [{ topic: "orders", partition: 0 }],
     }];
-    const ownPort = loggedAddresses(site, "HTTP is served").at(-1)!;
+    const ownPort = loggedAddresses(site, "listening for HTTP").at(-1)!;
     const replies = [await site.consume(subscriptions[0], "binary", ownPort)];
     for (const subscription of subscriptions) replies.push(await site.consume(subscription));
     for (const format of ["json", "avro", "jsonschema", "protobuf"]) {

@@ -68,7 +68,7 @@ export class OutageCluster implements AsyncDisposable {
       this.nodes.set(id, await NodeProcess.launch({ dataFolder: settings["log.dirs"], settings }));
     }
     await Promise.all(this.nodes.values().map((node) => node.logged("takhin is ready")));
-    this.url = String((await this.nodes.get(1)!.logged("HTTP is served")).address);
+    this.url = String((await this.nodes.get(1)!.logged("listening for HTTP")).address);
   }
 
   private async fill(): Promise<void> {
