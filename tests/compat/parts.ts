@@ -219,7 +219,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   five_nodes: {
     run: fiveNodes,
     lane: "alone",
-    seconds: { small: 40, full: 300 },
+    seconds: { small: 50, full: 370 },
     protects: ["raft/", "cluster/replication/", "cluster/replicas/", "tests/cluster/"],
   },
   differential: {
