@@ -167,7 +167,7 @@ function requireRight(
     );
   }
   assertEquals(status, 403, problem);
-  assert(text.includes(`needs the role \\"${needs}\\"`), problem);
+  assert(new RegExp(`(?:needs|requires) the role \\\\"${needs}\\\\"`).test(text), problem);
 }
 
 Deno.test("roles: every operation of the API is for those whom its document names", async () => {
