@@ -96,11 +96,11 @@ function watchFirstRead(socket: Socket, report: (error: unknown) => void): void 
  */
 export function secureConnect(
   connect: Connect,
-  { tls, login }: ClientSecurity,
+  { tls, login: credentials }: ClientSecurity,
   random: Random,
   report: (failure: SecurityFailure) => void = () => {},
 ): Connect {
-  if (tls === null && login === null) return connect;
+  if (tls === null && credentials === null) return connect;
   return async (options) => {
     const { hostname, signal } = options;
     const plain = await connect(options);
@@ -111,11 +111,16 @@ export function secureConnect(
     let open: LimitedSocket | null = tls === null ? plain : null;
     try {
       const socket: LimitedSocket = open ??= await secureAsClient(plain, hostname, tls!);
-      if (login === null) {
+      if (credentials === null) {
         watchFirstRead(socket, (error) => report({ step: "tls", error }));
         return socket;
       }
-      const sessionMs = await logInAt(new SocketTransport(socket), await login(), random, hostname);
+      const sessionMs = await logInAt(
+        new SocketTransport(socket),
+        await credentials(),
+        random,
+        hostname,
+      );
       return sessionMs === 0 ? socket : Object.assign(socket, { sessionMs });
     } catch (error) {
       const step = open === null || error instanceof TlsError ? "tls" : "authentication";

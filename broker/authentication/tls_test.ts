@@ -104,13 +104,13 @@ Deno.test("tls: a plaintext client is disconnected, and the reason is logged", a
   const client = await node.connect();
   await client.send(Metadata, 12, { topics: null });
   assertEquals(await client.isClosed(), true);
-  assertEquals(node.logger.closeReasons, ["a client without TLS came to a listener with TLS"]);
+  assertEquals(node.logger.closeReasons, ["a plaintext client connected to a TLS listener"]);
 });
 
 Deno.test("tls: startup fails with a clear error if there is no usable key", async () => {
   const assertStartFails = (configs: Configs) => assertRejects(() => start(configs), ConfigError);
   const { message } = await assertStartFails({ "ssl.keystore.location": "" });
-  assertEquals(message, "ssl.keystore.location: it must name the key of a listener with TLS");
+  assertEquals(message, "ssl.keystore.location: a TLS listener requires a keystore");
   const other = await assertStartFails({ "ssl.keystore.location": file("ca.crt") });
   assertEquals(other.message.endsWith("it has no private key"), true, other.message);
 });

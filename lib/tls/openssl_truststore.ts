@@ -100,7 +100,7 @@ export class OpensslTruststore {
       }
       if (result === OK) break;
     }
-    // Without a store nothing is trusted, and OpenSSL reports what is missing.
+    // Without a store nothing is trusted, and OpenSSL reports the missing issuer.
     result ??= this.verifyWith(null, request) || UNSPECIFIED;
     // `SSL_get_error` would report the errors of failed attempts as a failure of the handshake.
     this.library.ERR_clear_error();

@@ -24,7 +24,7 @@ function decode({ label, body }: { label: string; body: string }): Uint8Array {
   throw new SyntaxError(`its ${label} block is corrupt`);
 }
 
-/** The certificates in a text, as DER. Throws `SyntaxError`. */
+/** Returns the certificates in a PEM string, as DER. Throws `SyntaxError`. */
 export const pemCertificates = (text: string): Uint8Array[] =>
   blocksOf(text).filter(({ label }) => label === "CERTIFICATE").map(decode);
 
@@ -37,7 +37,9 @@ function parseWithRuntime(key: string, passphrase?: string): string | null {
   }
 }
 
-/** The first private key in a text, unencrypted, as PKCS #8 in PEM. Throws `SyntaxError`. */
+/**
+ * Returns the first private key in a PEM string, decrypted, as PKCS #8 PEM. Throws `SyntaxError`.
+ */
 export async function pemPrivateKey(text: string, password: string | null): Promise<string> {
   const block = blocksOf(text).find(({ label }) => label.endsWith("PRIVATE KEY"));
   if (block === undefined) throw new SyntaxError("it has no private key");

@@ -17,7 +17,7 @@ async function runOnOldRuntime(module: "main.ts" | "mod.ts", then = "") {
   return { code, stdout: decoder.decode(stdout), stderr: decoder.decode(stderr) };
 }
 
-const REFUSAL = /Deno 2\.7\.11 is too old, .* use `npx -y deno@[\d.]+` in place of `deno`/;
+const REFUSAL = /Deno 2\.7\.11 is too old: .* use `npx -y deno@[\d.]+` instead of `deno`/;
 
 Deno.test("on a runtime that is too old the program ends with one line that names the right one", async () => {
   const { code, stdout, stderr } = await runOnOldRuntime("main.ts");

@@ -48,7 +48,7 @@ Deno.test("a value that a key cannot have is refused, with what it may be", asyn
 
 Deno.test("what would leave a node open is refused instead of passed over", async () => {
   const listener = await refused(["--set", "listeners=SSL://127.0.0.1:0"]);
-  assertAll(listener, ["ssl.keystore.location", "must name the key"]);
+  assertAll(listener, ["ssl.keystore.location", "requires a keystore"]);
   const authorizer = await refused([
     "--set",
     "authorizer.class.name=com.example.Authorizer",

@@ -28,7 +28,10 @@ Deno.test("options of start win over --set, and say what is wrong with them", as
     return stderr;
   };
   assertStringIncludes(await refused("--port", "65536"), "--port: 65536 is more than 65535");
-  assertStringIncludes(await refused("--nodes", "0"), '--nodes: "0" is not a whole number from 1');
+  assertStringIncludes(
+    await refused("--nodes", "0"),
+    '--nodes: "0" must be an integer of at least 1',
+  );
   assertStringIncludes(await refused("--nodes", "101"), "--nodes: one machine runs at most 100");
   // Not the folder of whoever has started a node here.
   await using folder = await TemporaryFolder.make();
