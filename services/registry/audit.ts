@@ -1,4 +1,4 @@
-/** Describes changes of the registry for the audit log, without the schemas and settings themselves. */
+/** Describes registry changes for the audit log, without the schema text or config values. */
 import type { ServiceHost } from "../host.ts";
 import { RegistryError } from "./core/errors.ts";
 import type { Change } from "./core/records.ts";
@@ -19,7 +19,7 @@ function describe(change: Change): Record<string, unknown> {
   return { ...key, id, ...isDeleted ? { deleted: "softly" } : {} };
 }
 
-/** Records one event for each record of `_schemas`. `error` is null if they were written. */
+/** Logs one event for each `_schemas` record. `error` is null if the write succeeded. */
 export function auditChanges(audit: ChangeAudit, changes: readonly Change[], error: unknown): void {
   const code = error instanceof RegistryError ? error.code : INTERNAL_ERROR;
   const outcome = error === null ? {} : { errors: [code] };

@@ -2,7 +2,7 @@ import { TestBroker } from "../../tests/support/test_broker.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { REGISTRY } from "./mount.ts";
 
-Deno.test("registry: changes are audited once with the caller, and without the schema", async () => {
+Deno.test("registry: each change is audited once, with the caller and without the schema text", async () => {
   await using node = await TestBroker.start({
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": "User:ANONYMOUS",

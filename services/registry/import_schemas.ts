@@ -36,7 +36,7 @@ export interface PartOptions {
   readonly schema?: RegisteredSchema;
   /** The Protobuf message, if the file names none. */
   readonly message?: string;
-  /** How messages spell the option for `message`. */
+  /** The name of the option that sets `message`, for error messages. */
   readonly messageOption: string;
 }
 
@@ -54,7 +54,7 @@ type RecordHeader = SerializedRecord["headers"][number];
 
 const partName = (isKey: boolean) => isKey ? "key" : "value";
 
-function named(headers: readonly RecordHeader[]): Header[] {
+function decodeHeaderNames(headers: readonly RecordHeader[]): Header[] {
   return headers.map(([name, value]) => [lenient.decode(name), value]);
 }
 
@@ -190,7 +190,7 @@ export class RegistrySchemas implements ImportSchemas {
       throw new RejectedRecordError(`Schema ${schemaId} is not in the registry; register it first`);
     }
     this.compare(schema, content, warn);
-    const marked = markOf(EMPTY, isKey, named(headers));
+    const marked = markOf(EMPTY, isKey, decodeHeaderNames(headers));
     const message = content.message ?? this.messageFor(schema, content, isKey, marked?.data);
     const encode: Encode = (json, logicalTypes) =>
       this.encode(schema, json, { message, logicalTypes }, isKey, headers, marked !== null);
@@ -211,8 +211,9 @@ export class RegistrySchemas implements ImportSchemas {
     const names = parsed.messageNames?.() ?? [];
     if (names.length <= 1) return undefined;
     const { message, messageOption } = this.options[partName(isKey)];
-    const known = (indexesInHeader?.length ? parsed.recordName(indexesInHeader) : null) ?? message;
-    if (known !== undefined) return known;
+    const knownValue = (indexesInHeader?.length ? parsed.recordName(indexesInHeader) : null) ??
+      message;
+    if (knownValue !== undefined) return knownValue;
     const matches = (message: string) =>
       attempt(() => parsed.fromJson(json, { message })) instanceof Uint8Array;
     const matching = names.length > MESSAGES_TRIED_MAX ? names : names.filter(matches);
@@ -253,8 +254,8 @@ export class RegistrySchemas implements ImportSchemas {
     subject = `${this.options.topic}-${partName(isKey)}`,
   ): Promise<RegisteredSchema | null> {
     const key = `${id} ${subject}`;
-    const known = this.schemas.get(key);
-    if (known !== undefined) return known.schema;
+    const knownValue = this.schemas.get(key);
+    if (knownValue !== undefined) return knownValue.schema;
     const schema = await this.options.serdes.schemaById(id, subject);
     this.schemas.set(key, { schema });
     return schema;
@@ -280,7 +281,7 @@ export class RegistrySchemas implements ImportSchemas {
     headers: readonly RecordHeader[],
     warn: (message: string) => void,
   ): Promise<void> {
-    const mark = markOf(bytes, isKey, named(headers))?.mark;
+    const mark = markOf(bytes, isKey, decodeHeaderNames(headers))?.mark;
     // Small big-endian integers look like the ID 0, which no schema has.
     if (mark === undefined || ("id" in mark && mark.id === 0)) return;
     const name = "id" in mark ? `ID ${mark.id}` : `GUID ${mark.guid}`;
@@ -310,7 +311,7 @@ export class RegistrySchemas implements ImportSchemas {
       const bytes = record[partName(isKey)];
       const strategy = validation[partName(isKey)] as SubjectNameStrategy | null;
       if (bytes === null || strategy === null) continue;
-      const marked = markOf(bytes, isKey, named(record.headers));
+      const marked = markOf(bytes, isKey, decodeHeaderNames(record.headers));
       const key = `${isKey} ${JSON.stringify(marked?.mark)}`;
       const verdict = this.verdicts.get(key) ??
         await registry.read((view) => judgeSchema(view, marked, { topic, isKey, strategy }));

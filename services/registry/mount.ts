@@ -1,4 +1,7 @@
-/** The schema registry: below `/registry` of the node's HTTP address, and on one of its own as Confluent's has it. */
+/**
+ * The schema registry service. It is served under `/registry` on the node's HTTP address, and at
+ * the root of a dedicated address like Confluent Schema Registry.
+ */
 import type { HttpService, SchemaValidator, ServiceHost } from "../host.ts";
 
 export const REGISTRY: HttpService = {
@@ -10,7 +13,7 @@ export const REGISTRY: HttpService = {
   },
 };
 
-/** For topics that take only records with registered schemas. */
+/** Creates the validator for topics with schema validation enabled. */
 export async function openSchemaValidator(surface: ServiceHost): Promise<SchemaValidator> {
   const { RecordSchemas } = await import("./record_schemas.ts");
   const { sharedRegistry } = await import("./registry.ts");

@@ -1,5 +1,5 @@
 /**
- * Looks whether records were written with schemas that are registered for their topic
+ * Validates that records use schemas that are registered for their topic
  * (`confluent.value.schema.validation`).
  */
 import type { RefusedRecord, SchemaRules, SchemaValidator } from "../host.ts";
@@ -18,24 +18,24 @@ import { judgeSchema, type SchemaUse, type SchemaVerdict } from "./core/schema_u
 import type { Registry, RegistryView } from "./registry.ts";
 import { type MarkedPayload, markOf, PREFIX_BYTES } from "./schemas/payload.ts";
 
-/** Of how many topics' keys and values it is kept which ids are good. */
+/** The maximum number of cache entries. A topic has one for its keys and one for its values. */
 const PARTS_MAX = 10_000;
 
-/** How many records of a batch are named as refused. */
-const REFUSED_MAX = 10_000;
+/** The maximum number of rejected records that are reported for a batch. */
+const REJECTIONS_MAX = 10_000;
 
-/** A topic's keys or values, with the ids and GUIDs that are known to be good for them. */
+/** The cache of valid schema IDs and GUIDs for a topic's keys or values. */
 interface Part extends SchemaUse {
   readonly good: Set<number | string>;
-  /** Schemas of Protobuf of which it is only known for data that begins with the first message. */
+  /** Protobuf schemas that are known to be valid only for records of their first message. */
   readonly goodFirst: Set<number | string>;
 }
 
-interface Refused extends RefusedRecord {
+interface Rejection extends RefusedRecord {
   readonly mayPass: boolean;
 }
 
-/** With this byte begins what Protobuf writes of a schema's first message: others have their place there. */
+/** The message index byte that selects a Protobuf schema's first message. */
 const FIRST_MESSAGE = 0;
 
 const decoder = new TextDecoder();
@@ -43,7 +43,7 @@ const decoder = new TextDecoder();
 export class RecordSchemas implements SchemaValidator {
   private readonly cursor = new RecordCursor();
   private readonly parts = new Map<string, Part>();
-  /** The registry's when `parts` was begun. */
+  /** The registry's revision when `parts` was last cleared. */
   private edition = -1;
 
   constructor(private readonly registry: Registry) {}
@@ -58,16 +58,18 @@ export class RecordSchemas implements SchemaValidator {
     topic: string,
     rules: SchemaRules,
   ): Promise<readonly RefusedRecord[]> {
-    // Bytes that were altered on the way say nothing; their sender is told so, and sends them again.
+    // A corrupt batch cannot be validated. The log rejects it, and the producer retries.
     if (!batch.isValid) return [];
-    const judge = (view: RegistryView) => this.judge(view, batch, this.partsOf(topic, rules));
+    const validate = (view: RegistryView) => this.judge(view, batch, this.partsOf(topic, rules));
     try {
-      const refused = await this.registry.read(judge);
-      return refused.some(({ mayPass }) => mayPass) ? await this.registry.readAll(judge) : refused;
+      const rejections = await this.registry.read(validate);
+      return rejections.some(({ mayPass: isRetriable }) => isRetriable)
+        ? await this.registry.readAll(validate)
+        : rejections;
     } catch (error) {
       if (!(error instanceof RegistryError)) throw error;
-      // By this code clients know that nothing was appended, and try again.
-      throw new KafkaError("NOT_ENOUGH_REPLICAS", `Schemas cannot be read: ${error.message}`);
+      // This error code guarantees that nothing was appended, so producers retry.
+      throw new KafkaError("NOT_ENOUGH_REPLICAS", `Failed to read schemas: ${error.message}`);
     }
   }
 
@@ -92,10 +94,10 @@ export class RecordSchemas implements SchemaValidator {
   }
 
   /**
-   * Calls `look` with the cursor at each record until it returns false. Returns whether it never did: so for a
-   * damaged batch, too, which the log refuses with the reason.
+   * Calls `visit` with the cursor on each record, and returns false as soon as `visit` does.
+   * Returns true for a corrupt batch, which the log then rejects with a more specific error.
    */
-  private walk(batch: BatchView, look: (data: Uint8Array, index: number) => boolean): boolean {
+  private walk(batch: BatchView, visit: (data: Uint8Array, index: number) => boolean): boolean {
     const { cursor } = this;
     const { compression, bytes, recordsStart, end, recordCount } = batch;
     if (compression > MAX_COMPRESSION_ID) return true;
@@ -104,28 +106,28 @@ export class RecordSchemas implements SchemaValidator {
       const codec = compression as CompressionId;
       const data = decompressProduced(codec, stored, MAX_DECOMPRESSED_BATCH_BYTES);
       cursor.reset(data, 0, data.length, recordCount);
-      for (let index = 0; cursor.next(); index++) if (!look(data, index)) return false;
+      for (let index = 0; cursor.next(); index++) if (!visit(data, index)) return false;
     } catch (error) {
       if (!(error instanceof InvalidRecordError || error instanceof DecompressError)) throw error;
     }
     return true;
   }
 
-  /** Whether the present record's key or value is known to be good. */
+  /** Whether the cache shows that the current record's key or value is valid. */
   private isKnown(data: Uint8Array, part: Part | null): boolean {
     if (part === null) return true;
     const { cursor } = this;
     const length = part.isKey ? cursor.keyLength : cursor.valueLength;
     if (length < 0) return true;
-    if (cursor.headerCount > 0) { // One of them may name the schema.
+    if (cursor.headerCount > 0) { // A header may contain the schema ID.
       const marked = this.marked(part);
-      return marked !== null && isGood(part, valueOf(marked), marked.data[0]);
+      return marked !== null && isCachedAsValid(part, valueOf(marked), marked.data[0]);
     }
     const at = part.isKey ? cursor.keyStart : cursor.valueStart;
     if (length < PREFIX_BYTES || data[at] !== 0) return false;
     const low = data[at + 2] << 16 | data[at + 3] << 8 | data[at + 4];
     const first = length > PREFIX_BYTES ? data[at + PREFIX_BYTES] : undefined;
-    return isGood(part, data[at + 1] * 0x1000000 + low, first);
+    return isCachedAsValid(part, data[at + 1] * 0x1000000 + low, first);
   }
 
   private marked({ isKey }: Part): MarkedPayload | null {
@@ -138,9 +140,10 @@ export class RecordSchemas implements SchemaValidator {
     view: RegistryView,
     batch: BatchView,
     parts: readonly (Part | null)[],
-  ): readonly Refused[] {
-    const refused: Refused[] = [];
-    // Most records that are refused have the same mark as the one before, and to judge it takes long.
+  ): readonly Rejection[] {
+    const rejections: Rejection[] = [];
+    // Validation is expensive, and most rejected records have the same schema ID as the previous
+    // one.
     const verdicts = new Map<string, SchemaVerdict>();
     this.walk(batch, (data, batchIndex) => {
       for (const part of parts) {
@@ -153,19 +156,23 @@ export class RecordSchemas implements SchemaValidator {
           if (verdict.isAlways) part.good.add(valueOf(marked!));
           else if (marked!.data[0] === FIRST_MESSAGE) part.goodFirst.add(valueOf(marked!));
         } else {
-          refused.push({ batchIndex, ...verdict });
+          rejections.push({ batchIndex, ...verdict });
           break;
         }
       }
-      return refused.length < REFUSED_MAX;
+      return rejections.length < REJECTIONS_MAX;
     });
-    return refused;
+    return rejections;
   }
 }
 
 /** `first` is the first byte of the data. */
-function isGood({ good, goodFirst }: Part, mark: number | string, first?: number): boolean {
-  return good.has(mark) || (first === FIRST_MESSAGE && goodFirst.has(mark));
+function isCachedAsValid(
+  { good: validIds, goodFirst: validFirstMessageIds }: Part,
+  mark: number | string,
+  first?: number,
+): boolean {
+  return validIds.has(mark) || (first === FIRST_MESSAGE && validFirstMessageIds.has(mark));
 }
 
 function valueOf({ mark }: MarkedPayload): number | string {

@@ -37,7 +37,7 @@ async function start() {
   const node = await TestBroker.start({}, { openSchemaValidator });
   const client = await node.connect();
   const registry = sharedRegistry(node.broker.surface);
-  /** The error's name, its message, and which records are to blame. */
+  /** Returns the error name, the error message and the indexes of the rejected records. */
   const produce = async (
     topic: string,
     records: readonly Partial<RecordInput>[],
@@ -53,45 +53,45 @@ async function start() {
       recordErrors.map(({ batchIndex }) => batchIndex),
     ] as const;
   };
-  const takes = async (topic: string, ...records: Partial<RecordInput>[]) =>
+  const produceResult = async (topic: string, ...records: Partial<RecordInput>[]) =>
     (await produce(topic, records))[0];
   return {
-    ...{ node, client, registry, produce, takes },
+    ...{ node, client, registry, produce, takes: produceResult },
     [Symbol.asyncDispose]: () => node[Symbol.asyncDispose](),
   };
 }
 
-Deno.test("validation: a topic takes values with ids of its own schemas only, and nulls", async () => {
-  await using made = await start();
-  const { client, registry, produce, takes } = made;
+Deno.test("schema validation: a topic accepts only null values and schema IDs of its subject", async () => {
+  await using fixture = await start();
+  const { client, registry, produce, takes: produceResult } = fixture;
   await createTopic(client, "orders", { configs: { [VALUE]: "true" } });
   const { id } = await register(registry, "orders-value", record("Order"));
   const other = await register(registry, "payments-value", record("Payment"));
-  assertEquals(await takes("orders", { value: payload(id, 7) }, { value: null }), "NONE");
+  assertEquals(await produceResult("orders", { value: payload(id, 7) }, { value: null }), "NONE");
 
   const text = new TextEncoder().encode("text");
   const bad = [{ value: payload(id) }, { value: text }, { value: payload(other.id) }];
   for (const compression of [Compression.NONE, Compression.ZSTD, Compression.SNAPPY]) {
     const [error, message, indexes] = await produce("orders", bad, compression);
     assertEquals([error, indexes], ["INVALID_RECORD", [1, 2]]);
-    assertStringIncludes(message, "does not begin with the id of a schema");
+    assertStringIncludes(message, "does not start with a schema ID");
   }
-  const [, foreign] = await produce("orders", [{ value: payload(other.id) }]);
-  assertStringIncludes(foreign, "id 2, which is not registered for the subject 'orders-value'");
+  const [, wrongSubject] = await produce("orders", [{ value: payload(other.id) }]);
+  assertStringIncludes(wrongSubject, "ID 2, which is not registered under subject 'orders-value'");
   const [, unknown] = await produce("orders", [{ value: payload(99) }]);
-  assertStringIncludes(unknown, "id 99, which is not registered");
-  // Whoever does not ask for it gets everything.
-  assertEquals(await takes("payments", { value: text }), "UNKNOWN_TOPIC_OR_PARTITION");
+  assertStringIncludes(unknown, "ID 99, which is not registered");
+  // A topic without validation accepts any value.
+  assertEquals(await produceResult("payments", { value: text }), "UNKNOWN_TOPIC_OR_PARTITION");
   await createTopic(client, "payments");
-  assertEquals(await takes("payments", { value: text }), "NONE");
+  assertEquals(await produceResult("payments", { value: text }), "NONE");
 });
 
-Deno.test("validation: it is switched on and off while the node runs, for keys by themselves", async () => {
-  await using made = await start();
-  const { client, registry, takes } = made;
+Deno.test("schema validation: key validation can be enabled and disabled at runtime, independently of values", async () => {
+  await using fixture = await start();
+  const { client, registry, takes: produceResult } = fixture;
   await createTopic(client, "orders");
   const text = { key: Uint8Array.of(1), value: Uint8Array.of(2) };
-  assertEquals(await takes("orders", text), "NONE");
+  assertEquals(await produceResult("orders", text), "NONE");
   const set = async (value: string) => {
     const configs = [{ name: KEY, configOperation: 0, value }];
     const { responses } = await client.request(IncrementalAlterConfigs, 1, {
@@ -101,38 +101,40 @@ Deno.test("validation: it is switched on and off while the node runs, for keys b
   };
   assertEquals(await set("perhaps"), "INVALID_CONFIG");
   assertEquals(await set("true"), "NONE");
-  assertEquals(await takes("orders", text), "INVALID_RECORD");
-  assertEquals(await takes("orders", { value: text.value }), "NONE");
+  assertEquals(await produceResult("orders", text), "INVALID_RECORD");
+  assertEquals(await produceResult("orders", { value: text.value }), "NONE");
   const { id } = await register(registry, "orders-key", schema("AVRO", '"string"'));
-  assertEquals(await takes("orders", { key: payload(id), value: text.value }), "NONE");
+  assertEquals(await produceResult("orders", { key: payload(id), value: text.value }), "NONE");
   assertEquals(await set("false"), "NONE");
-  assertEquals(await takes("orders", text), "NONE");
+  assertEquals(await produceResult("orders", text), "NONE");
 });
 
-Deno.test("validation: what another node has just registered is waited for", async () => {
-  await using made = await start();
-  const { node: { broker }, client, registry, takes } = made;
+Deno.test("schema validation: a schema that another node has just registered is accepted", async () => {
+  await using fixture = await start();
+  const { node: { broker }, client, registry, takes: produceResult } = fixture;
   await createTopic(client, "orders", { configs: { [VALUE]: "true" } });
   await register(registry, "orders-value", record("First"));
   const { clock, pacer, logger } = broker.surface;
-  const elsewhere = new Registry({
+  const otherRegistry = new Registry({
     ...{ clock, pacer, logger, replicationFactor: 1 },
     connect: () => broker.surface.ownClient("elsewhere"),
   });
   for (let i = 0; i < 20; i++) {
-    const { id } = await register(elsewhere, "orders-value", record(`Order${i}`));
-    assertEquals(await takes("orders", { value: payload(id) }), "NONE");
+    const { id } = await register(otherRegistry, "orders-value", record(`Order${i}`));
+    assertEquals(await produceResult("orders", { value: payload(id) }), "NONE");
   }
-  elsewhere.close();
+  otherRegistry.close();
 });
 
-Deno.test("validation: subjects may be named by the record, in all types of schemas", async () => {
-  await using made = await start();
-  const { client, registry, takes } = made;
-  const make = (name: string, by: string) =>
-    createTopic(client, name, { configs: { [VALUE]: "true", [VALUE_STRATEGY]: strategy(by) } });
-  await make("all", "RecordNameStrategy");
-  await make("one", "TopicRecordNameStrategy");
+Deno.test("schema validation: record name strategies work for all schema types", async () => {
+  await using fixture = await start();
+  const { client, registry, takes: produceResult } = fixture;
+  const create = (name: string, strategyName: string) =>
+    createTopic(client, name, {
+      configs: { [VALUE]: "true", [VALUE_STRATEGY]: strategy(strategyName) },
+    });
+  await create("all", "RecordNameStrategy");
+  await create("one", "TopicRecordNameStrategy");
   const messages =
     'syntax = "proto3"; package shop; message A { int32 x = 1; } message B { A a = 1; }';
   const ids = [];
@@ -145,19 +147,22 @@ Deno.test("validation: subjects may be named by the record, in all types of sche
     ] as const
   ) ids.push((await register(registry, subject, candidate)).id);
   const [order, bill, message, item] = ids;
-  for (let round = 0; round < 2; round++) { // What was found out is remembered.
-    assertEquals(await takes("all", { value: payload(order) }, { value: payload(bill) }), "NONE");
-    assertEquals(await takes("all", { value: payload(message, 2, 2) }), "NONE");
-    assertEquals(await takes("all", { value: payload(message, 0) }), "INVALID_RECORD");
-    assertEquals(await takes("all", { value: payload(item) }), "INVALID_RECORD");
-    assertEquals(await takes("one", { value: payload(item) }), "NONE");
-    assertEquals(await takes("one", { value: payload(order) }), "INVALID_RECORD");
+  for (let round = 0; round < 2; round++) { // The second round uses cached results.
+    assertEquals(
+      await produceResult("all", { value: payload(order) }, { value: payload(bill) }),
+      "NONE",
+    );
+    assertEquals(await produceResult("all", { value: payload(message, 2, 2) }), "NONE");
+    assertEquals(await produceResult("all", { value: payload(message, 0) }), "INVALID_RECORD");
+    assertEquals(await produceResult("all", { value: payload(item) }), "INVALID_RECORD");
+    assertEquals(await produceResult("one", { value: payload(item) }), "NONE");
+    assertEquals(await produceResult("one", { value: payload(order) }), "INVALID_RECORD");
   }
 });
 
-Deno.test("validation: a schema of Protobuf is judged once, and not for each of its records", async () => {
-  await using made = await start();
-  const { node: { broker }, registry } = made;
+Deno.test("schema validation: the result for a Protobuf schema's first message is cached", async () => {
+  await using fixture = await start();
+  const { node: { broker }, registry } = fixture;
   const messages = 'syntax = "proto3"; message A { int32 x = 1; } message B { int32 x = 1; }';
   const { id } = await register(registry, "A", schema("PROTOBUF", messages));
   const validator = await openSchemaValidator(broker.surface);
@@ -172,9 +177,9 @@ Deno.test("validation: a schema of Protobuf is judged once, and not for each of 
   assertEquals((await validator.refusals(second, "t", rules)).length, 1);
 });
 
-Deno.test("validation: a schema may be named in a header, and is forgotten once it is deleted", async () => {
-  await using made = await start();
-  const { client, registry, takes } = made;
+Deno.test("schema validation: a GUID in a header is accepted until the schema is deleted", async () => {
+  await using fixture = await start();
+  const { client, registry, takes: produceResult } = fixture;
   await createTopic(client, "orders", { configs: { [VALUE]: "true" } });
   const { id } = await register(registry, "orders-value", record("Order"));
   const { guid } = (await registry.readAll(({ state }) => state.byId(id)))!;
@@ -183,17 +188,17 @@ Deno.test("validation: a schema may be named in a header, and is forgotten once 
     value: Uint8Array.of(7),
     headers: [[name, Uint8Array.of(1, ...Uint8Array.fromHex(guid.replaceAll("-", "")))]],
   } as const;
-  assertEquals(await takes("orders", marked), "NONE");
-  assertEquals(await takes("orders", { value: payload(id) }), "NONE");
+  assertEquals(await produceResult("orders", marked), "NONE");
+  assertEquals(await produceResult("orders", { value: payload(id) }), "NONE");
   await registry.change(() => ({
     changes: [{ kind: "SCHEMA", subject: "orders-value", version: 1, value: null }],
     answer: null,
   }));
-  assertEquals(await takes("orders", marked), "INVALID_RECORD");
-  assertEquals(await takes("orders", { value: payload(id) }), "INVALID_RECORD");
+  assertEquals(await produceResult("orders", marked), "INVALID_RECORD");
+  assertEquals(await produceResult("orders", { value: payload(id) }), "INVALID_RECORD");
 });
 
-Deno.test("validation: without a registry such a topic takes nothing, and says what to do", async () => {
+Deno.test("schema validation: without a registry, records are rejected with an actionable error", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
   await createTopic(client, "orders", { configs: { [VALUE]: "true" } });

@@ -1,4 +1,4 @@
-/** A schema registry: what `_schemas` holds, and changes of it that any node may make. */
+/** The schema registry: an in-memory view of `_schemas`, to which any node can write. */
 import type { ServiceHost } from "../host.ts";
 import { mayPass } from "../../client/cluster.ts";
 import { OneAtATime } from "../../lib/async/serial_queue.ts";
@@ -18,7 +18,7 @@ import {
 } from "./store/schemas_topic.ts";
 import { requireSafeWrite, StateWithFirstId } from "./store/write_safety.ts";
 
-/** How often a decision is made anew since another node was faster. */
+/** The maximum number of attempts for a change that conflicts with writes from other nodes. */
 const ATTEMPTS_MAX = 50;
 
 const NOT_FOUND = 404;
@@ -35,43 +35,45 @@ export class Registry implements SchemasReader {
   private readonly topic: SchemasTopic;
   private readonly changes = new OneAtATime();
   private isRead = false;
-  /** Whether what others write is read as it comes: not while there is no topic. */
+  /** Whether the topic is being tailed. False while the topic does not exist. */
   private isFollowed = false;
-  /** Another number after each change of what is known. */
+  /** Incremented on every state change, so that caches can detect staleness. */
   edition = 0;
 
   constructor(private readonly options: RegistryOptions) {
     this.topic = new SchemasTopic({ ...options, reader: this });
   }
 
-  /** Of the topic's reader. */
+  /** Called by `SchemasTopic` for each record. */
   apply(record: SchemasRecord, timestampMs: number): void {
     this.edition++;
     try {
       const change = decodeChange(record);
       if (change !== null) this.view.state.apply(change, timestampMs);
     } catch (error) {
-      // Whatever is wrong with one record, those after it count.
-      this.options.logger.warn("a record of _schemas is passed over", {
+      // One malformed record must not block the records after it.
+      this.options.logger.warn("skipping malformed _schemas record", {
         reason: error instanceof Error ? error.message : String(error),
         key: record.key,
       });
     }
   }
 
-  /** Of the topic's reader. */
+  /** Called by `SchemasTopic` before it replays the log. */
   reset(): void {
     this.edition++;
     this.view = emptyView();
     this.isFollowed = false;
   }
 
-  /** What is known at once, without asking whether there is more; null until all was read once. */
+  /** The current state, which may be stale. Null until the topic has been read to the end once. */
   get now(): RegistryView | null {
     return this.isRead ? this.view : null;
   }
 
-  /** Answers from what is known; where that is not found, from all that is written by now. */
+  /**
+   * Runs a query on the current state. If it fails with a 404, catches up with the log and retries.
+   */
   async read<T>(answer: (view: RegistryView) => T): Promise<T> {
     if (!this.isFollowed) await this.catchUp();
     try {
@@ -82,29 +84,32 @@ export class Registry implements SchemasReader {
     }
   }
 
-  /** Answers from all that is written by now. */
+  /** Catches up with the log, then runs the query. */
   async readAll<T>(answer: (view: RegistryView) => T): Promise<T> {
     await this.catchUp();
     return await withParsers(() => answer(this.view));
   }
 
-  /** Decides by all that is written, and answers once the records are written and applied here. */
+  /**
+   * Computes a change from the latest state, and resolves once its records are written and applied
+   * locally.
+   */
   change<T>(decide: (view: RegistryView) => Decision<T>, audit?: ChangeAudit): Promise<T> {
     return this.changes.run(async () => {
       await this.catchUp();
       for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-        const status = await storing(this.topic.status());
+        const status = await translateStoreErrors(this.topic.status());
         const [{ changes, answer }, newest] = await withParsers(() => {
           const { state } = this.view;
           state.firstId = status?.configs?.firstId ?? 0;
-          const decision = decide(this.view);
-          if (status !== null) requireSafeWrite(decision.changes, state, status);
-          return [decision, this.topic.newest] as const;
+          const result = decide(this.view);
+          if (status !== null) requireSafeWrite(result.changes, state, status);
+          return [result, this.topic.newest] as const;
         });
         if (changes.length === 0) return answer;
         if (await this.append(changes, newest, audit)) return answer;
       }
-      throw timedOut("Other nodes change the registry all the time; try again");
+      throw timedOut("Too many conflicting registry writes from other nodes; retry the request");
     });
   }
 
@@ -115,18 +120,20 @@ export class Registry implements SchemasReader {
     audit?: ChangeAudit,
   ): Promise<boolean> {
     try {
-      const isApplied = await storing(this.topic.append(changes.map(encodeChange), newest));
+      const isApplied = await translateStoreErrors(
+        this.topic.append(changes.map(encodeChange), newest),
+      );
       if (isApplied && audit !== undefined) auditChanges(audit, changes, null);
       return isApplied;
     } catch (error) {
-      // The records may have been written all the same.
+      // The records may have been written despite the error.
       if (audit !== undefined) auditChanges(audit, changes, error);
       throw error;
     }
   }
 
   private async catchUp(): Promise<void> {
-    this.isFollowed = await storing(this.topic.caughtUp());
+    this.isFollowed = await translateStoreErrors(this.topic.caughtUp());
     this.isRead = true;
   }
 
@@ -140,13 +147,15 @@ function emptyView(): RegistryView & { readonly state: StateWithFirstId } {
   return { state, parser: new SchemaParser(state, parserOf) };
 }
 
-/** Says errors of Kafka in the registry's codes. */
-async function storing<T>(work: Promise<T>): Promise<T> {
+/** Translates Kafka errors into registry errors. */
+async function translateStoreErrors<T>(work: Promise<T>): Promise<T> {
   try {
     return await work;
   } catch (error) {
     if (!(error instanceof KafkaError)) {
-      if (mayPass(error)) throw storeFailed(`_schemas cannot be reached: ${error.message}`);
+      if (mayPass(error)) {
+        throw storeFailed(`Failed to access the _schemas topic: ${error.message}`);
+      }
       throw error;
     }
     if (error.errorName === "MESSAGE_TOO_LARGE" || error.errorName === "RECORD_LIST_TOO_LARGE") {
@@ -159,7 +168,7 @@ async function storing<T>(work: Promise<T>): Promise<T> {
 
 const registries = new WeakMap<ServiceHost, Registry>();
 
-/** The one registry of a node. It reads nothing before it is asked something. */
+/** Returns the node's shared registry, which starts reading the topic on first use. */
 export function sharedRegistry(surface: ServiceHost): Registry {
   let registry = registries.get(surface);
   if (registry === undefined) {

@@ -24,19 +24,19 @@ const register = (registry: Registry, subject: string, name: string) =>
     })
   );
 
-Deno.test("registry: three nodes that register at once give no id and no version twice", async () => {
+Deno.test("registry: concurrent registrations on three nodes get unique IDs and versions", async () => {
   await using cluster = await TestCluster.start(3);
   const registries = cluster.nodes.map(({ broker }) => sharedRegistry(broker!.surface));
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     registries.flatMap((registry, node) =>
       Array.from({ length: 10 }, (_, i) => register(registry, "orders", `N${node}_${i}`))
     ),
   );
   const sorted = (numbers: readonly number[]) => numbers.toSorted((a, b) => a - b);
   const all = Array.from({ length: 30 }, (_, i) => i + 1);
-  assertEquals(sorted(answers.map(({ id }) => id)), all);
-  assertEquals(sorted(answers.map(({ version }) => version)), all);
-  // The same schema at the same time is one schema.
+  assertEquals(sorted(responses.map(({ id }) => id)), all);
+  assertEquals(sorted(responses.map(({ version }) => version)), all);
+  // Concurrent registrations of the same schema get the same ID.
   const same = await Promise.all(
     registries.map((registry) => register(registry, "orders", "Same")),
   );
@@ -48,7 +48,7 @@ Deno.test("registry: three nodes that register at once give no id and no version
   for (const registry of registries) registry.close();
 });
 
-Deno.test("registry: a killed node knows all that was answered", async () => {
+Deno.test("registry: acknowledged registrations survive a crash", async () => {
   await using node = await TestBroker.start();
   const before = sharedRegistry(node.broker.surface);
   const { id } = await register(before, "orders", "Order");
@@ -61,7 +61,7 @@ Deno.test("registry: a killed node knows all that was answered", async () => {
   after.close();
 });
 
-Deno.test("registry: reading makes no topic", async () => {
+Deno.test("registry: a read does not create the topic", async () => {
   await using node = await TestBroker.start();
   const registry = sharedRegistry(node.broker.surface);
   assertEquals(await registry.read(({ state }) => state.subjects()), []);
@@ -70,16 +70,16 @@ Deno.test("registry: reading makes no topic", async () => {
   registry.close();
 });
 
-Deno.test("registry: begins anew once its topic was deleted", async () => {
+Deno.test("registry: the state is reset after the topic is deleted", async () => {
   await using node = await TestBroker.start();
   const registry = sharedRegistry(node.broker.surface);
   for (const name of ["A", "B", "C"]) await register(registry, "orders", name);
   using cluster = node.broker.surface.ownClient("test");
-  const answer = await cluster.ask(DeleteTopics, {
+  const response = await cluster.ask(DeleteTopics, {
     topics: [{ name: "_schemas" }],
     timeoutMs: 10_000,
   });
-  assertEquals(errorName(answer.responses[0].errorCode), "NONE");
+  assertEquals(errorName(response.responses[0].errorCode), "NONE");
   assertEquals(await registry.readAll(({ state }) => state.subjects()), []);
   assertEquals((await register(registry, "payments", "D")).id, 1);
   assertEquals(await registry.readAll(({ state }) => state.subjects()), ["payments"]);

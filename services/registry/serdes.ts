@@ -1,6 +1,6 @@
 /**
- * Records whose data begins with the id of its schema, as Confluent's serializers write them: for whoever shows or
- * sends records. A newer form has the schema's GUID in a header, and nothing before the data.
+ * Serializes and deserializes records in Confluent's wire format, in which the schema ID precedes
+ * the data. A newer variant has the schema GUID in a header and no prefix.
  */
 import type { ServiceHost } from "../host.ts";
 import { RegistryError } from "./core/errors.ts";
@@ -32,8 +32,8 @@ import {
 export { type Header, headerOfGuid, type PayloadWithHeader } from "./schemas/payload.ts";
 export type { DecodeOptions, EncodeOptions } from "./schemas/parsed_schema.ts";
 
-/** An id that is not known is looked for in what was written since, but not for each record, in milliseconds. */
-const UNKNOWN_MS = 1000;
+/** After a failed lookup, further misses do not catch up with the log for this long. */
+const MISS_BACKOFF_MS = 1000;
 
 export interface RegisteredSchema {
   readonly id: number;
@@ -49,7 +49,7 @@ export interface RegisteredSchema {
 }
 
 export interface DecodedData {
-  /** With every number exact. */
+  /** Numbers keep their full precision. */
   readonly json: string;
   readonly schemaId: number;
   readonly subject: string;
@@ -57,7 +57,10 @@ export interface DecodedData {
   readonly type: SchemaType;
 }
 
-/** A schema by its id, as a version of a subject (-1 for the latest), or itself: then it is registered. */
+/**
+ * Selects a schema by ID, by subject and version (-1 for the latest), or by its text, which
+ * registers it.
+ */
 export type WantedSchema =
   | { readonly id: number; readonly subject?: string }
   | { readonly subject: string; readonly version: number }
@@ -68,7 +71,7 @@ export type WantedSchema =
     readonly references?: readonly Reference[];
   };
 
-/** The subject that serializers take unless they are told another way (`TopicNameStrategy`). */
+/** Returns the subject under the default `TopicNameStrategy`. */
 function subjectOfTopic(topic: string, isKey: boolean): string {
   return `${topic}-${isKey ? "key" : "value"}`;
 }
@@ -78,7 +81,10 @@ export class Serdes {
 
   constructor(private readonly registry: Registry, private readonly now: () => number) {}
 
-  /** Null where there is none. Throws `RegistryError` where the registry cannot be read. */
+  /**
+   * Returns null if the schema does not exist. Throws `RegistryError` if the registry cannot be
+   * read.
+   */
   async schemaById(id: number, subject = ""): Promise<RegisteredSchema | null> {
     return await this.find(({ state }) => {
       const schema = findById(state, id, subject);
@@ -90,7 +96,9 @@ export class Serdes {
     return await this.find(({ state }) => findByGuid(state, guid));
   }
 
-  /** What parses such a schema elsewhere, as a worker does. Throws `RegistryError`. */
+  /**
+   * Returns the parser input for a schema, so that a worker can parse it. Throws `RegistryError`.
+   */
   async sourceOf(schema: RegisteredSchema): Promise<SchemaSource> {
     return await this.registry.readAll(({ parser }) => parser.sourceOf(schema));
   }
@@ -103,14 +111,17 @@ export class Serdes {
       return schema && { ...schema, parsed: view.parser.stored(schema) };
     };
     const view = this.registry.now;
-    const known = view && await withParsers(() => find(view));
-    if (known !== null || (view !== null && this.now() < this.unknownUntilMs)) return known;
+    const cached = view && await withParsers(() => find(view));
+    if (cached !== null || (view !== null && this.now() < this.unknownUntilMs)) return cached;
     const found = await this.registry.readAll(find);
-    if (found === null) this.unknownUntilMs = this.now() + UNKNOWN_MS;
+    if (found === null) this.unknownUntilMs = this.now() + MISS_BACKOFF_MS;
     return found;
   }
 
-  /** What a payload says it was written with. Null where there is none. Throws as `schemaById` does. */
+  /**
+   * Returns the schema that a payload identifies, or null if it does not exist. Throws like
+   * `schemaById`.
+   */
   async schemaOf(
     mark: SchemaMark,
     topic: string,
@@ -122,7 +133,8 @@ export class Serdes {
   }
 
   /**
-   * The data of a record's key or value as JSON; null for what was not written with a schema of the registry.
+   * Decodes a record's key or value to JSON. Returns null if it was not serialized with a
+   * registered schema.
    */
   async decode(
     payload: Uint8Array,
@@ -160,10 +172,10 @@ export class Serdes {
       : { json: rendered.json, schemaId: id, subject, version, type };
   }
 
-  /** Throws `RegistryError`: for what is not there, is no schema or may not follow the earlier ones. */
-  async resolve(wanted: WantedSchema, audit?: ChangeAudit): Promise<RegisteredSchema> {
-    if ("text" in wanted) {
-      const { subject, type, text, references = [] } = wanted;
+  /** Throws `RegistryError` if the schema is not found, invalid or incompatible. */
+  async resolve(selector: WantedSchema, audit?: ChangeAudit): Promise<RegisteredSchema> {
+    if ("text" in selector) {
+      const { subject, type, text, references = [] } = selector;
       const request = { type, text, references, metadata: null, ruleSet: null };
       const { id } = await this.registry.change(({ state, parser }) => {
         const normalize = state.config(subject).normalize === true;
@@ -171,17 +183,17 @@ export class Serdes {
       }, audit);
       return (await this.schemaById(id, subject))!;
     }
-    const [schema, what] = "id" in wanted
-      ? [await this.schemaById(wanted.id, wanted.subject), `Schema ${wanted.id}`]
+    const [schema, description] = "id" in selector
+      ? [await this.schemaById(selector.id, selector.subject), `Schema ${selector.id}`]
       : [
-        await this.find(({ state }) => state.version(wanted.subject, wanted.version)),
-        `Version ${wanted.version} of subject '${wanted.subject}'`,
+        await this.find(({ state }) => state.version(selector.subject, selector.version)),
+        `Version ${selector.version} of subject '${selector.subject}'`,
       ];
-    if (schema === null) throw new RegistryError(40403, `${what} not found`);
+    if (schema === null) throw new RegistryError(40403, `${description} not found`);
     return schema;
   }
 
-  /** A payload with the schema's id before the data. Throws `SchemaDataError`. */
+  /** Encodes JSON and prepends the schema ID. Throws `SchemaDataError`. */
   encode({ id, parsed }: RegisteredSchema, json: string, options?: EncodeOptions): Uint8Array {
     const data = parsed.fromJson(json, options);
     const payload = new Uint8Array(PREFIX_BYTES + data.length);
@@ -204,14 +216,14 @@ export class Serdes {
   }
 }
 
-const opened = new WeakMap<ServiceHost, Serdes>();
+const instances = new WeakMap<ServiceHost, Serdes>();
 
-/** The schemas of a node's cluster. Nothing is read before the first record asks for it. */
+/** Returns the node's shared `Serdes`. Schemas are loaded on first use. */
 export function registryOf(surface: ServiceHost): Serdes {
-  let serdes = opened.get(surface);
+  let serdes = instances.get(surface);
   if (serdes === undefined) {
     serdes = new Serdes(sharedRegistry(surface), () => surface.clock.monotonic());
-    opened.set(surface, serdes);
+    instances.set(surface, serdes);
   }
   return serdes;
 }

@@ -1,4 +1,4 @@
-/** Whether a schema may follow the earlier ones of its subject, and why not. */
+/** Checks a schema for compatibility with the earlier versions of its subject. */
 import type {
   CompatibilityPolicy,
   Incompatibility,
@@ -9,11 +9,11 @@ import type { CanonicalSchema, SchemaParser } from "./parsing.ts";
 import type { Config, Level } from "./settings.ts";
 import type { StoredSchema } from "./state.ts";
 
-/** A property of the metadata with names of fields that stay away, separated by commas. */
+/** The metadata property that lists reserved field names, comma-separated. */
 const RESERVED = "confluent:reserved";
 
-/** So much of an old schema is shown, in characters. */
-const SHOWN_MAX = 10 * 1024;
+/** The maximum number of characters of an old schema that a message includes. */
+const OLD_SCHEMA_CHARACTERS_MAX = 10 * 1024;
 
 const DIRECTIONS: Readonly<Record<Level, { readonly backward?: true; readonly forward?: true }>> = {
   NONE: {},
@@ -25,7 +25,9 @@ const DIRECTIONS: Readonly<Record<Level, { readonly backward?: true; readonly fo
   FULL_TRANSITIVE: { backward: true, forward: true },
 };
 
-/** Empty where the schema is compatible; `previous` from the first to the last. */
+/**
+ * Returns an empty list if the schema is compatible. `previous` is ordered from oldest to newest.
+ */
 export function incompatibilitiesWith(
   schema: CanonicalSchema,
   previous: readonly StoredSchema[],
@@ -66,9 +68,9 @@ function compare(
   ];
   if (reasons.length === 0) return reasons;
   const { text, version } = stored;
-  const shown = text.length <= SHOWN_MAX
+  const shown = text.length <= OLD_SCHEMA_CHARACTERS_MAX
     ? `{oldSchema: '${text}'}`
-    : `{oldSchema: <truncated> '${text.slice(0, SHOWN_MAX)}...'}`;
+    : `{oldSchema: <truncated> '${text.slice(0, OLD_SCHEMA_CHARACTERS_MAX)}...'}`;
   return [...reasons, `{oldSchemaVersion: ${version}}`, shown];
 }
 
@@ -100,8 +102,8 @@ function reservedFields(
   const removed = reservedIn(previous?.metadata ?? null).filter((name) => !reserved.includes(name));
   return [
     ...removed.map((name) =>
-      `{errorType:'RESERVED_FIELD_REMOVED', description:'The field ${name} was reserved before: ` +
-      `keep it in ${RESERVED}'}`
+      `{errorType:'RESERVED_FIELD_REMOVED', description:'The field ${name} was previously ` +
+      `reserved: keep it in ${RESERVED}'}`
     ),
     ...reserved.filter((name) => parsed.hasField?.(name)).map((name) =>
       `{errorType:'FIELD_CONFLICTS_WITH_RESERVED_FIELD', description:'The schema has the field ` +

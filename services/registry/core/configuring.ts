@@ -1,4 +1,6 @@
-/** Config and mode of a subject, a context or, for null, the default context. */
+/**
+ * Changes the config and mode of a subject or context. A null subject means the default context.
+ */
 import { invalidMode, notPermitted, referenceExists, subjectNotFound } from "./errors.ts";
 import { withHighestIds } from "./highest_ids.ts";
 import type { Change } from "./records.ts";
@@ -7,7 +9,7 @@ import { changedConfig, type Config, type ConfigChange, type Mode } from "./sett
 import type { RegistryState } from "./state.ts";
 import { contextOf, DEFAULT_CONTEXT, GLOBAL_CONTEXT, parseSubject, prefixOf } from "./subjects.ts";
 
-/** Answers all that is set then. Throws `RegistryError`. */
+/** Responds with the resulting config. Throws `RegistryError`. */
 export function setConfig(
   state: RegistryState,
   subject: string | null,
@@ -18,7 +20,7 @@ export function setConfig(
   return { changes: [{ kind: "CONFIG", subject, value: config }], answer: config };
 }
 
-/** Answers what was set. Throws `RegistryError`. */
+/** Responds with the deleted config. Throws `RegistryError`. */
 export function deleteConfig(state: RegistryState, subject: string | null): Decision<Config> {
   const config = state.ownConfig(subject);
   if (config === null) throw subjectNotFound(subject);
@@ -26,7 +28,7 @@ export function deleteConfig(state: RegistryState, subject: string | null): Deci
   return { changes: [{ kind: "CONFIG", subject, value: null }], answer: config };
 }
 
-/** A null mode takes back what is set. Throws `RegistryError`. */
+/** A null mode deletes the current setting. Throws `RegistryError`. */
 export function setMode(
   state: RegistryState,
   subject: string | null,
@@ -36,13 +38,18 @@ export function setMode(
   if (mode === "FORWARD" && subject !== prefixOf(GLOBAL_CONTEXT)) {
     throw invalidMode("Forward mode only supported on global level");
   }
-  const begins = mode === "IMPORT" && state.mode(subject) !== "IMPORT" && !force;
-  const changes: Change[] = begins ? withHighestIds(state, emptied(state, subject)) : [];
+  const startsImport = mode === "IMPORT" && state.mode(subject) !== "IMPORT" && !force;
+  const changes: Change[] = startsImport
+    ? withHighestIds(state, purgeForImport(state, subject))
+    : [];
   return { changes: [...changes, { kind: "MODE", subject, value: mode }], answer: mode };
 }
 
-/** Imported schemas bring their ids: nothing that is there may have them, deleted or not. */
-function emptied(state: RegistryState, subject: string | null): Change[] {
+/**
+ * Imported schemas keep their IDs, so the scope must have no active schemas and its soft-deleted
+ * ones are purged.
+ */
+function purgeForImport(state: RegistryState, subject: string | null): Change[] {
   if (state.has(subject, false)) throw notPermitted("Cannot import since found existing subjects");
   const deleted = state.subjects(subject).flatMap((each) => state.listed(each));
   for (const { subject, version } of deleted) {
@@ -58,7 +65,10 @@ function emptied(state: RegistryState, subject: string | null): Change[] {
   ];
 }
 
-/** Answers what was set; with `recursive` also takes back the modes of a context's subjects. Throws `RegistryError`. */
+/**
+ * Responds with the deleted mode. `recursive` also deletes the modes of a context's subjects.
+ * Throws `RegistryError`.
+ */
 export function deleteMode(
   state: RegistryState,
   subject: string | null,
@@ -68,9 +78,9 @@ export function deleteMode(
   if (mode === null && !recursive) throw subjectNotFound(subject);
   const isContext = subject === null || parseSubject(subject).name === "";
   const context = subject === null ? DEFAULT_CONTEXT : contextOf(subject);
-  const within = recursive && isContext ? state.subjectsWithMode(context) : [];
+  const nestedSubjects = recursive && isContext ? state.subjectsWithMode(context) : [];
   return {
-    changes: [subject, ...within].map((each): Change => ({
+    changes: [subject, ...nestedSubjects].map((each): Change => ({
       kind: "MODE",
       subject: each,
       value: null,

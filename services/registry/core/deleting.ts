@@ -1,4 +1,7 @@
-/** Versions, subjects and contexts that are deleted: softly first, which keeps their ids readable, then for good. */
+/**
+ * Deletes versions, subjects and contexts. A soft delete keeps schemas readable by ID, and must
+ * precede a permanent delete.
+ */
 import {
   contextNotEmpty,
   referenceExists,
@@ -15,16 +18,18 @@ import { type Decision, requireWritable } from "./registering.ts";
 import type { RegistryState } from "./state.ts";
 import { contextOf, prefixOf } from "./subjects.ts";
 
-/** Answers the number of the version, -1 standing for the latest. Throws `RegistryError`. */
+/**
+ * Responds with the deleted version number. Pass -1 for the latest version. Throws `RegistryError`.
+ */
 export function deleteVersion(
   state: RegistryState,
   subject: string,
-  wanted: number,
+  requestedVersion: number,
   permanent: boolean,
 ): Decision<number> {
-  const schema = state.version(subject, wanted, true);
+  const schema = state.version(subject, requestedVersion, true);
   if (schema === null) {
-    throw state.has(subject, true) ? versionNotFound(wanted) : subjectNotFound(subject);
+    throw state.has(subject, true) ? versionNotFound(requestedVersion) : subjectNotFound(subject);
   }
   const { version, isDeleted } = schema;
   if (isDeleted && !permanent) throw versionSoftDeleted(subject, version);
@@ -41,13 +46,13 @@ export function deleteVersion(
   return {
     changes: withHighestIds(state, [
       { kind: "SCHEMA", subject, version, value: null },
-      ...(isLast ? withoutSettings(state, subject) : []),
+      ...(isLast ? settingsTombstones(state, subject) : []),
     ]),
     answer: version,
   };
 }
 
-/** Answers the numbers of the versions. Throws `RegistryError`. */
+/** Responds with the deleted version numbers. Throws `RegistryError`. */
 export function deleteSubject(
   state: RegistryState,
   subject: string,
@@ -58,7 +63,7 @@ export function deleteSubject(
   requireWritable(state, subject);
   const versions = state.listed(subject).filter(({ isDeleted }) => permanent || !isDeleted);
   for (const { version, isDeleted } of versions) {
-    // What the subject's own versions refer to goes with them.
+    // References from the same subject do not block the delete, because they are deleted too.
     const referrers = state.referrersOf(subject, version, permanent).flatMap(({ context, id }) =>
       state.versionsOfId(context, id).filter((each) => permanent || !each.isDeleted)
     );
@@ -76,12 +81,12 @@ export function deleteSubject(
     { kind: "SCHEMA", subject, version, value: null }
   ));
   return {
-    changes: withHighestIds(state, [...changes, ...withoutSettings(state, subject)]),
+    changes: withHighestIds(state, [...changes, ...settingsTombstones(state, subject)]),
     answer: numbers,
   };
 }
 
-function withoutSettings(state: RegistryState, subject: string): Change[] {
+function settingsTombstones(state: RegistryState, subject: string): Change[] {
   return [
     ...(state.ownMode(subject) === null ? [] : [{ kind: "MODE", subject, value: null } as const]),
     ...(state.ownConfig(subject) === null

@@ -1,6 +1,6 @@
-/** What the registry answers instead of what it was asked for: codes and texts that clients know from Confluent's. */
+/** Registry errors, with the same codes and messages as Confluent Schema Registry. */
 
-/** The first three digits of the code are the status of HTTP. */
+/** The first three digits of the code are the HTTP status. */
 export class RegistryError extends Error {
   override name = "RegistryError";
 

@@ -1,9 +1,12 @@
-/** The GUID of a schema: a hash of all that makes it what it is, the same in every registry. */
+/**
+ * Computes a schema's GUID: a hash of its text, references, metadata and rules that is the same in
+ * every registry.
+ */
 import { createHash, type Hash } from "node:crypto";
 import { hyphenatedUuid } from "../../../lib/uuid.ts";
 import type { Metadata, Rule, RuleSet } from "./metadata.ts";
 
-/** Another schema that is used, by the name it has there. */
+/** A reference to another schema. `name` is how the referencing schema refers to it. */
 export interface Reference {
   readonly name: string;
   readonly subject: string;
@@ -17,7 +20,7 @@ export interface Identity {
   readonly ruleSet: RuleSet | null;
 }
 
-/** Tells something that is there, though empty, from nothing. */
+/** Distinguishes an empty value from an absent one. */
 const PRESENT = Uint8Array.of(1);
 
 export function guidOf({ text, references, metadata, ruleSet }: Identity): string {

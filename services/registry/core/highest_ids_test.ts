@@ -7,7 +7,7 @@ import { decodeChange, encodeChange } from "./records.ts";
 import { type Decision, Registration } from "./registering.ts";
 import { RegistryState } from "./state.ts";
 
-/** A registry whose topic is compacted, and read again, after every change. */
+/** A registry whose topic is compacted and replayed after every change. */
 class CompactedRegistry {
   readonly records = new Map<string, string>();
   state = new RegistryState();
@@ -53,7 +53,7 @@ Deno.test("registry: a schema ID is not reused after a permanent delete, compact
   }
 });
 
-Deno.test("registry: the highest ID is stored in a record type that Confluent's registry knows", () => {
+Deno.test("registry: the highest ID is stored in a record type that Confluent Schema Registry supports", () => {
   assertEquals(encodeChange({ kind: "HIGHEST_ID", context: ".dev", id: 7 }), {
     key: '{"keytype":"CLEAR_SUBJECT","subject":":.dev:__takhin_highest_id","magic":0}',
     value: '{"subject":":.dev:__takhin_highest_id","highestId":7}',

@@ -1,4 +1,4 @@
-/** What users say of a schema besides its text: tags, properties, and rules for the data. */
+/** User-supplied schema metadata: tags, properties and data rules. */
 import { invalidRuleSet } from "./errors.ts";
 
 export interface Metadata {
@@ -28,7 +28,7 @@ export interface RuleSet {
   readonly enableAt?: string;
 }
 
-/** A property that tells a schema's own version, where users want to see it there. */
+/** The optional metadata property that holds the schema's version number. */
 const VERSION = "confluent:version";
 
 const RULE_NAME_CHARACTERS_MAX = 256;
@@ -41,7 +41,7 @@ function sortedObject<T>(object: Readonly<Record<string, T>>): Record<string, T>
 
 const sortedSet = (values: readonly string[]) => [...new Set(values)].sort();
 
-/** In the order that its hash needs; parts that are empty are left out. */
+/** Sorts the entries, as the GUID hash requires, and omits empty parts. */
 export function normalMetadata({ tags = {}, properties = {}, sensitive = [] }: Metadata): Metadata {
   const sets = Object.entries(tags).map(([path, names]) => [path, sortedSet(names)]);
   return {
@@ -68,7 +68,7 @@ export function normalRuleSet(rules: RuleSet): RuleSet {
   };
 }
 
-/** What the second one says counts where both say something. */
+/** Entries in `other` override those in `old`. */
 export function mergeMetadata(old: Metadata | null, other: Metadata | null): Metadata | null {
   if (old === null || other === null) return other ?? old;
   return normalMetadata({
@@ -78,7 +78,7 @@ export function mergeMetadata(old: Metadata | null, other: Metadata | null): Met
   });
 }
 
-/** A rule takes the place of an older one of its name. */
+/** A rule in `other` replaces the rule of the same name in `old`. */
 export function mergeRuleSets(old: RuleSet | null, other: RuleSet | null): RuleSet | null {
   if (old === null || other === null) return other ?? old;
   const merged = PHASES.map((phase) => {
@@ -90,18 +90,18 @@ export function mergeRuleSets(old: RuleSet | null, other: RuleSet | null): RuleS
 }
 
 export function withoutRules(rules: RuleSet, names: readonly string[]): RuleSet {
-  const kept = PHASES.map((phase) => [
+  const remaining = PHASES.map((phase) => [
     phase,
     (rules[phase] ?? []).filter(({ name }) => !names.includes(name ?? "")),
   ]);
-  return normalRuleSet({ ...rules, ...Object.fromEntries(kept) });
+  return normalRuleSet({ ...rules, ...Object.fromEntries(remaining) });
 }
 
 export function hasRuleOfType(rules: RuleSet | null, type: string): boolean {
   return PHASES.some((phase) => rules?.[phase]?.some((rule) => rule.type === type));
 }
 
-/** The version that the metadata tells, if any. */
+/** Returns the value of `confluent:version`, or null if it is missing or not an integer. */
 export function toldVersion(metadata: Metadata | null): number | null {
   const text = metadata?.properties?.[VERSION];
   return text !== undefined && /^-?\d+$/.test(text) ? Number(text) : null;

@@ -1,4 +1,4 @@
-/** From what is sent or stored to schemas that can be compared, with all that they refer to. */
+/** Parses submitted and stored schemas, and resolves their references. */
 import { LRUCache } from "lru-cache";
 import {
   type EarlierText,
@@ -15,15 +15,15 @@ import { guidOf, type Identity, type Reference } from "./guid.ts";
 import type { RegisteredSchema, RegistryState, StoredSchema } from "./state.ts";
 import { besides, contextOf } from "./subjects.ts";
 
-/** How many stored schemas are kept parsed. */
-const PARSED_MAX = 1000;
+/** The size of the cache of parsed schemas. */
+const CACHED_SCHEMAS_MAX = 1000;
 
-/** How many schemas one may refer to, directly or not. */
+/** The maximum number of direct and transitive references of a schema. */
 const REFERENCES_MAX = 1000;
 
-/** A schema that is to be registered or looked up. */
+/** A schema to register or look up. */
 export interface Candidate extends Identity {
-  /** Whatever was sent: a type that there is not is refused once the schema is parsed. */
+  /** Not validated yet: an unknown type is rejected when the schema is parsed. */
   readonly type: string;
 }
 
@@ -31,7 +31,7 @@ interface TypedSchema extends Identity {
   readonly type: SchemaType;
 }
 
-/** The same with its text in the form that is stored. */
+/** A parsed schema whose text is in the canonical form that the registry stores. */
 export interface CanonicalSchema extends TypedSchema {
   readonly parsed: ParsedSchema;
   readonly guid: string;
@@ -39,12 +39,12 @@ export interface CanonicalSchema extends TypedSchema {
 }
 
 export interface CanonicalOptions {
-  /** Not checked as strictly as new schemas are. */
+  /** Skips the checks that apply only to new schemas. */
   readonly isStored: boolean;
   readonly normalize: boolean;
-  /** Refuses a stored one, too, that uses types which are not there. */
+  /** Rejects undefined types even if `isStored` is set. */
   readonly checksTypes?: boolean;
-  /** Refuses what `validateFields` is for. */
+  /** Runs the checks that `validateFields` enables. */
   readonly checksFields?: boolean;
 }
 
@@ -56,7 +56,7 @@ function typeOf(name: string): SchemaType {
 }
 
 export class SchemaParser {
-  private readonly parsed = new LRUCache<string, ParsedSchema>({ max: PARSED_MAX });
+  private readonly parsed = new LRUCache<string, ParsedSchema>({ max: CACHED_SCHEMAS_MAX });
 
   constructor(
     private readonly state: RegistryState,
@@ -64,34 +64,37 @@ export class SchemaParser {
   ) {}
 
   /** Throws `RegistryError`. */
-  canonical(subject: string, sent: Candidate, options: CanonicalOptions): CanonicalSchema {
-    const type = typeOf(sent.type);
-    const latest = sent.references.map((each) => this.withVersion(subject, each));
-    const references = options.normalize ? inOrder(latest) : latest;
+  canonical(subject: string, candidate: Candidate, options: CanonicalOptions): CanonicalSchema {
+    const type = typeOf(candidate.type);
+    const latest = candidate.references.map((each) => this.withVersion(subject, each));
+    const references = options.normalize ? sortReferences(latest) : latest;
     const parse = (text: string) =>
-      this.parse(subject, { ...sent, type, text, references }, options.isStored);
-    let parsed = parse(sent.text);
+      this.parse(subject, { ...candidate, type, text, references }, options.isStored);
+    let parsed = parse(candidate.text);
     if (options.checksTypes) this.refusing(type, () => parsed.checkTypes?.());
     if (options.checksFields) this.refusing(type, () => parsed.checkFields?.());
     const original = parsed;
     const earlierTexts = () => original.earlierTexts?.(options.normalize) ?? [];
-    // What is normalized is another schema, with a canonical text of its own.
+    // The normalized schema is a different schema, so it needs its own canonical text.
     if (options.normalize) parsed = parse(parsed.normalized());
-    const schema = { ...sent, type, text: parsed.canonical, references };
+    const schema = { ...candidate, type, text: parsed.canonical, references };
     return { ...schema, parsed, guid: guidOf(schema), earlierTexts };
   }
 
   /** Throws `RegistryError`. */
   stored(schema: RegisteredSchema): ParsedSchema {
     const key = `${schema.type} ${schema.guid} ${contextOf(schema.subject)}`;
-    const known = this.parsed.get(key);
-    if (known !== undefined) return known;
+    const cached = this.parsed.get(key);
+    if (cached !== undefined) return cached;
     const parsed = this.parse(schema.subject, schema, true);
     this.parsed.set(key, parsed);
     return parsed;
   }
 
-  /** What a schema's parser takes, for whoever parses it elsewhere. Throws `RegistryError`. */
+  /**
+   * Returns the parser input for a schema, so that it can be parsed on another thread. Throws
+   * `RegistryError`.
+   */
   sourceOf(schema: Pick<StoredSchema, "subject" | "text" | "references">): SchemaSource {
     return this.source(schema.subject, schema, true);
   }
@@ -124,15 +127,15 @@ export class SchemaParser {
   }
 
   private referred(subject: string, reference: Reference, withDeleted: boolean): StoredSchema {
-    const named = besides(subject, reference.subject);
-    const schema = this.state.version(named, reference.version, withDeleted);
+    const qualifiedSubject = besides(subject, reference.subject);
+    const schema = this.state.version(qualifiedSubject, reference.version, withDeleted);
     if (schema !== null) return schema;
     throw invalidSchema(
-      `No schema reference found for subject "${named}" and version ${reference.version}`,
+      `No schema reference found for subject "${qualifiedSubject}" and version ${reference.version}`,
     );
   }
 
-  /** All that is referred to, what is used before what uses it; each name once. */
+  /** Returns all direct and transitive references in dependency order, without duplicate names. */
   private resolve(
     subject: string,
     references: readonly Reference[],
@@ -140,13 +143,15 @@ export class SchemaParser {
   ): ResolvedReference[] {
     const resolved: ResolvedReference[] = [];
     const seen = new Set<string>();
-    const visit = (within: string, names: readonly Reference[]) => {
+    const visit = (referrer: string, names: readonly Reference[]) => {
       for (const reference of names) {
-        const schema = this.referred(within, reference, withDeleted);
+        const schema = this.referred(referrer, reference, withDeleted);
         if (seen.has(reference.name)) continue;
         seen.add(reference.name);
         if (seen.size > REFERENCES_MAX) {
-          throw invalidSchema(`The schema refers to more than ${REFERENCES_MAX} others`);
+          throw invalidSchema(
+            `The schema has more than ${REFERENCES_MAX} direct and transitive references`,
+          );
         }
         visit(schema.subject, schema.references);
         resolved.push({ name: reference.name, text: schema.text });
@@ -157,7 +162,7 @@ export class SchemaParser {
   }
 }
 
-function inOrder(references: readonly Reference[]): Reference[] {
+function sortReferences(references: readonly Reference[]): Reference[] {
   const distinct = new Map(references.map((each) => [JSON.stringify(each), each]));
   return [...distinct.values()].sort((a, b) =>
     a.subject === b.subject ? a.version - b.version : a.subject < b.subject ? -1 : 1

@@ -1,4 +1,4 @@
-/** What is asked of the registry without changing it. */
+/** Read-only registry queries. */
 import { SCHEMA_TYPES } from "../schemas/parsed_schema.ts";
 import { hasRuleOfType } from "./metadata.ts";
 import type { ContextId, RegistryState, StoredSchema } from "./state.ts";
@@ -10,33 +10,37 @@ export function passes(isDeleted: boolean, filter: DeletedFilter): boolean {
   return filter === "with" || isDeleted === (filter === "only");
 }
 
-/** Whether names begin so, in one context or, after `:*:`, in any. */
-function beginning(prefix: string): (subject: string) => boolean {
-  const wanted = parseSubject(prefix);
+/**
+ * Returns a predicate that matches subjects by prefix. A prefix that starts with `:*:` matches in
+ * every context.
+ */
+function prefixMatcher(prefix: string): (subject: string) => boolean {
+  const parsedPrefix = parseSubject(prefix);
   return (subject) => {
     const { context, name } = parseSubject(subject);
-    return (wanted.context === "*" || wanted.context === context) && name.startsWith(wanted.name);
+    return (parsedPrefix.context === "*" || parsedPrefix.context === context) &&
+      name.startsWith(parsedPrefix.name);
   };
 }
 
-function subjectsWith(state: RegistryState, prefix: string): readonly string[] {
-  return state.subjects().filter(beginning(prefix));
+function subjectsWithPrefix(state: RegistryState, prefix: string): readonly string[] {
+  return state.subjects().filter(prefixMatcher(prefix));
 }
 
-/** What subjects stand for whose names begin so. */
-function aliasedWith(state: RegistryState, prefix: string): string[] {
-  const begins = beginning(prefix);
-  return [...state.aliases()].filter(([subject]) => begins(subject))
+/** Returns the targets of the aliases that match the prefix. */
+function aliasTargetsWithPrefix(state: RegistryState, prefix: string): string[] {
+  const matches = prefixMatcher(prefix);
+  return [...state.aliases()].filter(([subject]) => matches(subject))
     .map(([subject, alias]) => besides(subject, alias));
 }
 
-/** A subject is deleted where all its versions are. */
+/** A subject is deleted if all of its versions are. */
 export function listSubjects(
   state: RegistryState,
   prefix: string,
   filter: DeletedFilter,
 ): string[] {
-  return subjectsWith(state, prefix).filter((subject) =>
+  return subjectsWithPrefix(state, prefix).filter((subject) =>
     passes([...state.versions(subject).values()].every(({ isDeleted }) => isDeleted), filter)
   );
 }
@@ -45,15 +49,15 @@ export interface SchemasQuery {
   readonly prefix: string;
   readonly filter: DeletedFilter;
   readonly latestOnly: boolean;
-  /** Empty for all. */
+  /** An empty string disables this filter. */
   readonly ruleType: string;
-  /** Also finds subjects by the names that stand for them. */
+  /** Also matches subjects by their aliases. */
   readonly byAlias: boolean;
 }
 
 export function listSchemas(state: RegistryState, query: SchemasQuery): StoredSchema[] {
-  const found = subjectsWith(state, query.prefix);
-  const aliased = query.byAlias ? aliasedWith(state, query.prefix) : [];
+  const found = subjectsWithPrefix(state, query.prefix);
+  const aliased = query.byAlias ? aliasTargetsWithPrefix(state, query.prefix) : [];
   const subjects = [...new Set([...found, ...aliased])].sort();
   const schemas = subjects.flatMap((subject) => {
     const versions = state.listed(subject).filter(({ isDeleted }) =>
@@ -66,13 +70,16 @@ export function listSchemas(state: RegistryState, query: SchemasQuery): StoredSc
     : schemas.filter(({ ruleSet }) => hasRuleOfType(ruleSet, query.ruleType));
 }
 
-/** The same name in other contexts: a subject without one may be meant in any of them. */
+/**
+ * Yields the subject's name in each named context, because an unqualified subject may refer to any
+ * of them.
+ */
 export function* elsewhere(state: RegistryState, subject: string): Generator<string> {
   if (contextOf(subject) !== DEFAULT_CONTEXT) return;
   for (const context of state.namedContexts) yield prefixOf(context) + subject;
 }
 
-/** A version, if need be of a subject of that name in another context. */
+/** Finds a version, falling back to subjects of the same name in other contexts. */
 export function findVersion(
   state: RegistryState,
   subject: string,
@@ -87,13 +94,13 @@ export function findVersion(
 }
 
 /**
- * The schema with an id, as a version of a subject. One without a context may be meant in any, or else does not
- * matter.
+ * Finds a schema by ID within a subject. An unqualified subject falls back to the same name in
+ * other contexts, and then to any subject of the default context.
  */
 export function findById(state: RegistryState, id: number, subject: string): StoredSchema | null {
-  const own = state.byId(id, subject);
+  const exactMatch = state.byId(id, subject);
   const { context, name } = parseSubject(subject);
-  if (own !== null || name === "" || context !== DEFAULT_CONTEXT) return own;
+  if (exactMatch !== null || name === "" || context !== DEFAULT_CONTEXT) return exactMatch;
   for (const each of elsewhere(state, subject)) {
     const schema = state.byId(id, each);
     if (schema !== null) return schema;
@@ -112,7 +119,7 @@ export function isAmbiguous(state: RegistryState, { id, subject, guid }: StoredS
     );
 }
 
-/** In which contexts a GUID has which id. */
+/** Returns the schema's ID in each context that contains this GUID. */
 export function idsOfGuid(state: RegistryState, guid: string): ContextId[] {
   return [DEFAULT_CONTEXT, ...state.namedContexts].flatMap((context) =>
     SCHEMA_TYPES.map((type) => state.idOf(context, { type, guid })).filter((id) => id !== null)
@@ -125,7 +132,7 @@ export function findByGuid(state: RegistryState, guid: string): StoredSchema | n
   return first === undefined ? null : state.byId(first.id, prefixOf(first.context));
 }
 
-/** The newest version whose metadata has all of these properties. */
+/** Returns the newest version whose metadata has all of these properties. */
 export function findByProperties(
   state: RegistryState,
   subject: string,
@@ -138,18 +145,18 @@ export function findByProperties(
   ) ?? null;
 }
 
-/** The subject that stands behind an alias. */
+/** Returns the target of an alias, or the subject itself if it is not an alias. */
 export function withoutAlias(state: RegistryState, subject: string): string {
   const alias = state.storedConfig(subject)?.alias;
   return alias ? besides(subject, alias) : subject;
 }
 
-/** Names that stand for each subject. */
+/** Maps each subject to its aliases. */
 export function aliasesOf(state: RegistryState): Map<string, string[]> {
   const aliases = new Map<string, string[]>();
   for (const [subject, alias] of state.aliases()) {
-    const named = besides(subject, alias);
-    aliases.set(named, [...aliases.get(named) ?? [], subject]);
+    const target = besides(subject, alias);
+    aliases.set(target, [...aliases.get(target) ?? [], subject]);
   }
   return aliases;
 }

@@ -1,6 +1,7 @@
 /**
- * Records of the topic `_schemas`, as Confluent's registry writes them, so that each can go on with the
- * other's. Compaction compares keys by their bytes: the order of their properties matters.
+ * Encodes and decodes `_schemas` records in the format of Confluent Schema Registry, so that either
+ * registry can take over the other's topic. Compaction compares keys byte by byte, so the order of
+ * their properties matters.
  */
 import { SCHEMA_TYPES, type SchemaType } from "../schemas/parsed_schema.ts";
 import type { Reference } from "./guid.ts";
@@ -8,7 +9,7 @@ import { type Metadata, normalMetadata, normalRuleSet, type RuleSet } from "./me
 import { type Config, type Mode, MODES } from "./settings.ts";
 import { parseSubject, prefixOf } from "./subjects.ts";
 
-/** A schema as a version of a subject. */
+/** A schema registered as a version of a subject. */
 export interface SchemaVersion {
   readonly subject: string;
   readonly version: number;
@@ -21,7 +22,7 @@ export interface SchemaVersion {
   readonly isDeleted: boolean;
 }
 
-/** A change of the registry; a null value takes back what a key has set. */
+/** A registry change. A null value is a tombstone. */
 export type Change =
   | {
     readonly kind: "SCHEMA";
@@ -31,9 +32,9 @@ export type Change =
   }
   | { readonly kind: "CONFIG"; readonly subject: string | null; readonly value: Config | null }
   | { readonly kind: "MODE"; readonly subject: string | null; readonly value: Mode | null }
-  /** All versions up to this one are soft-deleted. */
+  /** Soft-deletes all versions up to and including this one. */
   | { readonly kind: "DELETE_SUBJECT"; readonly subject: string; readonly version: number }
-  /** What is soft-deleted in a subject or context is forgotten. */
+  /** Purges the soft-deleted versions of a subject or context. */
   | { readonly kind: "CLEAR_SUBJECT"; readonly subject: string | null }
   /** IDs up to this one have been assigned, even if compaction has removed their records. */
   | { readonly kind: "HIGHEST_ID"; readonly context: string; readonly id: number }
@@ -53,8 +54,8 @@ export interface RecordText {
 }
 
 const text = (value: unknown) => value === null ? null : JSON.stringify(value);
-/** Without a subject, where it is for all of them. */
-const named = (subject: string | null) => subject === null ? {} : { subject };
+/** Global settings omit the `subject` field. */
+const subjectField = (subject: string | null) => subject === null ? {} : { subject };
 
 export function encodeChange(change: Change): RecordText {
   const { kind } = change;
@@ -69,8 +70,8 @@ export function encodeChange(change: Change): RecordText {
       const { subject, value } = change;
       const json = kind === "CONFIG" ? value as Config | null : value && { mode: value };
       return {
-        key: key({ ...named(subject), magic: 0 }),
-        value: text(json && { ...named(subject), ...json }),
+        key: key({ ...subjectField(subject), magic: 0 }),
+        value: text(json && { ...subjectField(subject), ...json }),
       };
     }
     case "DELETE_SUBJECT": {
@@ -79,8 +80,8 @@ export function encodeChange(change: Change): RecordText {
     }
     case "CLEAR_SUBJECT":
       return {
-        key: key({ ...named(change.subject), magic: 0 }),
-        value: text(named(change.subject)),
+        key: key({ ...subjectField(change.subject), magic: 0 }),
+        value: text(subjectField(change.subject)),
       };
     case "HIGHEST_ID": {
       const subject = prefixOf(change.context) + HIGHEST_ID_SUBJECT;
@@ -116,46 +117,51 @@ function schemaJson(schema: SchemaVersion) {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** A record that says something else than it should; the registry goes on without it. */
-class ForeignRecordError extends Error {
+/** A malformed record, which the registry skips. */
+class MalformedRecordError extends Error {
   override name = "ForeignRecordError";
 }
 
-function fieldsOf(json: string, what: string): Fields {
+function fieldsOf(json: string, part: string): Fields {
   let value: unknown;
   try {
     value = JSON.parse(json);
   } catch (error) {
-    throw new ForeignRecordError(`its ${what} is no JSON: ${(error as Error).message}`);
+    throw new MalformedRecordError(`its ${part} is not valid JSON: ${(error as Error).message}`);
   }
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
-    throw new ForeignRecordError(`its ${what} is no object`);
+    throw new MalformedRecordError(`its ${part} is not a JSON object`);
   }
   return value as Fields;
 }
 
-function textOf(fields: Fields, name: string): string {
+function stringField(fields: Fields, name: string): string {
   const value = fields[name];
-  return typeof value === "string" ? value : wrong(name, value);
+  return typeof value === "string" ? value : invalidField(name, value);
 }
 
-function numberOf(fields: Fields, name: string): number {
+function integerField(fields: Fields, name: string): number {
   const value = fields[name];
-  return Number.isSafeInteger(value) ? value as number : wrong(name, value);
+  return Number.isSafeInteger(value) ? value as number : invalidField(name, value);
 }
 
-function wrong(name: string, value: unknown): never {
-  throw new ForeignRecordError(`its "${name}" is ${JSON.stringify(value)}`);
+function invalidField(name: string, value: unknown): never {
+  throw new MalformedRecordError(
+    `its "${name}" field has the invalid value ${JSON.stringify(value)}`,
+  );
 }
 
-/** Null for records that change nothing. Throws `ForeignRecordError`. */
+/** Returns null for a record that has no effect. Throws `MalformedRecordError`. */
 export function decodeChange({ key, value }: RecordText): Change | null {
-  const names = fieldsOf(key, "key");
+  const keyFields = fieldsOf(key, "key");
   const fields = value === null ? null : fieldsOf(value, "value");
-  const scope = typeof names.subject === "string" ? names.subject : null;
-  switch (names.keytype) {
+  const scope = typeof keyFields.subject === "string" ? keyFields.subject : null;
+  switch (keyFields.keytype) {
     case "SCHEMA": {
-      const [subject, version] = [textOf(names, "subject"), numberOf(names, "version")];
+      const [subject, version] = [
+        stringField(keyFields, "subject"),
+        integerField(keyFields, "version"),
+      ];
       const schema = fields && decodeSchema(subject, version, fields);
       return { kind: "SCHEMA", subject, version, value: schema };
     }
@@ -169,18 +175,22 @@ export function decodeChange({ key, value }: RecordText): Change | null {
       return fields &&
         {
           kind: "DELETE_SUBJECT",
-          subject: textOf(fields, "subject"),
-          version: numberOf(fields, "version"),
+          subject: stringField(fields, "subject"),
+          version: integerField(fields, "version"),
         };
     case "CLEAR_SUBJECT": {
       const { context, name } = parseSubject(scope ?? "");
       return name === HIGHEST_ID_SUBJECT && fields?.highestId !== undefined
-        ? { kind: "HIGHEST_ID", context, id: numberOf(fields, "highestId") }
+        ? { kind: "HIGHEST_ID", context, id: integerField(fields, "highestId") }
         : fields && { kind: "CLEAR_SUBJECT", subject: scope };
     }
     case "CONTEXT":
-      return { kind: "CONTEXT", context: textOf(names, "context"), isThere: fields !== null };
-    default: // NOOP, and what newer registries know besides schemas.
+      return {
+        kind: "CONTEXT",
+        context: stringField(keyFields, "context"),
+        isThere: fields !== null,
+      };
+    default: // NOOP, and the non-schema record types of newer registries.
       return null;
   }
 }
@@ -191,9 +201,9 @@ function decodeSchema(subject: string, version: number, fields: Fields): SchemaV
   return {
     subject,
     version,
-    id: numberOf(fields, "id"),
-    type: type ?? wrong("schemaType", fields.schemaType),
-    text: textOf(fields, "schema"),
+    id: integerField(fields, "id"),
+    type: type ?? invalidField("schemaType", fields.schemaType),
+    text: stringField(fields, "schema"),
     references: Array.isArray(references) ? references : [],
     metadata: metadata ? normalMetadata(metadata as Metadata) : null,
     ruleSet: ruleSet ? normalRuleSet(ruleSet as RuleSet) : null,
@@ -202,6 +212,6 @@ function decodeSchema(subject: string, version: number, fields: Fields): SchemaV
 }
 
 function decodeConfig({ subject: _, ...fields }: Fields): Config {
-  const known = Object.entries(fields).filter(([, value]) => value !== null);
-  return Object.fromEntries(known) as Config;
+  const nonNull = Object.entries(fields).filter(([, value]) => value !== null);
+  return Object.fromEntries(nonNull) as Config;
 }

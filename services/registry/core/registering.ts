@@ -1,4 +1,4 @@
-/** Schemas that are registered and looked up: `(request, state) -> records and answer`. */
+/** Registers and looks up schemas, without I/O: `(request, state) -> records and response`. */
 import {
   InvalidSchemaError,
   type ParsedSchema,
@@ -30,40 +30,43 @@ import { findByEarlierText, isSameSchema } from "./same_schema.ts";
 import type { RegisteredSchema, RegistryState, StoredSchema } from "./state.ts";
 import { contextOf, DEFAULT_CONTEXT, prefixOf } from "./subjects.ts";
 
-/** A change that is to be written, and what is answered once it is. */
+/** The changes to write, and the response to return once they are written. */
 export interface Decision<T> {
   readonly changes: readonly Change[];
   readonly answer: T;
 }
 
-/** What a client sends of a schema. */
+/** A schema as submitted by a client. */
 export interface SchemaRequest {
-  /** Missing where the latest version is registered again with other metadata. */
+  /** Empty if the request registers the latest version again with different metadata. */
   readonly text: string;
   readonly type: string;
   readonly references: readonly Reference[];
   readonly metadata: Metadata | null;
   readonly ruleSet: RuleSet | null;
-  /** Given by whoever imports schemas. */
+  /** Set only for imports. */
   readonly id?: number;
-  /** The number that the version is to have; -1 for the next one, which the metadata then tells. */
+  /**
+   * The requested version number. -1 means the next version, which is then recorded in the
+   * metadata.
+   */
   readonly version?: number;
   readonly tagsToAdd?: readonly TaggedEntity[];
   readonly tagsToRemove?: readonly TaggedEntity[];
   readonly keepsTags?: boolean;
 }
 
-/** Whoever sent the very same schema is not told when it was registered, nor whether it is deleted. */
+/** If the request matches a schema exactly, the response omits its timestamp and deleted flag. */
 export type FoundSchema = RegisteredSchema & Partial<StoredSchema>;
 
-function withoutTimes(schema: StoredSchema): FoundSchema {
+function withoutStorageFields(schema: StoredSchema): FoundSchema {
   const { timestampMs: _, isDeleted: _isDeleted, ...registered } = schema;
   return registered;
 }
 
 export interface RegisterOptions {
   readonly normalize: boolean;
-  /** Registers what is incompatible as well. */
+  /** Skips the compatibility check. */
   readonly force?: boolean;
 }
 
@@ -84,14 +87,17 @@ export class Registration {
     request: SchemaRequest,
     options: RegisterOptions,
   ): Decision<RegisteredSchema> {
-    const known = this.known(subject, request, options.normalize);
-    if (known !== null) return { changes: [], answer: known };
+    const registeredMatch = this.known(subject, request, options.normalize);
+    if (registeredMatch !== null) return { changes: [], answer: registeredMatch };
     this.requireMode(subject, request);
     const tagged = this.withTags(subject, request);
     return this.write(subject, tagged, options);
   }
 
-  /** The same schema, if it is registered there and nothing is asked for that would change it. */
+  /**
+   * Returns the matching schema if it is already registered under the subject and the request would
+   * not change it.
+   */
   private known(subject: string, request: SchemaRequest, normalize: boolean): FoundSchema | null {
     const { id = -1, version = 0 } = request;
     const config = this.state.config(subject);
@@ -107,13 +113,13 @@ export class Registration {
 
   private requireMode(subject: string, { id = -1 }: SchemaRequest): void {
     const mode = this.state.mode(subject);
-    const refuse = (wanted: string): never => {
+    const reject = (requested: string): never => {
       const context = prefixOf(contextOf(subject));
-      throw notPermitted(`Subject ${subject} in context ${context} is not in ${wanted} mode`);
+      throw notPermitted(`Subject ${subject} in context ${context} is not in ${requested} mode`);
     };
     requireWritable(this.state, subject);
-    if (id >= 0 && !isImporting(mode)) refuse("import");
-    if (id < 0 && mode !== "READWRITE") refuse("read-write");
+    if (id >= 0 && !isImporting(mode)) reject("import");
+    if (id < 0 && mode !== "READWRITE") reject("read-write");
   }
 
   private withTags(subject: string, request: SchemaRequest): SchemaRequest {
@@ -134,29 +140,33 @@ export class Registration {
   ): Decision<RegisteredSchema> {
     const { state, parser } = this;
     const config = state.config(subject);
-    const imports = isImporting(state.mode(subject));
+    const isImport = isImporting(state.mode(subject));
     const versions = state.listed(subject);
-    const living = versions.filter(({ isDeleted }) => !isDeleted);
+    const active = versions.filter(({ isDeleted }) => !isDeleted);
     const next = (versions.at(-1)?.version ?? 0) + 1;
-    const { version: wanted = 0 } = request;
-    const filled = imports ? request : this.filled(request, living.at(-1) ?? null, config, next);
-    const sentId = state.mode(subject) === "IMPORT" ? request.id ?? -1 : -1;
-    const isStored = sentId >= 0 || config.validateNewSchemas === false;
-    const schema = this.canonical(subject, filled, { isStored, normalize });
+    const { version: requested = 0 } = request;
+    const withDefaults = isImport
+      ? request
+      : this.filled(request, active.at(-1) ?? null, config, next);
+    const requestedId = state.mode(subject) === "IMPORT" ? request.id ?? -1 : -1;
+    const isStored = requestedId >= 0 || config.validateNewSchemas === false;
+    const schema = this.canonical(subject, withDefaults, { isStored, normalize });
 
     const context = contextOf(subject);
     const knownId = state.idOf(context, schema);
-    const sharedId = knownId !== null && (sentId < 0 || sentId === knownId) ? knownId : null;
-    if (wanted === 0) {
-      const there = living.findLast((each) =>
-        (sentId < 0 || sentId === each.id) &&
+    const sharedId = knownId !== null && (requestedId < 0 || requestedId === knownId)
+      ? knownId
+      : null;
+    if (requested === 0) {
+      const existing = active.findLast((each) =>
+        (requestedId < 0 || requestedId === each.id) &&
         (each.guid === schema.guid && each.type === schema.type ||
           isSameSchema(schema, each, parser))
       );
-      if (there !== undefined) return { changes: [], answer: withoutTimes(there) };
+      if (existing !== undefined) return { changes: [], answer: withoutStorageFields(existing) };
     }
-    if (!imports && !force) {
-      const reasons = incompatibilitiesWith(schema, living, config, parser);
+    if (!isImport && !force) {
+      const reasons = incompatibilitiesWith(schema, active, config, parser);
       if (reasons.length > 0) {
         throw incompatible(
           "Schema being registered is incompatible with an earlier schema for subject " +
@@ -164,12 +174,12 @@ export class Registration {
         );
       }
     }
-    if (wanted > 0 && wanted !== next && !imports) {
+    if (requested > 0 && requested !== next && !isImport) {
       throw invalidSchema("Version is not one more than previous version");
     }
-    const version = wanted > 0 ? wanted : next;
-    const id = sharedId ?? (sentId >= 0 ? sentId : state.highestId(context) + 1);
-    if (sentId >= 0) this.requireFreeId(context, id, schema);
+    const version = requested > 0 ? requested : next;
+    const id = sharedId ?? (requestedId >= 0 ? requestedId : state.highestId(context) + 1);
+    if (requestedId >= 0) this.requireFreeId(context, id, schema);
     const { type, text, references, metadata, ruleSet, guid } = schema;
     const value = {
       subject,
@@ -191,17 +201,20 @@ export class Registration {
     return { changes: withHighestIds(state, changes), answer: { ...registered, guid } };
   }
 
-  /** A schema by the rules of its subject; what is imported stays as it is. Throws `RegistryError`. */
+  /**
+   * Parses a schema according to its subject's config. Imported schemas are not normalized or
+   * validated. Throws `RegistryError`.
+   */
   private canonical(
     subject: string,
-    sent: Candidate,
+    candidate: Candidate,
     { isStored, normalize }: CanonicalOptions,
   ): CanonicalSchema {
     const { state, parser } = this;
     if (isImporting(state.mode(subject))) {
-      return parser.canonical(subject, sent, { isStored: true, normalize: false });
+      return parser.canonical(subject, candidate, { isStored: true, normalize: false });
     }
-    return parser.canonical(subject, sent, {
+    return parser.canonical(subject, candidate, {
       isStored,
       normalize,
       checksTypes: isStored,
@@ -209,7 +222,10 @@ export class Registration {
     });
   }
 
-  /** With what the latest version and the subject's defaults say where the request says nothing. */
+  /**
+   * Fills in the fields that the request omits from the latest version, and applies the subject's
+   * defaults and overrides.
+   */
   private filled(
     request: SchemaRequest,
     latest: StoredSchema | null,
@@ -239,13 +255,20 @@ export class Registration {
       mergeRuleSets(defaultRuleSet, request.ruleSet ?? latest?.ruleSet ?? null),
       overrideRuleSet,
     );
-    const tells = next !== null && ((request.version ?? 0) !== 0 || tellsVersion(metadata));
-    return { ...schema, metadata: tells ? withVersion(metadata, next) : metadata, ruleSet };
+    const recordsVersion = next !== null &&
+      ((request.version ?? 0) !== 0 || tellsVersion(metadata));
+    return {
+      ...schema,
+      metadata: recordsVersion ? withVersion(metadata, next) : metadata,
+      ruleSet,
+    };
   }
 
   private requireFreeId(context: string, id: number, schema: CanonicalSchema): void {
-    const there = this.state.byId(id, prefixOf(context));
-    if (there === null || (there.guid === schema.guid && there.type === schema.type)) return;
+    const existing = this.state.byId(id, prefixOf(context));
+    if (existing === null || (existing.guid === schema.guid && existing.type === schema.type)) {
+      return;
+    }
     throw notPermitted(
       `Overwrite new schema with id ${id} in context ${prefixOf(context)} is not permitted.`,
     );
@@ -256,13 +279,16 @@ export class Registration {
     return [{ kind: "CONTEXT", context, isThere: true }];
   }
 
-  /** Deleted versions whose schema comes back go for good, unless others refer to them. */
+  /**
+   * Permanently deletes the soft-deleted versions of a schema that is registered again, unless they
+   * are referenced.
+   */
   private replaced(versions: readonly StoredSchema[], { id, version }: SchemaVersion): Change[] {
-    const replaced = versions.filter((old) =>
+    const superseded = versions.filter((old) =>
       old.isDeleted && old.id === id && old.version < version &&
       this.state.referrersOf(old.subject, old.version, true).length === 0
     );
-    return replaced.map(({ subject, version }) => ({
+    return superseded.map(({ subject, version }) => ({
       kind: "SCHEMA",
       subject,
       version,
@@ -270,7 +296,10 @@ export class Registration {
     }));
   }
 
-  /** A schema of a subject, also by what its latest version would lend it. Throws `RegistryError`. */
+  /**
+   * Looks up a schema in a subject. If there is no match, retries with the metadata and rules that
+   * it would inherit. Throws `RegistryError`.
+   */
   lookUp(
     subject: string,
     request: SchemaRequest,
@@ -281,14 +310,15 @@ export class Registration {
     const found = this.find(subject, request, options);
     const latest = this.state.latest(subject);
     if (found !== null || latest === null || request.text.trim() === "") return found;
-    const filled = this.filled(
+    const withDefaults = this.filled(
       { ...request, keepsTags: false },
       latest,
       this.state.config(subject),
       null,
     );
-    const isOther = filled.metadata !== request.metadata || filled.ruleSet !== request.ruleSet;
-    return isOther ? this.find(subject, filled, options) : null;
+    const isChanged = withDefaults.metadata !== request.metadata ||
+      withDefaults.ruleSet !== request.ruleSet;
+    return isChanged ? this.find(subject, withDefaults, options) : null;
   }
 
   private find(
@@ -305,12 +335,15 @@ export class Registration {
     const same = versions.findLast(({ guid, type }) =>
       guid === schema.guid && type === schema.type
     );
-    if (same !== undefined && !latestOnly) return withoutTimes(same);
+    if (same !== undefined && !latestOnly) return withoutStorageFields(same);
     return same ?? versions.findLast((each) => isSameSchema(schema, each, parser)) ??
       findByEarlierText(schema, versions, includesBroken, parser) ?? null;
   }
 
-  /** Why a schema may not follow the given versions; empty where it may. Throws `RegistryError`. */
+  /**
+   * Returns the reasons why a schema is incompatible with the given versions, or an empty list.
+   * Throws `RegistryError`.
+   */
   check(
     subject: string,
     request: SchemaRequest,
@@ -324,7 +357,9 @@ export class Registration {
     return incompatibilitiesWith(schema, previous, config, this.parser);
   }
 
-  /** Registers a version again with other tags, metadata or rules. Throws `RegistryError`. */
+  /**
+   * Registers a copy of a version with different tags, metadata or rules. Throws `RegistryError`.
+   */
   retag(subject: string, version: number, change: TagChange): Decision<RegisteredSchema> {
     const schema = this.state.version(subject, version);
     if (schema === null) {
@@ -353,7 +388,7 @@ export class Registration {
 }
 
 export interface TagChange {
-  /** One more than the latest. */
+  /** Must be the latest version plus one. */
   readonly newVersion: number | null;
   readonly tagsToAdd: readonly TaggedEntity[];
   readonly tagsToRemove: readonly TaggedEntity[];
@@ -371,14 +406,14 @@ export function requireWritable(state: RegistryState, subject: string | null): v
   throw notPermitted(`Subject ${subject} in context ${context} is in read-only mode`);
 }
 
-/** The schema's text with other tags. Throws `RegistryError` for places that it does not have. */
+/** Returns the schema text with updated tags. Throws `RegistryError` if a path does not exist. */
 function retagged(
   parsed: ParsedSchema,
   toAdd: readonly TaggedEntity[],
   toRemove: readonly TaggedEntity[],
 ): string {
   if (parsed.retagged === undefined) {
-    throw invalidSchema(`Schemas of type ${parsed.type} have no tags`);
+    throw invalidSchema(`Schemas of type ${parsed.type} do not support tags`);
   }
   try {
     return parsed.retagged(toAdd, toRemove);

@@ -1,6 +1,6 @@
 /**
- * Whether a schema is the same as a stored one though their texts differ: it may have spelled out what the
- * other refers to, and only one of them may tell its version in the metadata.
+ * Checks whether a schema is equivalent to a stored one despite a different text: it may inline the
+ * other's references, or only one of the two may have `confluent:version` in its metadata.
  */
 import type { Reference } from "./guid.ts";
 import { type Metadata, toldVersion, withoutVersion } from "./metadata.ts";
@@ -16,17 +16,20 @@ export function isSameSchema(
 ): boolean {
   if (schema.type !== stored.type || !isEqual(schema.ruleSet, stored.ruleSet)) return false;
   if (!isSameMetadata(schema.metadata, stored)) return false;
-  const spelledOut = schema.references.length === 0 && stored.references.length > 0;
-  if (!spelledOut && !haveSameReferences(schema.references, stored.references)) return false;
+  const isInlined = schema.references.length === 0 && stored.references.length > 0;
+  if (!isInlined && !haveSameReferences(schema.references, stored.references)) return false;
   if (schema.text === stored.text) return true;
-  // Attributes may stand in another order, which leaves the length as it is. So few are parsed.
-  if (!spelledOut && schema.text.length !== stored.text.length) return false;
+  // Reordering attributes does not change the length, so this check avoids parsing most schemas.
+  if (!isInlined && schema.text.length !== stored.text.length) return false;
   const other = parser.stored(stored);
   const resolved = schema.parsed.resolved?.();
   return resolved !== undefined && resolved === other.resolved?.();
 }
 
-/** The newest version that has the schema in a text of earlier releases; broken texts only if `includesBroken`. */
+/**
+ * Returns the newest version whose text is what an earlier release stored for this schema. Broken
+ * texts match only if `includesBroken` is set.
+ */
 export function findByEarlierText(
   schema: CanonicalSchema,
   versions: readonly StoredSchema[],
@@ -51,8 +54,8 @@ function haveSameReferences(a: readonly Reference[], b: readonly Reference[]): b
 }
 
 function isSameMetadata(metadata: Metadata | null, stored: StoredSchema): boolean {
-  const [told, storedTold] = [toldVersion(metadata), toldVersion(stored.metadata)];
-  if ((told === null) === (storedTold === null)) return isEqual(metadata, stored.metadata);
-  if (told !== null && told !== stored.version) return false;
+  const [declared, storedDeclared] = [toldVersion(metadata), toldVersion(stored.metadata)];
+  if ((declared === null) === (storedDeclared === null)) return isEqual(metadata, stored.metadata);
+  if (declared !== null && declared !== stored.version) return false;
   return isEqual(withoutVersion(metadata), withoutVersion(stored.metadata));
 }

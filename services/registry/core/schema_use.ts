@@ -1,6 +1,7 @@
 /**
- * Whether a record's key or value may have the schema that it names: one that is registered for the subject to which
- * its topic's strategy leads. As in Confluent Server, only the id is looked at, not the data.
+ * Checks that the schema of a record's key or value is registered under the subject that the
+ * topic's subject name strategy selects. Like Confluent Server, it validates only the schema ID,
+ * not the data.
  */
 import type { SubjectNameStrategy } from "../../host.ts";
 import type { MarkedPayload, SchemaMark } from "../schemas/payload.ts";
@@ -22,65 +23,74 @@ interface View {
 
 export type SchemaVerdict =
   & {
-    /** False where it depends on the message of Protobuf with which the data begins, too. */
+    /**
+     * False if the result also depends on the Protobuf message indexes at the start of the data.
+     */
     readonly isAlways: boolean;
   }
   & (
     | { readonly isGood: true }
-    /** `mayPass`: a schema that is registered meanwhile may change that. */
+    /** `isRetriable` means that a newly registered schema could change the result. */
     | { readonly isGood: false; readonly message: string; readonly mayPass: boolean }
   );
 
-/** `marked` is null for what names no schema. Throws `RegistryError` for a stored schema that cannot be parsed. */
+/**
+ * `marked` is null if the data has no schema ID. Throws `RegistryError` if a stored schema cannot
+ * be parsed.
+ */
 export function judgeSchema(
   view: View,
   marked: MarkedPayload | null,
   use: SchemaUse,
 ): SchemaVerdict {
-  let isAlways = true;
-  const refuse = (why: string, mayPass = true): SchemaVerdict => ({
+  let isCacheable = true;
+  const reject = (reason: string, isRetriable = true): SchemaVerdict => ({
     isGood: false,
-    isAlways,
-    message: `The ${use.isKey ? "key" : "value"} ${why}`,
-    mayPass,
+    isAlways: isCacheable,
+    message: `The ${use.isKey ? "key" : "value"} ${reason}`,
+    mayPass: isRetriable,
   });
   if (marked === null) {
-    return refuse(
-      "does not begin with the id of a schema: use a serializer of the registry",
+    return reject(
+      "does not start with a schema ID: use a Schema Registry serializer",
       false,
     );
   }
   const { mark } = marked;
-  const named = "id" in mark ? `schema id ${mark.id}` : `schema GUID ${mark.guid}`;
-  let problem = `has the ${named}, which is not registered`;
+  const identifier = "id" in mark ? `schema ID ${mark.id}` : `schema GUID ${mark.guid}`;
+  let problem = `has ${identifier}, which is not registered`;
   for (const schema of schemasOf(view.state, mark)) {
-    // One schema of Protobuf has several messages, each with its name.
-    if (use.strategy !== "TopicNameStrategy" && schema.type === "PROTOBUF") isAlways = false;
+    // A Protobuf schema can have several messages, each with a different record name.
+    if (use.strategy !== "TopicNameStrategy" && schema.type === "PROTOBUF") isCacheable = false;
     const subject = subjectOf(view, schema, marked, use);
     if (subject === null) {
-      problem = `has the ${named}, and that schema has no name, as ${use.strategy} needs it`;
+      problem =
+        `has ${identifier}, but that schema has no record name, which ${use.strategy} requires`;
       continue;
     }
     if (view.state.byId(schema.id, withoutAlias(view.state, subject)) !== null) {
-      return { isGood: true, isAlways };
+      return { isGood: true, isAlways: isCacheable };
     }
-    problem = `has the ${named}, which is not registered for the subject '${subject}'`;
+    problem = `has ${identifier}, which is not registered under subject '${subject}'`;
   }
-  return refuse(problem);
+  return reject(problem);
 }
 
-/** What a mark stands for, in each context where there is such a schema. */
+/** Yields the schema with this ID or GUID from each context that has one. */
 function* schemasOf(state: RegistryState, mark: SchemaMark): Generator<StoredSchema> {
-  const places: readonly ContextId[] = "guid" in mark
+  const candidates: readonly ContextId[] = "guid" in mark
     ? idsOfGuid(state, mark.guid)
     : [DEFAULT_CONTEXT, ...state.namedContexts].map((context) => ({ context, id: mark.id }));
-  for (const { context, id } of places) {
+  for (const { context, id } of candidates) {
     const schema = state.byId(id, prefixOf(context));
     if (schema !== null) yield schema;
   }
 }
 
-/** To which subject the schema has to belong; null where it has no name. */
+/**
+ * Returns the subject under which the schema must be registered, or null if the schema has no
+ * record name.
+ */
 function subjectOf(
   { parser }: View,
   schema: StoredSchema,

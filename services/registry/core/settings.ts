@@ -1,4 +1,7 @@
-/** How a subject, a context or the whole registry is set up: compatibility, defaults of metadata, and mode. */
+/**
+ * The settings of a subject, a context or the whole registry: compatibility, default metadata and
+ * mode.
+ */
 import type { CompatibilityPolicy } from "../schemas/parsed_schema.ts";
 import type { Metadata, RuleSet } from "./metadata.ts";
 
@@ -18,7 +21,7 @@ export const POLICIES: readonly CompatibilityPolicy[] = ["STRICT", "LENIENT", "L
 export const MODES = ["READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT", "FORWARD"] as const;
 export type Mode = typeof MODES[number];
 
-/** In the order in which Confluent's registry writes it. */
+/** The fields are in the order in which Confluent Schema Registry writes them. */
 export interface Config {
   readonly alias?: string;
   readonly aliasForDeks?: string;
@@ -28,7 +31,7 @@ export interface Config {
   readonly validateRules?: boolean;
   readonly compatibilityLevel?: Level;
   readonly compatibilityPolicy?: CompatibilityPolicy;
-  /** A property of the metadata: only schemas in which it is equal are compared. */
+  /** The name of a metadata property. Only schemas with the same value for it are compared. */
   readonly compatibilityGroup?: string;
   readonly defaultMetadata?: Metadata;
   readonly overrideMetadata?: Metadata;
@@ -36,7 +39,7 @@ export interface Config {
   readonly overrideRuleSet?: RuleSet;
 }
 
-/** What is not told keeps its value, what is null loses it. */
+/** An omitted field keeps its value, and a null field is cleared. */
 export type ConfigChange = { readonly [K in keyof Config]?: Config[K] | null };
 
 export const DEFAULT_CONFIG: Config = { compatibilityLevel: "BACKWARD" };
@@ -47,7 +50,7 @@ export function changedConfig(config: Config | null, change: ConfigChange): Conf
   return Object.fromEntries(entries.filter(([, value]) => value !== null && value !== undefined));
 }
 
-/** What a subject takes from the whole registry where it says nothing itself. */
+/** The settings that a subject inherits from the global config unless it overrides them. */
 const INHERITED = [
   "normalize",
   "validateFields",
@@ -64,13 +67,13 @@ export function inheriting(config: Config, global: Config): Config {
   return { ...config, ...Object.fromEntries(inherited.map((key) => [key, global[key]])) };
 }
 
-/** Whether what is registered may differ from what was sent. */
+/** Whether the registered schema can differ from the submitted one. */
 export function changesSchemas(config: Config): boolean {
   return config.defaultMetadata !== undefined || config.overrideMetadata !== undefined ||
     config.defaultRuleSet !== undefined || config.overrideRuleSet !== undefined;
 }
 
-/** Schemas come with their ids and versions, and are not checked. */
+/** In these modes, schemas are submitted with their IDs and versions, and are not validated. */
 export function isImporting(mode: Mode): boolean {
   return mode === "IMPORT" || mode === "FORWARD";
 }

@@ -1,4 +1,4 @@
-/** All that the registry knows: what comes of the records of `_schemas`, applied in their order. */
+/** The in-memory registry state, built by replaying the `_schemas` records in order. */
 import { guidOf } from "./guid.ts";
 import type { Change, SchemaVersion } from "./records.ts";
 import { type Config, DEFAULT_CONFIG, DEFAULT_MODE, inheriting, type Mode } from "./settings.ts";
@@ -12,14 +12,14 @@ import {
   prefixOf,
 } from "./subjects.ts";
 
-/** A version as it is stored. */
+/** A stored schema version. */
 export interface StoredSchema extends SchemaVersion {
   readonly guid: string;
-  /** When its record was written, in milliseconds since 1970. */
+  /** The timestamp of its record, as Unix time in milliseconds. */
   readonly timestampMs: number;
 }
 
-/** A version without what only its record tells. */
+/** A schema version without its timestamp and deleted flag. */
 export type RegisteredSchema = Omit<StoredSchema, "timestampMs" | "isDeleted">;
 
 export interface ContextId {
@@ -27,11 +27,11 @@ export interface ContextId {
   readonly id: number;
 }
 
-/** Ids count for themselves in each context. */
+/** Each context has a separate ID space. */
 interface Ids {
-  /** The version that has an id, by subject. */
+  /** Maps an ID to its version number in each subject. */
   readonly versions: Map<number, Map<string, number>>;
-  /** By type and GUID: the same text may be a schema of several types. */
+  /** Keyed by type and GUID, because the same text can be valid for several schema types. */
   readonly byIdentity: Map<string, number>;
   highest: number;
 }
@@ -49,7 +49,7 @@ export class RegistryState {
   private readonly configs = new Map<string | null, Config>();
   private readonly modes = new Map<string | null, Mode>();
   private readonly contexts = new Set<string>();
-  /** Who refers to a version, by `context id`. */
+  /** The schemas that reference each version. The inner key is `context id`. */
   private readonly referrers = new Map<string, Map<string, ContextId>>();
   private sorted: readonly string[] | null = null;
 
@@ -110,9 +110,9 @@ export class RegistryState {
     const ids = this.idsOf(context);
     ids.highest = Math.max(ids.highest, id);
     ids.byIdentity.set(identityKey(schema), id);
-    const having = ids.versions.get(id);
-    if (having === undefined) ids.versions.set(id, new Map([[subject, version]]));
-    else having.set(subject, version);
+    const versionsBySubject = ids.versions.get(id);
+    if (versionsBySubject === undefined) ids.versions.set(id, new Map([[subject, version]]));
+    else versionsBySubject.set(subject, version);
     for (const reference of references) {
       const key = versionKey(besides(subject, reference.subject), reference.version);
       const referrers = this.referrers.get(key) ?? new Map<string, ContextId>();
@@ -131,9 +131,9 @@ export class RegistryState {
     }
     const context = contextOf(subject);
     const ids = this.idsOf(context);
-    const having = ids.versions.get(schema.id);
-    if (having?.get(subject) === version) having.delete(subject);
-    if (having === undefined || having.size > 0) return;
+    const versionsBySubject = ids.versions.get(schema.id);
+    if (versionsBySubject?.get(subject) === version) versionsBySubject.delete(subject);
+    if (versionsBySubject === undefined || versionsBySubject.size > 0) return;
     ids.versions.delete(schema.id);
     ids.byIdentity.delete(identityKey(schema));
     for (const reference of schema.references) {
@@ -144,17 +144,17 @@ export class RegistryState {
     }
   }
 
-  /** All versions of a subject, deleted ones included. */
+  /** Returns all versions of a subject, including soft-deleted ones. */
   versions(subject: string): ReadonlyMap<number, StoredSchema> {
     return this.schemas.get(subject) ?? NO_VERSIONS;
   }
 
-  /** From the first to the last. */
+  /** Returns all versions of a subject from oldest to newest. */
   listed(subject: string): StoredSchema[] {
     return [...this.versions(subject).values()].sort((a, b) => a.version - b.version);
   }
 
-  /** The newest one that is not deleted. */
+  /** Returns the newest version that is not deleted. */
   latest(subject: string): StoredSchema | null {
     let latest: StoredSchema | null = null;
     for (const schema of this.versions(subject).values()) {
@@ -163,58 +163,64 @@ export class RegistryState {
     return latest;
   }
 
-  /** A version by its number, or the latest for -1. */
+  /** Returns a version by number, or the latest version for -1. */
   version(subject: string, version: number, withDeleted = false): StoredSchema | null {
     if (version === -1) return this.latest(subject);
     const schema = this.versions(subject).get(version);
     return schema !== undefined && (withDeleted || !schema.isDeleted) ? schema : null;
   }
 
-  /** Names in order: of a subject, a context, or all for null. Deleted ones are there. */
+  /**
+   * Returns the sorted subjects in `scope` (a subject, a context, or null for all), including
+   * soft-deleted ones.
+   */
   subjects(scope: string | null = null): readonly string[] {
     this.sorted ??= [...this.schemas.keys()].sort();
     return scope === null ? this.sorted : this.sorted.filter((subject) => isWithin(subject, scope));
   }
 
-  /** Whether there is a version in a subject, a context, or anywhere for null. */
+  /** Whether `scope` (a subject, a context, or null for all) contains any version. */
   has(scope: string | null, withDeleted: boolean): boolean {
-    const isThere = (subject: string) => {
+    const isPresent = (subject: string) => {
       for (const { isDeleted } of this.versions(subject).values()) {
         if (withDeleted || !isDeleted) return true;
       }
       return false;
     };
-    if (scope !== null && parseSubject(scope).name !== "") return isThere(scope);
-    return this.subjects(scope).some(isThere);
+    if (scope !== null && parseSubject(scope).name !== "") return isPresent(scope);
+    return this.subjects(scope).some(isPresent);
   }
 
-  /** Those that were named, without the default one. */
+  /** All contexts except the default one. */
   get namedContexts(): readonly string[] {
     return [...this.contexts].sort();
   }
 
-  /** By a subject in its context; any of them where the subject is null or a context. */
+  /**
+   * Finds a schema by ID within a subject. If `subject` is null or a context, any subject of that
+   * context matches.
+   */
   byId(id: number, subject: string | null = null): StoredSchema | null {
     const { context, name } = subject === null
       ? { context: DEFAULT_CONTEXT, name: "" }
       : parseSubject(subject);
-    const having = this.ids.get(context)?.versions.get(id);
-    if (having === undefined) return null;
+    const versionsBySubject = this.ids.get(context)?.versions.get(id);
+    if (versionsBySubject === undefined) return null;
     if (name === "") {
-      const [[owner, version]] = having;
+      const [[owner, version]] = versionsBySubject;
       return this.versions(owner).get(version) ?? null;
     }
-    const version = having.get(subject!);
+    const version = versionsBySubject.get(subject!);
     return version === undefined ? null : this.versions(subject!).get(version) ?? null;
   }
 
-  /** The versions that have an id in a context, by subject. */
+  /** Returns the versions in a context that have this ID, one per subject. */
   versionsOfId(context: string, id: number): readonly StoredSchema[] {
-    const having = this.ids.get(context)?.versions.get(id) ?? new Map<string, number>();
-    return [...having].map(([subject, version]) => this.versions(subject).get(version)!);
+    const versionsBySubject = this.ids.get(context)?.versions.get(id) ?? new Map<string, number>();
+    return [...versionsBySubject].map(([subject, version]) => this.versions(subject).get(version)!);
   }
 
-  /** The id that this schema has in a context, whatever the subject. */
+  /** Returns the ID of this schema in a context, under any subject. */
   idOf(context: string, schema: Pick<StoredSchema, "type" | "guid">): number | null {
     return this.ids.get(context)?.byIdentity.get(identityKey(schema)) ?? null;
   }
@@ -223,29 +229,35 @@ export class RegistryState {
     return this.ids.get(context)?.highest ?? 0;
   }
 
-  /** Schemas that refer to a version, and with `withDeleted` those that are deleted themselves. */
+  /**
+   * Returns the schemas that reference a version. Soft-deleted ones are included only if
+   * `withDeleted` is set.
+   */
   referrersOf(subject: string, version: number, withDeleted: boolean): ContextId[] {
     const referrers = [...this.referrers.get(versionKey(subject, version))?.values() ?? []];
-    const isThere = ({ context, id }: ContextId) =>
+    const isPresent = ({ context, id }: ContextId) =>
       withDeleted || this.versionsOfId(context, id).some(({ isDeleted }) => !isDeleted);
-    return referrers.filter(isThere).sort((a, b) =>
+    return referrers.filter(isPresent).sort((a, b) =>
       a.context === b.context ? a.id - b.id : a.context < b.context ? -1 : 1
     );
   }
 
-  /** What is set for exactly this; for null, what counts for the default context. */
+  /**
+   * Returns the config that is set on this exact scope, without inheritance. Null selects the
+   * default context.
+   */
   ownConfig(subject: string | null): Config | null {
-    const own = this.configs.get(subject);
-    if (own !== undefined) return { ...DEFAULT_CONFIG, ...own };
+    const stored = this.configs.get(subject);
+    if (stored !== undefined) return { ...DEFAULT_CONFIG, ...stored };
     return isGlobal(subject) ? DEFAULT_CONFIG : null;
   }
 
-  /** Without defaults. */
+  /** Returns the stored config, without defaults. */
   storedConfig(subject: string | null): Config | null {
     return this.configs.get(subject) ?? null;
   }
 
-  /** Subjects that stand for another one, each with its name. */
+  /** Yields each subject that is an alias, with its target. */
   *aliases(): Generator<readonly [subject: string, alias: string]> {
     for (const [subject, { alias }] of this.configs) {
       if (subject !== null && alias) yield [subject, alias];
@@ -253,10 +265,10 @@ export class RegistryState {
   }
 
   config(subject: string | null): Config {
-    const own = this.configs.get(subject);
-    if (own === undefined) return { ...DEFAULT_CONFIG, ...this.inScope(this.configs, subject) };
-    if (subject === null) return { ...DEFAULT_CONFIG, ...own };
-    return inheriting({ ...DEFAULT_CONFIG, ...own }, this.ownConfig(null)!);
+    const stored = this.configs.get(subject);
+    if (stored === undefined) return { ...DEFAULT_CONFIG, ...this.inScope(this.configs, subject) };
+    if (subject === null) return { ...DEFAULT_CONFIG, ...stored };
+    return inheriting({ ...DEFAULT_CONFIG, ...stored }, this.ownConfig(null)!);
   }
 
   ownMode(subject: string | null): Mode | null {
@@ -267,14 +279,16 @@ export class RegistryState {
     return this.modes.get(subject) ?? this.inScope(this.modes, subject) ?? DEFAULT_MODE;
   }
 
-  /** Subjects with a mode of their own, in a context. */
+  /** Returns the subjects in a context that have a subject-level mode. */
   subjectsWithMode(context: string): string[] {
     return [...this.modes.keys()].filter((subject): subject is string =>
       subject !== null && contextOf(subject) === context && parseSubject(subject).name !== ""
     );
   }
 
-  /** What a subject has from its context, or from all of them. */
+  /**
+   * Returns the setting that a subject inherits from its context, or else from the global context.
+   */
   private inScope<T>(
     settings: ReadonlyMap<string | null, T>,
     subject: string | null,

@@ -19,7 +19,7 @@ const added = (value: SchemaVersion): Change => (
   { kind: "SCHEMA", subject: value.subject, version: value.version, value }
 );
 
-Deno.test("records of _schemas: keys have their properties in Confluent's order", () => {
+Deno.test("_schemas records: key properties are written in Confluent's order", () => {
   const { key, value } = encodeChange(added(schema("orders", 1, 7, '"int"')));
   assertEquals(key, '{"keytype":"SCHEMA","subject":"orders","version":1,"magic":1}');
   assertEquals(
@@ -32,8 +32,8 @@ Deno.test("records of _schemas: keys have their properties in Confluent's order"
   });
 });
 
-Deno.test("records of _schemas: those of other registries are understood", () => {
-  // Karapace writes a subject that is null, and keys in another order.
+Deno.test("_schemas records: records written by other registries are decoded", () => {
+  // Karapace writes a null subject, and orders the key's properties differently.
   assertEquals(
     decodeChange({
       key: '{"subject":null,"magic":0,"keytype":"CONFIG"}',
@@ -53,7 +53,7 @@ Deno.test("records of _schemas: those of other registries are understood", () =>
   }
 });
 
-Deno.test("registry state: ids stay readable after a soft delete, and go with the last version", () => {
+Deno.test("RegistryState: an ID stays readable after a soft delete until its last version is purged", () => {
   const state = new RegistryState();
   state.apply(added(schema("a", 1, 1)), 0);
   state.apply(added(schema("a", 2, 2)), 0);
@@ -69,7 +69,7 @@ Deno.test("registry state: ids stay readable after a soft delete, and go with th
   assertEquals(state.highestId("."), 2);
 });
 
-Deno.test("guid: a hash of text, references, metadata and rules", () => {
+Deno.test("guidOf() hashes the text, and distinguishes empty metadata from none", () => {
   const plain = { text: '"int"', references: [], metadata: null, ruleSet: null };
   assertEquals(guidOf(plain), "ef524ea1-b91e-7317-3d93-8ade36c1db32");
   assertEquals(guidOf({ ...plain, metadata: {} }) === guidOf(plain), false);

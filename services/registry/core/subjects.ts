@@ -1,11 +1,11 @@
 /**
- * Names of subjects: `:.context:subject`, or the subject alone in the context `.`. A context without a subject
- * stands for all that is in it.
+ * Subject names: `:.context:subject`, or an unqualified subject in the default context `.`. A
+ * context without a subject name refers to all of its subjects.
  */
 import { RegistryError } from "./errors.ts";
 
 export const DEFAULT_CONTEXT = ".";
-/** Has config and mode for whatever has none of its own, in all contexts. */
+/** Holds the fallback config and mode for all contexts. */
 export const GLOBAL_CONTEXT = ".__GLOBAL";
 export const ALL_CONTEXTS = ":*:";
 
@@ -27,7 +27,7 @@ export function parseSubject(text: string): Subject {
   return { context: DEFAULT_CONTEXT, name: text };
 }
 
-/** What names in a context begin with. */
+/** Returns the prefix of the subject names in a context. */
 export function prefixOf(context: string): string {
   return context === DEFAULT_CONTEXT ? "" : `:${context}:`;
 }
@@ -44,7 +44,7 @@ export function contextOf(subject: string): string {
   return parseSubject(subject).context;
 }
 
-/** The prefix for a context's name, with or without its dot and colons. */
+/** Returns the prefix for a context name, which may include or omit its dot and colons. */
 export function contextPrefix(text: string): string {
   const bare = text.replace(/^:/, "").replace(/:$/, "");
   if (bare.includes(":")) {
@@ -53,11 +53,14 @@ export function contextPrefix(text: string): string {
   return prefixOf(bare.startsWith(".") ? bare : `.${bare}`);
 }
 
-/** A subject that another one names: within the same context unless it tells its own. */
-export function besides(subject: string, named: string): string {
-  const own = parseSubject(named);
-  if (own.context !== DEFAULT_CONTEXT) return subjectText(own);
-  return subjectText({ context: contextOf(subject), name: named });
+/**
+ * Resolves `name` relative to the context of `subject`. A name that is already qualified keeps its
+ * context.
+ */
+export function besides(subject: string, target: string): string {
+  const parsed = parseSubject(target);
+  if (parsed.context !== DEFAULT_CONTEXT) return subjectText(parsed);
+  return subjectText({ context: contextOf(subject), name: target });
 }
 
 export function isDefaultContext(subject: string): boolean {
@@ -65,14 +68,14 @@ export function isDefaultContext(subject: string): boolean {
   return context === DEFAULT_CONTEXT && name === "";
 }
 
-/** Whether a subject is the given one, or in the given context; null stands for all. */
+/** Whether `subject` equals `scope` or is in that context. A null scope matches every subject. */
 export function isWithin(subject: string, scope: string | null): boolean {
   if (scope === null || subject === scope) return true;
   const { context, name } = parseSubject(scope);
   return name === "" && (context === GLOBAL_CONTEXT || context === contextOf(subject));
 }
 
-/** `forSettings` allows the global context as well. */
+/** `forSettings` also allows the global context. */
 export function isValidSubject(text: string, forSettings = false): boolean {
   // deno-lint-ignore no-control-regex -- These are what is refused.
   if (/[\x00-\x1f\x7f-\x9f]/.test(text)) return false;

@@ -6,14 +6,14 @@ import type { RegisteredSchema, StoredSchema } from "../core/state.ts";
 type Schema = RegisteredSchema & Partial<Pick<StoredSchema, "timestampMs" | "isDeleted">>;
 
 export interface SchemaExtras {
-  /** In place of the text that is stored. */
+  /** Replaces the stored text. */
   readonly text?: string;
   readonly tags?: readonly TaggedEntity[];
   readonly aliases?: readonly string[];
   readonly maxId?: number;
 }
 
-/** In the order of Confluent's registry. */
+/** The fields are in the same order as in Confluent Schema Registry. */
 export function schemaAnswer(schema: Schema, { text, tags, aliases, maxId }: SchemaExtras = {}) {
   const { subject, version, id, guid, type, references, metadata, ruleSet } = schema;
   return {
@@ -26,7 +26,7 @@ export function schemaAnswer(schema: Schema, { text, tags, aliases, maxId }: Sch
     ...(metadata !== null && { metadata }),
     ...(ruleSet !== null && { ruleSet }),
     schema: text ?? schema.text,
-    ...(tags !== undefined && tags.length > 0 && { schemaTags: tags.map(tagAnswer) }),
+    ...(tags !== undefined && tags.length > 0 && { schemaTags: tags.map(tagResponse) }),
     ...(aliases !== undefined && { aliases }),
     ...(maxId !== undefined && { maxId }),
     ...(schema.timestampMs !== undefined && { ts: schema.timestampMs }),
@@ -34,20 +34,20 @@ export function schemaAnswer(schema: Schema, { text, tags, aliases, maxId }: Sch
   };
 }
 
-/** What is told of a schema that was registered: the id first. */
+/** The response to a registration, which starts with the ID. */
 export function registeredAnswer(schema: RegisteredSchema, text?: string) {
-  const { subject: _, id, ...others } = schemaAnswer(schema, { text });
-  return { id, ...others };
+  const { subject: _, id, ...rest } = schemaAnswer(schema, { text });
+  return { id, ...rest };
 }
 
-function tagAnswer({ path, kind, tags }: TaggedEntity) {
+function tagResponse({ path, kind, tags }: TaggedEntity) {
   return { schemaEntity: { entityPath: path, entityType: kind }, tags };
 }
 
-/** PUT calls the level `compatibility`. */
-export function changedConfigAnswer({ compatibilityLevel, ...others }: Config) {
+/** In PUT responses, the compatibility level is named `compatibility`. */
+export function changedConfigAnswer({ compatibilityLevel, ...rest }: Config) {
   return {
-    ...others,
+    ...rest,
     ...(compatibilityLevel !== undefined && { compatibility: compatibilityLevel }),
   };
 }

@@ -1,4 +1,4 @@
-/** The registry's HTTP interface, as Confluent's registry has it. */
+/** The registry's HTTP API, compatible with Confluent Schema Registry. */
 import { Hono } from "hono";
 import type { Mounted, ServiceHost } from "../../host.ts";
 import { BodyAbortedError } from "../../../lib/net/body_aborted.ts";
@@ -13,7 +13,7 @@ import { SCHEMA_OPERATIONS } from "./schema_routes.ts";
 import { SETTING_OPERATIONS } from "./setting_routes.ts";
 import { SUBJECT_OPERATIONS } from "./subject_routes.ts";
 
-/** What other registries that share the topic are called together. */
+/** The cluster name of the registries that share the topic. */
 const GROUP = "schema-registry";
 
 const DEFAULT_TYPE = "application/vnd.schemaregistry.v1+json";
@@ -42,7 +42,7 @@ const OPERATIONS: readonly RegistryOperation[] = [
   { method: "get", path: "/v1/metadata/deployment", run: (c) => answer(c, { attributes: [] }) },
 ];
 
-function refusal(error: RegistryError, type: string | null): Response {
+function errorResponse(error: RegistryError, type: string | null): Response {
   const body = JSON.stringify({ error_code: error.code, message: error.message });
   return new Response(body, {
     status: error.status,
@@ -64,19 +64,19 @@ export function openRegistryApp(surface: ServiceHost): RegistryApp {
   addOperations(app, OPERATIONS, {
     run: (operation, c) => operation.run(c, service),
     otherMethod: (_, c) =>
-      refusal(new RegistryError(405, "HTTP 405 Method Not Allowed"), c.env.type),
+      errorResponse(new RegistryError(405, "HTTP 405 Method Not Allowed"), c.env.type),
   });
-  app.notFound((c) => refusal(new RegistryError(404, "HTTP 404 Not Found"), c.env.type));
+  app.notFound((c) => errorResponse(new RegistryError(404, "HTTP 404 Not Found"), c.env.type));
   app.onError((error, c) => {
-    if (error instanceof RegistryError) return refusal(error, c.env.type);
+    if (error instanceof RegistryError) return errorResponse(error, c.env.type);
     if (error instanceof BodyAbortedError) {
-      return refusal(new RegistryError(400, error.message), c.env.type);
+      return errorResponse(new RegistryError(400, error.message), c.env.type);
     }
-    surface.logger.error("the schema registry failed", {
+    surface.logger.error("failed to handle schema registry request", {
       path: c.env.path,
       error: error.stack ?? String(error),
     });
-    return refusal(new RegistryError(500, "Internal Server Error"), c.env.type);
+    return errorResponse(new RegistryError(500, "Internal Server Error"), c.env.type);
   });
 
   return {
@@ -85,14 +85,14 @@ export function openRegistryApp(surface: ServiceHost): RegistryApp {
       const type = responseType(request.headers.get("accept"), RESPONSE_TYPES, "server");
       try {
         if (type === null) throw new RegistryError(406, "HTTP 406 Not Acceptable");
-        const place = placeOf(url.pathname.slice(base.length) || "/");
+        const route = placeOf(url.pathname.slice(base.length) || "/");
         const hasBody = request.method === "POST" || request.method === "PUT";
         if (hasBody && requestType(request.headers.get("content-type"), BODY_TYPES) === null) {
           throw new RegistryError(415, "HTTP 415 Unsupported Media Type");
         }
-        return await app.fetch(request, { asker, type, ...place });
+        return await app.fetch(request, { asker, type, ...route });
       } catch (error) {
-        if (error instanceof RegistryError) return refusal(error, type);
+        if (error instanceof RegistryError) return errorResponse(error, type);
         throw error;
       }
     },

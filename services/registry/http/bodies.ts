@@ -1,4 +1,6 @@
-/** What clients send, checked. Unknown fields are passed over, null is as good as nothing. */
+/**
+ * Parses and validates request bodies. Unknown fields are ignored, and null is treated as absent.
+ */
 import { z } from "zod";
 import { charsetOf, decodeText, TextEncodingError } from "../../../lib/text/text_encoding.ts";
 import { readBody } from "../../http/body.ts";
@@ -11,18 +13,18 @@ const integer = z.union([
   z.number().int(),
   z.string().regex(/^-?\d{1,10}$/).transform(Number),
 ]);
-/** What is no text, but could be written as one, is as good: 5 is "5", and "true" is true. */
+/** Scalars are coerced: 5 is accepted as "5", and "true" as true. */
 const string = z.union([z.string(), z.number(), z.boolean()]).transform(String);
 const flag = z.union([
   z.boolean(),
   z.enum(["true", "false"]).transform((value) => value === "true"),
 ]);
 const names = z.array(string);
-const texts = z.record(z.string(), string);
+const stringMap = z.record(z.string(), string);
 
 const metadata = z.object({
   tags: z.record(z.string(), names).nullish(),
-  properties: texts.nullish(),
+  properties: stringMap.nullish(),
   sensitive: names.nullish(),
 }).transform(({ tags, properties, sensitive }) =>
   normalMetadata({
@@ -42,7 +44,7 @@ const rule = z.object({
     .transform((mode) => mode ?? "WRITEREAD"),
   type: text,
   tags: names.nullish().transform((tags) => tags ?? undefined),
-  params: texts.nullish().transform((params) => params ?? undefined),
+  params: stringMap.nullish().transform((params) => params ?? undefined),
   expr: text,
   onSuccess: text,
   onFailure: text,
@@ -127,13 +129,13 @@ async function textOf(request: Request): Promise<string> {
 }
 
 async function read<T>(request: Request, schema: z.ZodType<T>): Promise<T> {
-  const sent = (await textOf(request)).trim();
-  if (sent === "" || sent === "null") throw new RegistryError(422, "The request has no body");
+  const body = (await textOf(request)).trim();
+  if (body === "" || body === "null") throw new RegistryError(422, "The request has no body");
   let json: unknown;
   try {
-    json = JSON.parse(sent);
+    json = JSON.parse(body);
   } catch (error) {
-    throw new RegistryError(400, `The body is no JSON: ${(error as Error).message}`);
+    throw new RegistryError(400, `The request body is not valid JSON: ${(error as Error).message}`);
   }
   const result = schema.safeParse(json);
   if (result.success) return result.data;
@@ -141,7 +143,7 @@ async function read<T>(request: Request, schema: z.ZodType<T>): Promise<T> {
   throw new RegistryError(400, path.length === 0 ? message : `${path.join(".")}: ${message}`);
 }
 
-/** Throws `RegistryError`, as all of these do. */
+/** Throws `RegistryError`, like the other functions in this module. */
 export async function readSchema(
   request: Request,
   { checksRules = false } = {},
@@ -164,8 +166,8 @@ export async function readSchema(
 }
 
 export async function readConfig(request: Request): Promise<ConfigChange> {
-  const { compatibility, compatibilityPolicy, ...others } = await read(request, configBody);
-  for (const each of [others.defaultRuleSet, others.overrideRuleSet]) if (each) checkRuleSet(each);
+  const { compatibility, compatibilityPolicy, ...rest } = await read(request, configBody);
+  for (const each of [rest.defaultRuleSet, rest.overrideRuleSet]) if (each) checkRuleSet(each);
   const level = compatibility && LEVELS.find((each) => each === compatibility.toUpperCase());
   if (compatibility && level === undefined || compatibility === "") throw invalidLevel();
   const policy = compatibilityPolicy &&
@@ -177,13 +179,13 @@ export async function readConfig(request: Request): Promise<ConfigChange> {
     );
   }
   return {
-    ...others,
+    ...rest,
     ...(compatibility !== undefined && { compatibilityLevel: level || null }),
     ...(compatibilityPolicy !== undefined && { compatibilityPolicy: policy || null }),
   };
 }
 
-/** The mode, and how it was written. Null takes back what is set. */
+/** Returns the mode and its original spelling. A null mode deletes the setting. */
 export async function readMode(
   request: Request,
 ): Promise<{ readonly mode: Mode | null; readonly text: string | null }> {

@@ -1,16 +1,22 @@
-/** Where in the registry a path leads: `/contexts/NAME` before any other path means the same in that context. */
+/**
+ * Splits the context off a request path. The prefix `/contexts/NAME` scopes any other path to that
+ * context.
+ */
 import { contextPrefix } from "../core/subjects.ts";
 
 export interface Place {
-  /** Without the context, still percent-encoded. */
+  /** The path without the context, still percent-encoded. */
   readonly path: string;
-  /** What names begin with that bring no context of their own: empty, or such as `:.name:`. */
+  /** The prefix for unqualified subjects, such as `:.name:`. Empty for the default context. */
   readonly prefix: string;
-  /** Whether the path names a context, were it the default one. */
+  /** Whether the path names a context explicitly, even the default one. */
   readonly isContext: boolean;
 }
 
-/** `/contexts` itself lists them, and `/contexts/NAME` is one. Throws `RegistryError`. */
+/**
+ * `/contexts` and `/contexts/NAME` are routes themselves, so they are not split. Throws
+ * `RegistryError`.
+ */
 export function placeOf(pathname: string): Place {
   const path = pathname.length > 1 ? pathname.replace(/\/+$/, "") || "/" : pathname;
   const [, context, rest] = /^\/contexts\/([^/]+)(\/.+)$/.exec(path) ?? [];
@@ -22,11 +28,11 @@ function decoded(segment: string): string {
   try {
     return decodeURIComponent(segment);
   } catch {
-    return segment; // It is no percent-encoding, but a name with a percent sign.
+    return segment; // The name contains a literal percent sign.
   }
 }
 
-/** A name as it is meant in a place. */
+/** Adds the context prefix unless the name is already qualified. */
 export function placed(name: string, prefix: string): string {
   return name.startsWith(":.") || name.startsWith(":*:") ? name : prefix + name;
 }

@@ -1,6 +1,6 @@
 /**
- * What somebody may do with schemas: as much as with the topic `_schemas`, by his role and by ACLs. Reading it is
- * reading schemas, writing to it is registering them, and so on.
+ * Authorizes registry requests by the caller's role and ACLs on the `_schemas` topic: Read allows
+ * reading schemas, Write allows registering them, and so on.
  */
 import { type Caller, includes, type Role, type ServiceHost } from "../../host.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
@@ -11,7 +11,10 @@ import { SCHEMAS_TOPIC } from "../store/schemas_topic.ts";
 
 export type Right = "Read" | "Write" | "Delete" | "AlterConfigs";
 
-/** Numbers of Kafka's operations, which are bits in the answer of Metadata (KIP-430). */
+/**
+ * Kafka's ACL operation codes, which are the bit positions in a Metadata response's authorized
+ * operations (KIP-430).
+ */
 const OPERATIONS: Readonly<Record<Right, number>> = {
   Read: 3,
   Write: 4,
@@ -32,14 +35,14 @@ const FORBIDDEN = 40301;
 export async function requireRight(
   surface: ServiceHost,
   asker: Caller,
-  right: Right,
+  permission: Right,
 ): Promise<void> {
-  const role = ROLES[right];
+  const role = ROLES[permission];
   if (!includes(asker.role, role)) {
     surface.auditOf(asker).roleDenied(AUDIT_REQUEST);
     throw new RegistryError(
       FORBIDDEN,
-      `This needs the role "${role}"; the key that was used has "${asker.role}"`,
+      `This request requires the "${role}" role, but the API key has the "${asker.role}" role`,
     );
   }
   if (!surface.config.text("authorizer.class.name")) return;
@@ -49,19 +52,21 @@ export async function requireRight(
     allowAutoTopicCreation: false,
     includeTopicAuthorizedOperations: true,
   });
-  // Before the first schema there is no topic, but the rights to it are told all the same.
+  // The topic does not exist before the first registration, but Metadata still returns its
+  // authorized operations.
   const isMissing = topic.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
   const isAllowed = (isMissing || topic.errorCode === ErrorCode.NONE) &&
-    (topic.topicAuthorizedOperations & (1 << OPERATIONS[right])) !== 0;
-  // And there is nothing to be read yet.
-  if (isAllowed || (isMissing && right === "Read")) return;
+    (topic.topicAuthorizedOperations & (1 << OPERATIONS[permission])) !== 0;
+  // Reads are allowed in that case, because there is nothing to read.
+  if (isAllowed || (isMissing && permission === "Read")) return;
   // If the topic is hidden from the caller, the Metadata request has logged the denial.
   if (topic.errorCode !== ErrorCode.TOPIC_AUTHORIZATION_FAILED) {
-    const operation = right === "AlterConfigs" ? "ALTER_CONFIGS" : right.toUpperCase();
+    const operation = permission === "AlterConfigs" ? "ALTER_CONFIGS" : permission.toUpperCase();
     surface.auditOf(asker).denied(AUDIT_REQUEST, { operation, resource: `Topic:${SCHEMAS_TOPIC}` });
   }
   throw new RegistryError(
     FORBIDDEN,
-    `${asker.principal.type}:${asker.principal.name} has no right to ${right} on the topic ${SCHEMAS_TOPIC}`,
+    `${asker.principal.type}:${asker.principal.name} does not have the ${permission} permission ` +
+      `on topic ${SCHEMAS_TOPIC}`,
   );
 }

@@ -1,4 +1,4 @@
-/** What the routes of the registry have in common: a request, its place and who sends it. */
+/** Shared types and helpers for the registry's routes. */
 import type { Context } from "hono";
 import type { Caller, ServiceHost } from "../../host.ts";
 import type { Operation } from "../../http/operation.ts";
@@ -25,37 +25,40 @@ export interface RegistryOperation extends Operation {
 
 const VERSION_MAX = 0x7fffffff;
 
-/** Which of the schemas a client wants to see, and other switches in the query. */
+/** Whether a boolean query parameter is true. */
 export const isSet = (c: RegistryContext, name: string) =>
   c.req.query(name)?.toLowerCase() === "true";
 
-export function numberIn(c: RegistryContext, name: string, standard: number): number {
+export function numberIn(c: RegistryContext, name: string, defaultValue: number): number {
   const text = c.req.query(name);
-  if (text === undefined || text === "") return standard;
+  if (text === undefined || text === "") return defaultValue;
   if (!/^-?\d{1,10}$/.test(text)) {
-    throw new RegistryError(400, `${name} is to be a whole number, not "${text}"`);
+    throw new RegistryError(400, `${name} must be an integer, got "${text}"`);
   }
   return Number(text);
 }
 
-/** A page of a list; all of it without `limit`, or with one below 1. */
+/**
+ * Applies the `offset` and `limit` query parameters. A missing or non-positive limit means no
+ * limit.
+ */
 export function paged<T>(c: RegistryContext, list: readonly T[]): readonly T[] {
   const offset = Math.max(0, numberIn(c, "offset", 0));
   const limit = numberIn(c, "limit", -1);
   return list.slice(offset, limit > 0 ? offset + limit : undefined);
 }
 
-/** The subject of the path, in its context. */
+/** Returns the subject from the path, qualified with its context. */
 export function subjectIn(c: RegistryContext): string {
   return normalSubject(placed(c.req.param("subject")!, c.env.prefix));
 }
 
-/** The same where a subject may stand for another one. */
+/** Like `subjectParam`, but resolves aliases. */
 export function aliasedIn(c: RegistryContext, state: RegistryState): string {
   return withoutAlias(state, subjectIn(c));
 }
 
-/** -1 for the latest one. Throws `RegistryError`. */
+/** Returns the version from the path, or -1 for the latest. Throws `RegistryError`. */
 export function versionIn(c: RegistryContext): number {
   const text = c.req.param("version")!.trim();
   if (text.toLowerCase() === "latest") return -1;
@@ -69,7 +72,7 @@ export interface Service {
   readonly registry: Registry;
 }
 
-/** JSON in the type that was asked for. */
+/** Responds with JSON in the negotiated content type. */
 export function answer(c: RegistryContext, value: unknown): Response {
   return c.body(JSON.stringify(value), 200, { "content-type": c.env.type });
 }
@@ -96,7 +99,7 @@ export function applyChange<T>(
 export async function permit(
   { surface }: Service,
   c: RegistryContext,
-  right: Right,
+  permission: Right,
 ): Promise<void> {
-  await requireRight(surface, c.env.asker, right);
+  await requireRight(surface, c.env.asker, permission);
 }

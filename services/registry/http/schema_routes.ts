@@ -1,4 +1,4 @@
-/** `/schemas`: by their ids and GUIDs, whatever their subjects; and `/compatibility`. */
+/** Routes for `/schemas` (lookups by ID and GUID across subjects) and `/compatibility`. */
 import { INVALID_SCHEMA, RegistryError, schemaNotFound, versionNotFound } from "../core/errors.ts";
 import {
   aliasesOf,
@@ -41,8 +41,8 @@ function byId(c: RegistryContext, state: RegistryState): StoredSchema {
   return schema;
 }
 
-/** Versions of any subject that have the id. */
-function withId(c: RegistryContext, state: RegistryState): readonly StoredSchema[] {
+/** Returns the versions that have the requested ID, across all subjects. */
+function versionsWithId(c: RegistryContext, state: RegistryState): readonly StoredSchema[] {
   const found = findWithId(c, state);
   if (found === null) throw schemaNotFound();
   const { subject, id } = found;
@@ -142,14 +142,14 @@ export const SCHEMA_OPERATIONS: readonly RegistryOperation[] = [
     method: "get",
     path: "/schemas/ids/{id}/subjects",
     pathPatterns: NUMERIC_ID,
-    run: reads(({ state }, c) => paged(c, withId(c, state).map(({ subject }) => subject))),
+    run: reads(({ state }, c) => paged(c, versionsWithId(c, state).map(({ subject }) => subject))),
   },
   {
     method: "get",
     path: "/schemas/ids/{id}/versions",
     pathPatterns: NUMERIC_ID,
     run: reads(({ state }, c) =>
-      paged(c, withId(c, state).map(({ subject, version }) => ({ subject, version })))
+      paged(c, versionsWithId(c, state).map(({ subject, version }) => ({ subject, version })))
     ),
   },
   {
@@ -187,5 +187,5 @@ export const SCHEMA_OPERATIONS: readonly RegistryOperation[] = [
   },
 ];
 
-/** As Confluent's registry lists them. */
+/** The order in which Confluent Schema Registry lists the types. */
 const TYPE_ORDER = { JSON: 0, PROTOBUF: 1, AVRO: 2 } as const;

@@ -1,4 +1,4 @@
-/** `/config`, `/mode` and `/contexts`. */
+/** Routes for `/config`, `/mode` and `/contexts`. */
 import { deleteConfig, deleteMode, setConfig, setMode } from "../core/configuring.ts";
 import { deleteContext } from "../core/deleting.ts";
 import { invalidSubject, levelNotSet, modeNotSet } from "../core/errors.ts";
@@ -24,21 +24,21 @@ import {
   type Service,
 } from "./routing.ts";
 
-/** The subject or context whose settings are meant; null for the default context. */
-function scopeIn(c: RegistryContext): string | null {
+/** Returns the subject or context that the request targets, or null for the default context. */
+function scopeParam(c: RegistryContext): string | null {
   const text = placed(c.req.param("subject") ?? "", c.env.prefix);
   return isDefaultContext(text) ? null : normalSubject(text);
 }
 
-/** The same for what is set. Throws `RegistryError`. */
-function newScopeIn(c: RegistryContext): string | null {
+/** Like `scopeParam`, but validates the name for a write. Throws `RegistryError`. */
+function validScopeParam(c: RegistryContext): string | null {
   const text = placed(c.req.param("subject") ?? "", c.env.prefix);
   if (!isValidSubject(text, true)) throw invalidSubject(text);
-  return scopeIn(c);
+  return scopeParam(c);
 }
 
 const getConfig = reads(({ state }, c) => {
-  const scope = scopeIn(c);
+  const scope = scopeParam(c);
   const config = isSet(c, "defaultToGlobal") ? state.config(scope) : state.ownConfig(scope);
   if (config === null) throw levelNotSet(scope!);
   return config;
@@ -46,7 +46,7 @@ const getConfig = reads(({ state }, c) => {
 
 async function putConfig(c: RegistryContext, service: Service): Promise<Response> {
   await permit(service, c, "AlterConfigs");
-  const [change, scope] = [await readConfig(c.req.raw), newScopeIn(c)];
+  const [change, scope] = [await readConfig(c.req.raw), validScopeParam(c)];
   return answer(
     c,
     changedConfigAnswer(
@@ -57,12 +57,12 @@ async function putConfig(c: RegistryContext, service: Service): Promise<Response
 
 async function dropConfig(c: RegistryContext, service: Service): Promise<Response> {
   await permit(service, c, "AlterConfigs");
-  const scope = scopeIn(c);
+  const scope = scopeParam(c);
   return answer(c, await applyChange(service, c, ({ state }) => deleteConfig(state, scope)));
 }
 
 const getMode = reads(({ state }, c) => {
-  const scope = scopeIn(c);
+  const scope = scopeParam(c);
   const mode = isSet(c, "defaultToGlobal") ? state.mode(scope) : state.ownMode(scope);
   if (mode === null) throw modeNotSet(scope!);
   return { mode };
@@ -70,14 +70,14 @@ const getMode = reads(({ state }, c) => {
 
 async function putMode(c: RegistryContext, service: Service): Promise<Response> {
   await permit(service, c, "AlterConfigs");
-  const [{ mode, text }, scope] = [await readMode(c.req.raw), newScopeIn(c)];
+  const [{ mode, text }, scope] = [await readMode(c.req.raw), validScopeParam(c)];
   await applyChange(service, c, ({ state }) => setMode(state, scope, mode, isSet(c, "force")));
   return answer(c, { mode: text });
 }
 
 async function dropMode(c: RegistryContext, service: Service): Promise<Response> {
   await permit(service, c, "AlterConfigs");
-  const [scope, recursive] = [scopeIn(c), isSet(c, "recursive")];
+  const [scope, recursive] = [scopeParam(c), isSet(c, "recursive")];
   const mode = await applyChange(service, c, ({ state }) => deleteMode(state, scope, recursive));
   return answer(c, mode === null ? {} : { mode });
 }

@@ -1,4 +1,4 @@
-/** `/subjects`: their schemas, registered, looked up and deleted. */
+/** Routes for `/subjects`: register, look up and delete schemas. */
 import { deleteSubject, deleteVersion } from "../core/deleting.ts";
 import {
   INVALID_SCHEMA,
@@ -36,25 +36,28 @@ import {
   versionIn,
 } from "./routing.ts";
 
-function filterIn(c: RegistryContext) {
+function deletedFilterParam(c: RegistryContext) {
   return isSet(c, "deletedOnly") ? "only" : isSet(c, "deleted") ? "with" : "without";
 }
 
-/** A schema's text in the form that the query asks for, as far as its type has that. */
+/**
+ * Returns the schema text in the requested format, or the stored text if the schema type does not
+ * support it.
+ */
 export function formatted(
   { parser }: RegistryView,
   schema: RegisteredSchema,
   format: string | undefined,
 ): string {
-  const wanted = format?.trim() ?? "";
-  return (wanted === "" ? null : parser.stored(schema).formatted(wanted)) ?? schema.text;
+  const requested = format?.trim() ?? "";
+  return (requested === "" ? null : parser.stored(schema).formatted(requested)) ?? schema.text;
 }
 
-/** What a version refers to, with contexts where the query wants them. */
+/** Qualifies the references with their contexts if the query has `referenceFormat=qualified`. */
 export function withContexts(c: RegistryContext, schema: StoredSchema): StoredSchema {
-  const isWanted = c.req.query("referenceFormat") === "qualified" &&
+  const shouldQualify = c.req.query("referenceFormat") === "qualified" &&
     contextOf(schema.subject) !== DEFAULT_CONTEXT;
-  if (!isWanted) return schema;
+  if (!shouldQualify) return schema;
   const references = schema.references.map((reference) => ({
     ...reference,
     subject: besides(schema.subject, reference.subject),
@@ -63,12 +66,12 @@ export function withContexts(c: RegistryContext, schema: StoredSchema): StoredSc
 }
 
 export function tagsIn(c: RegistryContext, { parser }: RegistryView, schema: StoredSchema) {
-  const wanted = c.req.queries("findTags") ?? [];
-  if (wanted.length === 0) return undefined;
+  const requested = c.req.queries("findTags") ?? [];
+  if (requested.length === 0) return undefined;
   const found = parser.stored(schema).tagged?.() ?? [];
-  return wanted.includes("*")
+  return requested.includes("*")
     ? found
-    : found.filter(({ tags }) => tags.some((tag) => wanted.includes(tag)));
+    : found.filter(({ tags }) => tags.some((tag) => requested.includes(tag)));
 }
 
 /** Throws `RegistryError`. */
@@ -82,8 +85,8 @@ function versionOf(c: RegistryContext, { state }: RegistryView): StoredSchema {
 }
 
 /**
- * Protobuf schemas are also sent as descriptors in base64: clients that do so take what is answered for what they
- * have sent.
+ * Some clients submit Protobuf schemas as base64 descriptors, and expect the response in the same
+ * format.
  */
 function formatOf({ type, text }: SchemaRequest): string | undefined {
   return type === "PROTOBUF" && /^[A-Za-z0-9+/]+=*$/.test(text) ? "serialized" : undefined;
@@ -104,14 +107,16 @@ function lookUp(c: RegistryContext, view: RegistryView, request: SchemaRequest):
   const found = find(subject);
   if (found !== null) return found;
   for (const each of elsewhere(state, subject)) {
-    const there = state.has(each, true) ? findOrPass(() => find(each)) : null;
-    if (there !== null) return there;
+    const match = state.has(each, true) ? tryFind(() => find(each)) : null;
+    if (match !== null) return match;
   }
   throw state.has(subject, withDeleted) ? schemaNotFound() : subjectNotFound(subject);
 }
 
-/** In another context there may not be what the schema refers to. */
-function findOrPass(find: () => FoundSchema | null): FoundSchema | null {
+/**
+ * Returns null if the schema is invalid, because its references may not exist in another context.
+ */
+function tryFind(find: () => FoundSchema | null): FoundSchema | null {
   try {
     return find();
   } catch (error) {
@@ -126,10 +131,10 @@ export const SUBJECT_OPERATIONS: readonly RegistryOperation[] = [
     path: "/subjects",
     run: reads(({ state }, c) => {
       const prefix = c.req.query("subjectPrefix");
-      const inPlace = prefix === undefined && !c.env.isContext
+      const qualifiedPrefix = prefix === undefined && !c.env.isContext
         ? ALL_CONTEXTS
         : placed(prefix ?? "", c.env.prefix);
-      return paged(c, listSubjects(state, inPlace, filterIn(c)));
+      return paged(c, listSubjects(state, qualifiedPrefix, deletedFilterParam(c)));
     }),
   },
   {
@@ -181,7 +186,7 @@ export const SUBJECT_OPERATIONS: readonly RegistryOperation[] = [
     path: "/subjects/{subject}/versions",
     run: reads(({ state }, c) => {
       const subject = aliasedIn(c, state);
-      const filter = filterIn(c);
+      const filter = deletedFilterParam(c);
       if (!state.has(subject, filter !== "without")) throw subjectNotFound(subject);
       if (isSet(c, "deletedAsNegative")) {
         return paged(
@@ -199,8 +204,8 @@ export const SUBJECT_OPERATIONS: readonly RegistryOperation[] = [
     async run(c, service) {
       await permit(service, c, "Write");
       const request = await readSchema(c.req.raw, { checksRules: true });
-      const sent = subjectIn(c);
-      if (!isValidSubject(sent)) throw invalidSubject(sent);
+      const requestedSubject = subjectIn(c);
+      if (!isValidSubject(requestedSubject)) throw invalidSubject(requestedSubject);
       const schema = await applyChange(service, c, ({ state, parser }) => {
         const subject = aliasedIn(c, state);
         const options = { normalize: normalizes(c, state, subject), force: isSet(c, "force") };

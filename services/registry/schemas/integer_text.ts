@@ -8,11 +8,11 @@ const NUMBER = /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([-+]?\d+))?$/;
 export function integerText(source: string): string | undefined {
   const match = NUMBER.exec(source);
   if (match === null) return undefined;
-  const [, sign, whole, fraction = "", exponent = "0"] = match;
-  const all = whole + fraction;
+  const [, sign, integer, fraction = "", exponent = "0"] = match;
+  const all = integer + fraction;
   const start = all.search(/[1-9]/);
   if (start === -1) return "0";
-  const end = whole.length + Number(exponent);
+  const end = integer.length + Number(exponent);
   if (end <= start || end - start > INTEGER_DIGITS_MAX || /[1-9]/.test(all.slice(end))) {
     return undefined;
   }

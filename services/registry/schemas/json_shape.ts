@@ -11,7 +11,7 @@ export interface JsonShape {
 export interface JsonMember {
   /** Sequences of names that address the member, in addition to its key. An empty one marks a wrapper. */
   readonly aliases: readonly (readonly string[])[];
-  /** Null if the JSON below the member is all there is to know. */
+  /** Null if the member's value is plain JSON, without aliases or wrappers. */
   readonly shape: JsonShape | null;
 }
 

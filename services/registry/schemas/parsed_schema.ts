@@ -1,10 +1,10 @@
-/** What the registry, the proxy and the console know of a schema, whatever its type. */
+/** The type-independent schema interface that the registry, the proxy and the console use. */
 import type { JsonShape } from "./json_shape.ts";
 
 export const SCHEMA_TYPES = ["AVRO", "JSON", "PROTOBUF"] as const;
 export type SchemaType = typeof SCHEMA_TYPES[number];
 
-/** Another schema that this one uses, by the name it has there. */
+/** A referenced schema. `name` is how the referencing schema refers to it. */
 export interface ResolvedReference {
   readonly name: string;
   readonly text: string;
@@ -12,28 +12,31 @@ export interface ResolvedReference {
 
 export interface SchemaSource {
   readonly text: string;
-  /** All that is referred to, directly or not; what is used comes before what uses it. */
+  /** All direct and transitive references, in dependency order. */
   readonly references: readonly ResolvedReference[];
-  /** It is in the registry already: what only new schemas are refused for, such as defaults of another type, passes. */
+  /**
+   * Whether the schema is already registered. Skips the checks for new schemas, such as validating
+   * defaults.
+   */
   readonly isStored?: boolean;
 }
 
-/** Why data of one schema cannot be read with another. */
+/** A reason why one schema cannot read data written with another. */
 export interface Incompatibility {
-  /** The kind, as Confluent's registry names it: `READER_FIELD_MISSING_DEFAULT_VALUE`. */
+  /** Confluent Schema Registry's error type, such as `READER_FIELD_MISSING_DEFAULT_VALUE`. */
   readonly kind: string;
-  /** Where it is, such as `/fields/2/type`. */
+  /** The location, such as `/fields/2/type`. */
   readonly path: string;
   /**
-   * In words that say what to do about it. `%reader` and `%writer` stand for the two schemas: whoever shows
-   * the message puts "new" and "old" there.
+   * Describes the problem and how to fix it. The caller replaces the placeholders `%reader` and
+   * `%writer` with "new" and "old".
    */
   readonly message: string;
-  /** The name or type that it is about, where Confluent's registry tells one (`additionalInfo`). */
+  /** The affected name or type, if Confluent Schema Registry reports one (`additionalInfo`). */
   readonly detail?: string;
 }
 
-/** A record or field with tags (`confluent:tags`), by its dotted path. */
+/** A record or field with tags (`confluent:tags`), identified by its dotted path. */
 export interface TaggedEntity {
   readonly path: string;
   readonly kind: "sr_record" | "sr_field";
@@ -65,7 +68,10 @@ export interface EncodeOptions {
   readonly lenient?: boolean;
 }
 
-/** A text under which an earlier version, or Confluent's registry, would have stored a schema. */
+/**
+ * The text that an earlier Takhin version or Confluent Schema Registry would have stored for a
+ * schema.
+ */
 export interface EarlierText {
   readonly text: string;
   /** If false, the text may be broken: lookups find it, but registering the schema adds a corrected version. */
@@ -74,57 +80,65 @@ export interface EarlierText {
 
 export interface ParsedSchema {
   readonly type: SchemaType;
-  /** The text by which two schemas are the same one. */
+  /** The text that determines schema identity. */
   readonly canonical: string;
   /**
-   * Equal for schemas that differ only in what they refer to and what they spell out; `canonical` where a type
-   * has no such difference.
+   * Returns a text that is equal for schemas that differ only in whether types are referenced or
+   * inlined. Absent if the schema type makes no such distinction.
    */
   resolved?(): string;
-  /** The text in its normal form (`normalize`). */
+  /** Returns the normalized text (`normalize`). */
   normalized(): string;
   /** Absent if the canonical text of this type has never changed. */
   earlierTexts?(normalize: boolean): readonly EarlierText[];
-  /** The text in a `format` that the type has, such as `resolved` or `serialized`; null for others. */
+  /**
+   * Returns the text in a format such as `resolved` or `serialized`, or null if the format is not
+   * supported.
+   */
   formatted(format: string): string | null;
-  /** Why this schema, as the reader's, cannot read what `writer` has written; empty where it can. */
+  /**
+   * Returns the reasons why this schema cannot read data written with `writer`, or an empty list.
+   */
   incompatibilities(writer: ParsedSchema, policy?: CompatibilityPolicy): readonly Incompatibility[];
   /**
-   * Data as JSON text, with every number exact. For Protobuf the payload begins with its message indexes.
-   * Throws `SchemaDataError`.
+   * Decodes a payload to JSON without losing numeric precision. A Protobuf payload starts with its
+   * message indexes. Throws `SchemaDataError`.
    */
   toJson(payload: Uint8Array, options?: DecodeOptions): string;
   /** The shape of what `toJson` returned for this payload; absent if that is plain JSON. */
   jsonShape?(payload: Uint8Array): JsonShape | null;
-  /** The payload for such a text. Throws `SchemaDataError`, which names the place. */
+  /** Encodes JSON as a payload. Throws `SchemaDataError` with the location of the invalid value. */
   fromJson(json: string, options?: EncodeOptions): Uint8Array;
   /** The full names of a Protobuf schema's messages, including nested ones but not map entries. */
   messageNames?(): readonly string[];
   /**
-   * By which `RecordNameStrategy` names the subject of such a payload: a record's or message's full name, or the
-   * title of a JSON Schema. Null where there is none.
+   * Returns the name that `RecordNameStrategy` uses for this payload: the full name of the record
+   * or message, or the title of a JSON Schema. Returns null if the schema has no name.
    */
   recordName(payload: Uint8Array): string | null;
-  /** Whether there is all that is used. Throws `InvalidSchemaError`; new schemas are refused for that anyway. */
+  /**
+   * Throws `InvalidSchemaError` if the schema uses an undefined type. New schemas always get this
+   * check.
+   */
   checkTypes?(): void;
-  /** What only subjects with `validateFields` refuse. Throws `InvalidSchemaError`. */
+  /** Runs the checks that `validateFields` enables. Throws `InvalidSchemaError`. */
   checkFields?(): void;
-  /** Whether the outermost record has this field (`confluent:reserved`). */
+  /** Whether the top-level record has this field (`confluent:reserved`). */
   hasField?(name: string): boolean;
   tagged?(): readonly TaggedEntity[];
-  /** The text with other tags. Throws `InvalidSchemaError` for a path that is not there. */
+  /** Returns the text with updated tags. Throws `InvalidSchemaError` if a path does not exist. */
   retagged?(toAdd: readonly TaggedEntity[], toRemove: readonly TaggedEntity[]): string;
 }
 
 /** Throws `InvalidSchemaError`. */
 export type ParseSchema = (source: SchemaSource) => ParsedSchema;
 
-/** The text is no schema of its type; the message says where and why. */
+/** The text is not a valid schema of its type. The message has the location and the reason. */
 export class InvalidSchemaError extends Error {
   override name = "InvalidSchemaError";
 }
 
-/** Data does not fit its schema. */
+/** The data does not match its schema. */
 export class SchemaDataError extends Error {
   override name = "SchemaDataError";
 }

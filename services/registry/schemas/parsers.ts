@@ -1,4 +1,4 @@
-/** The parser of each type of schema, loaded once there is a schema of that type. */
+/** Loads the parser for each schema type on first use. */
 import type { ParseSchema, SchemaType } from "./parsed_schema.ts";
 
 const LOADERS: Readonly<Record<SchemaType, () => Promise<ParseSchema>>> = {
@@ -9,10 +9,10 @@ const LOADERS: Readonly<Record<SchemaType, () => Promise<ParseSchema>>> = {
 
 const loaded = new Map<SchemaType, ParseSchema>();
 
-/** A parser is needed that is not loaded: `withParsers` does that, and begins again. */
+/** Signals `withParsers` to load a parser and retry. */
 class MissingParserError extends Error {
   constructor(readonly type: SchemaType) {
-    super(`The parser of ${type} is not loaded`);
+    super(`The ${type} parser is not loaded`);
   }
 }
 
@@ -22,7 +22,10 @@ export function parserOf(type: SchemaType): ParseSchema {
   return parser;
 }
 
-/** Runs something without side effects that parses schemas, with all parsers that it turns out to need. */
+/**
+ * Runs `run`, loading parsers on demand. It is retried after each load, so it must have no side
+ * effects.
+ */
 export async function withParsers<T>(run: () => T): Promise<T> {
   for (;;) {
     try {

@@ -1,4 +1,7 @@
-/** How serializers say which schema a record's key or value was written with, and the way from there to JSON. */
+/**
+ * The wire format that identifies the schema of a record's key or value, and the decoding of its
+ * data to JSON.
+ */
 import { concatenate } from "../../../lib/bytes.ts";
 import { hyphenatedUuid } from "../../../lib/uuid.ts";
 import type { JsonShape } from "./json_shape.ts";
@@ -10,7 +13,7 @@ const ID_BYTES = 4;
 const GUID_BYTES = 16;
 export const PREFIX_BYTES = 1 + ID_BYTES;
 
-/** Protobuf's data begins with the place of its message; one zero stands for the first. */
+/** Protobuf data starts with message indexes. A single zero byte selects the first message. */
 const FIRST_MESSAGE = Uint8Array.of(0);
 
 export type Header = readonly [name: string, value: Uint8Array | null];
@@ -26,7 +29,10 @@ export interface MarkedPayload {
   readonly data: Uint8Array;
 }
 
-/** Null for what bears no mark. What bears one may still be something else. */
+/**
+ * Splits a payload into its schema ID or GUID and its data, or returns null if it has neither.
+ * Arbitrary binary data can match by chance.
+ */
 export function markOf(
   payload: Uint8Array,
   isKey: boolean,
@@ -36,9 +42,9 @@ export function markOf(
   const header = headers.findLast((header) => header[0] === name)?.[1];
   const marked = header ? markAtStart(header) : null;
   if (marked === null) return payload[0] === MAGIC_ID ? markAtStart(payload) : null;
-  // The place of a Protobuf message stands in the header, too.
-  const { mark, data: place } = marked;
-  return { mark, data: place.length === 0 ? payload : concatenate([place, payload]) };
+  // The header also contains the Protobuf message indexes.
+  const { mark, data: indexes } = marked;
+  return { mark, data: indexes.length === 0 ? payload : concatenate([indexes, payload]) };
 }
 
 function markAtStart(bytes: Uint8Array): MarkedPayload | null {
@@ -92,7 +98,7 @@ export interface RenderedData {
   readonly message?: string;
 }
 
-/** Data as JSON; null where it does not fit the schema. */
+/** Decodes data to JSON, or returns null if it does not match the schema. */
 export function readData(
   parsed: ParsedSchema,
   data: Uint8Array,

@@ -16,7 +16,8 @@ const CLIENT_MACHINE = 102;
 /** In virtual milliseconds. */
 const RESUME_MS_MAX = 5_000;
 
-// Loading a module takes real time, during which the virtual clock would run on.
+// Load the parser up front: an import takes real time, during which the virtual clock would
+// advance.
 await withParsers(() => parserOf("AVRO"));
 
 async function register(registry: Registry, name: string): Promise<number> {
@@ -28,7 +29,10 @@ async function register(registry: Registry, name: string): Promise<number> {
   return id;
 }
 
-/** A registry in another process, as the `schema` commands have, that is bootstrapped from one node. */
+/**
+ * Creates a registry in a separate process, like that of the `schema` commands, bootstrapped from
+ * one node.
+ */
 function externalRegistry({ sim, network }: ScriptedCluster, nodeId: number): Registry {
   const clock = new SimulatedProcess(sim.clock);
   const connect = network.connect({ machine: CLIENT_MACHINE, process: clock });

@@ -1,7 +1,7 @@
 /**
- * The topic `_schemas`, read from its beginning and for ever. Any node may write: all use one producer id, and
- * the sequence number of what they read last, so that the partition takes a batch only from whoever knew all
- * that was there before it (docs/adr/0009-registry-writes.md).
+ * Replays and tails the `_schemas` topic. Any node can write to it. All writers share one producer
+ * ID and continue from the last sequence number that they read, so the partition accepts a batch
+ * only from a writer that has seen all earlier ones (docs/adr/0009-registry-writes.md).
  */
 import { type ClusterClient, mayPass, requireNoError } from "../../../client/cluster.ts";
 import { offsetOutOfRangeError } from "../../../client/consumer/fetch.ts";
@@ -24,7 +24,7 @@ import { readTopicConfigs, type TopicStatus } from "./write_safety.ts";
 export { SCHEMAS_TOPIC };
 const PARTITION = 0;
 
-/** "schema" in ASCII: ids that Kafka gives out begin at 0 and never come that far. */
+/** "schema" in ASCII. Kafka assigns producer IDs from 0 and never reaches this value. */
 const PRODUCER_ID = 0x736368656d61;
 const PRODUCER_EPOCH = 0;
 
@@ -32,27 +32,27 @@ const PRODUCER_EPOCH = 0;
 const UNCOMPRESSED_BYTES_MAX = 512 * 1024;
 const RECORD_BYTES_MAX = 4 * 1024 * 1024;
 
-/** A long poll: what is written ends it at once. */
+/** The long poll returns as soon as a record is written. */
 const FETCH_WAIT_MS = 10_000;
 const RETRY_MS = 250;
-/** How long somebody waits for a record that is there to be read, in milliseconds. */
+/** How long a caller waits for the reader to reach an existing offset. */
 const READ_MS_MAX = 30_000;
 const WRITE_TIMEOUT_MS = 30_000;
 const ACKS_ALL = -1;
 
-/** How long the topic may take to be made, as when too few nodes are there yet, in milliseconds. */
+/** How long topic creation is retried, for example while too few brokers are available. */
 const CREATE_MS_MAX = 15_000;
 
-/** Errors of a batch whose writer did not know the newest one. */
-const OVERTAKEN: readonly number[] = [
+/** Errors that mean another writer appended first. */
+const CONFLICT_ERRORS: readonly number[] = [
   ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
   ErrorCode.DUPLICATE_SEQUENCE_NUMBER,
   ErrorCode.INVALID_PRODUCER_EPOCH,
   ErrorCode.UNKNOWN_PRODUCER_ID,
 ];
 
-/** Errors of a log that is not the one that was read. */
-const LOST: readonly string[] = [
+/** Errors that mean the log was deleted or replaced since it was read. */
+const LOG_REPLACED_ERRORS: readonly string[] = [
   "OFFSET_OUT_OF_RANGE",
   "UNKNOWN_TOPIC_ID",
   "UNKNOWN_TOPIC_OR_PARTITION",
@@ -63,15 +63,18 @@ export interface SchemasRecord {
   readonly value: string | null;
 }
 
-/** What is made of the records. */
+/** Applies the topic's records. */
 export interface SchemasReader {
   apply(record: SchemasRecord, timestampMs: number): void;
-  /** The log is read again from its beginning. */
+  /** Called before the log is replayed from the start. */
   reset(): void;
 }
 
 export interface SchemasTopicOptions {
-  /** Makes a client; the reader has one of its own, as a connection has one request at a time. */
+  /**
+   * Creates a client. The reader needs a dedicated one, because a connection handles one request at
+   * a time.
+   */
   readonly connect: () => ClusterClient;
   readonly clock: Clock;
   readonly pacer: Pacer;
@@ -86,7 +89,7 @@ interface Waiter {
   readonly reject: (error: unknown) => void;
 }
 
-/** A batch that is being written, and whether it was the one that came first. */
+/** An in-flight batch. `isFirst` is set if it won the race for its sequence number. */
 interface Pending {
   readonly sequence: number;
   readonly records: readonly SchemasRecord[];
@@ -121,12 +124,12 @@ function batchOf(
 }
 
 export class SchemasTopic {
-  /** Null where there is none yet, or none any more. */
+  /** Null if the topic does not exist. */
   private topicId: string | null = null;
   private partitionCount = 0;
   private logStartOffset = 0;
   private isBegun = false;
-  /** Up to where the records are applied. */
+  /** The offset of the next record to apply. */
   private position = 0;
   private sequence = NO_SEQUENCE;
   private waiters: Waiter[] = [];
@@ -149,22 +152,25 @@ export class SchemasTopic {
     });
   }
 
-  /** Begins to read once the topic is there, and anew where it was deleted and made again. Returns whether it is. */
+  /**
+   * Starts the reader if the topic exists, and resets it if the topic was deleted or recreated.
+   * Returns whether the topic exists.
+   */
   private async open(): Promise<boolean> {
     const { topics: [{ errorCode, topicId, partitions }] } = await this.cluster.metadata([
       SCHEMAS_TOPIC,
     ]);
-    const isThere = errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
-    const id = isThere ? topicId : null;
+    const exists = errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+    const id = exists ? topicId : null;
     if (this.topicId !== null && this.topicId !== id) this.startOver("the topic was deleted");
     this.topicId = id;
     this.partitionCount = partitions.length;
-    if (isThere) this.reading ??= this.read();
-    return isThere;
+    if (exists) this.reading ??= this.read();
+    return exists;
   }
 
   private startOver(reason: string): void {
-    this.options.logger.warn("schemas are read again from the beginning", { reason });
+    this.options.logger.warn("reloading schemas from the start of the topic", { reason });
     this.isBegun = false;
     this.position = 0;
     this.logStartOffset = 0;
@@ -175,11 +181,11 @@ export class SchemasTopic {
   }
 
   /**
-   * Fulfils once everything that is written is applied: at once where there is no topic yet.
+   * Resolves to true once all written records are applied, or to false if the topic does not exist.
    * Throws `KafkaError` and `ConnectionError`.
    */
   async caughtUp(): Promise<boolean> {
-    // Without a topic nothing is read until somebody asks again.
+    // Without a topic, the reader stays idle until the next call.
     if (!await this.open()) return false;
     await this.passed(await listOffset(this.cluster, SCHEMAS_TOPIC, PARTITION, LATEST));
     return true;
@@ -192,7 +198,7 @@ export class SchemasTopic {
     this.waiters.push(waiter);
     const timer = this.options.clock.schedule(READ_MS_MAX, () => {
       this.waiters = this.waiters.filter((each) => each !== waiter);
-      reject(new KafkaError("REQUEST_TIMED_OUT", `${SCHEMAS_TOPIC} could not be read in time`));
+      reject(new KafkaError("REQUEST_TIMED_OUT", `Timed out reading ${SCHEMAS_TOPIC}`));
     });
     // The records exist, so the reader's long poll should have returned: its broker may hang.
     const checks = every(
@@ -208,26 +214,33 @@ export class SchemasTopic {
     }
   }
 
-  /** What determines whether a write is safe; null if the topic does not exist. Call `caughtUp` first. */
+  /**
+   * Returns the state that determines whether a write is safe, or null if the topic does not exist.
+   * Call `catchUp` first.
+   */
   async status(): Promise<TopicStatus | null> {
     if (this.topicId === null) return null;
     const configs = await readTopicConfigs(this.cluster);
     return { configs, partitions: this.partitionCount, logStartOffset: this.logStartOffset };
   }
 
-  /** What was read last: a decision holds only together with what this was when it was made. */
+  /**
+   * The last sequence number read. A change is valid only for the sequence number at which it was
+   * computed.
+   */
   get newest(): number {
     return this.sequence;
   }
 
   /**
-   * Writes records in one batch and fulfils once they are applied. Returns false if somebody else has written
-   * since `newest` was read: then none of them is there, and what they say has to be decided again.
+   * Writes the records as one batch, and resolves once they are applied. Returns false if another
+   * writer has appended since `lastSequence` was read: none of the records were written, and the
+   * caller must recompute them.
    */
-  async append(records: readonly SchemasRecord[], newest: number): Promise<boolean> {
+  async append(records: readonly SchemasRecord[], lastSequence: number): Promise<boolean> {
     if (!await this.open()) await this.create();
-    if (newest !== this.sequence) return false;
-    const sequence = newest === NO_SEQUENCE ? 0 : incrementSequence(newest, 1);
+    if (lastSequence !== this.sequence) return false;
+    const sequence = lastSequence === NO_SEQUENCE ? 0 : incrementSequence(lastSequence, 1);
     const batch = batchOf(records, sequence, this.options.clock.now());
     const pending: Pending = { sequence, records, isFirst: false };
     this.pending = pending;
@@ -241,11 +254,14 @@ export class SchemasTopic {
     }
   }
 
-  /** The offset of a batch with this sequence number, maybe of somebody else's; null for one that comes too late. */
+  /**
+   * Returns the offset of the batch with this sequence number, which may be another writer's, or
+   * null if the sequence number is stale.
+   */
   private async produce(records: Uint8Array): Promise<number | null> {
     const { cluster } = this;
     const { topicId } = await cluster.topic(SCHEMAS_TOPIC);
-    const answer = await cluster.askLeader(SCHEMAS_TOPIC, PARTITION, Produce, {
+    const response = await cluster.askLeader(SCHEMAS_TOPIC, PARTITION, Produce, {
       acks: ACKS_ALL,
       timeoutMs: WRITE_TIMEOUT_MS,
       topicData: [{
@@ -254,15 +270,15 @@ export class SchemasTopic {
         partitionData: [{ index: PARTITION, records }],
       }],
     });
-    const { errorCode, errorMessage, baseOffset } = answer.responses[0].partitionResponses[0];
-    if (OVERTAKEN.includes(errorCode)) return null;
+    const { errorCode, errorMessage, baseOffset } = response.responses[0].partitionResponses[0];
+    if (CONFLICT_ERRORS.includes(errorCode)) return null;
     requireNoError(errorCode, errorMessage);
     return baseOffset;
   }
 
   private async create(): Promise<void> {
     const { clock, replicationFactor } = this.options;
-    const untilMs = clock.monotonic() + CREATE_MS_MAX;
+    const deadlineMs = clock.monotonic() + CREATE_MS_MAX;
     for (;;) {
       const { topics: [{ errorCode, errorMessage }] } = await this.cluster.ask(CreateTopics, {
         topics: [{
@@ -273,11 +289,14 @@ export class SchemasTopic {
         }],
         timeoutMs: CREATE_MS_MAX,
       });
-      const isThere = errorCode === 0 || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS;
-      if (isThere && await this.open()) return;
-      if (clock.monotonic() >= untilMs) {
+      const exists = errorCode === 0 || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS;
+      if (exists && await this.open()) return;
+      if (clock.monotonic() >= deadlineMs) {
         requireNoError(errorCode, errorMessage);
-        throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", `${SCHEMAS_TOPIC} was not made`);
+        throw new KafkaError(
+          "UNKNOWN_TOPIC_OR_PARTITION",
+          `Timed out waiting for ${SCHEMAS_TOPIC} to be created`,
+        );
       }
       await pause(clock, RETRY_MS);
     }
@@ -291,10 +310,10 @@ export class SchemasTopic {
         await this.readNext();
       } catch (error) {
         if (this.isClosed) return;
-        if (error instanceof KafkaError && LOST.includes(error.errorName)) {
+        if (error instanceof KafkaError && LOG_REPLACED_ERRORS.includes(error.errorName)) {
           this.startOver(error.message);
         } else if (!mayPass(error)) {
-          logger.error("schemas cannot be read", { error: String(error) });
+          logger.error("failed to read schemas", { error: String(error) });
         }
         this.readerCluster.forget(SCHEMAS_TOPIC);
         await pause(clock, RETRY_MS);
@@ -317,7 +336,7 @@ export class SchemasTopic {
     const { fetched, outOfRange } = await this.fetcher.poll();
     if (outOfRange.length > 0) throw offsetOutOfRangeError(outOfRange[0]);
     for (const { topicId, batches } of fetched) {
-      // Meanwhile it may have become clear that this is another topic.
+      // The topic may have been recreated while the fetch was in flight.
       if (topicId !== this.topicId) return;
       this.logStartOffset = batches.logStartOffset;
       await this.options.pacer.run(this.apply(batches.bytes));
@@ -370,7 +389,7 @@ export class SchemasTopic {
     this.cluster.close();
     this.readerCluster.close();
     for (const { reject } of this.waiters) {
-      reject(new KafkaError("BROKER_NOT_AVAILABLE", "The node stops"));
+      reject(new KafkaError("BROKER_NOT_AVAILABLE", "The node is shutting down"));
     }
     this.waiters = [];
   }

@@ -30,7 +30,7 @@ export interface TopicStatus {
   readonly logStartOffset: number;
 }
 
-/** A state in which the IDs below `firstId` count as used, in every context. */
+/** A state that treats the IDs below `firstId` as used, in every context. */
 export class StateWithFirstId extends RegistryState {
   firstId = 0;
 
@@ -55,7 +55,7 @@ export function readTopicConfigs(cluster: ClusterClient): Promise<TopicConfigs |
   });
 }
 
-/** Throws `RegistryError` if `changes`, which were decided on `state`, must not be written. */
+/** Throws `RegistryError` if it is unsafe to write `changes`, which were computed from `state`. */
 export function requireSafeWrite(
   changes: readonly Change[],
   state: RegistryState,
@@ -79,7 +79,7 @@ export function requireSafeWrite(
   throw storeFailed(`The topic ${SCHEMAS_TOPIC} ${reason}. ${consequence} ${remedy}${permission}`);
 }
 
-/** An imported schema brings its own ID, which is how lost schemas are restored. */
+/** Imports supply their IDs and so assign none, which allows lost schemas to be restored. */
 function assignsId(change: Change, state: RegistryState): boolean {
   if (change.kind !== "SCHEMA" || change.value === null) return false;
   const { subject, id } = change.value;

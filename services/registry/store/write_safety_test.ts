@@ -152,9 +152,9 @@ Deno.test("_schemas: a principal without DescribeConfigs can register", async ()
     })),
   );
   const principal = { type: "User", name: "alice" };
-  const asker = { principal, role: "admin", host: "127.0.0.1", port: 1, clientId: "cli" } as const;
+  const caller = { principal, role: "admin", host: "127.0.0.1", port: 1, clientId: "cli" } as const;
   const { clock, pacer, logger } = surface;
-  const connect = () => surface.clientOf(asker);
+  const connect = () => surface.clientOf(caller);
   const registry = new Registry({ connect, clock, pacer, logger, replicationFactor: -1 });
   surface.share(registry);
   assertEquals(await registerWith(registry, "B", "B"), 2);

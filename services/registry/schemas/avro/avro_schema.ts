@@ -1,4 +1,4 @@
-/** Avro behind the interface of all schema types. */
+/** The Avro implementation of `ParsedSchema`. */
 import type { JsonShape } from "../json_shape.ts";
 import {
   type DecodeOptions,
@@ -23,7 +23,7 @@ export function parseAvroSchema(source: SchemaSource): ParsedSchema {
   try {
     return new AvroSchema(source, parseAvro(source));
   } catch (error) {
-    // Deep nesting ends the stack of the JSON parser before our own bound.
+    // Deep nesting can overflow the JSON parser's stack before our depth limit applies.
     if (error instanceof RangeError) {
       throw new InvalidSchemaError("The schema is nested too deeply");
     }
@@ -55,7 +55,7 @@ class AvroSchema implements ParsedSchema {
 
   incompatibilities(writer: ParsedSchema): readonly Incompatibility[] {
     if (!(writer instanceof AvroSchema)) {
-      throw new TypeError(`${writer.type} is not compared with Avro`);
+      throw new TypeError(`Cannot compare a ${writer.type} schema with an Avro schema`);
     }
     return avroIncompatibilities(this.root, writer.root);
   }

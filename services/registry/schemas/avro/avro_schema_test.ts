@@ -17,7 +17,10 @@ const parse = (schema: unknown, references: Record<string, unknown> = {}) =>
 
 const record = (...fields: unknown[]) => ({ type: "record", name: "Order", fields });
 
-/** What Avro's Java library 1.12.1 says of a schema, and of reading with it what `writer` has written. */
+/**
+ * The results of Avro for Java 1.12.1 for parsing a schema, and for using it to read data written
+ * with `writer`.
+ */
 interface JavaCase {
   readonly schema: string;
   readonly stored?: boolean;
@@ -28,7 +31,7 @@ interface JavaCase {
   readonly reasons?: readonly string[];
 }
 
-Deno.test("Avro: schemas are taken, written and compared as Java's library does", async () => {
+Deno.test("Avro: parsing, canonical form and compatibility match the Java library", async () => {
   const file = new URL("testdata/java_avro_1_12.jsonl", import.meta.url);
   const cases = (await Deno.readTextFile(file)).trim().split("\n");
   for (const line of cases) {
@@ -54,7 +57,7 @@ Deno.test("Avro: schemas are taken, written and compared as Java's library does"
   }
 });
 
-Deno.test("Avro: a type that is referred to is not written out again, but in the resolved form", () => {
+Deno.test("Avro: a referenced type is inlined only in the resolved form", () => {
   const user = {
     type: "record",
     name: "User",
@@ -68,7 +71,7 @@ Deno.test("Avro: a type that is referred to is not written out again, but in the
   assertEquals(schema.resolved!(), parse(record({ name: "by", type: user })).resolved!());
 });
 
-Deno.test("Avro: JSON keeps 64 bits, names the types of unions and has a character for each byte", () => {
+Deno.test("Avro: the JSON encoding preserves 64-bit integers, union branch names and raw bytes", () => {
   const schema = parse(record(
     { name: "id", type: "long" },
     { name: "note", type: ["null", "string", { type: "enum", name: "a.E", symbols: ["X"] }] },
@@ -84,22 +87,26 @@ Deno.test("Avro: JSON keeps 64 bits, names the types of unions and has a charact
   assertThrows(
     () => schema.fromJson('{"id":1,"note":"x"}'),
     SchemaDataError,
-    '"note" is to be null or',
+    '"note" must be null or',
   );
-  assertThrows(() => schema.fromJson('{"id":9223372036854775808}'), SchemaDataError, "64 bits");
+  assertThrows(
+    () => schema.fromJson('{"id":9223372036854775808}'),
+    SchemaDataError,
+    "64-bit integer",
+  );
   assertThrows(() => schema.fromJson('{"id":1}'), SchemaDataError, '"note" is missing');
 });
 
-Deno.test("Avro: a few bytes cannot claim billions of elements", () => {
+Deno.test("Avro: a tiny payload that declares billions of elements is rejected", () => {
   const schema = parse({ type: "array", items: "null" });
   assertThrows(
     () => schema.toJson(Uint8Array.of(0xfe, 0xff, 0xff, 0xff, 0x0f)),
     SchemaDataError,
-    "elements without data",
+    "zero-length elements",
   );
 });
 
-Deno.test("Avro: tags are found, added and removed by their path", () => {
+Deno.test("Avro: tags can be listed, added and removed by path", () => {
   const schema = parse(record({ name: "card", type: "string", "confluent:tags": ["PII"] }));
   const card = { path: "Order.card", kind: "sr_field", tags: ["PII"] } as const;
   assertEquals(schema.tagged!(), [card]);
@@ -113,7 +120,7 @@ Deno.test("Avro: tags are found, added and removed by their path", () => {
   );
 });
 
-Deno.test("avro: a default beyond a double is as good as Infinity", () => {
+Deno.test("Avro: a default that overflows a double is treated as Infinity", () => {
   const withDefault = (text: string) =>
     parseAvroSchema({
       text:

@@ -1,6 +1,7 @@
 /**
- * Whether data of one schema can be read with another (Avro specification, "Schema Resolution"), with the kinds
- * and places of Avro's Java library, which Confluent's registry tells.
+ * Checks whether one schema can read data written with another (Avro specification, "Schema
+ * Resolution"). The incompatibility types and paths are those of Avro for Java, which Confluent
+ * Schema Registry reports.
  */
 import type { Incompatibility } from "../parsed_schema.ts";
 import {
@@ -13,7 +14,7 @@ import {
   type RecordType,
 } from "./types.ts";
 
-/** What a reader takes for a writer's type besides its own. */
+/** The writer types that can be promoted to each reader type. */
 const PROMOTED: Readonly<Partial<Record<AvroType["kind"], readonly AvroType["kind"][]>>> = {
   long: ["int"],
   float: ["int", "long"],
@@ -22,7 +23,7 @@ const PROMOTED: Readonly<Partial<Record<AvroType["kind"], readonly AvroType["kin
   string: ["bytes"],
 };
 
-/** Why data that `writer` has written cannot be read with `reader`; empty where it can. */
+/** Returns the reasons why `reader` cannot read data written with `writer`, or an empty list. */
 export function avroIncompatibilities(reader: AvroType, writer: AvroType): Incompatibility[] {
   const resolution = new Resolution();
   const found = resolution.compare(reader, writer, []);
@@ -36,11 +37,17 @@ function pathText(path: Path): string {
   return `/${escaped.join("/")}`;
 }
 
-/** What is found by comparing two types, where they are first met. */
+/**
+ * Compares each pair of types once, and reports incompatibilities at the path where the pair first
+ * occurs.
+ */
 class Resolution {
-  /** By reader and writer; a pair that is being compared has no reasons yet, which ends recursion. */
+  /**
+   * Results by reader and writer type. A pair whose comparison is in progress has an empty result,
+   * which stops recursion.
+   */
   private readonly known = new Map<AvroType, Map<AvroType, Incompatibility[]>>();
-  /** A field that takes its value from two others spoils everything, wherever it is. */
+  /** A reader field that matches two writer fields fails the whole comparison, at any depth. */
   ambiguous: Incompatibility | null = null;
 
   compare(reader: AvroType, writer: AvroType, path: Path): Incompatibility[] {
@@ -63,10 +70,10 @@ class Resolution {
       });
     }
     if (reader.kind === "union") {
-      const isRead = reader.branches.some((branch) =>
+      const isReadable = reader.branches.some((branch) =>
         this.compare(branch, writer, []).length === 0
       );
-      return isRead ? [] : [missingBranch(writer, path)];
+      return isReadable ? [] : [missingBranch(writer, path)];
     }
     if (reader.kind === "array" && writer.kind === "array") {
       return this.compare(reader.items, writer.items, [...path, "items"]);
@@ -75,43 +82,43 @@ class Resolution {
       return this.compare(reader.values, writer.values, [...path, "values"]);
     }
     if (reader.kind === "record" && writer.kind === "record") {
-      return [...otherName(reader, writer, path), ...this.fields(reader, writer, path)];
+      return [...nameMismatch(reader, writer, path), ...this.fields(reader, writer, path)];
     }
     if (reader.kind === "enum" && writer.kind === "enum") {
-      return [...otherName(reader, writer, path), ...missingSymbols(reader, writer, path)];
+      return [...nameMismatch(reader, writer, path), ...missingSymbols(reader, writer, path)];
     }
     if (reader.kind === "fixed" && writer.kind === "fixed") {
-      return [...otherName(reader, writer, path), ...otherSize(reader, writer, path)];
+      return [...nameMismatch(reader, writer, path), ...sizeMismatch(reader, writer, path)];
     }
     if (reader.kind === writer.kind || PROMOTED[reader.kind]?.includes(writer.kind)) return [];
-    return [otherType(reader, writer, path)];
+    return [typeMismatch(reader, writer, path)];
   }
 
   private fields(reader: RecordType, writer: RecordType, path: Path): Incompatibility[] {
     return reader.fields.flatMap((field, i) => {
       const at = [...path, "fields", String(i)];
-      const [written, second] = writtenFields(field, writer);
+      const [written, second] = matchingWriterFields(field, writer);
       if (second !== undefined) this.ambiguous ??= ambiguous(field, [written, second], at);
       if (written !== undefined) return this.compare(field.type, written.type, [...at, "type"]);
       if (field.default !== undefined) return [];
-      // The library compares such a field with the whole record: that never fits, but tells another kind.
+      // The Java library compares such a field with the whole record. That always fails, but with a
+      // different incompatibility type.
       if (field.type.kind === "enum" && field.type.default !== null) {
         return this.compare(field.type, writer, [...at, "type"]);
       }
       return [{
         kind: "READER_FIELD_MISSING_DEFAULT_VALUE",
         path: pathText(at),
-        message:
-          `The field '${field.name}' (path '${pathText(at)}') is in the %reader schema only: ` +
-          "it needs a default there",
+        message: `The field '${field.name}' (path '${pathText(at)}') is missing from the %writer ` +
+          "schema, so it needs a default value in the %reader schema",
         detail: field.name,
       }];
     });
   }
 }
 
-/** The writer's fields from which a reader's one could take its value: by its name or one of its aliases. */
-function writtenFields(field: Field, writer: RecordType): Field[] {
+/** Returns the writer fields that match a reader field by name or alias. */
+function matchingWriterFields(field: Field, writer: RecordType): Field[] {
   const names = [field.name, ...field.aliases];
   return names.flatMap((name) => writer.fields.filter((each) => each.name === name));
 }
@@ -121,23 +128,24 @@ function ambiguous(field: Field, written: readonly Field[], path: Path): Incompa
   return {
     kind: "READER_FIELD_AMBIGUOUS",
     path: pathText(path),
-    message: `The field '${field.name}' of the %reader schema stands for ${names} of the %writer ` +
+    message:
+      `The field '${field.name}' of the %reader schema matches both ${names} in the %writer ` +
       "schema: remove an alias",
     detail: field.name,
   };
 }
 
-/** Names count without their namespaces, or by the reader's aliases. */
-function otherName(reader: NamedAvroType, writer: NamedAvroType, path: Path): Incompatibility[] {
+/** Types match by unqualified name, or by one of the reader's aliases. */
+function nameMismatch(reader: NamedAvroType, writer: NamedAvroType, path: Path): Incompatibility[] {
   if (reader.name === writer.name || reader.aliases.includes(fullName(writer))) return [];
   const at = pathText([...path, "name"]);
-  const [old, now] = [fullName(writer), fullName(reader)];
+  const [writerName, readerName] = [fullName(writer), fullName(reader)];
   return [{
     kind: "NAME_MISMATCH",
     path: at,
     message:
-      `The type '${old}' of the %writer schema is '${now}' in the %reader one (path '${at}'): ` +
-      "keep the name, or make the other one an alias",
+      `The type is named '${writerName}' in the %writer schema but '${readerName}' in the %reader schema ` +
+      `(path '${at}'): keep the name, or add an alias`,
     detail: `expected: ${fullName(writer)}`,
   }];
 }
@@ -151,33 +159,32 @@ function missingSymbols(reader: EnumType, writer: EnumType, path: Path): Incompa
     kind: "MISSING_ENUM_SYMBOLS",
     path: at,
     message:
-      `The symbols ${detail} of the %writer schema are unknown to the %reader one (path '${at}'), whose ` +
-      "enum has no default",
+      `The enum symbols ${detail} of the %writer schema are missing from the %reader schema ` +
+      `(path '${at}'), whose enum has no default`,
     detail,
   }];
 }
 
-function otherSize(reader: FixedType, writer: FixedType, path: Path): Incompatibility[] {
+function sizeMismatch(reader: FixedType, writer: FixedType, path: Path): Incompatibility[] {
   if (reader.size === writer.size) return [];
   const at = pathText([...path, "size"]);
   return [{
     kind: "FIXED_SIZE_MISMATCH",
     path: at,
     message:
-      `A fixed type has ${writer.size} bytes in the %writer schema and ${reader.size} in the ` +
-      `%reader one (path '${at}')`,
+      `A fixed type has ${writer.size} bytes in the %writer schema but ${reader.size} in the ` +
+      `%reader schema (path '${at}')`,
     detail: `expected: ${writer.size}, found: ${reader.size}`,
   }];
 }
 
-function otherType(reader: AvroType, writer: AvroType, path: Path): Incompatibility {
+function typeMismatch(reader: AvroType, writer: AvroType, path: Path): Incompatibility {
   const at = pathText(path);
   return {
     kind: "TYPE_MISMATCH",
     path: at,
-    message:
-      `A value that is written as ${writer.kind} cannot be read as ${reader.kind} (path '${at}'): the ` +
-      "%reader schema needs the type of the %writer one, or a wider one",
+    message: `A value written as ${writer.kind} cannot be read as ${reader.kind} (path '${at}'): ` +
+      "the %reader schema must use the same type as the %writer schema, or a wider one",
     detail: `reader type: ${reader.kind.toUpperCase()} not compatible with writer type: ` +
       writer.kind.toUpperCase(),
   };
@@ -189,8 +196,8 @@ function missingBranch(written: AvroType, path: Path): Incompatibility {
     kind: "MISSING_UNION_BRANCH",
     path: at,
     message:
-      `No type of the union in the %reader schema takes ${written.kind}, which the %writer ` +
-      `schema may write (path '${at}')`,
+      `The union in the %reader schema has no branch for ${written.kind}, which the %writer ` +
+      `schema allows (path '${at}')`,
     detail: `reader union lacking writer type: ${written.kind.toUpperCase()}`,
   };
 }

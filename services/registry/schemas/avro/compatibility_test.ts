@@ -4,7 +4,9 @@ import { assert, assertEquals } from "../../../../lib/testing/assert.ts";
 import { fc } from "../../../../lib/testing/fast_check.ts";
 import { parseAvroSchema } from "./avro_schema.ts";
 
-/** A type without names: `toAvro` gives those that two schemas have for the same place. */
+/**
+ * An unnamed type. `toAvro` derives names from the path, so that they match between two schemas.
+ */
 type Shape =
   | string
   | { readonly symbols: readonly string[]; readonly isOpen: boolean }
@@ -51,24 +53,24 @@ const { fields: anyFields } = fc.letrec<{ shape: Shape; fields: Fields }>((tie) 
   ),
 }));
 
-function toAvro(shape: Shape, place: string): unknown {
+function toAvro(shape: Shape, path: string): unknown {
   if (typeof shape === "string") return shape;
   if ("symbols" in shape) {
     const { symbols, isOpen } = shape;
-    return { type: "enum", name: `E${place}`, symbols, ...isOpen && { default: symbols[0] } };
+    return { type: "enum", name: `E${path}`, symbols, ...isOpen && { default: symbols[0] } };
   }
-  if ("size" in shape) return { type: "fixed", name: `F${place}`, size: shape.size };
-  if ("items" in shape) return { type: "array", items: toAvro(shape.items, `${place}i`) };
-  if ("values" in shape) return { type: "map", values: toAvro(shape.values, `${place}v`) };
+  if ("size" in shape) return { type: "fixed", name: `F${path}`, size: shape.size };
+  if ("items" in shape) return { type: "array", items: toAvro(shape.items, `${path}i`) };
+  if ("values" in shape) return { type: "map", values: toAvro(shape.values, `${path}v`) };
   if ("branches" in shape) {
-    return ["null", ...shape.branches.map((each) => toAvro(each, `${place}u`))];
+    return ["null", ...shape.branches.map((each) => toAvro(each, `${path}u`))];
   }
   const fields = Object.entries(shape.fields).map(([name, { shape, hasDefault }]) => ({
     name,
-    type: toAvro(shape, place + name),
+    type: toAvro(shape, path + name),
     ...hasDefault && { default: defaultOf(shape) },
   }));
-  return { type: "record", name: `R${place}`, fields };
+  return { type: "record", name: `R${path}`, fields };
 }
 
 function defaultOf(shape: Shape): unknown {
@@ -84,7 +86,7 @@ function defaultOf(shape: Shape): unknown {
   return Object.fromEntries(fields.map(([name, { shape }]) => [name, defaultOf(shape)]));
 }
 
-/** Some fields are as in `others`, at any depth, so that the schemas are alike. */
+/** Replaces a field at some depth with one from `others`, so that the two schemas stay similar. */
 function changed(fields: Fields, others: Fields, at: number): Fields {
   const name = FIELDS[at % FIELDS.length];
   const [field, other] = [fields[name], others[name]];
@@ -98,7 +100,10 @@ function changed(fields: Fields, others: Fields, at: number): Fields {
   return { ...rest, [name]: other };
 }
 
-/** The schema, with what its field `a` has as a schema that is referred to, if that has a name. */
+/**
+ * Parses the schema. With `isSplit`, the type of field `a` becomes a reference if it is a named
+ * type.
+ */
 function parse(fields: Fields, isSplit: boolean) {
   const schema = toAvro({ fields }, "") as { fields: { name: string; type: { name?: string } }[] };
   const text = JSON.stringify(schema);
@@ -110,7 +115,7 @@ function parse(fields: Fields, isSplit: boolean) {
   return parseAvroSchema({ text: JSON.stringify({ ...schema, fields: others }), references });
 }
 
-Deno.test("Avro: what is compatible reads what the other has written", () => {
+Deno.test("Avro: a compatible reader schema can read the writer's data", () => {
   let compatible = 0;
   const isSplit = fc.boolean();
   fc.assert(

@@ -1,13 +1,19 @@
-/** Avro's binary encoding as JSON text (Avro specification, "JSON Encoding"), with every number exact. */
+/**
+ * Decodes Avro binary data to JSON (Avro specification, "JSON Encoding") without losing numeric
+ * precision.
+ */
 import { type DecodeOptions, SchemaDataError } from "../parsed_schema.ts";
 import { shortestFloat } from "./json.ts";
 import { bytesCodecOf, integerCodecOf } from "./logical_values.ts";
 import { type AvroType, fullName } from "./types.ts";
 
-/** How deep values may be within each other. */
+/** The maximum nesting depth of values. */
 const DEPTH_MAX = 500;
 
-/** Elements that take no bytes, such as nulls in an array, of which few bytes could claim billions. */
+/**
+ * Limits zero-length elements, such as nulls in an array, because a few bytes can declare billions
+ * of them.
+ */
 const EMPTY_ELEMENTS_MAX = 100_000;
 
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -22,7 +28,7 @@ export function readData(type: AvroType, bytes: Uint8Array, options: DecodeOptio
   return json;
 }
 
-/** Bytes as text with a character for each. */
+/** Converts each byte to one character. */
 function latin1(bytes: Uint8Array): string {
   let text = "";
   for (const byte of bytes) text += String.fromCharCode(byte);
@@ -48,17 +54,17 @@ class DataReader {
   }
 
   end(): void {
-    if (this.at < this.bytes.length) this.fail("The data goes on after its end");
+    if (this.at < this.bytes.length) this.fail("Unexpected trailing data");
   }
 
   private take(length: number): Uint8Array {
     if (length < 0 || this.at + length > this.bytes.length) {
-      this.fail(`The data ends before ${length} more bytes`);
+      this.fail(`Unexpected end of data while reading ${length} bytes`);
     }
     return this.bytes.subarray(this.at, this.at += length);
   }
 
-  /** A zigzag number; of 64 bits where it is not safe as JavaScript's own. */
+  /** Reads a zigzag varint. Returns a bigint if the value is not a safe integer. */
   private long(): number | bigint {
     let low = 0;
     for (let shift = 0; shift < 28; shift += 7) {
@@ -66,16 +72,16 @@ class DataReader {
       low |= (byte & 0x7f) << shift;
       if (byte < 0x80) return (low >>> 1) ^ -(low & 1);
     }
-    let whole = BigInt(low);
+    let bits = BigInt(low);
     for (let shift = 28n; shift < 70n; shift += 7n) {
       const byte = this.take(1)[0];
-      whole |= BigInt(byte & 0x7f) << shift;
+      bits |= BigInt(byte & 0x7f) << shift;
       if (byte >= 0x80) continue;
-      const value = BigInt.asIntN(64, (whole >> 1n) ^ -(whole & 1n));
+      const value = BigInt.asIntN(64, (bits >> 1n) ^ -(bits & 1n));
       const number = Number(value);
       return Number.isSafeInteger(number) ? number : value;
     }
-    return this.fail("A number has more than 64 bits");
+    return this.fail("Varint exceeds 64 bits");
   }
 
   private length(what: string): number {
@@ -85,7 +91,7 @@ class DataReader {
   }
 
   private string(): string {
-    return utf8.decode(this.take(this.length("A text")));
+    return utf8.decode(this.take(this.length("A string")));
   }
 
   bytesValue(type: AvroType, length: number): string {
@@ -95,7 +101,7 @@ class DataReader {
   }
 
   value(type: AvroType, depth: number): string {
-    if (depth > DEPTH_MAX) this.fail(`Values are more than ${DEPTH_MAX} deep within each other`);
+    if (depth > DEPTH_MAX) this.fail(`Values are nested more than ${DEPTH_MAX} levels deep`);
     switch (type.kind) {
       case "null":
         return "null";
@@ -118,20 +124,22 @@ class DataReader {
       case "string":
         return JSON.stringify(this.string());
       case "bytes":
-        return this.bytesValue(type, this.length("A value"));
+        return this.bytesValue(type, this.length("A bytes value"));
       case "fixed":
         return this.bytesValue(type, type.size);
       case "enum": {
         const index = Number(this.long());
         const symbol = type.symbols[index];
-        if (symbol === undefined) this.fail(`Enum "${type.name}" has no symbol ${index}`);
+        if (symbol === undefined) {
+          this.fail(`Invalid symbol index ${index} for enum "${type.name}"`);
+        }
         return JSON.stringify(symbol);
       }
       case "union": {
         const index = Number(this.long());
         const branch = type.branches[index];
         if (branch === undefined) {
-          this.fail(`A union of ${type.branches.length} types has none ${index}`);
+          this.fail(`Invalid branch index ${index} for a union of ${type.branches.length} types`);
         }
         const json = this.value(branch, depth + 1);
         return branch.kind === "null" ? json : `{${JSON.stringify(fullName(branch))}:${json}}`;
@@ -160,13 +168,13 @@ class DataReader {
       if (count === 0) return elements;
       if (count < 0) {
         count = -count;
-        this.long(); // How many bytes the block has, for readers that skip it.
+        this.long(); // Skip the block size, which only readers that skip blocks need.
       }
       for (let i = 0; i < count; i++) {
         const before = this.at;
         elements.push(element());
         if (this.at === before && ++this.emptyElements > EMPTY_ELEMENTS_MAX) {
-          this.fail(`There are more than ${EMPTY_ELEMENTS_MAX} elements without data`);
+          this.fail(`More than ${EMPTY_ELEMENTS_MAX} zero-length elements`);
         }
       }
     }

@@ -1,4 +1,4 @@
-/** JSON in Avro's form (Avro specification, "JSON Encoding") as Avro's binary encoding. */
+/** Encodes JSON (Avro specification, "JSON Encoding") as Avro binary data. */
 import { rejectDuplicateKeys } from "../duplicate_keys.ts";
 import { integerText } from "../integer_text.ts";
 import { type EncodeOptions, SchemaDataError } from "../parsed_schema.ts";
@@ -9,7 +9,7 @@ import { type AvroType, fullName, type RecordType, type UnionType } from "./type
 const INITIAL_BYTES = 256;
 const utf8 = new TextEncoder();
 
-/** Throws `SchemaDataError`, which names the place. */
+/** Throws `SchemaDataError` with the path of the invalid value. */
 export function writeData(type: AvroType, json: string, options: EncodeOptions = {}): Uint8Array {
   try {
     const value = parseJson(json);
@@ -22,24 +22,24 @@ export function writeData(type: AvroType, json: string, options: EncodeOptions =
   } catch (error) {
     if (error instanceof RangeError) throw new SchemaDataError("The data is nested too deeply");
     if (!(error instanceof SyntaxError)) throw error;
-    throw new SchemaDataError(`The data is no JSON: ${error.message}`);
+    throw new SchemaDataError(`The data is not valid JSON: ${error.message}`);
   }
 }
 
-function fail(path: string, wanted: string, found: Json | undefined): never {
+function fail(path: string, expected: string, found: Json | undefined): never {
   const where = path === "" ? "The data" : `"${path}"`;
-  if (found === undefined) throw new SchemaDataError(`${where} is missing: it is ${wanted}`);
+  if (found === undefined) throw new SchemaDataError(`${where} is missing: expected ${expected}`);
   const text = numberText(found) ?? JSON.stringify(found);
   const shown = text.length > 100 ? `${text.slice(0, 100)}...` : text;
-  throw new SchemaDataError(`${where} is to be ${wanted}, not ${shown}`);
+  throw new SchemaDataError(`${where} must be ${expected}, got ${shown}`);
 }
 
 const within = (path: string, name: string) => path === "" ? name : `${path}.${name}`;
 
-/** A text with a character for each byte. */
+/** Converts each character to one byte. */
 function bytesOf(json: Json | undefined, path: string): Uint8Array {
   if (typeof json !== "string" || /[^\0-\xff]/.test(json)) {
-    fail(path, "text with a character from \\u0000 to \\u00ff for each byte", json);
+    fail(path, "a string with one character from \\u0000 to \\u00ff per byte", json);
   }
   return Uint8Array.from(json, (character) => character.charCodeAt(0));
 }
@@ -55,9 +55,9 @@ class DataWriter {
     return this.bytes.slice(0, this.at);
   }
 
-  /** Makes room, and returns where it begins. */
+  /** Reserves `length` bytes, growing the buffer if necessary, and returns their offset. */
   private room(length: number): number {
-    const begin = this.at;
+    const start = this.at;
     this.at += length;
     if (this.at > this.bytes.length) {
       const larger = new Uint8Array(Math.max(this.at, 2 * this.bytes.length));
@@ -65,7 +65,7 @@ class DataWriter {
       this.bytes = larger;
       this.view = new DataView(larger.buffer);
     }
-    return begin;
+    return start;
   }
 
   private append(bytes: Uint8Array): void {
@@ -93,7 +93,7 @@ class DataWriter {
   }
 
   private string(text: string, path: string): void {
-    if (!text.isWellFormed()) fail(path, "text without a lone surrogate", text);
+    if (!text.isWellFormed()) fail(path, "a string without a lone surrogate", text);
     this.withLength(utf8.encode(text));
   }
 
@@ -107,7 +107,7 @@ class DataWriter {
     const value = codec?.parse(json, (expected) => fail(path, expected, json)) ??
       exactInteger(json);
     if (value === undefined || BigInt.asIntN(bits, value) !== value) {
-      fail(path, `a whole number of ${bits} bits`, json);
+      fail(path, `a ${bits}-bit integer`, json);
     }
     this.long(value);
   }
@@ -149,7 +149,7 @@ class DataWriter {
         return this.withLength(this.bytesValue(type, json, path));
       case "fixed": {
         const bytes = this.bytesValue(type, json, path);
-        if (bytes.length !== type.size) fail(path, `text for ${type.size} bytes`, json);
+        if (bytes.length !== type.size) fail(path, `a string of ${type.size} bytes`, json);
         return this.append(bytes);
       }
       case "enum": {
@@ -160,7 +160,7 @@ class DataWriter {
       case "union":
         return this.union(type, json, path);
       case "array": {
-        if (!Array.isArray(json)) fail(path, "a list", json);
+        if (!Array.isArray(json)) fail(path, "an array", json);
         return this.block(json, (each, i) => this.value(type.items, each, `${path}[${i}]`));
       }
       case "map": {
@@ -199,7 +199,7 @@ class DataWriter {
     this.value(branches[index], value, path);
   }
 
-  /** All elements in one block, and the empty one that ends the list. */
+  /** Writes all elements as one block, followed by the empty block that terminates the sequence. */
   private block<T>(elements: readonly T[], write: (element: T, i: number) => void): void {
     if (elements.length > 0) {
       this.long(BigInt(elements.length));

@@ -1,4 +1,4 @@
-/** Defaults of fields: JSON in which a union's value is written without the name of its type. */
+/** Field defaults. Unlike in the JSON encoding, a union value is not wrapped in its branch name. */
 import {
   doubleText,
   type ExactNumber,
@@ -57,13 +57,16 @@ export function isValidDefault(type: AvroType, value: Json | undefined): boolean
   }
 }
 
-/** A number that is written as a double: `1.0` for 1. */
+/** Formats a number as a double: 1 becomes `1.0`. */
 function decimal(value: number): ExactNumber | string {
   if (!Number.isFinite(value)) return String(value);
   return (JSON as unknown as { rawJSON(text: string): ExactNumber }).rawJSON(doubleText(value));
 }
 
-/** A default as its type has it; undefined for what is none of that type. */
+/**
+ * Converts a default to the representation of its type. Returns undefined if it does not match the
+ * type.
+ */
 export function typedDefault(type: AvroType, value: Json): Json | undefined {
   if (value === null) return null;
   if (type.kind === "union") {

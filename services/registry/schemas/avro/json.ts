@@ -1,10 +1,10 @@
 /**
- * JSON as Avro's Java library writes it, whose text decides whether two schemas are the same one: numbers keep
- * their digits, and `1.0` does not become `1`.
+ * Formats JSON like Avro for Java, because the text determines schema identity: integers keep their
+ * digits, and `1.0` does not become `1`.
  */
 import { parseExactJson } from "../../../../lib/text/exact_json.ts";
 
-/** A number of which JavaScript's own would lose something (`lib/text/exact_json.ts`). */
+/** A number that a JavaScript number cannot represent without loss (`lib/text/exact_json.ts`). */
 export interface ExactNumber {
   readonly rawJSON: string;
 }
@@ -33,7 +33,8 @@ export function parseJson(text: string): Json {
 
 function withoutComments(text: string): string {
   return text.replace(
-    // What does not end is taken whole, or its end would be looked for from each place.
+    // Match unterminated strings and comments to the end of the input, to avoid quadratic
+    // rescanning.
     /"(?:[^"\\]|\\[\s\S]?)*(?:"|$)|\/\*[\s\S]*?(\*\/|$)|\/\/[^\n]*/g,
     (found, end) => found.startsWith('"') || end === "" ? found : " ",
   );
@@ -47,13 +48,15 @@ function isExact(json: object): json is ExactNumber {
   return Object.getPrototypeOf(json) === null && "rawJSON" in json;
 }
 
-/** The text of a number; undefined for anything else. */
+/** Returns the text of a number, or undefined for any other value. */
 export function numberText(json: Json | undefined): string | undefined {
   if (typeof json === "number") return String(json);
   return typeof json === "object" && json !== null && isExact(json) ? json.rawJSON : undefined;
 }
 
-/** A whole number without fraction and exponent; undefined for anything else. */
+/**
+ * Returns the value of an integer without a fraction or exponent, or undefined for any other value.
+ */
 export function integerOf(json: Json | undefined): bigint | undefined {
   const text = numberText(json);
   return text !== undefined && /^-?\d+$/.test(text) ? BigInt(text) : undefined;
@@ -64,7 +67,10 @@ function isDecimal(text: string): boolean {
   return /[.eE]/.test(text);
 }
 
-/** Java's `Double.toString`: at least one digit after the point, an exponent where it is very large or small. */
+/**
+ * Like Java's `Double.toString`: at least one fractional digit, and an exponent for very large or
+ * small values.
+ */
 export function doubleText(value: number): string {
   if (!Number.isFinite(value)) return `"${value}"`;
   if (value === 0) return Object.is(value, -0) ? "-0.0" : "0.0";
@@ -77,7 +83,7 @@ export function doubleText(value: number): string {
   return `${mantissa.includes(".") ? mantissa : `${mantissa}.0`}E${Number(exponent)}`;
 }
 
-/** The shortest number that is this one in 32 bits. */
+/** Returns the shortest decimal that rounds to the same 32-bit float. */
 export function shortestFloat(value: number): number {
   if (!Number.isFinite(value)) return value;
   for (let digits = 1; digits < 9; digits++) {
@@ -87,7 +93,10 @@ export function shortestFloat(value: number): number {
   return Number(value.toPrecision(9));
 }
 
-/** Without blanks, numbers as Java writes them; object keys in their order, or sorted. */
+/**
+ * Writes compact JSON with Java's number formatting. Object keys keep their order unless `sorted`
+ * is set.
+ */
 export function writeJson(json: Json, sorted = false): string {
   const number = numberText(json);
   if (number !== undefined) return isDecimal(number) ? doubleText(Number(number)) : number;

@@ -1,4 +1,4 @@
-/** The interface of the conversions of Avro logical types. */
+/** The interface for converting Avro logical types. */
 import type { Json } from "./json.ts";
 
 /** Reports a value that is not valid; `expected` completes the sentence "it must be ...". */

@@ -1,4 +1,7 @@
-/** Which logical types Avro's Java library knows, on which types: it writes their attributes before others. */
+/**
+ * The logical types that Avro for Java recognizes, and their underlying types. It writes their
+ * attributes first.
+ */
 import { integerOf, type Json } from "./json.ts";
 import type { AvroType } from "./types.ts";
 
@@ -18,7 +21,7 @@ const ON_PRIMITIVES: Readonly<Record<string, AvroType["kind"]>> = {
 const UUID_BYTES = 16;
 const DURATION_BYTES = 12;
 
-/** The names of the attributes that make up a valid logical type; none for others. */
+/** Returns the attribute names of a valid logical type, or an empty list if the type has none. */
 export function logicalAttributes(type: AvroType): readonly string[] {
   if (type.kind === "union") return [];
   const attributes = new Map<string, Json>(type.attributes);
@@ -40,7 +43,7 @@ export function logicalAttributes(type: AvroType): readonly string[] {
   return scale === 0n ? ["logicalType", "precision"] : ["logicalType", "precision", "scale"];
 }
 
-/** How many decimal digits surely fit into a signed number of so many bytes. */
+/** Returns the number of decimal digits that always fit in a signed integer of this size. */
 function digitsIn(bytes: number): bigint {
   return BigInt(Math.floor(Math.log10(2) * (8 * bytes - 1)));
 }

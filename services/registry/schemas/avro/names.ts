@@ -3,13 +3,17 @@ import { InvalidSchemaError } from "../parsed_schema.ts";
 
 const VALID_NAME = /^[A-Za-z_][A-Za-z0-9_]*$/;
 
-/** Like Confluent's registry, this accepts any name in a stored or imported schema. Throws `InvalidSchemaError`. */
+/**
+ * Like Confluent Schema Registry, this accepts any name in a stored or imported schema. Throws
+ * `InvalidSchemaError`.
+ */
 export function checkName(name: string, isStored: boolean): string {
   if (isStored || VALID_NAME.test(name)) return name;
   throw new InvalidSchemaError(
     name === ""
       ? "A name is empty"
-      : `"${name}" is no name: it has letters, digits and _ only, and begins with no digit`,
+      : `Invalid name "${name}": it must contain only letters, digits and underscores, and ` +
+        "must not start with a digit",
   );
 }
 
@@ -18,7 +22,10 @@ export interface Name {
   readonly namespace: string | null;
 }
 
-/** Splits a name; one with dots brings its own namespace, which may be empty. */
+/**
+ * Splits a name. A dotted name includes its namespace, which may be empty and overrides
+ * `namespace`.
+ */
 export function splitName(text: string, namespace: string | null): Name {
   const dot = text.lastIndexOf(".");
   if (dot < 0) return { name: text, namespace: namespace || null };

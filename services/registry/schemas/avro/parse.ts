@@ -1,6 +1,6 @@
 /**
- * Reads an Avro schema, with the refusals of the specification and of Avro's Java library 1.12: a name may be
- * used before it is defined, and defined again if nothing is different.
+ * Parses an Avro schema, and validates it like the specification and Avro for Java 1.12. Forward
+ * references and identical redefinitions are allowed.
  */
 import { InvalidSchemaError, type SchemaSource } from "../parsed_schema.ts";
 import { isValidDefault } from "./defaults.ts";
@@ -20,7 +20,7 @@ import {
 } from "./types.ts";
 import { writeType } from "./write.ts";
 
-/** How deep types may be within each other. */
+/** The maximum nesting depth of types. */
 const DEPTH_MAX = 500;
 
 const FIXED_BYTES_MAX = 0x7fffffffn;
@@ -34,7 +34,7 @@ const ORDERS = ["ascending", "descending", "ignore"] as const;
 
 export interface AvroTree {
   readonly root: AvroType;
-  /** The full names of what is referred to, which is not written out again. */
+  /** The full names of the referenced types, which the canonical form does not inline. */
   readonly referenced: ReadonlySet<string>;
 }
 
@@ -57,7 +57,7 @@ function fail(message: string): never {
   throw new InvalidSchemaError(message);
 }
 
-function shown(json: Json): string {
+function excerpt(json: Json): string {
   const text = writeJson(json);
   return text.length > 200 ? `${text.slice(0, 200)}...` : text;
 }
@@ -74,16 +74,16 @@ function attributesOf(json: JsonObject, known: ReadonlySet<string>): Attributes 
 function aliasesOf(json: JsonObject): string[] {
   const { aliases } = json;
   if (aliases === undefined) return [];
-  if (!Array.isArray(aliases)) fail(`"aliases" is no list: ${shown(json)}`);
+  if (!Array.isArray(aliases)) fail(`"aliases" must be an array: ${excerpt(json)}`);
   for (const alias of aliases) {
-    if (typeof alias !== "string") fail(`An alias is no text: ${shown(alias)}`);
+    if (typeof alias !== "string") fail(`An alias must be a string: ${excerpt(alias)}`);
   }
   return [...new Set<string>(aliases)];
 }
 
 class SchemaReader {
   private readonly types = new Map<string, NamedAvroType>();
-  /** What stands for a name that is not defined yet. */
+  /** Placeholders for forward references, with the names that they represent. */
   private readonly awaited = new Map<AvroType, string>();
   private fields: Field[] = [];
 
@@ -95,23 +95,23 @@ class SchemaReader {
       json = parseJson(text);
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error;
-      fail(`This is no JSON: ${error.message}`);
+      fail(`Invalid JSON: ${error.message}`);
     }
     this.fields = [];
     const root = this.type(json, null, 0);
-    const found = this.found(root);
-    this.connect([found, ...this.types.values()]);
+    const resolved = this.found(root);
+    this.connect([resolved, ...this.types.values()]);
     if (!this.isStored) { for (const field of this.fields) this.checkDefault(field); }
-    return found;
+    return resolved;
   }
 
   private type(json: Json, namespace: string | null, depth: number): AvroType {
-    if (depth > DEPTH_MAX) fail(`Types are more than ${DEPTH_MAX} deep within each other`);
+    if (depth > DEPTH_MAX) fail(`Types are nested more than ${DEPTH_MAX} levels deep`);
     if (typeof json === "string") return this.find(json, namespace);
     if (Array.isArray(json)) return this.union(json, namespace, depth + 1);
-    if (!isObject(json)) fail(`This is no schema: ${shown(json)}`);
+    if (!isObject(json)) fail(`A schema must be a string, an array or an object: ${excerpt(json)}`);
     const type = textOf(json, "type");
-    if (type === null) fail(`"type" is missing, or no text: ${shown(json)}`);
+    if (type === null) fail(`"type" is missing or not a string: ${excerpt(json)}`);
     if (isPrimitive(type)) return { kind: type, attributes: attributesOf(json, TYPE_ATTRIBUTES) };
     switch (type) {
       case "record":
@@ -122,12 +122,12 @@ class SchemaReader {
       case "fixed":
         return this.define(this.fixed(json, namespace));
       case "array": {
-        if (json.items === undefined) fail(`An array has no "items": ${shown(json)}`);
+        if (json.items === undefined) fail(`An array has no "items": ${excerpt(json)}`);
         const items = this.type(json.items, namespace, depth + 1);
         return { kind: "array", items, attributes: attributesOf(json, TYPE_ATTRIBUTES) };
       }
       case "map": {
-        if (json.values === undefined) fail(`A map has no "values": ${shown(json)}`);
+        if (json.values === undefined) fail(`A map has no "values": ${excerpt(json)}`);
         const values = this.type(json.values, namespace, depth + 1);
         return { kind: "map", values, attributes: attributesOf(json, TYPE_ATTRIBUTES) };
       }
@@ -141,7 +141,7 @@ class SchemaReader {
     const name = text.includes(".") ? text : qualify(text, namespace);
     const known = this.types.get(name) ?? this.types.get(text);
     if (known !== undefined) return known;
-    const standIn: RecordType = {
+    const placeholder: RecordType = {
       kind: "record",
       ...splitName(name, null),
       doc: null,
@@ -150,17 +150,19 @@ class SchemaReader {
       isError: false,
       fields: [],
     };
-    this.awaited.set(standIn, name);
-    return standIn;
+    this.awaited.set(placeholder, name);
+    return placeholder;
   }
 
   private union(json: readonly Json[], namespace: string | null, depth: number): AvroType {
     const branches = json.map((branch) => this.type(branch, namespace, depth));
     const names = new Set<string>();
     for (const branch of branches) {
-      if (branch.kind === "union") fail(`A union is directly within another: ${shown(json)}`);
+      if (branch.kind === "union") {
+        fail(`A union cannot directly contain another union: ${excerpt(json)}`);
+      }
       const name = fullName(branch);
-      if (names.has(name)) fail(`A union has "${name}" twice: ${shown(json)}`);
+      if (names.has(name)) fail(`Duplicate type "${name}" in union: ${excerpt(json)}`);
       names.add(name);
     }
     return { kind: "union", branches };
@@ -173,12 +175,12 @@ class SchemaReader {
     isError: boolean,
   ): RecordType {
     const name = this.name(json, namespace);
-    if (!Array.isArray(json.fields)) fail(`A record has no list of "fields": ${shown(json)}`);
+    if (!Array.isArray(json.fields)) fail(`A record must have a "fields" array: ${excerpt(json)}`);
     const fields: Field[] = [];
     const names = new Set<string>();
     for (const each of json.fields) {
       const field = this.field(each, name.namespace, depth);
-      if (names.has(field.name)) fail(`Record "${name.name}" has two fields "${field.name}"`);
+      if (names.has(field.name)) fail(`Duplicate field "${field.name}" in record "${name.name}"`);
       names.add(field.name);
       fields.push(field);
     }
@@ -187,10 +189,10 @@ class SchemaReader {
   }
 
   private field(json: Json, namespace: string | null, depth: number): Field {
-    if (!isObject(json)) fail(`This is no field: ${shown(json)}`);
+    if (!isObject(json)) fail(`A field must be an object: ${excerpt(json)}`);
     const name = textOf(json, "name");
-    if (name === null) fail(`A field has no "name": ${shown(json)}`);
-    if (json.type === undefined) fail(`A field has no "type": ${shown(json)}`);
+    if (name === null) fail(`A field has no "name": ${excerpt(json)}`);
+    if (json.type === undefined) fail(`A field has no "type": ${excerpt(json)}`);
     checkName(name, this.isStored);
     const type = this.type(json.type, namespace, depth);
     const field: Field = {
@@ -208,22 +210,22 @@ class SchemaReader {
 
   private enumeration(json: JsonObject, namespace: string | null): EnumType {
     const name = this.name(json, namespace);
-    if (!Array.isArray(json.symbols)) fail(`An enum has no list of "symbols": ${shown(json)}`);
+    if (!Array.isArray(json.symbols)) fail(`An enum must have a "symbols" array: ${excerpt(json)}`);
     const symbols = new Set<string>();
     for (const symbol of json.symbols) {
-      if (typeof symbol !== "string") fail(`A symbol is no text: ${shown(symbol)}`);
-      if (symbols.has(symbol)) fail(`Enum "${name.name}" has the symbol "${symbol}" twice`);
+      if (typeof symbol !== "string") fail(`An enum symbol must be a string: ${excerpt(symbol)}`);
+      if (symbols.has(symbol)) fail(`Duplicate symbol "${symbol}" in enum "${name.name}"`);
       symbols.add(checkName(symbol, this.isStored));
     }
-    const standard = textOf(json, "default");
-    if (standard !== null && !symbols.has(standard)) {
-      fail(`The default "${standard}" is no symbol of the enum "${name.name}"`);
+    const defaultSymbol = textOf(json, "default");
+    if (defaultSymbol !== null && !symbols.has(defaultSymbol)) {
+      fail(`The default "${defaultSymbol}" is not a symbol of enum "${name.name}"`);
     }
     return {
       kind: "enum",
       ...this.named(json, name),
       symbols: [...symbols],
-      default: standard,
+      default: defaultSymbol,
       attributes: attributesOf(json, ENUM_ATTRIBUTES),
     };
   }
@@ -232,7 +234,7 @@ class SchemaReader {
     const name = this.name(json, namespace);
     const size = integerOf(json.size);
     if (size === undefined || size < 0n || size > FIXED_BYTES_MAX) {
-      fail(`"size" is no number of bytes: ${shown(json)}`);
+      fail(`"size" must be a non-negative 32-bit integer: ${excerpt(json)}`);
     }
     const attributes = attributesOf(json, TYPE_ATTRIBUTES);
     return { kind: "fixed", ...this.named(json, name), size: Number(size), attributes };
@@ -240,13 +242,13 @@ class SchemaReader {
 
   private name(json: JsonObject, namespace: string | null): Name {
     const text = textOf(json, "name");
-    if (text === null) fail(`A ${json.type} has no "name": ${shown(json)}`);
+    if (text === null) fail(`The ${json.type} has no "name": ${excerpt(json)}`);
     const name = splitName(text, textOf(json, "namespace") ?? namespace);
     checkName(name.name, this.isStored);
     if (name.namespace === null && isPrimitive(name.name)) {
-      fail(`A type may not be called "${name.name}", as a primitive one is`);
+      fail(`A named type cannot use the primitive type name "${name.name}"`);
     }
-    // Registries have namespaces of older rules.
+    // Stored schemas may have namespaces that only older Avro versions accepted.
     if (!this.isStored) name.namespace?.split(".").forEach((part) => checkName(part, false));
     return name;
   }
@@ -268,7 +270,7 @@ class SchemaReader {
     return type;
   }
 
-  /** Equal for definitions between which Avro sees no difference. */
+  /** Returns the same string for definitions that Avro considers equal. */
   private meaning(type: NamedAvroType): string {
     const known = new Set(this.awaited.values());
     known.delete(fullName(type));
@@ -281,29 +283,29 @@ class SchemaReader {
     return this.types.get(name) ?? fail(`Undefined schema: ${name}`);
   }
 
-  /** Puts the types themselves where names stood for them. */
-  private connect(open: AvroType[]): void {
+  /** Replaces the placeholders with the types that they represent. */
+  private connect(stack: AvroType[]): void {
     const seen = new Set<AvroType>();
-    for (let type = open.pop(); type !== undefined; type = open.pop()) {
+    for (let type = stack.pop(); type !== undefined; type = stack.pop()) {
       if (seen.has(type)) continue;
       seen.add(type);
-      if (type.kind === "array") open.push(type.items = this.found(type.items));
-      else if (type.kind === "map") open.push(type.values = this.found(type.values));
+      if (type.kind === "array") stack.push(type.items = this.found(type.items));
+      else if (type.kind === "map") stack.push(type.values = this.found(type.values));
       else if (type.kind === "union") {
         const { branches } = type;
-        branches.forEach((branch, i) => open.push(branches[i] = this.found(branch)));
+        branches.forEach((branch, i) => stack.push(branches[i] = this.found(branch)));
       } else if (type.kind === "record") {
-        for (const field of type.fields) open.push(field.type = this.found(field.type));
+        for (const field of type.fields) stack.push(field.type = this.found(field.type));
       }
     }
   }
 
   private checkDefault({ name, type, default: value }: Field): void {
     if (value === undefined || isValidDefault(type, value)) return;
-    const wanted = isNamed(type)
+    const expected = isNamed(type)
       ? fullName(type)
       : writeType(type, { known: new Set(this.types.keys()) });
-    fail(`The default of field "${name}" does not fit its type: ${shown(value)} is no ${wanted}`);
+    fail(`Invalid default for field "${name}": ${excerpt(value)} is not a valid ${expected}`);
   }
 }
 
@@ -312,13 +314,13 @@ function defaultOf(json: JsonObject, type: AvroType): Json | undefined {
   if (typeof value !== "string" || (type.kind !== "float" && type.kind !== "double")) return value;
   if (value === "NaN" || /^[+-]?Infinity$/.test(value)) return value;
   const number = Number(value);
-  if (value.trim() === "" || Number.isNaN(number)) fail(`The default "${value}" is no number`);
-  // JSON has no number for what is beyond a double.
+  if (value.trim() === "" || Number.isNaN(number)) fail(`The default "${value}" is not a number`);
+  // JSON cannot represent infinity, so a value that overflows a double becomes a string.
   return Number.isFinite(number) ? JSON.parse(String(number)) as number : String(number);
 }
 
 function orderOf(json: JsonObject): Field["order"] {
   if (json.order === undefined) return "ascending";
   const order = ORDERS.find((each) => each === textOf(json, "order")?.toLowerCase());
-  return order ?? fail(`"order" is ascending, descending or ignore: ${shown(json)}`);
+  return order ?? fail(`"order" must be ascending, descending or ignore: ${excerpt(json)}`);
 }

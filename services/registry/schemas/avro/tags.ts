@@ -1,4 +1,7 @@
-/** `confluent:tags` of records and fields: by the full name of the record, and the field's after a dot. */
+/**
+ * The `confluent:tags` of records and fields. A path is the record's full name, followed by
+ * `.field` for a field.
+ */
 import { InvalidSchemaError, type TaggedEntity } from "../parsed_schema.ts";
 import { type Json } from "./json.ts";
 import { type Attributes, type AvroType, type Field, fullName, type RecordType } from "./types.ts";
@@ -10,7 +13,7 @@ function tagsIn(attributes: Attributes): string[] {
   return Array.isArray(tags) ? tags.map(String) : [];
 }
 
-/** Each record once, outer ones first. */
+/** Returns each record once, outermost first. */
 function recordsIn(type: AvroType, records = new Set<RecordType>()): Set<RecordType> {
   if (type.kind === "union") { for (const branch of type.branches) recordsIn(branch, records); }
   else if (type.kind === "array") recordsIn(type.items, records);
@@ -37,7 +40,7 @@ export function taggedEntities(root: AvroType): TaggedEntity[] {
   });
 }
 
-/** Adds and removes tags in the tree itself. Throws `InvalidSchemaError` for a path that is not there. */
+/** Adds and removes tags in place. Throws `InvalidSchemaError` if a path does not exist. */
 export function changeTags(
   root: AvroType,
   toAdd: readonly TaggedEntity[],
@@ -47,7 +50,7 @@ export function changeTags(
   const change = ({ path, kind }: TaggedEntity, edit: (tags: Set<string>) => void) => {
     const target = find(records, path.replace(/^\./, ""), kind);
     if (target === undefined) {
-      throw new InvalidSchemaError(`The schema has no "${path}" to be tagged`);
+      throw new InvalidSchemaError(`Cannot update tags: path "${path}" not found in the schema`);
     }
     const tags = new Set(tagsIn(target.attributes));
     edit(tags);
@@ -61,16 +64,16 @@ export function changeTags(
   }
 }
 
-/** A record may be named without its namespace. */
+/** The path may omit the record's namespace. */
 function find(
   records: readonly RecordType[],
   path: string,
   kind: TaggedEntity["kind"],
 ): RecordType | Field | undefined {
-  const isCalled = (record: RecordType, name: string) =>
+  const hasName = (record: RecordType, name: string) =>
     fullName(record) === name || record.name === name;
-  if (kind === "sr_record") return records.find((record) => isCalled(record, path));
+  if (kind === "sr_record") return records.find((record) => hasName(record, path));
   const dot = path.lastIndexOf(".");
-  const record = records.find((each) => isCalled(each, path.slice(0, Math.max(0, dot))));
+  const record = records.find((each) => hasName(each, path.slice(0, Math.max(0, dot))));
   return record?.fields.find(({ name }) => name === path.slice(dot + 1));
 }

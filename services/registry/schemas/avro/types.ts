@@ -1,4 +1,7 @@
-/** An Avro schema as a tree of types. Named types are shared objects, so that a recursive schema is a cycle. */
+/**
+ * An Avro schema as a graph of types. Named types are shared objects, so a recursive schema forms a
+ * cycle.
+ */
 import type { Json } from "./json.ts";
 
 const PRIMITIVES = [
@@ -13,7 +16,7 @@ const PRIMITIVES = [
 ] as const;
 export type PrimitiveName = typeof PRIMITIVES[number];
 
-/** Attributes that mean nothing to Avro, logical types included, in the order in which they were written. */
+/** Custom attributes, including logical types, in source order. */
 export type Attributes = readonly (readonly [name: string, value: Json])[];
 
 export interface PrimitiveType {
@@ -40,7 +43,6 @@ export interface UnionType {
 
 interface NamedType {
   readonly name: string;
-  /** Null where there is none. */
   readonly namespace: string | null;
   readonly doc: string | null;
   /** Full names. */
@@ -64,7 +66,7 @@ export interface Field {
   readonly name: string;
   type: AvroType;
   readonly doc: string | null;
-  /** Undefined where there is none. */
+  /** Undefined if the field has no default. */
   readonly default: Json | undefined;
   readonly order: "ascending" | "descending" | "ignore";
   readonly aliases: readonly string[];
@@ -73,7 +75,7 @@ export interface Field {
 
 export interface RecordType extends NamedType {
   readonly kind: "record";
-  /** It was written as an `error`, which differs in nothing else. */
+  /** Whether it was declared as an `error`, which otherwise behaves like a record. */
   readonly isError: boolean;
   readonly fields: Field[];
 }
@@ -93,7 +95,9 @@ export function qualify(name: string, namespace: string | null): string {
   return namespace === null ? name : `${namespace}.${name}`;
 }
 
-/** By which a union tells its branches apart: the full name, or that of the kind. */
+/**
+ * Returns the name that identifies a union branch: the full name of a named type, or else its kind.
+ */
 export function fullName(type: AvroType): string {
   return isNamed(type) ? qualify(type.name, type.namespace) : type.kind;
 }

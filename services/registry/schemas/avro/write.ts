@@ -1,6 +1,6 @@
 /**
- * Avro schemas as text, in the form of Avro's Java library, by which Confluent's registry compares them:
- * without blanks, a name's namespace apart, each type written out once.
+ * Writes Avro schemas in the format of Avro for Java, which Confluent Schema Registry uses to
+ * compare them: no whitespace, a separate `namespace` attribute, and each type defined once.
  */
 import { typedDefault } from "./defaults.ts";
 import { type Json, writeJson } from "./json.ts";
@@ -15,16 +15,17 @@ import {
 } from "./types.ts";
 
 export interface WriteOptions {
-  /** Full names of types that are not written out. */
+  /** The full names of the types to write by name only. */
   readonly known?: ReadonlySet<string>;
   /**
-   * `plain` as it was written, `normal` with attributes and aliases in order and defaults in their type's form,
-   * `meaning` without documentation and aliases as well, which make no other type of it.
+   * - `plain` keeps the source order.
+   * - `normal` sorts attributes and aliases, and converts defaults to their type's representation.
+   * - `meaning` sorts attributes and omits docs and aliases, which do not affect type equality.
    */
   readonly form?: "plain" | "normal" | "meaning";
 }
 
-/** Names after which a namespace has to be written, or they would be taken for a kind of type. */
+/** These names must be qualified, or they would be parsed as built-in types. */
 const KINDS = new Set(
   "record enum array map union fixed string bytes int long float double boolean null".split(" "),
 );
@@ -137,11 +138,11 @@ class SchemaWriter {
   }
 }
 
-/** A name as it is written within a namespace. */
+/** Returns the name to write inside the namespace `enclosing`, unqualified if possible. */
 function reference(
   full: string,
   { name, namespace }: { readonly name: string; readonly namespace: string | null },
-  within: string | null,
+  enclosing: string | null,
 ): string {
-  return namespace !== null && namespace === within && !KINDS.has(name) ? name : full;
+  return namespace !== null && namespace === enclosing && !KINDS.has(name) ? name : full;
 }

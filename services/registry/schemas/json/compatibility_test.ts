@@ -11,7 +11,10 @@ import { parseJsonSchema } from "./mod.ts";
 const parse = (text: string, references: readonly ResolvedReference[] = []) =>
   parseJsonSchema({ text, references });
 
-/** What Confluent's registry 8.5 says against reading data of `before` with `after`. */
+/**
+ * The incompatibilities that Confluent Schema Registry 8.5 reports for reading `before` data with
+ * `after`.
+ */
 interface Verdict {
   readonly before: string;
   readonly after: string;
@@ -19,7 +22,7 @@ interface Verdict {
   readonly kinds: readonly string[];
 }
 
-Deno.test("JSON Schema: changes are judged as Confluent's registry judges them", async () => {
+Deno.test("JSON Schema: compatibility results match Confluent Schema Registry", async () => {
   const file = new URL("testdata/confluent_8_5.jsonl", import.meta.url);
   for (const line of (await Deno.readTextFile(file)).trim().split("\n")) {
     const { before, after, policy, kinds }: Verdict = JSON.parse(line);
@@ -35,7 +38,10 @@ const optional = <T>(value: fc.Arbitrary<T>) => fc.option(value, { nil: undefine
 const NAMES = ["a", "b", "c"];
 const LETTERS = ["x", "y", "z"];
 
-/** Schemas whose rules the comparison looks at, with alternatives that exclude each other. */
+/**
+ * Generates schemas that use only keywords that the comparison checks, and whose alternatives are
+ * mutually exclusive.
+ */
 const { schema } = fc.letrec<{ schema: Schema; object: Schema; choice: Schema }>((tie) => ({
   schema: fc.oneof(
     { maxDepth: 3, withCrossShrink: true },
@@ -75,7 +81,7 @@ const { schema } = fc.letrec<{ schema: Schema; object: Schema; choice: Schema }>
     })),
 }));
 
-/** Changes a schema in one place, or not at all. */
+/** Applies at most one mutation to a schema. */
 function change(schema: Schema, other: Schema, at: number): Schema {
   const keywords = Object.keys(schema).filter((keyword) => keyword !== "type");
   if (keywords.length === 0) return other;
@@ -94,23 +100,28 @@ function change(schema: Schema, other: Schema, at: number): Schema {
   return at % 2 === 0 ? rest : { ...rest, ...other };
 }
 
-const PLACES = ["here", "definition", "reference"] as const;
-type Place = typeof PLACES[number];
+const LOCATIONS = ["here", "definition", "reference"] as const;
+type SchemaLocation = typeof LOCATIONS[number];
 
-/** Parses a schema whose property `a`, or all of it, stands elsewhere. */
-function parseAt(schema: Schema, place: Place): ParsedSchema {
-  if (place === "here") return parse(JSON.stringify(schema));
+/**
+ * Parses a schema after moving property `a`, or else the whole schema, to a definition or a
+ * reference.
+ */
+function parseAt(schema: Schema, location: SchemaLocation): ParsedSchema {
+  if (location === "here") return parse(JSON.stringify(schema));
   const properties = schema.properties as Readonly<Record<string, Schema>> | undefined;
   const moved = properties?.a ?? schema;
-  const $ref = place === "definition" ? "#/definitions/D" : "other.json";
+  const $ref = location === "definition" ? "#/definitions/D" : "other.json";
   const rest = properties?.a ? { ...schema, properties: { ...properties, a: { $ref } } } : { $ref };
-  if (place === "definition") return parse(JSON.stringify({ ...rest, definitions: { D: moved } }));
+  if (location === "definition") {
+    return parse(JSON.stringify({ ...rest, definitions: { D: moved } }));
+  }
   return parse(JSON.stringify(rest), [{ name: "other.json", text: JSON.stringify(moved) }]);
 }
 
 const anything = fc.constantFrom<unknown>("", ...LETTERS, "xyz", null, true, 0, 1, 2, [], {});
 
-/** Data that most likely fits a schema. */
+/** Generates data that probably matches the schema. */
 function dataFor(schema: unknown): fc.Arbitrary<unknown> {
   if (schema === false) return anything;
   const {
@@ -147,7 +158,7 @@ function dataFor(schema: unknown): fc.Arbitrary<unknown> {
   }
 }
 
-function takes(schema: ParsedSchema, value: unknown): boolean {
+function accepts(schema: ParsedSchema, value: unknown): boolean {
   try {
     schema.fromJson(JSON.stringify(value));
     return true;
@@ -157,23 +168,23 @@ function takes(schema: ParsedSchema, value: unknown): boolean {
   }
 }
 
-Deno.test("JSON Schema: a compatible schema takes all that the other one does", () => {
+Deno.test("JSON Schema: a compatible reader schema accepts all of the writer's data", () => {
   let compared = 0;
-  const place = fc.constantFrom(...PLACES);
+  const location = fc.constantFrom(...LOCATIONS);
   fc.assert(
-    fc.property(schema, schema, fc.nat(1000), place, place, fc.gen(), (...drawn) => {
-      const [before, other, at, oldPlace, newPlace, draw] = drawn;
-      const writer = parseAt(before, oldPlace);
-      const reader = parseAt(change(before, other, at), newPlace);
+    fc.property(schema, schema, fc.nat(1000), location, location, fc.gen(), (...drawn) => {
+      const [before, other, at, oldLocation, newLocation, draw] = drawn;
+      const writer = parseAt(before, oldLocation);
+      const reader = parseAt(change(before, other, at), newLocation);
       if (reader.incompatibilities(writer).length > 0) return;
       for (let i = 0; i < 10; i++) {
         const value = draw(dataFor, before);
-        if (!takes(writer, value)) continue;
+        if (!accepts(writer, value)) continue;
         compared++;
         const text = `${
           JSON.stringify(value)
         } of ${writer.canonical}, read with ${reader.canonical}`;
-        assertEquals(takes(reader, value), true, text);
+        assertEquals(accepts(reader, value), true, text);
       }
     }),
     { numRuns: 300, seed: 11 },

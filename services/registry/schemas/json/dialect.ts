@@ -1,4 +1,4 @@
-/** The drafts of JSON Schema, told by `$schema`. */
+/** The JSON Schema drafts, as identified by `$schema`. */
 import { isObject, type JsonValue } from "./json_text.ts";
 
 export type Draft = "4" | "6" | "7" | "2019-09" | "2020-12";
@@ -12,19 +12,24 @@ const DRAFTS: Readonly<Record<string, Draft>> = {
   "draft/2020-12/schema": "2020-12",
 };
 
-/** The draft that an address of a meta-schema stands for. */
-export function draftOfAddress(address: string): Draft | undefined {
-  const path = /^https?:\/\/json-schema\.org\/([^#]*)#?$/.exec(address)?.[1];
+/** Returns the draft that a meta-schema URI identifies. */
+export function draftOfAddress(uri: string): Draft | undefined {
+  const path = /^https?:\/\/json-schema\.org\/([^#]*)#?$/.exec(uri)?.[1];
   return path === undefined ? undefined : DRAFTS[path];
 }
 
-/** What a document is written in. Without a known `$schema` that is draft 7, as for Confluent's registry. */
+/**
+ * Returns a document's draft. Like Confluent Schema Registry, defaults to draft 7 if `$schema` is
+ * missing or unknown.
+ */
 export function draftOf(document: JsonValue): Draft {
-  const address = isObject(document) ? document.get("$schema") : undefined;
-  return typeof address === "string" ? draftOfAddress(address) ?? "7" : "7";
+  const uri = isObject(document) ? document.get("$schema") : undefined;
+  return typeof uri === "string" ? draftOfAddress(uri) ?? "7" : "7";
 }
 
-/** Whether keywords beside `$ref` count, `$defs` and the other changes of 2019. */
+/**
+ * Whether the draft is 2019-09 or later, which added `$defs` and allows keywords next to `$ref`.
+ */
 export function isModern(draft: Draft): boolean {
   return draft.startsWith("20");
 }

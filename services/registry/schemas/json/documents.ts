@@ -1,65 +1,72 @@
-/** Where `$ref` leads to: within a document, to another by its address, or to a reference by its name. */
+/**
+ * Resolves `$ref`: within a document, to another document by URI, or to a schema reference by name.
+ */
 import { InvalidSchemaError, type SchemaSource } from "../parsed_schema.ts";
 import { type Draft, draftOf, draftOfAddress, idKeyword, isModern } from "./dialect.ts";
 import { isArray, isObject, type JsonValue, parseJson } from "./json_text.ts";
 
-/** One text: the schema itself, or one that it refers to. */
+/** The main schema or one of its references. */
 export interface SchemaDocument {
   readonly root: JsonValue;
   readonly draft: Draft;
-  /** Its absolute address, made up where it has none. */
+  /** The absolute URI. A document without an ID gets a synthetic one. */
   readonly address: string;
 }
 
-/** A place in a document. */
+/** A location in a document. */
 export interface Target {
   readonly raw: JsonValue;
   readonly document: SchemaDocument;
-  /** What references there are relative to. */
+  /** The base URI for references at this location. */
   readonly base: string;
 }
 
-/** A schema that is not read: one of the drafts' own, or what a stored schema has elsewhere. */
+/** A schema that is not loaded: a meta-schema, or an unresolved reference of a stored schema. */
 export interface ForeignSchema {
   readonly foreign: string;
 }
 
-/** Where a schema without an address is said to be. */
-const NOWHERE = "mem://input/";
+/** The base URI of a schema without an ID. */
+const DEFAULT_BASE_URI = "mem://input/";
 
-/** Relative to `base`. Names that are no addresses stay themselves. */
-function resolveAddress(reference: string, base: string): string {
-  return (URL.parse(reference, base) ?? URL.parse(reference, NOWHERE))?.href ?? reference;
+/** Resolves a reference against `base`. A name that is not a valid URI is returned unchanged. */
+function resolveUri(reference: string, base: string): string {
+  return (URL.parse(reference, base) ?? URL.parse(reference, DEFAULT_BASE_URI))?.href ?? reference;
 }
 
-function readDocument(text: string, place: string, address?: string): SchemaDocument {
+function readDocument(text: string, label: string, uri?: string): SchemaDocument {
   let root;
   try {
     root = parseJson(text);
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
-    throw new InvalidSchemaError(`${place} is no JSON: ${error.message}`);
+    throw new InvalidSchemaError(`${label} is not valid JSON: ${error.message}`);
   }
   if (!isObject(root) && typeof root !== "boolean") {
-    throw new InvalidSchemaError(`${place} is no JSON Schema: that is an object, true or false`);
+    throw new InvalidSchemaError(
+      `${label} is not a valid JSON Schema: it must be an object, true or false`,
+    );
   }
   const draft = draftOf(root);
   const id = isObject(root) ? root.get(idKeyword(draft)) : undefined;
-  const given = address ?? NOWHERE;
+  const baseUri = uri ?? DEFAULT_BASE_URI;
   return {
     root,
     draft,
-    address: typeof id === "string" ? resolveAddress(id, given).replace(/#$/, "") : given,
+    address: typeof id === "string" ? resolveUri(id, baseUri).replace(/#$/, "") : baseUri,
   };
 }
 
 export class SchemaDocuments {
   readonly main: SchemaDocument;
-  /** By address without fragment, and by anchor with it. */
+  /** Keyed by URI. Only the keys of anchors have a fragment. */
   readonly #targets = new Map<string, Target>();
   readonly #references = new Map<string, string>();
 
-  /** Other registries fetch schemas from the web. Theirs can be read here, though no new ones like them. */
+  /**
+   * Other registries fetch remote references. Stored schemas that have them are accepted, but new
+   * ones are rejected.
+   */
   readonly isStored: boolean;
 
   constructor(source: SchemaSource) {
@@ -67,44 +74,44 @@ export class SchemaDocuments {
     this.main = readDocument(source.text, "the schema");
     this.#collect(this.main);
     for (const { name, text } of source.references) {
-      const address = resolveAddress(name, this.main.address);
-      const document = readDocument(text, `the reference ${JSON.stringify(name)}`, address);
+      const uri = resolveUri(name, this.main.address);
+      const document = readDocument(text, `the reference ${JSON.stringify(name)}`, uri);
       this.#references.set(name, document.address);
       this.#collect(document);
       const target = { raw: document.root, document, base: document.address };
-      this.#targets.set(address.replace(/#$/, ""), target);
+      this.#targets.set(uri.replace(/#$/, ""), target);
     }
   }
 
-  /** Throws `InvalidSchemaError` where the reference leads nowhere. */
+  /** Throws `InvalidSchemaError` if the reference cannot be resolved. */
   resolve(reference: string, from: Target): Target | ForeignSchema {
-    const absolute = resolveAddress(reference, from.base);
-    const [address, fragment = ""] = absolute.split("#", 2);
+    const absolute = resolveUri(reference, from.base);
+    const [uri, fragment = ""] = absolute.split("#", 2);
     const found = this.#targets.get(absolute.replace(/#$/, "")) ??
-      this.#byPointer(address, fragment) ??
-      (reference.startsWith("#") ? pointTo(rootOf(from.document), fragment) : undefined) ??
+      this.#byPointer(uri, fragment) ??
+      (reference.startsWith("#") ? resolvePointer(rootOf(from.document), fragment) : undefined) ??
       this.#byName(reference);
     if (found !== undefined) return found;
-    if (this.isStored || draftOfAddress(address) !== undefined) return { foreign: address };
+    if (this.isStored || draftOfAddress(uri) !== undefined) return { foreign: uri };
     const remedy = reference.startsWith("#")
-      ? "there is nothing at that place of the schema"
-      : "list the schema that it means under references, by the same name";
-    throw new InvalidSchemaError(`$ref ${JSON.stringify(reference)} leads nowhere: ${remedy}`);
+      ? "that location does not exist in the schema"
+      : "add the target schema to references under the same name";
+    throw new InvalidSchemaError(`cannot resolve $ref ${JSON.stringify(reference)}: ${remedy}`);
   }
 
-  #byPointer(address: string, fragment: string): Target | undefined {
-    const resource = this.#targets.get(address);
-    return resource && pointTo(resource, fragment);
+  #byPointer(uri: string, fragment: string): Target | undefined {
+    const resource = this.#targets.get(uri);
+    return resource && resolvePointer(resource, fragment);
   }
 
-  /** By the name that the reference was registered with, as it stands there. */
+  /** Looks up a reference by the exact name under which it was registered. */
   #byName(reference: string): Target | undefined {
     const [name, fragment = ""] = reference.split("#", 2);
-    const address = this.#references.get(name);
-    return address === undefined ? undefined : this.#byPointer(address, fragment);
+    const uri = this.#references.get(name);
+    return uri === undefined ? undefined : this.#byPointer(uri, fragment);
   }
 
-  /** Remembers what has an address or an anchor of its own. */
+  /** Indexes the subschemas that have an ID or an anchor. */
   #collect(document: SchemaDocument): void {
     const { address: base } = document;
     this.#targets.set(base, rootOf(document));
@@ -120,7 +127,7 @@ export class SchemaDocuments {
     const outer = base;
     base = baseOf(raw, { document, base });
     if (typeof id === "string") {
-      this.#targets.set(resolveAddress(id, outer).replace(/#$/, ""), { raw, document, base });
+      this.#targets.set(resolveUri(id, outer).replace(/#$/, ""), { raw, document, base });
     }
     if (isModern(document.draft)) {
       for (const keyword of ["$anchor", "$dynamicAnchor"]) {
@@ -137,11 +144,11 @@ export class SchemaDocuments {
   }
 }
 
-/** What references within `raw` are relative to, where `scope` is around it. */
+/** Returns the base URI for the references inside `raw`, given its enclosing scope. */
 export function baseOf(raw: JsonValue, { document, base }: Omit<Target, "raw">): string {
   const id = isObject(raw) ? raw.get(idKeyword(document.draft)) : undefined;
-  // In drafts before 2019 an id that is only a fragment names a place.
-  return typeof id === "string" && !id.startsWith("#") ? resolveAddress(id, base) : base;
+  // Before draft 2019-09, an ID that is only a fragment defines an anchor.
+  return typeof id === "string" && !id.startsWith("#") ? resolveUri(id, base) : base;
 }
 
 function rootOf(document: SchemaDocument): Target {
@@ -153,14 +160,14 @@ function decode(token: string): string {
   try {
     decoded = decodeURIComponent(token);
   } catch {
-    // It is no escape, but a percent sign.
+    // The token contains a literal percent sign.
   }
   return decoded.replaceAll("~1", "/").replaceAll("~0", "~");
 }
 
-/** What a JSON pointer finds below `start`. */
-function pointTo(start: Target, pointer: string): Target | undefined {
-  // What is defined for draft 7 is found in the words of later ones.
+/** Resolves a JSON pointer relative to `start`. */
+function resolvePointer(start: Target, pointer: string): Target | undefined {
+  // `$defs` falls back to `definitions`, its name in draft 7.
   return follow(start, pointer) ??
     (pointer.startsWith("/$defs/") ? follow(start, `/definitions/${pointer.slice(7)}`) : undefined);
 }

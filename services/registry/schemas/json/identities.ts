@@ -1,21 +1,21 @@
-/** Numbers by which equal JSON values are told, found in one pass however deep they are. */
+/** Assigns the same number to equal JSON values, in a single pass regardless of their depth. */
 import { isArray, isObject, JsonNumber, type JsonValue } from "./json_text.ts";
 
-/** Equal for numbers of the same value: `1`, `1.0` and `10e-1`. */
+/** Returns the same key for numbers of the same value: `1`, `1.0` and `10e-1`. */
 function numberKey(number: JsonNumber): string {
   if (/^-?\d+$/.test(number.text)) return number.text;
-  const [, sign, whole, fraction = "", exponent = "0"] = /^(-?)(\d+)(?:\.(\d+))?(?:E([+-]?\d+))?$/
+  const [, sign, integer, fraction = "", exponent = "0"] = /^(-?)(\d+)(?:\.(\d+))?(?:E([+-]?\d+))?$/
     .exec(number.text)!;
-  const digits = (whole + fraction).replace(/^0+/, "");
+  const digits = (integer + fraction).replace(/^0+/, "");
   const significant = digits.replace(/0+$/, "");
   if (significant === "") return "0";
   const power = Number(exponent) - fraction.length + digits.length - significant.length;
-  // A whole number is written as such, unless that were a very long one.
+  // Write an integer in full unless it would be very long.
   if (power >= 0 && power < 1000) return sign + significant + "0".repeat(power);
   return `${sign}${significant}e${power}`;
 }
 
-/** Equal for values that are the same, in whatever schema they stand. */
+/** Returns the same key for equal values, even across schemas. */
 export function valueKey(value: JsonValue): string {
   if (value instanceof JsonNumber) return numberKey(value);
   if (isArray(value)) return `[${value.map(valueKey).join()}]`;

@@ -20,13 +20,13 @@ const write = (schema: unknown, data: unknown) => {
   return new TextDecoder().decode(parse(schema).fromJson(JSON.stringify(data)));
 };
 
-/** The kinds and places of what speaks against a change. */
+/** Returns the kind and path of each incompatibility. */
 function reasons(before: unknown, after: unknown, policy?: CompatibilityPolicy): string[] {
   const found = parse(after).incompatibilities(parse(before), policy);
   return found.map(({ kind, path }) => `${kind} ${path}`);
 }
 
-Deno.test("JSON Schema: the text keeps its order and its numbers", () => {
+Deno.test("JSON Schema: the canonical text preserves key order and numeric precision", () => {
   const text =
     `{ "title": "T\\u00e9\\/", "properties": {"b": {}, "10": {}, "2": {"multipleOf": 1.50}},
     "maximum": 12345678901234567890, "minimum": 1e2, "default": -0.00000012 }`;
@@ -41,20 +41,20 @@ Deno.test("JSON Schema: the text keeps its order and its numbers", () => {
   );
 });
 
-Deno.test("JSON Schema: what is no schema is refused with its place", () => {
-  const refused = {
+Deno.test("JSON Schema: an invalid schema is rejected with the location of the error", () => {
+  const rejected = {
     "": "line 1, column 1",
-    '{"a":1': "expected a comma or }, not the end of the text",
-    '{"a":1} x': "expected the end of the text",
+    '{"a":1': "expected a comma or }, got end of input",
+    '{"a":1} x': "expected end of input",
     "[]": "an object, true or false",
-    '{"properties":{"a":{"type":"text"}}}': '#/properties/a: "type" has to be one of string',
-    '{"properties":{"a":{"minLength":"2"}}}':
-      '"minLength" has to be a whole number, and is the string "2"',
-    '{"items":{"pattern":"(a"}}': "#/items: the pattern",
-    '{"$ref":"#/definitions/a"}': "leads nowhere: there is nothing at that place",
-    '{"$ref":"other.json"}': "list the schema that it means under references",
+    '{"properties":{"a":{"type":"text"}}}': '#/properties/a: "type" must be one of string',
+    '{"properties":{"a":{"minLength":"2"}}}': '"minLength" must be an integer, got the string "2"',
+    '{"items":{"pattern":"(a"}}': "#/items: invalid pattern",
+    '{"$ref":"#/definitions/a"}':
+      'cannot resolve $ref "#/definitions/a": that location does not exist',
+    '{"$ref":"other.json"}': "add the target schema to references",
   };
-  for (const [text, message] of Object.entries(refused)) {
+  for (const [text, message] of Object.entries(rejected)) {
     assertStringIncludes(
       assertThrows(() => parse(text), InvalidSchemaError).message,
       message,
@@ -64,7 +64,7 @@ Deno.test("JSON Schema: what is no schema is refused with its place", () => {
   assertThrows(() => parse('{"not":'.repeat(5000) + "{}" + "}".repeat(5000)), InvalidSchemaError);
 });
 
-Deno.test("JSON Schema: references lead to definitions, anchors and other schemas", () => {
+Deno.test("JSON Schema: $ref resolves to definitions, anchors and other schemas", () => {
   const address = { $id: "http://example.com/address.json", type: "object", required: ["city"] };
   const schemas = [
     [{ $ref: "address.json" }, { "address.json": { ...address, $id: undefined } }],
@@ -85,7 +85,7 @@ Deno.test("JSON Schema: references lead to definitions, anchors and other schema
   }
 });
 
-Deno.test("JSON Schema: data is written as it came, with defaults, if it fits", () => {
+Deno.test("JSON Schema: valid data is written unchanged except for defaults, and invalid data is rejected", () => {
   const schema = {
     type: "object",
     properties: { id: { type: "integer" }, state: { type: "string", default: "new" } },
@@ -106,11 +106,11 @@ Deno.test("JSON Schema: data is written as it came, with defaults, if it fits", 
   assertThrows(() => parse({}).toJson(new Uint8Array([0xff])), SchemaDataError, "UTF-8");
 });
 
-Deno.test("JSON Schema: each draft has its own words", () => {
+Deno.test("JSON Schema: keywords are interpreted according to the schema's draft", () => {
   const draft = (name: string, schema: object) => {
     return { $schema: `http://json-schema.org/${name}/schema#`, ...schema };
   };
-  const refused = [
+  const rejected = [
     [draft("draft-04", { minimum: 3, exclusiveMinimum: true }), 3],
     [draft("draft-06", { exclusiveMinimum: 3 }), 3],
     [draft("draft-07", { items: [{ type: "string" }], additionalItems: false }), ["a", "b"]],
@@ -119,10 +119,10 @@ Deno.test("JSON Schema: each draft has its own words", () => {
     [draft("draft/2019-09", { dependentRequired: { a: ["b"] } }), { a: 1 }],
     [draft("draft/2020-12", { prefixItems: [{ type: "string" }], items: false }), ["a", "b"]],
   ] as const;
-  for (const [schema, data] of refused) {
+  for (const [schema, data] of rejected) {
     assertThrows(() => write(schema, data), SchemaDataError);
   }
-  // What a draft does not know says nothing.
+  // Keywords that a draft does not support are ignored.
   assertEquals(write(draft("draft-04", { const: 1 }), 2), "2");
   assertEquals(
     write(draft("draft-07", { $ref: "#/definitions/a", type: "null", definitions: { a: {} } }), 2),
@@ -131,7 +131,7 @@ Deno.test("JSON Schema: each draft has its own words", () => {
   assertEquals(write(draft("draft/2020-12", { format: "date" }), "today"), '"today"');
 });
 
-Deno.test("JSON Schema: new properties need a closed schema, unless the policy is lenient", () => {
+Deno.test("JSON Schema: adding a property requires a closed content model unless the policy is LENIENT", () => {
   const open = { type: "object", properties: { a: { type: "string" } } };
   const closed = { ...open, additionalProperties: false };
   const more = { a: { type: "string" }, b: { type: "string" } };
@@ -146,15 +146,15 @@ Deno.test("JSON Schema: new properties need a closed schema, unless the policy i
   assertEquals(reasons({ ...open, properties: more }, open), []);
 });
 
-Deno.test("JSON Schema: a reason says what the two schemas have", () => {
+Deno.test("JSON Schema: an incompatibility message describes the difference", () => {
   const before = parse({ properties: { a: { type: "string", maxLength: 10, enum: ["x", "y"] } } });
   const after = parse({ properties: { a: { type: "string", maxLength: 10, enum: ["x"] } } });
   const [{ message }] = after.incompatibilities(before);
   assertStringIncludes(message, "'#/properties/a'");
-  assertStringIncludes(message, 'no longer has "y" in the %reader schema');
+  assertStringIncludes(message, 'is missing "y" in the %reader schema');
 });
 
-Deno.test("JSON Schema: schemas within themselves are compared to the end", () => {
+Deno.test("JSON Schema: comparing recursive schemas terminates", () => {
   const tree = (type: string) => ({
     $ref: "#/definitions/node",
     definitions: {
@@ -167,12 +167,12 @@ Deno.test("JSON Schema: schemas within themselves are compared to the end", () =
   assertEquals(reasons(tree("string"), tree("string")), []);
   assertEquals(reasons(tree("integer"), tree("number")), []);
   assert(reasons(tree("number"), tree("integer")).length > 0);
-  const circle = { $ref: "#/definitions/a", definitions: { a: { $ref: "#/definitions/a" } } };
-  assertEquals(reasons(circle, circle), []);
+  const cycle = { $ref: "#/definitions/a", definitions: { a: { $ref: "#/definitions/a" } } };
+  assertEquals(reasons(cycle, cycle), []);
 });
 
-Deno.test("JSON Schema: what would take years to compare is said to be too complex", () => {
-  // Each alternative has to be looked at with each of the other schema.
+Deno.test("JSON Schema: a comparison that exceeds the work limit reports TOO_COMPLEX", () => {
+  // Each alternative must be compared with every alternative of the other schema.
   const choice = (prefix: string) => ({
     oneOf: Array.from({ length: 800 }, (_, i) => ({
       properties: { [prefix + i]: { type: "string" } },
@@ -187,7 +187,7 @@ Deno.test("JSON Schema: what would take years to compare is said to be too compl
   assertThrows(() => write(evil, { [name]: 1 }), SchemaDataError, "takes too long");
 });
 
-Deno.test("JSON Schema: tags are found, added and removed by their path", () => {
+Deno.test("JSON Schema: tags can be listed, added and removed by path", () => {
   const schema = parse({
     type: "object",
     "confluent:tags": ["R"],
@@ -219,7 +219,7 @@ Deno.test("JSON Schema: tags are found, added and removed by their path", () => 
   assertEquals([schema.hasField!("a"), schema.hasField!("c")], [true, false]);
 });
 
-Deno.test("JSON Schema: what another registry has stored is read, though it could not come anew", () => {
+Deno.test("JSON Schema: a schema stored by another registry is readable even if it could not be registered", () => {
   for (const schema of [{ $ref: "https://example.com/a.json" }, { pattern: "a++" }]) {
     const source = { text: JSON.stringify({ properties: { a: schema } }), references: [] };
     assertThrows(() => parseJsonSchema(source), InvalidSchemaError);

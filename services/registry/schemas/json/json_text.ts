@@ -1,12 +1,15 @@
 /**
- * JSON as Confluent's registry keeps it: members in the order of the text, even those whose names are
- * numbers, and every number as it was written.
+ * JSON as Confluent Schema Registry stores it: members keep their source order, even if their names
+ * are numeric, and numbers keep their precision.
  */
 
 export type JsonValue = null | boolean | string | JsonNumber | readonly JsonValue[] | JsonObject;
 export type JsonObject = ReadonlyMap<string, JsonValue>;
 
-/** A number, written as Java's `BigDecimal` and `BigInteger` do: `1e2` becomes `1E+2`, `1.50` stays. */
+/**
+ * A number formatted like Java's `BigDecimal` and `BigInteger`: `1e2` becomes `1E+2`, and `1.50` is
+ * unchanged.
+ */
 export class JsonNumber {
   constructor(readonly text: string) {}
 
@@ -15,7 +18,7 @@ export class JsonNumber {
   }
 }
 
-/** How deep arrays and objects may be in one another. */
+/** The maximum nesting depth of arrays and objects. */
 export const NESTING_MAX = 500;
 
 export function isObject(value: JsonValue | undefined): value is JsonObject {
@@ -26,7 +29,7 @@ export function isArray(value: JsonValue | undefined): value is readonly JsonVal
   return Array.isArray(value);
 }
 
-const BLANK = /[ \t\r\n]*/y;
+const WHITESPACE = /[ \t\r\n]*/y;
 // deno-lint-ignore no-control-regex -- JSON forbids them in strings.
 const PLAIN_STRING = /"[^"\\\x00-\x1f]*"/y;
 // deno-lint-ignore no-control-regex
@@ -47,17 +50,15 @@ class JsonParser {
   parse(): JsonValue {
     const value = this.readValue(0);
     this.takeBlank();
-    if (this.at < this.text.length) this.fail("expected the end of the text");
+    if (this.at < this.text.length) this.fail("expected end of input");
     return value;
   }
 
   private fail(message: string): never {
     const before = this.text.slice(0, this.at).split("\n");
-    const found = this.at < this.text.length
-      ? JSON.stringify(this.text[this.at])
-      : "the end of the text";
-    const place = `line ${before.length}, column ${before.at(-1)!.length + 1}`;
-    throw new SyntaxError(`${message}, not ${found} (${place})`);
+    const found = this.at < this.text.length ? JSON.stringify(this.text[this.at]) : "end of input";
+    const location = `line ${before.length}, column ${before.at(-1)!.length + 1}`;
+    throw new SyntaxError(`${message}, got ${found} (${location})`);
   }
 
   private take(expression: RegExp): string | undefined {
@@ -69,7 +70,7 @@ class JsonParser {
   }
 
   private takeBlank(): void {
-    if (this.text.charCodeAt(this.at) <= 32) this.take(BLANK);
+    if (this.text.charCodeAt(this.at) <= 32) this.take(WHITESPACE);
   }
 
   private readString(): string {
@@ -121,7 +122,7 @@ class JsonParser {
   }
 
   private readValue(depth: number): JsonValue {
-    if (depth > NESTING_MAX) throw new SyntaxError(`it is nested more than ${NESTING_MAX} deep`);
+    if (depth > NESTING_MAX) throw new SyntaxError(`nested more than ${NESTING_MAX} levels deep`);
     this.takeBlank();
     const first = this.text[this.at];
     if (first === "{") return this.readObject(depth);
@@ -139,7 +140,7 @@ class JsonParser {
   }
 }
 
-/** `BigDecimal.toString`, and for whole numbers `BigInteger.toString`. */
+/** Like `BigDecimal.toString`, or `BigInteger.toString` for integers. */
 function asJavaNumber(text: string): string {
   if (!/[.eE]/.test(text)) return text === "-0" ? "0" : text;
   const [, sign, whole, fraction = "", exponent = "0"] =
@@ -158,7 +159,7 @@ function asJavaNumber(text: string): string {
   return `${minus}${mantissa}E${magnitude > 0 ? "+" : ""}${magnitude}`;
 }
 
-/** A string as Jackson writes it. */
+/** Escapes a string like Jackson. */
 function writeString(text: string): string {
   const written = JSON.stringify(text);
   if (!written.includes("\\u00")) return written;
@@ -167,14 +168,14 @@ function writeString(text: string): string {
   });
 }
 
-/** The shortest text, with the members of objects in the order of their names if `isSorted`. */
+/** Writes compact JSON. Object members are sorted by name if `isSorted` is set. */
 export function writeJson(value: JsonValue, isSorted = false): string {
   if (typeof value === "string") return writeString(value);
   if (value instanceof JsonNumber) return value.text;
   if (isArray(value)) return `[${value.map((element) => writeJson(element, isSorted)).join(",")}]`;
   if (!isObject(value)) return String(value);
   let members = [...value];
-  // Java compares strings as JavaScript does, by UTF-16 units.
+  // Java and JavaScript both compare strings by UTF-16 code units.
   if (isSorted) members = members.sort(([a], [b]) => a < b ? -1 : 1);
   const written = members.map(([name, member]) => {
     return `${writeString(name)}:${writeJson(member, isSorted)}`;

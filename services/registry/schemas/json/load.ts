@@ -1,4 +1,4 @@
-/** From the text of a JSON Schema to its nodes, all references followed. */
+/** Builds the node graph of a JSON Schema, and resolves all of its references. */
 import { InvalidSchemaError } from "../parsed_schema.ts";
 import { idKeyword, isModern } from "./dialect.ts";
 import { baseOf, type SchemaDocuments, type Target } from "./documents.ts";
@@ -20,7 +20,7 @@ const TYPES: Readonly<Record<string, TypedKind | "boolean" | "null">> = {
   object: "object",
 };
 
-/** Where something is read: its document and what references there are relative to. */
+/** The document that is being read, and the base URI for its references. */
 type Scope = Omit<Target, "raw">;
 
 class Loader {
@@ -31,7 +31,7 @@ class Loader {
 
   load(target: Target, path: string): SchemaNode {
     const node = this.#target(target, path);
-    // References are followed one after the other, as long chains of them would exhaust the stack.
+    // Resolve references iteratively, because a long chain would overflow the stack.
     for (let next = this.#waiting.pop(); next !== undefined; next = this.#waiting.pop()) {
       const { reference, reader, scope } = next;
       const text = reader.string("$ref") ?? reader.string("$dynamicRef") ??
@@ -43,7 +43,7 @@ class Loader {
         if (!(error instanceof InvalidSchemaError)) throw error;
         throw new InvalidSchemaError(`${reader.path}: ${error.message}`);
       }
-      // Such schemas are the same on both sides.
+      // External schemas are opaque, so they always compare as equal.
       reference.target = "foreign" in found
         ? this.#plain("conditional", reader.raw)
         : this.#target(found, text);
@@ -59,7 +59,7 @@ class Loader {
     return node;
   }
 
-  /** `part` tells apart what one schema says of several types. */
+  /** `part` distinguishes the nodes that are built from the same schema object. */
   #common(raw: JsonValue, part = "") {
     const schema = isObject(raw) ? raw : undefined;
     return {
@@ -76,7 +76,7 @@ class Loader {
   #read(raw: JsonValue, path: string, scope: Scope): SchemaNode {
     if (typeof raw === "boolean") return this.#plain(raw ? "any" : "never", raw);
     if (!isObject(raw)) {
-      throw new InvalidSchemaError(`${path}: a schema is an object, true or false`);
+      throw new InvalidSchemaError(`${path}: a schema must be an object, true or false`);
     }
     const reader = new KeywordReader(raw, path, this.patterns);
     const { draft } = scope.document;
@@ -95,7 +95,7 @@ class Loader {
     const { raw, path } = reader;
     const { draft } = scope.document;
     const parts: SchemaNode[] = [];
-    const below: Below = (value, step) => this.#read(value, `${path}/${step}`, scope);
+    const readChild: Below = (value, step) => this.#read(value, `${path}/${step}`, scope);
     if (reader.has("$ref") || isModern(draft) && reader.has("$dynamicRef", "$recursiveRef")) {
       const reference: ReferenceNode = {
         kind: "reference",
@@ -120,14 +120,14 @@ class Loader {
       parts.push({
         kind: "combined",
         criterion,
-        parts: alternatives.map((each, i) => below(each, `${criterion}/${i}`)),
+        parts: alternatives.map((each, i) => readChild(each, `${criterion}/${i}`)),
         ...this.#common(raw, criterion),
       });
     }
     if (reader.has("not")) {
       parts.push({
         kind: "not",
-        not: below(reader.get("not")!, "not"),
+        not: readChild(reader.get("not")!, "not"),
         ...this.#common(raw, "not"),
       });
     }
@@ -135,30 +135,30 @@ class Loader {
       const value = valueKey(reader.get("const")!);
       parts.push({ kind: "const", value, ...this.#common(raw, "const") });
     }
-    this.#readTypes(reader, scope, parts, below);
+    this.#readTypes(reader, scope, parts, readChild);
     if (draft !== "4" && draft !== "6" && reader.has("if", "then", "else")) {
       for (const keyword of ["if", "then", "else"]) {
-        if (reader.has(keyword)) below(reader.get(keyword)!, keyword);
+        if (reader.has(keyword)) readChild(reader.get(keyword)!, keyword);
       }
       parts.push(this.#plain("conditional", raw));
     }
-    if (isModern(draft)) this.#readDefinitions(reader, below);
+    if (isModern(draft)) this.#readDefinitions(reader, readChild);
     return parts;
   }
 
-  /** What `type` names, and what keywords say of other types. */
-  #readTypes(reader: KeywordReader, scope: Scope, parts: SchemaNode[], below: Below): void {
+  /** Reads the types that `type` lists, and those that other keywords imply. */
+  #readTypes(reader: KeywordReader, scope: Scope, parts: SchemaNode[], readChild: Below): void {
     const { raw, path } = reader;
     const { draft } = scope.document;
-    const told = new Set<string>();
+    const declared = new Set<string>();
     const readType = (name: JsonValue): SchemaNode => {
       const kind = typeof name === "string" && Object.hasOwn(TYPES, name) ? TYPES[name] : undefined;
       if (kind === undefined) {
         return wrongType(path, "type", `one of ${Object.keys(TYPES).join(", ")}`, name);
       }
-      told.add(kind);
+      declared.add(kind);
       if (kind === "boolean" || kind === "null") return this.#plain(kind, raw);
-      const node = readTyped(kind, reader, draft, below, this.#common(raw, name as string));
+      const node = readTyped(kind, reader, draft, readChild, this.#common(raw, name as string));
       return node.kind === "number" ? { ...node, isInteger: name === "integer" } : node;
     };
     const type = reader.get("type");
@@ -168,23 +168,23 @@ class Loader {
       parts.push({ kind: "combined", criterion: "anyOf", parts: types, ...common });
     } else if (type !== undefined) parts.push(readType(type));
     for (const kind of ["array", "object", "number", "string"] as const) {
-      const says = TYPED_KEYWORDS[kind](draft).filter((keyword) => {
-        // Since 2019 a schema with no property in `properties` is the same as without.
+      const keywords = TYPED_KEYWORDS[kind](draft).filter((keyword) => {
+        // Since draft 2019-09, an empty `properties` or `patternProperties` is the same as none.
         const value = reader.get(keyword);
         return !isModern(draft) || !/^(?:patternP|p)roperties$/.test(keyword) || !isObject(value) ||
           value.size > 0;
       });
-      if (told.has(kind) || !reader.has(...says)) continue;
-      parts.push(readTyped(kind, reader, draft, below, this.#common(raw, kind)));
+      if (declared.has(kind) || !reader.has(...keywords)) continue;
+      parts.push(readTyped(kind, reader, draft, readChild, this.#common(raw, kind)));
     }
   }
 
-  /** Definitions have to be schemas even where nothing refers to them. */
-  #readDefinitions(reader: KeywordReader, below: Below): void {
+  /** Definitions must be valid schemas even if they are never referenced. */
+  #readDefinitions(reader: KeywordReader, readChild: Below): void {
     const definitions: JsonObject = reader.object("$defs");
     for (const [name, definition] of definitions) {
       if (!this.#targets.has(definition)) {
-        this.#targets.set(definition, below(definition, `$defs/${name}`));
+        this.#targets.set(definition, readChild(definition, `$defs/${name}`));
       }
     }
   }
@@ -192,7 +192,9 @@ class Loader {
 
 export interface LoadedSchema {
   readonly root: SchemaNode;
-  /** Reads a definition of the schema that nothing has referred to yet; null if it is no schema. */
+  /**
+   * Loads a definition that may not have been referenced. Returns null if it is not a valid schema.
+   */
   read(definition: JsonValue): SchemaNode | null;
 }
 

@@ -1,4 +1,4 @@
-/** JSON Schema, drafts 4 to 2020-12, as Confluent's registry treats it. */
+/** JSON Schema drafts 4 to 2020-12, compatible with Confluent Schema Registry. */
 import {
   type CompatibilityPolicy,
   type EncodeOptions,
@@ -21,7 +21,7 @@ import { toPlain } from "./portable.ts";
 import { changeTags, taggedEntities } from "./tags.ts";
 import { createValidator, type Validate } from "./validation.ts";
 
-/** Adds the members that are in `plain`, but not in the text that it was read from. */
+/** Copies the members that the validator added to `plain` into `value`. */
 function withDefaults(value: JsonValue, plain: unknown): JsonValue {
   if (isArray(value)) return value.map((each, i) => withDefaults(each, (plain as unknown[])[i]));
   if (!isObject(value)) return value;
@@ -65,7 +65,7 @@ class JsonSchema implements ParsedSchema {
     policy: CompatibilityPolicy = "STRICT",
   ): readonly Incompatibility[] {
     if (!(writer instanceof JsonSchema)) {
-      throw new TypeError(`${writer.type} is not compared with JSON Schema`);
+      throw new TypeError(`Cannot compare a ${writer.type} schema with a JSON Schema`);
     }
     try {
       return compareNodes(writer.#schema.root, this.#schema.root, policy).map(incompatibility);
@@ -90,9 +90,9 @@ class JsonSchema implements ParsedSchema {
     const { root } = this.#documents.main;
     const properties = isObject(root) ? root.get("properties") : undefined;
     const names = isObject(properties) ? [...properties.keys()] : [];
-    const refused = names.find((name) => name.startsWith("$$"));
-    if (refused === undefined) return;
-    throw new InvalidSchemaError(`#/properties/${refused}: names cannot start with $$`);
+    const reserved = names.find((name) => name.startsWith("$$"));
+    if (reserved === undefined) return;
+    throw new InvalidSchemaError(`#/properties/${reserved}: names cannot start with $$`);
   }
 
   hasField(name: string): boolean {
@@ -112,7 +112,7 @@ class JsonSchema implements ParsedSchema {
   }
 
   toJson(payload: Uint8Array): string {
-    // The data may be older than the schema: it is shown as it is.
+    // The data may predate the schema, so it is not validated.
     return writeJson(parseData(decode(payload)));
   }
 
@@ -153,7 +153,7 @@ function decode(payload: Uint8Array): string {
   try {
     return new TextDecoder("utf-8", { fatal: true }).decode(payload);
   } catch {
-    throw new SchemaDataError("the data is no text in UTF-8");
+    throw new SchemaDataError("the data is not valid UTF-8");
   }
 }
 
@@ -162,13 +162,13 @@ function parseData(text: string): JsonValue {
     return parseJson(text);
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
-    throw new SchemaDataError(`the data is no JSON: ${error.message}`);
+    throw new SchemaDataError(`the data is not valid JSON: ${error.message}`);
   }
 }
 
-function incompatibility({ kind, path, says, cause }: Finding): Incompatibility {
+function incompatibility({ kind, path, says: description, cause }: Finding): Incompatibility {
   const because = cause === undefined ? "" : `: '#/${cause.path}' ${cause.says}`;
-  return { kind, path: `#/${path}`, message: `'#/${path}' ${says}${because}` };
+  return { kind, path: `#/${path}`, message: `'#/${path}' ${description}${because}` };
 }
 
 /** Throws `InvalidSchemaError`. */

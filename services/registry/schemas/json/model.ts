@@ -1,12 +1,13 @@
 /**
- * What a JSON Schema says, in the form in which Confluent's registry compares it: one node for what is said
- * about one type. A schema with keywords for several types, or with `allOf` beside others, is an `allOf`.
+ * The model in which Confluent Schema Registry compares JSON Schemas: each node holds the
+ * constraints for one type. A schema that has keywords for several types, or a combination next to
+ * other keywords, becomes an `allOf`.
  */
 import type { JsonValue } from "./json_text.ts";
 import type { TextPattern } from "./patterns.ts";
 
 interface Common {
-  /** Where it is from. Parts of one combination that say the same count once. */
+  /** The origin of the node, used to deduplicate identical subschemas of a combination. */
   readonly source: readonly [keyword: string, raw: JsonValue];
   readonly hasDefault: boolean;
   /** Kafka Connect's bytes, such as decimals, may change between string and number. */
@@ -20,7 +21,7 @@ export interface StringNode extends Common {
   readonly pattern?: string;
 }
 
-/** A decimal number, whole with its text. */
+/** A decimal number with its exact text. */
 export interface Limit {
   readonly text: string;
   readonly value: number;
@@ -45,7 +46,7 @@ export interface ObjectNode extends Common {
   readonly kind: "object";
   readonly properties: ReadonlyMap<string, SchemaNode>;
   readonly patternProperties: readonly PatternProperty[];
-  /** False: none; undefined: any. */
+  /** False allows none, and undefined allows any. */
   readonly additionalProperties: SchemaNode | false | undefined;
   readonly unevaluatedProperties?: SchemaNode;
   readonly required: ReadonlySet<string>;
@@ -57,11 +58,11 @@ export interface ObjectNode extends Common {
 
 export interface ArrayNode extends Common {
   readonly kind: "array";
-  /** What every item is. */
+  /** The schema for every item. */
   readonly items?: SchemaNode;
-  /** What the first items are, one by one. */
+  /** The schemas for the positional (tuple) items. */
   readonly prefixItems: readonly SchemaNode[];
-  /** What the items after these are. False: there are none; undefined: anything. */
+  /** The schema for the items after `prefixItems`. False allows none, and undefined allows any. */
   readonly additionalItems: SchemaNode | false | undefined;
   readonly unevaluatedItems?: SchemaNode;
   readonly minItems?: number;
@@ -73,7 +74,7 @@ export interface ArrayNode extends Common {
 
 export interface EnumNode extends Common {
   readonly kind: "enum";
-  /** By what makes two values equal. */
+  /** Keyed by `valueKey`. */
   readonly values: ReadonlyMap<string, JsonValue>;
 }
 
@@ -95,13 +96,16 @@ export interface NotNode extends Common {
   readonly not: SchemaNode;
 }
 
-/** Another schema, by `$ref`. Its target is set once all is read. */
+/** A `$ref`. Its target is set after the enclosing schema is loaded. */
 export interface ReferenceNode extends Common {
   readonly kind: "reference";
   target?: SchemaNode;
 }
 
-/** `any` takes everything, `never` nothing; of `conditional` (`if`) no change is a difference. */
+/**
+ * `any` accepts every value and `never` accepts none. Changes inside a `conditional` (`if`) are
+ * ignored.
+ */
 export interface PlainNode extends Common {
   readonly kind: "any" | "never" | "boolean" | "null" | "conditional";
 }

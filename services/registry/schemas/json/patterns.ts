@@ -1,10 +1,13 @@
-/** The regular expressions of a schema, found in a text in bounded time whatever they are. */
+/** Matches a schema's regular expressions in bounded time, even if they are malicious. */
 import { compileBounded, PatternStepsError } from "../../../../lib/text/bounded_regexp.ts";
 import { compilePattern, PatternError } from "../../../../lib/text/re2.ts";
 import { InvalidSchemaError } from "../parsed_schema.ts";
 
 export interface TextPattern {
-  /** Whether some part of the text matches. Throws `PatternStepsError` where finding out takes too long. */
+  /**
+   * Whether any part of the text matches. Throws `PatternStepsError` if matching exceeds the step
+   * limit.
+   */
   test(text: string): boolean;
 }
 
@@ -23,17 +26,17 @@ function compileText(source: string): TextPattern {
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     const reason = error.message.replace(/^Invalid regular expression: /, "");
-    throw new InvalidSchemaError(`the pattern ${reason.slice(0, 300)}`);
+    throw new InvalidSchemaError(`invalid pattern ${reason.slice(0, 300)}`);
   }
 }
 
 const NEVER: TextPattern = { test: () => false };
 
-/** Those of one schema, each compiled once. */
+/** Caches the compiled patterns of one schema. */
 export class Patterns {
   readonly #compiled = new Map<string, TextPattern>();
 
-  /** Java has some that are not known here. In stored schemas they are taken for such as nothing matches. */
+  /** Java supports some syntax that we do not. In stored schemas, such patterns never match. */
   constructor(readonly isStored: boolean) {}
 
   get(source: string): TextPattern {

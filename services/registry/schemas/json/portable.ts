@@ -1,6 +1,6 @@
 /**
- * One schema of draft 2020-12 that says the same as a schema of any draft with all that it refers to, so that
- * one validator does for all.
+ * Converts a schema of any draft and its references to one equivalent draft 2020-12 schema, so that
+ * a single validator handles all drafts.
  */
 import { type Draft, isModern } from "./dialect.ts";
 import { baseOf, type SchemaDocuments, type Target } from "./documents.ts";
@@ -55,7 +55,9 @@ const SINCE_2019 = [
   "unevaluatedProperties",
 ];
 
-/** Formats that drafts before 2019 ask for; later ones take them as hints. */
+/**
+ * The formats that are validated before draft 2019-09. Later drafts treat formats as annotations.
+ */
 const FORMATS = {
   4: ["date-time", "email", "hostname", "ipv4", "ipv6", "uri"],
   6: ["json-pointer", "uri-reference", "uri-template"],
@@ -74,7 +76,7 @@ function hasKeyword(draft: Draft, keyword: string): boolean {
     (draft !== "4" || !SINCE_6.includes(keyword)) && (draft === "7" || !SINCE_7.includes(keyword));
 }
 
-/** As `JSON.parse` gives it. */
+/** Converts to the representation that `JSON.parse` returns. */
 export function toPlain(value: JsonValue): unknown {
   if (value instanceof JsonNumber) return value.value;
   if (isArray(value)) return value.map(toPlain);
@@ -111,29 +113,30 @@ class Writer {
   }
 
   /**
-   * A schema within another. Those with further ones become definitions, as the validator takes long to compile
-   * large schemas in one piece.
+   * Converts a subschema. One that has nested objects becomes a definition, because the validator
+   * is slow to compile large schemas as a single unit.
    */
   #within(target: Target): Schema {
     const { raw } = target;
     const isSmall = !isObject(raw) || ![...raw.values()].some((value) => isObject(value));
     if (isSmall) return this.#schema(target);
     const reference = this.#refer(target);
-    // What is missing is filled in by the schema around it.
+    // The enclosing schema applies the default, so it must stay next to the reference.
     return raw.has("default") ? { ...reference, default: toPlain(raw.get("default")!) } : reference;
   }
 
   #schema({ raw, document, base }: Target): Schema {
     if (!isObject(raw)) return raw as boolean;
     const { draft } = document;
-    const here = { document, base: baseOf(raw, { document, base }) };
+    const scope = { document, base: baseOf(raw, { document, base }) };
     const written: Record<string, unknown> = {};
-    const below = (value: JsonValue) => this.#within({ raw: value, ...here });
+    const convertChild = (value: JsonValue) => this.#within({ raw: value, ...scope });
     for (const keyword of ["$ref", "$dynamicRef", "$recursiveRef"]) {
       const reference = raw.get(keyword);
       if (typeof reference !== "string" || keyword !== "$ref" && !isModern(draft)) continue;
-      const found = this.documents.resolve(reference, { raw, ...here });
-      if ("foreign" in found) continue; // Data that is a schema is not checked.
+      const found = this.documents.resolve(reference, { raw, ...scope });
+      // External schemas, such as meta-schemas, are not validated.
+      if ("foreign" in found) continue;
       const { $ref } = this.#refer(found);
       if (!isModern(draft)) return { $ref };
       if (written.$ref === undefined) written.$ref = $ref;
@@ -142,36 +145,37 @@ class Writer {
     for (const [keyword, value] of raw) {
       if (!hasKeyword(draft, keyword)) continue;
       if (PLAIN.includes(keyword)) written[keyword] = toPlain(value);
-      else if (SCHEMAS.includes(keyword) && !isArray(value)) written[keyword] = below(value);
-      else if (MAPS.includes(keyword)) written[keyword] = mapSchemas(value as JsonObject, below);
-      else if (LISTS.includes(keyword)) {
-        const schemas = (value as readonly JsonValue[]).map(below);
+      else if (SCHEMAS.includes(keyword) && !isArray(value)) written[keyword] = convertChild(value);
+      else if (MAPS.includes(keyword)) {
+        written[keyword] = mapSchemas(value as JsonObject, convertChild);
+      } else if (LISTS.includes(keyword)) {
+        const schemas = (value as readonly JsonValue[]).map(convertChild);
         written[keyword] = [...(written[keyword] as Schema[] | undefined ?? []), ...schemas];
       }
     }
     const format = raw.get("format");
     if (typeof format === "string" && formatsOf(draft).includes(format)) written.format = format;
-    translate(raw, draft, written, below);
+    translate(raw, draft, written, convertChild);
     return written;
   }
 }
 
-function mapSchemas(schemas: JsonObject, below: (value: JsonValue) => Schema) {
-  return Object.fromEntries([...schemas].map(([name, value]) => [name, below(value)]));
+function mapSchemas(schemas: JsonObject, convertChild: (value: JsonValue) => Schema) {
+  return Object.fromEntries([...schemas].map(([name, value]) => [name, convertChild(value)]));
 }
 
-/** What older drafts say in other words. */
+/** Translates the keywords of older drafts to their 2020-12 equivalents. */
 function translate(
   raw: JsonObject,
   draft: Draft,
   written: Record<string, unknown>,
-  below: (value: JsonValue) => Schema,
+  convertChild: (value: JsonValue) => Schema,
 ): void {
   const items = raw.get("items");
   if (isArray(items)) {
-    if (items.length > 0) written.prefixItems = items.map(below);
+    if (items.length > 0) written.prefixItems = items.map(convertChild);
     const rest = raw.get("additionalItems");
-    if (rest !== undefined) written.items = below(rest);
+    if (rest !== undefined) written.items = convertChild(rest);
   }
   if (draft === "4") {
     for (
@@ -187,7 +191,7 @@ function translate(
     return new Map([...dependencies].filter(([, value]) => isArray(value) === isList));
   });
   written.dependentRequired = toPlain(names);
-  written.dependentSchemas = mapSchemas(schemas, below);
+  written.dependentSchemas = mapSchemas(schemas, convertChild);
 }
 
 export function writePortable(documents: SchemaDocuments): Schema {

@@ -1,10 +1,10 @@
-/** Reads a JSON Schema's keywords, each with the check that it has the right type. */
+/** Reads and type-checks JSON Schema keywords. */
 import { InvalidSchemaError } from "../parsed_schema.ts";
 import { isArray, isObject, JsonNumber, type JsonObject, type JsonValue } from "./json_text.ts";
 import type { Limit } from "./model.ts";
 import type { Patterns, TextPattern } from "./patterns.ts";
 
-/** Longer numbers are no limits that anybody means, and would take long to calculate with. */
+/** Longer numbers are not realistic limits, and would make the arithmetic slow. */
 const LIMIT_CHARACTERS_MAX = 100;
 const LIMIT_EXPONENT_MAX = 400;
 
@@ -23,11 +23,11 @@ export function wrongType(
   found: JsonValue,
 ): never {
   throw new InvalidSchemaError(
-    `${path}: ${JSON.stringify(keyword)} has to be ${expected}, and is ${describe(found)}`,
+    `${path}: ${JSON.stringify(keyword)} must be ${expected}, got ${describe(found)}`,
   );
 }
 
-/** One schema, an object, at `path`. */
+/** Reads the schema object at `path`. */
 export class KeywordReader {
   constructor(readonly raw: JsonObject, readonly path: string, readonly patterns: Patterns) {}
 
@@ -44,7 +44,7 @@ export class KeywordReader {
     if (value === undefined) return undefined;
     const number = value instanceof JsonNumber ? value.value : NaN;
     if (Number.isSafeInteger(number)) return number;
-    return wrongType(this.path, keyword, "a whole number", value);
+    return wrongType(this.path, keyword, "an integer", value);
   }
 
   limit(keyword: string): Limit | undefined {
@@ -53,7 +53,7 @@ export class KeywordReader {
     if (!(value instanceof JsonNumber)) return wrongType(this.path, keyword, "a number", value);
     const exponent = Number(value.text.split("E")[1] ?? 0);
     if (value.text.length > LIMIT_CHARACTERS_MAX || Math.abs(exponent) > LIMIT_EXPONENT_MAX) {
-      throw new InvalidSchemaError(`${this.path}: ${keyword} is too long a number`);
+      throw new InvalidSchemaError(`${this.path}: ${keyword} has too many digits`);
     }
     return value;
   }

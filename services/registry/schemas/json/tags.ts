@@ -1,6 +1,7 @@
 /**
- * `confluent:tags` of objects and their properties. A path names each step: `object.items.array.object.id`, or
- * `object.choice.oneof.1.object` with alternatives in the order that Confluent's registry gives them.
+ * The `confluent:tags` of objects and their properties. A path lists every step, as in
+ * `object.items.array.object.id` or `object.choice.oneof.1.object`. Alternatives are numbered in
+ * Confluent Schema Registry's sort order.
  */
 import { InvalidSchemaError, type TaggedEntity } from "../parsed_schema.ts";
 import { valueKey } from "./identities.ts";
@@ -37,7 +38,10 @@ const compareText = (a: string | undefined, b: string | undefined) => {
   return a === b ? 0 : a === undefined || b !== undefined && a < b ? -1 : 1;
 };
 
-/** What tells two alternatives of the same kind apart, after their title, description and default. */
+/**
+ * Returns the last tiebreaker for alternatives of the same kind, after title, description and
+ * default.
+ */
 function detailOf(node: SchemaNode): string {
   const list = (names: Iterable<string>) => {
     const sorted = [...names].sort();
@@ -116,7 +120,9 @@ export function taggedEntities(schema: LoadedSchema): TaggedEntity[] {
     .filter(({ tags }) => tags.length > 0);
 }
 
-/** Changes the tags in the JSON that was read. Throws `InvalidSchemaError` for a path that is not there. */
+/**
+ * Updates tags in place in the loaded JSON. Throws `InvalidSchemaError` if a path does not exist.
+ */
 export function changeTags(
   schema: LoadedSchema,
   toAdd: readonly TaggedEntity[],
@@ -128,7 +134,7 @@ export function changeTags(
       entity.kind === kind && entity.path === path.replace(/^\./, "")
     );
     if (found === undefined) {
-      throw new InvalidSchemaError(`The schema has no "${path}" to be tagged`);
+      throw new InvalidSchemaError(`Cannot update tags: path "${path}" not found in the schema`);
     }
     const raw = found.raw as Map<string, JsonValue>;
     const tags = edit(tagsOf(raw));

@@ -1,4 +1,4 @@
-/** What keywords say about one type of value. */
+/** Reads the keywords that apply to one value type. */
 import { type Draft, isModern } from "./dialect.ts";
 import { isArray, isObject, type JsonValue } from "./json_text.ts";
 import type { ArrayNode, NumberNode, ObjectNode, SchemaNode, StringNode } from "./model.ts";
@@ -6,7 +6,7 @@ import { type KeywordReader, stringSet, wrongType } from "./reader.ts";
 
 export type TypedKind = "string" | "number" | "object" | "array";
 
-/** Reads a schema within another, which is `step` away. */
+/** Reads the subschema at the relative path `step`. */
 export type Below = (raw: JsonValue, step: string) => SchemaNode;
 
 type Common = Pick<SchemaNode, "source" | "hasDefault" | "isConnectBytes">;
@@ -23,9 +23,9 @@ const OBJECT = [
 ];
 const ARRAY = ["items", "minItems", "maxItems", "uniqueItems"];
 
-/** The keywords that speak of a type, though `type` may not name it. */
+/** The keywords that imply each type, even if `type` does not list it. */
 export const TYPED_KEYWORDS: Readonly<Record<TypedKind, (draft: Draft) => readonly string[]>> = {
-  // A format alone is a hint since 2019.
+  // Since draft 2019-09, `format` alone is only an annotation.
   string: (draft) => isModern(draft) ? STRING : [...STRING, "format"],
   number: () => NUMBER,
   object: (draft) => {
@@ -45,7 +45,7 @@ export function readTyped(
   kind: TypedKind,
   reader: KeywordReader,
   draft: Draft,
-  below: Below,
+  readChild: Below,
   common: Common,
 ): SchemaNode {
   switch (kind) {
@@ -54,9 +54,9 @@ export function readTyped(
     case "number":
       return readNumber(reader, draft, common);
     case "object":
-      return readObject(reader, draft, below, common);
+      return readObject(reader, draft, readChild, common);
     case "array":
-      return readArray(reader, draft, below, common);
+      return readArray(reader, draft, readChild, common);
   }
 }
 
@@ -77,20 +77,20 @@ function readNumber(reader: KeywordReader, draft: Draft, common: Common): Number
   const [minimum, maximum] = [reader.limit("minimum"), reader.limit("maximum")];
   const multipleOf = reader.limit("multipleOf");
   if (multipleOf !== undefined && !(multipleOf.value > 0)) {
-    wrongType(reader.path, "multipleOf", "more than 0", reader.get("multipleOf")!);
+    wrongType(reader.path, "multipleOf", "greater than 0", reader.get("multipleOf")!);
   }
-  // In draft 4 they say whether the other limit is part of the range.
-  const isWord = draft === "4";
+  // In draft 4, these keywords are booleans that make `minimum` and `maximum` exclusive.
+  const isBoolean = draft === "4";
   return {
     kind: "number",
     ...common,
     isInteger: false,
     minimum,
     maximum,
-    exclusiveMinimum: isWord
+    exclusiveMinimum: isBoolean
       ? reader.boolean("exclusiveMinimum") ? minimum : undefined
       : reader.limit("exclusiveMinimum"),
-    exclusiveMaximum: isWord
+    exclusiveMaximum: isBoolean
       ? reader.boolean("exclusiveMaximum") ? maximum : undefined
       : reader.limit("exclusiveMaximum"),
     multipleOf,
@@ -100,27 +100,29 @@ function readNumber(reader: KeywordReader, draft: Draft, common: Common): Number
 function readSchemas(
   reader: KeywordReader,
   keyword: string,
-  below: Below,
+  readChild: Below,
 ): ReadonlyMap<string, SchemaNode> {
   const schemas = [...reader.object(keyword)];
-  return new Map(schemas.map(([name, raw]) => [name, below(raw, `${keyword}/${name}`)]));
+  return new Map(schemas.map(([name, raw]) => [name, readChild(raw, `${keyword}/${name}`)]));
 }
 
-/** What else there may be: false for nothing, undefined for anything. */
-function readRest(
+/**
+ * Reads `additionalProperties` or `additionalItems`. False allows none, and undefined allows any.
+ */
+function readAdditional(
   reader: KeywordReader,
   keyword: string,
-  below: Below,
+  readChild: Below,
 ): SchemaNode | false | undefined {
   const raw = reader.get(keyword);
   if (raw === undefined || raw === true) return undefined;
-  return raw === false ? false : below(raw, keyword);
+  return raw === false ? false : readChild(raw, keyword);
 }
 
 function readObject(
   reader: KeywordReader,
   draft: Draft,
-  below: Below,
+  readChild: Below,
   common: Common,
 ): ObjectNode {
   const dependentRequired = new Map<string, ReadonlySet<string>>();
@@ -130,29 +132,29 @@ function readObject(
       if (!isArray(raw)) wrongType(reader.path, `dependentRequired/${name}`, "an array", raw);
       else dependentRequired.set(name, stringSet(raw, reader.path, "dependentRequired"));
     }
-    for (const [name, node] of readSchemas(reader, "dependentSchemas", below)) {
+    for (const [name, node] of readSchemas(reader, "dependentSchemas", readChild)) {
       dependentSchemas.set(name, node);
     }
   } else {
     for (const [name, raw] of reader.object("dependencies")) {
       if (isArray(raw)) dependentRequired.set(name, stringSet(raw, reader.path, "dependencies"));
-      else dependentSchemas.set(name, below(raw, `dependencies/${name}`));
+      else dependentSchemas.set(name, readChild(raw, `dependencies/${name}`));
     }
   }
   if (draft !== "4" && reader.has("propertyNames")) {
-    below(reader.get("propertyNames")!, "propertyNames");
+    readChild(reader.get("propertyNames")!, "propertyNames");
   }
-  const isUnevaluated = isModern(draft) && reader.has("unevaluatedProperties");
+  const hasUnevaluated = isModern(draft) && reader.has("unevaluatedProperties");
   return {
     kind: "object",
     ...common,
-    properties: readSchemas(reader, "properties", below),
-    patternProperties: [...readSchemas(reader, "patternProperties", below)].map((
+    properties: readSchemas(reader, "properties", readChild),
+    patternProperties: [...readSchemas(reader, "patternProperties", readChild)].map((
       [source, schema],
     ) => ({ pattern: reader.compile(source), schema })),
-    additionalProperties: readRest(reader, "additionalProperties", below),
-    unevaluatedProperties: isUnevaluated
-      ? below(reader.get("unevaluatedProperties")!, "unevaluatedProperties")
+    additionalProperties: readAdditional(reader, "additionalProperties", readChild),
+    unevaluatedProperties: hasUnevaluated
+      ? readChild(reader.get("unevaluatedProperties")!, "unevaluatedProperties")
       : undefined,
     required: reader.strings("required"),
     dependentRequired,
@@ -162,30 +164,35 @@ function readObject(
   };
 }
 
-function readArray(reader: KeywordReader, draft: Draft, below: Below, common: Common): ArrayNode {
+function readArray(
+  reader: KeywordReader,
+  draft: Draft,
+  readChild: Below,
+  common: Common,
+): ArrayNode {
   const items = reader.get("items");
   const first = isArray(items) ? items : reader.array("prefixItems");
   const prefix = isArray(items) ? "items" : "prefixItems";
   const hasPrefix = isArray(items) || isModern(draft) && reader.has("prefixItems");
-  // Since 2020 `items` is about those after `prefixItems`.
+  // Since draft 2020-12, `items` applies to the items after `prefixItems`.
   const rest = isArray(items) || !isModern(draft) ? "additionalItems" : "items";
-  const isEvery = !hasPrefix && items !== undefined && (!isModern(draft) || isObject(items));
-  const isContained = draft !== "4" && reader.has("contains");
-  if (isContained) below(reader.get("contains")!, "contains");
-  const isUnevaluated = isModern(draft) && reader.has("unevaluatedItems");
+  const appliesToAll = !hasPrefix && items !== undefined && (!isModern(draft) || isObject(items));
+  const hasContains = draft !== "4" && reader.has("contains");
+  if (hasContains) readChild(reader.get("contains")!, "contains");
+  const hasUnevaluated = isModern(draft) && reader.has("unevaluatedItems");
   return {
     kind: "array",
     ...common,
-    items: isEvery ? below(items, "items") : undefined,
-    prefixItems: hasPrefix ? first.map((raw, i) => below(raw, `${prefix}/${i}`)) : [],
-    additionalItems: isEvery ? undefined : readRest(reader, rest, below),
-    unevaluatedItems: isUnevaluated
-      ? below(reader.get("unevaluatedItems")!, "unevaluatedItems")
+    items: appliesToAll ? readChild(items, "items") : undefined,
+    prefixItems: hasPrefix ? first.map((raw, i) => readChild(raw, `${prefix}/${i}`)) : [],
+    additionalItems: appliesToAll ? undefined : readAdditional(reader, rest, readChild),
+    unevaluatedItems: hasUnevaluated
+      ? readChild(reader.get("unevaluatedItems")!, "unevaluatedItems")
       : undefined,
     minItems: reader.count("minItems"),
     maxItems: reader.count("maxItems"),
-    minContains: isModern(draft) && isContained ? reader.count("minContains") ?? 1 : undefined,
-    maxContains: isModern(draft) && isContained ? reader.count("maxContains") : undefined,
+    minContains: isModern(draft) && hasContains ? reader.count("minContains") ?? 1 : undefined,
+    maxContains: isModern(draft) && hasContains ? reader.count("maxContains") : undefined,
     uniqueItems: reader.boolean("uniqueItems") ?? false,
   };
 }

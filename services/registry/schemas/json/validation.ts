@@ -1,4 +1,4 @@
-/** Checks data against a schema. The one place that imports `ajv`. */
+/** Validates data against a schema. This is the only module that imports `ajv`. */
 import { Ajv2020, type ErrorObject } from "ajv/dist/2020.js";
 import addFormats from "ajv-formats";
 import { SchemaDataError } from "../parsed_schema.ts";
@@ -6,19 +6,19 @@ import type { SchemaDocuments } from "./documents.ts";
 import { type Patterns, PatternStepsError } from "./patterns.ts";
 import { writePortable } from "./portable.ts";
 
-/** Throws `SchemaDataError` where the data does not fit. */
+/** Throws `SchemaDataError` if the data is invalid. */
 export type Validate = (data: unknown) => void;
 
 function describe({ instancePath, message, params, keyword }: ErrorObject): string {
-  const place = instancePath === "" ? "the data" : instancePath;
+  const location = instancePath === "" ? "the data" : instancePath;
   const { allowedValues, additionalProperty, unevaluatedProperty, allowedValue } = params;
   const name = additionalProperty ?? unevaluatedProperty;
   if (name !== undefined) {
-    return `${place} has ${JSON.stringify(name)}, which the schema does not allow`;
+    return `${location} has ${JSON.stringify(name)}, which the schema does not allow`;
   }
-  if (keyword === "const") return `${place} must be ${JSON.stringify(allowedValue)}`;
-  if (keyword !== "enum") return `${place} ${message}`;
-  return `${place} must be one of ${JSON.stringify(allowedValues).slice(1, -1).slice(0, 200)}`;
+  if (keyword === "const") return `${location} must be ${JSON.stringify(allowedValue)}`;
+  if (keyword !== "enum") return `${location} ${message}`;
+  return `${location} must be one of ${JSON.stringify(allowedValues).slice(1, -1).slice(0, 200)}`;
 }
 
 function compile(ajv: Ajv2020, documents: SchemaDocuments) {
@@ -26,7 +26,7 @@ function compile(ajv: Ajv2020, documents: SchemaDocuments) {
     return ajv.compile(writePortable(documents));
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
-    throw new SchemaDataError("the schema is nested too deep to check data with it");
+    throw new SchemaDataError("the schema is nested too deeply to validate data");
   }
 }
 
@@ -43,7 +43,7 @@ export function createValidator(
     logger: false,
     useDefaults,
     ownProperties: true,
-    // In floating point 0.3 is no multiple of 0.1.
+    // In floating point, 0.3 is not an exact multiple of 0.1.
     multipleOfPrecision: 9,
     code: {
       regExp: Object.assign((source: string) => patterns.get(source), { code: "" }) as never,
@@ -56,9 +56,9 @@ export function createValidator(
       if (validate(data)) return;
     } catch (error) {
       if (error instanceof PatternStepsError) {
-        throw new SchemaDataError(`a pattern of the schema: ${error.message}`);
+        throw new SchemaDataError(`failed to match a schema pattern: ${error.message}`);
       }
-      if (error instanceof RangeError) throw new SchemaDataError("the data is nested too deep");
+      if (error instanceof RangeError) throw new SchemaDataError("the data is nested too deeply");
       throw error;
     }
     throw new SchemaDataError(describe(validate.errors![0]));

@@ -1,6 +1,6 @@
 /**
- * What protoc refuses beyond the grammar: a schema that no generated code could use. Schemas that are stored
- * already pass, as Confluent's registry looks for little of this.
+ * The semantic checks of protoc, which reject schemas that no generated code could use. Stored
+ * schemas are exempt, because Confluent Schema Registry performs few of these checks.
  */
 import { InvalidSchemaError } from "../parsed_schema.ts";
 import {
@@ -20,26 +20,28 @@ import {
 import { featureOf, isEdition } from "./syntax/features.ts";
 import { join } from "./types.ts";
 
-/** Protobuf keeps these numbers for itself. */
-const OWN_TAGS: TagRange = { start: 19_000, end: 19_999, isRange: true };
-const NO_KEYS = ["bytes", "double", "float"];
+/** The field numbers that are reserved for the Protobuf implementation. */
+const IMPLEMENTATION_TAGS: TagRange = { start: 19_000, end: 19_999, isRange: true };
+const INVALID_KEY_TYPES = ["bytes", "double", "float"];
 
-function fail(place: string, message: string): never {
-  throw new InvalidSchemaError(`${place}: ${message}`);
+function fail(location: string, message: string): never {
+  throw new InvalidSchemaError(`${location}: ${message}`);
 }
 
 function isWithin(tag: number, { start, end }: TagRange): boolean {
   return tag >= start && tag <= end;
 }
 
-/** Refuses a name that is there twice. */
+/** Rejects duplicate names. */
 class Names {
   readonly #names = new Set<string>();
 
   constructor(readonly place: string) {}
 
   add(name: string, what: string): void {
-    if (this.#names.has(name)) fail(this.place, `"${name}" is there twice (the second is ${what})`);
+    if (this.#names.has(name)) {
+      fail(this.place, `"${name}" is already defined (redefined as ${what})`);
+    }
     this.#names.add(name);
   }
 }
@@ -63,77 +65,82 @@ class Checker {
 
   types(parent: FileElement | MessageElement, names: Names, scope: string): void {
     const groups = groupsOf(parent);
-    if (groups.length > 0 && this.isProto3) fail(names.place, "proto3 has no groups");
+    if (groups.length > 0 && this.isProto3) fail(names.place, "groups are not supported in proto3");
     if (groups.length > 0 && isEdition(this.file.syntax)) {
-      fail(names.place, "editions have no groups: use features.message_encoding = DELIMITED");
+      fail(
+        names.place,
+        "groups are not supported in editions: use features.message_encoding = DELIMITED",
+      );
     }
     for (const type of [...parent.types, ...groups]) {
       names.add(type.name, `${type.kind === "enum" ? "an" : "a"} ${type.kind}`);
-      const place = join(scope, type.name);
-      if (type.kind === "message") this.message(type, place);
+      const location = join(scope, type.name);
+      if (type.kind === "message") this.message(type, location);
       else {
-        this.enum(type, place);
-        // Values of an enum are named beside it, not within.
+        this.enum(type, location);
+        // Enum values are siblings of their enum, not children.
         for (const { name } of type.values) names.add(name, `a value of ${type.name}`);
       }
     }
   }
 
-  message(message: MessageElement, place: string): void {
-    const names = new Names(place);
+  message(message: MessageElement, location: string): void {
+    const names = new Names(location);
     const { oneofs } = message;
     const members = fieldsOf(message);
     for (const { name } of members) names.add(name, "a field");
     for (const { name, fields } of oneofs) {
       names.add(name, "a oneof");
-      if (fields.length === 0) fail(place, `the oneof ${name} has no field`);
+      if (fields.length === 0) fail(location, `oneof ${name} must have at least one field`);
     }
-    this.types(message, names, place);
+    this.types(message, names, location);
     const tags = new Map<number, string>();
     const extensions = message.extensions.flatMap(({ ranges }) => ranges);
     for (const { name, tag } of members) {
       if (tag < 1 || tag > TAG_MAX) {
-        fail(place, `the number of ${name} has to be from 1 to ${TAG_MAX}, and is ${tag}`);
+        fail(location, `the field number of ${name} must be between 1 and ${TAG_MAX}, got ${tag}`);
       }
-      if (isWithin(tag, OWN_TAGS)) {
-        fail(place, `protobuf keeps 19000 to 19999 for itself: ${name} = ${tag}`);
+      if (isWithin(tag, IMPLEMENTATION_TAGS)) {
+        fail(location, `field numbers 19000 to 19999 are reserved for Protobuf: ${name} = ${tag}`);
       }
       const other = tags.get(tag);
-      if (other !== undefined) fail(place, `${other} and ${name} have the same number, ${tag}`);
+      if (other !== undefined) fail(location, `${other} and ${name} have the same number, ${tag}`);
       tags.set(tag, name);
       if (extensions.some((range) => isWithin(tag, range))) {
-        fail(place, `the number of ${name} is one for extensions, ${tag}`);
+        fail(location, `field ${name} uses number ${tag}, which is in an extension range`);
       }
     }
-    checkReserved(message.reserved, members, place);
-    for (const field of message.fields) this.field(field, place);
-    if (this.isProto3 && extensions.length > 0) fail(place, "proto3 has no extensions of messages");
+    checkReserved(message.reserved, members, location);
+    for (const field of message.fields) this.field(field, location);
+    if (this.isProto3 && extensions.length > 0) {
+      fail(location, "extension ranges are not allowed in proto3");
+    }
   }
 
-  field({ name, type, defaultValue }: FieldElement, place: string): void {
+  field({ name, type, defaultValue }: FieldElement, location: string): void {
     const key = mapTypes(type)?.[0];
-    if (key !== undefined && (!SCALARS.has(key) || NO_KEYS.includes(key))) {
-      fail(place, `${name} cannot have keys of the type ${key}`);
+    if (key !== undefined && (!SCALARS.has(key) || INVALID_KEY_TYPES.includes(key))) {
+      fail(location, `map ${name} cannot have keys of type ${key}`);
     }
     if (this.isProto3 && defaultValue !== undefined) {
-      fail(place, `proto3 has no default values: ${name}`);
+      fail(location, `explicit default values are not allowed in proto3: ${name}`);
     }
   }
 
-  enum({ values, reserved, options }: EnumElement, place: string): void {
-    if (values.length === 0) fail(place, "an enum has at least one value");
+  enum({ values, reserved, options }: EnumElement, location: string): void {
+    if (values.length === 0) fail(location, "an enum must have at least one value");
     const isOpen = this.isProto3 ||
       isEdition(this.file.syntax) && featureOf("enum_type", options, this.file) !== "CLOSED";
     if (isOpen && values[0].tag !== 0) {
-      fail(place, `the first value has to be 0, and ${values[0].name} is ${values[0].tag}`);
+      fail(location, `the first enum value must be 0, but ${values[0].name} is ${values[0].tag}`);
     }
-    checkReserved(reserved, values, place);
+    checkReserved(reserved, values, location);
     if (isEnabled(options, "allow_alias")) return;
     const tags = new Map<number, string>();
     for (const { name, tag } of values) {
       const other = tags.get(tag);
       if (other !== undefined) {
-        fail(place, `${other} and ${name} are both ${tag}: set allow_alias if that is meant`);
+        fail(location, `${other} and ${name} are both ${tag}: set allow_alias if this is intended`);
       }
       tags.set(tag, name);
     }
@@ -143,15 +150,15 @@ class Checker {
 function checkReserved(
   reserved: readonly Reserved[],
   members: readonly { readonly name: string; readonly tag: number }[],
-  place: string,
+  location: string,
 ): void {
   const values = reserved.flat();
   const names = new Set(values.filter((value) => typeof value === "string"));
   const ranges = values.filter((value) => typeof value !== "string");
   for (const { name, tag } of members) {
-    if (names.has(name)) fail(place, `the name ${name} is reserved`);
+    if (names.has(name)) fail(location, `the name ${name} is reserved`);
     if (ranges.some((range) => isWithin(tag, range))) {
-      fail(place, `the number of ${name} is reserved, ${tag}`);
+      fail(location, `${name} uses reserved number ${tag}`);
     }
   }
 }

@@ -1,4 +1,7 @@
-/** Whether one Protobuf schema reads what another has written, by the rules of Confluent's registry. */
+/**
+ * Checks whether one Protobuf schema can read data written with another, using the rules of
+ * Confluent Schema Registry.
+ */
 import type { Incompatibility } from "../parsed_schema.ts";
 import {
   type FieldElement,
@@ -11,13 +14,15 @@ import {
 import { featureOf, isEdition } from "./syntax/features.ts";
 import { type FieldType, join, type Types } from "./types.ts";
 
-/** One of the two schemas, and where in it the comparison is. */
+/** One of the two schemas, and the package that is being compared. */
 interface Side {
   readonly types: Types;
   readonly package: string;
 }
 
-/** Scalars that may take each other's place: the wire has them alike. */
+/**
+ * Scalar types in the same family are interchangeable, because they have the same wire encoding.
+ */
 const FAMILIES: Readonly<Record<string, string>> = {
   int32: "number",
   int64: "number",
@@ -37,8 +42,8 @@ const FAMILIES: Readonly<Record<string, string>> = {
   double: "double",
 };
 
-/** More reasons than these help nobody. */
-const FOUND_MAX = 100;
+/** Limits the size of the report. */
+const INCOMPATIBILITIES_MAX = 100;
 
 interface Member {
   readonly field: FieldElement;
@@ -65,7 +70,7 @@ function membersOf(message: MessageElement, { file }: Types): Map<number, Member
   return members;
 }
 
-function named<T extends TypeElement>(
+function typesByName<T extends TypeElement>(
   types: readonly TypeElement[],
   kind: T["kind"],
 ): Map<string, T> {
@@ -74,15 +79,15 @@ function named<T extends TypeElement>(
 
 class Comparison {
   readonly found: Incompatibility[] = [];
-  /** Pairs that are compared already, or just now: messages may contain themselves. */
+  /** The pairs whose comparison is complete or in progress, because messages can be recursive. */
   readonly #seen = new Map<MessageElement, Map<MessageElement, boolean>>();
 
   constructor(readonly original: Side, readonly update: Side) {}
 
-  add(kind: string, path: readonly string[], says: string): void {
-    const place = `#/${path.join("/")}`;
-    if (this.found.length < FOUND_MAX) {
-      this.found.push({ kind, path: place, message: `'${place}' ${says}` });
+  add(kind: string, path: readonly string[], description: string): void {
+    const location = `#/${path.join("/")}`;
+    if (this.found.length < INCOMPATIBILITIES_MAX) {
+      this.found.push({ kind, path: location, message: `'${location}' ${description}` });
     }
   }
 
@@ -91,11 +96,14 @@ class Comparison {
     update: FileElement | MessageElement,
     path: readonly string[],
   ): void {
-    const after = named<MessageElement>([...update.types, ...groupsOf(update)], "message");
+    const after = typesByName<MessageElement>([...update.types, ...groupsOf(update)], "message");
     // A group may be removed like any other field.
     const groups = groupsOf(original).filter(({ name }) => after.has(name));
     for (
-      const [name, message] of named<MessageElement>([...original.types, ...groups], "message")
+      const [name, message] of typesByName<MessageElement>(
+        [...original.types, ...groups],
+        "message",
+      )
     ) {
       const other = after.get(name);
       const here = [...path, name];
@@ -104,7 +112,7 @@ class Comparison {
         this.add(
           "MESSAGE_REMOVED",
           here,
-          "is a message of the %writer schema, and the %reader one has none",
+          "is a message in the %writer schema but is missing from the %reader schema",
         );
       }
     }
@@ -121,33 +129,34 @@ class Comparison {
       membersOf(update, this.update.types),
     ];
     this.#oneofs(update, before, path);
-    const gone = original.oneofs.filter(({ name, fields }) => {
+    const removed = original.oneofs.filter(({ name, fields }) => {
       return !update.oneofs.some((oneof) => oneof.name === name) &&
         !fields.some(({ tag }) => after.has(tag));
     });
     for (const [tag, { field, oneof }] of [...before].sort(([a], [b]) => a - b)) {
       const other = after.get(tag);
-      const place = (oneof: string | undefined) => {
+      const location = (oneof: string | undefined) => {
         return oneof === undefined ? [...path, String(tag)] : [...path, oneof, String(tag)];
       };
-      if (other !== undefined) this.#field(field, other.field, place(other.oneof), path);
-      else if (oneof !== undefined && !gone.some(({ name }) => name === oneof)) {
-        const says =
-          `(${field.name}) is gone from the oneof, and readers could not tell that it was set: ` +
-          "keep it, or remove the whole oneof";
-        this.add("ONEOF_FIELD_REMOVED", place(oneof), says);
+      if (other !== undefined) this.#field(field, other.field, location(other.oneof), path);
+      else if (oneof !== undefined && !removed.some(({ name }) => name === oneof)) {
+        const description =
+          `(${field.name}) was removed from the oneof, so consumers cannot detect that it ` +
+          "was set: keep it, or remove the whole oneof";
+        this.add("ONEOF_FIELD_REMOVED", location(oneof), description);
       } else if (field.label === "required") {
-        const says =
-          `(${field.name}) is required by the %writer schema, and gone from the %reader one`;
-        this.add("REQUIRED_FIELD_REMOVED", place(undefined), says);
+        const description =
+          `(${field.name}) is required in the %writer schema but missing from the %reader ` +
+          "schema";
+        this.add("REQUIRED_FIELD_REMOVED", location(undefined), description);
       }
     }
     for (const [tag, { field, oneof }] of after) {
       if (before.has(tag) || oneof !== undefined || field.label !== "required") continue;
-      const says =
-        `(${field.name}) is required by the %reader schema, and the %writer one has none: ` +
-        "make it optional";
-      this.add("REQUIRED_FIELD_ADDED", [...path, String(tag)], says);
+      const description =
+        `(${field.name}) is required in the %reader schema but missing from the %writer ` +
+        "schema: make it optional";
+      this.add("REQUIRED_FIELD_ADDED", [...path, String(tag)], description);
     }
     this.types(original, update, path);
   }
@@ -164,11 +173,11 @@ class Comparison {
       if (groups.size < 2) continue;
       const isSeveral = members.filter(({ oneof }) => oneof === undefined).length > 1;
       const names = members.map(({ field }) => field.name).join(", ");
-      const says = `has fields that could be set together in the %writer schema: ${names}`;
+      const description = `has fields that could be set together in the %writer schema: ${names}`;
       this.add(
         isSeveral ? "MULTIPLE_FIELDS_MOVED_TO_ONEOF" : "FIELD_MOVED_TO_EXISTING_ONEOF",
         [...path, name],
-        says,
+        description,
       );
     }
   }
@@ -176,59 +185,69 @@ class Comparison {
   #field(
     original: FieldElement,
     update: FieldElement,
-    place: readonly string[],
+    location: readonly string[],
     path: readonly string[],
   ): void {
     const [before, after] = [[this.original, original], [this.update, update]] as const;
     const [from, to] = [before, after].map(([side, { type }]) => {
       return side.types.describe(type, join(side.package, ...path));
     });
-    // Types that are not there were refused when the schema came.
+    // Undefined types were already rejected at registration.
     if (from === undefined || to === undefined) return;
-    this.#fieldTypes(from, to, place, `(${update.name}) `);
-    if (from.kind === "message" && to.kind === "message") this.#encoding(original, update, place);
+    this.#fieldTypes(from, to, location, `(${update.name}) `);
+    if (from.kind === "message" && to.kind === "message") {
+      this.#encoding(original, update, location);
+    }
     const family = familyOf(from);
-    // Of strings and messages the last one counts, where there are several.
+    // Strings and messages may switch between repeated and singular, because a singular field
+    // accepts several occurrences.
     if (family === undefined || family === "text" || family !== familyOf(to)) return;
     const [had, has] = [original.label, update.label];
-    // A field of proto3 that has no label may get any.
+    // A proto3 field without a label is compatible with any label.
     if (had === undefined || has === undefined || had === has) return;
-    const says = `(${update.name}) is ${has} in the %reader schema, and ${had} in the %writer one`;
-    this.add("FIELD_NUMERIC_LABEL_CHANGED", place, says);
+    const description =
+      `(${update.name}) is ${has} in the %reader schema but ${had} in the %writer schema`;
+    this.add("FIELD_NUMERIC_LABEL_CHANGED", location, description);
   }
 
   /**
    * Only checked for editions. Between proto2 schemas a field may become a group, because groups that were
    * registered as descriptors used to be stored as plain fields.
    */
-  #encoding(original: FieldElement, update: FieldElement, place: readonly string[]): void {
+  #encoding(original: FieldElement, update: FieldElement, location: readonly string[]): void {
     const [before, after] = [this.original.types.file, this.update.types.file];
     if (!isEdition(before.syntax) && !isEdition(after.syntax)) return;
     const [had, has] = [isDelimited(original, before), isDelimited(update, after)]
       .map((isDelimited) => isDelimited ? "delimited" : "length-prefixed");
     if (had === has) return;
-    const says = `(${update.name}) is ${has} in the %reader schema, and ${had} in the %writer one`;
-    this.add("FIELD_KIND_CHANGED", place, says);
+    const description =
+      `(${update.name}) is ${has} in the %reader schema but ${had} in the %writer schema`;
+    this.add("FIELD_KIND_CHANGED", location, description);
   }
 
-  #fieldTypes(from: FieldType, to: FieldType, place: readonly string[], name: string): void {
+  #fieldTypes(from: FieldType, to: FieldType, location: readonly string[], name: string): void {
     const [before, after] = [familyOf(from), familyOf(to)];
-    const says = `${name}is ${textOf(to)} in the %reader schema, and ${
+    const description = `${name}is ${textOf(to)} in the %reader schema but ${
       textOf(from)
-    } in the %writer one`;
+    } in the %writer schema`;
     if (from.kind === "map" && to.kind === "map") {
       const [key, otherKey] = [from, to].map(({ key }) => ({ kind: "scalar", name: key }) as const);
-      this.#fieldTypes(key, otherKey, place, `${name}has keys: it `);
-      this.#fieldTypes(from.value, to.value, place, `${name}has values: it `);
+      this.#fieldTypes(key, otherKey, location, `${name}key type `);
+      this.#fieldTypes(from.value, to.value, location, `${name}value type `);
     } else if (from.kind === "message" && to.kind === "message") {
       const isSame = from.info.localName === to.info.localName;
-      if (!isSame || !this.#takes(from, to)) this.add("FIELD_NAMED_TYPE_CHANGED", place, says);
+      if (!isSame || !this.#takes(from, to)) {
+        this.add("FIELD_NAMED_TYPE_CHANGED", location, description);
+      }
     } else if (before === undefined || after === undefined) {
-      this.add("FIELD_KIND_CHANGED", place, says);
-    } else if (before !== after) this.add("FIELD_SCALAR_KIND_CHANGED", place, says);
+      this.add("FIELD_KIND_CHANGED", location, description);
+    } else if (before !== after) this.add("FIELD_SCALAR_KIND_CHANGED", location, description);
   }
 
-  /** Whether the message of a field may become the other. Those of the schemas themselves are compared anyway. */
+  /**
+   * Whether two message types are compatible. Local messages are skipped, because they are compared
+   * separately.
+   */
   #takes(from: FieldType & { kind: "message" }, to: FieldType & { kind: "message" }): boolean {
     const [before, after] = [from.element, to.element];
     if (before === after || from.info.isLocal && to.info.isLocal) return true;
@@ -250,13 +269,13 @@ class Comparison {
     seen.set(after, isCompatible);
     for (const each of inner.found) {
       const isKnown = this.found.some(({ kind, path }) => kind === each.kind && path === each.path);
-      if (!isKnown && this.found.length < FOUND_MAX) this.found.push(each);
+      if (!isKnown && this.found.length < INCOMPATIBILITIES_MAX) this.found.push(each);
     }
     return isCompatible;
   }
 }
 
-/** Undefined for maps and messages. */
+/** Returns undefined for maps and messages. */
 function familyOf(type: FieldType): string | undefined {
   if (type.kind === "enum") return FAMILIES.enum;
   return type.kind === "scalar" ? FAMILIES[type.name] : undefined;
@@ -288,8 +307,9 @@ export function compareFiles(
   const comparison = new Comparison(original, update);
   if (original.package !== update.package) {
     const [before, after] = [original, update].map((side) => side.package || "none");
-    const says = `is the package ${after} in the %reader schema, and ${before} in the %writer one`;
-    comparison.add("PACKAGE_CHANGED", [], says);
+    const description =
+      `has package ${after} in the %reader schema but ${before} in the %writer schema`;
+    comparison.add("PACKAGE_CHANGED", [], description);
   }
   comparison.types(writer.file, reader.file, []);
   return comparison.found;

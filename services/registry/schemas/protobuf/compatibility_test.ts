@@ -2,16 +2,19 @@ import { assert, assertEquals } from "../../../../lib/testing/assert.ts";
 import { fc } from "../../../../lib/testing/fast_check.ts";
 import { parseProtobufSchema } from "./mod.ts";
 
-/** What Confluent's registry 8.5 says against reading data of `before` with `after`. */
+/**
+ * The incompatibilities that Confluent Schema Registry 8.5 reports for reading `before` data with
+ * `after`.
+ */
 interface Verdict {
   readonly before: string;
   readonly after: string;
-  /** The file `ext.proto` for each. */
+  /** The contents of `ext.proto` for each schema. */
   readonly references?: readonly [before: string, after: string];
   readonly kinds: readonly string[];
 }
 
-Deno.test("Protobuf: changes are judged as Confluent's registry judges them", async () => {
+Deno.test("Protobuf: compatibility results match Confluent Schema Registry", async () => {
   const file = new URL("testdata/confluent_8_5.jsonl", import.meta.url);
   for (const line of (await Deno.readTextFile(file)).trim().split("\n")) {
     const { before, after, references, kinds }: Verdict = JSON.parse(line);
@@ -61,14 +64,14 @@ const field = fc.record({
 });
 const fields = fc.uniqueArray(field, { selector: ({ tag }) => tag, maxLength: 6 });
 
-/** What the messages of fields have in them: those of the schema, and one that it refers to. */
-const within = fc.record({
+/** The field types inside the local messages and inside the referenced message. */
+const innerTypes = fc.record({
   own: fc.constantFrom("int32", "int32", "int64", "string"),
   referred: fc.constantFrom("int32", "int32", "int64", "string"),
 });
-type Within = typeof within extends fc.Arbitrary<infer T> ? T : never;
+type InnerTypes = typeof innerTypes extends fc.Arbitrary<infer T> ? T : never;
 
-function schemaOf(fields: readonly Field[], { own, referred }: Within) {
+function schemaOf(fields: readonly Field[], { own, referred }: InnerTypes) {
   const isMap = ({ type }: Field) => type.startsWith("map");
   const isMember = (field: Field) => field.inOneof && field.label === "" && !isMap(field);
   const write = (field: Field) => {
@@ -86,66 +89,75 @@ function schemaOf(fields: readonly Field[], { own, referred }: Within) {
   return parseProtobufSchema({ text, references: [{ name: "ext.proto", text: reference }] });
 }
 
-/** A value of a type, alike in all that may take each other's place. */
-function valueOf({ type, label }: Pick<Field, "type" | "label">, within: Within): unknown {
+/** Returns a sample value that is valid for all types that are compatible with this one. */
+function valueOf({ type, label }: Pick<Field, "type" | "label">, innerTypes: InnerTypes): unknown {
   if (type.startsWith("map")) {
     const [, value] = type.slice("map<".length, -1).split(", ");
-    return { 1: valueOf({ type: value, label: "" }, within) };
+    return { 1: valueOf({ type: value, label: "" }, innerTypes) };
   }
-  const inner = (type: string) => valueOf({ type, label: "" }, within);
+  const inner = (type: string) => valueOf({ type, label: "" }, innerTypes);
   const values: Readonly<Record<string, () => unknown>> = {
     "string": () => "AAAA",
     "bytes": () => "AAAA",
     "bool": () => true,
     "State": () => "SOME",
-    "Inner": () => ({ n: inner(within.own) }),
-    "Inner.Deep": () => ({ n: [inner(within.own)] }),
-    "ext.X": () => ({ n: inner(within.referred) }),
+    "Inner": () => ({ n: inner(innerTypes.own) }),
+    "Inner.Deep": () => ({ n: [inner(innerTypes.own)] }),
+    "ext.X": () => ({ n: inner(innerTypes.referred) }),
   };
   const value = values[type]?.() ?? 1;
   return label === "repeated " ? [value] : value;
 }
 
-/** What is in the first place of a value, however deep. */
+/** Returns the first leaf of a nested value. */
 function leafOf(value: unknown): unknown {
   return typeof value === "object" && value !== null ? leafOf(Object.values(value)[0]) : value;
 }
 
 /**
- * Confluent's registry lets a field without a label follow a repeated one. Numbers that were written together are
- * passed over then, by protobuf's own libraries, too.
+ * Confluent Schema Registry allows a repeated field to become unlabeled. Packed numbers are then
+ * skipped, even by the official Protobuf libraries.
  */
-function isPassedOver(before: Field, after: Field | undefined): boolean {
+function isSkipped(before: Field, after: Field | undefined): boolean {
   const isNumber = !["string", "bytes", ...MESSAGES, ...MAPS].includes(before.type);
   return isNumber && before.label === "repeated " && after?.label === "";
 }
 
-Deno.test("Protobuf: a compatible schema reads what the other one has written", () => {
+Deno.test("Protobuf: a compatible reader schema can read the writer's data", () => {
   let compared = 0;
   fc.assert(
-    fc.property(fields, fields, fc.nat(3), within, within, (before, others, count, old, now) => {
-      // Some fields change, the others stay.
-      const changed = others.slice(0, count);
-      const after = [
-        ...before.filter(({ tag }) => changed.every((each) => each.tag !== tag)),
-        ...changed,
-      ];
-      const [writer, reader] = [schemaOf(before, old), schemaOf(after, now)];
-      if (reader.incompatibilities(writer).length > 0) return;
-      for (const field of before) {
-        const other = after.find(({ tag }) => tag === field.tag);
-        if (isPassedOver(field, other)) continue;
-        compared++;
-        const written = writer.fromJson(JSON.stringify({ [`f${field.tag}`]: valueOf(field, old) }));
-        const read = JSON.parse(reader.toJson(written));
-        if (other === undefined) continue;
-        const leaf = leafOf(read[`f${field.tag}`]);
-        assert(
-          ![undefined, 0, "0", "", false, "NONE"].includes(leaf as string),
-          `${writer.canonical} read with ${reader.canonical}: ${JSON.stringify(read)}`,
-        );
-      }
-    }),
+    fc.property(
+      fields,
+      fields,
+      fc.nat(3),
+      innerTypes,
+      innerTypes,
+      (before, others, count, old, now) => {
+        // Change some fields and keep the rest.
+        const changed = others.slice(0, count);
+        const after = [
+          ...before.filter(({ tag }) => changed.every((each) => each.tag !== tag)),
+          ...changed,
+        ];
+        const [writer, reader] = [schemaOf(before, old), schemaOf(after, now)];
+        if (reader.incompatibilities(writer).length > 0) return;
+        for (const field of before) {
+          const other = after.find(({ tag }) => tag === field.tag);
+          if (isSkipped(field, other)) continue;
+          compared++;
+          const written = writer.fromJson(
+            JSON.stringify({ [`f${field.tag}`]: valueOf(field, old) }),
+          );
+          const read = JSON.parse(reader.toJson(written));
+          if (other === undefined) continue;
+          const leaf = leafOf(read[`f${field.tag}`]);
+          assert(
+            ![undefined, 0, "0", "", false, "NONE"].includes(leaf as string),
+            `${writer.canonical} read with ${reader.canonical}: ${JSON.stringify(read)}`,
+          );
+        }
+      },
+    ),
     { numRuns: 600, seed: 5 },
   );
   assert(compared > 200, `only ${compared} fields were compared`);

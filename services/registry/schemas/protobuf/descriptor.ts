@@ -1,4 +1,4 @@
-/** From the elements of a file to its compiled form (`FileDescriptorProto`). */
+/** Compiles the syntax tree of a file to a `FileDescriptorProto`. */
 import { InvalidSchemaError } from "../parsed_schema.ts";
 import { parseFloatLiteral, writeDescriptorOptions } from "./descriptor_options.ts";
 import {
@@ -161,11 +161,11 @@ class Compiler {
     }));
   }
 
-  /** The name of a message or an enum. Throws `InvalidSchemaError` if there is none. */
+  /** Resolves a message or enum name. Throws `InvalidSchemaError` if it is not defined. */
   named(type: string, scope: string): { typeName: string; type: FieldDescriptorProto_Type } {
     const info = this.types.type(type, scope);
     if (info === undefined) {
-      throw new InvalidSchemaError(`there is no type "${type}" (in ${scope})`);
+      throw new InvalidSchemaError(`type "${type}" is not defined (in ${scope})`);
     }
     const path = this.types.pathOf(info.file);
     if (path !== undefined && !this.types.isVisible(info.file)) this.implied.add(path);

@@ -1,15 +1,18 @@
-/** Files that every schema may import: those of protobuf itself, `google/type` and Confluent's. */
+/**
+ * The built-in files that any schema can import: the well-known types, `google/type` and
+ * Confluent's types.
+ */
 import type { FileElement } from "./syntax/elements.ts";
 import { parseProto } from "./syntax/parse.ts";
 import { PROTOBUF_FILES } from "./runtime.ts";
 import { readDescriptor } from "./read_descriptor.ts";
 
-/** A message's fields, numbered in their order. */
+/** Builds a message whose fields are numbered from 1. */
 function message(name: string, ...fields: readonly string[]): string {
   return `message ${name} { ${fields.map((field, i) => `${field} = ${i + 1};`).join(" ")} }`;
 }
 
-/** An enum's values, numbered from 0. */
+/** Builds an enum whose values are numbered from 0. */
 function values(name: string, ...names: readonly string[]): string {
   return `enum ${name} { ${names.map((value, i) => `${value} = ${i};`).join(" ")} }`;
 }
@@ -135,7 +138,7 @@ const TEXTS: Readonly<Record<string, string>> = {
 
 const files = new Map<string, FileElement>();
 
-/** A built-in file by the path of its import. */
+/** Returns a built-in file by its import path. */
 export function knownFile(path: string): FileElement | undefined {
   let file = files.get(path);
   if (file !== undefined) return file;
@@ -147,21 +150,21 @@ export function knownFile(path: string): FileElement | undefined {
   return file;
 }
 
-const homes = new Map<string, string>();
+const pathsByName = new Map<string, string>();
 
-/** The path of the built-in file that has a type or an extension of this full name. */
+/** Returns the path of the built-in file that defines a type or extension. */
 export function homeOf(fullName: string): string | undefined {
   if (!/^(?:google\.(?:protobuf|type)|confluent)\./.test(fullName)) return undefined;
-  if (homes.size === 0) {
+  if (pathsByName.size === 0) {
     for (const path of [...PROTOBUF_FILES.keys(), ...Object.keys(TEXTS)]) {
       const file = knownFile(path)!;
       const names = [...file.types, ...file.extends.flatMap(({ fields }) => fields)];
-      for (const { name } of names) homes.set(`${file.package}.${name}`, path);
+      for (const { name } of names) pathsByName.set(`${file.package}.${name}`, path);
     }
   }
-  // Types within a message are in its file.
+  // A nested type is defined in the same file as its parent.
   for (let name = fullName; name.includes("."); name = name.slice(0, name.lastIndexOf("."))) {
-    const path = homes.get(name);
+    const path = pathsByName.get(name);
     if (path !== undefined) return path;
   }
   return undefined;

@@ -1,4 +1,7 @@
-/** Protobuf schemas, of proto2, proto3 and editions 2023 and 2024, as Confluent's registry treats them. */
+/**
+ * Protobuf schemas (proto2, proto3, and editions 2023 and 2024), compatible with Confluent Schema
+ * Registry.
+ */
 import type { JsonShape } from "../json_shape.ts";
 import {
   type EarlierText,
@@ -88,7 +91,7 @@ class ProtobufSchema implements ParsedSchema {
 
   incompatibilities(writer: ParsedSchema): readonly Incompatibility[] {
     if (!(writer instanceof ProtobufSchema)) {
-      throw new TypeError(`${writer.type} is not compared with Protobuf`);
+      throw new TypeError(`Cannot compare a ${writer.type} schema with a Protobuf schema`);
     }
     return compareFiles(
       { file: writer.#file, types: writer.#types },
@@ -117,13 +120,16 @@ class ProtobufSchema implements ParsedSchema {
   }
 
   checkTypes(): void {
-    this.normalized(); // This looks every type up.
+    this.normalized(); // Normalizing resolves every type.
   }
 
-  /** All types that are used have to be imported: a reference alone does for the others. */
+  /**
+   * Requires an import for every type that is used. Without `validateFields`, a reference alone is
+   * enough.
+   */
   checkFields(): void {
     const imported = [...this.#references].filter(([, file]) => this.#types.isVisible(file));
-    // This looks every type up.
+    // Normalizing resolves every type.
     writeProto(this.#file, { normalizer: new Normalizer(Types.of(this.#file, new Map(imported))) });
   }
 

@@ -1,4 +1,7 @@
-/** The normal form of a `.proto` file: full names, and an order for all whose order means nothing. */
+/**
+ * Normalizes a `.proto` file: fully qualifies names, and sorts the elements whose order is
+ * insignificant.
+ */
 import { InvalidSchemaError } from "../parsed_schema.ts";
 import {
   type EnumValueElement,
@@ -25,7 +28,10 @@ export class Normalizer {
   /** `isLegacy` reproduces the mistakes of earlier versions (see `ReadMode`). */
   constructor(readonly types: Types, readonly isLegacy = false) {}
 
-  /** With a leading dot. Throws `InvalidSchemaError` for a type that is not there. */
+  /**
+   * Returns the full name with a leading dot. Throws `InvalidSchemaError` if the type is not
+   * defined.
+   */
   typeName(name: string, scope: string): string {
     return `.${this.#type(name, scope).fullName}`;
   }
@@ -33,9 +39,10 @@ export class Normalizer {
   #type(name: string, scope: string): TypeInfo {
     const info = this.types.type(name, scope);
     if (info !== undefined) return info;
-    const place = scope === "" ? "" : ` (in ${scope})`;
+    const location = scope === "" ? "" : ` (in ${scope})`;
     throw new InvalidSchemaError(
-      `there is no type "${name}"${place}: define it, or import its file and list that under references`,
+      `type "${name}" is not defined${location}: define it, or import its file and add that ` +
+        "file to references",
     );
   }
 
@@ -53,7 +60,7 @@ export class Normalizer {
     return this.types.type(`.${join(scope, type.name)}`, "")?.mapType !== undefined;
   }
 
-  /** Each range and name by itself: numbers first. */
+  /** Returns one statement per range or name, with ranges first. */
   reserved(reserved: readonly Reserved[]): Reserved[] {
     const startOf = (value: string | TagRange) => {
       return typeof value === "string" ? Infinity : value.start;
@@ -87,7 +94,7 @@ export class Normalizer {
     return values.toSorted((a, b) => rank(a) - rank(b) || order(a.name, b.name));
   }
 
-  /** One for each message that is extended. */
+  /** Merges the blocks that extend the same message. */
   extends(elements: readonly ExtendElement[], scope: string): ExtendElement[] {
     const named = elements.filter(({ fields }) => fields.length > 0)
       .map(({ name, fields }) => ({ name: this.typeName(name, scope), fields }));
@@ -110,7 +117,7 @@ export class Normalizer {
       const [{ member, name, isCustom }] = same;
       const type = member && messageOf(member, this.types);
       const values = same.map(({ value }) => value);
-      // Several assignments to parts of one option are one value.
+      // Assignments to different fields of one option are merged into one value.
       const merged = member === undefined || member.field.label === "repeated"
         ? values
         : [values.reduce((before, after) => this.#merge(type, before, after, scope))];
@@ -125,7 +132,7 @@ export class Normalizer {
     });
   }
 
-  /** `(a).b.(c) = 1` as `(a) = { b: { [c]: 1 } }`. */
+  /** Converts `(a).b.(c) = 1` to `(a) = { b: { [c]: 1 } }`. */
   #asMap(value: OptionValue, scope: string): OptionValue {
     if (value.kind !== "option") return value;
     const { name, isCustom, value: inner } = value.option;
@@ -135,7 +142,7 @@ export class Normalizer {
     return { kind: "map", entries: new Map([[key, this.#asMap(inner, scope)]]) };
   }
 
-  /** The entries of a value under their normal names, with the fields that they set. */
+  /** Returns the entries of a value under their normalized names, with the fields that they set. */
   #entries(
     { entries }: OptionMap,
     type: TypeInfo | undefined,
@@ -191,7 +198,7 @@ export class Normalizer {
       const values = same.flatMap(([, each]) => valuesIn(each));
       if (values.length === 0) continue;
       const [[, , member]] = same;
-      // A single value is a list, too.
+      // A list with one element is equivalent to the element.
       const only = values.length === 1 ? values[0] : { kind: "list", values } as const;
       entries.set(name, this.#value(only, member && messageOf(member, this.types), scope));
     }
@@ -210,7 +217,7 @@ function keyOf(value: OptionValue): string {
   return JSON.stringify(value.kind === "list" ? value.values.map(keyOf) : value);
 }
 
-/** `0x10` as 16 and `1.50` as 1.5. */
+/** Converts `0x10` to 16 and `1.50` to 1.5. */
 function plainNumber(text: string, isLegacy: boolean): string {
   const integer = parseInteger(text);
   if (integer !== undefined) return integer === 0n && text.startsWith("-") ? "-0" : String(integer);

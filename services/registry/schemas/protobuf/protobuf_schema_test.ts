@@ -32,7 +32,7 @@ message Order { // Its own.
   reserved 9 to max, 8; reserved "old";
 }`;
 
-Deno.test("Protobuf: the text is written in one form", () => {
+Deno.test("Protobuf: the canonical text has a fixed format", () => {
   assertEquals(
     parse(ORDER).canonical,
     `syntax = "proto3";
@@ -71,7 +71,7 @@ ${"  "}
   );
 });
 
-Deno.test("Protobuf: the normal form has fields by number and full names", () => {
+Deno.test("Protobuf: normalization sorts fields by number and qualifies type names", () => {
   const normalized = parse(ORDER).normalized();
   assertStringIncludes(normalized, "  reserved 8;\n  reserved 9 to max;\n");
   assertStringIncludes(
@@ -83,7 +83,7 @@ Deno.test("Protobuf: the normal form has fields by number and full names", () =>
   assertEquals(parse(normalized).normalized(), normalized);
 });
 
-Deno.test("Protobuf: a compiled file in base64 is a schema, too", () => {
+Deno.test("Protobuf: a base64 descriptor is accepted as a schema", () => {
   const serialized = parse(ORDER).formatted("serialized")!;
   const compiled = parse(serialized);
   assertEquals(compiled.normalized(), parse(ORDER).normalized());
@@ -91,7 +91,7 @@ Deno.test("Protobuf: a compiled file in base64 is a schema, too", () => {
   assertEquals(compiled.incompatibilities(parse(ORDER)), []);
 });
 
-Deno.test("Protobuf: data begins with the place of its message", () => {
+Deno.test("Protobuf: a payload starts with its message indexes", () => {
   const schema = parse(proto3(`
     enum State { NEW = 0; PAID = 1; }
     message First { int64 id = 1; State state = 2; bytes raw = 3; }
@@ -99,21 +99,21 @@ Deno.test("Protobuf: data begins with the place of its message", () => {
   const written = schema.fromJson('{"id":"9007199254740993","state":"PAID","raw":"/w=="}');
   assertEquals([...written.subarray(0, 3)], [0, 8, 0x81]);
   assertEquals(schema.toJson(written), '{"id":"9007199254740993","state":"PAID","raw":"/w=="}');
-  // Two indexes, 1 and 0, each doubled.
+  // Two indexes, 1 and 0, as zigzag varints.
   const inner = new Uint8Array([4, 2, 0, 10, 1, 65]);
   assertEquals(schema.toJson(inner), '{"name":"A"}');
   assertEquals(schema.toJson(new Uint8Array([2, 0, 8, 5])), '{"id":"5","state":"NEW","raw":""}');
   assertThrows(
     () => schema.toJson(new Uint8Array([2, 8])),
     SchemaDataError,
-    "no message at the place [4]",
+    "no message at indexes [4]",
   );
   assertThrows(() => schema.toJson(new Uint8Array([0, 8])), SchemaDataError);
   assertThrows(() => schema.toJson(new Uint8Array()), SchemaDataError);
   assertThrows(() => schema.fromJson('{"id":"x"}'), SchemaDataError, "id");
 });
 
-Deno.test("Protobuf: types come from references and from the built-in files", () => {
+Deno.test("Protobuf: types resolve to references and built-in files", () => {
   const money = 'syntax = "proto3"; package bank; message Money { int32 cents = 1; }';
   const schema = parse(
     proto3(
@@ -127,11 +127,11 @@ Deno.test("Protobuf: types come from references and from the built-in files", ()
   assertThrows(
     () => parse(proto3("message A { Money m = 1; }")),
     InvalidSchemaError,
-    'there is no type "Money"',
+    'type "Money" is not defined',
   );
 });
 
-Deno.test("Protobuf: a file with one public import and nothing else stands for that", () => {
+Deno.test("Protobuf: a file that contains only one public import delegates to it", () => {
   const schema = parse(proto3('import public "a.proto";'), {
     "a.proto": proto3("package p; message A { int32 a = 1; }"),
   });
@@ -139,7 +139,7 @@ Deno.test("Protobuf: a file with one public import and nothing else stands for t
   assertEquals(schema.hasField!("a"), true);
 });
 
-Deno.test("Protobuf: proto2, groups and editions are read", () => {
+Deno.test("Protobuf: proto2, groups and editions are supported", () => {
   const old = parse(
     `message A { required int32 a = 1 [default = 7]; optional group G = 2 { optional string s = 1; }
     extensions 100 to 199; } extend A { optional bool more = 100; }`,
@@ -156,22 +156,23 @@ Deno.test("Protobuf: proto2, groups and editions are read", () => {
   assertEquals(edition.toJson(new Uint8Array([0])), '{"b":0}');
 });
 
-Deno.test("Protobuf: what is no schema is refused with its line", () => {
-  const refused = {
+Deno.test("Protobuf: a syntax error is reported with its line and column", () => {
+  const rejected = {
     "": "",
     'syntax = "proto4";':
       'line 1, column 10: unsupported syntax "proto4" (supported: proto2, proto3)',
-    "message A {\n  int32 a = 1;\n}": "line 2, column 3: fields of proto2 begin with",
-    'syntax = "proto3";\nmessage A { int32 = 1; }': 'line 2, column 19: expected a word, not "="',
-    'syntax = "proto3"; message A { int32 a = 1 }': 'expected ";", not "}"',
-    "message A {": "the file ends too early",
-    'option a = "x': "the string does not end",
-    [`message A { ${"optional group B = 1 { ".repeat(1e5)}`]: "nested more than 32 deep",
-    [`message A { ${"map<int32, ".repeat(1e5)}`]: 'expected ">", not "<"',
-    [`${"message A { ".repeat(1e5)}`]: "nested more than 32 deep",
-    [`option (a) = ${"{ a: ".repeat(1e5)}`]: "nested more than 100 deep",
+    "message A {\n  int32 a = 1;\n}": "line 2, column 3: proto2 fields must start with",
+    'syntax = "proto3";\nmessage A { int32 = 1; }':
+      'line 2, column 19: expected an identifier or number, got "="',
+    'syntax = "proto3"; message A { int32 a = 1 }': 'expected ";", got "}"',
+    "message A {": "unexpected end of file",
+    'option a = "x': "unterminated string",
+    [`message A { ${"optional group B = 1 { ".repeat(1e5)}`]: "nested more than 32 levels deep",
+    [`message A { ${"map<int32, ".repeat(1e5)}`]: 'expected ">", got "<"',
+    [`${"message A { ".repeat(1e5)}`]: "nested more than 32 levels deep",
+    [`option (a) = ${"{ a: ".repeat(1e5)}`]: "nested more than 100 levels deep",
   };
-  for (const [text, message] of Object.entries(refused)) {
+  for (const [text, message] of Object.entries(rejected)) {
     if (text !== "") {
       assertStringIncludes(
         assertThrows(() => parse(text), InvalidSchemaError).message,
@@ -182,7 +183,7 @@ Deno.test("Protobuf: what is no schema is refused with its line", () => {
   }
 });
 
-Deno.test("Protobuf: changes are compared by field numbers", () => {
+Deno.test("Protobuf: compatibility checks match fields by number", () => {
   assertEquals(
     reasons("message A { int32 a = 1; }", "message A { int64 b = 1; string c = 2; }"),
     [],
@@ -209,27 +210,30 @@ Deno.test("Protobuf: changes are compared by field numbers", () => {
   );
   const [{ message }] = parse(proto3("message A { bool a = 1; }"))
     .incompatibilities(parse(proto3("message A { string a = 1; }")));
-  assertEquals(message, "'#/A/1' (a) is bool in the %reader schema, and string in the %writer one");
+  assertEquals(
+    message,
+    "'#/A/1' (a) is bool in the %reader schema but string in the %writer schema",
+  );
 });
 
-Deno.test("Protobuf: new schemas that no code could use are refused, stored ones are read", () => {
-  const refused = {
+Deno.test("Protobuf: semantic errors are rejected in new schemas and tolerated in stored ones", () => {
+  const rejected = {
     "message A { int32 a = 1; int32 b = 1; }": "A: a and b have the same number, 1",
-    "message A { int32 a = 1; int32 a = 2; }": 'A: "a" is there twice',
-    "message A { int32 a = 0; }": "the number of a has to be from 1",
-    "message A { int32 a = 19000; }": "protobuf keeps 19000 to 19999",
-    "message A { reserved 1 to 3; int32 a = 2; }": "the number of a is reserved, 2",
+    "message A { int32 a = 1; int32 a = 2; }": 'A: "a" is already defined',
+    "message A { int32 a = 0; }": "the field number of a must be between 1",
+    "message A { int32 a = 19000; }": "field numbers 19000 to 19999 are reserved",
+    "message A { reserved 1 to 3; int32 a = 2; }": "a uses reserved number 2",
     'message A { reserved "a"; int32 a = 2; }': "the name a is reserved",
-    "message A { map<double, int32> a = 1; }": "cannot have keys of the type double",
-    "message A { oneof a {} }": "the oneof a has no field",
-    "message A { int32 a = 1 [default = 1]; }": "proto3 has no default values",
-    "enum E { ONE = 1; }": "the first value has to be 0, and ONE is 1",
+    "message A { map<double, int32> a = 1; }": "cannot have keys of type double",
+    "message A { oneof a {} }": "oneof a must have at least one field",
+    "message A { int32 a = 1 [default = 1]; }": "default values are not allowed in proto3",
+    "enum E { ONE = 1; }": "the first enum value must be 0, but ONE is 1",
     "enum E { A = 0; B = 0; }": "set allow_alias",
-    "enum E { A = 0; } enum F { A = 0; }": '"A" is there twice (the second is a value of F)',
-    "message A {} message A {}": '"A" is there twice',
-    "message A { B b = 1; }": 'there is no type "B" (in A)',
+    "enum E { A = 0; } enum F { A = 0; }": '"A" is already defined (redefined as a value of F)',
+    "message A {} message A {}": '"A" is already defined',
+    "message A { B b = 1; }": 'type "B" is not defined (in A)',
   };
-  for (const [text, message] of Object.entries(refused)) {
+  for (const [text, message] of Object.entries(rejected)) {
     const source = { text: proto3(text), references: [] };
     assertStringIncludes(
       assertThrows(() => parseProtobufSchema(source), InvalidSchemaError).message,
@@ -239,7 +243,7 @@ Deno.test("Protobuf: new schemas that no code could use are refused, stored ones
   }
 });
 
-Deno.test("Protobuf: tags are found, added and removed by their path", () => {
+Deno.test("Protobuf: tags can be listed, added and removed by path", () => {
   const schema = parse(`syntax = "proto3";
 import "confluent/meta.proto";
 message A {

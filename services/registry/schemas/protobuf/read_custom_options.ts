@@ -66,7 +66,7 @@ function readNumber(reader: BinaryReader, type: string): OptionScalar {
 }
 
 export class CustomOptionReader {
-  /** By `extendee number`. */
+  /** Keyed by `extendee number`. */
   readonly #extensions = new Map<string, Member>();
 
   constructor(readonly types: Types) {
@@ -123,7 +123,7 @@ export class CustomOptionReader {
   }
 
   #message(type: TypeInfo, bytes: Uint8Array, depth: number): OptionValue {
-    if (depth > NESTING_MAX) throw new Error(`it is nested more than ${NESTING_MAX} deep`);
+    if (depth > NESTING_MAX) throw new Error(`nested more than ${NESTING_MAX} levels deep`);
     const members = membersOf(type);
     const entries = new Map<string, OptionValue>();
     const isMessageSet = isEnabled(type.element.options, "message_set_wire_format");

@@ -1,4 +1,4 @@
-/** From a compiled file (`FileDescriptorProto`) to its elements. */
+/** Converts a `FileDescriptorProto` to a syntax tree. */
 import { InvalidSchemaError } from "../parsed_schema.ts";
 import type {
   EnumElement,
@@ -56,7 +56,7 @@ function typeOf(field: FieldDescriptorProto): string {
     : FieldDescriptorProto_Type[field.type].toLowerCase();
 }
 
-/** `end` belongs to the range. */
+/** `end` is inclusive. */
 function range(start: number, end: number): TagRange {
   return { start, end, isRange: start !== end };
 }
@@ -69,7 +69,7 @@ function keyOf<K extends string>(
 }
 
 function syntaxOf({ syntax, edition }: FileDescriptorProto): Syntax | undefined {
-  // Files of proto2 do not say so once they are compiled.
+  // Descriptors of proto2 files leave `syntax` empty.
   if (syntax !== "editions") return (syntax || undefined) as Syntax | undefined;
   const name = keyOf(EDITIONS, edition);
   if (name !== undefined) return name;

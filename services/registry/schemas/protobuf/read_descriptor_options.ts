@@ -1,4 +1,7 @@
-/** Options of compiled files: the language's own, Confluent's metadata, and other custom options. */
+/**
+ * Reads the options of a descriptor: built-in options, Confluent's metadata and other custom
+ * options.
+ */
 import type { OptionElement, OptionScalar, OptionValue } from "./syntax/elements.ts";
 import { type CustomOptionReader, mergedContent } from "./read_custom_options.ts";
 import {
@@ -10,7 +13,10 @@ import {
   schemaOf,
 } from "./runtime.ts";
 
-/** The number of `confluent.field_meta` and its kin (`confluent/meta.proto`). */
+/**
+ * The field number of `confluent.field_meta` and the other `*_meta` extensions
+ * (`confluent/meta.proto`).
+ */
 const META = 1088;
 
 function scalar(value: unknown): OptionScalar {
@@ -74,7 +80,7 @@ function list(values: readonly OptionValue[]): OptionValue {
   return { kind: "list", values };
 }
 
-/** The fields of a message that only has strings and further such messages, by number. */
+/** Returns the length-delimited fields of a message by field number. */
 function readStrings(reader: BinaryReader): Map<number, Uint8Array[]> {
   const fields = new Map<number, Uint8Array[]>();
   while (reader.pos < reader.len) {
@@ -87,7 +93,7 @@ function readStrings(reader: BinaryReader): Map<number, Uint8Array[]> {
 
 const RULE_FIELDS = ["name", "doc", "expr", "sql"];
 
-/** `confluent.Meta`. */
+/** Decodes a `confluent.Meta` message. */
 function readMeta(data: Uint8Array): OptionValue {
   const text = (bytes: Uint8Array | undefined) => scalar(new TextDecoder().decode(bytes));
   const fields = readStrings(new BinaryReader(data));
@@ -98,7 +104,7 @@ function readMeta(data: Uint8Array): OptionValue {
     const entry = readStrings(new BinaryReader(bytes));
     const key = text(entry.get(1)?.[0]);
     const both = [["key", key], ["value", text(entry.get(2)?.[0])]] as const;
-    // As Confluent's registry has written them from the beginning.
+    // Confluent Schema Registry has always written the value first for these two keys.
     const isDecimal = key.text === "precision" || key.text === "scale";
     return { kind: "map", entries: new Map(isDecimal ? both.toReversed() : both) };
   });
@@ -107,11 +113,11 @@ function readMeta(data: Uint8Array): OptionValue {
   if (tags !== undefined) entries.set("tags", list(tags));
   const rules = fields.get(4)?.map((bytes): OptionValue => {
     const rule = readStrings(new BinaryReader(bytes));
-    const said = RULE_FIELDS.flatMap((name, i) => {
+    const present = RULE_FIELDS.flatMap((name, i) => {
       const value = rule.get(i + 1)?.[0];
       return value === undefined ? [] : [[name, text(value)] as const];
     });
-    return { kind: "map", entries: new Map(said) };
+    return { kind: "map", entries: new Map(present) };
   });
   if (rules !== undefined) entries.set("rules", list(rules));
   return { kind: "map", entries };

@@ -151,20 +151,20 @@ Deno.test("Protobuf: unsupported editions and constructs are rejected with the r
     [serialize({ edition: 1002 }), "unsupported edition number 1002"],
     [serialize({ package: "a b" }), "the descriptor is not a valid .proto file"],
     ['edition = "2023"; message A { optional int32 a = 1; }', "use features.field_presence"],
-    ['edition = "2023"; message A { group G = 1 {} }', "editions have no groups"],
+    ['edition = "2023"; message A { group G = 1 {} }', "groups are not supported in editions"],
     [
       'edition = "2023"; option features.enum_type = CLOSE;',
       'invalid value for option "enum_type"',
     ],
     ['edition = "2023"; option features.enum_typ = CLOSED;', 'unknown option "enum_typ"'],
     ['edition = "2023"; export message A {}', '"export" requires edition 2024'],
-    ['edition = "2023"; enum E { A = 1; }', "the first value has to be 0"],
-    ["message A { optional group G = 1 { optional int32 a = 0; } }", "A.G: the number of a"],
+    ['edition = "2023"; enum E { A = 1; }', "the first enum value must be 0"],
+    ["message A { optional group G = 1 { optional int32 a = 0; } }", "A.G: the field number of a"],
   ];
   for (const [text, message] of cases) assertThrows(() => parse(text), InvalidSchemaError, message);
 });
 
-Deno.test("Protobuf: compatibility checks cover groups and the features of editions", () => {
+Deno.test("Protobuf: compatibility checks cover groups and edition features", () => {
   const kinds = (before: string, after: string) => {
     return parse(after).incompatibilities(parse(before)).map(({ kind }) => kind);
   };

@@ -1,4 +1,4 @@
-/** Descriptors and messages of protobuf: the one place of the registry that imports `@bufbuild/protobuf`. */
+/** The Protobuf runtime. This is the only registry module that imports `@bufbuild/protobuf`. */
 import type { DescFile, DescMessage, Message } from "@bufbuild/protobuf";
 import * as wkt from "@bufbuild/protobuf/wkt";
 
@@ -67,7 +67,7 @@ export const BUILT_IN_FILES: readonly DescFile[] = [
   wkt.file_google_protobuf_wrappers,
 ];
 
-/** The files of protobuf itself, by path. */
+/** The standard `google/protobuf` files by path. */
 export const PROTOBUF_FILES: ReadonlyMap<string, wkt.FileDescriptorProto> = new Map(
   BUILT_IN_FILES.map(({ proto }) => [proto.name, proto]),
 );
@@ -84,7 +84,7 @@ const OPTIONS: readonly DescMessage[] = [
   wkt.MethodOptionsSchema,
 ];
 
-/** What a message of options consists of. */
+/** Returns the descriptor of an options message. */
 export function schemaOf({ $typeName }: Message): DescMessage {
   return OPTIONS.find(({ typeName }) => typeName === $typeName)!;
 }

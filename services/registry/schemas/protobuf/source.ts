@@ -14,7 +14,7 @@ function decodeDescriptor(text: string): FileDescriptorProto | null {
     const bytes = Uint8Array.fromBase64(text.trim());
     return bytes.length === 0 ? null : fromBinary(FileDescriptorProtoSchema, bytes);
   } catch {
-    return null; // It is `.proto` text, and the parser reports whatever is invalid.
+    return null; // Treat it as `.proto` text, whose parser reports any errors.
   }
 }
 

@@ -13,7 +13,7 @@ import { join } from "./types.ts";
 const MESSAGE = "confluent.message_meta";
 const FIELD = "confluent.field_meta";
 
-/** All that the options say under one name, whether in one piece or in several. */
+/** Merges all assignments to the option `name`. */
 function metaOf(options: readonly OptionElement[], name: string): Map<string, OptionValue> {
   const meta = new Map<string, OptionValue>();
   for (const option of options.filter((option) => isMeta(option, name))) {
@@ -59,7 +59,7 @@ function withTags(
     : [...others, { name, isCustom: true, value: { kind: "map", entries: meta } }];
 }
 
-/** Changes tags, by the path and the kind of what has them. */
+/** Returns the new tags of the entity with this path and kind. */
 type Change = (
   path: string,
   kind: TaggedEntity["kind"],
@@ -106,7 +106,10 @@ export function taggedEntities(file: FileElement): TaggedEntity[] {
   return entities;
 }
 
-/** The file with other tags. Throws `InvalidSchemaError` for a path that is not there. */
+/**
+ * Returns a copy of the file with updated tags. Throws `InvalidSchemaError` if a path does not
+ * exist.
+ */
 export function changeTags(
   file: FileElement,
   toAdd: readonly TaggedEntity[],
@@ -114,18 +117,18 @@ export function changeTags(
 ): FileElement {
   const missing = new Set([...toAdd, ...toRemove]);
   const types = changeTypes(file.types, "", (path, kind, tags) => {
-    const isMeant = (entity: TaggedEntity) => {
+    const matches = (entity: TaggedEntity) => {
       return entity.kind === kind && entity.path.replace(/^\./, "") === path &&
         (missing.delete(entity), true);
     };
     const [added, removed] = [toAdd, toRemove].map((entities) => {
-      return entities.filter(isMeant).flatMap(({ tags }) => tags);
+      return entities.filter(matches).flatMap(({ tags }) => tags);
     });
     if (added.length + removed.length === 0) return tags;
     return [...new Set([...tags, ...added])].filter((tag) => !removed.includes(tag));
   });
   for (const { path } of missing) {
-    throw new InvalidSchemaError(`The schema has no "${path}" to be tagged`);
+    throw new InvalidSchemaError(`Cannot update tags: path "${path}" not found in the schema`);
   }
   return { ...file, types };
 }

@@ -1,4 +1,4 @@
-/** Finds messages, enums and extensions by name, as the language looks them up. */
+/** Resolves messages, enums and extensions by name, following Protobuf's scoping rules. */
 import {
   type EnumElement,
   type FieldElement,
@@ -19,11 +19,13 @@ export interface TypeInfo {
   readonly package: string;
   /** Without the package. */
   readonly localName: string;
-  /** Whether it is in the schema itself, and not in one that it refers to. */
+  /** Whether it is defined in the schema itself rather than in a reference. */
   readonly isLocal: boolean;
   readonly element: TypeElement;
   readonly file: FileElement;
-  /** `map<...>` if the message stands for the entries of a map, as compiled files have it. */
+  /**
+   * The `map<...>` type if this is a map entry message, which is how descriptors represent maps.
+   */
   readonly mapType: string | undefined;
 }
 
@@ -40,7 +42,7 @@ export function join(...names: readonly (string | undefined)[]): string {
   return names.filter(Boolean).join(".");
 }
 
-/** `some_field` as `someField`, by protoc's rules. */
+/** Converts `some_field` to `someField` by protoc's rules. */
 export function defaultJsonName(name: string): string {
   return name.replace(/_+(.?)/g, (_, next: string) => next.toUpperCase());
 }
@@ -115,7 +117,7 @@ export class Types {
   /** The file, its imports, and their public imports. */
   readonly #visible: Set<FileElement>;
 
-  /** `references` are by import path. */
+  /** `references` is keyed by import path. */
   static of(main: FileElement, references: ReadonlyMap<string, FileElement>): Types {
     return new Types(new Symbols(main, references), main);
   }
@@ -167,8 +169,8 @@ export class Types {
     let notImported: T | undefined;
     for (let outer = isAbsolute ? "" : scope;; outer = parentOf(outer)) {
       const fullName = isAbsolute ? name.slice(1) : outer === "" ? name : `${outer}.${name}`;
-      const home = symbols.has(fullName) ? undefined : homeOf(fullName);
-      if (home !== undefined) this.#symbols.builtIn(home);
+      const builtInPath = symbols.has(fullName) ? undefined : homeOf(fullName);
+      if (builtInPath !== undefined) this.#symbols.builtIn(builtInPath);
       const info = symbols.get(fullName);
       if (info !== undefined && this.#visible.has(info.file)) return info;
       notImported ??= info;
@@ -210,7 +212,10 @@ export class Types {
     return false;
   }
 
-  /** What a field is: the types of a map, a scalar's name, or a message or enum; undefined if unknown. */
+  /**
+   * Resolves a field type to a scalar, map, message or enum. Returns undefined if the type is not
+   * defined.
+   */
   describe(type: string, scope: string): FieldType | undefined {
     if (SCALARS.has(type)) return { kind: "scalar", name: type };
     const found = mapTypes(type) === undefined ? this.type(type, scope) : undefined;

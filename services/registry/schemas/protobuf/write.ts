@@ -1,6 +1,7 @@
 /**
- * A `.proto` file as text: as Confluent's registry stores it, or in normal form, where equal schemas have equal
- * texts. Messages and enums keep their order, as data names a message by its place.
+ * Writes a `.proto` file, either as Confluent Schema Registry stores it or in normalized form, in
+ * which equivalent schemas have the same text. Messages and enums keep their order, because records
+ * identify a message by its index.
  */
 import {
   ENUM_VALUE_MAX,
@@ -26,12 +27,12 @@ import { join } from "./types.ts";
 import { writeOptionLines, writeOptions } from "./write_options.ts";
 import type { Normalizer } from "./normalize.ts";
 
-/** A part of the file: each is set off by an empty line. */
+/** A group of lines. Sections are separated by a blank line. */
 type Section = readonly string[];
 
 const indent = (line: string) => `  ${line}`;
 
-/** `head { ... }`, whose sections have empty lines between them. */
+/** Writes `head { ... }` with a blank line between sections. */
 function block(head: string, ...sections: readonly Section[]): string[] {
   const filled = sections.filter((section) => section.length > 0);
   if (filled.length === 0) return [`${head} {}`];
@@ -39,9 +40,9 @@ function block(head: string, ...sections: readonly Section[]): string[] {
   return [`${head} {`, ...lines, "}"];
 }
 
-/** `lines` and what follows on the last one. */
-function end(lines: readonly string[], last: string): string[] {
-  return [...lines.slice(0, -1), lines.at(-1)! + last];
+/** Appends `suffix` to the last line. */
+function end(lines: readonly string[], suffix: string): string[] {
+  return [...lines.slice(0, -1), lines.at(-1)! + suffix];
 }
 
 export interface WriteMode {
@@ -75,12 +76,12 @@ class Writer {
       : `"${name.split("'").map((part) => quote(part).slice(1, -1)).join("'")}"`;
   }
 
-  /** The options that are to be written. */
+  /** Returns the options to write. */
   chosen(options: readonly OptionElement[], scope: string): readonly OptionElement[] {
-    const kept = this.isBare
+    const selected = this.isBare
       ? options.filter(({ name, isCustom }) => !isCustom || name.startsWith("confluent."))
       : options;
-    return this.normal?.options(kept, scope) ?? kept;
+    return this.normal?.options(selected, scope) ?? selected;
   }
 
   file(file: FileElement): string {
@@ -91,10 +92,11 @@ class Writer {
     const { syntax } = file;
     const scope = file.package ?? "";
     const head = this.isEdition ? `edition = "${syntax}";` : `syntax = "${syntax}";`;
-    const isSaid = syntax !== undefined && (this.normal === undefined || syntax !== "proto2");
+    const hasSyntaxLine = syntax !== undefined &&
+      (this.normal === undefined || syntax !== "proto2");
     const sections: Section[] = [
       [
-        ...isSaid ? [head] : [],
+        ...hasSyntaxLine ? [head] : [],
         ...file.package === undefined ? [] : [`package ${file.package};`],
       ],
       [
@@ -123,7 +125,7 @@ class Writer {
   }
 
   types(types: readonly TypeElement[], scope: string): string[] {
-    // The normal form says `map<...>` in place of what stands for its entries.
+    // The normalized form uses `map<...>` instead of map entry messages.
     const written = types.filter((type) => !this.normal?.isMapEntry(type, scope));
     const head = ({ visibility, kind, name }: TypeElement) => {
       return `${visibility === undefined ? "" : `${visibility} `}${kind} ${name}`;
@@ -232,7 +234,7 @@ class Writer {
 
   enum(head: string, type: EnumElement, scope: string): string[] {
     const values = this.normal?.enumValues(type.values) ?? type.values;
-    // Here nothing is set off.
+    // An enum body has no blank lines.
     return block(head, [
       ...this.reserved(type.reserved, ENUM_VALUE_MAX),
       ...this.options(type.options, scope),

@@ -1,10 +1,10 @@
-/** Options as text. */
+/** Writes options as text. */
 import type { OptionElement, OptionValue } from "./syntax/elements.ts";
 import { quote } from "./syntax/strings.ts";
 
 const indent = (line: string) => `  ${line}`;
 
-/** What stands between brackets, with a comma behind each but the last. */
+/** Indents the elements of a list, and separates them with commas. */
 function list(parts: readonly (readonly string[])[]): string[] {
   return parts.flatMap((lines, i) => {
     const last = i === parts.length - 1 ? lines.at(-1)! : `${lines.at(-1)},`;
@@ -41,7 +41,7 @@ export function writeOptionLines(
 ): string[] {
   const written = isCustom ? `(${name})` : name;
   if (value.kind === "option") {
-    // Only the first part of a name keeps its parentheses.
+    // A dotted name continues on the same line: `(a).b = 1`.
     const [first, ...others] = writeOptionLines(value.option, isLegacy);
     return [`${written}.${first}`, ...others];
   }
@@ -57,7 +57,7 @@ function bracket(lines: readonly string[]): string[] {
   return [...bracketed.slice(0, -1), `${bracketed.at(-1)}]`];
 }
 
-/** Options behind a field: in one line if there is only one. */
+/** Writes the bracketed options of a field. A single option stays on the field's line. */
 export function writeOptions(options: readonly OptionElement[], isLegacy: boolean): string[] {
   const written = options.map((option) => writeOptionLines(option, isLegacy));
   return written.length === 1 ? bracket(written[0]) : ["[", ...list(written), "]"];

@@ -1,4 +1,4 @@
-/** Arrays. */
+/** Compatibility rules for arrays. */
 import type { ArrayNode, SchemaNode } from "../model.ts";
 import { below, type Comparison, type Finding } from "./comparison.ts";
 import { compareRest, compareUnevaluated } from "./rest.ts";
@@ -11,12 +11,13 @@ export function compareArrays(
 ): readonly Finding[] {
   const findings: Finding[] = [];
   if (update.items !== undefined) {
-    const says = "has a schema in the %reader schema, and may be anything in the %writer one";
+    const description =
+      "has a schema in the %reader schema but is unconstrained in the %writer schema";
     findings.push(
       ...below(
         "items",
         original.items === undefined
-          ? comparison.finding("SCHEMA_ADDED", "", says)
+          ? comparison.finding("SCHEMA_ADDED", "", description)
           : comparison.compare(original.items, update.items),
       ),
     );
@@ -42,8 +43,9 @@ export function compareArrays(
     ...compareBound(comparison, "minItems", "lower", original.minItems, update.minItems),
   );
   if (update.uniqueItems && !original.uniqueItems) {
-    const says = "is true in the %reader schema, and in the %writer one items may repeat";
-    findings.push(...comparison.finding("UNIQUE_ITEMS_ADDED", "uniqueItems", says));
+    const description =
+      "is true in the %reader schema, but the %writer schema allows duplicate items";
+    findings.push(...comparison.finding("UNIQUE_ITEMS_ADDED", "uniqueItems", description));
   }
   return [
     ...findings,
@@ -52,7 +54,7 @@ export function compareArrays(
   ];
 }
 
-/** One of the items that have a schema each. */
+/** Compares one positional (tuple) item. */
 function compareItem(
   comparison: Comparison,
   original: ArrayNode,
@@ -65,8 +67,9 @@ function compareItem(
   const rest = isAdded ? original : update;
   if (isOpen(rest)) {
     if (!isAdded || after.kind === "any") return [];
-    const says = "has a schema in the %reader schema, and may be anything in the %writer one";
-    return comparison.finding("ITEM_ADDED_TO_OPEN_CONTENT_MODEL", "", says);
+    const description =
+      "has a schema in the %reader schema but is unconstrained in the %writer schema";
+    return comparison.finding("ITEM_ADDED_TO_OPEN_CONTENT_MODEL", "", description);
   }
   const covering = coveringSchema(rest);
   if (covering !== undefined) {
@@ -74,24 +77,29 @@ function compareItem(
       ? comparison.compare(covering, after)
       : comparison.compare(before, covering);
     if (found.length === 0) return [];
-    const says = "does not take in the %reader schema what the %writer one has there";
+    const description =
+      "does not accept in the %reader schema every value that the %writer schema allows";
     const kind = isAdded ? "ADDED" : "REMOVED";
     return [
       ...found,
-      ...comparison.finding(`ITEM_${kind}_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL`, "", says),
+      ...comparison.finding(
+        `ITEM_${kind}_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL`,
+        "",
+        description,
+      ),
     ];
   }
   if (isAdded || before.kind === "never") return [];
-  const says = "is gone from the %reader schema, which allows no further items";
-  return comparison.finding("ITEM_REMOVED_FROM_CLOSED_CONTENT_MODEL", "", says);
+  const description = "is missing from the %reader schema, which allows no additional items";
+  return comparison.finding("ITEM_REMOVED_FROM_CLOSED_CONTENT_MODEL", "", description);
 }
 
-/** Whether there may be anything after the items that are named. */
+/** Whether any value is allowed after the positional items. */
 function isOpen(node: ArrayNode): boolean {
   return node.additionalItems === undefined && (node.unevaluatedItems?.kind ?? "any") === "any";
 }
 
-/** What the items after these have to be; undefined where there are none. */
+/** Returns the schema for the items after the positional ones, or undefined if none are allowed. */
 function coveringSchema(node: ArrayNode): SchemaNode | undefined {
   if (node.additionalItems !== undefined) return node.additionalItems || undefined;
   return node.unevaluatedItems?.kind === "never" ? undefined : node.unevaluatedItems;

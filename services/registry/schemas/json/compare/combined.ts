@@ -1,15 +1,15 @@
-/** `allOf`, `anyOf` and `oneOf`. */
+/** Compatibility rules for `allOf`, `anyOf` and `oneOf`. */
 import type { CombinedNode, SchemaNode } from "../model.ts";
 import { below, type Comparison, type Finding } from "./comparison.ts";
 
-/** The parts by what they say. Those that say the same count once. */
+/** Returns the subschemas keyed by content, which removes duplicates. */
 function distinct({ identities }: Comparison, { parts }: CombinedNode): Map<string, SchemaNode> {
   const keyOf = ({ source: [keyword, raw] }: SchemaNode) => `${keyword} ${identities.of(raw)}`;
   return new Map(parts.map((part) => [keyOf(part), part]));
 }
 
-/** Whether a combination may become the other with the same parts, or more. */
-function mayBecome(original: CombinedNode, update: CombinedNode): boolean {
+/** Whether the change of criterion can be compatible, provided that the subschemas are. */
+function isCriterionCompatible(original: CombinedNode, update: CombinedNode): boolean {
   const [isSingle, becomesSingle] = [original, update].map(({ parts }) => parts.length === 1);
   return original.criterion === update.criterion || update.criterion === "anyOf" ||
     isSingle && (becomesSingle || update.criterion === "oneOf") ||
@@ -21,35 +21,41 @@ export function compareCombined(
   original: CombinedNode,
   update: CombinedNode,
 ): readonly Finding[] {
-  if (!mayBecome(original, update)) {
-    const says =
-      `is ${update.criterion} in the %reader schema, and ${original.criterion} in the %writer one`;
-    return comparison.finding("COMBINED_TYPE_CHANGED", "", says);
+  if (!isCriterionCompatible(original, update)) {
+    const description =
+      `is ${update.criterion} in the %reader schema but ${original.criterion} in the %writer ` +
+      "schema";
+    return comparison.finding("COMBINED_TYPE_CHANGED", "", description);
   }
   const [before, after] = [distinct(comparison, original), distinct(comparison, update)];
   const findings: Finding[] = [];
   if (before.size < after.size && update.criterion === "allOf") {
-    const says = `asks for ${after.size} schemas together in the %reader schema, ` +
-      `and for ${before.size} in the %writer one`;
-    findings.push(...comparison.finding("PRODUCT_TYPE_EXTENDED", "", says));
+    const description =
+      `must match ${after.size} subschemas in the %reader schema but ${before.size} in the ` +
+      "%writer schema";
+    findings.push(...comparison.finding("PRODUCT_TYPE_EXTENDED", "", description));
   }
   if (before.size > after.size && original.criterion !== "allOf") {
-    const says = `has ${after.size} alternatives in the %reader schema, ` +
-      `and ${before.size} in the %writer one`;
-    findings.push(...comparison.finding("SUM_TYPE_NARROWED", "", says));
+    const description =
+      `has ${after.size} alternatives in the %reader schema but ${before.size} in the %writer ` +
+      "schema";
+    findings.push(...comparison.finding("SUM_TYPE_NARROWED", "", description));
   }
-  const lonely = withoutPartner(comparison, before, after);
-  if (lonely.length > Math.max(0, before.size - after.size)) {
-    const place = `${original.criterion}/${[...before.values()].indexOf(lonely[0])}`;
-    const [reason] = below(place, closest(comparison, lonely[0], [...after.values()]));
-    const says = "has a part in the %writer schema that no part of the %reader one takes";
-    const found = comparison.finding("COMBINED_TYPE_SUBSCHEMAS_CHANGED", "", says);
+  const unmatched = findUnmatched(comparison, before, after);
+  if (unmatched.length > Math.max(0, before.size - after.size)) {
+    const path = `${original.criterion}/${[...before.values()].indexOf(unmatched[0])}`;
+    const [reason] = below(path, closest(comparison, unmatched[0], [...after.values()]));
+    const description =
+      "has a subschema in the %writer schema with no compatible subschema in the %reader schema";
+    const found = comparison.finding("COMBINED_TYPE_SUBSCHEMAS_CHANGED", "", description);
     findings.push(...found.map((each) => ({ ...each, cause: reason?.cause ?? reason })));
   }
   return findings;
 }
 
-/** The reasons against the part that differs the least, as that is most likely the one that was meant. */
+/**
+ * Returns the findings for the most similar subschema, which is probably the intended counterpart.
+ */
 function closest(
   comparison: Comparison,
   part: SchemaNode,
@@ -60,8 +66,11 @@ function closest(
   return reasons.sort((a, b) => a.length - b.length)[0] ?? [];
 }
 
-/** Gives as many parts as possible a partner that takes them, each another one. Returns those without. */
-function withoutPartner(
+/**
+ * Computes a maximum bipartite matching of compatible subschemas, and returns the unmatched ones of
+ * `before`.
+ */
+function findUnmatched(
   comparison: Comparison,
   before: ReadonlyMap<string, SchemaNode>,
   after: ReadonlyMap<string, SchemaNode>,
@@ -69,7 +78,10 @@ function withoutPartner(
   const partOf = new Map<SchemaNode, SchemaNode>();
   const partnerOf = new Map<SchemaNode, SchemaNode>();
   const same = new Map([...before].map(([key, part]) => [part, after.get(key)]));
-  /** Who takes a part. Most often that is the part that says the same, and no other is looked at. */
+  /**
+   * Yields the compatible subschemas. An identical one comes first, which usually avoids comparing
+   * the others.
+   */
   function* partners(part: SchemaNode): Generator<SchemaNode> {
     const first = same.get(part);
     if (first !== undefined && comparison.takes(part, first)) yield first;
@@ -79,7 +91,7 @@ function withoutPartner(
     }
   }
   for (const start of before.values()) {
-    // Looks for a free partner, breadth first, where others could take another one instead.
+    // Breadth-first search for an augmenting path.
     const cameFrom = new Map<SchemaNode, SchemaNode>();
     const queue = [start];
     let free: SchemaNode | undefined;
@@ -97,10 +109,10 @@ function withoutPartner(
     }
     while (free !== undefined) {
       const part: SchemaNode = cameFrom.get(free)!;
-      const given = partnerOf.get(part);
+      const previous = partnerOf.get(part);
       partnerOf.set(part, free);
       partOf.set(free, part);
-      free = given;
+      free = previous;
     }
   }
   return [...before.values()].filter((part) => !partnerOf.has(part));

@@ -1,6 +1,6 @@
 /**
- * Whether one JSON Schema takes whatever another does, by the rules of Confluent's registry: kinds and paths
- * are theirs. Only what is a reason against it is kept.
+ * Checks whether one JSON Schema accepts every value that another does, using the rules, difference
+ * types and paths of Confluent Schema Registry. Only incompatible differences are reported.
  */
 import type { CompatibilityPolicy } from "../../parsed_schema.ts";
 import { Identities } from "../identities.ts";
@@ -10,26 +10,31 @@ import { compareCombined } from "./combined.ts";
 import { compareObjects } from "./objects.ts";
 import { compareEnums, compareNumbers, compareStrings } from "./scalars.ts";
 
-/** What two schemas say at a path relative to them, as a sentence without its beginning. */
-interface Statement {
+/**
+ * A difference at a relative path. `description` completes a sentence that starts with the path.
+ */
+interface Difference {
   readonly path: string;
   readonly says: string;
 }
 
-/** A reason. */
-export interface Finding extends Statement {
+/** An incompatible difference. */
+export interface Finding extends Difference {
   readonly kind: string;
-  /** What is most likely behind it, further within. */
-  readonly cause?: Statement;
+  /** The most likely root cause, at a deeper path. */
+  readonly cause?: Difference;
 }
 
-/** More reasons than these help nobody. */
+/** Limits the size of the report. */
 const FINDINGS_MAX = 100;
-/** About a second's work. */
+/** About one second of CPU time. */
 const STEPS_MAX = 500_000;
 const DEPTH_MAX = 1000;
 
-/** What a lenient comparison lets pass, as producers and consumers know the properties that they mean. */
+/**
+ * The differences that the LENIENT policy allows, on the assumption that producers and consumers
+ * use only declared properties.
+ */
 const LENIENT = new Set([
   "ADDITIONAL_PROPERTIES_NARROWED",
   "ADDITIONAL_PROPERTIES_REMOVED",
@@ -42,7 +47,7 @@ const LENIENT = new Set([
   "PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL",
 ]);
 
-/** Comparing takes too long. */
+/** The comparison exceeded its step or depth limit. */
 export class TooComplexError extends Error {
   override name = "TooComplexError";
 }
@@ -51,7 +56,7 @@ type Pairs = Map<SchemaNode, Map<SchemaNode, readonly Finding[]>>;
 
 const NONE: readonly Finding[] = [];
 
-/** What all passes share. */
+/** The state shared by all passes. */
 interface Work {
   steps: number;
   readonly identities: Identities;
@@ -62,12 +67,12 @@ export class Comparison {
   readonly #known: Pairs = new Map();
   readonly #underWay = new Map<SchemaNode, Set<SchemaNode>>();
   #depth = 0;
-  /** Whether a pair was taken for compatible that was still being compared. */
+  /** Whether a pair was assumed to be compatible while its comparison was still in progress. */
   wasOptimistic = false;
 
   constructor(
     readonly policy: CompatibilityPolicy,
-    /** Reasons from the pass before, for pairs within themselves. */
+    /** The findings of the previous pass, used for recursive pairs. */
     readonly before: Pairs,
     readonly work: Work,
   ) {}
@@ -76,46 +81,48 @@ export class Comparison {
     return this.work.identities;
   }
 
-  /** Why `update` does not take what `original` does. */
+  /** Returns the reasons why `update` rejects values that `original` accepts. */
   compare(original: SchemaNode, update: SchemaNode): readonly Finding[] {
     [original, update] = [targetOf(original), targetOf(update)];
     const known = this.#known.get(original)?.get(update);
     if (known !== undefined) return known;
     this.step();
-    const underWay = getOrAdd(this.#underWay, original, () => new Set<SchemaNode>());
-    if (underWay.has(update)) {
+    const inProgress = getOrAdd(this.#underWay, original, () => new Set<SchemaNode>());
+    if (inProgress.has(update)) {
       const found = this.before.get(original)?.get(update);
       if (found !== undefined) return found;
       this.wasOptimistic = true;
       return NONE;
     }
-    if (++this.#depth > DEPTH_MAX) throw new TooComplexError("they are nested too deep");
-    underWay.add(update);
+    if (++this.#depth > DEPTH_MAX) throw new TooComplexError("they are nested too deeply");
+    inProgress.add(update);
     const found = this.#compareKinds(original, update).slice(0, FINDINGS_MAX);
-    underWay.delete(update);
+    inProgress.delete(update);
     this.#depth--;
     getOrAdd(this.#known, original, () => new Map()).set(update, found);
     return found;
   }
 
   takes(original: SchemaNode, update: SchemaNode): boolean {
-    return !isOtherCase(targetOf(original), targetOf(update)) &&
+    return !hasDifferentDiscriminator(targetOf(original), targetOf(update)) &&
       this.compare(original, update).length === 0;
   }
 
-  /** Counts a piece of work. Throws `TooComplexError` past the limit. */
+  /** Counts one unit of work. Throws `TooComplexError` if the limit is exceeded. */
   step(): void {
     if (++this.work.steps > STEPS_MAX) {
       throw new TooComplexError("their alternatives have too many combinations");
     }
   }
 
-  /** A reason, unless the policy lets it pass. */
-  finding(kind: string, path: string, says: string): readonly Finding[] {
-    return this.policy === "LENIENT" && LENIENT.has(kind) ? NONE : [{ kind, path, says }];
+  /** Returns a finding, or none if the policy allows this kind of difference. */
+  finding(kind: string, path: string, description: string): readonly Finding[] {
+    return this.policy === "LENIENT" && LENIENT.has(kind)
+      ? NONE
+      : [{ kind, path, says: description }];
   }
 
-  /** The pairs with reasons, and how many they are. */
+  /** Returns the incompatible pairs and their count. */
   incompatible(): { pairs: Pairs; count: number } {
     const pairs: Pairs = new Map();
     let count = 0;
@@ -142,7 +149,7 @@ export class Comparison {
       return this.finding(
         "TYPE_CHANGED",
         "",
-        `is ${before} in the %writer schema, and ${after} in the %reader one`,
+        `is ${before} in the %writer schema but ${after} in the %reader schema`,
       );
     }
     switch (original.kind) {
@@ -160,15 +167,15 @@ export class Comparison {
         return compareCombined(this, original, update as CombinedNode);
       case "const": {
         if (original.value === (update as typeof original).value) return NONE;
-        return this.finding("ENUM_ARRAY_CHANGED", "const", "is another value");
+        return this.finding("ENUM_ARRAY_CHANGED", "const", "has a different value");
       }
       case "not": {
-        // What is forbidden may only become less.
+        // The set of forbidden values may only shrink.
         if (this.takes((update as typeof original).not, original.not)) return NONE;
         return this.finding(
           "NOT_TYPE_EXTENDED",
           "not",
-          "forbids more in the %reader schema than in the %writer one",
+          "forbids more values in the %reader schema than in the %writer schema",
         );
       }
       default:
@@ -177,13 +184,13 @@ export class Comparison {
   }
 }
 
-function getOrAdd<K, V>(map: Map<K, V>, key: K, make: () => V): V {
+function getOrAdd<K, V>(map: Map<K, V>, key: K, create: () => V): V {
   let value = map.get(key);
-  if (value === undefined) map.set(key, value = make());
+  if (value === undefined) map.set(key, value = create());
   return value;
 }
 
-/** What a chain of references leads to. One that leads back to itself says nothing. */
+/** Follows a chain of references to its target, stopping at a cycle. */
 function targetOf(node: SchemaNode): SchemaNode {
   const seen = new Set<SchemaNode>();
   while (node.kind === "reference" && node.target !== undefined && !seen.has(node)) {
@@ -193,8 +200,11 @@ function targetOf(node: SchemaNode): SchemaNode {
   return node;
 }
 
-/** Whether two alternatives are told apart by a property with a fixed value, which spares comparing the rest. */
-function isOtherCase(original: SchemaNode, update: SchemaNode): boolean {
+/**
+ * Whether a `const` discriminator property distinguishes two alternatives, which avoids a full
+ * comparison.
+ */
+function hasDifferentDiscriminator(original: SchemaNode, update: SchemaNode): boolean {
   if (original.kind !== "object" || update.kind !== "object") return false;
   for (const [name, before] of original.properties) {
     const after = before.kind === "const" ? update.properties.get(name) : undefined;
@@ -210,7 +220,7 @@ function typeNameOf(node: SchemaNode): string {
     case "any":
       return "anything";
     case "never":
-      return "nothing at all";
+      return "the false schema";
     case "number":
       return node.isInteger ? "an integer" : "a number";
     case "combined":
@@ -220,22 +230,22 @@ function typeNameOf(node: SchemaNode): string {
     case "enum":
       return `an ${node.kind}`;
     case "conditional":
-      return "a condition (if)";
+      return "a conditional (if)";
     case "not":
-      return "all but something (not)";
+      return "a negation (not)";
     case "null":
       return "null";
     case "const":
-      return "one value (const)";
+      return "a constant (const)";
     default:
       return `a ${node.kind}`;
   }
 }
 
-/** Moves findings below a step of their path. */
+/** Prepends a segment to the paths of the findings. */
 export function below(step: string, findings: readonly Finding[]): readonly Finding[] {
-  const move = <T extends Statement>(statement: T): T => {
-    return { ...statement, path: statement.path === "" ? step : `${step}/${statement.path}` };
+  const move = <T extends Difference>(difference: T): T => {
+    return { ...difference, path: difference.path === "" ? step : `${step}/${difference.path}` };
   };
   return findings.map(({ cause, ...finding }) => {
     return { ...move(finding), ...cause === undefined ? {} : { cause: move(cause) } };
@@ -243,8 +253,9 @@ export function below(step: string, findings: readonly Finding[]): readonly Find
 }
 
 /**
- * Why `update` does not take what `original` does. Schemas may contain themselves: a pair that is met again
- * is taken for compatible, and where that proves wrong, all is compared again with that knowledge.
+ * Returns the reasons why `update` rejects values that `original` accepts. In recursive schemas, a
+ * pair that is encountered again is assumed to be compatible. If that turns out to be false, the
+ * comparison is repeated with the new findings.
  */
 export function compareNodes(
   original: SchemaNode,

@@ -1,4 +1,7 @@
-/** Objects: what properties there may be depends on whether the schema is open, closed or something between. */
+/**
+ * Compatibility rules for objects, which depend on whether the content model is open, closed or
+ * partially open.
+ */
 import type { ObjectNode, SchemaNode } from "../model.ts";
 import { below, type Comparison, type Finding } from "./comparison.ts";
 import { compareRest, compareUnevaluated } from "./rest.ts";
@@ -52,7 +55,7 @@ export function compareObjects(
   ];
 }
 
-/** A property that both have may not become required, unless there is a default for it. */
+/** A property that both schemas define must not become required unless it has a default. */
 function compareRequired(
   comparison: Comparison,
   original: ObjectNode,
@@ -62,9 +65,10 @@ function compareRequired(
   const property = update.properties.get(name);
   const becomesRequired = update.required.has(name) && !original.required.has(name);
   if (property === undefined || !becomesRequired || property.hasDefault) return [];
-  const says = "is required by the %reader schema, and optional in the %writer one: " +
-    "leave it optional, or give it a default";
-  return comparison.finding("REQUIRED_ATTRIBUTE_ADDED", `required/${name}`, says);
+  const description =
+    "is required in the %reader schema but optional in the %writer schema: keep it optional, " +
+    "or give it a default";
+  return comparison.finding("REQUIRED_ATTRIBUTE_ADDED", `required/${name}`, description);
 }
 
 function compareProperty(
@@ -90,15 +94,17 @@ function compareRemoved(
   if (covering !== undefined) {
     const found = comparison.compare(before, covering);
     if (found.length === 0) return [];
-    const says =
-      "is gone from the %reader schema, and what that has for other properties does not take it";
+    const description =
+      "is missing from the %reader schema, whose schema for additional properties does not " +
+      "accept it";
     const kind = "PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL";
-    return [...found, ...comparison.finding(kind, "", says)];
+    return [...found, ...comparison.finding(kind, "", description)];
   }
   if (before.kind === "never") return [];
-  const says = "is gone from the %reader schema, which allows no other properties: " +
-    "keep it, or allow additional properties";
-  return comparison.finding("PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL", "", says);
+  const description =
+    "is missing from the %reader schema, which allows no additional properties: keep it, or " +
+    "allow additional properties";
+  return comparison.finding("PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL", "", description);
 }
 
 function compareAdded(
@@ -110,8 +116,8 @@ function compareAdded(
 ): readonly Finding[] {
   const isMissing = isRequired && !after.hasDefault;
   const required =
-    "is new and required in the %reader schema, and the %writer one does not have it: " +
-    "make it optional, or give it a default";
+    "is required in the %reader schema but missing from the %writer schema: make it " +
+    "optional, or give it a default";
   if (isOpen(original)) {
     if (after.kind === "any") return [];
     if (isMissing) {
@@ -120,30 +126,33 @@ function compareAdded(
     const kind = isRequired
       ? "REQUIRED_PROPERTY_WITH_DEFAULT_ADDED_TO_OPEN_CONTENT_MODEL"
       : "OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL";
-    const says = "is new in the %reader schema, and the %writer one allows any value there: " +
-      "set additionalProperties to false from the first version on, or the compatibilityPolicy to LENIENT";
-    return comparison.finding(kind, "", says);
+    const description =
+      "is defined only in the %reader schema, and the %writer schema allows any value for it: " +
+      "set additionalProperties to false starting with the first version, or set " +
+      "compatibilityPolicy to LENIENT";
+    return comparison.finding(kind, "", description);
   }
   const covering = coveringSchema(original, name);
   const findings = [...(covering === undefined ? [] : comparison.compare(covering, after))];
   if (findings.length > 0) {
-    const says =
-      "is new in the %reader schema, and does not take what the %writer one allows there";
+    const description =
+      "is defined only in the %reader schema, and does not accept every value that the " +
+      "%writer schema allows";
     const kind = "PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL";
-    findings.push(...comparison.finding(kind, "", says));
+    findings.push(...comparison.finding(kind, "", description));
   }
   if (!isMissing) return findings;
   const kind = "REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL";
   return [...findings, ...comparison.finding(kind, "", required)];
 }
 
-/** Whether properties may have any name and value. */
+/** Whether additional properties may have any name and value. */
 function isOpen(node: ObjectNode): boolean {
   return node.additionalProperties === undefined && node.patternProperties.length === 0 &&
     (node.unevaluatedProperties?.kind ?? "any") === "any";
 }
 
-/** What a property has to be that the schema does not name; undefined where there may be none. */
+/** Returns the schema for an undeclared property, or undefined if the property is not allowed. */
 function coveringSchema(node: ObjectNode, name: string): SchemaNode | undefined {
   const found = node.patternProperties.find(({ pattern }) => pattern.test(name));
   if (found !== undefined) return found.schema;
@@ -163,18 +172,19 @@ function compareDependencies(
     const path = `dependencies/${name}`;
     const added = [...after].filter((each) => !before?.has(each));
     if (before !== undefined && added.length === 0) continue;
-    const says = `asks for ${added.join(", ") || "it"} too in the %reader schema`;
+    const description = `also requires ${added.join(", ") || "it"} in the %reader schema`;
     const hasAll = before !== undefined && [...before].every((each) => after.has(each));
     const kind = before === undefined ? "ADDED" : hasAll ? "EXTENDED" : "CHANGED";
-    findings.push(...comparison.finding(`DEPENDENCY_ARRAY_${kind}`, path, says));
+    findings.push(...comparison.finding(`DEPENDENCY_ARRAY_${kind}`, path, description));
   }
   for (const [name, after] of update.dependentSchemas) {
     const before = original.dependentSchemas.get(name);
     const path = `dependencies/${name}`;
     if (before !== undefined) findings.push(...below(path, comparison.compare(before, after)));
     else {
-      const says = "is tied to a schema in the %reader schema, and to none in the %writer one";
-      findings.push(...comparison.finding("DEPENDENCY_SCHEMA_ADDED", path, says));
+      const description =
+        "has a dependent schema in the %reader schema but not in the %writer schema";
+      findings.push(...comparison.finding("DEPENDENCY_SCHEMA_ADDED", path, description));
     }
   }
   return findings;

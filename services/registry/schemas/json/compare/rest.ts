@@ -1,9 +1,12 @@
-/** What is said of properties and items that a schema does not name. */
+/** Compatibility rules for additional and unevaluated properties and items. */
 import type { SchemaNode } from "../model.ts";
 import { below, type Comparison, type Finding } from "./comparison.ts";
 import { kindOf } from "./scalars.ts";
 
-/** `additionalProperties` and `additionalItems`: false for none, undefined for any. */
+/**
+ * Compares `additionalProperties` or `additionalItems`. False allows none, and undefined allows
+ * any.
+ */
 export function compareRest(
   comparison: Comparison,
   keyword: string,
@@ -12,12 +15,13 @@ export function compareRest(
 ): readonly Finding[] {
   if (update === undefined || original === false) return [];
   if (update === false) {
-    const says = "are not allowed by the %reader schema, and by the %writer one they are";
-    return comparison.finding(`${kindOf(keyword)}_REMOVED`, keyword, says);
+    const description = "are allowed by the %writer schema but not by the %reader schema";
+    return comparison.finding(`${kindOf(keyword)}_REMOVED`, keyword, description);
   }
   if (original !== undefined) return below(keyword, comparison.compare(original, update));
-  const says = "have a schema in the %reader schema, and may be anything in the %writer one";
-  return comparison.finding(`${kindOf(keyword)}_NARROWED`, keyword, says);
+  const description =
+    "have a schema in the %reader schema but are unconstrained in the %writer schema";
+  return comparison.finding(`${kindOf(keyword)}_NARROWED`, keyword, description);
 }
 
 /** `unevaluatedProperties` and `unevaluatedItems`. */
@@ -29,12 +33,13 @@ export function compareUnevaluated(
 ): readonly Finding[] {
   if (update === undefined || original?.kind === "never") return [];
   if (update.kind === "never") {
-    const says = "are not allowed by the %reader schema, and by the %writer one they are";
-    return comparison.finding(`${kindOf(keyword)}_REMOVED`, keyword, says);
+    const description = "are allowed by the %writer schema but not by the %reader schema";
+    return comparison.finding(`${kindOf(keyword)}_REMOVED`, keyword, description);
   }
   if (original !== undefined && (original.kind !== "any" || update.kind === "any")) {
     return below(keyword, comparison.compare(original, update));
   }
-  const says = "have a schema in the %reader schema, and may be anything in the %writer one";
-  return comparison.finding(`${kindOf(keyword)}_NARROWED`, keyword, says);
+  const description =
+    "have a schema in the %reader schema but are unconstrained in the %writer schema";
+  return comparison.finding(`${kindOf(keyword)}_NARROWED`, keyword, description);
 }

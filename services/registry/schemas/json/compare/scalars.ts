@@ -1,16 +1,16 @@
-/** Strings, numbers and fixed values. */
+/** Compatibility rules for strings, numbers and enums. */
 import type { EnumNode, Limit, NumberNode, StringNode } from "../model.ts";
 import { writeJson } from "../json_text.ts";
 import type { Comparison, Finding } from "./comparison.ts";
 
-/** `MAX_LENGTH` for `maxLength`. */
+/** Converts `maxLength` to `MAX_LENGTH`. */
 export function kindOf(keyword: string): string {
   return keyword.replace(/[A-Z]/g, "_$&").toUpperCase();
 }
 
 type Bound = number | Limit | undefined;
 
-/** An upper or lower bound may go, or leave more room. */
+/** An upper or lower bound may be removed or relaxed. */
 export function compareBound(
   comparison: Comparison,
   keyword: string,
@@ -22,14 +22,14 @@ export function compareBound(
   const [before, after] = [Number(valueOf(original)), Number(valueOf(update))];
   const text = typeof update === "number" ? update : update.text;
   if (original === undefined) {
-    const says = `is ${text} in the %reader schema, and there is no such limit in the %writer one`;
-    return comparison.finding(`${kindOf(keyword)}_ADDED`, keyword, says);
+    const description = `is ${text} in the %reader schema but is not set in the %writer schema`;
+    return comparison.finding(`${kindOf(keyword)}_ADDED`, keyword, description);
   }
   if (side === "upper" ? after >= before : after <= before) return [];
   const change = side === "upper" ? "DECREASED" : "INCREASED";
-  const said = typeof original === "number" ? original : original.text;
-  const says = `is ${text} in the %reader schema, and ${said} in the %writer one`;
-  return comparison.finding(`${kindOf(keyword)}_${change}`, keyword, says);
+  const originalText = typeof original === "number" ? original : original.text;
+  const description = `is ${text} in the %reader schema but ${originalText} in the %writer schema`;
+  return comparison.finding(`${kindOf(keyword)}_${change}`, keyword, description);
 }
 
 function valueOf(bound: Bound): number | undefined {
@@ -48,13 +48,12 @@ export function compareStrings(
   const { pattern } = update;
   if (pattern === undefined || pattern === original.pattern) return findings;
   const isNew = original.pattern === undefined;
-  const says = isNew
-    ? `is ${JSON.stringify(pattern)} in the %reader schema, and there is none in the %writer one`
-    : `is another one in the %reader schema: strings for ${
-      JSON.stringify(original.pattern)
-    } may not match`;
+  const description = isNew
+    ? `is ${JSON.stringify(pattern)} in the %reader schema but is not set in the %writer schema`
+    : "is different in the %reader schema: strings that match " +
+      `${JSON.stringify(original.pattern)} may be rejected`;
   const kind = isNew ? "PATTERN_ADDED" : "PATTERN_CHANGED";
-  return [...findings, ...comparison.finding(kind, "pattern", says)];
+  return [...findings, ...comparison.finding(kind, "pattern", description)];
 }
 
 export function compareNumbers(
@@ -67,33 +66,35 @@ export function compareNumbers(
       const side = keyword.toLowerCase().includes("max") ? "upper" : "lower";
       return compareBound(comparison, keyword, side, original[keyword], update[keyword]);
     });
-  findings.push(...compareSteps(comparison, original.multipleOf, update.multipleOf));
+  findings.push(...compareMultipleOf(comparison, original.multipleOf, update.multipleOf));
   if (!original.isInteger && update.isInteger) {
-    const says = "is an integer in the %reader schema, and any number in the %writer one";
-    findings.push(...comparison.finding("TYPE_NARROWED", "", says));
+    const description = "is an integer in the %reader schema but any number in the %writer schema";
+    findings.push(...comparison.finding("TYPE_NARROWED", "", description));
   }
   return findings;
 }
 
-/** `multipleOf` may only become a divisor of what it was. */
-function compareSteps(
+/** `multipleOf` may change only to a divisor of its old value. */
+function compareMultipleOf(
   comparison: Comparison,
   original: Limit | undefined,
   update: Limit | undefined,
 ): readonly Finding[] {
   if (update === undefined) return [];
   if (original === undefined) {
-    const says = `is ${update.text} in the %reader schema, and there is none in the %writer one`;
-    return comparison.finding("MULTIPLE_OF_ADDED", "multipleOf", says);
+    const description =
+      `is ${update.text} in the %reader schema but is not set in the %writer schema`;
+    return comparison.finding("MULTIPLE_OF_ADDED", "multipleOf", description);
   }
   if (isMultiple(original, update)) return [];
   const kind = isMultiple(update, original) ? "MULTIPLE_OF_EXPANDED" : "MULTIPLE_OF_CHANGED";
-  const says =
-    `is ${update.text} in the %reader schema, which does not divide the ${original.text} of the %writer one`;
-  return comparison.finding(kind, "multipleOf", says);
+  const description =
+    `is ${update.text} in the %reader schema, which is not a divisor of ${original.text} in ` +
+    "the %writer schema";
+  return comparison.finding(kind, "multipleOf", description);
 }
 
-/** Exact, as 0.3 is a multiple of 0.1 but not in floating point. */
+/** Uses exact arithmetic, because in floating point 0.3 is not a multiple of 0.1. */
 function isMultiple(number: Limit, of: Limit): boolean {
   const [digits, exponent] = decimalOf(number);
   const [ofDigits, ofExponent] = decimalOf(of);
@@ -105,25 +106,26 @@ function isMultiple(number: Limit, of: Limit): boolean {
 /** A number as `digits` times ten to the power of `exponent`. */
 function decimalOf({ text }: Limit): [digits: bigint, exponent: number] {
   const [mantissa, exponent = "0"] = text.split("E");
-  const [whole, fraction = ""] = mantissa.split(".");
-  return [BigInt(whole + fraction), Number(exponent) - fraction.length];
+  const [integer, fraction = ""] = mantissa.split(".");
+  return [BigInt(integer + fraction), Number(exponent) - fraction.length];
 }
 
-/** Values may be added, and none may go. */
+/** Values may be added but not removed. */
 export function compareEnums(
   comparison: Comparison,
   original: EnumNode,
   update: EnumNode,
 ): readonly Finding[] {
-  const gone = [...original.values].filter(([key]) => !update.values.has(key));
-  if (gone.length === 0) return [];
+  const removed = [...original.values].filter(([key]) => !update.values.has(key));
+  if (removed.length === 0) return [];
   const isNarrowed = [...update.values.keys()].every((key) => original.values.has(key));
-  const named = gone.slice(0, 5).map(([, value]) => writeJson(value).slice(0, 100)).join(", ");
-  const more = gone.length > 5 ? ` and ${gone.length - 5} more` : "";
-  const says = `no longer has ${named}${more} in the %reader schema, which the %writer one allows`;
+  const listed = removed.slice(0, 5).map(([, value]) => writeJson(value).slice(0, 100)).join(", ");
+  const more = removed.length > 5 ? ` and ${removed.length - 5} more` : "";
+  const description =
+    `is missing ${listed}${more} in the %reader schema, which the %writer schema allows`;
   return comparison.finding(
     isNarrowed ? "ENUM_ARRAY_NARROWED" : "ENUM_ARRAY_CHANGED",
     "enum",
-    says,
+    description,
   );
 }

@@ -1,4 +1,4 @@
-/** Data of Protobuf schemas: the place of the message in its file, and the message. */
+/** Encodes and decodes Protobuf payloads: the message indexes, followed by the message. */
 import type { JsonShape } from "../../json_shape.ts";
 import { SchemaDataError } from "../../parsed_schema.ts";
 import { createDataRegistry } from "./data_registry.ts";
@@ -17,7 +17,7 @@ import {
 import { ProtobufShapes } from "./shape.ts";
 import { join, mapTypeOf, type Types } from "../types.ts";
 
-/** No schema has messages as deep as this. */
+/** No schema nests messages this deeply. */
 const INDEXES_MAX = 100;
 /** How many message names an error lists. */
 const LISTED_NAMES_MAX = 20;
@@ -28,7 +28,10 @@ function messagesIn(types: readonly TypeElement[]): readonly MessageElement[] {
   return types.filter((type) => type.kind === "message");
 }
 
-/** The file whose messages are meant: one that does nothing but import another publicly stands for that. */
+/**
+ * Returns the file that defines the messages. A file that contains only one public import delegates
+ * to it.
+ */
 export function homeFile(
   file: FileElement,
   references: ReadonlyMap<string, FileElement>,
@@ -55,17 +58,17 @@ export function messageIndexes(file: FileElement): Map<string, readonly number[]
   return found;
 }
 
-/** Reads and writes data of one file. */
+/** Encodes and decodes the messages of one file. */
 export class ProtobufData {
   readonly #registry: Registry;
   readonly #home: FileElement;
   readonly #shapes: ProtobufShapes;
   #indexes: ReadonlyMap<string, readonly number[]> | undefined;
 
-  /** `references` are by the path of their import. */
+  /** `references` is keyed by import path. */
   constructor(types: Types, references: ReadonlyMap<string, FileElement>) {
     this.#home = homeFile(types.file, references);
-    this.#registry = guard(() => createDataRegistry(types, references));
+    this.#registry = translateErrors(() => createDataRegistry(types, references));
     this.#shapes = new ProtobufShapes(this.#registry);
   }
 
@@ -75,7 +78,7 @@ export class ProtobufData {
     for (const index of indexes) {
       const message = messagesIn(types)[index];
       if (message === undefined) {
-        throw new SchemaDataError(`the schema has no message at the place [${indexes.join(", ")}]`);
+        throw new SchemaDataError(`the schema has no message at indexes [${indexes.join(", ")}]`);
       }
       names.push(message.name);
       types = message.types;
@@ -86,23 +89,26 @@ export class ProtobufData {
     return found;
   }
 
-  /** The message that a payload names at its beginning, and where its data begins. */
+  /** Reads the message indexes, and returns the message type and the offset of its data. */
   #begin(payload: Uint8Array): { readonly message: DescMessage; readonly start: number } {
     const reader = new BinaryReader(payload);
     const count = reader.sint32();
     if (count < 0 || count > INDEXES_MAX) {
-      throw new SchemaDataError("the data does not begin with the place of its message");
+      throw new SchemaDataError("the data does not start with valid message indexes");
     }
-    // The first message, which most schemas have alone, is a single 0.
+    // The common case, the first message, is encoded as a single 0.
     const indexes = count === 0 ? [0] : Array.from({ length: count }, () => reader.sint32());
     return { message: this.#message(indexes), start: reader.pos };
   }
 
-  /** The full name of a payload's message: of the first one, where the payload names none; null without any. */
+  /**
+   * Returns the full name of a payload's message. Falls back to the first message if the indexes
+   * are invalid, and to null if the schema has no messages.
+   */
   messageName(payload: Uint8Array): string | null {
     for (const find of [() => this.#begin(payload).message, () => this.#message([0])]) {
       try {
-        return guard(find).typeName;
+        return translateErrors(find).typeName;
       } catch (error) {
         if (!(error instanceof SchemaDataError)) throw error;
       }
@@ -111,7 +117,7 @@ export class ProtobufData {
   }
 
   toJson(payload: Uint8Array): string {
-    return guard(() => {
+    return translateErrors(() => {
       const { message, start } = this.#begin(payload);
       const data = fromBinary(message, payload.subarray(start));
       const options = { registry: this.#registry, alwaysEmitImplicit: true };
@@ -121,7 +127,7 @@ export class ProtobufData {
   }
 
   jsonShape(payload: Uint8Array): JsonShape | null {
-    return this.#shapes.of(guard(() => this.#begin(payload).message));
+    return this.#shapes.of(translateErrors(() => this.#begin(payload).message));
   }
 
   #indexesOf(name: string): readonly number[] {
@@ -138,7 +144,7 @@ export class ProtobufData {
 
   /** Encodes the message with this full name (default: the first message). */
   fromJson(json: string, name?: string): Uint8Array {
-    return guard(() => {
+    return translateErrors(() => {
       const indexes = name === undefined ? [0] : this.#indexesOf(name);
       const message = this.#message(indexes);
       const data = toBinary(message, readJsonMessage(message, json, this.#registry));
@@ -165,8 +171,10 @@ function keepNegativeZero(_key: string, value: unknown): unknown {
     : value;
 }
 
-/** The library's errors are about the data, and of no class of their own. */
-function guard<T>(work: () => T): T {
+/**
+ * The library reports invalid data with plain `Error`s, so this converts them to `SchemaDataError`.
+ */
+function translateErrors<T>(work: () => T): T {
   try {
     return work();
   } catch (error) {

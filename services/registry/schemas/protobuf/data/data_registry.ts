@@ -15,7 +15,10 @@ import {
 } from "../runtime.ts";
 import type { Types } from "../types.ts";
 
-/** Every file follows its dependencies. The resolver of the library fails if one import depends on another. */
+/**
+ * Orders each file after its dependencies, because the library's resolver fails if one import
+ * depends on another.
+ */
 function compileInOrder(types: Types, references: ReadonlyMap<string, FileElement>) {
   const files: FileDescriptorProto[] = [];
   const seen = new Set<string>();
@@ -65,13 +68,16 @@ function separateNames({ fields, oneofs }: DescMessage): void {
   }
 }
 
-/** `references` are by import path. The well-known types are always included, for use in an `Any`. */
+/**
+ * `references` is keyed by import path. The well-known types are always included, for use in an
+ * `Any`.
+ */
 export function createDataRegistry(
   types: Types,
   references: ReadonlyMap<string, FileElement>,
 ): Registry {
   const file = compileInOrder(types, references);
-  const own = createFileRegistry(create(FileDescriptorSetSchema, { file }));
-  for (const type of own) if (type.kind === "message") separateNames(type);
-  return createRegistry(...BUILT_IN_FILES, own);
+  const schemaTypes = createFileRegistry(create(FileDescriptorSetSchema, { file }));
+  for (const type of schemaTypes) if (type.kind === "message") separateNames(type);
+  return createRegistry(...BUILT_IN_FILES, schemaTypes);
 }

@@ -24,7 +24,7 @@ Deno.test("Protobuf: fromJson() encodes the selected message with its message in
   assertEquals(compiled.messageNames!(), schema.messageNames!());
 });
 
-Deno.test("Protobuf: the features of editions decide the encoding", () => {
+Deno.test("Protobuf: edition features determine the encoding", () => {
   const cases = [
     ["", "int32 a = 1;", '{"a":0}', "0800"],
     ["field_presence = IMPLICIT", "int32 a = 1;", '{"a":0}', ""],

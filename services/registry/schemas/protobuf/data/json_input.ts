@@ -63,7 +63,9 @@ function findField(message: DescMessage, key: string): DescField | undefined {
   return fields.get(key);
 }
 
-/** Walks JSON along its message type. Whatever has the wrong shape is left for the library to report. */
+/**
+ * Walks JSON along its message type. Values of the wrong shape are left for the library to report.
+ */
 class Inspection {
   /** Whether a number was replaced by its exact digits. */
   isChanged = false;

@@ -1,4 +1,4 @@
-/** What a `.proto` file consists of, in the order of its text. */
+/** The syntax tree of a `.proto` file, in source order. */
 
 export type Label = "required" | "optional" | "repeated";
 
@@ -15,13 +15,13 @@ export interface OptionList {
   readonly values: readonly OptionValue[];
 }
 
-/** A value as it was written. */
+/** A scalar value with its source text. */
 export interface OptionScalar {
   readonly kind: "string" | "boolean" | "number" | "enum";
   readonly text: string;
 }
 
-/** What a further part of an option's name says: `(a).b = 1`. */
+/** The remainder of a dotted option name, with its value: `.b = 1` in `(a).b = 1`. */
 export interface OptionPart {
   readonly kind: "option";
   readonly option: OptionElement;
@@ -38,7 +38,7 @@ export interface OptionElement {
 
 export interface FieldElement {
   readonly name: string;
-  /** As it was written; `map<string, int32>` for maps. */
+  /** The type as written in the source, such as `map<string, int32>`. */
   readonly type: string;
   readonly tag: number;
   readonly label: Label | undefined;
@@ -55,7 +55,7 @@ export interface OneofElement {
   readonly options: readonly OptionElement[];
 }
 
-/** Both ends belong to it. `isRange` is how it was written. */
+/** Both ends are inclusive. `isRange` records whether the source used the `to` syntax. */
 export interface TagRange {
   readonly start: number;
   readonly end: number;
@@ -69,7 +69,7 @@ export interface ExtensionsElement {
   readonly options: readonly OptionElement[];
 }
 
-/** Fields for a message of another file. */
+/** An `extend` block, which adds fields to another message. */
 export interface ExtendElement {
   readonly name: string;
   readonly fields: readonly FieldElement[];
@@ -123,7 +123,7 @@ export interface ServiceElement {
 export type Syntax = "proto2" | "proto3" | "2023" | "2024";
 
 export interface FileElement {
-  /** Undefined where the file does not say, which means proto2. */
+  /** Undefined if the file has no syntax statement, which implies proto2. */
   readonly syntax: Syntax | undefined;
   readonly package: string | undefined;
   readonly imports: readonly string[];
@@ -160,8 +160,8 @@ export function fieldsOf({ fields, oneofs }: MessageElement): readonly FieldElem
 
 /** The messages that the groups of a message or file declare, including groups that are extensions. */
 export function groupsOf(parent: MessageElement | FileElement): MessageElement[] {
-  const own = "kind" in parent ? fieldsOf(parent) : [];
-  return [...own, ...parent.extends.flatMap(({ fields }) => fields)]
+  const declared = "kind" in parent ? fieldsOf(parent) : [];
+  return [...declared, ...parent.extends.flatMap(({ fields }) => fields)]
     .flatMap(({ group }) => group ?? []);
 }
 
@@ -183,7 +183,7 @@ export const SCALARS: ReadonlySet<string> = new Set([
   "uint64",
 ]);
 
-/** The types of a map's keys and values; undefined for other types. */
+/** Returns the key and value types of a map, or undefined for any other type. */
 export function mapTypes(type: string): readonly [key: string, value: string] | undefined {
   const found = /^map<([^,]+), (.+)>$/.exec(type);
   return found === null ? undefined : [found[1], found[2]];

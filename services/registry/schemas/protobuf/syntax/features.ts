@@ -1,4 +1,4 @@
-/** Features of editions, as far as they decide whether a schema is valid or compatible. */
+/** The edition features that affect whether a schema is valid or compatible. */
 import type { FileElement, OptionElement, OptionValue, Syntax } from "./elements.ts";
 
 /** The supported editions and their numbers in descriptors. */

@@ -13,7 +13,7 @@ interface Stored {
   readonly isEquivalent: boolean;
 }
 
-Deno.test("Protobuf: texts of earlier versions are found, decode records and can be corrected", async () => {
+Deno.test("Protobuf: schemas stored by earlier versions can be looked up, used and corrected", async () => {
   const file = new URL("../testdata/stored_by_earlier_versions.jsonl", import.meta.url);
   for (const line of (await Deno.readTextFile(file)).trim().split("\n")) {
     const { source, normalize, stored, isEquivalent }: Stored = JSON.parse(line);

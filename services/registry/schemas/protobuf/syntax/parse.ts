@@ -1,4 +1,4 @@
-/** Reads a `.proto` file. */
+/** Parses a `.proto` file. */
 import {
   ENUM_VALUE_MAX,
   type EnumElement,
@@ -27,7 +27,7 @@ import { ProtoReader } from "./reader.ts";
 const LABELS: readonly Label[] = ["required", "optional", "repeated"];
 /** Keywords that a dot or a minus sign may follow without whitespace: `repeated.a.B`, `reserved-1`. */
 const TIGHT_KEYWORD = /^(?:(?:required|optional|repeated|extend)(?=\.)|reserved(?=-))/;
-/** As protoc has it. */
+/** The same limit as in protoc. */
 const NESTING_MAX = 32;
 
 class Parser {
@@ -56,11 +56,11 @@ class Parser {
       switch (word) {
         case "syntax":
         case "edition":
-          if (!isFirst) reader.fail(`"${word}" has to come first`, start);
+          if (!isFirst) reader.fail(`"${word}" must be the first statement`, start);
           this.#syntax = this.#readSyntax(word);
           break;
         case "package":
-          if (packageName !== undefined) reader.fail("there are two packages", start);
+          if (packageName !== undefined) reader.fail("multiple package statements", start);
           packageName = reader.qualifiedName();
           reader.expect(";");
           break;
@@ -91,7 +91,7 @@ class Parser {
         default:
           types.push(
             this.#type(word, 0) ??
-              reader.fail(`expected a message, an enum or the like, not "${word}"`, start),
+              reader.fail(`expected a top-level statement such as "message", got "${word}"`, start),
           );
       }
     }
@@ -132,7 +132,9 @@ class Parser {
     return name as Syntax;
   }
 
-  /** What stands between braces, each statement by its first word and where that is. */
+  /**
+   * Parses a block in braces, calling `read` with the first word and position of each statement.
+   */
   #block(read: (word: string, start: number) => void): void {
     const reader = this.#reader;
     reader.expect("{");
@@ -162,7 +164,9 @@ class Parser {
 
   #message(name: string, depth: number): MessageElement {
     const reader = this.#reader;
-    if (depth > NESTING_MAX) reader.fail(`messages are nested more than ${NESTING_MAX} deep`);
+    if (depth > NESTING_MAX) {
+      reader.fail(`messages are nested more than ${NESTING_MAX} levels deep`);
+    }
     const options: OptionElement[] = [];
     const reserved: Reserved[] = [];
     const fields: FieldElement[] = [];
@@ -182,7 +186,7 @@ class Parser {
         else fields.push(this.#labeledField(word, start, depth + 1));
       }
     });
-    // An option that may follow the ranges decides what `max` is.
+    // The value of `max` depends on an option that may appear after the ranges.
     const max = rangeMaxOf(options);
     return {
       kind: "message",
@@ -207,12 +211,12 @@ class Parser {
     const isProto2 = this.#syntax === undefined || this.#syntax === "proto2";
     if (label === undefined && !type.startsWith("map<") && isProto2) {
       reader.fail(
-        `fields of proto2 begin with required, optional or repeated, not "${word}"`,
+        `proto2 fields must start with required, optional or repeated, got "${word}"`,
         start,
       );
     }
     if (label === "required" && this.#syntax === "proto3") {
-      reader.fail("fields of proto3 cannot be required", start);
+      reader.fail("required fields are not allowed in proto3", start);
     }
     if (label !== undefined && type.startsWith("map<")) {
       reader.fail(`a map cannot be ${label}`, start);
@@ -220,7 +224,10 @@ class Parser {
     const field = this.#field(type, label, depth);
     if (!isEdition(this.#syntax) || label === undefined || label === "repeated") return field;
     if (!reader.mode.isStored) {
-      reader.fail(`editions have no "${label}" label: use features.field_presence`, start);
+      reader.fail(
+        `the "${label}" label is not allowed in editions: use features.field_presence`,
+        start,
+      );
     }
     return reader.mode.isLegacy ? field : withoutPresenceLabel(field);
   }
@@ -256,9 +263,11 @@ class Parser {
     const options: OptionElement[] = [];
     this.#block((word, start) => {
       if (word === "option") return void options.push(this.#option());
-      if (LABELS.includes(word as Label)) reader.fail(`fields of a oneof have no "${word}"`, start);
+      if (LABELS.includes(word as Label)) {
+        reader.fail(`oneof fields cannot have the "${word}" label`, start);
+      }
       const type = reader.type(word);
-      if (type.startsWith("map<")) reader.fail("a oneof cannot have a map", start);
+      if (type.startsWith("map<")) reader.fail("map fields are not allowed in a oneof", start);
       fields.push(this.#field(type, undefined, depth));
     });
     return { name, fields, options };
@@ -274,7 +283,7 @@ class Parser {
       if (word === "option" && reader.peek() !== "=") options.push(this.#option());
       else if (word === "reserved" && reader.peek() !== "=") reserved.push(this.#reserved());
       else {
-        if (!/^[A-Za-z_]\w*$/.test(word)) reader.fail(`"${word}" is no name`, start);
+        if (!/^[A-Za-z_]\w*$/.test(word)) reader.fail(`"${word}" is not a valid identifier`, start);
         reader.expect("=");
         const tag = reader.integer();
         values.push({ name: word, tag, options: readOptions(reader) });
@@ -304,7 +313,7 @@ class Parser {
     const values: (string | TagRange)[] = [];
     do {
       if (/["']/.test(reader.peek())) values.push(reader.string());
-      // Editions have names without quotes.
+      // In editions, reserved names are not quoted.
       else if (/[A-Za-z_]/.test(reader.peek())) values.push(reader.name());
       else values.push(this.#range());
     } while (reader.take(","));
@@ -336,7 +345,7 @@ class Parser {
     this.#block((word, start) => {
       if (word === "option") options.push(this.#option());
       else if (word === "rpc") rpcs.push(this.#rpc());
-      else reader.fail(`expected rpc, not "${word}"`, start);
+      else reader.fail(`expected "rpc", got "${word}"`, start);
     });
     return { name, rpcs, options };
   }
@@ -352,7 +361,7 @@ class Parser {
       return { name, request, response, isRequestStream, isResponseStream, options };
     }
     this.#block((word, start) => {
-      if (word !== "option") reader.fail(`expected option, not "${word}"`, start);
+      if (word !== "option") reader.fail(`expected "option", got "${word}"`, start);
       options.push(this.#option());
     });
     return { name, request, response, isRequestStream, isResponseStream, options };

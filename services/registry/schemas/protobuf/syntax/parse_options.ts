@@ -1,10 +1,10 @@
-/** Options: `deprecated = true`, `(a).b.(c) = { d: 1, e: [2] }`. */
+/** Parses options: `deprecated = true`, `(a).b.(c) = { d: 1, e: [2] }`. */
 import type { OptionElement, OptionValue } from "./elements.ts";
 import type { ProtoReader } from "./reader.ts";
 
 const NESTING_MAX = 100;
 
-/** Those in brackets behind a field, a value or a range. */
+/** Reads the bracketed options after a field, an enum value or a range. */
 export function readOptions(reader: ProtoReader): OptionElement[] {
   const options: OptionElement[] = [];
   if (!reader.take("[")) return options;
@@ -45,7 +45,7 @@ function readNamePart(reader: ProtoReader): NamePart {
 }
 
 function readValue(reader: ProtoReader, depth: number): OptionValue {
-  if (depth > NESTING_MAX) reader.fail(`options are nested more than ${NESTING_MAX} deep`);
+  if (depth > NESTING_MAX) reader.fail(`options are nested more than ${NESTING_MAX} levels deep`);
   const next = reader.peek();
   if (next === "{" || next === "<") return readMap(reader, depth);
   if (reader.take("[")) {
@@ -63,13 +63,13 @@ function readValue(reader: ProtoReader, depth: number): OptionValue {
   return { kind: text === "true" || text === "false" ? "boolean" : "enum", text };
 }
 
-/** A word has no plus sign, and `1e+5` has one. */
+/** A word ends at a plus sign, so the exponent of `1e+5` is read separately. */
 function readExponent(reader: ProtoReader, text: string): string {
   if (!/^[-+]?[\d.]+[eE]$/.test(text) || !reader.take("+")) return "";
   return `+${reader.word()}`;
 }
 
-/** The text format of a message. */
+/** Reads a message in Protobuf text format. */
 function readMap(reader: ProtoReader, depth: number): OptionValue {
   const end = reader.take("{") ? "}" : (reader.expect("<"), ">");
   const fields: [string, OptionValue][] = [];

@@ -1,9 +1,9 @@
-/** The words, numbers and strings of a `.proto` file, without blanks and comments. */
+/** Tokenizes a `.proto` file, skipping whitespace and comments. */
 import { InvalidSchemaError } from "../../parsed_schema.ts";
 import type { ReadMode } from "./legacy.ts";
 import { unescapeLegacy, unescapeLiterals } from "./strings.ts";
 
-const BLANK = /(?:[\s\uFEFF]+|\/\/[^\n]*|\/\*[^]*?\*\/)*/y;
+const WHITESPACE_AND_COMMENTS = /(?:[\s\uFEFF]+|\/\/[^\n]*|\/\*[^]*?\*\/)*/y;
 const WORD = /[\w.-]+/y;
 const QUOTED = /"(?:[^"\\\n]|\\[^])*"|'(?:[^'\\\n]|\\[^])*'/y;
 const INTEGER = /^(?:0[xX][\da-fA-F]+|0[0-7]*|[1-9]\d*)$/;
@@ -21,23 +21,23 @@ export class ProtoReader {
 
   constructor(readonly text: string, readonly mode: ReadMode) {}
 
-  /** Where the next word is, for messages. */
+  /** The offset of the next token, for error messages. */
   get position(): number {
     this.#skip();
     return this.#at;
   }
 
-  /** Says what is wrong at a position, with its line and column. */
+  /** Throws `InvalidSchemaError` with the line and column of `position`. */
   fail(message: string, position = this.position): never {
     const before = this.text.slice(0, position).split("\n");
-    const place = `line ${before.length}, column ${before.at(-1)!.length + 1}`;
-    throw new InvalidSchemaError(`${place}: ${message}`);
+    const location = `line ${before.length}, column ${before.at(-1)!.length + 1}`;
+    throw new InvalidSchemaError(`${location}: ${message}`);
   }
 
   #skip(): void {
-    BLANK.lastIndex = this.#at;
-    BLANK.test(this.text);
-    this.#at = BLANK.lastIndex;
+    WHITESPACE_AND_COMMENTS.lastIndex = this.#at;
+    WHITESPACE_AND_COMMENTS.test(this.text);
+    this.#at = WHITESPACE_AND_COMMENTS.lastIndex;
   }
 
   isAtEnd(): boolean {
@@ -45,16 +45,16 @@ export class ProtoReader {
   }
 
   #found(): string {
-    return this.isAtEnd() ? "the end of the file" : JSON.stringify(this.text[this.#at]);
+    return this.isAtEnd() ? "end of file" : JSON.stringify(this.text[this.#at]);
   }
 
-  /** The next character. */
+  /** Returns the next character without consuming it. */
   peek(): string {
-    if (this.isAtEnd()) this.fail("the file ends too early");
+    if (this.isAtEnd()) this.fail("unexpected end of file");
     return this.text[this.#at];
   }
 
-  /** Whether the next character is this one, which then is read. */
+  /** Consumes the next character if it matches, and returns whether it did. */
   take(character: string): boolean {
     if (this.peek() !== character) return false;
     this.#at++;
@@ -63,16 +63,16 @@ export class ProtoReader {
 
   expect(character: string): void {
     if (this.isAtEnd() || !this.take(character)) {
-      this.fail(`expected "${character}", not ${this.#found()}`);
+      this.fail(`expected "${character}", got ${this.#found()}`);
     }
   }
 
   /** If `prefix` matches the start of the word, only that part is read. */
   word(prefix?: RegExp): string {
     const start = WORD.lastIndex = this.position;
-    if (!WORD.test(this.text)) this.fail(`expected a word, not ${this.#found()}`);
-    const whole = this.text.slice(start, WORD.lastIndex);
-    const word = prefix?.exec(whole)?.[0] ?? whole;
+    if (!WORD.test(this.text)) this.fail(`expected an identifier or number, got ${this.#found()}`);
+    const token = this.text.slice(start, WORD.lastIndex);
+    const word = prefix?.exec(token)?.[0] ?? token;
     this.#at = start + word.length;
     return word;
   }
@@ -107,11 +107,11 @@ export class ProtoReader {
     return word === "-" ? word + this.word() : word;
   }
 
-  /** The name of something new. */
+  /** Reads the identifier of a declaration. */
   name(): string {
     const start = this.position;
     const name = this.word();
-    if (!/^[A-Za-z_]\w*$/.test(name)) this.fail(`"${name}" is no name`, start);
+    if (!/^[A-Za-z_]\w*$/.test(name)) this.fail(`"${name}" is not a valid identifier`, start);
     return name;
   }
 
@@ -119,26 +119,26 @@ export class ProtoReader {
     const start = this.position;
     const word = this.signedWord();
     const number = Number(parseInteger(word));
-    if ((number | 0) !== number) this.fail(`"${word}" is no whole number of 32 bits`, start);
+    if ((number | 0) !== number) this.fail(`"${word}" is not a 32-bit integer`, start);
     return number;
   }
 
-  /** One string, or several in a row. */
+  /** Reads a string literal, concatenating adjacent literals. */
   string(): string {
     const start = this.position;
     const literals: string[] = [];
     while (!this.isAtEnd() && /["']/.test(this.peek())) {
       QUOTED.lastIndex = this.#at;
       const found = QUOTED.exec(this.text);
-      if (found === null) return this.fail("the string does not end", this.#at);
+      if (found === null) return this.fail("unterminated string", this.#at);
       this.#at = QUOTED.lastIndex;
       literals.push(found[0].slice(1, -1));
     }
-    if (this.#at === start) this.fail(`expected a string, not ${this.#found()}`);
+    if (this.#at === start) this.fail(`expected a string, got ${this.#found()}`);
     return this.mode.isLegacy ? literals.map(unescapeLegacy).join("") : unescapeLiterals(literals);
   }
 
-  /** The name of a type, perhaps a map. Blanks may stand around its dots. */
+  /** Reads a type name or a map type. Whitespace may surround the dots. */
   type(first = this.word()): string {
     if (first === "map" && this.peek() === "<") {
       this.expect("<");

@@ -39,8 +39,8 @@ export function stringToBytes(text: string): Uint8Array {
 }
 
 export function bytesToString(bytes: Uint8Array): string {
-  const whole = decoder.decode(bytes);
-  if (!whole.includes("\uFFFD")) return whole;
+  const decoded = decoder.decode(bytes);
+  if (!decoded.includes("\uFFFD")) return decoded;
   let text = "";
   for (let at = 0; at < bytes.length;) {
     const first = bytes[at];
