@@ -1,7 +1,7 @@
 /**
- * Compaction: a topic of many records over fewer keys is compacted in a node of its own, while a
- * producer and a consumer of another topic go on. What counts is the cleaner's throughput, the node's
- * memory, and how much later than without the cleaner the event loop gets to its work.
+ * Compacts a large topic on a separate node while clients produce to and consume from another
+ * topic. Measures the log cleaner's throughput, the node's memory, and the event loop delay that
+ * the cleaner adds.
  */
 import { ClusterClient } from "../client/cluster.ts";
 import { fetchRecords, listOffset } from "../client/consumer/reader.ts";
@@ -14,29 +14,32 @@ import {
   type LoopReport,
   MeasuredNode,
 } from "./compaction/measured_node.ts";
-import { table, type TextSection } from "./report/section.ts";
+import { table } from "./report/section.ts";
+import type { TextSection } from "./result_types.ts";
 
 const RECORDS = 10_000_000;
 const KEYS = 100_000;
 const VALUE_BYTES = 100;
 const RECORDS_PER_BATCH = 1000;
 
-/** Large enough that the whole topic is closed segments but for the last ones. */
+/** The topic spans several segments of this size, so nearly all of it is in closed segments. */
 const SEGMENT_BYTES = 128 * 1024 * 1024;
-/** After this much record time a segment ends, in milliseconds: the last record comes later. */
+/**
+ * `segment.ms`. The last record's timestamp is later by more than this, so it rolls the segment.
+ */
 const SEGMENT_MS = 600_000;
 
-/** How long segments that were replaced stay, in milliseconds. */
+/** How long replaced segments stay on disk. */
 const DELETE_DELAY_MS = 1000;
 
-/** How long the loop is watched without the cleaner, in milliseconds. */
-const QUIET_MS = 20_000;
+/** How long the event loop is measured before the cleaner starts. */
+const BASELINE_MS = 20_000;
 
 const DELAY_DIFFERENCE_MS_MAX = 5;
 const RESIDENT_MIB_MAX = 256;
 const MIB = 1024 * 1024;
 
-/** A key that comes again at another distance each time. */
+/** Each key recurs at a varying distance. */
 const keyOf = (record: number) => (record * 7919 + Math.floor(record / KEYS)) % KEYS;
 
 function batchFrom(first: number, timestamp: number, value: Uint8Array): Uint8Array {
@@ -50,7 +53,7 @@ function batchFrom(first: number, timestamp: number, value: Uint8Array): Uint8Ar
   return builder.build();
 }
 
-/** Writes all records, then one that begins the last segment. */
+/** Writes all records, then one more that rolls the active segment. */
 async function fill(client: ClusterClient): Promise<void> {
   const value = crypto.getRandomValues(new Uint8Array(VALUE_BYTES));
   const nowMs = Date.now();
@@ -65,11 +68,11 @@ async function fill(client: ClusterClient): Promise<void> {
   await produceBatch(client, "state", last.build());
 }
 
-/** Reads the whole topic. Throws where it is not exactly the last value of each key. */
+/** Reads the whole topic. Throws unless it contains exactly the latest value of each key. */
 async function requireCompacted(client: ClusterClient): Promise<number> {
-  const lastOf = new Map<string, number>();
+  const latestOffsets = new Map<string, number>();
   for (let record = RECORDS - 3 * KEYS; record < RECORDS; record++) {
-    lastOf.set(`key ${keyOf(record)}`, record);
+    latestOffsets.set(`key ${keyOf(record)}`, record);
   }
   const decoder = new TextDecoder();
   const end = await listOffset(client, "state", 0, -1);
@@ -79,19 +82,25 @@ async function requireCompacted(client: ClusterClient): Promise<number> {
     for (const { offset, key } of records) {
       count++;
       const name = decoder.decode(key!);
-      if (name !== "last" && lastOf.get(name) !== offset) {
-        throw new Error(`${name} is at ${offset}, its last value at ${lastOf.get(name)}`);
+      if (name !== "last" && latestOffsets.get(name) !== offset) {
+        throw new Error(
+          `${name} found at offset ${offset}, but its latest value is at ${
+            latestOffsets.get(name)
+          }`,
+        );
       }
     }
     offset = nextOffset;
   }
-  if (count !== lastOf.size + 1) throw new Error(`${count} records instead of ${lastOf.size + 1}`);
+  if (count !== latestOffsets.size + 1) {
+    throw new Error(`expected ${latestOffsets.size + 1} records after compaction, got ${count}`);
+  }
   return count;
 }
 
-/** Measures. `folder` is empty, and removed afterwards. */
-export async function compactionResults(folder: string): Promise<TextSection> {
-  await using node = MeasuredNode.start(folder);
+/** `directory` must be empty. The caller removes it afterward. */
+export async function compactionResults(directory: string): Promise<TextSection> {
+  await using node = MeasuredNode.start(directory);
   const { address } = await node.next<{ address: string }>(({ kind }) => kind === "ready");
   const clients = Array.from(
     { length: 3 },
@@ -119,49 +128,60 @@ async function measure(
   await fill(client);
   const load = steadyLoad(producer, consumer, "busy");
   await node.report();
-  await new Promise((resolve) => setTimeout(resolve, QUIET_MS));
-  const quiet = await node.report();
+  await new Promise((resolve) => setTimeout(resolve, BASELINE_MS));
+  const baseline = await node.report();
   await beginCompaction(client);
   await node.next(({ message, to }) => message === "log compacted" && to === RECORDS);
-  // What was compacted away is removed a little later; that is part of it.
+  // Replaced segments are deleted after a delay. Include that in the measurement.
   await new Promise((resolve) => setTimeout(resolve, 3 * DELETE_DELAY_MS));
   const cleaning = await node.report();
   await load.stop();
-  const left = await requireCompacted(client);
-  return section(node.compacted, quiet, cleaning, left);
+  const remaining = await requireCompacted(client);
+  return section(node.compacted, baseline, cleaning, remaining);
 }
 
 function section(
   compacted: readonly Compacted[],
-  quiet: LoopReport,
+  baseline: LoopReport,
   cleaning: LoopReport,
-  left: number,
+  remaining: number,
 ): TextSection {
   const ms = compacted.reduce((sum, each) => sum + each.ms, 0);
   const bytes = compacted.reduce((sum, { bytesBefore }) => sum + bytesBefore, 0);
   const residentMiB = cleaning.residentBytesMax / MIB;
-  const difference = cleaning.p999 - quiet.p999;
-  const met = (holds: boolean) => holds ? "yes" : "no";
+  const difference = cleaning.p999 - baseline.p999;
+  const met = (isMet: boolean) => isMet ? "yes" : "no";
   const delays = ({ p50, p99, p999, max }: LoopReport) =>
     [p50, p99, p999, max].map((value) => value.toFixed(1)).join(" / ");
   const text =
-    `${RECORDS} records of ${VALUE_BYTES} B over ${KEYS} keys, of which ${left} are left, while ` +
-    "another topic is written and read. Delays of the event loop are those of a timer of 1 ms.\n\n" +
-    table(["what", "unit", "takhin", "target", "met"], [
-      ["log compacted", "MB/s", (bytes / 1000 / ms).toFixed(1), "", ""],
+    `Compacts ${RECORDS} records of ${VALUE_BYTES} B with ${KEYS} distinct keys down to ${remaining} records, while clients produce to and consume from another topic. Event loop delay is measured with a 1 ms timer.\n\n` +
+    table(["metric", "unit", "takhin", "target", "met"], [
+      ["cleaner throughput", "MB/s", (bytes / 1000 / ms).toFixed(1), "", ""],
       ["time", "s", (ms / 1000).toFixed(1), "", ""],
       ["passes", "", String(compacted.length), "", ""],
-      ["event loop without the cleaner, p50 / p99 / p99.9 / max", "ms", delays(quiet), "", ""],
-      ["event loop with the cleaner, p50 / p99 / p99.9 / max", "ms", delays(cleaning), "", ""],
       [
-        "difference of p99.9",
+        "event loop delay without the cleaner, p50 / p99 / p99.9 / max",
+        "ms",
+        delays(baseline),
+        "",
+        "",
+      ],
+      [
+        "event loop delay with the cleaner, p50 / p99 / p99.9 / max",
+        "ms",
+        delays(cleaning),
+        "",
+        "",
+      ],
+      [
+        "increase in p99.9",
         "ms",
         difference.toFixed(1),
         `under ${DELAY_DIFFERENCE_MS_MAX} ms`,
         met(difference < DELAY_DIFFERENCE_MS_MAX),
       ],
       [
-        "the most resident memory while it is compacted",
+        "peak resident memory during compaction",
         "MiB",
         residentMiB.toFixed(0),
         `under ${RESIDENT_MIB_MAX} MiB`,

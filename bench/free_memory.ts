@@ -1,27 +1,27 @@
 /**
- * Keeps the machine's free memory in use, as it is on a server that has run for a while: for loads that
- * write so much that new memory is what they would measure.
+ * Fills free memory with page cache, as on a server that has been up for a while. Otherwise,
+ * write-heavy workloads would mostly measure the cost of faulting in new memory.
  *
- * What a virtual machine leaves free goes back to its host, and is paid for again at the next use: a
- * broker that writes a GB into the page cache takes 1.4 CPU seconds for it instead of 0.4, whichever
- * broker it is. Where the page cache has all memory, its oldest pages are used again, without the host.
+ * A virtual machine returns free memory to its host, and pays to get it back: with either broker,
+ * writing 1 GB to the page cache then takes 1.4 CPU seconds instead of 0.4. If the page cache
+ * already holds all memory, the kernel reuses its oldest pages without involving the host.
  */
 
-/** What is left free, in bytes: somewhat more than what the kernel itself keeps. */
-const LEFT_BYTES = 512 * 1024 ** 2;
+/** The memory to leave free: slightly more than the kernel's reserve. */
+const RESERVED_BYTES = 512 * 1024 ** 2;
 
-const PIECE_BYTES = 1024 ** 2;
+const CHUNK_BYTES = 1024 ** 2;
 
 /**
- * Has the page cache take what is free: with a file in `folder` that takes no room on the disk, being
- * one hole, and is read once. The memory is free again when the file is removed.
+ * Fills the page cache by reading a sparse file in `directory`, which uses no disk space. Deleting
+ * the file frees the memory.
  */
-export async function useFreeMemory(folder: string): Promise<void> {
-  const bytes = Deno.systemMemoryInfo().free - LEFT_BYTES;
-  if (bytes < PIECE_BYTES) return;
-  const path = await Deno.makeTempFile({ dir: folder, prefix: "hole-" });
+export async function useFreeMemory(directory: string): Promise<void> {
+  const bytes = Deno.systemMemoryInfo().free - RESERVED_BYTES;
+  if (bytes < CHUNK_BYTES) return;
+  const path = await Deno.makeTempFile({ dir: directory, prefix: "hole-" });
   using file = await Deno.open(path, { read: true, write: true });
   await file.truncate(bytes);
-  const piece = new Uint8Array(PIECE_BYTES);
-  while (await file.read(piece) !== null);
+  const chunk = new Uint8Array(CHUNK_BYTES);
+  while (await file.read(chunk) !== null);
 }

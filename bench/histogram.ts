@@ -1,13 +1,16 @@
-/** Percentiles of many durations in little memory: the one place that imports `hdr-histogram-js`. */
+/**
+ * Computes latency percentiles in constant memory. This is the only module that imports
+ * `hdr-histogram-js`.
+ */
 import { build } from "hdr-histogram-js";
 
-/** Whatever takes longer counts as this long, in microseconds: an hour. */
+/** One hour. Longer durations are clamped to this value. */
 const US_MAX = 3_600_000_000;
 
-/** Significant digits that are kept of each duration. */
+/** The number of significant digits recorded for each duration. */
 const DIGITS = 3;
 
-/** Durations in microseconds. */
+/** A histogram of durations in microseconds. */
 export class Histogram {
   private readonly counts = build({
     lowestDiscernibleValue: 1,
@@ -16,7 +19,7 @@ export class Histogram {
     useWebAssembly: false,
   });
 
-  /** Counts a duration, `times` times. */
+  /** Records `times` occurrences of a duration. */
   record(us: number, times = 1): void {
     this.counts.recordValueWithCount(Math.min(US_MAX, Math.max(0, Math.round(us))), times);
   }
@@ -25,9 +28,9 @@ export class Histogram {
     return this.counts.totalCount;
   }
 
-  /** The duration that `share` of all did not exceed: 0.99 for the 99th percentile. */
-  at(share: number): number {
-    return this.counts.getValueAtPercentile(share * 100);
+  /** Returns the duration at a quantile, such as 0.99 for the 99th percentile. */
+  at(quantile: number): number {
+    return this.counts.getValueAtPercentile(quantile * 100);
   }
 
   reset(): void {

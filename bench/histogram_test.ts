@@ -1,7 +1,7 @@
 import { assertEquals } from "../lib/testing/assert.ts";
 import { Histogram } from "./histogram.ts";
 
-Deno.test("histogram: percentiles of what was counted, to three digits", () => {
+Deno.test("Histogram: reports percentiles to three significant digits", () => {
   const histogram = new Histogram();
   for (let us = 1; us <= 1000; us++) histogram.record(us);
   assertEquals([histogram.count, histogram.at(0.5), histogram.at(0.99)], [1000, 500, 990]);
@@ -11,7 +11,7 @@ Deno.test("histogram: percentiles of what was counted, to three digits", () => {
   assertEquals(histogram.count, 0);
 });
 
-Deno.test("histogram: what lies beyond its range counts as the longest or the shortest", () => {
+Deno.test("Histogram: clamps values that are out of range", () => {
   const histogram = new Histogram();
   histogram.record(Infinity);
   histogram.record(-5);

@@ -1,4 +1,4 @@
-/** What the figures were measured on, and with which versions. */
+/** Describes the hardware and software versions of a benchmark run. */
 import { PROJECT } from "./brokers/takhin.ts";
 import { kcatVersion } from "./loads/kcat.ts";
 import { rdkafkaVersion } from "./loads/rdkafka.ts";
@@ -6,12 +6,15 @@ import { run } from "./programs.ts";
 
 const GIB = 1024 ** 3;
 
-/** What the report itself changes does not make other figures of the ones it holds. */
-const REPORT = ["RESULTS.md", "results.json", "plots", "missed.yaml"].map((name) =>
+/**
+ * Changes to the report files do not affect measurements, so they do not mark the commit as
+ * modified.
+ */
+const REPORT_PATHSPECS = ["RESULTS.md", "results.json", "plots", "missed.yaml"].map((name) =>
   `:(exclude)bench/${name}`
 );
 
-/** Rows for the head of the results. */
+/** Returns the rows of the report's environment table. */
 export async function describeMachine(kafkaVersion: string): Promise<string[][]> {
   const cpu = /^model name\s*: (.*)$/m.exec(await Deno.readTextFile("/proc/cpuinfo"))?.[1];
   const memoryGib = Math.round(Deno.systemMemoryInfo().total / GIB);
@@ -25,10 +28,10 @@ export async function describeMachine(kafkaVersion: string): Promise<string[][]>
   ];
 }
 
-/** The commit that is measured, and whether there is more than it. */
+/** Returns the current commit, with a suffix if the working tree has uncommitted changes. */
 export async function describeCommit(): Promise<string> {
   const git = (...args: string[]) => run(["git", "-C", PROJECT, ...args]);
   const commit = (await git("rev-parse", "--short", "HEAD")).trim();
-  const changes = (await git("status", "--porcelain", "--", ".", ...REPORT)).trim();
-  return changes === "" ? commit : `${commit} with changes`;
+  const changes = (await git("status", "--porcelain", "--", ".", ...REPORT_PATHSPECS)).trim();
+  return changes === "" ? commit : `${commit} with uncommitted changes`;
 }

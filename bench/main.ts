@@ -1,8 +1,8 @@
 /**
- * `deno task bench [PART...]`: measures Takhin, in small parts alone and as a whole beside Apache
- * Kafka on the same machine, in rounds in which the brokers take turns. Without parts it is a short
- * form of the essential ones, of about 3 minutes. Prints a table a part; `--write` takes them
- * into `bench/RESULTS.md`.
+ * `deno task bench [PART...]`: runs microbenchmarks, and compares Takhin with Apache Kafka on the
+ * same machine, alternating between the brokers in each round. With no parts, it does a quick run
+ * of the essential ones in about 3 minutes. Prints one table per part. `--write` saves them to
+ * `bench/RESULTS.md`.
  */
 import { ArgumentError, type Arguments, type Options, readArguments } from "../lib/text/args.ts";
 import { joinPath } from "../lib/fs/files.ts";
@@ -14,52 +14,62 @@ import { describeCommit, describeMachine } from "./machine.ts";
 import { PARTS } from "./parts.ts";
 import { type PartContext, withBrokers } from "./parts/part.ts";
 import { readReport, withSection, writeReport } from "./report/report.ts";
-import { type Section, sectionMarkdown, type TextSection } from "./report/section.ts";
+import { sectionMarkdown } from "./report/section.ts";
+import type { Section, TextSection } from "./result_types.ts";
 import { Results, TAKHIN } from "./results.ts";
 
 const OPTIONS = {
-  full: { summary: "All parts with all they have: the whole table, over two hours." },
-  rounds: { value: "N", letter: "r", summary: "Rounds that count (5; 2 in the short form)." },
+  full: { summary: "Run every part with every workload (takes over two hours)." },
+  rounds: {
+    value: "N",
+    letter: "r",
+    summary: "Number of measured rounds (default: 5, or 2 in a quick run).",
+  },
   only: {
     value: "TEXT",
-    summary: "Only loads whose name contains this, where a part has several.",
+    summary: "Run only the workloads whose name contains TEXT.",
   },
-  percent: { value: "N", summary: "How much of each load is done (100), to try a part: no more." },
-  minutes: { value: "N", summary: "How long the soak is (24)." },
+  percent: {
+    value: "N",
+    summary: "Scale each workload to N percent, for trial runs only (default: 100).",
+  },
+  minutes: { value: "N", summary: "Duration of the soak part in minutes (default: 24)." },
   partitions: { value: "N", summary: "Partition count of the scale part (default: 10000)." },
   "kafka-home": {
     value: "FOLDER",
-    summary: "An unpacked release of Kafka, jars in libs/ (KAFKA_HOME).",
+    summary: "Unpacked Kafka release with jars in libs/ (default: $KAFKA_HOME).",
   },
-  "without-kafka": { summary: "Measures Takhin alone; Kafka's tools are still needed." },
+  "without-kafka": { summary: "Measure only Takhin. Kafka's tools are still required." },
   against: {
     value: "NAME=FOLDER",
     repeated: true,
-    summary: "Measures another checkout of Takhin too.",
+    summary: "Also measure another checkout of Takhin; can be repeated.",
   },
-  date: { value: "TEXT", summary: "The date that the results bear (BENCH_DATE)." },
-  write: { summary: "Takes what is measured into bench/RESULTS.md; with --full or parts." },
-  render: { summary: "Writes bench/RESULTS.md anew, after a change of bench/missed.yaml." },
-  help: { letter: "h", summary: "Shows this." },
+  date: { value: "TEXT", summary: "Date to record with the results (default: $BENCH_DATE)." },
+  write: { summary: "Save the results to bench/RESULTS.md. Requires --full or named parts." },
+  render: { summary: "Regenerate bench/RESULTS.md, for example after editing bench/missed.yaml." },
+  help: { letter: "h", summary: "Show this help." },
 } as const satisfies Options;
 
-const ALL = Object.keys(PARTS);
+const PART_NAMES = Object.keys(PARTS);
 const ROUNDS = 5;
-const BRIEF_ROUNDS = 2;
-const BRIEF_PERCENT = 12;
+const QUICK_ROUNDS = 2;
+const QUICK_PERCENT = 12;
 const SOAK_MINUTES = 24;
 const SCALE_PARTITIONS = 10_000;
 const SCALE_PARTITIONS_MIN = 100;
 
-const RUN_FOLDER = joinPath(PROJECT, ".cache/bench/run");
+const RUN_DIRECTORY = joinPath(PROJECT, ".cache/bench/run");
 
 function kinds(args: Arguments, kafka: Kafka): BrokerKind[] {
-  const others = args.texts("against").map((text) => {
+  const otherCheckouts = args.texts("against").map((text) => {
     const at = text.indexOf("=");
-    if (at <= 0) throw new ArgumentError(`--against: "${text}" is not of the form NAME=FOLDER`);
+    if (at <= 0) {
+      throw new ArgumentError(`invalid value "${text}" for --against: expected NAME=FOLDER`);
+    }
     return takhin(text.slice(0, at), text.slice(at + 1));
   });
-  return [takhin(TAKHIN, PROJECT), ...others, ...args.has("without-kafka") ? [] : [kafka]];
+  return [takhin(TAKHIN, PROJECT), ...otherCheckouts, ...args.has("without-kafka") ? [] : [kafka]];
 }
 
 const kafkaFrom = (args: Arguments) =>
@@ -76,7 +86,7 @@ function help(): string {
   return [
     "Usage: deno task bench [PART]... [OPTION]...",
     "",
-    "Without parts: the essential of those marked *, in about 3 minutes.",
+    "With no parts, does a quick run of the parts marked * (about 3 minutes).",
     "",
     "Parts:",
     ...parts,
@@ -86,77 +96,88 @@ function help(): string {
   ].join("\n");
 }
 
-async function inEmptyFolder<T>(use: (folder: string) => Promise<T>): Promise<T> {
-  await Deno.mkdir(RUN_FOLDER, { recursive: true });
-  const folder = await Deno.makeTempDir({ dir: RUN_FOLDER });
+async function inEmptyDirectory<T>(use: (directory: string) => Promise<T>): Promise<T> {
+  await Deno.mkdir(RUN_DIRECTORY, { recursive: true });
+  const directory = await Deno.makeTempDir({ dir: RUN_DIRECTORY });
   try {
-    return await use(folder);
+    return await use(directory);
   } finally {
-    await Deno.remove(folder, { recursive: true });
+    await Deno.remove(directory, { recursive: true });
   }
 }
 
-/** What is to be run, and how. Throws `ArgumentError`. */
+/** Determines which parts to run, and with which settings. Throws `ArgumentError`. */
 function plan(args: Arguments) {
   const full = args.has("full");
   const named = args.positional;
-  const unknown = named.find((part) => !ALL.includes(part));
+  const unknown = named.find((part) => !PART_NAMES.includes(part));
   if (unknown !== undefined) {
-    throw new ArgumentError(`unknown part ${unknown}; there are ${ALL.join(", ")}`);
+    throw new ArgumentError(`unknown part ${unknown}; valid parts are ${PART_NAMES.join(", ")}`);
   }
-  const brief = !full && named.length === 0;
-  const parts = named.length > 0 ? named : ALL.filter((name) => full || PARTS[name].essential);
+  const quick = !full && named.length === 0;
+  const parts = named.length > 0
+    ? named
+    : PART_NAMES.filter((name) => full || PARTS[name].essential);
   const only = args.text("only") ?? "";
-  const percent = args.integer("percent", 1) ?? (brief ? BRIEF_PERCENT : 100);
+  const percent = args.integer("percent", 1) ?? (quick ? QUICK_PERCENT : 100);
   const partitions = args.integer("partitions", SCALE_PARTITIONS_MIN) ?? SCALE_PARTITIONS;
   const partial = percent !== 100 || only !== "" || args.has("without-kafka") ||
     args.texts("against").length > 0 || partitions !== SCALE_PARTITIONS;
   if (args.has("write") && partial) {
-    throw new ArgumentError("--write needs whole parts, beside Kafka alone");
+    throw new ArgumentError(
+      "--write requires unmodified workloads; remove --percent, --only, --partitions, " +
+        "--without-kafka and --against",
+    );
   }
-  const rounds = args.integer("rounds", 1) ?? (brief ? BRIEF_ROUNDS : ROUNDS);
+  const rounds = args.integer("rounds", 1) ?? (quick ? QUICK_ROUNDS : ROUNDS);
   const soakMinutes = args.integer("minutes", 1) ?? SOAK_MINUTES;
-  return { parts, brief, only, scale: percent / 100, rounds, soakMinutes, partitions };
+  return { parts, quick, only, scale: percent / 100, rounds, soakMinutes, partitions };
 }
 
 type Plan = ReturnType<typeof plan>;
 
-async function contextOf(args: Arguments, plan: Plan, folder: string): Promise<PartContext> {
+async function contextOf(args: Arguments, plan: Plan, directory: string): Promise<PartContext> {
   const kafka = await kafkaFrom(args);
-  // A short run has no time for it.
-  return { ...plan, warmupRounds: plan.brief ? 0 : 1, brokers: kinds(args, kafka), kafka, folder };
+  // A quick run skips the warm-up round.
+  return {
+    ...plan,
+    warmupRounds: plan.quick ? 0 : 1,
+    brokers: kinds(args, kafka),
+    kafka,
+    directory,
+  };
 }
 
 async function runPart(name: string, args: Arguments, plan: Plan): Promise<Section | TextSection> {
   const { run } = PARTS[name];
-  const results = await inEmptyFolder(async (folder) =>
-    "alone" in run
-      ? await run.alone(plan.rounds, folder, plan)
-      : await run.beside(await contextOf(args, plan, folder))
+  const results = await inEmptyDirectory(async (directory) =>
+    "standalone" in run
+      ? await run.standalone(plan.rounds, directory, plan)
+      : await run.comparison(await contextOf(args, plan, directory))
   );
   return results instanceof Results ? results.section() : results;
 }
 
-/** Plots are drawn only with `--write`. */
+/** Omits the plots, which are generated only with `--write`. */
 function print(section: Section | TextSection): void {
   console.log(`\n${sectionMarkdown("plots" in section ? { ...section, plots: [] } : section)}`);
 }
 
-const BRIEF_NOTE =
-  "The short form, to see that nothing has become slow. Java compiles all the while, so that " +
-  "Kafka looks slower than it is: --full measures it warm.";
+const QUICK_NOTE =
+  "Quick run to check for regressions. The JVM is still warming up, so Kafka looks slower " +
+  "than it is. Use --full for a fair comparison.";
 
-/** The essential parts, one after the other with the same brokers. */
-async function runBrief(args: Arguments, plan: Plan): Promise<void> {
-  console.log(BRIEF_NOTE);
-  await inEmptyFolder(async (folder) => {
-    const context = await contextOf(args, plan, folder);
+/** Runs the essential parts in sequence on the same broker processes. */
+async function runQuick(args: Arguments, plan: Plan): Promise<void> {
+  console.log(QUICK_NOTE);
+  await inEmptyDirectory(async (directory) => {
+    const context = await contextOf(args, plan, directory);
     await withBrokers(context, async (running) => {
       for (const name of plan.parts) {
         const { run } = PARTS[name];
-        if ("alone" in run) continue;
-        const results = await inEmptyFolder((folder) =>
-          run.beside({ ...context, running, folder })
+        if ("standalone" in run) continue;
+        const results = await inEmptyDirectory((directory) =>
+          run.comparison({ ...context, running, directory })
         );
         print(results.section());
       }
@@ -168,10 +189,10 @@ async function main(args: Arguments): Promise<void> {
   if (args.has("help")) return console.log(help());
   if (args.has("render")) return await writeReport(await readReport());
   const planned = plan(args);
-  if (planned.brief) return await runBrief(args, planned);
+  if (planned.quick) return await runQuick(args, planned);
   const commit = await describeCommit();
   const date = args.text("date") ?? Deno.env.get("BENCH_DATE");
-  const rounds = planned.rounds === 1 ? "one round" : `${planned.rounds} rounds`;
+  const rounds = planned.rounds === 1 ? "1 round" : `${planned.rounds} rounds`;
   const measured = [`commit ${commit}`, rounds, ...date ? [date] : []];
   const sections: (Section | TextSection)[] = [];
   for (const name of planned.parts) {
@@ -179,10 +200,10 @@ async function main(args: Arguments): Promise<void> {
     print(section);
     sections.push(section);
     if (!args.has("write")) continue;
-    // After each part, so that what is measured is kept whatever happens to the next one.
+    // Save after each part, so that a later failure does not lose these results.
     const environment = await describeMachine((await kafkaFrom(args)).version);
     const report = { ...await readReport(), environment };
-    const complete = ALL.length === sections.length;
+    const complete = PART_NAMES.length === sections.length;
     await writeReport(complete ? { environment, sections } : withSection(report, section));
   }
 }

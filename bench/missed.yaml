@@ -1,80 +1,82 @@
-# Why targets are missed, found by profile: the section's title, the row's name, the reason. After a change,
-# `deno task bench --render` writes it into RESULTS.md. A row that only just meets its target keeps its reason
-# here, for the next time.
+# Explanations of missed targets, based on profiles, by section title and row name. After editing, run
+# `deno task bench --render` to update RESULTS.md. Keep the entries of rows that narrowly meet their
+# target, because a later run may miss it.
 Produce:
   Java, 1 KiB: >-
-    The client fills the machine: it takes 1.6 to 1.7 of the two cores, about half a core of that for compiling
-    its own code. The broker takes 0.4.
+    The client saturates the machine: it uses 1.6 to 1.7 of the two cores, including about half a core for JIT
+    compilation. The broker uses 0.4 cores.
   "Java, 1 KiB: CPU": >-
-    A batch costs the broker four system calls (wait, receive, write, send), which is the least possible. They
-    take 50 % of its time, the runtime between them 29 %, the broker's own code 13 %, checksums 2 %.
+    Each batch costs the broker the minimum of four system calls (wait, receive, write, send). They account for
+    50 % of its CPU time, the runtime for 29 %, the broker's code for 13 % and checksums for 2 %.
   Java, 1 KiB, 3 producers: >-
-    The clients fill the machine: they take 1.5 to 1.7 of the two cores, half of that for compiling their own
-    code. The broker takes 0.2.
-  Java, 100 B: The client fills the machine, as with 1 KiB. The broker takes a fifth of a core.
-  "Java, 100 B: CPU": The same as with 1 KiB.
+    The clients saturate the machine: they use 1.5 to 1.7 of the two cores, half of it for JIT compilation. The
+    broker uses 0.2 cores.
+  Java, 100 B: The client saturates the machine, as with 1 KiB records. The broker uses 0.2 cores.
+  "Java, 100 B: CPU": Same cause as with 1 KiB records.
   "Java, 1 KiB, lz4: CPU": >-
-    The same as without compression, and the broker decompresses the records to check them.
+    Same cause as without compression. The broker also decompresses the records to validate them.
   "Java, 1 KiB, zstd": >-
-    The client's thread that makes and compresses the records takes 77 to 95 % of a core, the broker 30 to 55 %.
+    The client thread that generates and compresses records uses 77 to 95 % of a core. The broker uses 30 to 55 %.
   "Java, 1 KiB, zstd: CPU": >-
-    Over half of the broker's time goes into decompressing the records to check them. The rest is the same as
+    The broker spends over half of its CPU time decompressing records to validate them. The rest is the same as
     without compression.
   librdkafka, 1 KiB: >-
-    The machine is full, and the client is the limit: its two threads take one core between them, and wait for
-    the lock of the C library's malloc. The broker takes 0.6, two thirds of it in the kernel (page cache and
-    socket). With jemalloc in the client the ratio is 1.9, and 1.8 with acks=1.
-  librdkafka, 1 KiB, acks=1: The same as with acks=all.
+    The machine is saturated and the client is the bottleneck: its two threads use one core in total and contend
+    for the lock in libc's malloc. The broker uses 0.6 cores, two thirds of it in the kernel (page cache and
+    socket). With jemalloc in the client, the ratio is 1.9, or 1.8 with acks=1.
+  librdkafka, 1 KiB, acks=1: Same cause as with acks=all.
 Consume:
   tail, librdkafka, 100 B: >-
-    The client is the limit. One of its threads allocates every record, another frees it, and both wait for the
-    lock of the C library's malloc, longer if the broker delivers faster: 28 % of the client's time with Takhin,
-    13 % with Kafka. With jemalloc in the client, for both brokers, the ratio is 1.22 from the tail and 1.14 from
-    files, with 0.50 and 0.58 of Kafka's processor time.
-  "tail, librdkafka, 100 B: CPU": The same cause.
-  files, librdkafka, 100 B: The same as from the tail.
-Latency from end to end:
+    The client is the bottleneck. One of its threads allocates each record and another frees it, so they contend
+    for the lock in libc's malloc. A faster broker increases the contention, which takes 28 % of the client's time
+    with Takhin and 13 % with Kafka. With jemalloc in the client for both brokers, the throughput ratio is 1.22
+    from the tail and 1.14 from files, at 0.50 and 0.58 of Kafka's CPU time.
+  "tail, librdkafka, 100 B: CPU": Same cause as for throughput.
+  files, librdkafka, 100 B: Same cause as when reading the tail.
+End-to-end latency:
   20 MB/s, p50: >-
-    Of about 390 us, the generator, the kernel and the runtime take 290: a bare program on the same runtime that
-    only passes the same bytes on is as slow.
+    The load generator, the kernel and the runtime account for 290 of about 390 us. A minimal program on the same
+    runtime that only forwards the same bytes takes that long.
   20 MB/s, p99: >-
-    The virtual machine stops for 1 to 5 ms several times a second, broker and generator at the same moments, in
-    system calls that wait for nothing (100 bytes received). On 2026-12-18, when it stopped less often, the same
-    load had a p99 of 1.5 ms beside Kafka's 4.0 (0.39 x), and a p99.9 of 5.0 beside 16.4 (0.30 x).
-  20 MB/s, p99.9: The same as p99.
+    The virtual machine stalls for 1 to 5 ms several times per second. The broker and the load generator stall at
+    the same moments, in system calls that do not block (receiving 100 bytes). On 2026-12-18, when stalls were less
+    frequent, the same workload had a p99 of 1.5 ms vs. Kafka's 4.0 ms (0.39 x), and a p99.9 of 5.0 ms vs. 16.4 ms
+    (0.30 x).
+  20 MB/s, p99.9: Same cause as for p99.
 TLS handshakes:
-  "others wait: longest": >-
-    Up to 64 handshakes are under way at a time, and the answers of their clients come together: OpenSSL takes
-    half of such a turn. Without another broker in memory, the longest wait was 10 ms (4 to 22).
+  "Metadata latency: max": >-
+    Up to 64 handshakes are in progress at a time, and their clients' replies arrive together. OpenSSL takes half
+    of such an event loop iteration. With no other broker in memory, the maximum was 10 ms (4 to 22).
 TLS:
   "produce: CPU": >-
-    Without TLS, a GiB in the producer's batches of 16 KiB takes 6.2 s, four system calls for each. Encryption adds
-    2.3 s.
+    Without TLS, 1 GiB in the producer's 16 KiB batches takes 6.2 s, at four system calls per batch. Encryption
+    adds 2.3 s.
   "consume: CPU": >-
-    Without TLS, records leave from their file without a copy. Here each record of 16 KiB is read, encrypted and
-    copied twice.
+    Without TLS, records are sent from the file with zero-copy. With TLS, each 16 KiB TLS record is read, encrypted
+    and copied twice.
 Three nodes:
   memory after the run (VmRSS of all nodes): >-
-    Three processes hold three runtimes: 105 MiB each at rest, 45 of which are the program's file, which they share
-    and VmRSS counts for each.
+    Each of the three processes has a runtime and uses 105 MiB when idle. Of that, 45 MiB is the shared executable,
+    which VmRSS counts once per process.
 Memory:
-  at rest (VmRSS): >-
-    The code of clusters, security and HTTP is loaded at the start; that of console, registry and proxy with
-    their first request. The runtime alone takes 34 MiB.
+  idle (VmRSS): >-
+    The cluster, security and HTTP code is loaded at startup. The console, registry and proxy are loaded on their
+    first request. The runtime alone uses 34 MiB.
 Schema registry and REST proxy:
-  "a look-up by id: CPU": >-
-    The node's own code takes 25 us. Most of the rest is system calls: each HTTP connection is passed on to the
-    runtime's server, which can neither limit connections nor renew its keys.
-  "a producer's p99 beside a stream : alone": >-
-    A stream that is sent as fast as it is taken fills the node's one thread, and a producer waits for several of
-    its turns. Beside a stream of 20,000 records a second the p99 was 2.5 ms, and 1.3 ms alone (five rounds).
+  "lookup by ID: CPU": >-
+    Takhin's code takes 25 us. Most of the rest is system calls: each HTTP connection is proxied to the runtime's
+    HTTP server, which can neither limit connections nor reload its TLS keys.
+  producer p99 during streaming produce, relative to baseline: >-
+    An unthrottled stream saturates the node's single thread, so a producer waits for several event loop
+    iterations. With a stream of 20,000 records per second, the p99 was 2.5 ms vs. a baseline of 1.3 ms (five
+    rounds).
 Metrics and console:
-  first rows of topics: >-
-    It is the first view after a start: the node loads the console's code (0.4 s) and compresses its files, and
-    the browser has just started. Opened again in a new window, it takes 0.4 s.
-  "a producer's p99 beside an open overview and a search : alone": >-
-    Browser, search, load generator and node share two cores. Each piece of a search is a new buffer, and these
-    have the node's garbage collector stop it for 2 to 5 ms now and then.
+  "time to first rows: topics": >-
+    This is the first page view after startup: the node loads the console code (0.4 s) and compresses its assets,
+    and the browser has just launched. A second visit in a new window takes 0.4 s.
+  producer p99 during an open overview and a search, relative to baseline: >-
+    The browser, the search, the load generator and the node share two cores. The search allocates a new buffer for
+    each chunk, which causes occasional garbage collection pauses of 2 to 5 ms.
 Three nodes with many partitions:
   idle CPU of the busiest node: >-
     The measurement starts 15 s after a write to every partition. In a separate profile, most 5-second intervals

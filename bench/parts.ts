@@ -1,4 +1,4 @@
-/** All parts of the benchmark, in the order in which they are run. */
+/** All parts of the benchmark, in execution order. */
 import { compactionResults } from "./compaction.ts";
 import { consolePart } from "./http/console.ts";
 import { schemas } from "./http/schemas.ts";
@@ -23,91 +23,108 @@ import { tls } from "./parts/tls.ts";
 import { topics } from "./parts/topics.ts";
 import { transactions } from "./parts/transactions.ts";
 import { unbatched } from "./parts/unbatched.ts";
-import type { TextSection } from "./report/section.ts";
+import type { TextSection } from "./result_types.ts";
 import type { Results } from "./results.ts";
 import { scaleResults } from "./scale/scale.ts";
 import { storageResults } from "./storage.ts";
 
-/** A part that needs no broker beside it; `folder` is empty, and removed afterwards. */
+/**
+ * A part that is not compared with Kafka. `directory` is empty, and the caller removes it
+ * afterward.
+ */
 export type LonePart = (
   rounds: number,
-  folder: string,
+  directory: string,
   options: { readonly partitions: number; readonly only: string },
 ) => Promise<Results | TextSection>;
 
 export interface PartEntry {
   readonly summary: string;
-  readonly run: { readonly beside: Part } | { readonly alone: LonePart };
-  /** Part of the short form, which runs these in this order. */
+  readonly run: { readonly comparison: Part } | { readonly standalone: LonePart };
+  /** Set if the part is included in a quick run. */
   readonly essential?: true;
 }
 
 export const PARTS: Readonly<Record<string, PartEntry>> = {
   memory: {
-    summary: "resident memory at rest and under load",
-    run: { beside: memory },
+    summary: "resident memory when idle and under load",
+    run: { comparison: memory },
     essential: true,
   },
   produce: {
     summary: "Java and librdkafka producers; compression; CPU",
-    run: { beside: produce },
+    run: { comparison: produce },
     essential: true,
   },
   consume: {
     summary: "Java and librdkafka consumers, from memory and files; CPU",
-    run: { beside: consume },
+    run: { comparison: consume },
     essential: true,
   },
   latency: {
-    summary: "from end to end at fixed rates",
-    run: { beside: latency },
+    summary: "end-to-end latency at fixed rates",
+    run: { comparison: latency },
     essential: true,
   },
-  cluster: { summary: "three nodes that replicate", run: { beside: cluster } },
-  tls: { summary: "Java producer and consumer over TLS; CPU", run: { beside: tls } },
-  handshakes: { summary: "1,000 clients that come by TLS at once", run: { beside: handshakes } },
+  cluster: { summary: "three nodes with replication", run: { comparison: cluster } },
+  tls: { summary: "Java producer and consumer over TLS; CPU", run: { comparison: tls } },
+  handshakes: { summary: "1,000 concurrent TLS handshakes", run: { comparison: handshakes } },
   unbatched: {
-    summary: "requests of one record on 50 connections",
-    run: { beside: unbatched },
+    summary: "single-record requests on 50 connections",
+    run: { comparison: unbatched },
     essential: true,
   },
   startup: {
-    summary: "from launch to the first answer",
-    run: { beside: startup },
+    summary: "time from launch to the first response",
+    run: { comparison: startup },
     essential: true,
   },
-  topics: { summary: "1,000 topics of 10 partitions", run: { beside: topics } },
+  topics: { summary: "1,000 topics of 10 partitions", run: { comparison: topics } },
   responsiveness: {
-    summary: "how long clients wait beside long work",
-    run: { beside: responsiveness },
+    summary: "client latency during long-running operations",
+    run: { comparison: responsiveness },
   },
   console: {
     summary: "metrics, pages and a search with 5,000 topics",
-    run: { beside: consolePart },
+    run: { comparison: consolePart },
   },
-  schemas: { summary: "the schema registry and the REST proxy", run: { beside: schemas } },
-  partitions: { summary: "making a topic of 1,000 partitions", run: { beside: partitions } },
-  connections: { summary: "memory of 5,000 idle connections", run: { beside: connections } },
-  groups: { summary: "1,000 groups that only heartbeat", run: { beside: groups } },
-  transactions: { summary: "a transactional producer", run: { beside: transactions } },
-  limit: { summary: "produce beside a raw socket and a raw file", run: { beside: limit } },
+  schemas: { summary: "the schema registry and the REST proxy", run: { comparison: schemas } },
+  partitions: {
+    summary: "creating a topic with 1,000 partitions",
+    run: { comparison: partitions },
+  },
+  connections: { summary: "memory of 5,000 idle connections", run: { comparison: connections } },
+  groups: {
+    summary: "1,000 consumer groups that only send heartbeats",
+    run: { comparison: groups },
+  },
+  transactions: { summary: "a transactional producer", run: { comparison: transactions } },
+  limit: {
+    summary: "produce compared with raw socket and file writes",
+    run: { comparison: limit },
+  },
   throughput: {
     summary: "by record size, batch size, partitions, connections",
-    run: { beside: throughput },
+    run: { comparison: throughput },
   },
-  soak: { summary: "growth and drift at half load", run: { beside: soak } },
+  soak: { summary: "memory growth and latency drift at half load", run: { comparison: soak } },
   scale: {
     summary: "three nodes with 10,000 partitions: latency, failover, restarts",
-    run: { alone: (_rounds, folder, { partitions }) => scaleResults(folder, partitions) },
+    run: {
+      standalone: (_rounds, directory, { partitions }) => scaleResults(directory, partitions),
+    },
   },
   overload: {
     summary: "how long a producer waits while other clients overload a secured node",
-    run: { alone: (_rounds, folder, { only }) => overloadResults(folder, only) },
+    run: { standalone: (_rounds, directory, { only }) => overloadResults(directory, only) },
   },
-  storage: { summary: "the storage engine beside the disk", run: { alone: storageResults } },
+  storage: {
+    summary: "the storage engine compared with raw disk I/O",
+    run: { standalone: storageResults },
+  },
   compaction: {
-    summary: "the cleaner while a broker works",
-    run: { alone: (_rounds, folder) => compactionResults(folder) },
+    summary: "log compaction under load",
+    run: { standalone: (_rounds, directory) => compactionResults(directory) },
   },
-  micro: { summary: "small parts alone", run: { alone: microResults } },
+  micro: { summary: "microbenchmarks", run: { standalone: microResults } },
 };

@@ -1,33 +1,35 @@
-/** Foreign programs: run to their end within a time, with what they wrote. */
+/** Runs external programs with a timeout and captures their output. */
 
-/** How long a program may run where nothing else is said, in milliseconds. */
+/** The default timeout. */
 const TIMEOUT_MS = 600_000;
 
-/** How much of a program's output an error quotes, in characters. */
+/** The maximum length of the output that an error message includes. */
 const QUOTED_CHARS = 2000;
 
-/** A program is missing, failed, took too long, or wrote what nobody expected. */
+/** A program is missing, failed, timed out, or printed unexpected output. */
 export class ProgramError extends Error {
   override name = "ProgramError";
 }
 
 export interface RunOptions {
-  readonly folder?: string;
+  readonly directory?: string;
   readonly environment?: Readonly<Record<string, string>>;
   readonly timeoutMs?: number;
 }
 
-/** Runs a program that must succeed. Returns what it wrote, to either stream. */
+/**
+ * Runs a program and returns its stdout followed by its stderr. Throws `ProgramError` if it fails.
+ */
 export async function run(
   [program, ...args]: readonly string[],
-  { folder, environment, timeoutMs = TIMEOUT_MS }: RunOptions = {},
+  { directory, environment, timeoutMs = TIMEOUT_MS }: RunOptions = {},
 ): Promise<string> {
   const signal = AbortSignal.timeout(timeoutMs);
   let output: Deno.CommandOutput;
   try {
     output = await new Deno.Command(program, {
       args,
-      cwd: folder,
+      cwd: directory,
       env: environment,
       signal,
       stdin: "null",
@@ -35,24 +37,28 @@ export async function run(
       stderr: "piped",
     }).output();
   } catch (error) {
-    throw new ProgramError(`${program} cannot be run: ${(error as Error).message}`);
+    throw new ProgramError(`failed to run ${program}: ${(error as Error).message}`);
   }
   const decoder = new TextDecoder();
   const text = decoder.decode(output.stdout) + decoder.decode(output.stderr);
-  if (signal.aborted) throw new ProgramError(`${program} did not end within ${timeoutMs} ms`);
+  if (signal.aborted) throw new ProgramError(`${program} timed out after ${timeoutMs} ms`);
   if (!output.success) {
     throw new ProgramError(
-      `${program} ${args.join(" ")} ended with ${output.code}: ${text.slice(-QUOTED_CHARS)}`,
+      `${program} ${args.join(" ")} exited with code ${output.code}: ` +
+        `${text.slice(-QUOTED_CHARS)}`,
     );
   }
   return text;
 }
 
-/** The groups of the last match of `pattern`, which must have the flag g. Throws `ProgramError`. */
+/**
+ * Returns the last match of `pattern`, which must have the `g` flag. Throws `ProgramError` if
+ * nothing matches.
+ */
 export function lastMatch(program: string, text: string, pattern: RegExp): RegExpMatchArray {
   const match = [...text.matchAll(pattern)].at(-1);
   if (match !== undefined) return match;
   throw new ProgramError(
-    `${program} did not write what was expected: ${text.slice(-QUOTED_CHARS)}`,
+    `unexpected output from ${program}: ${text.slice(-QUOTED_CHARS)}`,
   );
 }

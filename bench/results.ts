@@ -1,24 +1,29 @@
-/** What is measured: figures by broker, a value a round, and what they must be. */
-import type { Axis, Line, Plot, Row, Section } from "./report/section.ts";
+/**
+ * Collects measurements, with one value per broker and round, and evaluates them against targets.
+ */
+import type { Axis, Line, Plot, Row, Section } from "./result_types.ts";
 
-/** What a figure must be, compared with Kafka's or another reference. */
+/** A performance target, either absolute or relative to Kafka or another reference. */
 export interface Target {
   readonly text: string;
-  /** Whether Takhin's median meets it; `kafka` is null where the reference was not measured. */
+  /**
+   * Returns whether Takhin's median meets the target, or null if that depends on `kafka` and it was
+   * not measured.
+   */
   holds(takhin: number, kafka: number | null): boolean | null;
-  /** The bound as a share of Kafka's, and on which side of it Takhin must be. */
+  /** The bound as a multiple of Kafka's value, and the side of it on which Takhin must be. */
   readonly ratio?: { readonly share: number; readonly side: "above" | "below" };
 }
 
 export interface Figure {
   readonly name: string;
   readonly unit: string;
-  /** Digits after the point. */
+  /** The number of decimal places. */
   readonly digits?: number;
   readonly target?: Target;
 }
 
-/** At least a multiple of what Kafka has. */
+/** Requires at least `share` times Kafka's value. */
 export function atLeastOfKafka(share: number): Target {
   return {
     text: `at least ${share} x Kafka's`,
@@ -27,7 +32,7 @@ export function atLeastOfKafka(share: number): Target {
   };
 }
 
-/** At most a share of what Kafka has. */
+/** Requires at most `share` times Kafka's value. */
 export function atMostOfKafka(share: number): Target {
   return {
     text: `at most ${share} x Kafka's`,
@@ -36,18 +41,18 @@ export function atMostOfKafka(share: number): Target {
   };
 }
 
-/** Below a bound of its own, whatever Kafka has. */
+/** Requires a value below an absolute bound. */
 export function below(bound: number, text: string): Target {
   return { text, holds: (takhin) => takhin < bound };
 }
 
-/** Both of two targets. */
+/** Requires both targets. */
 export function both(first: Target, second: Target): Target {
   return {
     text: `${first.text}, ${second.text}`,
     holds(takhin, kafka) {
-      const held = [first.holds(takhin, kafka), second.holds(takhin, kafka)];
-      return held.includes(false) ? false : held.includes(null) ? null : true;
+      const outcomes = [first.holds(takhin, kafka), second.holds(takhin, kafka)];
+      return outcomes.includes(false) ? false : outcomes.includes(null) ? null : true;
     },
     ratio: first.ratio ?? second.ratio,
   };
@@ -61,24 +66,24 @@ export function median(values: readonly number[]): number {
 
 export const TAKHIN = "takhin";
 export const KAFKA = "kafka";
-/** What the machine does at most: its disk, its memory, its network. */
+/** The baseline without a broker: raw disk, memory or network performance. */
 export const RAW = "raw";
 
-/** Takhin first, then other versions of it, Kafka, and the machine. */
-function inOrder(names: readonly string[]): string[] {
+/** Orders the columns: Takhin, other checkouts of Takhin, Kafka, and the raw baseline. */
+function inColumnOrder(names: readonly string[]): string[] {
   const last = [KAFKA, RAW];
   const rank = (name: string) => name === TAKHIN ? -2 : last.indexOf(name);
   return names.toSorted((a, b) => rank(a) - rank(b));
 }
 
-/** A plot of figures that were recorded. */
+/** A plot whose points refer to recorded figures by name. */
 export interface PlotOfFigures {
-  /** The file's name, without its ending. */
+  /** The file name, without the extension. */
   readonly name: string;
   readonly title: string;
   readonly x: Axis;
   readonly y: Axis;
-  /** Each is drawn once for every broker. */
+  /** Each line is drawn once per broker. */
   readonly lines: readonly {
     readonly name?: string;
     readonly dashed?: boolean;
@@ -92,7 +97,7 @@ export class Results {
   private readonly plots: PlotOfFigures[] = [];
   private readonly drawnPlots: Plot[] = [];
 
-  /** `reference` is what Takhin is compared with. */
+  /** `reference` is the broker or baseline that Takhin is compared with. */
   constructor(
     readonly title: string,
     readonly note: string,
@@ -110,21 +115,21 @@ export class Results {
     else values.push(value);
   }
 
-  /** Plots medians of what is recorded. */
+  /** Adds a plot of the medians of recorded figures. */
   plot(plot: PlotOfFigures): void {
     this.plots.push(plot);
   }
 
-  /** Plots what is in no row. */
+  /** Adds a plot with explicit data points, which do not appear in the table. */
   draw(plot: Plot): void {
     this.drawnPlots.push(plot);
   }
 
-  /** All that was recorded, with the verdicts on it. */
+  /** Returns all recorded figures, with their targets evaluated. */
   section(): Section {
     const { title, note, reference } = this;
     const rows = [...this.figures.values()].map((entry) => this.row(entry));
-    const brokers = inOrder([...new Set(rows.flatMap(({ values }) => Object.keys(values)))]);
+    const brokers = inColumnOrder([...new Set(rows.flatMap(({ values }) => Object.keys(values)))]);
     const plots = [...this.plots.map((plot) => this.drawn(plot, brokers)), ...this.drawnPlots];
     return { title, note, reference, brokers, rows, plots };
   }

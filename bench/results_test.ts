@@ -12,7 +12,7 @@ import {
   TAKHIN,
 } from "./results.ts";
 
-Deno.test("median: the middle value, or what lies halfway between the two in the middle", () => {
+Deno.test("median(): returns the middle value, or the mean of the two middle values", () => {
   assertEquals(median([3, 1, 2]), 2);
   assertEquals(median([4, 1, 3, 2]), 2.5);
   assertEquals(median([10, 9]), 9.5);
@@ -24,7 +24,7 @@ function rowsOf(results: Results): string[][] {
     .map((line) => line.split("|").slice(1, -1).map((text) => text.trim()));
 }
 
-Deno.test("results: medians with the range of their rounds, compared with Kafka's", () => {
+Deno.test("Results: a row shows the median, the range and the ratio to Kafka", () => {
   const results = new Results("Produce", "");
   const figure = { name: "1 KiB", unit: "MB/s", target: atLeastOfKafka(1) };
   for (const value of [60, 90, 70]) results.record(figure, TAKHIN, value);
@@ -40,22 +40,22 @@ Deno.test("results: medians with the range of their rounds, compared with Kafka'
   ]]);
 });
 
-Deno.test("results: Takhin may be compared with what the machine does", () => {
+Deno.test("Results: the reference can be the raw baseline", () => {
   const results = new Results("Storage", "", RAW);
   results.record({ name: "append", unit: "MB/s" }, TAKHIN, 50);
   results.record({ name: "append", unit: "MB/s" }, RAW, 200);
-  results.record({ name: "disk alone", unit: "MB/s" }, RAW, 300);
+  results.record({ name: "raw disk", unit: "MB/s" }, RAW, 300);
   const [head, , ...rows] = rowsOf(results);
-  assertEquals(head[4], "takhin : raw");
+  assertEquals(head[4], "takhin / raw");
   assertEquals(rows.map((row) => row.slice(2, 5)), [["50.0", "200.0", "0.25"], ["", "300.0", ""]]);
 });
 
-Deno.test("results: what misses its target is named", () => {
+Deno.test("Results: missed targets are marked", () => {
   const results = new Results("Memory", "");
-  const third = { name: "at rest", unit: "MiB", target: atMostOfKafka(0.3) };
+  const idleMemory = { name: "idle", unit: "MiB", target: atMostOfKafka(0.3) };
   const start = { name: "start", unit: "ms", digits: 0, target: below(1000, "under 1 s") };
   for (const [broker, memory, ms] of [[TAKHIN, 101, 1000], [KAFKA, 300, 3000]] as const) {
-    results.record(third, broker, memory);
+    results.record(idleMemory, broker, memory);
     results.record(start, broker, ms);
   }
   assertEquals(rowsOf(results).slice(2).map((row) => row.at(-1)), [
@@ -64,7 +64,7 @@ Deno.test("results: what misses its target is named", () => {
   ]);
 });
 
-Deno.test("results: without Kafka nothing that is compared with it is judged", () => {
+Deno.test("Results: relative targets are not evaluated if Kafka was not measured", () => {
   const results = new Results("Produce", "");
   results.record({ name: "1 KiB", unit: "MB/s", target: atLeastOfKafka(1) }, TAKHIN, 70);
   results.record({ name: "start", unit: "ms", target: below(1000, "under 1 s") }, TAKHIN, 200);
@@ -74,7 +74,7 @@ Deno.test("results: without Kafka nothing that is compared with it is judged", (
   ]);
 });
 
-Deno.test("results: of two targets both must be met", () => {
+Deno.test("both(): requires both targets to be met", () => {
   const target = both(atMostOfKafka(0.5), below(10, "under 10 ms"));
   assertEquals(
     [[4, 10], [6, 10], [11, 30], [4, null], [11, null]].map(([takhin, kafka]) =>
@@ -84,14 +84,14 @@ Deno.test("results: of two targets both must be met", () => {
   );
 });
 
-Deno.test("results: the brokers' columns have an order, whoever was measured first", () => {
+Deno.test("Results: the column order does not depend on the measurement order", () => {
   const results = new Results("Produce", "");
   const figure = { name: "1 KiB", unit: "MB/s" };
   for (const broker of [RAW, KAFKA, "before", TAKHIN]) results.record(figure, broker, 1);
   assertEquals(results.section().brokers, [TAKHIN, "before", KAFKA, RAW]);
 });
 
-Deno.test("results: a plot has a line for each broker, of medians", () => {
+Deno.test("Results: a plot has one line of medians per broker", () => {
   const results = new Results("Sizes", "");
   for (const [size, value] of [[10, 1], [10, 3], [100, 5]]) {
     results.record({ name: `${size} B`, unit: "MB/s" }, TAKHIN, value);

@@ -1,6 +1,6 @@
 /**
- * The storage engine beside what the machine's disk and memory do at most, measured in the same run:
- * appending, reading from memory and from files, looking up, recovering, compacting.
+ * Compares the storage engine with raw disk and memory performance in the same run: appends, reads
+ * from memory and files, lookups, recovery and compaction.
  */
 import { joinPath } from "../lib/fs/files.ts";
 import { PROJECT, takhin } from "./brokers/takhin.ts";
@@ -12,25 +12,25 @@ import type { Measure } from "./storage/measure.ts";
 import { recoveryMeasure } from "./storage/recovery.ts";
 
 const NOTE =
-  "One log in one process, but for recovery and compaction, which are those of the whole " +
-  "program. Raw is what the same disk and memory do with as many bytes in calls of the same size and " +
-  "nothing else: no checksums, no indexes, no validation.";
+  "One log in one process, except for recovery and compaction, which run a full node. Raw is " +
+  "the same disk and memory with the same number of bytes and the same call sizes, but " +
+  "without checksums, indexes or validation.";
 
-async function measures(folder: string): Promise<Measure[]> {
-  const logs = await logMeasures(folder);
-  const file = joinPath(folder, `file-0/${"0".repeat(20)}.log`);
+async function measures(directory: string): Promise<Measure[]> {
+  const logs = await logMeasures(directory);
+  const file = joinPath(directory, `file-0/${"0".repeat(20)}.log`);
   return [
     ...logs,
-    ...indexMeasures(folder),
-    await recoveryMeasure(takhin(TAKHIN, PROJECT), folder),
-    compactionMeasure(folder, file),
+    ...indexMeasures(directory),
+    await recoveryMeasure(takhin(TAKHIN, PROJECT), directory),
+    compactionMeasure(directory, file),
   ];
 }
 
-/** Measures in rounds; the one before the first does not count. */
-export async function storageResults(rounds: number, folder: string): Promise<Results> {
+/** Runs one warm-up round, followed by `rounds` measured rounds. */
+export async function storageResults(rounds: number, directory: string): Promise<Results> {
   const results = new Results("Storage", NOTE, RAW);
-  const all = await measures(folder);
+  const all = await measures(directory);
   try {
     for (let round = 0; round <= rounds; round++) {
       for (const { figure, run } of all) {

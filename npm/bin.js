@@ -1,11 +1,11 @@
 #!/usr/bin/env node
-/** `takhin`: runs the program on Deno, in this one's place. */
+/** The `takhin` command. Runs the program on Deno and forwards signals and the exit status. */
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
 import process from "node:process";
 import { denoCommand, startFailure } from "./runtime.js";
 
-// By this name the program finds who started it, and stops when that is killed.
+// The program identifies its launcher by this title, and shuts down if the launcher is killed.
 process.title = "takhin";
 
 const { command, args, env } = denoCommand("main.js", process.argv.slice(2));
@@ -19,7 +19,7 @@ child.on("error", (error) => {
 });
 child.on("exit", (code, signal) => {
   if (signal === null) process.exit(code);
-  // Not every signal ends Node, as the program was ended.
+  // Re-raise the child's signal. Set an exit code too, because not every signal terminates Node.
   process.exitCode = 128 + constants.signals[signal];
   process.removeAllListeners(signal);
   process.kill(process.pid, signal);

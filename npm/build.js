@@ -1,6 +1,6 @@
 /**
- * Bundles the program into `dist/`, for where it runs below `node_modules`: Deno takes no TypeScript there.
- * Versions come from `deno.json`; native bindings stay packages of their own.
+ * Bundles the program into `dist/`, because Deno does not run TypeScript inside `node_modules`.
+ * Dependency versions come from `deno.json`. Native bindings remain separate packages.
  *
  * Usage: node npm/build.js [--modules DIR] [--output DIR] [--program-only]
  *
@@ -35,7 +35,7 @@ const { values: options } = parseArgs({
 const output = resolve(options.output ?? `${root}dist`);
 const entries = { ...PROGRAM, ...WORKERS, ...options["program-only"] ? {} : LIBRARY };
 
-/** `npm:name@1.2.3/path` of `deno.json` as Node names it. */
+/** Maps each `npm:name@1.2.3/path` import in `deno.json` to its Node specifier. */
 const alias = Object.fromEntries(
   Object.entries(imports).map(([name, target]) => [
     name,
@@ -82,9 +82,9 @@ for (const [name, directory] of Object.entries(ASSETS)) {
   await cp(join(root, directory), join(output, name), { recursive: true });
 }
 
-/** As `deno task takhin` runs the program, on what is installed and nothing else. */
+/** The flags of `deno task takhin`. The `offline` flags restrict Deno to the installed packages. */
 const flags = tasks.takhin.split(" ").filter((part) => part.startsWith("--"));
-// What is built on the broker is read when somebody asks for it.
+// Load the services (console, registry and proxy) on first use.
 const lazy = "--unstable-lazy-dynamic-imports";
 const offline = ["--no-config", "--node-modules-dir=manual", "--cached-only", "--no-remote", lazy];
 await writeFile(join(output, "flags.json"), JSON.stringify([...offline, ...flags]));

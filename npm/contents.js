@@ -28,7 +28,10 @@ export const WORKERS = {
  * Directories that are copied unchanged and read at run time.
  * @type {Table}
  */
-export const ASSETS = { assets: "services/console/assets/", api_docs: "services/console/api_docs/" };
+export const ASSETS = {
+  assets: "services/console/assets/",
+  api_docs: "services/console/api_docs/",
+};
 
 /**
  * Packages with a Node-API addon. They cannot be bundled, so they stay in `node_modules`.

@@ -1,15 +1,18 @@
-/** A broker or a cluster in a process of its own, for a program in Node or Bun that `npm/mod.js` embeds it in. */
+/**
+ * The Deno child process that runs a broker or a cluster for a Node or Bun program (see
+ * `npm/mod.js`).
+ */
 import { startBroker, startCluster } from "../mod.ts";
 import type { Failure, Message, NodeRequest, StartRequest } from "./messages.ts";
 
 const encoder = new TextEncoder();
 
-function say(message: Message): void {
+function send(message: Message): void {
   const bytes = encoder.encode(`${JSON.stringify(message)}\n`);
   try {
     for (let done = 0; done < bytes.length;) done += Deno.stdout.writeSync(bytes.subarray(done));
   } catch (error) {
-    // The other program has gone; the end of the input says so, too.
+    // The parent has exited. Stdin closes too, which triggers the shutdown.
     if (!(error instanceof Deno.errors.BrokenPipe)) throw error;
   }
 }
@@ -19,7 +22,7 @@ const failureOf = (error: unknown): Failure =>
     ? { name: error.name, message: error.message }
     : { name: "Error", message: String(error) };
 
-/** The lines of standard input; what is not ended by a line feed is none. */
+/** Yields the lines of stdin. A final line without a newline is dropped. */
 async function* readLines(): AsyncGenerator<string> {
   let rest = "";
   for await (const text of Deno.stdin.readable.pipeThrough(new TextDecoderStream())) {
@@ -29,25 +32,28 @@ async function* readLines(): AsyncGenerator<string> {
   }
 }
 
-/** A terminal sends Ctrl-C to both programs; the other one says what follows from it. */
+/**
+ * A terminal sends Ctrl-C to both processes. Ignore it, so that the parent decides whether to shut
+ * down.
+ */
 function leaveSignalsToParent(): void {
   Deno.addSignalListener("SIGINT", () => {});
 }
 
 function loggerFor(logLevel: StartRequest["logLevel"]) {
   const levels = ["debug", "info", "warn", "error"] as const;
-  const wanted = logLevel === "silent" ? [] : levels.slice(levels.indexOf(logLevel));
-  const at =
+  const enabledLevels = logLevel === "silent" ? [] : levels.slice(levels.indexOf(logLevel));
+  const logAt =
     (level: typeof levels[number]) =>
     (message: string, fields: Readonly<Record<string, unknown>> = {}) => {
-      if (wanted.includes(level)) say({ kind: "log", level, message, fields });
+      if (enabledLevels.includes(level)) send({ kind: "log", level, message, fields });
     };
   return {
     level: logLevel,
-    debug: at("debug"),
-    info: at("info"),
-    warn: at("warn"),
-    error: at("error"),
+    debug: logAt("debug"),
+    info: logAt("info"),
+    warn: logAt("warn"),
+    error: logAt("error"),
   };
 }
 
@@ -56,15 +62,15 @@ async function runBroker(
   lines: AsyncGenerator<string>,
 ): Promise<void> {
   const stop = new AbortController();
-  const ended = lines.next().then(() => stop.abort());
+  const inputClosed = lines.next().then(() => stop.abort());
   const logger = loggerFor(logLevel);
   const broker = await startBroker({ config, temporary, signal: stop.signal, logger });
   const { bootstrapServers, boundAddresses, clusterId, listeners, nodeId } = broker;
-  say({
+  send({
     kind: "started",
     broker: { bootstrapServers, boundAddresses, clusterId, listeners, nodeId },
   });
-  const failure = await Promise.race([ended, broker.ended]);
+  const failure = await Promise.race([inputClosed, broker.ended]);
   if (failure instanceof Error) throw failure;
   await broker.close();
 }
@@ -75,10 +81,10 @@ async function runCluster(
 ): Promise<void> {
   await using cluster = await startCluster({ nodes, config, logger: loggerFor(logLevel) });
   const { bootstrapServers, clusterId, nodeIds } = cluster;
-  say({ kind: "cluster started", cluster: { bootstrapServers, clusterId, nodeIds } });
+  send({ kind: "cluster started", cluster: { bootstrapServers, clusterId, nodeIds } });
   const serve = async ({ id, action, nodeId }: NodeRequest) => {
     const error = await cluster[action](nodeId).then(() => null, failureOf);
-    say({ kind: "done", id, running: cluster.running, error });
+    send({ kind: "done", id, running: cluster.running, error });
   };
   for await (const line of lines) void serve(JSON.parse(line));
 }
@@ -90,9 +96,9 @@ if (!done) {
   try {
     const request: StartRequest = JSON.parse(first);
     await (request.nodes === undefined ? runBroker : runCluster)(request, lines);
-    say({ kind: "closed" });
+    send({ kind: "closed" });
   } catch (error) {
-    say({ kind: "failed", error: failureOf(error) });
+    send({ kind: "failed", error: failureOf(error) });
   }
 }
 Deno.exit();

@@ -1,21 +1,21 @@
 /**
- * What a broker or cluster that runs for another program (`npm/mod.js`) and that program say to each
- * other, a line of JSON each. The first line of its standard input is a `StartRequest`; for a cluster each
- * further one is a `NodeRequest`. The end of that input is the end of the broker, also where the other
- * program was killed.
+ * The JSON Lines protocol between `npm/mod.js` and the child process that runs a broker or a
+ * cluster. The first line on the child's stdin is a `StartRequest`. For a cluster, each later line
+ * is a `NodeRequest`. The child shuts down when its stdin closes, which also happens if the parent
+ * is killed.
  */
 
 export interface StartRequest {
-  /** How many nodes a cluster has; absent: a single broker is wanted. */
+  /** The number of cluster nodes. Omit it to start a single broker. */
   readonly nodes?: number;
-  /** Kafka's broker configs by name. */
+  /** Kafka broker configs by name. */
   readonly config: Readonly<Record<string, string>>;
   readonly temporary?: boolean;
-  /** From which level on log lines are wanted. */
+  /** The minimum level of the log messages to forward. */
   readonly logLevel: "debug" | "info" | "warn" | "error" | "silent";
 }
 
-/** What `Broker` tells of itself once it serves clients. */
+/** The properties of a `Broker` that is ready for clients. */
 export interface StartedBroker {
   readonly bootstrapServers: string;
   readonly boundAddresses: readonly string[];
@@ -28,28 +28,28 @@ export interface StartedBroker {
   readonly nodeId: number;
 }
 
-/** What is to happen to a node of the cluster. */
+/** A request to start, kill or stop a cluster node. */
 export interface NodeRequest {
-  /** Comes back with the answer. */
+  /** The correlation ID, which the response repeats. */
   readonly id: number;
   readonly action: "start" | "kill" | "stop";
   readonly nodeId: number;
 }
 
-/** What `Cluster` tells of itself. */
+/** The properties of a started `Cluster`. */
 export interface StartedCluster {
   readonly bootstrapServers: string;
   readonly clusterId: string;
   readonly nodeIds: readonly number[];
 }
 
-/** An error by its class and message. */
+/** A serialized error: its class name and message. */
 export interface Failure {
   readonly name: string;
   readonly message: string;
 }
 
-/** What the broker writes on its standard output. */
+/** A message that the child writes to stdout. */
 export type Message =
   | {
     readonly kind: "log";
@@ -59,13 +59,13 @@ export type Message =
   }
   | { readonly kind: "started"; readonly broker: StartedBroker }
   | { readonly kind: "cluster started"; readonly cluster: StartedCluster }
-  /** The answer to a `NodeRequest`: which nodes run now, and why it could not be done. */
+  /** The response to a `NodeRequest`: the running nodes, and the error if the request failed. */
   | {
     readonly kind: "done";
     readonly id: number;
     readonly running: readonly number[];
     readonly error: Failure | null;
   }
-  /** It could not be started, or cannot go on. */
+  /** Startup failed, or a fatal error occurred later. */
   | { readonly kind: "failed"; readonly error: Failure }
   | { readonly kind: "closed" };

@@ -1,7 +1,7 @@
-/** A Kafka-compatible broker for tests and programs that embed one. */
+/** A Kafka-compatible broker that you can embed in tests and applications. */
 
 export interface Logger {
-  /** Lines below it are left out; `silent` leaves out all. */
+  /** The minimum level to log. `silent` disables logging. */
   readonly level: "debug" | "info" | "warn" | "error" | "silent";
   debug(message: string, fields?: Readonly<Record<string, unknown>>): void;
   info(message: string, fields?: Readonly<Record<string, unknown>>): void;
@@ -11,21 +11,22 @@ export interface Logger {
 
 export interface StartOptions {
   /**
-   * Kafka's broker configs by name. Without any: `127.0.0.1:9092`, data in `./data`.
+   * Kafka broker configs by name. By default, the broker listens on `127.0.0.1:9092` and stores its
+   * data in `./data`.
    */
   readonly config?: Readonly<Record<string, string>>;
   /**
-   * For a test: the broker takes a port that is free, and keeps its data in a folder that is removed when
-   * it closes. `config` may still say otherwise.
+   * For tests: listen on a free port and store data in a temporary directory that is deleted on
+   * close. Values in `config` take precedence.
    */
   readonly temporary?: boolean;
-  /** Gets the broker's log lines; nobody does unless given. */
+  /** Receives the broker's log messages (default: no logging). */
   readonly logger?: Logger;
-  /** Aborted to give the start up. */
+  /** Cancels startup when aborted. */
   readonly signal?: AbortSignal;
 }
 
-/** An address under which clients reach the broker. */
+/** An address at which clients can reach the broker. */
 export interface BrokerListener {
   readonly name: string;
   readonly host: string;
@@ -34,59 +35,62 @@ export interface BrokerListener {
 
 export class Broker {
   private constructor();
-  /** What clients take as `bootstrap.servers`: `127.0.0.1:40123`. */
+  /** The value for a client's `bootstrap.servers`, such as `127.0.0.1:40123`. */
   readonly bootstrapServers: string;
   readonly listeners: readonly BrokerListener[];
-  /** The same with the listeners' names, as in `listeners`. */
+  /** The bound addresses with their listener names, in the format of the `listeners` config. */
   readonly boundAddresses: readonly string[];
   readonly nodeId: number;
   readonly clusterId: string;
-  /** Fulfils, with the reason, if the broker ends because it cannot go on. */
+  /** Resolves with the error if the broker shuts down because of a fatal failure. */
   readonly ended: Promise<Error>;
-  /** Stops the broker cleanly. */
+  /** Shuts the broker down gracefully. */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 
 export interface ClusterOptions {
-  /** How many nodes there are; 3 unless given. */
+  /** The number of nodes (default: 3). */
   readonly nodes?: number;
   /**
-   * Kafka's broker configs by name, for all nodes. Without `listeners` they take ports that are free, and
-   * without `log.dirs` a folder that is removed at the end.
+   * Kafka broker configs by name, applied to all nodes. Without `listeners`, the nodes use free
+   * ports. Without `log.dirs`, they use a temporary directory that is deleted on close.
    */
   readonly config?: Readonly<Record<string, string>>;
-  /** Gets the log lines of all nodes, each with its `node`. */
+  /** Receives the log messages of all nodes. The `node` field identifies the source. */
   readonly logger?: Logger;
 }
 
 export class Cluster {
   private constructor();
-  /** What clients take as `bootstrap.servers`: the addresses of all nodes. */
+  /** The value for a client's `bootstrap.servers`. It lists all nodes. */
   readonly bootstrapServers: string;
   readonly clusterId: string;
   readonly nodeIds: number[];
-  /** The nodes that run at present. */
+  /** The IDs of the nodes that are currently running. */
   readonly running: number[];
-  /** Ends a node at once, as a crash would. */
+  /** Stops a node immediately, to simulate a crash. */
   kill(nodeId: number): Promise<void>;
-  /** Stops a node in order: what it leads goes to the others first. */
+  /**
+   * Performs a controlled shutdown of a node, which first moves its partition leadership to other
+   * nodes.
+   */
   stop(nodeId: number): Promise<void>;
-  /** Starts a node that does not run, on its data; fulfils once it serves clients. */
+  /** Restarts a stopped node with its existing data. Resolves when it is ready for clients. */
   start(nodeId: number): Promise<void>;
-  /** Ends all nodes; what they kept in a temporary folder is gone. */
+  /** Stops all nodes and deletes their temporary directory, if any. */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** A configuration that cannot be used; the message names the key and the remedy. */
+/** The configuration is invalid. The message names the key and explains how to fix it. */
 export class ConfigError extends Error {}
 
-/** An address that cannot be listened on. */
+/** The broker failed to listen on an address. */
 export class ListenError extends Error {}
 
-/** Starts a broker, and fulfils once it serves clients. */
+/** Starts a broker. Resolves when it is ready for clients. */
 export function startBroker(options?: StartOptions): Promise<Broker>;
 
-/** Starts several nodes that are a cluster, for a test, and fulfils once all of them serve clients. */
+/** Starts a multi-node cluster for tests. Resolves when all nodes are ready for clients. */
 export function startCluster(options?: ClusterOptions): Promise<Cluster>;

@@ -1,17 +1,18 @@
 /**
- * `startBroker` and `startCluster` for Node and Bun: what they start runs on Deno in a process of its own,
- * which ends with this one. In Deno, the package gives the broker itself (`exports` in `package.json`).
+ * `startBroker` and `startCluster` for Node and Bun. They run the broker in a Deno child process
+ * that exits with this process. On Deno, the package exports the in-process broker instead (see
+ * `exports` in `package.json`).
  */
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { denoCommand, startFailure } from "./runtime.js";
 
-/** A configuration that cannot be used; its message names the key and the remedy. */
+/** The configuration is invalid. The message names the key and explains how to fix it. */
 export class ConfigError extends Error {
   name = "ConfigError";
 }
 
-/** An address that cannot be listened on. */
+/** The broker failed to listen on an address. */
 export class ListenError extends Error {
   name = "ListenError";
 }
@@ -37,7 +38,7 @@ export class Broker {
     this.ended = embedded.ended;
   }
 
-  /** Stops the broker cleanly. */
+  /** Shuts the broker down gracefully. */
   close() {
     return this.#embedded.close();
   }
@@ -56,28 +57,28 @@ export class Cluster {
     this.#embedded = embedded;
   }
 
-  async #ask(action, nodeId) {
-    const { running, error } = await this.#embedded.ask({ action, nodeId });
+  async #request(action, nodeId) {
+    const { running, error } = await this.#embedded.request({ action, nodeId });
     this.running = running;
     if (error !== null) throw errorFrom(error);
   }
 
-  /** Ends a node at once, as a crash would. */
+  /** Stops a node immediately, to simulate a crash. */
   kill(nodeId) {
-    return this.#ask("kill", nodeId);
+    return this.#request("kill", nodeId);
   }
 
-  /** Stops a node in order. */
+  /** Performs a controlled shutdown of a node. */
   stop(nodeId) {
-    return this.#ask("stop", nodeId);
+    return this.#request("stop", nodeId);
   }
 
-  /** Starts a node that does not run. */
+  /** Restarts a stopped node. */
   start(nodeId) {
-    return this.#ask("start", nodeId);
+    return this.#request("start", nodeId);
   }
 
-  /** Ends all nodes. */
+  /** Stops all nodes. */
   close() {
     return this.#embedded.close();
   }
@@ -87,10 +88,10 @@ export class Cluster {
   }
 }
 
-/** The process that a broker or a cluster runs in. */
+/** The child process that runs a broker or a cluster. */
 class Embedded {
   #input;
-  #answers = new Map();
+  #pending = new Map();
   #lastId = 0;
 
   constructor(input, ended, closed) {
@@ -98,7 +99,7 @@ class Embedded {
     this.ended = ended;
     this.closed = closed;
     ended.then((error) => {
-      for (const { reject } of this.#answers.values()) reject(error);
+      for (const { reject } of this.#pending.values()) reject(error);
     });
   }
 
@@ -106,18 +107,18 @@ class Embedded {
     this.#input.write(`${JSON.stringify(line)}\n`);
   }
 
-  /** Sends a question, and fulfils with the answer. */
-  ask(question) {
+  /** Sends a request and resolves with its response. */
+  request(request) {
     const id = ++this.#lastId;
-    const answer = withResolvers();
-    this.#answers.set(id, answer);
-    this.send({ id, ...question });
-    return answer.promise;
+    const response = withResolvers();
+    this.#pending.set(id, response);
+    this.send({ id, ...request });
+    return response.promise;
   }
 
-  take(answer) {
-    this.#answers.get(answer.id).resolve(answer);
-    this.#answers.delete(answer.id);
+  onResponse(response) {
+    this.#pending.get(response.id).resolve(response);
+    this.#pending.delete(response.id);
   }
 
   close() {
@@ -126,28 +127,31 @@ class Embedded {
   }
 }
 
-/** Starts what a request says (`messages.ts`), and fulfils with it once it serves clients. */
+/**
+ * Spawns the child with a `StartRequest` (see `messages.ts`). Resolves with the `Broker` or
+ * `Cluster` when it is ready for clients.
+ */
 function embed(request, logger, signal) {
   const { command, args, env } = denoCommand("embedded.js");
   const child = spawn(command, args, { env, stdio: ["pipe", "pipe", "pipe"] });
-  const { promise: started, resolve: start, reject: giveUp } = withResolvers();
+  const { promise: started, resolve: start, reject: rejectStart } = withResolvers();
   const { promise: closed, resolve: close, reject: fail } = withResolvers();
   const { promise: ended, resolve: end } = withResolvers();
-  // Whoever waits for none of them has no use for their errors.
+  // Avoid unhandled rejections if the caller does not await these promises.
   for (const each of [started, closed]) each.catch(() => {});
 
-  let lastWords = "";
+  let stderrTail = "";
   child.stderr.setEncoding("utf8").on("data", (text) => {
-    lastWords = (lastWords + text).slice(-4096);
+    stderrTail = (stderrTail + text).slice(-4096);
   });
-  child.stdin.on("error", () => {}); // It has ended; "exit" says the rest.
+  child.stdin.on("error", () => {}); // The child has exited. The "close" event reports why.
   const embedded = new Embedded(child.stdin, ended, closed);
   embedded.send({ ...request, logLevel: logger.level ?? "info" });
   signal?.addEventListener("abort", () => child.stdin.end());
 
   let isClosed = false;
   const failed = (error) => {
-    giveUp(error);
+    rejectStart(error);
     if (!isClosed) fail(error);
     end(error);
   };
@@ -161,7 +165,7 @@ function embed(request, logger, signal) {
       case "cluster started":
         return start(new Cluster(message.cluster, embedded));
       case "done":
-        return embedded.take(message);
+        return embedded.onResponse(message);
       case "failed":
         return failed(errorFrom(message.error));
       case "closed":
@@ -170,8 +174,14 @@ function embed(request, logger, signal) {
     }
   });
   child.on("error", (error) => failed(startFailure(error)));
-  child.on("close", (code, by) => {
-    if (!isClosed) failed(new Error(`the broker has ended (${by ?? code}): ${lastWords.trim()}`));
+  child.on("close", (code, exitSignal) => {
+    if (!isClosed) {
+      failed(
+        new Error(
+          `the broker process exited unexpectedly (${exitSignal ?? code}): ${stderrTail.trim()}`,
+        ),
+      );
+    }
   });
   return started;
 }
@@ -184,7 +194,7 @@ export function startCluster({ nodes = 3, config = {}, logger = SILENT } = {}) {
   return embed({ nodes, config }, logger);
 }
 
-/** `Promise.withResolvers`, which Node has from version 22 on. */
+/** A polyfill for `Promise.withResolvers`, which requires Node 22. */
 function withResolvers() {
   const parts = {};
   parts.promise = new Promise((resolve, reject) => Object.assign(parts, { resolve, reject }));

@@ -1,4 +1,4 @@
-/** Where Deno lies, and how the program is started on it. */
+/** Locates Deno and builds the command that runs the program on it. */
 import { existsSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
@@ -6,13 +6,16 @@ import { fileURLToPath } from "node:url";
 
 const dist = fileURLToPath(new URL("../dist/", import.meta.url));
 
-/** Deno's own package for this machine; a bare `deno`, from the PATH, where there is none. */
+/**
+ * Returns the executable from Deno's npm package for this platform. Falls back to `deno` on the
+ * PATH.
+ */
 function denoPath() {
   const { platform, arch } = process;
   const name = `@deno/${platform}-${arch}${platform === "linux" ? "-glibc" : ""}`;
   try {
-    const folder = dirname(createRequire(import.meta.url).resolve(`${name}/package.json`));
-    const path = join(folder, platform === "win32" ? "deno.exe" : "deno");
+    const directory = dirname(createRequire(import.meta.url).resolve(`${name}/package.json`));
+    const path = join(directory, platform === "win32" ? "deno.exe" : "deno");
     if (existsSync(path)) return path;
   } catch (error) {
     if (error.code !== "MODULE_NOT_FOUND") throw error;
@@ -20,7 +23,7 @@ function denoPath() {
   return platform === "win32" ? "deno.exe" : "deno";
 }
 
-/** The command that runs a module of `dist/`, and its environment. */
+/** Returns the command and the environment that run a module in `dist/`. */
 export function denoCommand(module, args = []) {
   const flags = JSON.parse(readFileSync(join(dist, "flags.json"), "utf8"));
   return {
@@ -30,12 +33,12 @@ export function denoCommand(module, args = []) {
   };
 }
 
-/** What to tell where the command could not be started. */
+/** Returns the error to report if spawning the command fails. */
 export function startFailure(error) {
   if (error.code !== "ENOENT") return error;
   const { platform, arch } = process;
   return new Error(
-    `there is no Deno for ${platform}-${arch}: install again without --omit=optional, or put a ` +
-      "deno on the PATH (https://deno.com)",
+    `Deno not found for ${platform}-${arch}: reinstall without --omit=optional, or add deno ` +
+      "to the PATH (https://deno.com)",
   );
 }

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Takhin @VERSION@ for @TARGET@, in one file. What follows the last line of this script is unpacked when it
-# runs for the first time, into a folder of the user's own that is named by its contents.
+# Takhin @VERSION@ for @TARGET@, as a self-extracting executable. On first run, the archive after this
+# script is extracted into a per-user cache directory that is named after the archive's hash.
 set -eu
 
 fail() {
@@ -17,26 +17,25 @@ else
 fi
 home=$base/@HASH@
 
-
-# Unpacked beside its place and then moved there, so that whoever finds it finds it whole.
+# Extracts into a temporary directory and renames it, so that no process sees a partial result.
 unpack() (
   umask 077
-  mkdir -p "$base" || fail "cannot write to $base; name another folder with XDG_CACHE_HOME"
-  # In a folder that everybody may write to, somebody else may have been there first.
-  [ -O "$base" ] || fail "$base belongs to somebody else; name another folder with XDG_CACHE_HOME"
+  mkdir -p "$base" || fail "cannot write to $base; set XDG_CACHE_HOME to another directory"
+  # In a world-writable directory, another user may have created it first.
+  [ -O "$base" ] || fail "$base is owned by another user; set XDG_CACHE_HOME to another directory"
   new=$(mktemp -d "$base/new.XXXXXX")
   trap 'rm -rf "$new"' EXIT
   tail -c +@OFFSET@ "$0" | gzip -dc | tar -xf - -C "$new" && [ -e "$new/whole" ] ||
-    fail "this file is damaged, or $base is full; copy it again, or make room"
+    fail "failed to extract: this file is corrupt or $base is full; copy the file again or free disk space"
   "$new/deno" --version >/dev/null ||
-    fail "programs in $base do not run (noexec?); name another folder with XDG_CACHE_HOME"
+    fail "cannot execute programs in $base (mounted noexec?); set XDG_CACHE_HOME to another directory"
   if ! mv "$new" "$home" || [ -d "$home/${new##*/}" ]; then
-    rm -rf "$home/${new##*/}" # Somebody else unpacked the same meanwhile.
+    rm -rf "$home/${new##*/}" # Another process extracted the same archive concurrently.
   fi
 )
 
 [ -d "$home" ] || unpack
-[ -O "$home" ] || fail "$home belongs to somebody else; name another folder with XDG_CACHE_HOME"
+[ -O "$home" ] || fail "$home is owned by another user; set XDG_CACHE_HOME to another directory"
 
 export DENO_DIR="$home/cache" DENO_NO_UPDATE_CHECK=1
 exec "$home/deno" run @FLAGS@ "$home/dist/main.js" "$@"

@@ -1,12 +1,12 @@
 /**
- * The end of a CI run: line coverage from an lcov file, and how many tests passed, failed and were
- * skipped, counted from what `deno test` (JUnit) and `compat` (JSON) wrote down.
+ * Summarizes a CI run: line coverage from an lcov file, and the numbers of passed, failed and
+ * skipped tests from the reports of `deno test` (JUnit) and `compat` (JSON).
  *
- * Usage: ci_summary.ts LCOV JUNIT COMPAT_JSON. Exit code 1 where a test failed, a file is missing, or
- * too few lines are covered.
+ * Usage: ci_summary.ts LCOV JUNIT COMPAT_JSON. Exits with code 1 if a test failed, a file is
+ * missing, or coverage is too low.
  */
 
-/** The least share of lines that the default test run covers. */
+/** The minimum line coverage of the default test run. */
 const LINE_COVERAGE_MIN = 0.8;
 
 export interface Counts {
@@ -15,7 +15,7 @@ export interface Counts {
   readonly skipped: number;
 }
 
-/** Covered and all lines of an lcov file (`LH` and `LF` records). */
+/** Returns the covered and total line counts of an lcov file (`LH` and `LF` records). */
 export function lineCoverage(lcov: string): { covered: number; lines: number } {
   const sum = (record: string) =>
     [...lcov.matchAll(new RegExp(`^${record}:(\\d+)$`, "gm"))]
@@ -23,7 +23,7 @@ export function lineCoverage(lcov: string): { covered: number; lines: number } {
   return { covered: sum("LH"), lines: sum("LF") };
 }
 
-/** The test cases of a JUnit file, each with what stands inside it. */
+/** Returns the `<testcase>` elements of a JUnit file, including their content. */
 function casesOf(xml: string): string[] {
   return [...xml.matchAll(/<testcase\b(?:[^>]*\/>|[\s\S]*?<\/testcase>)/g)].map(([text]) => text);
 }
@@ -37,7 +37,7 @@ export function junitCounts(xml: string): Counts {
   return { passed: cases.length - failed - skipped, failed, skipped };
 }
 
-/** The names of the test cases of a JUnit file that failed. */
+/** Returns the names of the failed test cases in a JUnit file. */
 export function junitFailures(xml: string): string[] {
   return casesOf(xml).filter(hasFailed).map((text) => /\bname="([^"]*)"/.exec(text)![1]);
 }
@@ -50,13 +50,13 @@ export function addCounts(a: Counts, b: Counts): Counts {
   };
 }
 
-/** Reads a file that a step should have written; its absence is a failure of its own. */
+/** Reads the output file of an earlier step. Prints an error and returns null if it is missing. */
 function read(path: string): string | null {
   try {
     return Deno.readTextFileSync(path);
   } catch (error) {
     if (!(error instanceof Deno.errors.NotFound)) throw error;
-    console.error(`${path} is missing: the step that writes it did not run to its end`);
+    console.error(`${path} is missing: the step that writes it did not finish`);
     return null;
   }
 }
@@ -68,22 +68,24 @@ function main([lcovPath, junitPath, compatPath]: readonly string[]): number {
   const junit = read(junitPath);
   const compat = read(compatPath);
   const { covered, lines } = lineCoverage(lcov ?? "");
-  const share = lines === 0 ? 0 : covered / lines;
-  console.log(`line coverage: ${(share * 100).toFixed(1)} % (${covered} of ${lines} lines)`);
-  const enough = share >= LINE_COVERAGE_MIN;
-  if (!enough) console.error(`less than ${LINE_COVERAGE_MIN * 100} % of the lines are covered`);
+  const coverage = lines === 0 ? 0 : covered / lines;
+  console.log(`line coverage: ${(coverage * 100).toFixed(1)} % (${covered} of ${lines} lines)`);
+  const isCoverageMet = coverage >= LINE_COVERAGE_MIN;
+  if (!isCoverageMet) {
+    console.error(`line coverage is below the minimum of ${LINE_COVERAGE_MIN * 100} %`);
+  }
   const { failures = [], ...compatCounts } = compat === null
     ? { ...MISSING, failures: [compatPath] }
     : JSON.parse(compat) as Counts & { readonly failures?: string[] };
   const counts = addCounts(junit === null ? MISSING : junitCounts(junit), compatCounts);
-  // Once more: those who see only the end are to know.
+  // Repeat the failures, so that they are visible at the end of the CI log.
   for (const failure of [...junitFailures(junit ?? ""), ...failures]) {
     console.log(`failed: ${failure}`);
   }
   console.log(
     `tests: ${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped`,
   );
-  return counts.failed === 0 && enough ? 0 : 1;
+  return counts.failed === 0 && isCoverageMet ? 0 : 1;
 }
 
 if (import.meta.main) Deno.exit(main(Deno.args));

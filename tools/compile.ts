@@ -60,11 +60,11 @@ async function denoCompile(staged: string, output: string, target: Target): Prom
   }).output();
   if (success) return;
   const reason = new TextDecoder().decode(stderr).trim();
-  const remedy = reason.includes("Setting up base binary")
+  const hint = reason.includes("Setting up base binary")
     ? `\nFailed to download denort. Set DENORT_BIN to a denort ${Deno.version.deno} for ${target.name}, ` +
       "or use `deno task bundle --output FILE`, which does not need it."
     : "";
-  throw new Error(`deno compile failed: ${reason}${remedy}`);
+  throw new Error(`deno compile failed: ${reason}${hint}`);
 }
 
 /** Throws unless the payload has exactly the staged files, and its native packages can be imported. */
@@ -127,7 +127,7 @@ async function compile(output: string, target: Target, shouldRun: boolean): Prom
   // Deno uses this file for any target, without checking it.
   if (base !== undefined) requireBinaryFor(target, await Deno.readFile(base), `DENORT_BIN=${base}`);
   await using cleanup = new AsyncDisposableStack();
-  const makeTemporary = async (options: Deno.MakeTempOptions) =>
+  const createTemporaryDirectory = async (options: Deno.MakeTempOptions) =>
     cleanup.adopt(
       await Deno.makeTempDir(options),
       (path) => Deno.remove(path, { recursive: true }),
@@ -135,10 +135,10 @@ async function compile(output: string, target: Target, shouldRun: boolean): Prom
   await Deno.mkdir(dirname(output), { recursive: true });
   // This directory is on the output's file system, so that the file can be renamed.
   const candidate = join(
-    await makeTemporary({ dir: dirname(output), prefix: ".takhin_" }),
+    await createTemporaryDirectory({ dir: dirname(output), prefix: ".takhin_" }),
     "takhin",
   );
-  const staged = await stage(await makeTemporary({ prefix: "takhin_compile_" }), target);
+  const staged = await stage(await createTemporaryDirectory({ prefix: "takhin_compile_" }), target);
   await denoCompile(staged, candidate, target);
   const bytes = await Deno.readFile(candidate);
   requireBinaryFor(target, bytes, "the executable");

@@ -1,14 +1,14 @@
 /**
- * `deno task grpc`: writes the code for the messages and services in `services/console/grpc/proto`, by buf. It needs no
- * network but for npm's packages.
+ * `deno task grpc`: runs buf to generate code for the messages and services in
+ * `services/console/grpc/proto`. It needs the network only to download npm packages.
  */
 const GRPC = decodeURIComponent(new URL("../services/console/grpc/", import.meta.url).pathname);
 const BUF = "npm:@bufbuild/buf@1.75.0";
 
-/** Writes into `folder/generated`. Throws where buf refuses the declarations. */
-export async function generate(folder = GRPC): Promise<void> {
+/** Writes the code to `directory/generated`. Throws if buf rejects the .proto files. */
+export async function generate(directory = GRPC): Promise<void> {
   const { success, stderr } = await new Deno.Command(Deno.execPath(), {
-    args: ["run", "--no-config", "--allow-all", BUF, "generate", "--output", folder],
+    args: ["run", "--no-config", "--allow-all", BUF, "generate", "--output", directory],
     cwd: GRPC,
     stdout: "null",
     stderr: "piped",

@@ -1,24 +1,25 @@
-/** What every form in which Takhin is one file is made of. */
+/** Stages the files for both single-file distributions: the bundle and the compiled executable. */
 import { NATIVE_PACKAGES } from "../npm/contents.js";
 import packageJson from "../package.json" with { type: "json" };
 import { requireBinaryFor, type Target } from "./targets.ts";
 
 export const ROOT = decodeURIComponent(new URL("../", import.meta.url).pathname);
 
-/** Starts a command; its errors are shown. */
+/** Spawns a command that inherits stderr. */
 export function start(
   command: string,
   args: readonly string[],
-  folder: string,
+  directory: string,
   stdout: "null" | "piped",
 ) {
-  return new Deno.Command(command, { args: [...args], cwd: folder, stdin: "null", stdout }).spawn();
+  return new Deno.Command(command, { args: [...args], cwd: directory, stdin: "null", stdout })
+    .spawn();
 }
 
-/** Runs a command to its end. Throws where it fails. */
-async function run(command: string, args: readonly string[], folder = ROOT): Promise<void> {
-  const { code } = await start(command, args, folder, "null").status;
-  if (code !== 0) throw new Error(`${command} ${args[0]} has failed`);
+/** Runs a command and waits for it to exit. Throws if it fails. */
+async function run(command: string, args: readonly string[], directory = ROOT): Promise<void> {
+  const { code } = await start(command, args, directory, "null").status;
+  if (code !== 0) throw new Error(`${command} ${args[0]} failed with exit code ${code}`);
 }
 
 /**

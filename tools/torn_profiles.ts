@@ -1,36 +1,35 @@
 /**
- * Removes coverage profiles that are not whole: tests kill programs while these write theirs, and
- * `deno coverage` reads all files or none.
+ * Deletes truncated coverage profiles. Tests kill processes that may be writing a profile, and
+ * `deno coverage` fails if any profile is invalid.
  *
- * Usage: torn_profiles.ts FOLDER
+ * Usage: torn_profiles.ts DIRECTORY
  */
 import { joinPath } from "../lib/fs/files.ts";
 
-/** How a whole profile ends: everything else in it is indented. */
+/** The last bytes of a complete profile. All other closing braces are indented. */
 const END = new TextEncoder().encode("\n}");
 
-/** Whether a profile was written to its end. */
 export function isWhole(profile: Uint8Array): boolean {
   const end = profile.subarray(-END.length);
   return end.length === END.length && end.every((byte, i) => byte === END[i]);
 }
 
-/** Removes what is not whole. Returns how many files that were, and how many are left. */
-export function removeTorn(folder: string): { removed: number; left: number } {
+/** Deletes the incomplete profiles. Returns the numbers of deleted and remaining files. */
+export function removeTorn(directory: string): { removed: number; kept: number } {
   let removed = 0;
-  let left = 0;
-  for (const { name } of [...Deno.readDirSync(folder)]) {
-    const path = joinPath(folder, name);
-    if (isWhole(Deno.readFileSync(path))) left++;
+  let kept = 0;
+  for (const { name } of [...Deno.readDirSync(directory)]) {
+    const path = joinPath(directory, name);
+    if (isWhole(Deno.readFileSync(path))) kept++;
     else {
       Deno.removeSync(path);
       removed++;
     }
   }
-  return { removed, left };
+  return { removed, kept };
 }
 
 if (import.meta.main) {
-  const { removed, left } = removeTorn(Deno.args[0]);
-  console.log(`${left} coverage profiles; ${removed} that killed programs left unfinished removed`);
+  const { removed, kept } = removeTorn(Deno.args[0]);
+  console.log(`kept ${kept} coverage profiles, removed ${removed} truncated ones`);
 }

@@ -1,4 +1,4 @@
-/** A bare server of the same runtime (`bare_server.ts`), as a limit to compare brokers with. */
+/** A minimal server on the same runtime (`bare_server.ts`), used as a baseline for the brokers. */
 import { ProgramError } from "../programs.ts";
 import { PROJECT } from "./takhin.ts";
 
@@ -7,7 +7,7 @@ export interface BareServer {
   readonly pid: number;
 }
 
-/** Runs something while the server does, which reads `readBytes` at a time. */
+/** Starts the server, calls `use`, and stops it. The server reads `readBytes` at a time. */
 export async function withBareServer<T>(
   readBytes: number,
   use: (server: BareServer) => Promise<T>,
@@ -19,7 +19,9 @@ export async function withBareServer<T>(
   const output = process.stdout.getReader();
   try {
     const { value } = await output.read();
-    if (value === undefined) throw new ProgramError("the bare server ended at once");
+    if (value === undefined) {
+      throw new ProgramError("the bare server exited before it printed its port");
+    }
     return await use({ port: Number(new TextDecoder().decode(value)), pid: process.pid });
   } finally {
     process.kill();

@@ -1,6 +1,7 @@
 /**
- * What any server in this runtime costs at least: accepts connections, reads what comes with one
- * pending read each, and answers nothing. Argument: the size of a read in bytes. Prints its port.
+ * Shows the minimum cost of any server on this runtime: it accepts connections, keeps one read
+ * pending on each, and never responds. Takes the read size in bytes as its argument, and prints its
+ * port.
  */
 const readBytes = Number(Deno.args[0]);
 const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });

@@ -1,4 +1,4 @@
-/** A broker under test: a process of its own that listens on loopback. */
+/** A broker under test, which runs as a separate process and listens on loopback. */
 import { ClientConnection, ConnectionError } from "../../peers/connection.ts";
 import { ClusterClient, requireNoError } from "../../client/cluster.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
@@ -7,39 +7,39 @@ import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
 import { ProgramError } from "../programs.ts";
 
-/** How long a broker may take to answer, and to stop, in milliseconds. */
+/** Timeouts for startup and shutdown. */
 const START_MS_MAX = 60_000;
 const STOP_MS_MAX = 120_000;
 
-/** How often a starting broker is asked, in milliseconds. */
-const ASK_AGAIN_MS = 2;
+/** The interval at which a starting broker is polled. */
+const POLL_INTERVAL_MS = 2;
 
-/** Every broker in the field answers this version of Metadata. */
+/** A Metadata version that all current brokers support. */
 const METADATA_VERSION = 12;
 
-/** ListOffsets' timestamp that stands for the beginning of the log. */
+/** The ListOffsets timestamp that selects the log start offset. */
 const EARLIEST_TIMESTAMP = -2;
 
 const TOPIC_TIMEOUT_MS = 60_000;
 
-/** Configs of a topic by their keys. */
+/** Config values by key. */
 export type Configs = Readonly<Record<string, string>>;
 
-/** Broker configs besides what every broker needs, for a folder; `listeners` are further ones. */
-export type Settings = (folder: string) => Configs;
+/** Returns additional broker configs for a directory. `listeners` adds to the default listener. */
+export type Settings = (directory: string) => Configs;
 
-/** Which broker, and how it is started. */
+/** A broker implementation and how to launch it. */
 export interface BrokerKind {
   readonly name: string;
-  /** The same with other settings. */
+  /** Returns a copy with different settings. */
   with(settings: Settings): BrokerKind;
-  /** Prepares an empty folder, once. */
-  prepare(folder: string): Promise<void>;
-  /** What is run for a broker in a prepared folder that listens on `port`. */
-  command(folder: string, port: number): Deno.Command;
+  /** Formats an empty directory. Called once per directory. */
+  prepare(directory: string): Promise<void>;
+  /** Returns the command that runs a broker in a prepared directory, listening on `port`. */
+  command(directory: string, port: number): Deno.Command;
 }
 
-/** A port that nobody uses at present. */
+/** Returns a port that is currently unused. */
 export function freePort(): number {
   const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const { port } = listener.addr;
@@ -47,7 +47,7 @@ export function freePort(): number {
   return port;
 }
 
-const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 export class Broker {
   private constructor(
@@ -55,29 +55,33 @@ export class Broker {
     readonly port: number,
     private readonly process: Deno.ChildProcess,
     private readonly launchedMs: number,
-    /** From the launch to the first answer to Metadata that names a broker, in milliseconds. */
+    /** The time from launch to the first Metadata response that lists a broker. */
     readonly startMs: number,
   ) {}
 
-  /** Starts a broker in a prepared folder and waits until it answers. Throws `ProgramError`. */
+  /** Starts a broker in a prepared directory and waits until it responds. Throws `ProgramError`. */
   static async start(
     kind: BrokerKind,
-    folder: string,
+    directory: string,
     port = freePort(),
     timeoutMs = START_MS_MAX,
   ): Promise<Broker> {
-    const command = kind.command(folder, port);
+    const command = kind.command(directory, port);
     const launched = performance.now();
     const process = command.spawn();
-    let ended = false;
-    process.status.then(() => ended = true);
-    while (!await answers(port)) {
-      if (ended) throw new ProgramError(`${kind.name} ended before it answered; see ${folder}`);
+    let hasExited = false;
+    process.status.then(() => hasExited = true);
+    while (!await isResponding(port)) {
+      if (hasExited) {
+        throw new ProgramError(`${kind.name} exited during startup; see the logs in ${directory}`);
+      }
       if (performance.now() - launched > timeoutMs) {
         process.kill("SIGKILL");
-        throw new ProgramError(`${kind.name} does not answer; see ${folder}`);
+        throw new ProgramError(
+          `${kind.name} did not start within ${timeoutMs} ms; see the logs in ${directory}`,
+        );
       }
-      await pause(ASK_AGAIN_MS);
+      await sleep(POLL_INTERVAL_MS);
     }
     return new Broker(kind.name, port, process, launched, performance.now() - launched);
   }
@@ -90,7 +94,7 @@ export class Broker {
     return this.process.pid;
   }
 
-  /** Runs something with a client of the broker. */
+  /** Calls `use` with a client that is closed afterward. */
   async withClient<T>(use: (client: ClusterClient) => Promise<T>): Promise<T> {
     const client = new ClusterClient({
       bootstrapServers: this.address,
@@ -104,21 +108,21 @@ export class Broker {
     }
   }
 
-  /** Makes a topic and waits until all its partitions are served. Throws `KafkaError`. */
+  /** Creates a topic and waits until all its partitions are online. Throws `KafkaError`. */
   createTopic(name: string, numPartitions = 1, configs: Configs = {}): Promise<void> {
     return this.createTopics([name], numPartitions, configs);
   }
 
   /**
-   * Makes topics and waits until all their partitions are served: Kafka tells of leaders in Metadata
-   * before it has made their logs. Throws `KafkaError`.
+   * Creates topics and waits until all their partitions are online. The wait is needed because
+   * Kafka reports leaders in Metadata before it has created their logs. Throws `KafkaError`.
    */
   async createTopics(
     names: readonly string[],
     numPartitions: number,
     configs: Configs = {},
   ): Promise<void> {
-    // Deleted files give their space back soon.
+    // Free the disk space of deleted topics promptly.
     const all = Object.entries({ "file.delete.delay.ms": "1000", ...configs });
     await this.withClient(async (client) => {
       const { topics } = await client.ask(CreateTopics, {
@@ -136,12 +140,12 @@ export class Broker {
   }
 
   /**
-   * Waits until all partitions of topics are served. Returns how long that took from the launch of the
-   * broker, in milliseconds.
+   * Waits until all partitions of the topics are online. Returns the milliseconds since the broker
+   * was launched.
    */
   untilServed(names: readonly string[], numPartitions: number): Promise<number> {
     return this.withClient(async (client) => {
-      const question = {
+      const request = {
         replicaId: -1,
         topics: names.map((name) => ({
           name,
@@ -152,13 +156,13 @@ export class Broker {
         })),
       };
       for (;;) {
-        const { topics } = await client.ask(ListOffsets, question);
+        const { topics } = await client.ask(ListOffsets, request);
         if (
           topics.every(({ partitions }) => partitions.every(({ errorCode }) => errorCode === 0))
         ) {
           return performance.now() - this.launchedMs;
         }
-        await pause(ASK_AGAIN_MS);
+        await sleep(POLL_INTERVAL_MS);
       }
     });
   }
@@ -178,7 +182,7 @@ export class Broker {
     });
   }
 
-  /** Stops the broker in order, or at once where it takes too long. */
+  /** Shuts the broker down gracefully, or kills it after `STOP_MS_MAX`. */
   async stop(): Promise<void> {
     const timer = setTimeout(() => this.process.kill("SIGKILL"), STOP_MS_MAX);
     this.process.kill("SIGTERM");
@@ -186,15 +190,15 @@ export class Broker {
     clearTimeout(timer);
   }
 
-  /** Ends the broker at once, as `kill -9` does. */
+  /** Kills the broker with SIGKILL. */
   async kill(): Promise<void> {
     this.process.kill("SIGKILL");
     await this.process.status;
   }
 }
 
-/** Whether Metadata is answered with a broker in it. */
-async function answers(port: number): Promise<boolean> {
+/** Returns whether the port responds to Metadata with at least one broker. */
+async function isResponding(port: number): Promise<boolean> {
   let connection: ClientConnection;
   try {
     connection = await ClientConnection.connect({ host: "127.0.0.1", port, clientId: "bench" });

@@ -1,4 +1,4 @@
-/** Three brokers under test that are one cluster, each a process of its own on loopback. */
+/** A cluster of three brokers under test. Each is a separate process on loopback. */
 import { Producer } from "../../client/producer/producer.ts";
 import { requireNoError } from "../../client/cluster.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
@@ -14,26 +14,31 @@ const TOPIC_TIMEOUT_MS = 60_000;
 export interface PlannedNode {
   readonly id: number;
   readonly kind: BrokerKind;
-  readonly folder: string;
+  readonly directory: string;
   readonly port: number;
 }
 
-/** The nodes of a new cluster, with their folders prepared, and the ports that are theirs. */
+/** Prepares the directories of a new cluster and reserves its ports. */
 export async function planNodes(
   kind: BrokerKind,
-  folder: string,
+  directory: string,
   overrides: Configs = {},
 ): Promise<{ readonly nodes: readonly PlannedNode[]; readonly reserved: Disposable }> {
-  const common = { "listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": folder };
+  const common = { "listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": directory };
   const planned = planCluster(common, NODES, { files: systemFiles, random: systemRandom });
   const nodes = await Promise.all(planned.nodes.map(async ({ configs }) => {
-    const { "log.dirs": ownFolder, listeners, ...others } = configs;
+    const { "log.dirs": nodeDirectory, listeners, ...otherConfigs } = configs;
     const [clients, controllers] = listeners.split(",");
-    const settings = { ...others, ...overrides, "listeners": controllers };
+    const settings = { ...otherConfigs, ...overrides, "listeners": controllers };
     const id = Number(configs["node.id"]);
-    const node = { id, kind: kind.with(() => settings), folder: ownFolder, port: portOf(clients) };
-    await Deno.mkdir(ownFolder, { recursive: true });
-    await node.kind.prepare(ownFolder);
+    const node = {
+      id,
+      kind: kind.with(() => settings),
+      directory: nodeDirectory,
+      port: portOf(clients),
+    };
+    await Deno.mkdir(nodeDirectory, { recursive: true });
+    await node.kind.prepare(nodeDirectory);
     return node;
   }));
   return { nodes, reserved: planned.reserved };
@@ -43,23 +48,23 @@ export class BrokerCluster implements AsyncDisposable {
   private constructor(
     readonly name: string,
     readonly brokers: readonly Broker[],
-    /** From the launch to the first write that all nodes have, in milliseconds. */
+    /** The time from launch to the first fully replicated write. */
     readonly firstWriteMs: number,
     private readonly reserved: Disposable,
   ) {}
 
-  /** Starts a new cluster in an empty folder. Throws `ProgramError`. */
-  static async start(kind: BrokerKind, folder: string): Promise<BrokerCluster> {
-    const { nodes, reserved } = await planNodes(kind, folder);
+  /** Starts a new cluster in an empty directory. Throws `ProgramError`. */
+  static async start(kind: BrokerKind, directory: string): Promise<BrokerCluster> {
+    const { nodes, reserved } = await planNodes(kind, directory);
     const launched = performance.now();
     const started = await Promise.allSettled(
-      nodes.map(({ kind, folder, port }) => Broker.start(kind, folder, port)),
+      nodes.map(({ kind, directory, port }) => Broker.start(kind, directory, port)),
     );
     const brokers = started.flatMap((each) => each.status === "fulfilled" ? [each.value] : []);
     try {
       for (const each of started) if (each.status === "rejected") throw each.reason;
       await createTopic(brokers[0], "first", 1);
-      await writeOne(brokers[0], "first");
+      await produceOneRecord(brokers[0], "first");
       return new BrokerCluster(kind.name, brokers, performance.now() - launched, reserved);
     } catch (error) {
       for (const broker of brokers) await broker.kill();
@@ -67,7 +72,7 @@ export class BrokerCluster implements AsyncDisposable {
     }
   }
 
-  /** As clients take it. */
+  /** The value for `bootstrap.servers`. */
   get address(): string {
     return this.brokers.map(({ address }) => address).join(",");
   }
@@ -76,10 +81,10 @@ export class BrokerCluster implements AsyncDisposable {
     return createTopic(this.brokers[0], name, partitions);
   }
 
-  /** The node that leads the first partition of a topic. */
+  /** Returns the leader of the topic's partition 0. */
   leaderOf(topic: string): Promise<Broker> {
     return this.brokers[0].withClient(async (client) => {
-      // This node may not have heard of a new topic yet.
+      // This broker's metadata may not include a new topic yet.
       const [leader] = (await client.retrying(() => client.leaders(topic, [0]))).keys();
       const node = (await client.nodes()).find(({ id }) => id === leader)!;
       return this.brokers.find(({ port }) => port === node.port)!;
@@ -92,7 +97,7 @@ export class BrokerCluster implements AsyncDisposable {
   }
 }
 
-/** Makes a topic that every node has, once all of them are there. */
+/** Creates a topic with a replica on every node. Retries until all brokers have registered. */
 function createTopic(broker: Broker, name: string, numPartitions: number): Promise<void> {
   return broker.withClient((client) =>
     client.retrying(async () => {
@@ -105,7 +110,7 @@ function createTopic(broker: Broker, name: string, numPartitions: number): Promi
   );
 }
 
-function writeOne(broker: Broker, topic: string): Promise<void> {
+function produceOneRecord(broker: Broker, topic: string): Promise<void> {
   return broker.withClient(async (client) => {
     const producer = new Producer(client, { topic });
     await producer.start();

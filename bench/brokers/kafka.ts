@@ -1,6 +1,6 @@
 /**
- * Apache Kafka from a folder with its jars: a broker that is controller too, with the
- * heap and the virtual machine's options of Kafka's own start scripts, and its tools.
+ * Runs Apache Kafka and its tools from a directory of jars. The broker runs in combined mode, with
+ * the heap size and JVM options of Kafka's start scripts.
  */
 import { joinPath } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
@@ -9,7 +9,7 @@ import { ProgramError, run } from "../programs.ts";
 import { type BrokerKind, type Configs, freePort, type Settings } from "./broker.ts";
 import { background } from "./launch.ts";
 
-/** What `kafka-run-class.sh` gives every program (KAFKA_JVM_PERFORMANCE_OPTS). */
+/** The default `KAFKA_JVM_PERFORMANCE_OPTS` of `kafka-run-class.sh`. */
 const JVM_OPTIONS = [
   "-server",
   "-XX:+UseG1GC",
@@ -20,7 +20,7 @@ const JVM_OPTIONS = [
   "-Djava.awt.headless=true",
 ];
 
-/** What `kafka-server-start.sh` gives the broker, and `kafka-producer-perf-test.sh` its tool. */
+/** The heap options of `kafka-server-start.sh` and `kafka-producer-perf-test.sh`. */
 const BROKER_HEAP = ["-Xmx1G", "-Xms1G"];
 const TOOL_HEAP = ["-Xmx512M"];
 
@@ -34,16 +34,19 @@ rootLogger.level = info
 rootLogger.appenderRef.file.ref = FILE
 `;
 
-/** The settings of `config/server.properties` that one node needs; all else has Kafka's defaults. */
+/**
+ * Returns the settings from `config/server.properties` that a single node needs. All others keep
+ * Kafka's defaults.
+ */
 function properties(
-  folder: string,
+  directory: string,
   port: number,
   controllerPort: number,
   { listeners = "", "cluster.id": _, ...settings }: Configs,
 ): string {
-  // One of several has been told where controllers are.
-  const isOfSeveral = "controller.quorum.voters" in settings;
-  const controller = isOfSeveral ? "" : `CONTROLLER://127.0.0.1:${controllerPort},`;
+  // For a node in a multi-node cluster, the settings already include the controller listener.
+  const isMultiNode = "controller.quorum.voters" in settings;
+  const controller = isMultiNode ? "" : `CONTROLLER://127.0.0.1:${controllerPort},`;
   return Object.entries({
     "process.roles": "broker,controller",
     "node.id": 1,
@@ -51,7 +54,7 @@ function properties(
     "listeners": `PLAINTEXT://127.0.0.1:${port},${controller}${listeners}`.replace(/,$/, ""),
     "controller.listener.names": "CONTROLLER",
     "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
-    "log.dirs": joinPath(folder, "data"),
+    "log.dirs": joinPath(directory, "data"),
     "offsets.topic.replication.factor": 1,
     "transaction.state.log.replication.factor": 1,
     "transaction.state.log.min.isr": 1,
@@ -63,7 +66,7 @@ function properties(
 export class Kafka implements BrokerKind {
   readonly name = "kafka";
 
-  /** `jars` has the jars of one version. */
+  /** `jars` is a directory with the jars of one Kafka version. */
   constructor(private readonly jars: string, private readonly settings: Settings = () => ({})) {}
 
   with(settings: Settings): BrokerKind {
@@ -74,48 +77,48 @@ export class Kafka implements BrokerKind {
     return ["java", ...heap, ...JVM_OPTIONS, "-cp", joinPath(this.jars, "*"), ...rest];
   }
 
-  /** The version, as the server's jar names it. */
+  /** The version in the file name of the server jar. */
   get version(): string {
     for (const { name } of Deno.readDirSync(this.jars)) {
       const match = /^kafka-server-(\d.*)\.jar$/.exec(name);
       if (match !== null) return match[1];
     }
-    throw new ProgramError(`${this.jars} holds no kafka-server jar`);
+    throw new ProgramError(`no kafka-server jar found in ${this.jars}`);
   }
 
-  private writeConfig(folder: string, port: number): string {
-    const path = joinPath(folder, "server.properties");
-    Deno.writeTextFileSync(path, properties(folder, port, freePort(), this.settings(folder)));
-    Deno.writeTextFileSync(joinPath(folder, "log4j2.properties"), LOG_CONFIG);
+  private writeConfig(directory: string, port: number): string {
+    const path = joinPath(directory, "server.properties");
+    Deno.writeTextFileSync(path, properties(directory, port, freePort(), this.settings(directory)));
+    Deno.writeTextFileSync(joinPath(directory, "log4j2.properties"), LOG_CONFIG);
     return path;
   }
 
-  async prepare(folder: string): Promise<void> {
-    const config = this.writeConfig(folder, freePort());
-    const clusterId = this.settings(folder)["cluster.id"] ?? randomUuid(systemRandom);
+  async prepare(directory: string): Promise<void> {
+    const config = this.writeConfig(directory, freePort());
+    const clusterId = this.settings(directory)["cluster.id"] ?? randomUuid(systemRandom);
     const format = ["kafka.tools.StorageTool", "format", "-t", clusterId];
     await run(this.java(TOOL_HEAP, [...format, "-c", config]));
   }
 
-  command(folder: string, port: number): Deno.Command {
-    const config = this.writeConfig(folder, port);
+  command(directory: string, port: number): Deno.Command {
+    const config = this.writeConfig(directory, port);
     return background(
-      folder,
+      directory,
       this.java(BROKER_HEAP, [
-        `-Dkafka.logs.dir=${folder}`,
-        `-Dlog4j2.configurationFile=${joinPath(folder, "log4j2.properties")}`,
+        `-Dkafka.logs.dir=${directory}`,
+        `-Dlog4j2.configurationFile=${joinPath(directory, "log4j2.properties")}`,
         "kafka.Kafka",
         config,
       ]),
     );
   }
 
-  /** Runs a program of one Java source file with Kafka's clients to its end. Returns what it wrote. */
+  /** Runs a single-file Java program with Kafka's clients on the class path. Returns its output. */
   program(source: string, args: readonly string[]): Promise<string> {
     return run(this.java(TOOL_HEAP, [source, ...args]));
   }
 
-  /** Runs one of Kafka's tools to its end. Returns what it wrote. */
+  /** Runs one of Kafka's tools and returns its output. */
   tool(className: string, args: readonly string[]): Promise<string> {
     return run(this.java(TOOL_HEAP, [`org.apache.kafka.tools.${className}`, ...args]));
   }

@@ -1,16 +1,16 @@
-/** Starting a program in the background with its output in a file. */
+/** Launches a program in the background, with its output redirected to a file. */
 import { joinPath } from "../../lib/fs/files.ts";
 
 /**
- * The command for a program that writes to `output.log` of `folder`. The shell only redirects: it
- * becomes the program, which so keeps its process id.
+ * Returns a command that appends its output to `output.log` in `directory`. The shell only
+ * redirects and then calls `exec`, so the process ID is the program's.
  */
 export function background(
-  folder: string,
+  directory: string,
   args: readonly string[],
   options: { readonly cwd?: string } = {},
 ): Deno.Command {
-  const output = joinPath(folder, "output.log");
+  const output = joinPath(directory, "output.log");
   return new Deno.Command("/bin/sh", {
     args: ["-c", 'exec "$@" >>"$0" 2>&1', output, ...args],
     cwd: options.cwd,

@@ -1,22 +1,25 @@
-/** What a process has used and holds, and what the machine's host took, by the kernel's count (proc(5)). */
+/** Reads a process's CPU and memory usage, and the machine's steal time, from proc(5). */
 
-/** The kernel's unit of process times, per second: `sysconf(_SC_CLK_TCK)`, 100 on every Linux. */
+/** Clock ticks per second: `sysconf(_SC_CLK_TCK)`, which is always 100 on Linux. */
 const TICKS_PER_SECOND = 100;
 
-/** Where user and system time stand in /proc/PID/stat, counted after the name in parentheses. */
+/**
+ * The indexes of `utime` and `stime` in /proc/PID/stat, counted from the field after the command
+ * name.
+ */
 const USER_TICKS = 11;
 const SYSTEM_TICKS = 12;
 
 const KIB = 1024;
 
 export interface MemoryUse {
-  /** Resident now (VmRSS), in bytes. */
+  /** Current resident set size (VmRSS). */
   readonly residentBytes: number;
-  /** The most that was ever resident (VmHWM), in bytes. */
+  /** Peak resident set size (VmHWM). */
   readonly residentBytesMax: number;
 }
 
-/** CPU time of all threads of a process so far, user and system, in seconds. */
+/** Returns the user and system CPU time of all threads of a process. */
 export function cpuSeconds(pid: number): number {
   const stat = Deno.readTextFileSync(`/proc/${pid}/stat`);
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
@@ -30,10 +33,12 @@ export function memoryUse(pid: number): MemoryUse {
   return { residentBytes: bytes("VmRSS"), residentBytesMax: bytes("VmHWM") };
 }
 
-/** Where the time that a virtual machine's host took stands in the first line of /proc/stat. */
+/** The index of the steal time in the first line of /proc/stat. */
 const STEAL = 8;
 
-/** Processor time that the host of this virtual machine has given to others so far, in seconds. */
+/**
+ * Returns the total steal time: CPU time that the hypervisor has given to other virtual machines.
+ */
 export function stolenSeconds(): number {
   const [all] = Deno.readTextFileSync("/proc/stat").split("\n");
   return Number(all.split(/\s+/)[STEAL]) / TICKS_PER_SECOND;

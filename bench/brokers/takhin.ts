@@ -1,12 +1,12 @@
-/** Takhin as a user starts it from a checkout: `deno run … main.ts start` with the task's permissions. */
+/** Launches Takhin from a checkout with the same command and permissions as `deno task start`. */
 import { joinPath } from "../../lib/fs/files.ts";
 import type { BrokerKind, Settings } from "./broker.ts";
 import { background } from "./launch.ts";
 
-/** The project that this program belongs to. */
+/** The root of this checkout. */
 export const PROJECT = decodeURIComponent(new URL("../..", import.meta.url).pathname);
 
-/** Takhin from the checkout in `project`. */
+/** Returns a launcher for the checkout in `project`. */
 export function takhin(
   name: string,
   project: string,
@@ -18,15 +18,15 @@ export function takhin(
     name,
     with: (settings) => takhin(name, project, settings),
     prepare: () => Promise.resolve(),
-    command(folder, port) {
-      const { listeners = "", ...others } = settings(folder);
+    command(directory, port) {
+      const { listeners = "", ...otherConfigs } = settings(directory);
       const configs = {
         "listeners": `PLAINTEXT://127.0.0.1:${port},${listeners}`.replace(/,$/, ""),
-        "log.dirs": joinPath(folder, "data"),
-        ...others,
+        "log.dirs": joinPath(directory, "data"),
+        ...otherConfigs,
       };
       const set = Object.entries(configs).flatMap(([key, value]) => ["--set", `${key}=${value}`]);
-      return background(folder, [Deno.execPath(), ...program, ...set], { cwd: project });
+      return background(directory, [Deno.execPath(), ...program, ...set], { cwd: project });
     },
   };
 }

@@ -1,4 +1,7 @@
-/** What goes on while a topic is compacted: a producer at a steady rate, and a consumer behind it. */
+/**
+ * The background load during compaction: a producer at a steady rate, and a consumer that follows
+ * it.
+ */
 import type { ClusterClient } from "../../client/cluster.ts";
 import { fetchRecords } from "../../client/consumer/reader.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
@@ -19,38 +22,39 @@ export async function produceBatch(
     topicData: [{ name: topic, topicId, partitionData: [{ index: 0, records }] }],
   });
   const { errorCode } = responses[0].partitionResponses[0];
-  if (errorCode !== 0) throw new Error(`${topic} is not written: error ${errorCode}`);
+  if (errorCode !== 0) throw new Error(`failed to produce to ${topic}: error code ${errorCode}`);
 }
 
-/** Batches of 16 KiB, so many in a second. */
 const BATCH_BYTES = 16 * 1024;
 const BATCHES_PER_SECOND = 100;
 
-/** Writes and reads until `stop` is called, which waits for the end. */
+/**
+ * Produces and consumes until `stop()` is called. `stop()` resolves when both loops have finished.
+ */
 export function steadyLoad(
   producer: ClusterClient,
   consumer: ClusterClient,
   topic: string,
 ): { stop(): Promise<void> } {
-  let isOn = true;
+  let isRunning = true;
   const write = async () => {
-    const begin = performance.now();
-    for (let i = 1; isOn; i++) {
+    const startMs = performance.now();
+    for (let i = 1; isRunning; i++) {
       const value = new Uint8Array(BATCH_BYTES);
       await produceBatch(producer, topic, buildBatch([{ timestamp: Date.now(), value }]));
-      const dueMs = begin + i * 1000 / BATCHES_PER_SECOND - performance.now();
-      if (dueMs > 0) await new Promise((resolve) => setTimeout(resolve, dueMs));
+      const delayMs = startMs + i * 1000 / BATCHES_PER_SECOND - performance.now();
+      if (delayMs > 0) await new Promise((resolve) => setTimeout(resolve, delayMs));
     }
   };
   const read = async () => {
-    for (let offset = 0; isOn;) {
+    for (let offset = 0; isRunning;) {
       offset = (await fetchRecords(consumer, topic, 0, offset)).nextOffset;
     }
   };
   const done = Promise.all([write(), read()]);
   return {
     async stop() {
-      isOn = false;
+      isRunning = false;
       await done;
     },
   };

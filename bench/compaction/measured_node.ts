@@ -1,4 +1,4 @@
-/** The node whose compaction is measured, as a process of its own, and what it is asked. */
+/** Runs the node for the compaction benchmarks (`node.ts`) as a child process. */
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
@@ -7,7 +7,7 @@ import { PROJECT } from "../brokers/takhin.ts";
 const BROKER_RESOURCE = 4;
 const SET = 0;
 
-/** How long the cleaner pauses once it is to begin, in milliseconds; before, it pauses for days. */
+/** The `log.cleaner.backoff.ms` that starts compaction. The initial value is several days. */
 const BACKOFF_MS = 100;
 
 export interface LoopReport {
@@ -26,7 +26,7 @@ export interface Compacted {
   readonly ms: number;
 }
 
-/** The node, and what it says line by line. */
+/** The child process and its JSON output lines. */
 export class MeasuredNode implements AsyncDisposable {
   private readonly lines: AsyncIterator<string>;
   private readonly input: WritableStreamDefaultWriter<Uint8Array>;
@@ -37,7 +37,7 @@ export class MeasuredNode implements AsyncDisposable {
     this.lines = linesOf(child.stdout);
   }
 
-  static start(folder: string): MeasuredNode {
+  static start(directory: string): MeasuredNode {
     return new MeasuredNode(
       new Deno.Command(Deno.execPath(), {
         args: [
@@ -45,7 +45,7 @@ export class MeasuredNode implements AsyncDisposable {
           "--v8-flags=--max-semi-space-size=8",
           "--allow-all",
           `${PROJECT}bench/compaction/node.ts`,
-          folder,
+          directory,
         ],
         stdin: "piped",
         stdout: "piped",
@@ -54,11 +54,11 @@ export class MeasuredNode implements AsyncDisposable {
     );
   }
 
-  /** The next line that meets a condition. */
+  /** Returns the next output line that matches. Throws if the node logs an error or exits. */
   async next<T>(matches: (line: Record<string, unknown>) => boolean): Promise<T> {
     for (;;) {
       const { value, done } = await this.lines.next();
-      if (done) throw new Error("the node has ended");
+      if (done) throw new Error("the node exited unexpectedly");
       const line = JSON.parse(value);
       if (line.message === "log compacted") this.compacted.push(line);
       if (line.level === "error") throw new Error(value);
@@ -103,7 +103,7 @@ export async function createTopic(
   requireNoError(topics[0].errorCode, topics[0].errorMessage);
 }
 
-/** Lets the cleaner of the node begin. */
+/** Lowers the log cleaner's backoff so that it starts compacting. */
 export async function beginCompaction(client: ClusterClient): Promise<void> {
   const name = "log.cleaner.backoff.ms";
   await client.ask(IncrementalAlterConfigs, {

@@ -5,11 +5,11 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
- * A transactional producer that writes as fast as it can and commits every so often. Prints the
- * throughput in bytes a second, and percentiles of how long committing took, in microseconds.
+ * A transactional producer that writes as fast as possible and commits at a fixed interval. Prints the
+ * throughput in bytes per second, and commit latency percentiles in microseconds.
  *
- * Arguments: bootstrap servers, topic, transactional id, seconds, milliseconds between commits, bytes
- * a record. The first fifth of the time is to warm up.
+ * Arguments: bootstrap servers, topic, transactional ID, duration in seconds, commit interval in
+ * milliseconds, record size in bytes. The first fifth of the run is a warm-up.
  */
 class TransactionalLoad {
   public static void main(String[] args) {
@@ -25,7 +25,7 @@ class TransactionalLoad {
     try (KafkaProducer<byte[], byte[]> producer = new KafkaProducer<>(config)) {
       producer.initTransactions();
       long begin = System.nanoTime();
-      long counted = begin + (long) (seconds * 0.2e9);
+      long warmupEnd = begin + (long) (seconds * 0.2e9);
       long end = begin + (long) (seconds * 1e9);
       long bytes = 0;
       long[] commits = new long[1 << 16];
@@ -37,24 +37,24 @@ class TransactionalLoad {
         long until = now + intervalNs;
         while ((now = System.nanoTime()) < until) {
           producer.send(new ProducerRecord<>(topic, value));
-          if (now >= counted) bytes += value.length;
+          if (now >= warmupEnd) bytes += value.length;
         }
         producer.flush();
         long before = System.nanoTime();
         producer.commitTransaction();
         now = System.nanoTime();
-        if (before < counted) continue;
+        if (before < warmupEnd) continue;
         if (start == 0) start = before;
         commits[count++] = now - before;
       }
       long[] sorted = Arrays.copyOf(commits, count);
       Arrays.sort(sorted);
       System.out.printf("%.0f bytes/s, %d us 50th, %d us 99th, %d commits%n",
-          bytes / ((now - counted) / 1e9), at(sorted, 0.5), at(sorted, 0.99), count);
+          bytes / ((now - warmupEnd) / 1e9), at(sorted, 0.5), at(sorted, 0.99), count);
     }
   }
 
-  private static long at(long[] sorted, double share) {
-    return sorted[(int) Math.min(sorted.length - 1, Math.floor(sorted.length * share))] / 1000;
+  private static long at(long[] sorted, double quantile) {
+    return sorted[(int) Math.min(sorted.length - 1, Math.floor(sorted.length * quantile))] / 1000;
   }
 }

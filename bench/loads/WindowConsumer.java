@@ -7,11 +7,11 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 
 /**
- * Reads the same records of partition 0 again and again, so that a consumer of what was written last can
- * be measured for longer than that lasts. Prints the bytes of values and the microseconds they took.
+ * Reads the same offset range of partition 0 repeatedly, because one pass over the log tail is too short
+ * to measure. Prints the total value bytes and the elapsed microseconds.
  *
- * Arguments: bootstrap servers, topic, first offset, the offset after the last, passes. The first pass is
- * to warm up.
+ * Arguments: bootstrap servers, topic, start offset, end offset (exclusive), passes. One warm-up pass
+ * precedes the measured passes.
  */
 class WindowConsumer {
   public static void main(String[] args) {
@@ -23,7 +23,7 @@ class WindowConsumer {
         "bootstrap.servers", args[0],
         "key.deserializer", ByteArrayDeserializer.class.getName(),
         "value.deserializer", ByteArrayDeserializer.class.getName(),
-        // What is asked for at the end of the log must not hold up the next pass.
+        // A long-polling fetch at the end of the log must not delay the next pass.
         "fetch.max.wait.ms", 1);
     try (KafkaConsumer<byte[], byte[]> consumer = new KafkaConsumer<>(config)) {
       consumer.assign(List.of(partition));

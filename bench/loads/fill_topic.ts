@@ -1,16 +1,16 @@
-/** Fills all partitions of a topic with records, many partitions to a request. */
+/** Fills all partitions of a topic with records, writing to many partitions per request. */
 import { type Broker } from "../brokers/broker.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { makeBatch } from "../micro/records.ts";
 
 const RECORD_BYTES = 1000;
-/** A batch of about 16 KiB, as a producer has under load. */
+/** About 16 KiB, the size of a full producer batch. */
 const RECORDS_PER_BATCH = 16;
 const PARTITIONS_PER_REQUEST = 100;
 const ACKS_LEADER = 1;
 const TIMEOUT_MS = 30_000;
 
-/** Writes about `bytesEach` bytes into each of the partitions. Throws where one is not written. */
+/** Writes about `bytesEach` bytes to each partition. Throws if a write fails. */
 export async function fillTopic(
   broker: Broker,
   topic: string,
@@ -36,7 +36,9 @@ export async function fillTopic(
         });
         const failed = responses[0].partitionResponses.find(({ errorCode }) => errorCode !== 0);
         if (failed === undefined) continue;
-        throw new Error(`${topic}-${failed.index} is not written: error ${failed.errorCode}`);
+        throw new Error(
+          `failed to produce to ${topic}-${failed.index}: error code ${failed.errorCode}`,
+        );
       }
     }
   });

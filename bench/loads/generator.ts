@@ -1,4 +1,4 @@
-/** The load generator of our own (`generator/`), as the parts use it. */
+/** Runs the built-in load generator (`generator/`) as a child process. */
 import { PROJECT } from "../brokers/takhin.ts";
 import { lastMatch, ProgramError, run } from "../programs.ts";
 import type {
@@ -12,8 +12,8 @@ import type {
   Spec,
 } from "./generator/spec.ts";
 
-/** How much longer than its load the generator may run, in milliseconds. */
-const EXTRA_MS = 300_000;
+/** Added to the duration of the workload to get the generator's timeout. */
+const TIMEOUT_MARGIN_MS = 300_000;
 
 const command = (spec: Spec): string[] => [
   Deno.execPath(),
@@ -26,13 +26,13 @@ const command = (spec: Spec): string[] => [
 
 async function generate(spec: EndToEndSpec | ProduceSpec | FloodSpec): Promise<unknown> {
   const warmupSeconds = "warmupSeconds" in spec ? spec.warmupSeconds : 0;
-  const timeoutMs = (warmupSeconds + spec.seconds) * 1000 + EXTRA_MS;
+  const timeoutMs = (warmupSeconds + spec.seconds) * 1000 + TIMEOUT_MARGIN_MS;
   const output = await run(command(spec), { timeoutMs });
-  // The runtime may have something to say besides.
-  return JSON.parse(lastMatch("the generator", output, /^\{.*\}$/gm)[0]);
+  // The output can also contain warnings from the runtime.
+  return JSON.parse(lastMatch("the load generator", output, /^\{.*\}$/gm)[0]);
 }
 
-/** Throws `ProgramError`, as the others do, where a request fails. */
+/** Like the functions below, throws `ProgramError` if a request fails. */
 export const endToEnd = (spec: Omit<EndToEndSpec, "mode">): Promise<EndToEndResult> =>
   generate({ mode: "endToEnd", ...spec }) as Promise<EndToEndResult>;
 
@@ -42,7 +42,7 @@ export const produceClosedLoop = (spec: Omit<ProduceSpec, "mode">): Promise<Prod
 export const flood = (spec: Omit<FloodSpec, "mode">): Promise<FloodResult> =>
   generate({ mode: "flood", ...spec }) as Promise<FloodResult>;
 
-/** Runs something while so many connections are open and silent. */
+/** Calls `use` while the specified number of idle connections is open. */
 export async function withIdleConnections<T>(
   spec: Omit<IdleSpec, "mode">,
   use: () => Promise<T>,
@@ -52,7 +52,9 @@ export async function withIdleConnections<T>(
   const output = process.stdout.getReader();
   try {
     const { value } = await output.read();
-    if (value === undefined) throw new ProgramError("the generator ended before all was open");
+    if (value === undefined) {
+      throw new ProgramError("the load generator exited before it opened all connections");
+    }
     return await use();
   } finally {
     await output.cancel();

@@ -5,7 +5,7 @@ import { endToEnd, flood, produceClosedLoop, withIdleConnections } from "./gener
 
 const LOAD = { recordBytes: 100, recordsPerBatch: 4, warmupSeconds: 0.1, seconds: 0.2 } as const;
 
-Deno.test("load generator: every record that was due has reached its consumer", async () => {
+Deno.test("load generator: end-to-end mode reports percentiles overall and for each period", async () => {
   await using node = await TestBroker.start();
   await createTopic(await node.connect(), "t");
   const { p50, p99, p999, periods } = await endToEnd({
@@ -21,7 +21,7 @@ Deno.test("load generator: every record that was due has reached its consumer", 
   assertEquals(periods.length, 2);
 });
 
-Deno.test("load generator: a request may write to partitions of several topics", async () => {
+Deno.test("load generator: one request can write to partitions of several topics", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
   for (const topic of ["a", "b"]) await createTopic(client, topic, { partitions: 3 });
@@ -39,9 +39,9 @@ Deno.test("load generator: a request may write to partitions of several topics",
   assertEquals(Math.round(megabytesPerSecond * 1_000_000 / requestsPerSecond), 6 * 4 * 100);
 });
 
-Deno.test("load generator: idle connections are answered, and a bare server takes what comes", async () => {
+Deno.test("load generator: opens idle connections to a broker and writes to a bare server", async () => {
   await using node = await TestBroker.start();
-  const idle = { port: node.port, connections: 100, greets: true };
+  const idle = { port: node.port, connections: 100, sendsApiVersions: true };
   assertEquals(await withIdleConnections(idle, () => Promise.resolve("open")), "open");
   await withBareServer(1024, async ({ port }) => {
     const load = { port, connections: 2, writeBytes: 10_000, seconds: 0.1 };

@@ -1,6 +1,6 @@
 /**
- * Members of classic groups that do nothing but live: each on a connection of its own, with a
- * heartbeat at a fixed interval, joining again when its group rebalances.
+ * Idle members of classic consumer groups. Each has a dedicated connection, sends heartbeats at a
+ * fixed interval, and rejoins when its group rebalances.
  */
 import { ClientConnection } from "../../peers/connection.ts";
 import { ErrorCode, errorName } from "../../protocol/errors.ts";
@@ -14,12 +14,12 @@ import { ProgramError } from "../programs.ts";
 const SESSION_TIMEOUT_MS = 45_000;
 const REBALANCE_TIMEOUT_MS = 60_000;
 
-/** Members that join at one time. */
+/** The maximum number of members that join concurrently. */
 const JOINING_MAX = 50;
 
 const VERSIONS = { find: 3, join: 7, sync: 5, heartbeat: 4 } as const;
 
-const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 class Member {
   private generationId = -1;
@@ -36,7 +36,10 @@ class Member {
     private readonly instanceId: string,
   ) {}
 
-  /** Joins and gets its assignment. Throws `ProgramError` for what is no rebalance. */
+  /**
+   * Joins the group and waits for the assignment. Throws `ProgramError` for errors that rejoining
+   * does not resolve.
+   */
   async join(): Promise<void> {
     const { groupId, instanceId: groupInstanceId } = this;
     for (;;) {
@@ -70,16 +73,16 @@ class Member {
 
   private mustJoinAgain(errorCode: number): boolean {
     if (errorCode === ErrorCode.NONE) return false;
-    const again = [
+    const rejoinErrors = [
       ErrorCode.REBALANCE_IN_PROGRESS,
       ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
       ErrorCode.ILLEGAL_GENERATION,
     ];
-    if (again.includes(errorCode)) return true;
+    if (rejoinErrors.includes(errorCode)) return true;
     throw new ProgramError(`${this.instanceId} of ${this.groupId}: ${errorName(errorCode)}`);
   }
 
-  /** From now on sends a heartbeat every `intervalMs`, the first one after `delayMs`. */
+  /** Sends a heartbeat after `delayMs`, and then every `intervalMs`. */
   live(delayMs: number, intervalMs: number): void {
     this.intervalMs = intervalMs;
     clearTimeout(this.timer);
@@ -109,14 +112,14 @@ class Member {
   }
 }
 
-/** Waits until the coordinator's topic is there. */
+/** Waits until the offsets topic exists and a coordinator is available. */
 async function requireCoordinator(broker: Broker): Promise<void> {
   const connection = await connect(broker);
   try {
     for (;;) {
       const { errorCode } = await connection.request(FindCoordinator, VERSIONS.find, { key: "g" });
       if (errorCode === ErrorCode.NONE) return;
-      await pause(100);
+      await sleep(100);
     }
   } finally {
     connection.close();
@@ -139,8 +142,8 @@ export interface GroupLoad {
 }
 
 /**
- * Brings all groups up, lets `use` run while their members live, and closes them.
- * Returns what `use` does, and how many heartbeats were answered meanwhile.
+ * Starts all groups, calls `use` while their members send heartbeats, and then closes the members.
+ * Returns the result of `use` and the number of heartbeat responses received during it.
  */
 export async function withGroups<T>(
   broker: Broker,
@@ -161,7 +164,8 @@ export async function withGroups<T>(
     const joinAll = async () => {
       for (let member = waiting.pop(); member !== undefined; member = waiting.pop()) {
         await member.join();
-        // From now on it must live, or its group will wait for it when the next one joins.
+        // Start heartbeats now. Otherwise, the rebalance for the next member would wait for this
+        // one.
         member.live(100 + Math.random() * 100, heartbeatIntervalMs / 10);
       }
     };
@@ -169,7 +173,7 @@ export async function withGroups<T>(
     for (const [i, member] of members.entries()) {
       member.live((i / members.length) * heartbeatIntervalMs, heartbeatIntervalMs);
     }
-    await pause(2 * heartbeatIntervalMs);
+    await sleep(2 * heartbeatIntervalMs);
     const count = () => members.reduce((sum, { heartbeats }) => sum + heartbeats, 0);
     const before = count();
     const result = await use();

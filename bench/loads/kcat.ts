@@ -1,10 +1,10 @@
-/** kcat, a command-line consumer on librdkafka: reads a partition from its beginning to its end. */
+/** Runs kcat, the command-line client built on librdkafka. */
 import type { Broker } from "../brokers/broker.ts";
 import { lastMatch, run } from "../programs.ts";
 
-/** Reads everything, writing nothing. Returns how long it took, in milliseconds. */
+/** Consumes all of partition 0 and discards the output. Returns the elapsed milliseconds. */
 export async function kcatConsume(broker: Broker, topic: string): Promise<number> {
-  const begin = performance.now();
+  const startMs = performance.now();
   await run([
     "sh",
     "-c",
@@ -12,7 +12,7 @@ export async function kcatConsume(broker: Broker, topic: string): Promise<number
     broker.address,
     topic,
   ]);
-  return performance.now() - begin;
+  return performance.now() - startMs;
 }
 
 export async function kcatVersion(): Promise<string> {

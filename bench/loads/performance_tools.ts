@@ -1,6 +1,6 @@
 /**
- * Kafka's own benchmarks, `kafka-producer-perf-test.sh` and `kafka-consumer-perf-test.sh`, with the
- * defaults of the clients in them.
+ * Runs the tools behind `kafka-producer-perf-test.sh` and `kafka-consumer-perf-test.sh` with
+ * default client configs.
  */
 import type { Broker } from "../brokers/broker.ts";
 import type { Kafka } from "../brokers/kafka.ts";
@@ -10,7 +10,7 @@ type Address = Pick<Broker, "address">;
 
 interface Tool {
   readonly name: string;
-  /** The last line of its output, with the MB/s in a group. */
+  /** Matches the last line of output and captures the MB/s. */
   readonly summary: RegExp;
 }
 
@@ -25,8 +25,8 @@ const CONSUMER: Tool = {
   summary: /^\d{4}-.*, ([\d.]+), [\d.]+\s*$/gm,
 };
 
-/** The tools divide by 2^20 and call it MB. */
-const MB_OF_TOOLS = 1024 * 1024 / 1_000_000;
+/** The tools report MiB but label it MB. */
+const MB_PER_MIB = 1024 * 1024 / 1_000_000;
 
 async function measure(
   { name, summary }: Tool,
@@ -34,15 +34,15 @@ async function measure(
   broker: Address,
   topic: string,
   recordCount: number,
-  more: readonly string[] = [],
+  extraArgs: readonly string[] = [],
 ): Promise<number> {
-  const load = ["--topic", topic, "--num-records", String(recordCount), ...more];
+  const load = ["--topic", topic, "--num-records", String(recordCount), ...extraArgs];
   const output = await kafka.tool(name, ["--bootstrap-server", broker.address, ...load]);
-  return Number(lastMatch(name, output, summary)[1]) * MB_OF_TOOLS;
+  return Number(lastMatch(name, output, summary)[1]) * MB_PER_MIB;
 }
 
-/** How many of a producer's records do not count: until then, the client's code is being compiled. */
-const WARMUP_SHARE = 0.5;
+/** The fraction of records that is excluded while the JIT compiles the client. */
+const WARMUP_FRACTION = 0.5;
 
 export interface ProducerLoad {
   readonly topic: string;
@@ -50,13 +50,13 @@ export interface ProducerLoad {
   readonly recordBytes: number;
   readonly acks: "1" | "all";
   readonly compression?: "lz4" | "zstd";
-  /** Further properties of the client, as `key=value`. */
+  /** Additional client properties, as `key=value`. */
   readonly client?: readonly string[];
 }
 
 /**
- * Writes records as fast as they go. Returns MB/s after the warm-up.
- * Throws `ProgramError` where the tool fails.
+ * Produces records without throttling. Returns the MB/s after the warm-up. Throws `ProgramError` if
+ * the tool fails.
  */
 export function producerPerformance(
   kafka: Kafka,
@@ -64,16 +64,22 @@ export function producerPerformance(
   { topic, recordCount, recordBytes, acks, compression, client = [] }: ProducerLoad,
 ): Promise<number> {
   return measure(PRODUCER, kafka, broker, topic, recordCount, [
-    ...["--record-size", String(recordBytes), "--throughput", "-1"],
-    ...["--warmup-records", String(Math.floor(recordCount * WARMUP_SHARE))],
-    ...["--command-property", `acks=${acks}`, `compression.type=${compression ?? "none"}`],
+    "--record-size",
+    String(recordBytes),
+    "--throughput",
+    "-1",
+    "--warmup-records",
+    String(Math.floor(recordCount * WARMUP_FRACTION)),
+    "--command-property",
+    `acks=${acks}`,
+    `compression.type=${compression ?? "none"}`,
     ...client,
   ]);
 }
 
 /**
- * Reads a topic from its beginning. Returns MB/s, without the time in which the group came together.
- * Throws `ProgramError` where the tool fails.
+ * Consumes a topic from the beginning. Returns MB/s, excluding the rebalance time. Throws
+ * `ProgramError` if the tool fails.
  */
 export function consumerPerformance(
   kafka: Kafka,
@@ -82,6 +88,6 @@ export function consumerPerformance(
   recordCount: number,
   client: readonly string[] = [],
 ): Promise<number> {
-  const more = client.flatMap((property) => ["--command-property", property]);
-  return measure(CONSUMER, kafka, broker, topic, recordCount, more);
+  const extraArgs = client.flatMap((property) => ["--command-property", property]);
+  return measure(CONSUMER, kafka, broker, topic, recordCount, extraArgs);
 }

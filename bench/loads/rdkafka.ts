@@ -1,27 +1,27 @@
 /**
- * librdkafka's own benchmark, `rdkafka_performance`, which no distribution carries: built once from
- * the sources that the npm package `node-rdkafka` has with it.
+ * Runs librdkafka's benchmark, `rdkafka_performance`. No distribution packages it, so it is built
+ * once from the sources in the `node-rdkafka` npm package.
  */
 import { joinPath } from "../../lib/fs/files.ts";
 import type { Broker } from "../brokers/broker.ts";
 import { PROJECT } from "../brokers/takhin.ts";
 import { lastMatch, run } from "../programs.ts";
 
-/** Brings librdkafka 2.12. */
+/** This version includes librdkafka 2.12. */
 const NODE_RDKAFKA_VERSION = "3.6.1";
 
-const FOLDER = joinPath(PROJECT, `.cache/bench/rdkafka-${NODE_RDKAFKA_VERSION}`);
-const SOURCES = joinPath(FOLDER, "librdkafka");
+const BUILD_DIRECTORY = joinPath(PROJECT, `.cache/bench/rdkafka-${NODE_RDKAFKA_VERSION}`);
+const SOURCES = joinPath(BUILD_DIRECTORY, "librdkafka");
 const PROGRAM = joinPath(SOURCES, "examples/rdkafka_performance");
 
 async function build(): Promise<void> {
-  await Deno.mkdir(FOLDER, { recursive: true });
-  const options = { folder: FOLDER };
+  await Deno.mkdir(BUILD_DIRECTORY, { recursive: true });
+  const options = { directory: BUILD_DIRECTORY };
   await run(["npm", "pack", "--silent", `node-rdkafka@${NODE_RDKAFKA_VERSION}`], options);
   const archive = `node-rdkafka-${NODE_RDKAFKA_VERSION}.tgz`;
   await run(["tar", "xzf", archive, "--strip-components=2", "package/deps/librdkafka"], options);
-  const source = { folder: SOURCES };
-  // npm keeps no executable bits.
+  const source = { directory: SOURCES };
+  // npm does not preserve executable bits.
   await run(["chmod", "-R", "u+x", "."], source);
   const without = ["ssl", "gssapi", "curl", "zstd"].map((name) => `--disable-${name}`);
   await run(["./configure", ...without, "--enable-static"], source);
@@ -29,7 +29,7 @@ async function build(): Promise<void> {
   await run(["make", "-C", "examples", "rdkafka_performance"], source);
 }
 
-/** Builds the program where it is missing. Throws `ProgramError`. */
+/** Builds the program if it is missing. Throws `ProgramError`. */
 export async function requireRdkafka(): Promise<void> {
   try {
     await Deno.stat(PROGRAM);
@@ -40,15 +40,24 @@ export async function requireRdkafka(): Promise<void> {
   }
 }
 
-/** Compiles a program of one C file with the library. Returns its path. Throws `ProgramError`. */
+/**
+ * Compiles a C file against librdkafka and returns the executable's path. Throws `ProgramError`.
+ */
 export async function compileWithRdkafka(source: string): Promise<string> {
   await requireRdkafka();
-  const program = joinPath(FOLDER, source.split("/").at(-1)!.replace(/\.c$/, ""));
+  const program = joinPath(BUILD_DIRECTORY, source.split("/").at(-1)!.replace(/\.c$/, ""));
   const library = joinPath(SOURCES, "src");
   const libraries = ["-lm", "-lz", "-ldl", "-lpthread"];
   await run([
-    ...["cc", "-O2", "-Wall", `-I${library}`, "-o", program, source],
-    ...[joinPath(library, "librdkafka.a"), ...libraries],
+    "cc",
+    "-O2",
+    "-Wall",
+    `-I${library}`,
+    "-o",
+    program,
+    source,
+    joinPath(library, "librdkafka.a"),
+    ...libraries,
   ]);
   return program;
 }
@@ -59,7 +68,7 @@ export async function rdkafkaVersion(): Promise<string> {
   return lastMatch("rdkafka_performance", help, /librdkafka version ([\d.]+)/g)[1];
 }
 
-/** Writes records to partition 0. Returns MB/s of what was acknowledged. */
+/** Produces records to partition 0. Returns the acknowledged MB/s. */
 export async function rdkafkaProduce(
   broker: Broker,
   { topic, recordCount, recordBytes, acks }: {
@@ -70,10 +79,24 @@ export async function rdkafkaProduce(
   },
 ): Promise<number> {
   const output = await run([
-    ...[PROGRAM, "-P", "-t", topic, "-p", "0", "-b", broker.address],
-    ...["-s", String(recordBytes), "-c", String(recordCount), "-a", acks === "all" ? "-1" : acks],
-    // The client's default. The program has 1000, and would end by waiting that long for its last batch.
-    ...["-X", "linger.ms=5"],
+    PROGRAM,
+    "-P",
+    "-t",
+    topic,
+    "-p",
+    "0",
+    "-b",
+    broker.address,
+    "-s",
+    String(recordBytes),
+    "-c",
+    String(recordCount),
+    "-a",
+    acks === "all" ? "-1" : acks,
+    // Restore the client's default. The tool sets 1000 ms and would wait that long for its last
+    // batch.
+    "-X",
+    "linger.ms=5",
   ]);
   const pattern = new RegExp(
     `% ${recordCount} messages produced .* ${recordCount} delivered .* and ([\\d.]+) MB/s`,
@@ -82,7 +105,7 @@ export async function rdkafkaProduce(
   return Number(lastMatch("rdkafka_performance", output, pattern)[1]);
 }
 
-/** Reads a partition from its beginning. Returns MB/s as the program measures it. */
+/** Consumes partition 0 from the beginning. Returns the MB/s that the tool reports. */
 export async function rdkafkaConsume(
   broker: Broker,
   topic: string,

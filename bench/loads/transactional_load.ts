@@ -1,4 +1,4 @@
-/** A transactional producer of Kafka's Java client (`TransactionalLoad.java`). */
+/** Runs a transactional producer on Kafka's Java client (`TransactionalLoad.java`). */
 import { joinPath } from "../../lib/fs/files.ts";
 import type { Broker } from "../brokers/broker.ts";
 import type { Kafka } from "../brokers/kafka.ts";
@@ -15,14 +15,14 @@ export interface TransactionalLoadOptions {
 
 export interface TransactionalResult {
   readonly megabytesPerSecond: number;
-  /** How long committing takes, in milliseconds. */
+  /** The latency of `commitTransaction()`. */
   readonly commitP50Ms: number;
   readonly commitP99Ms: number;
 }
 
 const SUMMARY = /(\d+) bytes\/s, (\d+) us 50th, (\d+) us 99th, \d+ commits/g;
 
-/** Throws `ProgramError` where the program fails. */
+/** Throws `ProgramError` if the program fails. */
 export async function transactionalLoad(
   kafka: Kafka,
   broker: Broker,

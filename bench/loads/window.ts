@@ -1,6 +1,7 @@
 /**
- * Consumers that read what was written last again and again: from a broker's memory, where it keeps that.
- * Kafka's Java client (`WindowConsumer.java`) and librdkafka (`window_consumer.c`).
+ * Runs consumers that repeatedly read the tail of a log, which a broker may serve from memory.
+ * There is one for the Java client (`WindowConsumer.java`) and one for librdkafka
+ * (`window_consumer.c`).
  */
 import { joinPath } from "../../lib/fs/files.ts";
 import type { Broker } from "../brokers/broker.ts";
@@ -11,7 +12,7 @@ import { compileWithRdkafka } from "./rdkafka.ts";
 
 export interface Window {
   readonly topic: string;
-  /** Offsets of partition 0: the first one, and that after the last. */
+  /** The offset range in partition 0. `first` is inclusive and `end` is exclusive. */
   readonly first: number;
   readonly end: number;
   readonly passes: number;
@@ -25,7 +26,7 @@ const argumentsOf = (broker: Broker, { topic, first, end, passes }: Window): str
   ...[first, end, passes].map(String),
 ];
 
-/** Bytes per microsecond are megabytes per second. */
+/** Bytes per microsecond equal megabytes per second. */
 function megabytesPerSecond(program: string, output: string): number {
   const [, bytes, us] = lastMatch(program, output, SUMMARY);
   return Number(bytes) / Number(us);

@@ -1,9 +1,9 @@
 /*
- * Reads the same records of partition 0 again and again, as WindowConsumer.java does with the Java client.
- * Prints the bytes of values and the microseconds they took.
+ * Reads the same offset range of partition 0 repeatedly. This is WindowConsumer.java for librdkafka.
+ * Prints the total value bytes and the elapsed microseconds.
  *
- * Arguments: bootstrap servers, topic, first offset, the offset after the last, passes. The first pass is
- * to warm up.
+ * Arguments: bootstrap servers, topic, start offset, end offset (exclusive), passes. One warm-up pass
+ * precedes the measured passes.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -20,14 +20,14 @@ static int64_t now_us(void) {
   return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
 }
 
-static void fail(const char *why) {
-  fprintf(stderr, "%s\n", why);
+static void fail(const char *reason) {
+  fprintf(stderr, "%s\n", reason);
   exit(1);
 }
 
 static void set(rd_kafka_conf_t *conf, const char *name, const char *value) {
-  char why[512];
-  if (rd_kafka_conf_set(conf, name, value, why, sizeof(why)) != RD_KAFKA_CONF_OK) fail(why);
+  char reason[512];
+  if (rd_kafka_conf_set(conf, name, value, reason, sizeof(reason)) != RD_KAFKA_CONF_OK) fail(reason);
 }
 
 static uint64_t bytes;
@@ -44,18 +44,18 @@ int main(int argc, char **argv) {
   if (argc != 6) fail("usage: window_consumer BROKERS TOPIC FIRST END PASSES");
   const int64_t first = atoll(argv[3]), end = atoll(argv[4]);
   const int passes = atoi(argv[5]);
-  char why[512];
+  char reason[512];
 
   rd_kafka_conf_t *conf = rd_kafka_conf_new();
   set(conf, "bootstrap.servers", argv[1]);
-  /* As rdkafka_performance has it. */
+  /* Same value as in rdkafka_performance. */
   set(conf, "queued.min.messages", "1000000");
-  /* What is asked for at the end of the log must not hold up the next pass. */
+  /* A long-polling fetch at the end of the log must not delay the next pass. */
   set(conf, "fetch.wait.max.ms", "1");
-  rd_kafka_t *consumer = rd_kafka_new(RD_KAFKA_CONSUMER, conf, why, sizeof(why));
-  if (!consumer) fail(why);
+  rd_kafka_t *consumer = rd_kafka_new(RD_KAFKA_CONSUMER, conf, reason, sizeof(reason));
+  if (!consumer) fail(reason);
   rd_kafka_topic_t *topic = rd_kafka_topic_new(consumer, argv[2], NULL);
-  if (rd_kafka_consume_start(topic, 0, first) == -1) fail("the partition cannot be read");
+  if (rd_kafka_consume_start(topic, 0, first) == -1) fail("failed to start consuming the partition");
 
   int64_t begin = 0;
   for (int pass = 0; pass <= passes; pass++) {
@@ -67,7 +67,7 @@ int main(int argc, char **argv) {
     next = first;
     while (next < end) {
       if (rd_kafka_consume_callback(topic, 0, TIMEOUT_MS, consumed, NULL) <= 0) {
-        fail("nothing came in time");
+        fail("timed out waiting for records");
       }
     }
   }

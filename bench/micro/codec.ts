@@ -1,4 +1,7 @@
-/** The messages of the hot paths in the versions of today's clients, compiled and interpreted. */
+/**
+ * Compares the compiled and interpreted codecs on hot-path messages, in the versions that current
+ * clients use.
+ */
 import { compileDecoder, compileEncoder } from "../../protocol/codec/compile.ts";
 import { interpretDecode, interpretEncode } from "../../protocol/codec/interpret.ts";
 import { Reader } from "../../protocol/codec/reader.ts";
@@ -12,7 +15,7 @@ import type { MicroGroup } from "./runner.ts";
 const TOPIC_ID = "AAAAAAAAQACAAAAAAAAAAQ";
 const RECORDS = new Uint8Array(16 * 1024);
 
-/** Records that are placed by reference, as a Fetch answer has them. */
+/** Records that are written by reference, as in a Fetch response. */
 const SOURCE = { byteLength: 1024 * 1024, copyTo: () => 0 };
 
 const PRODUCE_REQUEST: Draft<typeof Produce.request> = {
@@ -55,7 +58,7 @@ const FETCH_RESPONSE: Draft<typeof Fetch.response> = {
 
 const METADATA_REQUEST: Draft<typeof Metadata.request> = { topics: [{ name: "orders" }] };
 
-/** A cluster of three brokers with a hundred topics of six partitions. */
+/** A cluster of three brokers with 100 topics of six partitions. */
 const METADATA_RESPONSE: Draft<typeof Metadata.response> = {
   brokers: [1, 2, 3].map((nodeId) => ({ nodeId, host: `broker-${nodeId}.example`, port: 9092 })),
   clusterId: "AAAAAAAAQACAAAAAAAAAAg",
@@ -75,11 +78,11 @@ const METADATA_RESPONSE: Draft<typeof Metadata.response> = {
 
 type AnyMessage = Message<Fields>;
 
-function both<F extends Fields>(
+function codecGroup<F extends Fields>(
   message: Message<F>,
   draft: Draft<Message<F>>,
   version: number,
-  encoded: boolean,
+  measuresEncoding: boolean,
 ): MicroGroup {
   const value = draft as Record<string, unknown>;
   const encode = compileEncoder(message, version);
@@ -90,7 +93,7 @@ function both<F extends Fields>(
     run();
     return writer.pos;
   };
-  if (encoded) {
+  if (measuresEncoding) {
     return {
       name: `encode ${message.name} v${version}`,
       cases: [
@@ -118,19 +121,21 @@ function both<F extends Fields>(
   };
 }
 
-/** What a broker does with each message, in the versions of Kafka's own client and of librdkafka. */
+/**
+ * Decodes requests and encodes responses, in the versions that the Java client and librdkafka use.
+ */
 export function codecGroups(): MicroGroup[] {
   return [
-    both(Produce.request, PRODUCE_REQUEST, 13, false),
-    both(Produce.request, PRODUCE_REQUEST, 10, false),
-    both(Produce.response, PRODUCE_RESPONSE, 13, true),
-    both(Produce.response, PRODUCE_RESPONSE, 10, true),
-    both(Fetch.request, FETCH_REQUEST, 18, false),
-    both(Fetch.request, FETCH_REQUEST, 16, false),
-    both(Fetch.response, FETCH_RESPONSE, 18, true),
-    both(Fetch.response, FETCH_RESPONSE, 16, true),
-    both(Metadata.request, METADATA_REQUEST, 13, false),
-    both(Metadata.response, METADATA_RESPONSE, 13, true),
-    both(Metadata.response, METADATA_RESPONSE, 12, true),
+    codecGroup(Produce.request, PRODUCE_REQUEST, 13, false),
+    codecGroup(Produce.request, PRODUCE_REQUEST, 10, false),
+    codecGroup(Produce.response, PRODUCE_RESPONSE, 13, true),
+    codecGroup(Produce.response, PRODUCE_RESPONSE, 10, true),
+    codecGroup(Fetch.request, FETCH_REQUEST, 18, false),
+    codecGroup(Fetch.request, FETCH_REQUEST, 16, false),
+    codecGroup(Fetch.response, FETCH_RESPONSE, 18, true),
+    codecGroup(Fetch.response, FETCH_RESPONSE, 16, true),
+    codecGroup(Metadata.request, METADATA_REQUEST, 13, false),
+    codecGroup(Metadata.response, METADATA_RESPONSE, 13, true),
+    codecGroup(Metadata.response, METADATA_RESPONSE, 12, true),
   ];
 }

@@ -1,4 +1,4 @@
-/** The log of a partition on a real disk: appending, reading from memory and from the file. */
+/** Benchmarks a partition log on a real disk: appends, and reads from memory and from the file. */
 import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import { TAIL_BYTES_MAX } from "../../storage/manager/log_manager.ts";
@@ -8,49 +8,49 @@ import { appendBatch, openLog } from "../storage/open_log.ts";
 import { makeBatch } from "./records.ts";
 import type { MicroCase, MicroGroup } from "./runner.ts";
 
-/** How much lies in a log that is read, in bytes. */
+/** The size of each log in the read benchmarks. */
 const READ_LOG_BYTES = 16 << 20;
 
 const RECORD_BYTES = 1000;
 
-function appendCase(folder: string, name: string, recordCount: number): MicroCase {
+function appendCase(directory: string, name: string, recordCount: number): MicroCase {
   const batch = makeBatch(RECORD_BYTES, recordCount);
   const topic = `append-${recordCount}`;
-  // As in a broker that has run for a while, its memory is in use already.
+  // Reused across rounds, so that its memory is already allocated, as in a long-running broker.
   const tail = new TailCache(TAIL_BYTES_MAX);
   let log: PartitionLog | null = null;
   return {
     name: `${name} batch`,
     bytes: batch.length,
-    // Every round begins with an empty log, so that the disk does not fill up.
+    // Each round starts with an empty log, so that the disk does not fill up.
     before() {
       log?.abandon();
-      systemFiles.remove(joinPath(folder, `${topic}-0`));
-      log = openLog(folder, topic, tail);
+      systemFiles.remove(joinPath(directory, `${topic}-0`));
+      log = openLog(directory, topic, tail);
     },
     run: () => appendBatch(log!, batch),
   };
 }
 
-function appendGroup(folder: string): MicroGroup {
+function appendGroup(directory: string): MicroGroup {
   return {
     name: "log append with flush",
     cases: [
-      appendCase(folder, "1 KiB", 1),
-      appendCase(folder, "16 KiB", 16),
-      appendCase(folder, "1 MiB", 1030),
+      appendCase(directory, "1 KiB", 1),
+      appendCase(directory, "16 KiB", 16),
+      appendCase(directory, "1 MiB", 1030),
     ],
   };
 }
 
 const READ_BYTES = 1 << 20;
 
-function readGroup(folder: string): MicroGroup {
+function readGroup(directory: string): MicroGroup {
   const target = new Uint8Array(READ_BYTES);
   const batch = makeBatch(RECORD_BYTES, 16);
   const logs: PartitionLog[] = [];
-  const reading = (name: string, tailBytes: number): MicroCase => {
-    const log = openLog(folder, `read-${logs.length}`, new TailCache(tailBytes));
+  const readCase = (name: string, tailBytes: number): MicroCase => {
+    const log = openLog(directory, `read-${logs.length}`, new TailCache(tailBytes));
     logs.push(log);
     while (log.size < READ_LOG_BYTES) appendBatch(log, batch);
     const end = log.logEndOffset;
@@ -63,20 +63,20 @@ function readGroup(folder: string): MicroGroup {
     return { name, bytes: READ_BYTES, run };
   };
   const cases = [
-    reading("from the memory tail", TAIL_BYTES_MAX),
-    reading("from the file (page cache)", 1 << 20),
+    readCase("from the tail cache", TAIL_BYTES_MAX),
+    readCase("from the file (page cache)", 1 << 20),
   ];
   const close = () => logs.forEach((log) => log.abandon());
   return { name: "log read of 1 MiB", cases, close };
 }
 
-/** As many entries as a full segment of 1 GiB has with batches of 16 KiB. */
+/** The number of entries for a full 1 GiB segment of 16 KiB batches. */
 const INDEX_ENTRIES = 65_536;
 const RECORDS_PER_ENTRY = 16;
 const BYTES_PER_ENTRY = 16_384;
 
-function indexGroup(folder: string): MicroGroup {
-  const index = new OffsetIndex(systemFiles, joinPath(folder, "lookup.index"), 0, 10 << 20);
+function indexGroup(directory: string): MicroGroup {
+  const index = new OffsetIndex(systemFiles, joinPath(directory, "lookup.index"), 0, 10 << 20);
   index.reset();
   for (let i = 1; i <= INDEX_ENTRIES; i++) {
     index.append(i * RECORDS_PER_ENTRY, i * BYTES_PER_ENTRY);
@@ -92,7 +92,7 @@ function indexGroup(folder: string): MicroGroup {
   };
 }
 
-/** Logs lie below `folder`. */
-export function logGroups(folder: string): MicroGroup[] {
-  return [appendGroup(folder), readGroup(folder), indexGroup(folder)];
+/** Creates the logs in `directory`. */
+export function logGroups(directory: string): MicroGroup[] {
+  return [appendGroup(directory), readGroup(directory), indexGroup(directory)];
 }

@@ -1,4 +1,7 @@
-/** Loading the committed offsets of one partition of `__consumer_offsets`, as after a restart. */
+/**
+ * Benchmarks loading the committed offsets from one `__consumer_offsets` partition, as after a
+ * restart.
+ */
 import { idOf } from "../../cluster/testing/test_cluster.ts";
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { ClassicGroup } from "../../coordinator/group/classic/classic_group.ts";
@@ -18,14 +21,14 @@ const GROUPS = 1000;
 const TOPICS = 10;
 const PARTITIONS = 100;
 const OFFSETS = GROUPS * TOPICS * PARTITIONS;
-/** As many as consumers of a few partitions commit at once. */
+/** A typical commit size for a consumer with several partitions. */
 const RECORDS_PER_BATCH = 20;
-/** Takes all batches. */
+/** Large enough for all batches. */
 const LOG_BYTES = OFFSETS * 120;
 
 const COMMIT_TIME = 1_700_000_000_000;
 
-/** The numbers below `count` in random order. */
+/** Returns the integers from 0 to `count - 1` in random order. */
 function shuffled(count: number): Int32Array {
   const random = new SeededRandom(count);
   const numbers = Int32Array.from({ length: count }, (_, i) => i);
@@ -49,8 +52,10 @@ function commitOf(number: number): GroupRecord {
   }, 4);
 }
 
-/** Distinct offsets in random order, as compaction leaves the last commits of many consumers. */
-function makeLog(): Uint8Array {
+/**
+ * Builds a log of distinct offset commits in random order, like a compacted log of many consumers.
+ */
+function createLog(): Uint8Array {
   const log = new Uint8Array(LOG_BYTES);
   let end = 0;
   const order = shuffled(OFFSETS);
@@ -66,7 +71,7 @@ function makeLog(): Uint8Array {
   return log.subarray(0, end);
 }
 
-/** Gives every record of the log to `replay`. Returns how many there are. */
+/** Passes every record in the log to `replay`. Returns the record count. */
 function replayAll(log: Uint8Array, replay: CoordinatorShard<GroupRecord>["replay"]): number {
   const all = new LogReplay<GroupRecord>({
     shard: { replay, replayEndTransaction() {}, onLoaded() {}, onUnloaded() {}, onImage() {} },
@@ -79,7 +84,7 @@ function replayAll(log: Uint8Array, replay: CoordinatorShard<GroupRecord>["repla
   return all.records;
 }
 
-/** Offsets of groups of which nothing else is known. */
+/** Returns an empty offset manager that creates groups on demand. */
 function emptyOffsets(): OffsetManager {
   const { context } = new TestRuntime<GroupRecord>();
   const settings = new GroupSettings(new BrokerConfig(new Map()), context.image);
@@ -96,7 +101,7 @@ function emptyOffsets(): OffsetManager {
 
 export function offsetGroups(): MicroGroup[] {
   let log: Uint8Array | null = null;
-  const before = () => void (log ??= makeLog());
+  const before = () => void (log ??= createLog());
   const cases = [
     {
       name: "read",

@@ -1,4 +1,4 @@
-/** What is done to the bytes of a batch: checksum, scan, validation, decompression. */
+/** Benchmarks record batch processing: checksum, scan, validation and decompression. */
 import { crc32c, crc32cSliced } from "../../lib/crypto/crc32c.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
@@ -17,7 +17,7 @@ import type { MicroCase, MicroGroup } from "./runner.ts";
 
 const TIMESTAMP = 1_700_000_000_000;
 
-/** A batch as a producer sends it: records with a value of random letters and no key. */
+/** Builds a producer batch whose records have random letters as values and no keys. */
 export function makeBatch(
   recordBytes: number,
   recordCount: number,
@@ -42,7 +42,7 @@ function checksumGroups(): MicroGroup[] {
     return {
       name: `CRC-32C of ${sizeName(size)}`,
       cases: [
-        { name: "as chosen by size", bytes: size, run: () => crc32c(bytes) },
+        { name: "selected by size", bytes: size, run: () => crc32c(bytes) },
         { name: "slice-by-16", bytes: size, run: () => crc32cSliced(bytes) },
       ],
     };
@@ -63,7 +63,7 @@ function validationGroup(recordBytes: number, recordCount: number): MicroGroup {
   const cases: MicroCase[] = [
     { name: "checksum", bytes: bytes.length, run: () => batch.isValid },
     {
-      name: "scan of the records",
+      name: "record scan",
       bytes: bytes.length,
       run() {
         cursor.reset(bytes, batch.recordsStart, batch.end, batch.recordCount);

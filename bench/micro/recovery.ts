@@ -1,4 +1,4 @@
-/** Recovering a log on a real disk, beside what its parts can do at most: reading, and the checksum. */
+/** Benchmarks log recovery on a real disk, with plain reads and checksums as baselines. */
 import { crc32c } from "../../lib/crypto/crc32c.ts";
 import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
@@ -11,11 +11,11 @@ import type { MicroCase, MicroGroup } from "./runner.ts";
 
 const LOG_BYTES = 32 << 20;
 const RECORD_BYTES = 1000;
-const READ_AT_ONCE = 1 << 20;
+const READ_CHUNK_BYTES = 1 << 20;
 
-/** Makes a partition's folder with one segment of batches. Returns what recovers it. */
-function makeLog(folder: string, topic: string, batch: BatchView): RecoveryJob {
-  const directory = joinPath(folder, `${topic}-0`);
+/** Creates a partition directory with one segment. Returns the job that recovers it. */
+function createLog(logDirectory: string, topic: string, batch: BatchView): RecoveryJob {
+  const directory = joinPath(logDirectory, `${topic}-0`);
   systemFiles.makeDirectory(directory);
   const [log, index, timeIndex] = segmentPaths(directory, 0);
   const bytes = new Uint8Array(Math.floor(LOG_BYTES / batch.size) * batch.size);
@@ -44,13 +44,14 @@ function makeLog(folder: string, topic: string, batch: BatchView): RecoveryJob {
   };
 }
 
-function recovering(name: string, job: RecoveryJob): MicroCase {
+function recoveryCase(name: string, job: RecoveryJob): MicroCase {
   const snapshot = /\.snapshot$/;
   return {
     name,
     bytes: job.bytes,
     run() {
-      // The snapshot that the last run left would spare this one the producers.
+      // Delete the previous run's producer snapshot, or this run would skip rebuilding the producer
+      // state.
       for (const { name } of systemFiles.list(job.directory)) {
         if (snapshot.test(name)) systemFiles.remove(joinPath(job.directory, name));
       }
@@ -59,10 +60,10 @@ function recovering(name: string, job: RecoveryJob): MicroCase {
   };
 }
 
-/** Reads the file of a job, and does something with what was read. */
-function reading(name: string, job: RecoveryJob, use: (bytes: Uint8Array) => unknown): MicroCase {
+/** Returns a case that reads the job's segment and passes each chunk to `use`. */
+function readCase(name: string, job: RecoveryJob, use: (bytes: Uint8Array) => unknown): MicroCase {
   const [path] = segmentPaths(job.directory, 0);
-  const buffer = new Uint8Array(READ_AT_ONCE);
+  const buffer = new Uint8Array(READ_CHUNK_BYTES);
   return {
     name,
     bytes: job.bytes,
@@ -81,17 +82,17 @@ function reading(name: string, job: RecoveryJob, use: (bytes: Uint8Array) => unk
   };
 }
 
-/** Logs lie below `folder`. */
-export function recoveryGroups(folder: string): MicroGroup[] {
-  const large = makeLog(folder, "recovery-16", new BatchView(makeBatch(RECORD_BYTES, 16)));
-  const small = makeLog(folder, "recovery-1", new BatchView(makeBatch(RECORD_BYTES, 1)));
+/** Creates the logs in `logDirectory`. */
+export function recoveryGroups(logDirectory: string): MicroGroup[] {
+  const large = createLog(logDirectory, "recovery-16", new BatchView(makeBatch(RECORD_BYTES, 16)));
+  const small = createLog(logDirectory, "recovery-1", new BatchView(makeBatch(RECORD_BYTES, 1)));
   return [{
     name: "recovery of 32 MiB (page cache)",
     cases: [
-      reading("reading alone", large, () => 0),
-      reading("reading and checksum", large, crc32c),
-      recovering("batches of 16 KiB", large),
-      recovering("batches of 1 KiB", small),
+      readCase("read only", large, () => 0),
+      readCase("read and checksum", large, crc32c),
+      recoveryCase("batches of 16 KiB", large),
+      recoveryCase("batches of 1 KiB", small),
     ],
   }];
 }

@@ -1,4 +1,4 @@
-/** What access rights cost a Produce where there are many. */
+/** Benchmarks the authorization check of a Produce request with many ACLs. */
 import { AclOperation, ResourceType } from "../../security/acl.ts";
 import { Authorizer } from "../../security/authorizer.ts";
 import { userNamed } from "../../security/principal.ts";
@@ -7,7 +7,7 @@ import type { MicroGroup } from "./runner.ts";
 
 const ACLS = 10_000;
 
-/** As many topics as there are ACLs, each with a user who may write to it. */
+/** Each ACL allows one user to write to one topic. */
 export function rightsGroups(): MicroGroup[] {
   const authorizer = new Authorizer({ superUsers: new Set(), allowIfNoAcl: false });
   const acls = aclsOf(
@@ -19,14 +19,15 @@ export function rightsGroups(): MicroGroup[] {
     })),
   );
   authorizer.acls.update(acls);
-  const rights = authorizer.rightsOf(userNamed("user-7"), "127.0.0.1");
-  const permits = (topic: string) => rights.permits(AclOperation.WRITE, ResourceType.TOPIC, topic);
-  let asked = 0;
+  const permissions = authorizer.rightsOf(userNamed("user-7"), "127.0.0.1");
+  const permits = (topic: string) =>
+    permissions.permits(AclOperation.WRITE, ResourceType.TOPIC, topic);
+  let calls = 0;
   return [{
-    name: `right to a topic, of ${ACLS} ACLs`,
+    name: `topic authorization with ${ACLS} ACLs`,
     cases: [
-      { name: "asked before", bytes: 0, run: () => permits("orders-7") },
-      { name: "a new name", bytes: 0, run: () => permits(`orders-7-${asked++}`) },
+      { name: "cache hit", bytes: 0, run: () => permits("orders-7") },
+      { name: "cache miss", bytes: 0, run: () => permits(`orders-7-${calls++}`) },
     ],
   }];
 }

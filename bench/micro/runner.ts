@@ -1,18 +1,18 @@
 /**
- * Times small pieces of code: cases of one group take turns round by round, so that what else the
- * machine does falls on all of them, and the median of the rounds counts. The time is the process's
- * CPU time: what other processes take is not in it.
+ * Runs microbenchmarks. The cases of a group are interleaved in each round, so that background
+ * noise affects them equally, and the median round is reported. It measures this process's CPU
+ * time, which excludes other processes.
  */
 import process from "node:process";
 import { median } from "../results.ts";
 
 export interface MicroCase {
   readonly name: string;
-  /** Bytes that one call works on; 0 where a rate says nothing. */
+  /** The bytes processed per call, or 0 if throughput is not meaningful. */
   readonly bytes: number;
-  /** Called before every round; its time does not count. */
+  /** Called before each round, outside the measured time. */
   readonly before?: () => void;
-  /** One call. What it returns is used, so that it cannot be optimised away. */
+  /** The code to measure. Its result is stored, so that the compiler cannot eliminate the call. */
   readonly run: () => unknown;
 }
 
@@ -20,7 +20,7 @@ export interface MicroCase {
 export interface MicroGroup {
   readonly name: string;
   readonly cases: readonly MicroCase[];
-  /** Gives up what the cases hold. */
+  /** Releases the resources of the cases. */
   readonly close?: () => void;
 }
 
@@ -31,49 +31,49 @@ export interface MicroResult {
   readonly nanoseconds: number;
 }
 
-/** How long one case runs in one round, and before the first one, in milliseconds. */
+/** How long each case runs per round, and during warm-up. */
 const ROUND_MS = 30;
 const WARMUP_MS = 100;
 
 const NS_PER_MS = 1e6;
 const US_PER_MS = 1e3;
 
-/** CPU time of this process, user and system, in milliseconds. */
+/** Returns the user and system CPU time of this process. */
 function cpuMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / US_PER_MS;
 }
 
-/** Takes the results of the calls, so that they count as used. */
+/** Stores results to prevent dead-code elimination. */
 const sink: { last?: unknown } = {};
 
-/** Calls for about `ms` milliseconds. Returns the time per call, in nanoseconds. */
-function time({ run, before }: MicroCase, ms: number, callsAtOnce: number): number {
+/** Runs a case for about `ms` milliseconds. Returns the nanoseconds per call. */
+function time({ run, before }: MicroCase, ms: number, callsPerClockRead: number): number {
   before?.();
-  const begin = cpuMs();
+  const startMs = cpuMs();
   let calls = 0;
   let elapsed = 0;
   do {
-    for (let i = 0; i < callsAtOnce; i++) sink.last = run();
-    calls += callsAtOnce;
-    elapsed = cpuMs() - begin;
+    for (let i = 0; i < callsPerClockRead; i++) sink.last = run();
+    calls += callsPerClockRead;
+    elapsed = cpuMs() - startMs;
   } while (elapsed < ms);
   return elapsed * NS_PER_MS / calls;
 }
 
-/** Looks at the clock about this often, in nanoseconds. */
-const CLOCK_EVERY_NS = 100_000;
+/** The approximate interval between clock reads. */
+const CLOCK_READ_INTERVAL_NS = 100_000;
 
 export function runGroup(group: MicroGroup, rounds: number): MicroResult[] {
   const runs = group.cases.map((each) => {
     time(each, WARMUP_MS / 2, 1);
     const ns = time(each, WARMUP_MS / 2, 1);
-    const callsAtOnce = Math.max(1, Math.round(CLOCK_EVERY_NS / ns));
-    return { each, callsAtOnce, samples: [] as number[] };
+    const callsPerClockRead = Math.max(1, Math.round(CLOCK_READ_INTERVAL_NS / ns));
+    return { each, callsAtOnce: callsPerClockRead, samples: [] as number[] };
   });
   for (let round = 0; round < rounds; round++) {
-    for (const { each, callsAtOnce, samples } of runs) {
-      samples.push(time(each, ROUND_MS, callsAtOnce));
+    for (const { each, callsAtOnce: callsPerClockRead, samples } of runs) {
+      samples.push(time(each, ROUND_MS, callsPerClockRead));
     }
   }
   group.close?.();

@@ -1,4 +1,7 @@
-/** The overload cases. Each runs in a process of its own (`load.ts`), whose exit closes its connections. */
+/**
+ * The overload cases. Each runs in a separate process (`load.ts`), whose exit closes its
+ * connections.
+ */
 import { connect as connectHttp2 } from "node:http2";
 import { apiEntry } from "../../broker/dispatch/api_table.ts";
 import { largeRequests } from "../../tests/support/load/large_requests.ts";
@@ -31,7 +34,7 @@ export interface OverloadCase {
 
 const utf8 = (text: string) => new TextEncoder().encode(text);
 
-/** The node may close a connection at any time. Any other error is a fault of the benchmark. */
+/** The node may close a connection at any time. Any other error is a bug in the benchmark. */
 function ignoreDisconnect(error: unknown): void {
   const { name } = error as Error;
   if (name !== "NoAnswerError" && !Object.hasOwn(Deno.errors, name)) throw error;

@@ -161,7 +161,7 @@ export async function overloadResults(directory: string, only: string): Promise<
     for (const [index, { name }] of CASES.entries()) {
       if (name.includes(only)) await overload.measure(index);
     }
-    const memory = { name: "memory of the node at the end", unit: "MiB" };
+    const memory = { name: "final resident memory of the node", unit: "MiB" };
     overload.record(memory, memoryUse(node.pid).residentBytes / MIB);
   } finally {
     await node.kill();

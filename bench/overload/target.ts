@@ -27,8 +27,9 @@ const AUTHORITY = await readTestText("tls/ca.crt");
 export function nodeConfigs({ sasl, tls, controller, http, grpc }: Ports): Configs {
   const users = (["admin", "producer", "guest"] as const)
     .map((user) => `user_${user}="${passwordOf(user)}"`).join(" ");
-  const own = `username="admin" password="${passwordOf("admin")}"`;
-  const jaas = `org.apache.kafka.common.security.plain.PlainLoginModule required ${own} ${users};`;
+  const credentials = `username="admin" password="${passwordOf("admin")}"`;
+  const jaas =
+    `org.apache.kafka.common.security.plain.PlainLoginModule required ${credentials} ${users};`;
   return {
     "listeners": `SASL_PLAINTEXT://${HOST}:${sasl},SASL_SSL://${HOST}:${tls},` +
       `CONTROLLER://${HOST}:${controller}`,

@@ -1,4 +1,7 @@
-/** Three nodes on one machine, every record on all of them: throughput, latency, memory, start, rest. */
+/**
+ * Benchmarks three nodes on one machine with replication factor 3: throughput, latency, memory,
+ * startup and idle CPU.
+ */
 import { BrokerCluster } from "../brokers/cluster.ts";
 import { cpuSeconds, memoryUse } from "../brokers/process_use.ts";
 import { endToEnd } from "../loads/generator.ts";
@@ -14,18 +17,18 @@ const MEGABYTES_PER_SECOND = 5;
 const LATENCY_RECORDS = { recordBytes: 100, recordsPerBatch: 100 };
 const LATENCY_TIME = { warmupSeconds: 5, seconds: 15 };
 
-/** How long the nodes are left alone before it counts what they do at rest, and for how long it does. */
+/** The delay before idle CPU is measured, and the duration of that measurement. */
 const SETTLE_MS = 5_000;
-const REST_MS = 10_000;
+const IDLE_MS = 10_000;
 
 const FIRST_WRITE: Figure = {
-  name: "from the launch to the first write with acks=all",
+  name: "time from launch to the first acks=all write",
   unit: "ms",
   digits: 0,
   target: atMostOfKafka(0.2),
 };
-const REST: Figure = {
-  name: "at rest, share of one core",
+const IDLE_CPU: Figure = {
+  name: "idle CPU, share of one core",
   unit: "%",
   target: atMostOfKafka(0.3),
 };
@@ -40,11 +43,11 @@ const PRODUCE: Figure = {
   unit: "MB/s",
   target: atLeastOfKafka(1.3),
 };
-const latencyFigure = (share: string): Figure => ({
-  name: `${MEGABYTES_PER_SECOND} MB/s from end to end, ${share}`,
+const latencyFigure = (percentile: string): Figure => ({
+  name: `end-to-end latency at ${MEGABYTES_PER_SECOND} MB/s, ${percentile}`,
   unit: "us",
   digits: 0,
-  target: share === "p99" ? atMostOfKafka(0.5) : undefined,
+  target: percentile === "p99" ? atMostOfKafka(0.5) : undefined,
 });
 
 export const cluster: Part = async (context) => {
@@ -52,23 +55,23 @@ export const cluster: Part = async (context) => {
   const time = scaledTime(context, LATENCY_TIME);
   const results = new Results(
     "Three nodes",
-    "A new cluster of three nodes on this machine, replication factor 3, acks=all, " +
-      `min.insync.replicas=2: ${recordCount} records by ProducerPerformance, then ${time.seconds} s at ` +
-      `${MEGABYTES_PER_SECOND} MB/s by the load generator of our own.`,
+    "A new three-node cluster on one machine with replication factor 3, acks=all and " +
+      `min.insync.replicas=2. ProducerPerformance writes ${recordCount} records, then the ` +
+      `built-in load generator runs for ${time.seconds} s at ${MEGABYTES_PER_SECOND} MB/s.`,
   );
-  const once = { rounds: context.rounds, warmupRounds: 0 };
-  await inRounds(once, context.brokers, async (kind) => {
-    const folder = await emptyFolder(context, kind);
+  const withoutWarmup = { rounds: context.rounds, warmupRounds: 0 };
+  await inRounds(withoutWarmup, context.brokers, async (kind) => {
+    const directory = await emptyFolder(context, kind);
     {
-      await using nodes = await BrokerCluster.start(kind, folder);
+      await using nodes = await BrokerCluster.start(kind, directory);
       const { name, brokers } = nodes;
-      const sum = (of: (pid: number) => number) =>
-        brokers.reduce((total, { pid }) => total + of(pid), 0);
+      const sum = (usage: (pid: number) => number) =>
+        brokers.reduce((total, { pid }) => total + usage(pid), 0);
       results.record(FIRST_WRITE, name, nodes.firstWriteMs);
       await pause(SETTLE_MS);
       const before = sum(cpuSeconds);
-      await pause(REST_MS);
-      results.record(REST, name, (sum(cpuSeconds) - before) / (REST_MS / 1000) * 100);
+      await pause(IDLE_MS);
+      results.record(IDLE_CPU, name, (sum(cpuSeconds) - before) / (IDLE_MS / 1000) * 100);
       await nodes.createTopic("produced", PARTITIONS);
       const load = {
         topic: "produced",
@@ -93,7 +96,7 @@ export const cluster: Part = async (context) => {
       results.record(latencyFigure("p50"), name, p50);
       results.record(latencyFigure("p99"), name, p99);
     }
-    await Deno.remove(folder, { recursive: true });
+    await Deno.remove(directory, { recursive: true });
   });
   return results;
 };

@@ -1,4 +1,4 @@
-/** What a connection costs that is open and says nothing. */
+/** Measures the memory cost of an idle connection. */
 import { type BareServer, withBareServer } from "../brokers/bare.ts";
 import { memoryUse } from "../brokers/process_use.ts";
 import { withIdleConnections } from "../loads/generator.ts";
@@ -10,8 +10,8 @@ const KIB = 1024;
 const KIB_MAX = 20;
 const BARE_READ_BYTES = 1024;
 
-/** How long a process is left alone before its memory counts, in milliseconds. */
-const REST_MS = 5_000;
+/** The delay before memory is sampled. */
+const SETTLE_MS = 5_000;
 
 const PER_CONNECTION: Figure = {
   name: "resident memory per connection",
@@ -19,20 +19,27 @@ const PER_CONNECTION: Figure = {
   target: below(KIB_MAX, `under ${KIB_MAX} KiB`),
 };
 
-async function kibPerConnection({ port, pid }: BareServer, greets: boolean): Promise<number> {
-  await pause(REST_MS);
+async function kibPerConnection(
+  { port, pid }: BareServer,
+  sendsApiVersions: boolean,
+): Promise<number> {
+  await pause(SETTLE_MS);
   const before = memoryUse(pid).residentBytes;
-  return await withIdleConnections({ port, connections: CONNECTIONS, greets }, async () => {
-    await pause(REST_MS);
-    return (memoryUse(pid).residentBytes - before) / CONNECTIONS / KIB;
-  });
+  return await withIdleConnections(
+    { port, connections: CONNECTIONS, sendsApiVersions },
+    async () => {
+      await pause(SETTLE_MS);
+      return (memoryUse(pid).residentBytes - before) / CONNECTIONS / KIB;
+    },
+  );
 }
 
 export const connections: Part = async (context) => {
   const results = new Results(
     "Idle connections",
-    `${CONNECTIONS} connections to a process that was just started; each has asked for ApiVersions and is ` +
-      `silent since. Raw is a bare server of the same runtime with a pending read of ${BARE_READ_BYTES} B each.`,
+    `${CONNECTIONS} connections to a newly started process. Each sends one ApiVersions ` +
+      "request and then stays idle. Raw is a minimal server on the same runtime with one " +
+      `pending ${BARE_READ_BYTES} B read per connection.`,
     RAW,
   );
   await inRoundsAnew(context, async (broker) => {

@@ -1,4 +1,4 @@
-/** How fast consumers read, from files and from memory, and what it costs the broker. */
+/** Measures consumer throughput from files and from memory, and the broker's CPU cost. */
 import type { Broker } from "../brokers/broker.ts";
 import { consumerPerformance } from "../loads/performance_tools.ts";
 import { rdkafkaConsume, rdkafkaProduce, requireRdkafka } from "../loads/rdkafka.ts";
@@ -15,12 +15,15 @@ import {
   withCpu,
 } from "./part.ts";
 
-/** What was written last and Takhin still has in memory (64 MiB of all partitions), in bytes. */
+/**
+ * The size of the log tail that is read. It fits in Takhin's tail cache, which is 64 MiB for all
+ * partitions.
+ */
 const TAIL_BYTES = 40 * 1024 * 1024;
-/** How often it is read, and once more before that. */
+/** The number of measured passes over the tail. One warm-up pass precedes them. */
 const TAIL_PASSES = 40;
 
-/** What the log holds; the tail is a small part of it. */
+/** The total log size, which is much larger than the tail. */
 const LOG_BYTES = 1_000_000_000;
 const LOG_BYTES_MIN = 100_000_000;
 
@@ -47,7 +50,7 @@ const TARGETS = {
   tail: { throughput: atLeastOfKafka(1.2), cpu: atMostOfKafka(0.8) },
 } as const;
 
-/** Reads a log of so many records once, or its end several times. Returns MB/s. */
+/** Reads the whole log once, or its tail repeatedly. Returns MB/s. */
 function read(
   context: PartContext,
   broker: Broker,
@@ -73,10 +76,9 @@ export const consume: Part = async (context) => {
   const passes = scaled(context, TAIL_PASSES);
   const results = new Results(
     "Consume",
-    `One consumer of one partition of ${
-      logBytes / 1_000_000
-    } MB in the page cache: from its beginning, ` +
-      `or what was written last (${TAIL_BYTES >> 20} MiB) ${passes} times. CPU is the broker's.`,
+    `One consumer reads a ${logBytes / 1_000_000} MB partition that is in the page cache: ` +
+      `either once from the beginning (files), or the last ${TAIL_BYTES >> 20} MiB ${passes} ` +
+      "times (tail). CPU is the broker's CPU time.",
   );
   await withBrokers(context, async (brokers) => {
     for (const [i, load] of chosen(context, LOADS).entries()) {
@@ -88,13 +90,13 @@ export const consume: Part = async (context) => {
         await rdkafkaProduce(broker, { topic, recordCount, recordBytes, acks: "1" });
       }
       const bytes = from === "files" ? logBytes : TAIL_BYTES * (1 + passes);
-      await inRounds(context, brokers, async (broker, _round, counts) => {
+      await inRounds(context, brokers, async (broker, _round, isMeasured) => {
         const { result, cpuPerGib } = await withCpu(
           broker,
           bytes,
           () => read(context, broker, topic, recordCount, load),
         );
-        if (!counts) return;
+        if (!isMeasured) return;
         const { throughput, cpu } = TARGETS[from];
         results.record({ name, unit: "MB/s", target: throughput }, broker.name, result);
         const figure = { name: `${name}: CPU`, unit: "s/GiB", digits: 2, target: cpu };

@@ -1,4 +1,6 @@
-/** How long other clients wait while many come under TLS at once, as after a node's restart. */
+/**
+ * Measures the latency of other clients during a burst of TLS connections, as after a node restart.
+ */
 import { testdataPath } from "../../lib/testing/testdata.ts";
 import { AnswerProbe } from "../../tests/support/load/latency_probe.ts";
 import { below, Results } from "../results.ts";
@@ -7,19 +9,19 @@ import { inRounds, type Part, scaled, withBrokers } from "./part.ts";
 
 const CLIENTS = 1_000;
 
-const LONGEST = below(50, "under 50 ms");
+const MAX_LATENCY_TARGET = below(50, "under 50 ms");
 
 export const handshakes: Part = async (context) => {
   const count = scaled(context, CLIENTS);
   const results = new Results(
     "TLS handshakes",
-    `How long a client waits for Metadata that asks 20 times a second without TLS, while ${count} others ` +
-      "connect at once by TLS 1.3 (P-256), on the same machine; and how long until all of them have.",
+    `A plaintext client sends 20 Metadata requests per second while ${count} other clients ` +
+      "on the same machine connect concurrently with TLS 1.3 (P-256).",
   );
   const { encrypted, portOf } = overTls(context);
   const caCerts = [await Deno.readTextFile(testdataPath("tls/ca.crt"))];
   await withBrokers(encrypted, async (running) => {
-    await inRounds(context, running, async (broker, _round, counts) => {
+    await inRounds(context, running, async (broker, _round, isMeasured) => {
       const port = portOf(broker);
       const connect = async (): Promise<Deno.TlsConn> => {
         try {
@@ -27,25 +29,30 @@ export const handshakes: Part = async (context) => {
           await connection.handshake();
           return connection;
         } catch (error) {
-          // As clients do, which a full queue of new connections sends away.
+          // The connection is reset if the accept queue is full. Retry, as real clients do.
           if (error instanceof Deno.errors.ConnectionReset) return await connect();
           throw error;
         }
       };
       await using probe = await AnswerProbe.start(broker.address);
-      const beganMs = performance.now();
+      const startMs = performance.now();
       const connections = await Promise.all(Array.from({ length: count }, connect));
-      const tookMs = performance.now() - beganMs;
+      const elapsedMs = performance.now() - startMs;
       const { medianMs, longestMs } = await probe.answers();
       for (const connection of connections) connection.close();
-      if (!counts) return;
-      results.record({ name: "others wait: median", unit: "ms" }, broker.name, medianMs);
-      const longest = { name: "others wait: longest", unit: "ms", digits: 0, target: LONGEST };
+      if (!isMeasured) return;
+      results.record({ name: "Metadata latency: median", unit: "ms" }, broker.name, medianMs);
+      const longest = {
+        name: "Metadata latency: max",
+        unit: "ms",
+        digits: 0,
+        target: MAX_LATENCY_TARGET,
+      };
       results.record(longest, broker.name, longestMs);
       results.record(
-        { name: "all are connected after", unit: "ms", digits: 0 },
+        { name: "time until all clients are connected", unit: "ms", digits: 0 },
         broker.name,
-        tookMs,
+        elapsedMs,
       );
     });
   });

@@ -1,4 +1,4 @@
-/** How near producing comes to what the runtime does at most: bytes into a socket, bytes into a file. */
+/** Compares produce throughput with the runtime's limits: raw writes to a socket and to a file. */
 import { withBareServer } from "../brokers/bare.ts";
 import { useFreeMemory } from "../free_memory.ts";
 import { flood, produceClosedLoop } from "../loads/generator.ts";
@@ -9,7 +9,7 @@ import { warmUp } from "./warm_up.ts";
 
 const RECORD_BYTES = 1024;
 const TIME = { warmupSeconds: 1, seconds: 5 } as const;
-/** Requests that a client has under way at most (`max.in.flight.requests.per.connection`). */
+/** The default of `max.in.flight.requests.per.connection`. */
 const IN_FLIGHT = 5;
 const FILE_BYTES = 1_000_000_000;
 const SINK_READ_BYTES = 256 * 1024;
@@ -26,28 +26,28 @@ const LOADS: readonly LimitLoad[] = [
 export const limit: Part = async (context) => {
   const time = scaledTime(context, TIME);
   const results = new Results(
-    "Produce beside the limit",
-    "One connection that writes as fast as it is answered, by the load generator of our own. Raw is the same " +
-      "runtime with writes of the same size and nothing else: into a socket that another process reads from, and " +
-      "at the end of a file.",
+    "Produce vs. raw I/O",
+    "The built-in load generator produces on one connection as fast as the broker responds. " +
+      "Raw is the same runtime doing only writes of the same size, either to a socket that " +
+      "another process reads or appended to a file.",
     RAW,
   );
   await withBrokers(context, async (brokers) => {
     await warmUp(context, brokers);
     for (const { name, recordsPerBatch } of chosen(context, LOADS)) {
       const writeBytes = RECORD_BYTES * recordsPerBatch;
-      const sink = { name: `${name}, beside a TCP sink`, unit: "MB/s", digits: 0 };
-      const file = { name: `${name}, beside a file`, unit: "MB/s", digits: 0 };
-      await inRounds(context, [...brokers, RAW], async (broker, round, counts) => {
-        await useFreeMemory(context.folder);
+      const sink = { name: `${name}, vs. a TCP sink`, unit: "MB/s", digits: 0 };
+      const file = { name: `${name}, vs. a file`, unit: "MB/s", digits: 0 };
+      await inRounds(context, [...brokers, RAW], async (broker, round, isMeasured) => {
+        await useFreeMemory(context.directory);
         if (typeof broker === "string") {
           const { megabytesPerSecond } = await withBareServer(
             SINK_READ_BYTES,
             ({ port }) => flood({ port, connections: 1, writeBytes, seconds: time.seconds }),
           );
           const bytes = new Uint8Array(writeBytes).fill(97);
-          const seconds = rawAppend(context.folder, bytes, FILE_BYTES);
-          if (!counts) return;
+          const seconds = rawAppend(context.directory, bytes, FILE_BYTES);
+          if (!isMeasured) return;
           results.record(sink, RAW, megabytesPerSecond);
           results.record(file, RAW, FILE_BYTES / MB / seconds);
           return;
@@ -67,7 +67,7 @@ export const limit: Part = async (context) => {
           ...time,
         });
         await broker.deleteTopic(topic);
-        if (!counts) return;
+        if (!isMeasured) return;
         for (const figure of [sink, file]) results.record(figure, broker.name, megabytesPerSecond);
       });
     }

@@ -1,22 +1,22 @@
-/** Brokers that serve TLS besides, each on a port of its own. */
+/** Adds a TLS listener on a separate port to each broker. */
 import { joinPath } from "../../lib/fs/files.ts";
 import { testdataPath } from "../../lib/testing/testdata.ts";
 import { freePort, type Settings } from "../brokers/broker.ts";
 import type { PartContext } from "./part.ts";
 
 export interface OverTls {
-  /** The same with such brokers, which are started for it. */
+  /** A copy of the context that starts new brokers with TLS listeners. */
   readonly encrypted: PartContext;
-  /** Where a broker serves TLS, once it was started. */
+  /** Returns the TLS port of a broker that has been started. */
   readonly portOf: (broker: { readonly name: string }) => number;
 }
 
 export function overTls(context: PartContext): OverTls {
-  /** By the broker's folder. */
+  /** TLS ports by broker directory. */
   const ports = new Map<string, number>();
-  const settings: Settings = (folder) => {
-    const port = ports.get(folder) ?? freePort();
-    ports.set(folder, port);
+  const settings: Settings = (directory) => {
+    const port = ports.get(directory) ?? freePort();
+    ports.set(directory, port);
     return {
       "listeners": `SSL://127.0.0.1:${port}`,
       "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
@@ -27,6 +27,6 @@ export function overTls(context: PartContext): OverTls {
   const brokers = context.brokers.map((kind) => kind.with(settings));
   return {
     encrypted: { ...context, brokers, running: undefined },
-    portOf: ({ name }) => ports.get(joinPath(context.folder, name))!,
+    portOf: ({ name }) => ports.get(joinPath(context.directory, name))!,
   };
 }

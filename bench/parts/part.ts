@@ -1,4 +1,7 @@
-/** A part of the benchmark beside Kafka: what it gets, and rounds in which the brokers take turns. */
+/**
+ * The context of a part that compares Takhin with Kafka, and helpers that alternate between the
+ * brokers.
+ */
 import { joinPath } from "../../lib/fs/files.ts";
 import { Broker, type BrokerKind } from "../brokers/broker.ts";
 import type { Kafka } from "../brokers/kafka.ts";
@@ -6,34 +9,33 @@ import { cpuSeconds } from "../brokers/process_use.ts";
 import type { Results } from "../results.ts";
 
 export interface PartContext {
-  /** What is measured, in the order in which they take turns. */
+  /** The brokers to measure, in the order of the first round. */
   readonly brokers: readonly BrokerKind[];
-  /** Kafka's tools. */
+  /** Provides Kafka's command-line tools. */
   readonly kafka: Kafka;
   readonly rounds: number;
-  /** Rounds before them that do not count. */
+  /** The number of unmeasured rounds that run first. */
   readonly warmupRounds: number;
-  /** An empty folder, removed afterwards. */
-  readonly folder: string;
-  /** Only what is essential. */
-  readonly brief: boolean;
-  /** How much of each load is done: 1 for all of it. */
+  /** An empty directory that is removed afterward. */
+  readonly directory: string;
+  /** Set in a quick run, which includes only the essential workloads. */
+  readonly quick: boolean;
+  /** The scale factor for each workload. 1 is the full size. */
   readonly scale: number;
-  /** Only loads whose name contains this. */
+  /** Selects the workloads whose name contains this string. */
   readonly only: string;
-  /** How long the soak is. */
   readonly soakMinutes: number;
-  /** Brokers that run already, for all parts of a short run. */
+  /** Running brokers that all parts of a quick run share. */
   readonly running?: readonly Broker[];
 }
 
 export type Part = (context: PartContext) => Promise<Results>;
 
-/** One of several things that a part measures. */
+/** One workload of a part. */
 export interface Load {
-  /** How its rows begin. */
+  /** The prefix of its row names. */
   readonly name: string;
-  /** Part of the short form. */
+  /** Set if the workload is included in a quick run. */
   readonly essential?: true;
 }
 
@@ -41,7 +43,7 @@ export const MB = 1_000_000;
 export const MIB = 1024 ** 2;
 export const GIB = 1024 ** 3;
 
-/** How many records, and how long, on the scale of this run. */
+/** Applies the run's scale factor to a count or a duration. */
 export const scaled = ({ scale }: PartContext, count: number): number => Math.ceil(count * scale);
 
 export interface Time {
@@ -56,81 +58,84 @@ export const scaledTime = ({ scale }: PartContext, { warmupSeconds, seconds }: T
   seconds: toTenths(seconds * scale),
 });
 
-/** The loads that are asked for. */
-export function chosen<L extends Load>({ brief, only }: PartContext, loads: readonly L[]): L[] {
-  return loads.filter(({ name, essential }) => (!brief || essential) && name.includes(only));
+/** Returns the workloads that the command line selects. */
+export function chosen<L extends Load>({ quick, only }: PartContext, loads: readonly L[]): L[] {
+  return loads.filter(({ name, essential }) => (!quick || essential) && name.includes(only));
 }
 
-/** An empty folder for whatever a kind of broker is to have. */
+/** Creates an empty directory named after the broker. */
 export async function emptyFolder(context: PartContext, { name }: BrokerKind): Promise<string> {
-  const folder = joinPath(context.folder, name);
-  await Deno.mkdir(folder);
-  return folder;
+  const directory = joinPath(context.directory, name);
+  await Deno.mkdir(directory);
+  return directory;
 }
 
-/** A fresh, prepared folder for a broker. */
+/** Creates and formats a directory for a broker. */
 export async function preparedFolder(context: PartContext, kind: BrokerKind): Promise<string> {
-  const folder = await emptyFolder(context, kind);
-  await kind.prepare(folder);
-  return folder;
+  const directory = await emptyFolder(context, kind);
+  await kind.prepare(directory);
+  return directory;
 }
 
-/** Runs something while every broker runs in a folder of its own; stops and removes them after. */
+/**
+ * Starts each broker in a separate directory and calls `use`. Then stops the brokers and removes
+ * their directories.
+ */
 export async function withBrokers(
   context: PartContext,
   use: (brokers: readonly Broker[]) => Promise<void>,
 ): Promise<void> {
   if (context.running !== undefined) return await use(context.running);
   const running: Broker[] = [];
-  const folders: string[] = [];
+  const directories: string[] = [];
   try {
     for (const kind of context.brokers) {
-      const folder = await preparedFolder(context, kind);
-      folders.push(folder);
-      running.push(await Broker.start(kind, folder));
+      const directory = await preparedFolder(context, kind);
+      directories.push(directory);
+      running.push(await Broker.start(kind, directory));
     }
     await use(running);
   } finally {
     for (const broker of running) await broker.stop();
-    for (const folder of folders) await Deno.remove(folder, { recursive: true });
+    for (const directory of directories) await Deno.remove(directory, { recursive: true });
   }
 }
 
 /**
- * Gives every broker its turn in every round. Each round begins with another broker, so that none
- * always comes after the same. Rounds before the first are to warm up: what they measure does not count.
+ * Calls `measure` for each broker in each round. The order rotates, so that no broker always runs
+ * first. `isMeasured` is false in warm-up rounds.
  */
 export async function inRounds<B>(
   { rounds, warmupRounds }: Pick<PartContext, "rounds" | "warmupRounds">,
   brokers: readonly B[],
-  turn: (broker: B, round: number, counts: boolean) => Promise<void>,
+  measure: (broker: B, round: number, isMeasured: boolean) => Promise<void>,
 ): Promise<void> {
   for (let round = 0; round < warmupRounds + rounds; round++) {
     for (let i = 0; i < brokers.length; i++) {
-      await turn(brokers[(i + round) % brokers.length], round, round >= warmupRounds);
+      await measure(brokers[(i + round) % brokers.length], round, round >= warmupRounds);
     }
   }
 }
 
 /**
- * Gives every broker its turn in every round, each time one that was just started. The brokers of a short
- * run have one turn, and are not started again.
+ * Like `inRounds()`, but starts a new broker process for each call. In a quick run, it calls
+ * `measure` once for each shared broker instead.
  */
 export async function inRoundsAnew(
   context: PartContext,
-  turn: (broker: Broker) => Promise<void>,
+  measure: (broker: Broker) => Promise<void>,
 ): Promise<void> {
   if (context.running !== undefined) {
-    for (const broker of context.running) await turn(broker);
+    for (const broker of context.running) await measure(broker);
     return;
   }
-  const once = { rounds: context.rounds, warmupRounds: 0 };
-  await inRounds(once, context.brokers, async (kind) => {
-    await withBrokers({ ...context, brokers: [kind] }, ([broker]) => turn(broker));
+  const withoutWarmup = { rounds: context.rounds, warmupRounds: 0 };
+  await inRounds(withoutWarmup, context.brokers, async (kind) => {
+    await withBrokers({ ...context, brokers: [kind] }, ([broker]) => measure(broker));
   });
 }
 
-/** Runs a load. Returns its result and the broker's CPU seconds per GiB of `bytes`. */
+/** Runs a workload. Returns its result and the broker's CPU seconds per GiB of `bytes`. */
 export async function withCpu<T>(
   broker: Broker,
   bytes: number,

@@ -1,4 +1,4 @@
-/** What many partitions cost: making a topic of a thousand, and what they hold afterwards. */
+/** Measures the time and memory needed to create a topic with 1,000 partitions. */
 import { memoryUse } from "../brokers/process_use.ts";
 import { Results } from "../results.ts";
 import { inRounds, type Part, withBrokers } from "./part.ts";
@@ -9,18 +9,19 @@ const MIB = 1024 * 1024;
 export const partitions: Part = async (context) => {
   const results = new Results(
     "Many partitions",
-    `A topic of ${PARTITIONS} partitions, from the request until all of them answer ListOffsets.`,
+    `Creates a topic with ${PARTITIONS} partitions. The time runs from the request until all ` +
+      "partitions respond to ListOffsets.",
   );
   await withBrokers(context, async (brokers) => {
-    await inRounds(context, brokers, async (broker, round, counts) => {
+    await inRounds(context, brokers, async (broker, round, isMeasured) => {
       const topic = `partitions-${round}`;
-      const held = memoryUse(broker.pid).residentBytes;
-      const begin = performance.now();
+      const bytesBefore = memoryUse(broker.pid).residentBytes;
+      const startMs = performance.now();
       await broker.createTopic(topic, PARTITIONS);
-      const createMs = performance.now() - begin;
-      const added = (memoryUse(broker.pid).residentBytes - held) / MIB;
+      const createMs = performance.now() - startMs;
+      const added = (memoryUse(broker.pid).residentBytes - bytesBefore) / MIB;
       await broker.deleteTopic(topic);
-      if (!counts) return;
+      if (!isMeasured) return;
       results.record(
         { name: "create", unit: "ms", digits: 0 },
         broker.name,

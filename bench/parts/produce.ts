@@ -1,4 +1,4 @@
-/** How much producers get through, and what it costs the broker. */
+/** Measures producer throughput and the broker's CPU cost. */
 import type { Broker } from "../brokers/broker.ts";
 import { useFreeMemory } from "../free_memory.ts";
 import { type ProducerLoad, producerPerformance } from "../loads/performance_tools.ts";
@@ -17,7 +17,7 @@ import {
 
 interface ProduceLoad extends Load, Omit<ProducerLoad, "topic"> {
   readonly program: "Java" | "librdkafka";
-  /** So many at a time, each with `recordCount` records. */
+  /** The number of concurrent producers. Each writes `recordCount` records. */
   readonly producers: number;
 }
 
@@ -35,11 +35,11 @@ const LOADS: readonly ProduceLoad[] = [
   { name: "librdkafka, 1 KiB, acks=1", ...KIB, ...LIBRDKAFKA, acks: "1" },
 ];
 
-/** By the program: what Takhin must get through, in Kafka's throughput. */
+/** The throughput target for each client, as a multiple of Kafka's throughput. */
 const THROUGHPUT_MIN = { Java: 1.3, librdkafka: 2 } as const;
 const CPU_MAX = 0.5;
 
-/** MB/s of all producers together. */
+/** Returns the combined MB/s of all producers. */
 async function produceAll(
   { kafka }: PartContext,
   broker: Broker,
@@ -58,16 +58,17 @@ export const produce: Part = async (context) => {
   await requireRdkafka();
   const results = new Results(
     "Produce",
-    "To one partition, acks=all where nothing else is said: ProducerPerformance with the Java client's " +
-      "defaults (idempotent), the second half of its records, and rdkafka_performance. CPU is the broker's.",
+    "One partition, with acks=all unless noted. Java is ProducerPerformance with the " +
+      "client's defaults (idempotent), measured over the second half of its records. " +
+      "librdkafka is rdkafka_performance. CPU is the broker's CPU time.",
   );
   await withBrokers(context, async (brokers) => {
-    for (const [i, whole] of chosen(context, LOADS).entries()) {
-      const load = { ...whole, recordCount: scaled(context, whole.recordCount) };
+    for (const [i, unscaled] of chosen(context, LOADS).entries()) {
+      const load = { ...unscaled, recordCount: scaled(context, unscaled.recordCount) };
       const { name, program, producers, recordBytes } = load;
       const bytes = recordBytes * load.recordCount * producers;
-      await inRounds(context, brokers, async (broker, round, counts) => {
-        await useFreeMemory(context.folder);
+      await inRounds(context, brokers, async (broker, round, isMeasured) => {
+        await useFreeMemory(context.directory);
         const topic = `produce-${i}-${round}`;
         await broker.createTopic(topic);
         const { result, cpuPerGib } = await withCpu(
@@ -76,7 +77,7 @@ export const produce: Part = async (context) => {
           () => produceAll(context, broker, topic, load),
         );
         await broker.deleteTopic(topic);
-        if (!counts) return;
+        if (!isMeasured) return;
         const throughput = { name, unit: "MB/s", target: atLeastOfKafka(THROUGHPUT_MIN[program]) };
         results.record(throughput, broker.name, result);
         const target = atMostOfKafka(CPU_MAX);

@@ -1,4 +1,7 @@
-/** Whether memory or latency grow while a broker works at half of what it can, minute after minute. */
+/**
+ * Checks whether memory or latency grows over time while a broker runs at half its maximum
+ * throughput.
+ */
 import type { Broker } from "../brokers/broker.ts";
 import { memoryUse, stolenSeconds } from "../brokers/process_use.ts";
 import { endToEnd } from "../loads/generator.ts";
@@ -9,20 +12,23 @@ import { MIB, type Part, type PartContext, pause, scaled, withBrokers } from "./
 const RECORD_BYTES = 1024;
 const MINUTE_S = 60;
 
-/** How much of the time passes before anything counts: 5 minutes of 24. */
-const SETTLING_SHARE = 5 / 24;
-/** How much of the rest is compared, at its beginning and at its end. */
-const COMPARED_SHARE = 1 / 4;
+/** The initial fraction of the run that is ignored: 5 of 24 minutes. */
+const SETTLING_FRACTION = 5 / 24;
+/** The fraction of the remaining samples that is compared at each end. */
+const COMPARED_FRACTION = 1 / 4;
 
-/** What counts as no growth and no drift: measurements differ by so much from minute to minute. */
+/**
+ * The tolerance for memory growth and latency drift, which covers the normal variation between
+ * minutes.
+ */
 const MEMORY_GROWTH_MAX = 1.05;
 const LATENCY_DRIFT_MAX = 1.2;
 
-/** The log keeps this much, so that the disk does not fill up. */
-const RETAINED = { "retention.bytes": "1000000000", "segment.bytes": "250000000" } as const;
+/** Limits the log size, so that the disk does not fill up. */
+const RETENTION = { "retention.bytes": "1000000000", "segment.bytes": "250000000" } as const;
 
-/** What a Java producer gets through, in MB/s; its warm-up is the broker's too. */
-async function fullLoad(context: PartContext, broker: Broker): Promise<number> {
+/** Returns the maximum MB/s of one Java producer. This also warms up the broker. */
+async function maxThroughput(context: PartContext, broker: Broker): Promise<number> {
   const topic = "full-load";
   await broker.createTopic(topic);
   const recordCount = scaled(context, 1_000_000);
@@ -32,7 +38,7 @@ async function fullLoad(context: PartContext, broker: Broker): Promise<number> {
   return rate;
 }
 
-/** By minute: resident memory at its end in MiB, and the share of processor time that the host took in %. */
+/** Samples resident memory in MiB and CPU steal time in percent, once per minute. */
 async function observe(broker: Broker, minutes: number) {
   const memory: number[] = [];
   const stolen: number[] = [];
@@ -46,30 +52,53 @@ async function observe(broker: Broker, minutes: number) {
   return { memory, stolen };
 }
 
-/** The medians soon after the beginning and near the end. */
-function beginningAndEnd(values: readonly number[]): [beginning: number, end: number] {
-  const settled = values.slice(Math.floor(values.length * SETTLING_SHARE));
-  const compared = Math.max(1, Math.floor(settled.length * COMPARED_SHARE));
+/** Returns the medians of the first and last samples after the settling period. */
+function initialAndFinalMedians(values: readonly number[]): [beginning: number, end: number] {
+  const settled = values.slice(Math.floor(values.length * SETTLING_FRACTION));
+  const compared = Math.max(1, Math.floor(settled.length * COMPARED_FRACTION));
   return [median(settled.slice(0, compared)), median(settled.slice(-compared))];
 }
 
-/** The median near the end, divided by that soon after the beginning. */
+/** Returns the ratio of the final median to the initial median. */
 export function growth(values: readonly number[]): number {
-  const [beginning, end] = beginningAndEnd(values);
-  return end / beginning;
+  const [start, end] = initialAndFinalMedians(values);
+  return end / start;
+}
+
+function plotByMinute(
+  results: Results,
+  broker: string,
+  memory: readonly number[],
+  latency: readonly number[],
+): void {
+  const byMinute = (values: readonly number[]) => [{
+    broker,
+    points: values.map((value, i) => [i + 1, value] as const),
+  }];
+  const x = { label: "minutes" };
+  const title = "Soak: resident memory";
+  results.draw({ name: "soak-memory", title, x, y: { label: "MiB" }, lines: byMinute(memory) });
+  results.draw({
+    name: "soak-latency",
+    title: "Soak: end-to-end latency, p99 per minute",
+    x,
+    y: { label: "microseconds" },
+    lines: byMinute(latency),
+  });
 }
 
 export const soak: Part = async (context) => {
   const { soakMinutes } = context;
   const results = new Results(
     "Soak",
-    `${soakMinutes} minutes at half of what one ProducerPerformance gets through, by the load generator of our ` +
-      "own with a consumer that keeps up. After the first fifth: the last quarter beside the first one.",
+    `The built-in load generator runs for ${soakMinutes} minutes at half the throughput of ` +
+      "one ProducerPerformance, with a consumer that keeps up. The first fifth of the run is " +
+      "ignored. The ratios compare the last quarter of the rest with its first quarter.",
   );
   const kind = context.brokers.filter(({ name }) => name === TAKHIN);
   await withBrokers({ ...context, brokers: kind, running: undefined }, async ([broker]) => {
-    const megabytesPerSecond = await fullLoad(context, broker) / 2;
-    await broker.createTopic("soak", 1, RETAINED);
+    const megabytesPerSecond = await maxThroughput(context, broker) / 2;
+    await broker.createTopic("soak", 1, RETENTION);
     const [{ memory, stolen }, { periods }] = await Promise.all([
       observe(broker, soakMinutes),
       endToEnd({
@@ -89,14 +118,14 @@ export const soak: Part = async (context) => {
     const record = (name: string, unit: string, value: number, digits = 0) =>
       results.record({ name, unit, digits }, broker.name, value);
     record("load", "MB/s", megabytesPerSecond);
-    record("resident memory at the end", "MiB", memory.at(-1)!);
-    record("p99 at the end", "us", latency.at(-1)!);
-    const [stolenFirst, stolenLast] = beginningAndEnd(stolen);
-    record("taken by the machine's host, beginning", "% of its time", stolenFirst, 1);
-    record("taken by the machine's host, end", "% of its time", stolenLast, 1);
+    record("final resident memory", "MiB", memory.at(-1)!);
+    record("final p99", "us", latency.at(-1)!);
+    const [stolenFirst, stolenLast] = initialAndFinalMedians(stolen);
+    record("CPU steal time, start", "% of CPU time", stolenFirst, 1);
+    record("CPU steal time, end", "% of CPU time", stolenLast, 1);
     results.record(
       {
-        name: "resident memory, end : beginning",
+        name: "resident memory, end / start",
         unit: "",
         digits: 2,
         target: below(MEMORY_GROWTH_MAX, `no growth (under ${MEMORY_GROWTH_MAX})`),
@@ -106,7 +135,7 @@ export const soak: Part = async (context) => {
     );
     results.record(
       {
-        name: "p99, end : beginning",
+        name: "p99, end / start",
         unit: "",
         digits: 2,
         target: below(LATENCY_DRIFT_MAX, `no drift (under ${LATENCY_DRIFT_MAX})`),
@@ -114,20 +143,7 @@ export const soak: Part = async (context) => {
       broker.name,
       growth(latency),
     );
-    const byMinute = (values: readonly number[]) => [{
-      broker: broker.name,
-      points: values.map((value, i) => [i + 1, value] as const),
-    }];
-    const x = { label: "minutes" };
-    const title = "Soak: resident memory";
-    results.draw({ name: "soak-memory", title, x, y: { label: "MiB" }, lines: byMinute(memory) });
-    results.draw({
-      name: "soak-latency",
-      title: "Soak: latency from end to end, p99 of each minute",
-      x,
-      y: { label: "microseconds" },
-      lines: byMinute(latency),
-    });
+    plotByMinute(results, broker.name, memory, latency);
   });
   return results;
 };

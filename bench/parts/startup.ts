@@ -1,7 +1,7 @@
 /**
- * How long a broker takes from its launch to its first answer to Metadata, and until it serves all
- * partitions: with few of them, and with many that hold data, after a stop in order and after
- * `kill -9`.
+ * Measures the time from launch to the first Metadata response, and until all partitions are
+ * online. It covers a few empty partitions, and many partitions with data after a clean shutdown
+ * and after `kill -9`.
  */
 import { Broker, type BrokerKind } from "../brokers/broker.ts";
 import { fillTopic } from "../loads/fill_topic.ts";
@@ -19,41 +19,44 @@ const FEW = 10;
 const MANY = 2000;
 const TOPIC = "startup";
 
-/** What every one of the many partitions holds at first, and gets before each kill, in bytes. */
+/** The initial size of each partition, and the bytes appended before each kill. */
 const PARTITION_BYTES = 64 * 1024;
 const MORE_BYTES = 4 * 1024;
 
-/** To the first Metadata answer, in Kafka's time. */
+/** The target for the first Metadata response, relative to Kafka. */
 const START_MAX = atMostOfKafka(0.2);
 
 const within = (seconds: number) => below(seconds * 1000, `under ${seconds} s`);
 
 const figure = (name: string, target?: Target): Figure => ({ name, unit: "ms", digits: 0, target });
 
-const FIRST_ANSWER = figure(
-  `${FEW} partitions, empty: to the first Metadata answer`,
+const FIRST_RESPONSE = figure(
+  `${FEW} partitions, empty: first Metadata response`,
   both(START_MAX, within(1)),
 );
 const AFTER_STOP = figure(
-  `${MANY} partitions, after a clean stop: to the first Metadata answer`,
+  `${MANY} partitions, after a clean shutdown: first Metadata response`,
   within(2),
 );
-const SERVED_AFTER_STOP = figure(`${MANY} partitions, after a clean stop: to all of them served`);
+const ONLINE_AFTER_STOP = figure(
+  `${MANY} partitions, after a clean shutdown: all partitions online`,
+);
 const AFTER_KILL = figure(
-  `${MANY} partitions, after kill -9: to the first Metadata answer`,
+  `${MANY} partitions, after kill -9: first Metadata response`,
   within(5),
 );
-const SERVED_AFTER_KILL = figure(`${MANY} partitions, after kill -9: to all of them served`);
+const ONLINE_AFTER_KILL = figure(`${MANY} partitions, after kill -9: all partitions online`);
 
-const MANY_NOTE = ` Each of the ${MANY} partitions holds ${PARTITION_BYTES / 1024} KiB, and gets ` +
-  `${MORE_BYTES / 1024} KiB more before each kill.`;
+const MANY_NOTE =
+  ` Each of the ${MANY} partitions holds ${PARTITION_BYTES / 1024} KiB, and another ` +
+  `${MORE_BYTES / 1024} KiB is appended before each kill.`;
 
 interface Stopped {
   readonly kind: BrokerKind;
-  readonly folder: string;
+  readonly directory: string;
 }
 
-/** Brokers that have a topic, and were stopped in order. */
+/** Starts each broker, creates and fills a topic, and shuts the broker down gracefully. */
 async function withTopic(
   context: PartContext,
   partitions: number,
@@ -61,20 +64,20 @@ async function withTopic(
 ): Promise<Stopped[]> {
   const stopped = [];
   for (const kind of context.brokers) {
-    const folder = await preparedFolder(context, kind);
-    const broker = await Broker.start(kind, folder);
+    const directory = await preparedFolder(context, kind);
+    const broker = await Broker.start(kind, directory);
     await broker.createTopic(TOPIC, partitions);
     await fillTopic(broker, TOPIC, partitions, bytesEach);
     await broker.stop();
-    stopped.push({ kind, folder });
+    stopped.push({ kind, directory });
   }
   return stopped;
 }
 
 export const startup: Part = async (context) => {
   const results = new Results(
-    "Start",
-    "From the launch of the process, caches warm." + (context.brief ? "" : MANY_NOTE),
+    "Startup",
+    "Time from process launch, with warm caches." + (context.quick ? "" : MANY_NOTE),
   );
   for (const { measure } of chosen(context, LOADS)) await measure(context, results);
   return results;
@@ -91,28 +94,28 @@ const LOADS: readonly StartLoad[] = [
 
 async function startWithFew(context: PartContext, results: Results): Promise<void> {
   const stopped = await withTopic(context, FEW, 0);
-  await inRounds(context, stopped, async ({ kind, folder }, _round, counts) => {
-    const broker = await Broker.start(kind, folder);
+  await inRounds(context, stopped, async ({ kind, directory }, _round, isMeasured) => {
+    const broker = await Broker.start(kind, directory);
     await broker.stop();
-    if (counts) results.record(FIRST_ANSWER, kind.name, broker.startMs);
+    if (isMeasured) results.record(FIRST_RESPONSE, kind.name, broker.startMs);
   });
-  for (const { folder } of stopped) await Deno.remove(folder, { recursive: true });
+  for (const { directory } of stopped) await Deno.remove(directory, { recursive: true });
 }
 
 async function startWithMany(context: PartContext, results: Results): Promise<void> {
   const stopped = await withTopic(context, MANY, PARTITION_BYTES);
-  await inRounds(context, stopped, async ({ kind, folder }, _round, counts) => {
+  await inRounds(context, stopped, async ({ kind, directory }, _round, isMeasured) => {
     const record = (figure: Figure, ms: number) => {
-      if (counts) results.record(figure, kind.name, ms);
+      if (isMeasured) results.record(figure, kind.name, ms);
     };
-    const clean = await Broker.start(kind, folder);
+    const clean = await Broker.start(kind, directory);
     record(AFTER_STOP, clean.startMs);
-    record(SERVED_AFTER_STOP, await clean.untilServed([TOPIC], MANY));
+    record(ONLINE_AFTER_STOP, await clean.untilServed([TOPIC], MANY));
     await fillTopic(clean, TOPIC, MANY, MORE_BYTES);
     await clean.kill();
-    const unclean = await Broker.start(kind, folder);
+    const unclean = await Broker.start(kind, directory);
     record(AFTER_KILL, unclean.startMs);
-    record(SERVED_AFTER_KILL, await unclean.untilServed([TOPIC], MANY));
+    record(ONLINE_AFTER_KILL, await unclean.untilServed([TOPIC], MANY));
     await unclean.stop();
   });
 }

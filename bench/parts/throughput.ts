@@ -1,4 +1,4 @@
-/** How throughput depends on the size of records and batches, on partitions, and on connections. */
+/** Measures throughput by record size, batch size, partition count and connection count. */
 import { useFreeMemory } from "../free_memory.ts";
 import { produceClosedLoop } from "../loads/generator.ts";
 import { Results } from "../results.ts";
@@ -9,7 +9,7 @@ const BATCH_BYTES = USUAL.recordBytes * USUAL.recordsPerBatch;
 const TIME = { warmupSeconds: 1, seconds: 3 } as const;
 
 interface Sweep {
-  /** The plot's file. */
+  /** The plot's file name. */
   readonly name: string;
   readonly label: string;
   readonly loads: readonly (Load & { readonly x: number; readonly changes: Partial<Shape> })[];
@@ -18,26 +18,26 @@ interface Sweep {
 type Shape = { [K in keyof typeof USUAL]: number };
 
 const sweep = (
-  what: string,
+  parameter: string,
   label: string,
   values: readonly number[],
   changes: (x: number) => Partial<Shape>,
 ): Sweep => ({
-  name: `throughput-by-${what.replaceAll(" ", "-")}`,
+  name: `throughput-by-${parameter.replaceAll(" ", "-")}`,
   label,
-  loads: values.map((x) => ({ name: `${what} ${x}`, x, changes: changes(x) })),
+  loads: values.map((x) => ({ name: `${parameter} ${x}`, x, changes: changes(x) })),
 });
 
 const SWEEPS: readonly Sweep[] = [
-  sweep("record size", "bytes a record", [100, 1000, 10_000, 100_000], (recordBytes) => ({
+  sweep("record size", "bytes per record", [100, 1000, 10_000, 100_000], (recordBytes) => ({
     recordBytes,
     recordsPerBatch: Math.max(1, Math.floor(BATCH_BYTES / recordBytes)),
   })),
-  sweep("batch size", "records of 1,000 B a batch", [1, 4, 16, 64, 256, 1000], (each) => ({
+  sweep("batch size", "records per batch (1,000 B each)", [1, 4, 16, 64, 256, 1000], (each) => ({
     recordsPerBatch: each,
   })),
   sweep("partitions", "partitions", [1, 10, 100, 1000], (partitions) => ({ partitions })),
-  sweep("connections", "connections, one request each under way", [1, 4, 16, 64, 256], (each) => ({
+  sweep("connections", "connections (one in-flight request each)", [1, 4, 16, 64, 256], (each) => ({
     connections: each,
     inFlight: 1,
   })),
@@ -46,18 +46,18 @@ const SWEEPS: readonly Sweep[] = [
 export const throughput: Part = async (context) => {
   const time = scaledTime(context, TIME);
   const results = new Results(
-    "Throughput of produce by shape of the load",
-    "By the load generator of our own, acks=all. Where nothing else is said: one connection with " +
-      `${USUAL.inFlight} requests under way, each with a batch of ${USUAL.recordsPerBatch} records of ` +
-      `${USUAL.recordBytes} B, to one partition; ${time.seconds} s.`,
+    "Produce throughput by workload",
+    `Built-in load generator with acks=all, ${time.seconds} s per round. Unless noted: one ` +
+      `partition, one connection, ${USUAL.inFlight} in-flight requests, and one batch of ` +
+      `${USUAL.recordsPerBatch} records of ${USUAL.recordBytes} B per request.`,
   );
   await withBrokers(context, async (brokers) => {
     await warmUp(context, brokers);
     for (const { name, label, loads } of SWEEPS) {
-      const wanted = chosen(context, loads);
-      for (const load of wanted) {
+      const selected = chosen(context, loads);
+      for (const load of selected) {
         await inRounds({ ...context, warmupRounds: 0 }, brokers, async (broker, round) => {
-          await useFreeMemory(context.folder);
+          await useFreeMemory(context.directory);
           const topic = `${load.name.replaceAll(" ", "-")}-${round}`;
           const shape = { ...USUAL, ...load.changes };
           await broker.createTopic(topic, shape.partitions);
@@ -73,13 +73,13 @@ export const throughput: Part = async (context) => {
           results.record({ name: load.name, unit: "MB/s" }, broker.name, megabytesPerSecond);
         });
       }
-      if (wanted.length < 2) continue;
+      if (selected.length < 2) continue;
       results.plot({
         name,
         title: `Throughput by ${name.replace("throughput-by-", "").replaceAll("-", " ")}`,
         x: { label, log: true },
         y: { label: "MB/s" },
-        lines: [{ points: wanted.map(({ x, name }) => ({ x, figure: name })) }],
+        lines: [{ points: selected.map(({ x, name }) => ({ x, figure: name })) }],
       });
     }
   });

@@ -1,4 +1,4 @@
-/** The same records as in `produce` and `consume`, encrypted. */
+/** Runs the Java workloads of `produce` and `consume` over TLS. */
 import { testdataPath } from "../../lib/testing/testdata.ts";
 import { useFreeMemory } from "../free_memory.ts";
 import { consumerPerformance, producerPerformance } from "../loads/performance_tools.ts";
@@ -21,15 +21,15 @@ const CLIENT = [
 export const tls: Part = async (context) => {
   const results = new Results(
     "TLS",
-    "The Java client's ProducerPerformance and ConsumerPerformance over TLS 1.3, records of 1 KiB, to and " +
-      "from one partition. CPU is the broker's.",
+    "ProducerPerformance and ConsumerPerformance over TLS 1.3, with 1 KiB records and one " +
+      "partition. CPU is the broker's CPU time.",
   );
   const { encrypted, portOf } = overTls(context);
   const recordCount = scaled(context, RECORDS);
   const bytes = recordCount * RECORD_BYTES;
   await withBrokers(encrypted, async (running) => {
-    await inRounds(context, running, async (broker, round, counts) => {
-      await useFreeMemory(context.folder);
+    await inRounds(context, running, async (broker, round, isMeasured) => {
+      await useFreeMemory(context.directory);
       const topic = `tls-${round}`;
       await broker.createTopic(topic);
       const address = `127.0.0.1:${portOf(broker)}`;
@@ -47,7 +47,7 @@ export const tls: Part = async (context) => {
         ),
       };
       await broker.deleteTopic(topic);
-      if (!counts) return;
+      if (!isMeasured) return;
       for (const [name, { result, cpuPerGib }] of Object.entries(measured)) {
         const throughput = { name, unit: "MB/s", target: atLeastOfKafka(THROUGHPUT_MIN) };
         results.record(throughput, broker.name, result);

@@ -1,4 +1,4 @@
-/** What a thousand topics cost, and how much a broker takes for all of them at once. */
+/** Measures the cost of 1,000 topics, and the throughput when producing to all of them. */
 import type { Broker } from "../brokers/broker.ts";
 import { memoryUse } from "../brokers/process_use.ts";
 import { produceClosedLoop } from "../loads/generator.ts";
@@ -8,7 +8,7 @@ import { warmUp } from "./warm_up.ts";
 
 const TOPICS = 1000;
 const PARTITIONS = 10;
-/** Kafka's controller takes no more than 10,000 records for one request. */
+/** Kafka's controller allows at most 10,000 metadata records per request. */
 const TOPICS_PER_REQUEST = 100;
 
 const LOAD = {
@@ -23,8 +23,8 @@ const LOAD = {
 
 const TIME = { warmupSeconds: 5, seconds: 10 } as const;
 
-/** How long a broker is left alone before its memory counts, in milliseconds. */
-const REST_MS = 5_000;
+/** The delay before memory is sampled. */
+const SETTLE_MS = 5_000;
 
 const KIB = 1024;
 
@@ -38,19 +38,20 @@ export const topics: Part = async (context) => {
   const time = scaledTime(context, TIME);
   const results = new Results(
     "Many topics",
-    `${TOPICS} topics of ${PARTITIONS} partitions, made in a fresh broker each time. Then, in one broker of ` +
-      `each kind, ${LOAD.connections} connections write to all of them for ${time.seconds} s, each request ` +
-      `${LOAD.recordBytes} B to each of ${LOAD.partitionsPerRequest} partitions.`,
+    `Creates ${TOPICS} topics of ${PARTITIONS} partitions on a new broker in each round. ` +
+      `Then, on one instance of each broker, ${LOAD.connections} connections produce to all ` +
+      `topics for ${time.seconds} s. Each request writes ${LOAD.recordBytes} B to each of ` +
+      `${LOAD.partitionsPerRequest} partitions.`,
   );
   const names = Array.from({ length: TOPICS }, (_, i) => `topic-${i}`);
   await inRoundsAnew(context, async (broker) => {
-    await pause(REST_MS);
+    await pause(SETTLE_MS);
     const before = memoryUse(broker.pid).residentBytes;
-    const begin = performance.now();
+    const startMs = performance.now();
     await createAll(broker, names);
     const created = { name: "create all", unit: "ms", digits: 0 };
-    results.record(created, broker.name, performance.now() - begin);
-    await pause(REST_MS);
+    results.record(created, broker.name, performance.now() - startMs);
+    await pause(SETTLE_MS);
     const added = memoryUse(broker.pid).residentBytes - before;
     const perPartition = {
       name: "resident memory added per partition",
@@ -62,13 +63,13 @@ export const topics: Part = async (context) => {
   await withBrokers(context, async (brokers) => {
     await warmUp(context, brokers);
     for (const broker of brokers) await createAll(broker, names);
-    await inRounds(context, brokers, async (broker, _round, counts) => {
+    await inRounds(context, brokers, async (broker, _round, isMeasured) => {
       const load = { ...LOAD, ...time, port: broker.port, topics: names };
       const { megabytesPerSecond } = await produceClosedLoop(load);
-      if (!counts) return;
+      if (!isMeasured) return;
       const throughput = { name: "produce to all", unit: "MB/s", target: atLeastOfKafka(1) };
       results.record(throughput, broker.name, megabytesPerSecond);
-      const resident = { name: "resident memory after it", unit: "MiB", digits: 0 };
+      const resident = { name: "resident memory after producing", unit: "MiB", digits: 0 };
       results.record(resident, broker.name, memoryUse(broker.pid).residentBytes / MIB);
     });
   });

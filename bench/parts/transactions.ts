@@ -1,4 +1,4 @@
-/** What a transactional producer gets through, and how long it waits for its commits. */
+/** Measures the throughput and commit latency of a transactional producer. */
 import { transactionalLoad } from "../loads/transactional_load.ts";
 import { atLeastOfKafka, atMostOfKafka, Results } from "../results.ts";
 import { inRounds, type Part, scaled, withBrokers } from "./part.ts";
@@ -12,11 +12,11 @@ export const transactions: Part = async (context) => {
   const load = { ...LOAD, seconds: scaled(context, LOAD.seconds) };
   const results = new Results(
     "Transactions",
-    `One Java producer of ${LOAD.recordBytes} B records to one partition, a commit every ` +
-      `${LOAD.commitIntervalMs} ms, ${load.seconds} s a round.`,
+    `One Java producer writes ${LOAD.recordBytes} B records to one partition and commits ` +
+      `every ${LOAD.commitIntervalMs} ms, for ${load.seconds} s per round.`,
   );
   await withBrokers(context, async (brokers) => {
-    await inRounds(context, brokers, async (broker, round, counts) => {
+    await inRounds(context, brokers, async (broker, round, isMeasured) => {
       const topic = `transactions-${round}`;
       await broker.createTopic(topic);
       const transactionalId = `bench-${round}`;
@@ -26,7 +26,7 @@ export const transactions: Part = async (context) => {
         transactionalId,
       });
       await broker.deleteTopic(topic);
-      if (!counts) return;
+      if (!isMeasured) return;
       const throughput = {
         name: "throughput",
         unit: "MB/s",

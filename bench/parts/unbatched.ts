@@ -1,4 +1,4 @@
-/** How many Produce requests with one record each a broker answers. */
+/** Measures the rate of Produce requests that contain a single record. */
 import { produceClosedLoop } from "../loads/generator.ts";
 import { atLeastOfKafka, Results } from "../results.ts";
 import { chosen, inRounds, type Load, type Part, scaledTime, withBrokers } from "./part.ts";
@@ -21,13 +21,13 @@ export const unbatched: Part = async (context) => {
   const time = scaledTime(context, { warmupSeconds: 2, seconds: 8 });
   const results = new Results(
     "Unbatched requests",
-    `${CONNECTIONS} connections to one partition, each with one request of one record of ` +
-      `${RECORD_BYTES} B under way, ${time.seconds} s.`,
+    `${CONNECTIONS} connections produce to one partition for ${time.seconds} s. Each has one ` +
+      `request in flight, with a single ${RECORD_BYTES} B record.`,
   );
   await withBrokers(context, async (brokers) => {
     await warmUp(context, brokers);
     for (const { name, acks } of chosen(context, LOADS)) {
-      await inRounds(context, brokers, async (broker, round, counts) => {
+      await inRounds(context, brokers, async (broker, round, isMeasured) => {
         const topic = `unbatched-${acks}-${round}`;
         await broker.createTopic(topic);
         const { requestsPerSecond } = await produceClosedLoop({
@@ -43,7 +43,7 @@ export const unbatched: Part = async (context) => {
           acks,
         });
         await broker.deleteTopic(topic);
-        if (!counts) return;
+        if (!isMeasured) return;
         const figure = { name, unit: "1/s", digits: 0, target: atLeastOfKafka(REQUESTS_MIN) };
         results.record(figure, broker.name, requestsPerSecond);
       });

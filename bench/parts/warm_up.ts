@@ -1,9 +1,9 @@
-/** A load that counts for nothing, for brokers that are to be measured with shorter ones. */
+/** An unmeasured workload that warms up the brokers before short measurements. */
 import type { Broker } from "../brokers/broker.ts";
 import { produceClosedLoop } from "../loads/generator.ts";
 import { type PartContext, scaledTime } from "./part.ts";
 
-/** A load as Kafka's clients make it: one connection with full batches to one partition. */
+/** A typical Kafka client workload: one connection sends full batches to one partition. */
 export const USUAL = {
   recordBytes: 1000,
   recordsPerBatch: 16,
@@ -12,11 +12,11 @@ export const USUAL = {
   inFlight: 5,
 } as const;
 
-/** How long Java goes on compiling what a broker needs to take records in. */
+/** The time that the JVM needs to JIT-compile Kafka's produce path. */
 const SECONDS = 20;
 const TOPIC = "warm-up";
 
-/** Gives each broker the usual load. A short run has no time for it. */
+/** Runs the typical workload on each broker. A quick run skips this. */
 export async function warmUp(context: PartContext, brokers: readonly Broker[]): Promise<void> {
   if (context.running !== undefined) return;
   const time = scaledTime(context, { warmupSeconds: 0, seconds: SECONDS });

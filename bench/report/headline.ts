@@ -1,70 +1,71 @@
-/** The first table of the page: what a reader wants to know before all else. */
+/** The summary table at the top of the report. */
 import { KAFKA, median, TAKHIN } from "../results.ts";
-import { isText, ratioOf, type Section, table, type TextSection } from "./section.ts";
+import { isText, ratioOf, table } from "./section.ts";
+import type { Section, TextSection } from "../result_types.ts";
 
 interface Headline {
-  readonly what: string;
+  readonly label: string;
   readonly section: string;
   readonly row: string;
-  /** How a sentence names the row's unit, where that is another one. */
+  /** The unit to display, if it differs from the row's unit. */
   readonly unit?: string;
 }
 
-const MORE_IS_BETTER: readonly Headline[] = [
-  { what: "produce, Java client, 1 KiB records", section: "Produce", row: "Java, 1 KiB" },
-  { what: "produce, librdkafka, 1 KiB records", section: "Produce", row: "librdkafka, 1 KiB" },
-  { what: "consume, Java client, 1 KiB records", section: "Consume", row: "tail, Java, 1 KiB" },
+const HIGHER_IS_BETTER: readonly Headline[] = [
+  { label: "produce, Java client, 1 KiB records", section: "Produce", row: "Java, 1 KiB" },
+  { label: "produce, librdkafka, 1 KiB records", section: "Produce", row: "librdkafka, 1 KiB" },
+  { label: "consume, Java client, 1 KiB records", section: "Consume", row: "tail, Java, 1 KiB" },
   {
-    what: "consume, librdkafka, 100 B records",
+    label: "consume, librdkafka, 100 B records",
     section: "Consume",
     row: "tail, librdkafka, 100 B",
   },
   {
-    what: "requests of one record each",
+    label: "single-record produce requests",
     section: "Unbatched requests",
     row: "acks=all",
-    unit: "a second",
+    unit: "per second",
   },
 ];
 
-const LESS_IS_BETTER: readonly Headline[] = [
+const LOWER_IS_BETTER: readonly Headline[] = [
   {
-    what: "latency from end to end at 20 MB/s, median",
-    section: "Latency from end to end",
+    label: "end-to-end latency at 20 MB/s, median",
+    section: "End-to-end latency",
     row: "20 MB/s, p50",
     unit: "µs",
   },
   {
-    what: "latency from end to end at 20 MB/s, p99",
-    section: "Latency from end to end",
+    label: "end-to-end latency at 20 MB/s, p99",
+    section: "End-to-end latency",
     row: "20 MB/s, p99",
     unit: "µs",
   },
   {
-    what: "processor time to produce, Java client",
+    label: "broker CPU time to produce, Java client",
     section: "Produce",
     row: "Java, 1 KiB: CPU",
   },
-  { what: "memory at rest", section: "Memory", row: "at rest (VmRSS)" },
-  { what: "memory after a million records", section: "Memory", row: "after the run (VmRSS)" },
+  { label: "idle memory", section: "Memory", row: "idle (VmRSS)" },
+  { label: "memory after one million records", section: "Memory", row: "after the run (VmRSS)" },
   {
-    what: "start with an empty data folder",
-    section: "Start",
-    row: "10 partitions, empty: to the first Metadata answer",
+    label: "startup, 10 empty partitions",
+    section: "Startup",
+    row: "10 partitions, empty: first Metadata response",
   },
   {
-    what: "start after kill -9, 2000 partitions",
-    section: "Start",
-    row: "2000 partitions, after kill -9: to the first Metadata answer",
+    label: "startup after kill -9, 2000 partitions",
+    section: "Startup",
+    row: "2000 partitions, after kill -9: first Metadata response",
   },
 ];
 
-export const HEADLINES = [...MORE_IS_BETTER, ...LESS_IS_BETTER];
+export const HEADLINES = [...HIGHER_IS_BETTER, ...LOWER_IS_BETTER];
 
-/** The medians of both brokers, or nothing where they were not measured. */
+/** Returns a table of both brokers' medians, or an empty string if none were measured. */
 export function headlineTable(sections: readonly (Section | TextSection)[]): string {
   const rowsOf = (headlines: readonly Headline[], better: string) =>
-    headlines.flatMap(({ what, section, row, unit }) => {
+    headlines.flatMap(({ label, section, row, unit }) => {
       const found = sections.find(({ title }) => title === section);
       if (found === undefined || isText(found)) return [];
       const figure = found.rows.find(({ name }) => name === row);
@@ -73,8 +74,8 @@ export function headlineTable(sections: readonly (Section | TextSection)[]): str
       const { digits, values } = figure;
       const text = (broker: string) =>
         `${median(values[broker]).toFixed(digits)} ${unit ?? figure.unit}`;
-      return [[what, text(TAKHIN), text(KAFKA), ratio.toFixed(2), better]];
+      return [[label, text(TAKHIN), text(KAFKA), ratio.toFixed(2), better]];
     });
-  const rows = [...rowsOf(MORE_IS_BETTER, "more"), ...rowsOf(LESS_IS_BETTER, "less")];
-  return rows.length === 0 ? "" : table(["", "Takhin", "Kafka", "Takhin : Kafka", "better"], rows);
+  const rows = [...rowsOf(HIGHER_IS_BETTER, "higher"), ...rowsOf(LOWER_IS_BETTER, "lower")];
+  return rows.length === 0 ? "" : table(["", "Takhin", "Kafka", "Takhin / Kafka", "better"], rows);
 }

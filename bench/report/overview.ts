@@ -1,6 +1,7 @@
-/** How many times better than Kafka Takhin is, for every figure that has a target beside it. */
+/** Renders a bar chart of Takhin relative to Kafka, for every metric whose target is a ratio. */
 import { logScale } from "./scale.ts";
-import { isText, ratioOf, type Row, type Section, type TextSection } from "./section.ts";
+import { isText, ratioOf } from "./section.ts";
+import type { Row, Section, TextSection } from "../result_types.ts";
 import { KAFKA } from "../results.ts";
 import { element, FILLED, label, picture, rule } from "./svg.ts";
 
@@ -14,7 +15,10 @@ const BAR = 12;
 interface Bar {
   readonly section: string;
   readonly name: string;
-  /** Above 1 Takhin is better, whether more or less is. */
+  /**
+   * The improvement factor. Above 1, Takhin is better, whichever direction is better for the
+   * metric.
+   */
   readonly times: number;
   readonly target: number;
 }
@@ -33,29 +37,31 @@ function barOf(section: string, row: Row): Bar | null {
   };
 }
 
-/** The picture, or null where nothing was measured beside Kafka. */
+/** Returns the SVG, or null if nothing was compared with Kafka. */
 export function overview(sections: readonly (Section | TextSection)[]): string | null {
   const bars = sections.flatMap((section) =>
     isText(section) ? [] : section.rows.flatMap((row) => barOf(section.title, row) ?? [])
   );
   if (bars.length === 0) return null;
-  const { place, ticks } = logScale([
+  const { position, ticks } = logScale([
     0.5,
     2,
     ...bars.flatMap(({ times, target }) => [times, target]),
   ]);
-  const xOf = (value: number) => LEFT + place(value) * (RIGHT - LEFT);
+  const xOf = (value: number) => LEFT + position(value) * (RIGHT - LEFT);
   const bottom = TOP + bars.length * ROW;
-  const quiet = { "text-anchor": "middle", class: "quiet" };
+  const tickStyle = { "text-anchor": "middle", class: "muted" };
   return picture(
     WIDTH,
     bottom + 40,
-    "Takhin beside Kafka",
+    "Takhin vs. Apache Kafka",
     [
-      label(20, TOP - 18, "times better than Kafka; the mark is the target", { class: "quiet" }),
+      label(20, TOP - 18, "Improvement factor over Kafka. The mark shows the target.", {
+        class: "muted",
+      }),
       ...ticks.flatMap((tick) => [
         rule(xOf(tick), TOP, xOf(tick), bottom),
-        label(xOf(tick), bottom + 18, `${tick} x`, quiet),
+        label(xOf(tick), bottom + 18, `${tick} x`, tickStyle),
       ]),
       ...bars.map(({ section, name, times, target }, i) => {
         const y = TOP + i * ROW + ROW / 2;
@@ -66,7 +72,7 @@ export function overview(sections: readonly (Section | TextSection)[]): string |
           element("rect", { x: from, y: y - BAR / 2, width: to - from, height: BAR, ...bar }) +
           rule(xOf(target), y - BAR / 2 - 2, xOf(target), y + BAR / 2 + 2, mark);
       }),
-      rule(xOf(1), TOP, xOf(1), bottom, { class: "quiet" }),
+      rule(xOf(1), TOP, xOf(1), bottom, { class: "muted" }),
     ].join(""),
   );
 }

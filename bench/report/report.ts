@@ -1,6 +1,6 @@
 /**
- * What was measured last, kept in `bench/results.json`. `bench/RESULTS.md` and the plots are made of it,
- * so that an explanation (`bench/missed.yaml`) can be added without measuring again.
+ * Stores the latest results in `bench/results.json`, and generates `bench/RESULTS.md` and the plots
+ * from them. This allows an explanation in `bench/missed.yaml` to be added without measuring again.
  */
 import { joinPath } from "../../lib/fs/files.ts";
 import { parseYaml } from "../../lib/text/yaml.ts";
@@ -9,33 +9,34 @@ import { KAFKA } from "../results.ts";
 import { linePlot } from "./line_plot.ts";
 import { headlineTable } from "./headline.ts";
 import { overview } from "./overview.ts";
-import { isText, type Section, sectionMarkdown, table, type TextSection } from "./section.ts";
+import { isText, sectionMarkdown, table } from "./section.ts";
+import type { Section, TextSection } from "../result_types.ts";
 import { type Explanations, targetsMarkdown } from "./targets.ts";
 
-const FOLDER = joinPath(PROJECT, "bench");
-const DATA = joinPath(FOLDER, "results.json");
-const PAGE = joinPath(FOLDER, "RESULTS.md");
-const PLOTS = joinPath(FOLDER, "plots");
-const MISSED = joinPath(FOLDER, "missed.yaml");
+const BENCH_DIRECTORY = joinPath(PROJECT, "bench");
+const DATA = joinPath(BENCH_DIRECTORY, "results.json");
+const PAGE = joinPath(BENCH_DIRECTORY, "RESULTS.md");
+const PLOTS = joinPath(BENCH_DIRECTORY, "plots");
+const MISSED = joinPath(BENCH_DIRECTORY, "missed.yaml");
 
 const OVERVIEW = "overview";
 
 export interface Report {
-  /** Machine and versions of the last run, as rows of a table. */
+  /** The hardware and software versions of the latest run, as table rows. */
   readonly environment: readonly (readonly string[])[];
   readonly sections: readonly (Section | TextSection)[];
 }
 
 const EMPTY: Report = { environment: [], sections: [] };
 
-/** Takes a section in, where the one of the same title stood or at the end. */
+/** Replaces the section with the same title, or appends the section if it is new. */
 export function withSection(report: Report, section: Section | TextSection): Report {
   const { sections } = report;
   const at = sections.findIndex(({ title }) => title === section.title);
   return { ...report, sections: at < 0 ? [...sections, section] : sections.with(at, section) };
 }
 
-/** The page, and the plots by their names. */
+/** Returns the Markdown page and the SVG plots by name. */
 export function render(
   report: Report,
   explanations: Explanations,
@@ -46,25 +47,27 @@ export function render(
     if (isText(section)) continue;
     for (const plot of section.plots) plots.set(plot.name, linePlot(plot));
   }
-  const all = overview(sections);
-  if (all !== null) plots.set(OVERVIEW, all);
-  const besideKafka = sections.filter((each) => !isText(each) && each.brokers.includes(KAFKA));
-  const alone = sections.filter((each) => !besideKafka.includes(each));
+  const overviewSvg = overview(sections);
+  if (overviewSvg !== null) plots.set(OVERVIEW, overviewSvg);
+  const comparisons = sections.filter((each) => !isText(each) && each.brokers.includes(KAFKA));
+  const standalone = sections.filter((each) => !comparisons.includes(each));
   const page = [
-    "# Takhin beside Apache Kafka\n",
-    "Medians of several rounds on one machine, in which the two brokers took turns.\n",
+    "# Takhin vs. Apache Kafka\n",
+    "Medians of several rounds on one machine, alternating between the two brokers.\n",
     headlineTable(sections),
-    "The sections have the smallest and the largest value in brackets. `deno task bench --full --write` " +
-    "measures everything again and writes this page.\n",
+    "The tables below show the minimum and maximum in parentheses. To repeat all " +
+    "measurements and regenerate this page, run `deno task bench --full --write`.\n",
     table(["", ""], environment),
-    ...[...besideKafka, ...alone].map((section) => sectionMarkdown(section, { targets: false })),
+    ...[...comparisons, ...standalone].map((section) =>
+      sectionMarkdown(section, { targets: false })
+    ),
     targetsMarkdown(sections, explanations),
-    ...all === null ? [] : [`![Takhin beside Kafka](plots/${OVERVIEW}.svg)\n`],
+    ...overviewSvg === null ? [] : [`![Takhin vs. Apache Kafka](plots/${OVERVIEW}.svg)\n`],
   ].join("\n");
   return { page, plots };
 }
 
-/** The report as it was last written; empty where there is none. */
+/** Returns the stored report, or an empty report if the file does not exist. */
 export async function readReport(): Promise<Report> {
   try {
     return JSON.parse(await Deno.readTextFile(DATA));
@@ -74,7 +77,7 @@ export async function readReport(): Promise<Report> {
   }
 }
 
-/** Writes data, page and plots; plots that are no more are removed. */
+/** Writes the results, the page and the plots, and deletes obsolete plots. */
 export async function writeReport(report: Report): Promise<void> {
   await Deno.writeTextFile(DATA, `${JSON.stringify(report, null, 2)}\n`);
   const explanations = parseYaml(await Deno.readTextFile(MISSED)) ?? {};
@@ -84,7 +87,7 @@ export async function writeReport(report: Report): Promise<void> {
   for await (const { name } of Deno.readDir(PLOTS)) {
     if (!plots.has(name.replace(/\.svg$/, ""))) await Deno.remove(joinPath(PLOTS, name));
   }
-  for (const [name, picture] of plots) {
-    await Deno.writeTextFile(joinPath(PLOTS, `${name}.svg`), picture);
+  for (const [name, svg] of plots) {
+    await Deno.writeTextFile(joinPath(PLOTS, `${name}.svg`), svg);
   }
 }

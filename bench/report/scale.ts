@@ -1,19 +1,19 @@
-/** Axes of plots: where a value lies, and at which values a line is drawn. */
+/** Plot axes: maps values to positions and chooses the ticks. */
 
 export interface Scale {
-  /** Where a value lies between the axis' ends, 0 to 1. */
-  place(value: number): number;
-  /** Round values within the axis, from the smallest to the largest. */
+  /** Returns the position of a value on the axis, from 0 to 1. */
+  position(value: number): number;
+  /** Round values on the axis, in ascending order. */
   readonly ticks: readonly number[];
 }
 
-/** How many steps a linear axis has about. */
+/** The approximate number of intervals on a linear axis. */
 const STEPS = 5;
 
-/** A logarithmic axis over more decades than this has one line a decade. */
+/** A logarithmic axis that spans more decades than this has only one tick per decade. */
 const DECADES_WITH_STEPS = 2;
 
-/** An axis from zero to a round value that no value exceeds. */
+/** Returns a linear axis from zero to a round value that is at least the maximum. */
 export function linearScale(values: readonly number[]): Scale {
   const largest = Math.max(...values, 0) || 1;
   const rough = largest / STEPS;
@@ -21,10 +21,10 @@ export function linearScale(values: readonly number[]): Scale {
   const step = power * [1, 2, 5, 10].find((each) => each * power >= rough)!;
   const steps = Math.ceil(largest / step - 1e-9);
   const ticks = Array.from({ length: steps + 1 }, (_, i) => Number((i * step).toPrecision(12)));
-  return { place: (value) => value / (steps * step), ticks };
+  return { position: (value) => value / (steps * step), ticks };
 }
 
-/** An axis on which equal factors are equally far apart, between round values. Values are positive. */
+/** Returns a logarithmic axis between round values. All values must be positive. */
 export function logScale(values: readonly number[]): Scale {
   const smallest = Math.min(...values);
   const largest = Math.max(...values);
@@ -37,12 +37,12 @@ export function logScale(values: readonly number[]): Scale {
   const first = all.findLastIndex((tick) => tick <= smallest);
   const last = Math.max(first + 1, all.findIndex((tick) => tick >= largest));
   const ticks = all.slice(first, last + 1);
-  const begin = Math.log(ticks[0]);
-  const length = Math.log(ticks.at(-1)!) - begin;
-  return { place: (value) => (Math.log(value) - begin) / length, ticks };
+  const logMin = Math.log(ticks[0]);
+  const length = Math.log(ticks.at(-1)!) - logMin;
+  return { position: (value) => (Math.log(value) - logMin) / length, ticks };
 }
 
-/** A number as short as it can be read: 20k, 1.5M, 0.25. */
+/** Formats a number compactly: 20k, 1.5M, 0.25. */
 export function shortNumber(value: number): string {
   for (const [unit, name] of [[1e9, "G"], [1e6, "M"], [1e3, "k"]] as const) {
     if (Math.abs(value) >= unit) return `${Number((value / unit).toPrecision(3))}${name}`;

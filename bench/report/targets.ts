@@ -1,21 +1,22 @@
-/** The targets that the project has set itself, and why some are not met. */
+/** Renders the project's performance targets, with explanations for the missed ones. */
 import { KAFKA, median, TAKHIN } from "../results.ts";
-import { isText, ratioOf, type Row, type Section, table, type TextSection } from "./section.ts";
+import { isText, ratioOf, table } from "./section.ts";
+import type { Row, Section, TextSection } from "../result_types.ts";
 
-/** What stands in the way of targets that are not met, by section and row. */
+/** The reasons for missed targets, by section title and row name. */
 export type Explanations = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
-/** Decimals that tell a ratio from a target that it only just misses. */
+/** Enough decimals to distinguish a near miss from its target. */
 const RATIO_DECIMALS = 3;
 
-interface Judged {
+interface TargetOutcome {
   readonly section: string;
   readonly row: Row;
   readonly text: string;
   readonly met: boolean;
 }
 
-function judgedRows(sections: readonly (Section | TextSection)[]): Judged[] {
+function targetOutcomes(sections: readonly (Section | TextSection)[]): TargetOutcome[] {
   return sections.flatMap((section) =>
     isText(section) ? [] : section.rows.flatMap((row) => {
       const { text, met = null } = row.target ?? {};
@@ -25,36 +26,38 @@ function judgedRows(sections: readonly (Section | TextSection)[]): Judged[] {
   );
 }
 
-/** The median with its unit, and how much that is of Kafka's. */
-function reached({ row }: Judged): [value: string, ratio: string] {
+/** Formats the median with its unit, and its ratio to Kafka's. */
+function formatResult({ row }: TargetOutcome): [value: string, ratio: string] {
   const { unit, digits, values } = row;
   const value = `${median(values[TAKHIN]).toFixed(digits)} ${unit}`.trimEnd();
   const ratio = ratioOf(row, KAFKA);
   return [value, ratio === null ? "" : `${Number(ratio.toFixed(RATIO_DECIMALS))} x`];
 }
 
-/** Those that are not met with the reason of each, then all that are met. */
+/** Lists the missed targets with their explanations, followed by the targets that are met. */
 export function targetsMarkdown(
   sections: readonly (Section | TextSection)[],
   explanations: Explanations,
 ): string {
-  const judged = judgedRows(sections);
-  if (judged.length === 0) return "";
-  const missed = judged.filter(({ met }) => !met);
-  const met = judged.filter((each) => each.met);
+  const outcomes = targetOutcomes(sections);
+  if (outcomes.length === 0) return "";
+  const missed = outcomes.filter(({ met }) => !met);
+  const met = outcomes.filter((each) => each.met);
   const reasons = missed.map((each) => {
     const { section, row: { name }, text } = each;
-    const reason = explanations[section]?.[name] ?? "Not looked into yet.";
-    const [value, ratio] = reached(each);
+    const reason = explanations[section]?.[name] ?? "Not investigated yet.";
+    const [value, ratio] = formatResult(each);
     return `- **${section}: ${name}**: ${ratio || value}, target ${text}. ${reason}\n`;
   });
-  const rows = met.map((each) => [each.section, each.row.name, ...reached(each), each.text]);
+  const rows = met.map((each) => [each.section, each.row.name, ...formatResult(each), each.text]);
   return [
-    "## Our own targets\n\n",
-    `Most of them ask for more than being as good as Kafka. ${met.length} of ${judged.length} are met.\n`,
-    ...reasons.length === 0 ? [] : ["\n### Not met, and why\n\n", ...reasons],
-    ...rows.length === 0
-      ? []
-      : ["\n### Met\n\n", table(["section", "what", "reached", "beside Kafka", "target"], rows)],
+    "## Project targets\n\n",
+    `Most targets require outperforming Kafka, not just matching it. ${met.length} of ` +
+    `${outcomes.length} are met.\n`,
+    ...reasons.length === 0 ? [] : ["\n### Missed\n\n", ...reasons],
+    ...rows.length === 0 ? [] : [
+      "\n### Met\n\n",
+      table(["section", "metric", "result", "relative to Kafka", "target"], rows),
+    ],
   ].join("");
 }

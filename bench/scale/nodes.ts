@@ -58,8 +58,8 @@ export class Nodes implements AsyncDisposable {
   }
 
   async start(id: number): Promise<void> {
-    const { kind, folder, port } = this.node(id);
-    this.running.set(id, await Broker.start(kind, folder, port, START_TIMEOUT_MS));
+    const { kind, directory, port } = this.node(id);
+    this.running.set(id, await Broker.start(kind, directory, port, START_TIMEOUT_MS));
   }
 
   async stop(id: number, how: "stop" | "kill"): Promise<void> {
@@ -70,14 +70,14 @@ export class Nodes implements AsyncDisposable {
 
   /** Deletes the data directory of a stopped node. */
   async replaceDisk(id: number): Promise<void> {
-    await Deno.remove(joinPath(this.node(id).folder, "data"), { recursive: true });
+    await Deno.remove(joinPath(this.node(id).directory, "data"), { recursive: true });
   }
 
   /** The fencings that any node has logged since the previous call. */
   async newFencings(): Promise<Fencing[]> {
     const fencings: Fencing[] = [];
-    for (const { id, folder } of this.planned) {
-      const output = await Deno.readTextFile(joinPath(folder, "output.log"));
+    for (const { id, directory } of this.planned) {
+      const output = await Deno.readTextFile(joinPath(directory, "output.log"));
       // The last line may be incomplete.
       const lines = output.split("\n").slice(0, -1).filter((line) => line.includes(FENCED_MESSAGE));
       for (const line of lines.slice(this.fencingsSeen.get(id) ?? 0)) {

@@ -24,12 +24,12 @@ export async function withProbes(
   let state: "running" | "finished" | "failed" = "running";
   const isFailed = () => state === "failed";
   const probes = Promise.all(partitions.map(async (partition) => {
-    using own = workload.fork();
+    using probe = workload.fork();
     const writes: Write[] = [];
     for (let isLast = false; !isLast && !isFailed(); await pause(WRITE_INTERVAL_MS)) {
       isLast = state === "finished";
       const startMs = performance.now();
-      await own.produce([partition], RETRY_MS);
+      await probe.produce([partition], RETRY_MS);
       writes.push({ startMs, endMs: performance.now() });
     }
     return writes;

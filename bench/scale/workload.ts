@@ -1,4 +1,7 @@
-/** The client side of the scale benchmark: it remembers every acknowledged record, to check the replicas at the end. */
+/**
+ * The client side of the scale benchmark. It stores every acknowledged record, to verify the
+ * replicas at the end.
+ */
 import { ClusterClient, mayPass, requireNoError } from "../../client/cluster.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
@@ -130,18 +133,18 @@ export class Workload implements Disposable {
     retryMs: number,
     send: (leaderId: number, led: readonly TopicPartition[]) => Promise<string[]>,
   ): Promise<void> {
-    const left = new Map(partitions.map((partition) => [keyOf(partition), partition]));
-    let isStale = !left.keys().every((key) => this.leaders.has(key));
+    const remaining = new Map(partitions.map((partition) => [keyOf(partition), partition]));
+    let isStale = !remaining.keys().every((key) => this.leaders.has(key));
     await this.until("the partition leaders", retryMs, async () => {
-      if (isStale) await this.refreshLeaders([...left.values()]);
+      if (isStale) await this.refreshLeaders([...remaining.values()]);
       isStale = true;
-      const groups = Map.groupBy(left.values(), (each) => this.leaders.get(keyOf(each)) ?? -1);
+      const groups = Map.groupBy(remaining.values(), (each) => this.leaders.get(keyOf(each)) ?? -1);
       groups.delete(-1);
       const results = await Promise.allSettled(Array.from(groups, async ([leaderId, led]) => {
-        for (const key of await send(leaderId, led)) left.delete(key);
+        for (const key of await send(leaderId, led)) remaining.delete(key);
       }));
       for (const result of results) if (result.status === "rejected") throw result.reason;
-      return left.size === 0;
+      return remaining.size === 0;
     });
   }
 

@@ -1,4 +1,6 @@
-/** How fast a log is compacted, in a node that does nothing else, beside reading as many bytes. */
+/**
+ * Measures compaction throughput on an otherwise idle node, with a sequential read as the baseline.
+ */
 import { ClusterClient } from "../../client/cluster.ts";
 import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import { BatchBuilder } from "../../protocol/records/builder.ts";
@@ -11,9 +13,11 @@ const RECORDS = 2_000_000;
 const KEYS = 100_000;
 const VALUE_BYTES = 100;
 const RECORDS_PER_BATCH = 1000;
-/** After this much record time a segment ends, in milliseconds: the last record comes later. */
+/**
+ * `segment.ms`. The last record's timestamp is later by more than this, so it rolls the segment.
+ */
 const SEGMENT_MS = 600_000;
-const REQUESTS_AT_ONCE = 4;
+const IN_FLIGHT_MAX = 4;
 
 function batchFrom(first: number, timestamp: number): Uint8Array {
   const encoder = new TextEncoder();
@@ -28,13 +32,13 @@ function batchFrom(first: number, timestamp: number): Uint8Array {
   return builder.build();
 }
 
-/** Writes all records, then one that begins the last segment. */
+/** Writes all records, then one more that rolls the active segment. */
 async function fill(client: ClusterClient): Promise<void> {
   const nowMs = Date.now();
   const pending: Promise<void>[] = [];
   for (let record = 0; record < RECORDS; record += RECORDS_PER_BATCH) {
     pending.push(produceBatch(client, "state", batchFrom(record, nowMs - 2 * SEGMENT_MS)));
-    if (pending.length >= REQUESTS_AT_ONCE) await pending.shift();
+    if (pending.length >= IN_FLIGHT_MAX) await pending.shift();
   }
   await Promise.all(pending);
   const last = new BatchBuilder();
@@ -42,7 +46,7 @@ async function fill(client: ClusterClient): Promise<void> {
   await produceBatch(client, "state", last.build());
 }
 
-/** Compacts a topic in the node. Returns how many bytes were read, and in how many seconds. */
+/** Compacts a topic on the node. Returns the bytes read and the elapsed seconds. */
 async function compact(node: MeasuredNode, client: ClusterClient): Promise<[number, number]> {
   await createTopic(client, "state", {
     "cleanup.policy": "compact",
@@ -52,16 +56,16 @@ async function compact(node: MeasuredNode, client: ClusterClient): Promise<[numb
   await fill(client);
   await beginCompaction(client);
   await node.next(({ message, to }) => message === "log compacted" && to === RECORDS);
-  const sum = (of: "bytesBefore" | "ms") =>
-    node.compacted.reduce((total, each) => total + each[of], 0);
+  const sum = (field: "bytesBefore" | "ms") =>
+    node.compacted.reduce((total, each) => total + each[field], 0);
   return [sum("bytesBefore"), sum("ms") / 1000];
 }
 
-/** `file` is one to be read for comparison. */
-export function compactionMeasure(folder: string, file: string): Measure {
-  const data = joinPath(folder, "compaction");
+/** `file` is read for the baseline. */
+export function compactionMeasure(directory: string, file: string): Measure {
+  const data = joinPath(directory, "compaction");
   return {
-    figure: { name: "compaction, beside reading from the page cache", unit: "MB/s", digits: 0 },
+    figure: { name: "compaction, vs. reading from the page cache", unit: "MB/s", digits: 0 },
     async run() {
       const node = MeasuredNode.start(data);
       try {

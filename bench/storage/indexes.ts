@@ -1,18 +1,18 @@
-/** Look-ups in the indexes of a segment, beside a binary search in plain numbers. */
+/** Measures segment index lookups, with a binary search in a typed array as the baseline. */
 import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import { OffsetIndex } from "../../storage/segment/offset_index.ts";
 import { TimeIndex } from "../../storage/segment/time_index.ts";
 import type { Measure } from "./measure.ts";
 import { rawSearch } from "./raw.ts";
 
-/** As many entries as a full segment of 1 GiB has with batches of 16 KiB. */
+/** The number of entries for a full 1 GiB segment of 16 KiB batches. */
 const ENTRIES = 65_536;
 const RECORDS_PER_ENTRY = 16;
 const BYTES_PER_ENTRY = 16_384;
 const INDEX_BYTES_MAX = 10 << 20;
 
 const LOOKUPS = 1_000_000;
-/** Leads from one offset to another one far away. */
+/** A large stride, so that consecutive lookups are far apart. */
 const STEP = 786_433;
 const MILLION = 1e6;
 
@@ -22,18 +22,18 @@ function lookupMeasure(name: string, lookup: (value: number) => unknown): Measur
   let last: unknown;
   return {
     figure: {
-      name: `${name} look-up, ${ENTRIES} entries, beside a binary search`,
+      name: `${name} lookup, ${ENTRIES} entries, vs. a binary search`,
       unit: "million/s",
     },
     run() {
       let value = 0;
-      const begin = performance.now();
+      const startMs = performance.now();
       for (let i = 0; i < LOOKUPS; i++) {
         value = (value + STEP) % end;
         last = lookup(value);
       }
-      const seconds = (performance.now() - begin) / 1000;
-      if (last === undefined) throw new Error(`the ${name} finds nothing`);
+      const seconds = (performance.now() - startMs) / 1000;
+      if (last === undefined) throw new Error(`${name} lookup returned no result`);
       return {
         takhin: LOOKUPS / seconds / MILLION,
         raw: LOOKUPS / rawSearch(entries, STEP, LOOKUPS) / MILLION,
@@ -42,9 +42,9 @@ function lookupMeasure(name: string, lookup: (value: number) => unknown): Measur
   };
 }
 
-export function indexMeasures(folder: string): Measure[] {
-  const offsets = new OffsetIndex(systemFiles, joinPath(folder, "i.index"), 0, INDEX_BYTES_MAX);
-  const times = new TimeIndex(systemFiles, joinPath(folder, "i.timeindex"), 0, INDEX_BYTES_MAX);
+export function indexMeasures(directory: string): Measure[] {
+  const offsets = new OffsetIndex(systemFiles, joinPath(directory, "i.index"), 0, INDEX_BYTES_MAX);
+  const times = new TimeIndex(systemFiles, joinPath(directory, "i.timeindex"), 0, INDEX_BYTES_MAX);
   offsets.reset();
   times.reset();
   for (let i = 1; i < ENTRIES; i++) {

@@ -1,4 +1,4 @@
-/** Appending to a log and reading from it, beside the same bytes written to and read from a file. */
+/** Measures log appends and reads, with plain file I/O of the same bytes as the baseline. */
 import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import { TAIL_BYTES_MAX } from "../../storage/manager/log_manager.ts";
@@ -19,7 +19,7 @@ import {
 const RECORD_BYTES = 1000;
 const MIB = 1 << 20;
 
-/** By the name of a batch's size: its records, and how many bytes are written in a round. */
+/** For each batch size: its label, the records per batch, and the bytes written per round. */
 const APPENDS: readonly (readonly [name: string, records: number, total: number])[] = [
   ["1 KiB", 1, 64 * MIB],
   ["16 KiB", 16, 128 * MIB],
@@ -28,68 +28,68 @@ const APPENDS: readonly (readonly [name: string, records: number, total: number]
 
 const SYNCS = 100;
 const RECORDS_PER_BATCH = 16;
-/** How much lies in the log that is read from its file, and in that which memory holds. */
+/** The sizes of the logs that are read from the file and from the tail cache. */
 const FILE_BYTES = 256 * MIB;
 const TAIL_BYTES = 16 * MIB;
-/** How often the latter is read in a round. */
+/** The number of passes over the tail per round. */
 const TAIL_READS = 64;
 const READ_BYTES = MIB;
 const LOOKUPS = 20_000;
-/** What a look-up reads of a log at most, to find a batch by its header. */
+/** The maximum number of bytes that a lookup reads to find a batch header. */
 const LOOKUP_BYTES = 8 * 1024;
-/** Leads from one offset or position to another one far away. */
+/** A large stride, so that consecutive offsets or positions are far apart. */
 const STEP = 786_433;
 
 function appendMeasure(
-  folder: string,
+  directory: string,
   [name, records, total]: (typeof APPENDS)[number],
 ): Measure {
   const batch = makeBatch(RECORD_BYTES, records);
-  // As in a broker that has run for a while, its memory is in use already.
+  // Reused across rounds, so that its memory is already allocated, as in a long-running broker.
   const tail = new TailCache(TAIL_BYTES_MAX);
   return {
     figure: { name: `append and flush, batches of ${name}`, unit: "MB/s" },
     run() {
-      const log = openLog(folder, "append", tail);
-      const begin = performance.now();
+      const log = openLog(directory, "append", tail);
+      const startMs = performance.now();
       while (log.size < total) appendBatch(log, batch);
-      const seconds = (performance.now() - begin) / 1000;
+      const seconds = (performance.now() - startMs) / 1000;
       log.abandon();
-      systemFiles.remove(joinPath(folder, "append-0"));
+      systemFiles.remove(joinPath(directory, "append-0"));
       return {
         takhin: megabytes(total, seconds),
-        raw: megabytes(total, rawAppend(folder, batch, total)),
+        raw: megabytes(total, rawAppend(directory, batch, total)),
       };
     },
   };
 }
 
-/** A batch is on the device before the next one comes. */
-function syncMeasure(folder: string): Measure {
+/** Fsyncs each batch before appending the next. */
+function syncMeasure(directory: string): Measure {
   const batch = makeBatch(RECORD_BYTES, RECORDS_PER_BATCH);
   return {
-    figure: { name: "append and sync, batches of 16 KiB", unit: "1/s", digits: 0 },
+    figure: { name: "append and fsync, batches of 16 KiB", unit: "1/s", digits: 0 },
     async run() {
-      const log = openLog(folder, "sync", new TailCache(TAIL_BYTES_MAX));
-      const begin = performance.now();
+      const log = openLog(directory, "sync", new TailCache(TAIL_BYTES_MAX));
+      const startMs = performance.now();
       for (let i = 0; i < SYNCS; i++) {
         appendBatch(log, batch);
         await log.sync();
       }
-      const seconds = (performance.now() - begin) / 1000;
+      const seconds = (performance.now() - startMs) / 1000;
       log.abandon();
-      systemFiles.remove(joinPath(folder, "sync-0"));
-      return { takhin: SYNCS / seconds, raw: SYNCS / await rawSyncs(folder, batch, SYNCS) };
+      systemFiles.remove(joinPath(directory, "sync-0"));
+      return { takhin: SYNCS / seconds, raw: SYNCS / await rawSyncs(directory, batch, SYNCS) };
     },
   };
 }
 
-function deviceMeasure(folder: string): Measure {
+function diskMeasure(directory: string): Measure {
   return {
-    figure: { name: "disk alone: write of 256 MiB and one sync", unit: "MB/s" },
+    figure: { name: "raw disk: 256 MiB write and one fsync", unit: "MB/s" },
     async run() {
       const bytes = new Uint8Array(MIB).fill(97);
-      const seconds = await rawWriteAndSync(folder, bytes, FILE_BYTES);
+      const seconds = await rawWriteAndSync(directory, bytes, FILE_BYTES);
       return { takhin: null, raw: megabytes(FILE_BYTES, seconds) };
     },
   };
@@ -100,27 +100,27 @@ function fill(log: PartitionLog, bytes: number): void {
   while (log.size < bytes) appendBatch(log, batch);
 }
 
-/** Reads a whole log in order, as a consumer does. Returns seconds. */
+/** Reads the whole log sequentially, as a consumer does. Returns the elapsed seconds. */
 function readAll(log: PartitionLog, target: Uint8Array): number {
   const recordsPerByte = log.logEndOffset / log.size;
-  const begin = performance.now();
+  const startMs = performance.now();
   for (let offset = 0; offset < log.logEndOffset;) {
     const slice = log.read(offset, READ_BYTES, log.logEndOffset, true)!;
     slice.copyTo(target, 0);
-    // Of the last batch there may be a part only: it is read again.
+    // The last batch may be partial, so the next read starts with it.
     const batches = Math.floor(slice.byteLength * recordsPerByte / RECORDS_PER_BATCH);
     offset += batches * RECORDS_PER_BATCH;
   }
-  return (performance.now() - begin) / 1000;
+  return (performance.now() - startMs) / 1000;
 }
 
-function tailMeasure(folder: string): Measure {
-  const log = openLog(folder, "tail", new TailCache(TAIL_BYTES_MAX));
+function tailMeasure(directory: string): Measure {
+  const log = openLog(directory, "tail", new TailCache(TAIL_BYTES_MAX));
   fill(log, TAIL_BYTES);
   const target = new Uint8Array(READ_BYTES);
   const memory = new Uint8Array(TAIL_BYTES).fill(97);
   return {
-    figure: { name: "read from the tail, beside a copy in memory", unit: "MB/s", digits: 0 },
+    figure: { name: "read from the tail cache, vs. a memory copy", unit: "MB/s", digits: 0 },
     run() {
       let takhin = 0;
       let raw = 0;
@@ -135,12 +135,12 @@ function tailMeasure(folder: string): Measure {
   };
 }
 
-/** Reading from a file in the page cache and on the device, and looking offsets up in it. */
-async function fileMeasures(folder: string): Promise<Measure[]> {
-  const log = openLog(folder, "file", new TailCache(MIB));
+/** Measures file reads with a warm and a cold page cache, and offset lookups. */
+async function fileMeasures(directory: string): Promise<Measure[]> {
+  const log = openLog(directory, "file", new TailCache(MIB));
   fill(log, FILE_BYTES);
-  await log.sync(); // What is not on the device cannot be dropped from the page cache.
-  const path = joinPath(joinPath(folder, "file-0"), `${"0".repeat(20)}.log`);
+  await log.sync(); // Dirty pages cannot be dropped from the page cache.
+  const path = joinPath(joinPath(directory, "file-0"), `${"0".repeat(20)}.log`);
   const target = new Uint8Array(READ_BYTES);
   const cached: Measure = {
     figure: { name: "read from the file, in the page cache", unit: "MB/s", digits: 0 },
@@ -153,7 +153,7 @@ async function fileMeasures(folder: string): Promise<Measure[]> {
     await dropFromCache(path);
     return megabytes(log.size, read());
   };
-  // They begin in turn: what lies below the machine's own cache may have one, too.
+  // Alternate the order, because the disk or the hypervisor may also have a cache.
   let takhinFirst = true;
   const cold: Measure = {
     figure: { name: "read from the file, not in the page cache", unit: "MB/s", digits: 0 },
@@ -166,19 +166,19 @@ async function fileMeasures(folder: string): Promise<Measure[]> {
   };
   const lookup: Measure = {
     figure: {
-      name: "offset looked up in a log, beside a read of 8 KiB",
+      name: "offset lookup in a log, vs. an 8 KiB read",
       unit: "1/s",
       digits: 0,
     },
     run() {
       const end = log.logEndOffset;
       let offset = 0;
-      const begin = performance.now();
+      const startMs = performance.now();
       for (let i = 0; i < LOOKUPS; i++) {
         offset = (offset + STEP) % end;
         log.read(offset, 1, end, true);
       }
-      const seconds = (performance.now() - begin) / 1000;
+      const seconds = (performance.now() - startMs) / 1000;
       const block = target.subarray(0, LOOKUP_BYTES);
       return {
         takhin: LOOKUPS / seconds,
@@ -190,13 +190,13 @@ async function fileMeasures(folder: string): Promise<Measure[]> {
   return [cached, cold, lookup];
 }
 
-/** Logs lie below `folder`. */
-export async function logMeasures(folder: string): Promise<Measure[]> {
+/** Creates the logs in `directory`. */
+export async function logMeasures(directory: string): Promise<Measure[]> {
   return [
-    deviceMeasure(folder),
-    ...APPENDS.map((each) => appendMeasure(folder, each)),
-    syncMeasure(folder),
-    tailMeasure(folder),
-    ...await fileMeasures(folder),
+    diskMeasure(directory),
+    ...APPENDS.map((each) => appendMeasure(directory, each)),
+    syncMeasure(directory),
+    tailMeasure(directory),
+    ...await fileMeasures(directory),
   ];
 }

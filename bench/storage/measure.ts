@@ -1,21 +1,24 @@
-/** One figure of the storage part: what Takhin does, and what the machine does at most. */
+/** One storage measurement: Takhin's result and the raw baseline. */
 import type { Figure } from "../results.ts";
 
 export interface Measured {
-  /** Null where the figure is the machine's alone. */
+  /** Null if the measurement has only a baseline. */
   readonly takhin: number | null;
   readonly raw: number;
 }
 
 export interface Measure {
   readonly figure: Figure;
-  /** Measures once; a round calls every measure, so that what else the machine does falls on all. */
+  /**
+   * Takes one sample. Each round runs every measurement, so that background noise affects them
+   * equally.
+   */
   run(): Measured | Promise<Measured>;
-  /** Gives up what it holds. */
+  /** Releases its resources. */
   close?(): void | Promise<void>;
 }
 
 export const MB = 1_000_000;
 
-/** Megabytes a second. */
+/** Returns megabytes per second. */
 export const megabytes = (bytes: number, seconds: number): number => bytes / MB / seconds;

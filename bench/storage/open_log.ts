@@ -1,4 +1,4 @@
-/** A partition's log on the machine's disk, without a broker around it. */
+/** Opens a partition log on the real disk, without a broker. */
 import { systemClock } from "../../lib/async/clock.ts";
 import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
@@ -11,8 +11,8 @@ import type { TailCache } from "../../storage/segment/tail_cache.ts";
 
 const TOPIC_ID = "AAAAAAAAQACAAAAAAAAAAQ";
 
-/** Opens the log of partition 0 of a topic below `folder`; a new one where there is none. */
-export function openLog(folder: string, topic: string, tail: TailCache): PartitionLog {
+/** Opens the log of a topic's partition 0 in `directory`, and creates it if necessary. */
+export function openLog(directory: string, topic: string, tail: TailCache): PartitionLog {
   const environment: LogEnvironment = {
     files: systemFiles,
     openFiles: new OpenFiles(systemFiles, 100),
@@ -26,7 +26,7 @@ export function openLog(folder: string, topic: string, tail: TailCache): Partiti
   };
   return loadLog(environment, {
     partition: { topic, partition: 0 },
-    directory: joinPath(folder, `${topic}-0`),
+    directory: joinPath(directory, `${topic}-0`),
     topicId: TOPIC_ID,
     config: DEFAULT_LOG_CONFIG,
     clean: true,
@@ -37,9 +37,9 @@ export function openLog(folder: string, topic: string, tail: TailCache): Partiti
   });
 }
 
-/** Appends a client's batch as the leader and brings it to the file. */
+/** Appends a client batch as the leader and flushes it to the page cache. */
 export function appendBatch(log: PartitionLog, batch: Uint8Array): void {
-  // A leader writes into the batch; the next one comes fresh from a client.
+  // The previous append assigned a base offset in place. Reset it, as in a new client batch.
   new DataView(batch.buffer).setBigInt64(0, 0n);
   log.appendAsLeader(batch, 0, "client");
   log.flush();

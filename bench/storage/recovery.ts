@@ -1,6 +1,7 @@
 /**
- * How fast a log is recovered after `kill -9`: how much later the whole program serves the partition
- * than after a clean stop, when it need not look at the log. Beside reading as many bytes.
+ * Measures log recovery throughput after `kill -9`. Recovery time is the extra time until the
+ * partition is online, compared with a start after a clean shutdown, which does not scan the log.
+ * The baseline is a sequential read of the same bytes.
  */
 import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import { Broker, type BrokerKind } from "../brokers/broker.ts";
@@ -10,11 +11,11 @@ import { type Measure, megabytes } from "./measure.ts";
 import { rawRead } from "./raw.ts";
 
 const TOPIC = "recovery";
-/** All in one segment, which is the one that is written: after a kill it is checked as a whole. */
+/** The log fits in the active segment, so recovery scans all of it. */
 const LOG_BYTES = 512 << 20;
 const RECORD_BYTES = 1000;
 const RECORDS_PER_BATCH = 16;
-const REQUESTS_AT_ONCE = 16;
+const IN_FLIGHT_MAX = 16;
 
 async function fill(broker: Broker): Promise<void> {
   await broker.createTopic(TOPIC);
@@ -23,37 +24,37 @@ async function fill(broker: Broker): Promise<void> {
     const pending: Promise<void>[] = [];
     for (let bytes = 0; bytes < LOG_BYTES; bytes += batch.length) {
       pending.push(produceBatch(client, TOPIC, batch));
-      if (pending.length >= REQUESTS_AT_ONCE) await pending.shift();
+      if (pending.length >= IN_FLIGHT_MAX) await pending.shift();
     }
     await Promise.all(pending);
   });
 }
 
-/** Starts the broker. Returns it, and after how many seconds it served the partition. */
-async function start(kind: BrokerKind, folder: string): Promise<[Broker, number]> {
-  const broker = await Broker.start(kind, folder);
+/** Starts the broker. Returns it and the seconds until the partition was online. */
+async function start(kind: BrokerKind, directory: string): Promise<[Broker, number]> {
+  const broker = await Broker.start(kind, directory);
   return [broker, await broker.untilServed([TOPIC], 1) / 1000];
 }
 
-/** The broker's folder is made below `folder`, and filled. */
-export async function recoveryMeasure(kind: BrokerKind, below: string): Promise<Measure> {
-  const folder = joinPath(below, "recovery");
-  await Deno.mkdir(folder);
-  await kind.prepare(folder);
-  const first = await Broker.start(kind, folder);
+/** Creates the broker's directory in `parent` and fills its log. */
+export async function recoveryMeasure(kind: BrokerKind, parent: string): Promise<Measure> {
+  const directory = joinPath(parent, "recovery");
+  await Deno.mkdir(directory);
+  await kind.prepare(directory);
+  const first = await Broker.start(kind, directory);
   await fill(first);
   await first.stop();
-  const path = joinPath(folder, `data/${TOPIC}-0/${"0".repeat(20)}.log`);
+  const path = joinPath(directory, `data/${TOPIC}-0/${"0".repeat(20)}.log`);
   return {
     figure: {
-      name: "recovery after kill -9, beside reading from the page cache",
+      name: "recovery after kill -9, vs. reading from the page cache",
       unit: "MB/s",
       digits: 0,
     },
     async run() {
-      const [clean, cleanSeconds] = await start(kind, folder);
+      const [clean, cleanSeconds] = await start(kind, directory);
       await clean.kill();
-      const [unclean, uncleanSeconds] = await start(kind, folder);
+      const [unclean, uncleanSeconds] = await start(kind, directory);
       await unclean.stop();
       const { size } = systemFiles.status(path)!;
       return {

@@ -1,4 +1,4 @@
-# How Prometheus scrapes nodes. Each has `takhin.metrics.address` set to an address that Prometheus reaches.
+# Example scrape configuration. On each node, set `takhin.metrics.address` to an address that Prometheus can reach.
 global:
   scrape_interval: 15s
 
@@ -7,7 +7,7 @@ rule_files:
 
 scrape_configs:
   - job_name: takhin
-    # With an authorizer, the series of topics and groups need an API key (docs/operations.md#metrics).
+    # With an authorizer, topic and consumer group metrics require an API key (docs/operations.md#metrics).
     #authorization:
     #  credentials_file: /etc/prometheus/takhin.key
     static_configs:
@@ -17,19 +17,19 @@ scrape_configs:
           "kafka-3.example.org:8080",
         ]
         labels:
-          # Grafana's and Strimzi's dashboards choose by these; without them their panels are empty.
+          # Grafana's and Strimzi's Kafka dashboards filter by these labels, and are empty without them.
           kafka_cluster: main
           strimzi_io_cluster: main
           strimzi_io_name: main-kafka
           namespace: kafka
           container: kafka
     relabel_configs:
-      # Strimzi's dashboards tell nodes by the names of their pods: main-kafka-1.
+      # Strimzi's dashboards identify nodes by pod name, such as main-kafka-1.
       - source_labels: [__address__]
         regex: "kafka-(\\d+).*"
         target_label: kubernetes_pod_name
         replacement: "main-kafka-$1"
-    # Confluent's dashboards know the same numbers by other names. Keep these rules if you use them.
+    # Confluent's dashboards use different metric names. Uncomment these rules if you use them.
     #metric_relabel_configs:
     #  - source_labels: [__name__]
     #    regex: "(kafka_server_brokertopicmetrics_.*)_total"

@@ -1,5 +1,5 @@
-# Alerts for Prometheus. `deploy/prometheus/prometheus.yml` shows how nodes are scraped, and names the job.
-# Which ones are critical: those that cost data or stop clients, and that nothing mends by itself.
+# Prometheus alerting rules. They expect the job name in `deploy/prometheus/prometheus.yml`.
+# An alert is critical if it risks data loss or blocks clients, and does not resolve without intervention.
 groups:
   - name: takhin
     rules:
@@ -8,23 +8,23 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} does not answer."
-          action: "A restart takes seconds: read the last log lines. Exit code 1 is a disk, 2 the configuration."
+          summary: "Node {{ $labels.instance }} is down or unreachable."
+          action: "A restart takes only seconds, so check the end of the node's log. Exit code 1 indicates a disk failure, and 2 a configuration error."
 
       - alert: TakhinNotServing
         expr: kafka_server_kafkaserver_brokerstate != 3
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} runs and serves no clients."
-          action: "It recovers logs, or hangs while it stops: see /health. Do not restart it."
+          summary: "Node {{ $labels.instance }} is running but not serving clients."
+          action: "It is recovering logs or is stuck in shutdown. Check /health, and do not restart it."
 
       - alert: TakhinRestarts
         expr: changes(process_start_time_seconds{job="takhin"}[1h]) > 2
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} starts again and again."
-          action: "Something ends it: look for a memory limit or a liveness probe that is too strict."
+          summary: "Node {{ $labels.instance }} is restarting repeatedly."
+          action: "Check whether a memory limit or an overly strict liveness probe is killing it."
 
       - alert: TakhinPartitionsOffline
         expr: >-
@@ -33,23 +33,23 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value }} partitions cannot be used, says {{ $labels.instance }}."
-          action: "The log names the file that is damaged, or the brokers that are missing."
+          summary: "Node {{ $labels.instance }} reports {{ $value }} offline partitions or replicas."
+          action: "Check the node's log for the corrupt file or the unavailable brokers."
 
       - alert: TakhinLogDirectoryOffline
         expr: kafka_log_logmanager_offlinelogdirectorycount > 0
         labels: { severity: critical }
         annotations:
-          summary: "A disk of {{ $labels.instance }} has failed."
-          action: "Make room or mend the disk, then restart the node."
+          summary: "A log directory on {{ $labels.instance }} is offline."
+          action: "Free disk space or repair the disk, then restart the node."
 
       - alert: TakhinDiskAlmostFull
         expr: takhin_log_directory_free_bytes / takhin_log_directory_size_bytes < 0.1
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.logDirectory }} of {{ $labels.instance }} is almost full."
-          action: "A full disk goes offline as a whole: lower the retention, or move partitions."
+          summary: "Log directory {{ $labels.logDirectory }} on {{ $labels.instance }} has less than 10% free disk space."
+          action: "If the disk fills up, the whole log directory goes offline. Reduce retention or reassign partitions."
 
       - alert: TakhinDiskFullWithinADay
         expr: >-
@@ -58,32 +58,32 @@ groups:
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.logDirectory }} of {{ $labels.instance }} will be full within a day."
-          action: "Find the topic that grows: kafka_log_log_size, by topic."
+          summary: "Log directory {{ $labels.logDirectory }} on {{ $labels.instance }} is predicted to be full within 24 hours."
+          action: "Graph kafka_log_log_size by topic to find the topic that is growing."
 
       - alert: TakhinNoController
         expr: sum by (job) (kafka_controller_kafkacontroller_activecontrollercount) != 1
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "There are {{ $value }} active controllers."
-          action: "Topics and leaders cannot change. A majority of the controllers must run and reach each other."
+          summary: "The cluster has {{ $value }} active controllers instead of 1."
+          action: "Topic changes and leader elections are blocked. Make sure that a majority of the controllers are running and can reach each other."
 
       - alert: TakhinUnderMinIsr
         expr: kafka_server_replicamanager_underminisrpartitioncount > 0
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "Writes with acks=all are refused for {{ $value }} partitions of {{ $labels.instance }}."
-          action: "Bring back the brokers that have their other replicas."
+          summary: "{{ $value }} partitions on {{ $labels.instance }} are below min.insync.replicas, so writes with acks=all are rejected."
+          action: "Restore the brokers that host the other replicas."
 
       - alert: TakhinUnderReplicated
         expr: kafka_server_replicamanager_underreplicatedpartitions > 0
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} partitions of {{ $labels.instance }} have replicas out of sync."
-          action: "That is longer than any restart: look at disk and network of the followers."
+          summary: "Node {{ $labels.instance }} has {{ $value }} under-replicated partitions."
+          action: "This has lasted longer than a restart. Check the followers' disks and network."
 
       - alert: TakhinRequestErrors
         expr: >-
@@ -93,8 +93,8 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value | humanizePercentage }} of {{ $labels.request }} fails on {{ $labels.instance }}."
-          action: "Clients do not get over these by themselves. Split the metric by error."
+          summary: "{{ $value | humanizePercentage }} of {{ $labels.request }} requests on {{ $labels.instance }} are failing."
+          action: "Clients do not recover from these errors automatically. Break down kafka_network_requestmetrics_errors_total by error."
 
       - alert: TakhinSlowProduce
         expr: >-
@@ -103,23 +103,23 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "Producers wait {{ $value | humanizeDuration }} for {{ $labels.instance }}."
-          action: "Their buffers fill. Look at the event loop, the disk, and what else runs on the machine."
+          summary: "The p99 produce latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}."
+          action: "Producer buffers may fill up. Check the event loop, the disk, and other processes on the host."
 
       - alert: TakhinEventLoopBusy
         expr: kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent < 0.1
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} is busy all the time."
-          action: "Every client waits for every other: larger batches, quotas, or another node."
+          summary: "The event loop on {{ $labels.instance }} is more than 90% busy."
+          action: "Latency increases for all clients. Use larger batches, set quotas, or add a node."
 
       - alert: TakhinMetricsRestricted
         expr: takhin_metrics_restricted == 1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} omits the metrics of topics and groups, so consumer lag alerts cannot fire."
+          summary: "Node {{ $labels.instance }} omits topic and consumer group metrics, so consumer lag alerts cannot fire."
           action: "Scrape with a valid API key that has DESCRIBE on the cluster: see docs/operations.md."
 
       - alert: TakhinGroupLagUnknown
@@ -127,8 +127,8 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "The lag of {{ $labels.consumergroup }} in {{ $labels.topic }} is unknown, so its lag alerts cannot fire."
-          action: "Partitions of the topic are unavailable: find them with takhin cluster status."
+          summary: "The lag of consumer group {{ $labels.consumergroup }} on topic {{ $labels.topic }} is unknown, so its lag alerts cannot fire."
+          action: "Some partitions of the topic are unavailable. Find them with takhin cluster status."
 
       - alert: TakhinGroupBehind
         expr: >-
@@ -139,8 +139,8 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}."
-          action: "More consumers, up to one for each partition, or faster ones."
+          summary: "Consumer group {{ $labels.consumergroup }} has a lag of {{ $value | humanizeDuration }} on topic {{ $labels.topic }}."
+          action: "Add consumers, up to one per partition, or speed up their processing."
 
       - alert: TakhinGroupStands
         expr: >-
@@ -150,5 +150,5 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.consumergroup }} does not get on in {{ $labels.topic }}."
-          action: "It may meet a record that it cannot process: look at the one at its committed offset."
+          summary: "Consumer group {{ $labels.consumergroup }} is stalled on topic {{ $labels.topic }}."
+          action: "A consumer may be stuck on a record that it cannot process. Inspect the record at the committed offset."

@@ -1,7 +1,7 @@
 /**
- * When records are due, and how late they arrived: by their offsets, since the generator alone writes
- * to the partition. A record that leaves late because the one before it was held up counts from when
- * it was due: so nothing is left out of what users wait for (coordinated omission).
+ * Tracks each record's scheduled send time and its latency. The offset determines the scheduled
+ * time, because the generator is the partition's only producer. Latency is measured from that time
+ * even if the record was sent late, which avoids coordinated omission.
  */
 import { Histogram } from "../../histogram.ts";
 import type { Percentiles } from "./spec.ts";
@@ -9,14 +9,14 @@ import type { Percentiles } from "./spec.ts";
 const US_PER_MS = 1000;
 
 export interface Schedule {
-  /** When the first batch is due, on the clock that arrivals are told by, in milliseconds. */
-  readonly beginMs: number;
-  /** Between batches. */
+  /** When the first batch is due, on the same clock as the arrival times. */
+  readonly startMs: number;
+  /** The time between batches. */
   readonly intervalMs: number;
   readonly recordsPerBatch: number;
-  /** So long after the beginning nothing counts. */
+  /** Batches that are due within this time after the start are not recorded. */
   readonly warmupMs: number;
-  /** Percentiles are kept for each such period after it. */
+  /** After the warm-up, percentiles are also computed for each period of this length. */
   readonly periodMs: number;
 }
 
@@ -33,28 +33,28 @@ export class DueTimes {
   private periodEndMs: number;
 
   constructor(private readonly schedule: Schedule) {
-    const { beginMs, warmupMs, periodMs } = schedule;
-    this.periodEndMs = beginMs + warmupMs + periodMs;
+    const { startMs, warmupMs, periodMs } = schedule;
+    this.periodEndMs = startMs + warmupMs + periodMs;
   }
 
-  /** When the batch that begins with `offset` is due. */
+  /** Returns the scheduled send time of the batch that contains `offset`. */
   dueMs(offset: number): number {
-    const { beginMs, intervalMs, recordsPerBatch } = this.schedule;
-    return beginMs + Math.floor(offset / recordsPerBatch) * intervalMs;
+    const { startMs, intervalMs, recordsPerBatch } = this.schedule;
+    return startMs + Math.floor(offset / recordsPerBatch) * intervalMs;
   }
 
-  /** A batch reached its consumer. Batches are told in order. */
+  /** Records that the consumer received a batch. Must be called in offset order. */
   arrived(baseOffset: number, nowMs: number): void {
-    const { beginMs, warmupMs, periodMs, recordsPerBatch } = this.schedule;
+    const { startMs, warmupMs, periodMs, recordsPerBatch } = this.schedule;
     const dueMs = this.dueMs(baseOffset);
-    if (dueMs < beginMs + warmupMs) return;
+    if (dueMs < startMs + warmupMs) return;
     while (dueMs >= this.periodEndMs) {
       this.endPeriod();
       this.periodEndMs += periodMs;
     }
-    const lateUs = (nowMs - dueMs) * US_PER_MS;
-    this.all.record(lateUs, recordsPerBatch);
-    this.period.record(lateUs, recordsPerBatch);
+    const latencyUs = (nowMs - dueMs) * US_PER_MS;
+    this.all.record(latencyUs, recordsPerBatch);
+    this.period.record(latencyUs, recordsPerBatch);
   }
 
   private endPeriod(): void {
@@ -62,7 +62,7 @@ export class DueTimes {
     this.period.reset();
   }
 
-  /** Of all, and of each period that was begun. */
+  /** Returns the percentiles overall and for each period, including a final partial one. */
   result(): Percentiles & { readonly periods: readonly Percentiles[] } {
     if (this.period.count > 0) this.endPeriod();
     return { ...percentiles(this.all), periods: this.ended };

@@ -1,4 +1,6 @@
-/** Records at a fixed rate into one partition, and a consumer that waits for them. */
+/**
+ * Produces to one partition at a fixed rate, and measures the latency to a long-polling consumer.
+ */
 import { Histogram } from "../../histogram.ts";
 import { Writer } from "../../../protocol/codec/writer.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
@@ -10,7 +12,7 @@ import type { EndToEndResult, EndToEndSpec } from "./spec.ts";
 
 const BYTES_PER_MB = 1_000_000;
 
-/** Both sides are connected and asking before the first record is due. */
+/** Gives the consumer time to send its first fetch before the first record is due. */
 const LEAD_MS = 100;
 
 export async function endToEnd(spec: EndToEndSpec): Promise<EndToEndResult> {
@@ -22,32 +24,32 @@ export async function endToEnd(spec: EndToEndSpec): Promise<EndToEndResult> {
   const producer = await RawConnection.connect(spec.port);
   const consumer = await RawConnection.connect(spec.port);
   const due = new DueTimes({
-    beginMs: performance.now() + LEAD_MS,
+    startMs: performance.now() + LEAD_MS,
     intervalMs: 1000 / batchesPerSecond,
     recordsPerBatch,
     warmupMs: warmupSeconds * 1000,
     periodMs: spec.periodSeconds * 1000,
   });
-  const sentLate = new Histogram();
+  const sendDelays = new Histogram();
   const send = async () => {
     for (let batch = 0; batch < batches; batch++) {
       const dueMs = due.dueMs(batch * recordsPerBatch);
       await sleepUntil(dueMs);
-      sentLate.record((performance.now() - dueMs) * 1000);
+      sendDelays.record((performance.now() - dueMs) * 1000);
       await producer.send(frame);
     }
   };
-  const readAnswers = async () => {
+  const readResponses = async () => {
     for (let batch = 0; batch < batches; batch++) requireProduced(await producer.receive());
   };
   const end = batches * recordsPerBatch;
-  await Promise.all([send(), readAnswers(), consume(consumer, topicId, end, due)]);
+  await Promise.all([send(), readResponses(), consume(consumer, topicId, end, due)]);
   producer.close();
   consumer.close();
-  return { ...due.result(), sentLateP99: sentLate.at(0.99) };
+  return { ...due.result(), sendDelayP99: sendDelays.at(0.99) };
 }
 
-/** Reads from the beginning to offset `end`. */
+/** Consumes from offset 0 up to `end`. */
 async function consume(
   connection: RawConnection,
   topicId: string,

@@ -1,4 +1,7 @@
-/** The requests of the generator. Each connection gets its answers in order, so all bear one id. */
+/**
+ * Encodes the generator's requests. Responses arrive in order on each connection, so all requests
+ * use the same correlation ID.
+ */
 import { ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { decodeFrame, encodeFrame } from "../../../peers/frames.ts";
 import { Writer } from "../../../protocol/codec/writer.ts";
@@ -8,31 +11,31 @@ import { Compression } from "../../../protocol/records/compression/compression.t
 import { makeBatch } from "../../micro/records.ts";
 import type { Target } from "./spec.ts";
 
-/** The versions of Kafka 4.3's own clients. */
+/** The versions that the Kafka 4.3 clients use. */
 const PRODUCE_VERSION = 13;
 const FETCH_VERSION = 18;
 
 const HEADER = { correlationId: 0, clientId: "takhin-bench" };
 const PRODUCE_TIMEOUT_MS = 30_000;
 
-/** What a consumer of the Java client asks for by default. */
+/** The Java consumer's defaults. */
 const FETCH_WAIT_MS = 500;
 const FETCH_BYTES_MAX = 50 * 1024 * 1024;
 const PARTITION_BYTES_MAX = 1024 * 1024;
 
-/** Ids of topics, in the order of their names. */
+/** Returns the topic IDs in the order of `topics`. */
 export async function topicIds({ port, topics }: Target): Promise<string[]> {
   const client = new ClusterClient({ bootstrapServers: `127.0.0.1:${port}` });
   try {
-    const answer = await client.metadata(topics);
-    const ids = new Map(answer.topics.map(({ name, topicId }) => [name, topicId]));
+    const response = await client.metadata(topics);
+    const ids = new Map(response.topics.map(({ name, topicId }) => [name, topicId]));
     return topics.map((topic) => ids.get(topic)!);
   } finally {
     client.close();
   }
 }
 
-/** Requests that together write one batch to every partition of every topic. */
+/** Returns requests that together write one batch to every partition of every topic. */
 export async function produceFrames(
   target: Target,
   partitionsPerRequest: number,
@@ -48,9 +51,9 @@ export async function produceFrames(
       all.slice(first, first + partitionsPerRequest),
       ({ topicId }) => topicId,
     );
-    const topicData = [...byTopic].map(([topicId, of]) => ({
+    const topicData = [...byTopic].map(([topicId, entries]) => ({
       topicId,
-      partitionData: of.map(({ index }) => ({ index, records })),
+      partitionData: entries.map(({ index }) => ({ index, records })),
     }));
     const writer = new Writer();
     const body = { acks, timeoutMs: PRODUCE_TIMEOUT_MS, topicData };
@@ -60,7 +63,7 @@ export async function produceFrames(
   return frames;
 }
 
-/** Throws `KafkaError` where a batch was not written. */
+/** Throws `KafkaError` if any partition in a Produce response has an error. */
 export function requireProduced(frame: Uint8Array): void {
   for (const { partitionResponses } of decodeFrame(Produce, PRODUCE_VERSION, frame).responses) {
     for (const { errorCode, errorMessage } of partitionResponses) {
@@ -69,7 +72,7 @@ export function requireProduced(frame: Uint8Array): void {
   }
 }
 
-/** A question for what partition 0 of a topic has from `fetchOffset` on; it waits for one byte. */
+/** Encodes a Fetch request for partition 0, starting at `fetchOffset`, with `minBytes` of 1. */
 export function fetchFrame(topicId: string, fetchOffset: number, writer: Writer): Uint8Array {
   writer.reset();
   const body = {
@@ -85,7 +88,7 @@ export function fetchFrame(topicId: string, fetchOffset: number, writer: Writer)
   return writer.finish();
 }
 
-/** The record data of an answer. Throws `KafkaError`. */
+/** Returns the records in a Fetch response. Throws `KafkaError`. */
 export function fetchedRecords(frame: Uint8Array): Uint8Array {
   const { errorCode, responses } = decodeFrame(Fetch, FETCH_VERSION, frame);
   requireNoError(errorCode);

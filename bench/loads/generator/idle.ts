@@ -1,4 +1,4 @@
-/** Connections that are open and silent. */
+/** Opens idle connections. */
 import { encodeFrame } from "../../../peers/frames.ts";
 import { Writer } from "../../../protocol/codec/writer.ts";
 import { ApiVersions } from "../../../protocol/messages/18_api_versions.ts";
@@ -7,27 +7,32 @@ import type { IdleSpec } from "./spec.ts";
 
 const API_VERSIONS_VERSION = 3;
 
-/** Opened at one time: more than a listener's backlog would have to wait for a second. */
-const OPENING_MAX = 50;
+/**
+ * Limits concurrent connection attempts. If the listen backlog overflows, TCP retries only after
+ * one second.
+ */
+const CONCURRENT_CONNECTS_MAX = 50;
 
-/** Opens all. They live as long as this process. */
-export async function openIdle({ port, connections, greets }: IdleSpec): Promise<RawConnection[]> {
+/** The connections stay open until this process exits. */
+export async function openIdle(
+  { port, connections, sendsApiVersions }: IdleSpec,
+): Promise<RawConnection[]> {
   const writer = new Writer();
   encodeFrame(ApiVersions, API_VERSIONS_VERSION, { correlationId: 0, clientId: "idle" }, {
     clientSoftwareName: "takhin-bench",
     clientSoftwareVersion: "1",
   }, writer);
-  const greeting = writer.finish();
+  const apiVersionsRequest = writer.finish();
   const open: RawConnection[] = [];
   const openSome = async () => {
-    for (let left = connections / OPENING_MAX; left > 0; left--) {
+    for (let left = connections / CONCURRENT_CONNECTS_MAX; left > 0; left--) {
       const connection = await RawConnection.connect(port);
       open.push(connection);
-      if (!greets) continue;
-      await connection.send(greeting);
+      if (!sendsApiVersions) continue;
+      await connection.send(apiVersionsRequest);
       await connection.receive();
     }
   };
-  await Promise.all(Array.from({ length: OPENING_MAX }, openSome));
+  await Promise.all(Array.from({ length: CONCURRENT_CONNECTS_MAX }, openSome));
   return open;
 }

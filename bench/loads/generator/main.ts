@@ -1,6 +1,7 @@
 /**
- * The load generator, a process of its own: its processor time and its garbage are not the broker's.
- * Takes a `Spec` as JSON and writes a line of JSON.
+ * The load generator. It runs as a separate process, so that its CPU time and garbage collection
+ * are not attributed to the broker. Takes a `Spec` as JSON and prints the result as one line of
+ * JSON.
  */
 import { endToEnd } from "./end_to_end.ts";
 import { openIdle } from "./idle.ts";

@@ -1,4 +1,7 @@
-/** As many Produce requests as a broker answers, each connection with a fixed number under way. */
+/**
+ * Produces as fast as the broker responds, with a fixed number of in-flight requests per
+ * connection.
+ */
 import { produceFrames, requireProduced } from "./frames.ts";
 import { RawConnection } from "./raw_connection.ts";
 import type { FloodResult, FloodSpec, ProduceResult, ProduceSpec } from "./spec.ts";
@@ -14,17 +17,17 @@ export async function produce(spec: ProduceSpec): Promise<ProduceResult> {
   const sockets = await Promise.all(
     Array.from({ length: connections }, () => RawConnection.connect(spec.port)),
   );
-  // Every partition has one connection that writes to it, as long as there are enough.
-  const chosen = sockets.map((_, i) => {
-    const own = frames.filter((_, j) => j % connections === i);
-    return own.length > 0 ? own : [frames[i % frames.length]];
+  // Each partition is written by one connection, unless there are more connections than requests.
+  const framesBySocket = sockets.map((_, i) => {
+    const assigned = frames.filter((_, j) => j % connections === i);
+    return assigned.length > 0 ? assigned : [frames[i % frames.length]];
   });
   const times = sendsUntilIndexed(recordBytes * recordsPerBatch);
-  await Promise.all(sockets.map((socket, i) => sendEach(socket, chosen[i], times)));
-  const beginMs = performance.now() + spec.warmupSeconds * 1000;
-  const endMs = beginMs + spec.seconds * 1000;
+  await Promise.all(sockets.map((socket, i) => sendEach(socket, framesBySocket[i], times)));
+  const startMs = performance.now() + spec.warmupSeconds * 1000;
+  const endMs = startMs + spec.seconds * 1000;
   const counts = await Promise.all(
-    sockets.map((socket, i) => keepBusy(socket, chosen[i], spec.inFlight, beginMs, endMs)),
+    sockets.map((socket, i) => keepBusy(socket, framesBySocket[i], spec.inFlight, startMs, endMs)),
   );
   for (const socket of sockets) socket.close();
   const requestsPerSecond = counts.reduce((sum, count) => sum + count, 0) / spec.seconds;
@@ -37,8 +40,9 @@ export async function produce(spec: ProduceSpec): Promise<ProduceResult> {
 }
 
 /**
- * How many batches a partition gets before the load. The first costs Kafka a file and a sync of it, the first
- * that is indexed about 10 ms: no load is like that for long.
+ * Returns the number of batches to write to each partition before measuring. In Kafka, the first
+ * batch creates and fsyncs a file, and the first indexed batch takes about 10 ms. Neither cost
+ * occurs in steady state.
  */
 const sendsUntilIndexed = (batchBytes: number) => Math.floor(INDEX_INTERVAL_BYTES / batchBytes) + 2;
 
@@ -55,32 +59,35 @@ async function sendEach(
   }
 }
 
-/** Returns how many requests were answered between `beginMs` and `endMs`. */
+/** Returns the number of responses received between `startMs` and `endMs`. */
 async function keepBusy(
   socket: RawConnection,
   frames: readonly Uint8Array[],
   inFlight: number,
-  beginMs: number,
+  startMs: number,
   endMs: number,
 ): Promise<number> {
   let sent = 0;
   const sendNext = () => socket.send(frames[sent++ % frames.length]);
   for (let i = 0; i < inFlight; i++) await sendNext();
   let counted = 0;
-  for (let answered = 0; answered < sent; answered++) {
+  for (let received = 0; received < sent; received++) {
     requireProduced(await socket.receive());
     const nowMs = performance.now();
-    if (nowMs >= beginMs && nowMs < endMs) counted++;
+    if (nowMs >= startMs && nowMs < endMs) counted++;
     if (nowMs < endMs) await sendNext();
   }
   return counted;
 }
 
-/** Writes for so long, then waits until the other side has read all of it and closes. */
+/**
+ * Writes for `spec.seconds`, then waits until the server has read everything and closed the
+ * connection.
+ */
 export async function flood(spec: FloodSpec): Promise<FloodResult> {
   const bytes = new Uint8Array(spec.writeBytes).fill(97);
-  const beginMs = performance.now();
-  const endMs = beginMs + spec.seconds * 1000;
+  const startMs = performance.now();
+  const endMs = startMs + spec.seconds * 1000;
   const written = await Promise.all(
     Array.from({ length: spec.connections }, async () => {
       const { socket } = await RawConnection.connect(spec.port);
@@ -93,5 +100,5 @@ export async function flood(spec: FloodSpec): Promise<FloodResult> {
     }),
   );
   const total = written.reduce((sum, each) => sum + each, 0);
-  return { megabytesPerSecond: total / BYTES_PER_MB / ((performance.now() - beginMs) / 1000) };
+  return { megabytesPerSecond: total / BYTES_PER_MB / ((performance.now() - startMs) / 1000) };
 }

@@ -1,11 +1,11 @@
-/** A connection that writes and reads frames, and does nothing besides: one buffer, no timers. */
+/** A minimal connection that sends and receives frames, with one buffer and no timers. */
 
 const LENGTH_BYTES = 4;
-const FIRST_BUFFER_BYTES = 64 * 1024;
+const INITIAL_BUFFER_BYTES = 64 * 1024;
 
 export class RawConnection {
   private buffer = new Uint8Array(0);
-  /** Received and not handed out: `buffer[start..end]`. */
+  /** `buffer[start..end]` holds the bytes that were received but not yet returned. */
   private start = 0;
   private end = 0;
 
@@ -22,18 +22,21 @@ export class RawConnection {
     while (sent < bytes.length) sent += await this.socket.write(bytes.subarray(sent));
   }
 
-  /** The next answer without its length, valid until the next call. Throws where none comes. */
+  /**
+   * Returns the next response without its length prefix. The result is valid until the next call.
+   * Throws if the connection closes.
+   */
   async receive(): Promise<Uint8Array> {
     await this.fill(LENGTH_BYTES);
     const { buffer, start } = this;
     const length = new DataView(buffer.buffer).getInt32(start);
     await this.fill(LENGTH_BYTES + length);
-    const begin = this.start + LENGTH_BYTES;
-    this.start = begin + length;
-    return this.buffer.subarray(begin, this.start);
+    const bodyStart = this.start + LENGTH_BYTES;
+    this.start = bodyStart + length;
+    return this.buffer.subarray(bodyStart, this.start);
   }
 
-  /** Reads until so many bytes have come. */
+  /** Reads until at least `bytes` bytes are buffered. */
   private async fill(bytes: number): Promise<void> {
     while (this.end - this.start < bytes) {
       this.makeRoom(bytes);
@@ -43,16 +46,16 @@ export class RawConnection {
     }
   }
 
-  /** Moves what waits to the beginning, into a larger buffer where `bytes` do not fit. */
+  /** Moves the buffered bytes to the front, and grows the buffer if it cannot hold `bytes`. */
   private makeRoom(bytes: number): void {
     if (this.start + bytes <= this.buffer.length && this.end < this.buffer.length) return;
-    const waiting = this.buffer.subarray(this.start, this.end);
+    const buffered = this.buffer.subarray(this.start, this.end);
     if (bytes > this.buffer.length) {
-      this.buffer = new Uint8Array(Math.max(FIRST_BUFFER_BYTES, bytes * 2));
+      this.buffer = new Uint8Array(Math.max(INITIAL_BUFFER_BYTES, bytes * 2));
     }
-    this.buffer.set(waiting);
+    this.buffer.set(buffered);
     this.start = 0;
-    this.end = waiting.length;
+    this.end = buffered.length;
   }
 
   close(): void {

@@ -1,16 +1,16 @@
-/** Sleeping to the tenth of a millisecond: timers of the runtime come up to two milliseconds late. */
+/** Sleeps with a precision of 0.1 ms. The runtime's timers fire up to 2 ms late. */
 
-/** How long a sleeper takes to come back, in milliseconds: it is woken so much earlier. */
-const RETURN_MS = 0.08;
+/** The typical wake-up latency. Each sleep is shortened by this amount. */
+const WAKEUP_LATENCY_MS = 0.08;
 
 const { symbols } = Deno.dlopen("libc.so.6", {
-  // On a thread of its own, whose end wakes the event loop.
+  // Runs on a separate thread and wakes the event loop when it returns.
   usleep: { parameters: ["u32"], result: "i32", nonblocking: true },
 });
 
 /** Waits until `performance.now()` is at least `ms`. */
 export async function sleepUntil(ms: number): Promise<void> {
-  const sleepMs = ms - performance.now() - RETURN_MS;
+  const sleepMs = ms - performance.now() - WAKEUP_LATENCY_MS;
   if (sleepMs > 0) await symbols.usleep(Math.ceil(sleepMs * 1000));
-  while (performance.now() < ms); // What is left is shorter than any way of waiting.
+  while (performance.now() < ms); // The remainder is too short to sleep, so spin.
 }

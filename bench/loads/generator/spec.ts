@@ -1,37 +1,40 @@
-/** What the load generator is asked for, as JSON, and what it answers with. */
+/** The JSON input and output of the load generator. */
 
 export interface Target {
   readonly port: number;
-  /** Topics made for this run; without records where latency is measured. */
+  /** Topics created for this run. They must be empty for latency measurements. */
   readonly topics: readonly string[];
   readonly partitions: number;
   readonly recordBytes: number;
-  /** Records in a batch; all of a batch are due together. */
+  /** All records of a batch are due at the same time. */
   readonly recordsPerBatch: number;
-  /** Produce's acks: 1, or -1 for all. */
+  /** -1 means `acks=all`. */
   readonly acks: 1 | -1;
   readonly warmupSeconds: number;
   readonly seconds: number;
 }
 
-/** Open loop: records leave when they are due, whatever the answers do, and a consumer waits for them. */
+/**
+ * Open loop: records are sent on a fixed schedule regardless of responses, and a consumer waits for
+ * them.
+ */
 export interface EndToEndSpec extends Target {
   readonly mode: "endToEnd";
   readonly megabytesPerSecond: number;
-  /** Percentiles are told for each such period, too. */
+  /** Percentiles are also reported for each period of this length. */
   readonly periodSeconds: number;
 }
 
-/** Closed loop: every connection keeps so many requests under way. */
+/** Closed loop: each connection keeps `inFlight` requests in flight. */
 export interface ProduceSpec extends Target {
   readonly mode: "produce";
   readonly connections: number;
   readonly inFlight: number;
-  /** Batches in a request, each for another partition. */
+  /** The number of batches per request, each for a different partition. */
   readonly partitionsPerRequest: number;
 }
 
-/** Bytes into connections that nobody answers, in writes of the size of a request. */
+/** Writes request-sized chunks to a server that never responds. */
 export interface FloodSpec {
   readonly mode: "flood";
   readonly port: number;
@@ -40,18 +43,18 @@ export interface FloodSpec {
   readonly seconds: number;
 }
 
-/** Connections that stay open and say nothing until the standard input ends. */
+/** Keeps idle connections open until stdin is closed. */
 export interface IdleSpec {
   readonly mode: "idle";
   readonly port: number;
   readonly connections: number;
-  /** Whether each asks for ApiVersions first, as clients do. */
-  readonly greets: boolean;
+  /** Whether each connection first sends ApiVersions, as real clients do. */
+  readonly sendsApiVersions: boolean;
 }
 
 export type Spec = EndToEndSpec | ProduceSpec | FloodSpec | IdleSpec;
 
-/** In microseconds, from when a record was due until its consumer had it. */
+/** Microseconds from a record's scheduled send time until the consumer received it. */
 export interface Percentiles {
   readonly p50: number;
   readonly p99: number;
@@ -60,13 +63,13 @@ export interface Percentiles {
 
 export interface EndToEndResult extends Percentiles {
   readonly periods: readonly Percentiles[];
-  /** How late the generator itself was to send, 99th percentile, in microseconds. */
-  readonly sentLateP99: number;
+  /** The p99 of the generator's own delay in sending, in microseconds. */
+  readonly sendDelayP99: number;
 }
 
 export interface ProduceResult {
   readonly requestsPerSecond: number;
-  /** Of record values, without what is around them. */
+  /** Counts record values only, without record and protocol overhead. */
   readonly megabytesPerSecond: number;
 }
 

@@ -1,10 +1,10 @@
-// Tries alert rules on made-up series, with Prometheus' own parser and query engine.
+// Tests alerting rules against synthetic series, using the Prometheus parser and query engine.
 //
-// Usage: alerts RULES SERIES [DASHBOARD]. SERIES has, for each alert, series on which it must fire in the end, and
-// series on which it must never fire, a value a minute in the notation of `promtool test rules`.
-// The queries of DASHBOARD, as Grafana has it, are parsed.
+// Usage: alerts RULES SERIES [DASHBOARD]. For each alert, SERIES lists series on which it must be firing at the end,
+// and series on which it must never fire. They have one value per minute, in the notation of `promtool test rules`.
+// The queries in the Grafana dashboard DASHBOARD are checked for syntax errors.
 //
-// Usage: alerts panels LABELS SCRAPE... DASHBOARD... tries them on what a node has told (see panels.go).
+// Usage: alerts panels LABELS SCRAPE... DASHBOARD... runs the dashboard queries on real scrapes (see panels.go).
 package main
 
 import (
@@ -25,12 +25,12 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-type trial struct {
-	Fires map[string]string
-	Rests map[string]string
+type testCase struct {
+	Fires  map[string]string
+	Silent map[string]string
 }
 
-// What a trial's series come to; the engine asks for them by matchers.
+// memory is an in-memory store that the query engine selects series from.
 type memory []storage.Series
 
 func (m memory) Querier(int64, int64) (storage.Querier, error) { return m, nil }
@@ -78,11 +78,11 @@ type sample struct {
 	value float64
 }
 
-// load returns the series and how many minutes the longest of them has.
-func load(described map[string]string) (memory, int, error) {
+// load returns the series and the length of the longest one in minutes.
+func load(definitions map[string]string) (memory, int, error) {
 	var all memory
 	minutes := 0
-	for name, values := range described {
+	for name, values := range definitions {
 		set, sequence, err := parser.ParseSeriesDesc(name + " " + values)
 		if err != nil {
 			return nil, 0, fmt.Errorf("%s: %w", name, err)
@@ -99,9 +99,9 @@ func load(described map[string]string) (memory, int, error) {
 	return all, minutes, nil
 }
 
-// firings returns the minutes in which the alert fires, whatever its labels.
-func firings(engine *promql.Engine, rule rulefmt.RuleNode, described map[string]string) ([]int, int, error) {
-	series, minutes, err := load(described)
+// firings returns the minutes in which the alert fires, with any label set.
+func firings(engine *promql.Engine, rule rulefmt.RuleNode, definitions map[string]string) ([]int, int, error) {
+	series, minutes, err := load(definitions)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -122,8 +122,8 @@ func firings(engine *promql.Engine, rule rulefmt.RuleNode, described map[string]
 		for _, element := range vector {
 			key := element.Metric.String()
 			active[key] = minute
-			if begin, known := since[key]; known {
-				active[key] = begin
+			if start, known := since[key]; known {
+				active[key] = start
 			}
 			fires = fires || time.Duration(minute-active[key])*time.Minute >= time.Duration(rule.For)
 		}
@@ -141,9 +141,9 @@ func check(rulesPath, seriesPath string) (problems []string, count int) {
 		problems = append(problems, err.Error())
 	}
 	text, err := os.ReadFile(seriesPath)
-	trials := map[string]trial{}
+	testCases := map[string]testCase{}
 	if err == nil {
-		err = yaml.Unmarshal(text, &trials)
+		err = yaml.Unmarshal(text, &testCases)
 	}
 	if err != nil || len(problems) > 0 {
 		return append(problems, fmt.Sprint(err)), 0
@@ -152,38 +152,38 @@ func check(rulesPath, seriesPath string) (problems []string, count int) {
 	for _, group := range groups.Groups {
 		for _, rule := range group.Rules {
 			name := rule.Alert.Value
-			trial, known := trials[name]
+			test, known := testCases[name]
 			if !known {
-				problems = append(problems, name+" is never tried")
+				problems = append(problems, name+" has no test case")
 				continue
 			}
-			delete(trials, name)
+			delete(testCases, name)
 			count++
-			fired, minutes, err := firings(engine, rule, trial.Fires)
+			fired, minutes, err := firings(engine, rule, test.Fires)
 			if err != nil {
 				problems = append(problems, fmt.Sprintf("%s: %v", name, err))
 			} else if len(fired) == 0 || fired[len(fired)-1] != minutes-1 {
-				problems = append(problems, name+" does not fire where it should")
+				problems = append(problems, name+" is not firing at the end of its `fires` series")
 			}
-			fired, _, err = firings(engine, rule, trial.Rests)
+			fired, _, err = firings(engine, rule, test.Silent)
 			if err != nil {
 				problems = append(problems, fmt.Sprintf("%s: %v", name, err))
 			} else if len(fired) > 0 {
-				problems = append(problems, fmt.Sprintf("%s fires in minute %d, where it should not", name, fired[0]))
+				problems = append(problems, fmt.Sprintf("%s fired at minute %d of its `silent` series", name, fired[0]))
 			}
 		}
 	}
-	for name := range trials {
-		problems = append(problems, "there is no alert "+name)
+	for name := range testCases {
+		problems = append(problems, "test case for unknown alert "+name)
 	}
 	return problems, count
 }
 
-// queriesIn finds the queries of a dashboard, wherever they are.
+// queriesIn returns all queries in a dashboard, at any depth.
 func queriesIn(value any) (queries []string) {
 	switch value := value.(type) {
 	case map[string]any:
-		if query, is := value["expr"].(string); is {
+		if query, ok := value["expr"].(string); ok {
 			queries = append(queries, query)
 		}
 		for _, each := range value {
@@ -239,5 +239,5 @@ func main() {
 		fmt.Fprintln(os.Stderr, strings.Join(problems, "\n"))
 		os.Exit(1)
 	}
-	fmt.Printf("%d alerts fire where they should, and only there\n", count)
+	fmt.Printf("%d alerts fire only when expected\n", count)
 }

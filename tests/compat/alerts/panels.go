@@ -17,10 +17,10 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunks"
 )
 
-// scrapeMs is how often Prometheus asks, as deploy/prometheus/prometheus.yml has it.
+// scrapeMs is the scrape interval in deploy/prometheus/prometheus.yml.
 const scrapeMs = 15_000
 
-// A dashboard's variable stands for a time, or for some value that a label must have.
+// A dashboard variable is either a time range or a label value.
 var (
 	timeVariable  = regexp.MustCompile(`\[\$\w+\]`)
 	valueMatcher  = regexp.MustCompile(`=~?\s*(["'])([^"']*\$[^"']*)["']`)
@@ -35,8 +35,8 @@ func withValues(query string) string {
 	})
 }
 
-// scraped reads what a node told, one scrape after the other, with the labels that its target has in Prometheus.
-func scraped(target labels.Labels, paths []string) (memory, error) {
+// loadScrapes reads consecutive scrapes of a node and adds the target labels, as Prometheus does.
+func loadScrapes(target labels.Labels, paths []string) (memory, error) {
 	samples := map[string][]chunks.Sample{}
 	sets := map[string]labels.Labels{}
 	for i, path := range paths {
@@ -55,11 +55,11 @@ func scraped(target labels.Labels, paths []string) (memory, error) {
 				return nil, fmt.Errorf("%s: %w", line, err)
 			}
 			if _, known := sets[name]; !known {
-				own, err := parser.ParseMetric(name)
+				parsed, err := parser.ParseMetric(name)
 				if err != nil {
 					return nil, fmt.Errorf("%s: %w", name, err)
 				}
-				all := labels.NewBuilder(own)
+				all := labels.NewBuilder(parsed)
 				target.Range(func(label labels.Label) { all.Set(label.Name, label.Value) })
 				sets[name] = all.Labels()
 			}
@@ -67,14 +67,14 @@ func scraped(target labels.Labels, paths []string) (memory, error) {
 		}
 	}
 	var all memory
-	for name, own := range samples {
-		all = append(all, storage.NewListSeries(sets[name], own))
+	for name, points := range samples {
+		all = append(all, storage.NewListSeries(sets[name], points))
 	}
 	return all, nil
 }
 
-// findsNumbers says whether a query has a result now that is a number.
-func findsNumbers(engine *promql.Engine, series memory, expression string, now time.Time) (bool, error) {
+// hasData reports whether an instant query returns at least one value other than NaN.
+func hasData(engine *promql.Engine, series memory, expression string, now time.Time) (bool, error) {
 	query, err := engine.NewInstantQuery(context.Background(), series, nil, expression, now)
 	if err != nil {
 		return false, err
@@ -88,8 +88,8 @@ func findsNumbers(engine *promql.Engine, series memory, expression string, now t
 	return false, err
 }
 
-// panels tries the queries of dashboards. `arguments` are a target's labels, scrapes in the Prometheus text format
-// (`.prom`), and dashboards as Grafana has them (`.json`).
+// panels checks that every dashboard query returns data. `arguments` are the target labels,
+// scrapes in the Prometheus text format (`.prom`), and Grafana dashboards (`.json`).
 func panels(arguments []string) error {
 	target, err := parser.ParseMetric(arguments[0])
 	if err != nil {
@@ -103,7 +103,7 @@ func panels(arguments []string) error {
 			dashboards = append(dashboards, path)
 		}
 	}
-	series, err := scraped(target, scrapes)
+	series, err := loadScrapes(target, scrapes)
 	if err != nil {
 		return err
 	}
@@ -115,22 +115,22 @@ func panels(arguments []string) error {
 		if err != nil {
 			return err
 		}
-		answered := 0
+		withData := 0
 		for _, query := range queries {
-			found, err := findsNumbers(engine, series, withValues(query), now)
+			found, err := hasData(engine, series, withValues(query), now)
 			if err != nil {
 				return fmt.Errorf("%s: %w", query, err)
 			}
 			if found {
-				answered++
+				withData++
 			} else {
 				empty = append(empty, query)
 			}
 		}
-		fmt.Printf("%s: %d of %d queries find numbers\n", path[strings.LastIndexByte(path, '/')+1:], answered, len(queries))
+		fmt.Printf("%s: %d of %d queries return data\n", path[strings.LastIndexByte(path, '/')+1:], withData, len(queries))
 	}
 	if len(empty) > 0 {
-		return fmt.Errorf("these find nothing:\n%s", strings.Join(empty, "\n"))
+		return fmt.Errorf("these queries return no data:\n%s", strings.Join(empty, "\n"))
 	}
 	return nil
 }

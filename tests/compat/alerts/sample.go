@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunks"
 )
 
-// point is a sample as the engine's series want it; there are no histograms among them.
+// point implements chunks.Sample for float samples. Native histograms are not supported.
 type point struct{ sample }
 
 func (p point) T() int64                      { return p.ms }

@@ -1,34 +1,34 @@
-# For each alert, series on which it must fire in their last minute, and series on which it must never fire.
-# A value a minute: 0x5 is six zeros, 0+60x9 begins at 0 and grows by 60 nine times, _ is a scrape that failed.
+# Test cases by alert. It must be firing in the last minute of `fires`, and must never fire on `silent`.
+# One value per minute: 0x5 is six zeros, 0+60x9 starts at 0 and adds 60 nine times, and _ is a failed scrape.
 TakhinDown:
   fires: { 'up{job="takhin",instance="a"}': "1 0x3" }
-  rests: { 'up{job="takhin",instance="a"}': "1 0 0 1x5", 'up{job="other",instance="b"}': "0x9" }
+  silent: { 'up{job="takhin",instance="a"}': "1 0 0 1x5", 'up{job="other",instance="b"}': "0x9" }
 
 TakhinNotServing:
   fires: { 'kafka_server_kafkaserver_brokerstate{instance="a"}': "2x11" }
-  rests: { 'kafka_server_kafkaserver_brokerstate{instance="a"}': "1 2x8 3x20 6" }
+  silent: { 'kafka_server_kafkaserver_brokerstate{instance="a"}': "1 2x8 3x20 6" }
 
 TakhinRestarts:
   fires: { 'process_start_time_seconds{job="takhin",instance="a"}': "100x3 200x3 300x3 400" }
-  rests: { 'process_start_time_seconds{job="takhin",instance="a"}': "100x3 200x3 300x70 400" }
+  silent: { 'process_start_time_seconds{job="takhin",instance="a"}': "100x3 200x3 300x70 400" }
 
 TakhinPartitionsOffline:
   fires:
     'kafka_server_replicamanager_offlinereplicacount{instance="a"}': "0x4"
     'kafka_controller_kafkacontroller_offlinepartitionscount{instance="a"}': "0 0 1 1 1"
-  rests:
+  silent:
     'kafka_server_replicamanager_offlinereplicacount{instance="a"}': "0 1 0x9"
     'kafka_controller_kafkacontroller_offlinepartitionscount{instance="a"}': "0x10"
 
 TakhinLogDirectoryOffline:
   fires: { 'kafka_log_logmanager_offlinelogdirectorycount{instance="a"}': "0 1" }
-  rests: { 'kafka_log_logmanager_offlinelogdirectorycount{instance="a"}': "0x9" }
+  silent: { 'kafka_log_logmanager_offlinelogdirectorycount{instance="a"}': "0x9" }
 
 TakhinDiskAlmostFull:
   fires:
     'takhin_log_directory_free_bytes{instance="a",logDirectory="/d"}': "20 9x5"
     'takhin_log_directory_size_bytes{instance="a",logDirectory="/d"}': "100x6"
-  rests:
+  silent:
     'takhin_log_directory_free_bytes{instance="a",logDirectory="/d"}': "20 9x3 11x9"
     'takhin_log_directory_size_bytes{instance="a",logDirectory="/d"}': "100x13"
 
@@ -36,8 +36,8 @@ TakhinDiskFullWithinADay:
   fires:
     'takhin_log_directory_free_bytes{instance="a",logDirectory="/d"}': "49000-100x90"
     'takhin_log_directory_size_bytes{instance="a",logDirectory="/d"}': "100000x90"
-  rests:
-    # One disk fills slowly, the other has more than half of its room left.
+  silent:
+    # One disk fills slowly, and the other is more than half free.
     'takhin_log_directory_free_bytes{instance="a",logDirectory="/d"}': "49000-10x90"
     'takhin_log_directory_size_bytes{instance="a",logDirectory="/d"}': "100000x90"
     'takhin_log_directory_free_bytes{instance="a",logDirectory="/e"}': "90000-100x90"
@@ -47,24 +47,24 @@ TakhinNoController:
   fires:
     'kafka_controller_kafkacontroller_activecontrollercount{job="takhin",instance="a"}': "1 0x3"
     'kafka_controller_kafkacontroller_activecontrollercount{job="takhin",instance="b"}': "0x4"
-  rests:
+  silent:
     'kafka_controller_kafkacontroller_activecontrollercount{job="takhin",instance="a"}': "1 0x9"
     'kafka_controller_kafkacontroller_activecontrollercount{job="takhin",instance="b"}': "0 0 1x8"
 
 TakhinUnderMinIsr:
   fires: { 'kafka_server_replicamanager_underminisrpartitioncount{instance="a"}': "0 3x2" }
-  rests: { 'kafka_server_replicamanager_underminisrpartitioncount{instance="a"}': "0 3 0x9" }
+  silent: { 'kafka_server_replicamanager_underminisrpartitioncount{instance="a"}': "0 3 0x9" }
 
 TakhinUnderReplicated:
   fires: { 'kafka_server_replicamanager_underreplicatedpartitions{instance="a"}': "0 5x15" }
-  rests: { 'kafka_server_replicamanager_underreplicatedpartitions{instance="a"}': "0 5x13 0x9" }
+  silent: { 'kafka_server_replicamanager_underreplicatedpartitions{instance="a"}': "0 5x13 0x9" }
 
 TakhinRequestErrors:
   fires:
     'kafka_network_requestmetrics_errors_total{instance="a",request="Produce",error="NONE"}': "0+900x20"
     'kafka_network_requestmetrics_errors_total{instance="a",request="Produce",error="NOT_ENOUGH_REPLICAS"}': "0+100x20"
-  rests:
-    # Clients get over a change of leaders by themselves, and a few errors are always there.
+  silent:
+    # Clients recover from leader changes automatically, and a low error rate is normal.
     'kafka_network_requestmetrics_errors_total{instance="a",request="Produce",error="NONE"}': "0+900x20"
     'kafka_network_requestmetrics_errors_total{instance="a",request="Produce",error="NOT_LEADER_OR_FOLLOWER"}': "0+100x20"
     'kafka_network_requestmetrics_errors_total{instance="a",request="Produce",error="MESSAGE_TOO_LARGE"}': "0+1x20"
@@ -75,8 +75,8 @@ TakhinSlowProduce:
     'takhin_request_duration_seconds_bucket{instance="a",request="Produce",le="0.5"}': "0+90x20"
     'takhin_request_duration_seconds_bucket{instance="a",request="Produce",le="1"}': "0+100x20"
     'takhin_request_duration_seconds_bucket{instance="a",request="Produce",le="+Inf"}': "0+100x20"
-  rests:
-    # Fetches wait for records: they may be slow.
+  silent:
+    # Fetch requests long-poll, so high latency is normal for them.
     'takhin_request_duration_seconds_bucket{instance="a",request="Produce",le="0.5"}': "0+100x20"
     'takhin_request_duration_seconds_bucket{instance="a",request="Produce",le="1"}': "0+100x20"
     'takhin_request_duration_seconds_bucket{instance="a",request="Produce",le="+Inf"}': "0+100x20"
@@ -87,18 +87,18 @@ TakhinEventLoopBusy:
   fires: {
     'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent{instance="a"}': "0.5 0.05x15",
   }
-  rests: {
+  silent: {
     'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent{instance="a"}': "0.05x10 0.4 0.05x10",
   }
 
 TakhinMetricsRestricted:
   fires: { 'takhin_metrics_restricted{instance="a"}': "0 1x10" }
-  rests: { 'takhin_metrics_restricted{instance="a"}': "0 1x3 0x20" }
+  silent: { 'takhin_metrics_restricted{instance="a"}': "0 1x3 0x20" }
 
 TakhinGroupLagUnknown:
   fires:
     'takhin_consumergroup_lag_unknown_partitions{instance="a",consumergroup="g",topic="t"}': "1x20"
-  rests:
+  silent:
     'takhin_consumergroup_lag_unknown_partitions{instance="a",consumergroup="g",topic="t"}': "1x2"
 
 TakhinGroupBehind:
@@ -106,8 +106,8 @@ TakhinGroupBehind:
     'kafka_consumergroup_lag_sum{instance="a",consumergroup="g",topic="t"}': "0+6000x40"
     'kafka_server_brokertopicmetrics_messagesin_total{instance="a",topic="t"}': "0+6000x40"
     'kafka_server_brokertopicmetrics_messagesin_total{instance="a"}': "0+6000x40"
-  rests:
-    # Five minutes of a busy topic, however many records these are.
+  silent:
+    # The lag is many records, but only five minutes of this busy topic.
     'kafka_consumergroup_lag_sum{instance="a",consumergroup="g",topic="t"}': "30000x40"
     'kafka_server_brokertopicmetrics_messagesin_total{instance="a",topic="t"}': "0+6000x40"
 
@@ -116,8 +116,8 @@ TakhinGroupStands:
     'kafka_consumergroup_lag_sum{instance="a",consumergroup="g",topic="t"}': "5x30"
     'kafka_consumergroup_current_offset{instance="a",consumergroup="g",topic="t",partition="0"}': "100x30"
     'kafka_consumergroup_members{instance="a",consumergroup="g"}': "1x30"
-  rests:
-    # One group gets on, the other has no members.
+  silent:
+    # One group is making progress, and the other has no members.
     'kafka_consumergroup_lag_sum{instance="a",consumergroup="g",topic="t"}': "5x40"
     'kafka_consumergroup_current_offset{instance="a",consumergroup="g",topic="t",partition="0"}': "100+1x40"
     'kafka_consumergroup_members{instance="a",consumergroup="g"}': "1x40"

@@ -1,0 +1,55 @@
+/** The format in which results are stored in `bench/results.json`. */
+
+export interface Axis {
+  readonly label: string;
+  readonly log?: boolean;
+}
+
+export interface Line {
+  readonly broker: string;
+  /** Distinguishes the lines if a plot has several per broker. */
+  readonly name?: string;
+  readonly dashed?: boolean;
+  readonly points: readonly (readonly [x: number, y: number])[];
+}
+
+export interface Plot {
+  readonly name: string;
+  readonly title: string;
+  readonly x: Axis;
+  readonly y: Axis;
+  readonly lines: readonly Line[];
+}
+
+export interface Row {
+  readonly name: string;
+  readonly unit: string;
+  readonly digits: number;
+  /** One value per round, by broker. */
+  readonly values: Readonly<Record<string, readonly number[]>>;
+  readonly target?: {
+    readonly text: string;
+    /** Null if a value that the comparison needs was not measured. */
+    readonly met: boolean | null;
+    readonly ratio?: { readonly share: number; readonly side: "above" | "below" };
+  };
+}
+
+export interface Section {
+  readonly title: string;
+  /** The commit, the number of rounds and the date. */
+  readonly measured?: string;
+  readonly note: string;
+  /** The broker or baseline that Takhin is compared with. */
+  readonly reference: string;
+  readonly brokers: readonly string[];
+  readonly rows: readonly Row[];
+  readonly plots: readonly Plot[];
+}
+
+/** A section that is already formatted as Markdown. */
+export interface TextSection {
+  readonly title: string;
+  readonly measured?: string;
+  readonly text: string;
+}
