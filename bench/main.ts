@@ -36,12 +36,12 @@ const OPTIONS = {
   minutes: { value: "N", summary: "Duration of the soak part in minutes (default: 24)." },
   partitions: { value: "N", summary: "Partition count of the scale part (default: 10000)." },
   "kafka-home": {
-    value: "FOLDER",
+    value: "DIR",
     summary: "Unpacked Kafka release with jars in libs/ (default: $KAFKA_HOME).",
   },
   "without-kafka": { summary: "Measure only Takhin. Kafka's tools are still required." },
   against: {
-    value: "NAME=FOLDER",
+    value: "NAME=DIR",
     repeated: true,
     summary: "Also measure another checkout of Takhin; can be repeated.",
   },
@@ -65,7 +65,7 @@ function kinds(args: Arguments, kafka: Kafka): BrokerKind[] {
   const otherCheckouts = args.texts("against").map((text) => {
     const at = text.indexOf("=");
     if (at <= 0) {
-      throw new ArgumentError(`invalid value "${text}" for --against: expected NAME=FOLDER`);
+      throw new ArgumentError(`invalid value "${text}" for --against: expected NAME=DIR`);
     }
     return takhin(text.slice(0, at), text.slice(at + 1));
   });

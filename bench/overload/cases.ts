@@ -5,7 +5,7 @@
 import { connect as connectHttp2 } from "node:http2";
 import { apiEntry } from "../../broker/dispatch/api_table.ts";
 import { largeRequests } from "../../tests/support/load/large_requests.ts";
-import { WireClient } from "../../tests/support/wire_client.ts";
+import { NoAnswerError, WireClient } from "../../tests/support/wire_client.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
@@ -36,8 +36,8 @@ const utf8 = (text: string) => new TextEncoder().encode(text);
 
 /** The node may close a connection at any time. Any other error is a bug in the benchmark. */
 function ignoreDisconnect(error: unknown): void {
-  const { name } = error as Error;
-  if (name !== "NoAnswerError" && !Object.hasOwn(Deno.errors, name)) throw error;
+  if (error instanceof NoAnswerError) return;
+  if (!Object.hasOwn(Deno.errors, (error as Error).name)) throw error;
 }
 
 /** Repeats `attempt` in `clients` loops for `ms`. Returns how many attempts were completed. */

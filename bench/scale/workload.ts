@@ -235,7 +235,7 @@ export class Workload implements Disposable {
       let read: Awaited<ReturnType<Workload["fetch"]>> = [];
       await this.until(`reads from node ${id}`, POLL_MS, async () => {
         read = await this.fetch(id, partitions, firstOffset);
-        // An offset that is out of range is a loss. Other errors say nothing about the records.
+        // An offset that is out of range is a loss. Other errors are inconclusive.
         for (const { data: { errorCode } } of read) {
           if (errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) requireNoError(errorCode);
         }
