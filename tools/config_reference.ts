@@ -1,6 +1,6 @@
 /**
  * What the documentation says about config keys, generated from their declarations:
- * `docs/configuration.md` (keys that Takhin acts on) and a part of `docs/gaps.md` (keys that it
+ * `docs/reference/configuration.md` (keys that Takhin acts on) and a part of `docs/reference/kafka-compatibility.md` (keys that it
  * takes without effect). `deno task docs` writes both.
  */
 import { BROKER_CONFIGS } from "../config/broker/mod.ts";

@@ -6,7 +6,9 @@ import { nodeSettings } from "../config/node_settings.ts";
 import { TOPIC_CONFIGS } from "../config/topic/topic_configs.ts";
 import { referenceText, unusedText } from "./config_reference.ts";
 
-const DOCUMENT = Deno.readTextFileSync(new URL("../docs/configuration.md", import.meta.url));
+const DOCUMENT = Deno.readTextFileSync(
+  new URL("../docs/reference/configuration.md", import.meta.url),
+);
 
 const UNUSED_NAMES = [
   ...unusedText().replace(/\s+/g, " ").matchAll(/`([^`]+)`( \([^)]+\))?/g),
@@ -39,12 +41,12 @@ Deno.test("keys without effect that begin alike are listed as one family, in nar
   assertEquals(text.split("\n").filter((line) => line.length > 100), []);
 });
 
-Deno.test("docs/configuration.md begins with a configuration that a node can start with", () => {
+Deno.test("docs/reference/configuration.md begins with a configuration that a node can start with", () => {
   const example = parseYaml(/```yaml\n(.*?)```/s.exec(DOCUMENT)![1]) as Record<string, string>;
   nodeSettings(new BrokerConfig(checkBrokerConfigs(Object.entries(example))));
 });
 
-Deno.test("docs/configuration.md: the keys that matter first have their real defaults", () => {
+Deno.test("docs/reference/configuration.md: the keys that matter first have their real defaults", () => {
   const [first] = DOCUMENT.split("## Where values come from");
   const rows = [...first.matchAll(/^\| `([^`]+)` +\| `([^`]+)` +\|/gm)];
   assertEquals(rows.length, 9); // advertised.listeners has none of its own.

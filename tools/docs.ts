@@ -11,9 +11,9 @@ const END = "<!-- deno-fmt-ignore-end -->";
 
 /** The documents with their generated texts. */
 export const GENERATED: readonly (readonly [path: string, text: () => string])[] = [
-  ["docs/configuration.md", referenceText],
-  ["docs/gaps.md", unusedText],
-  ["docs/protocol.md", protocolMatrix],
+  ["docs/reference/configuration.md", referenceText],
+  ["docs/reference/kafka-compatibility.md", unusedText],
+  ["docs/reference/protocol.md", protocolMatrix],
 ];
 
 /** Puts a generated text between the marks of a document. */

@@ -1,6 +1,6 @@
 /**
  * What the documentation says about APIs, generated from their declarations and from the table of
- * those that are served: `docs/protocol.md`. `deno task docs` writes it.
+ * those that are served: `docs/reference/protocol.md`. `deno task docs` writes it.
  */
 import { API_TABLE, apiEntry } from "../broker/dispatch/api_table.ts";
 import { APIS } from "../protocol/messages/mod.ts";

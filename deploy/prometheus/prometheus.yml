@@ -7,7 +7,7 @@ rule_files:
 
 scrape_configs:
   - job_name: takhin
-    # With an authorizer, topic and consumer group metrics require an API key (docs/operations.md#metrics).
+    # With an authorizer, topic and consumer group metrics require an API key (docs/operate/monitoring.md#metrics).
     #authorization:
     #  credentials_file: /etc/prometheus/takhin.key
     static_configs:

@@ -120,7 +120,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Node {{ $labels.instance }} omits topic and consumer group metrics, so consumer lag alerts cannot fire."
-          action: "Scrape with a valid API key that has DESCRIBE on the cluster: see docs/operations.md."
+          action: "Scrape with a valid API key that has DESCRIBE on the cluster: see docs/operate/monitoring.md."
 
       - alert: TakhinGroupLagUnknown
         expr: takhin_consumergroup_lag_unknown_partitions > 0

@@ -133,7 +133,7 @@ export class Fetching {
       throw new Error(
         `the leader ${from} lacks committed records: its metadata log diverges from this node's at or ` +
           `before offset ${endOffset}, but this node has committed up to offset ${committed}; ` +
-          'see "Diverged metadata log" in docs/disaster-recovery.md',
+          'see "Diverged metadata log" in docs/operate/disaster-recovery.md',
       );
     }
     return outcome.kind === "snapshot"

@@ -57,7 +57,8 @@ export function metricsRoutes(view: NodeView): ViewerRoutes {
       warnedMs = clock.monotonic();
       logger.warn("omitted the metrics of topics and groups, including consumer lag", {
         client: remote.host,
-        remedy: "scrape with an API key that has DESCRIBE on the cluster (docs/operations.md)",
+        remedy:
+          "scrape with an API key that has DESCRIBE on the cluster (docs/operate/monitoring.md)",
       });
     }
     const isOpenMetrics = /application\/openmetrics-text/.test(request.headers.get("accept") ?? "");

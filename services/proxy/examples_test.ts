@@ -1,7 +1,9 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { ProxyNode } from "./testing/proxy_node.ts";
 
-const DOCUMENT = Deno.readTextFileSync(new URL("../../docs/rest-proxy.md", import.meta.url));
+const DOCUMENT = Deno.readTextFileSync(
+  new URL("../../docs/develop/rest-proxy.md", import.meta.url),
+);
 const EXAMPLES = [...DOCUMENT.matchAll(/```sh\n([\s\S]*?)```/g)].map(([, code]) => code);
 
 async function run(code: string): Promise<string> {
@@ -13,7 +15,7 @@ async function run(code: string): Promise<string> {
   return out;
 }
 
-Deno.test("docs/rest-proxy.md: the examples produce, consume and report lag as documented", async () => {
+Deno.test("docs/develop/rest-proxy.md: the examples produce, consume and report lag as documented", async () => {
   await using proxy = await ProxyNode.start();
   const address = proxy.url.replace("http://", "");
   const [write, stream, read, manage] = EXAMPLES.map((each) =>

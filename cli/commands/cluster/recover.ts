@@ -14,7 +14,7 @@ const WARNING =
   "Metadata changes that this node has not received are lost permanently: topics, configs, users,\n" +
   "ACLs and ISR changes. Partitions may therefore lose acknowledged records. Stop all nodes first,\n" +
   "including broker-only nodes. Recover only one controller: the one with the highest epoch, and\n" +
-  "then the highest offset. See docs/disaster-recovery.md.";
+  "then the highest offset. See docs/operate/disaster-recovery.md.";
 
 async function recover(directory: string, isApplied: boolean): Promise<number> {
   const environment = { files: systemFiles, clock: systemClock, random: systemRandom };

@@ -1,7 +1,7 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { ConsoleNode } from "./testing/console_node.ts";
 
-const MANUAL = new URL("../../../docs/api.md", import.meta.url);
+const MANUAL = new URL("../../../docs/develop/admin-api.md", import.meta.url);
 const ADDRESS = "http://127.0.0.1:8080";
 
 /** Returns whether curl is installed and supports `--json`, which was added in 7.82. */
@@ -16,7 +16,7 @@ function hasCurl(): boolean {
 }
 
 Deno.test({
-  name: "docs/api.md: the examples succeed when run in order",
+  name: "docs/develop/admin-api.md: the examples succeed when run in order",
   ignore: !hasCurl(),
   async fn() {
     await using api = await ConsoleNode.start();

@@ -1,4 +1,4 @@
-/** What is known to differ from Apache Kafka 4.3.1, and why. `docs/gaps.md` says it to users. */
+/** What is known to differ from Apache Kafka 4.3.1, and why. `docs/reference/kafka-compatibility.md` says it to users. */
 import { apiEntry } from "../../../broker/dispatch/api_table.ts";
 import type { KnownDifference } from "./report.ts";
 

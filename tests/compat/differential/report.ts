@@ -2,7 +2,7 @@
 import type { Json } from "../../../protocol/codec/json.ts";
 import type { Target } from "./target.ts";
 
-/** A difference that is wanted, with its reason; it stands in docs/gaps.md as well. */
+/** A difference that is wanted, with its reason; it stands in docs/reference/kafka-compatibility.md as well. */
 export interface KnownDifference {
   /** Which questions it concerns, by label. */
   readonly label: RegExp;

@@ -56,7 +56,7 @@ export async function packages(report: Report): Promise<void> {
     "npx runs it": async () => (await runIn(project, "npx takhin version")).trim(),
     "tests in Node have a broker or a cluster of their own, as the documentation shows":
       async () => {
-        for (const [file, source] of await testsOf("docs/testing.md")) {
+        for (const [file, source] of await testsOf("docs/start/testing.md")) {
           await Deno.writeTextFile(joinPath(project, file), source);
         }
         await runIn(project, "node --test");

@@ -1,4 +1,4 @@
-/** Follows a section of docs/cluster.md on real processes, replacing only hosts, ports and paths. */
+/** Follows a section of docs/operate/cluster.md on real processes, replacing only hosts, ports and paths. */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { ReservedPorts } from "../../../server/local_cluster/free_ports.ts";
@@ -6,7 +6,7 @@ import { NodeProcess } from "../node_process.ts";
 import { runProgram } from "../program.ts";
 import type { TemporaryFolder } from "../temporary_directory.ts";
 
-const GUIDE = new URL("../../../docs/cluster.md", import.meta.url);
+const GUIDE = new URL("../../../docs/operate/cluster.md", import.meta.url);
 
 /** The distance between a node's client port and its controller port. */
 const CONTROLLER_PORT_OFFSET = 100;

@@ -1,4 +1,4 @@
-/** Follows docs/security.md with a shell and real processes, replacing only hosts, ports and paths. */
+/** Follows docs/security/secure-a-cluster.md with a shell and real processes, replacing only hosts, ports and paths. */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { ReservedPorts } from "../../../server/local_cluster/free_ports.ts";
@@ -6,7 +6,7 @@ import { NodeProcess } from "../node_process.ts";
 import { programCommand } from "../program.ts";
 import { TemporaryFolder } from "../temporary_directory.ts";
 
-const GUIDE = new URL("../../../docs/security.md", import.meta.url);
+const GUIDE = new URL("../../../docs/security/secure-a-cluster.md", import.meta.url);
 
 /** Offsets from the first reserved port. Those of 9092 and 9093 are also what `--nodes 3` uses. */
 const PORT_OFFSETS: Readonly<Record<string, number>> = { 9092: 0, 9093: 100, 9094: 3 };

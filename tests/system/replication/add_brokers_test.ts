@@ -1,4 +1,4 @@
-/** Runs the steps of "From one node to three" in docs/cluster.md. */
+/** Runs the steps of "From one node to three" in docs/operate/cluster.md. */
 import { batchOf } from "../../support/wire_records.ts";
 import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";

@@ -1,4 +1,4 @@
-/** Runs the commands of docs/security.md. */
+/** Runs the commands of docs/security/secure-a-cluster.md. */
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { guideBlocks, GuideReader } from "../../support/guides/security_guide.ts";
 

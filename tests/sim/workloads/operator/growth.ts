@@ -1,4 +1,4 @@
-/** A single node grows into three, by the steps in docs/cluster.md, while it is written to. */
+/** A single node grows into three, by the steps in docs/operate/cluster.md, while it is written to. */
 import { type ClusterClient, requireNoError } from "../../../../client/cluster.ts";
 import { applyMinIsr, planConfiguredMinIsr } from "../../../../client/admin/min_isr.ts";
 import { ZERO_UUID } from "../../../../protocol/codec/uuid.ts";

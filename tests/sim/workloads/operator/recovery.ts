@@ -1,4 +1,4 @@
-/** Two of three controllers lose their disks, and the operator follows docs/disaster-recovery.md. */
+/** Two of three controllers lose their disks, and the operator follows docs/operate/disaster-recovery.md. */
 import { recoverMetadata } from "../../../../cluster/metadata/metadata_recovery.ts";
 import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
 import { Produce } from "../../../../protocol/messages/00_produce.ts";
