@@ -56,14 +56,14 @@ async function start() {
   const produceResult = async (topic: string, ...records: Partial<RecordInput>[]) =>
     (await produce(topic, records))[0];
   return {
-    ...{ node, client, registry, produce, takes: produceResult },
+    ...{ node, client, registry, produce, produceResult },
     [Symbol.asyncDispose]: () => node[Symbol.asyncDispose](),
   };
 }
 
 Deno.test("schema validation: a topic accepts only null values and schema IDs of its subject", async () => {
   await using fixture = await start();
-  const { client, registry, produce, takes: produceResult } = fixture;
+  const { client, registry, produce, produceResult } = fixture;
   await createTopic(client, "orders", { configs: { [VALUE]: "true" } });
   const { id } = await register(registry, "orders-value", record("Order"));
   const other = await register(registry, "payments-value", record("Payment"));
@@ -88,7 +88,7 @@ Deno.test("schema validation: a topic accepts only null values and schema IDs of
 
 Deno.test("schema validation: key validation can be enabled and disabled at runtime, independently of values", async () => {
   await using fixture = await start();
-  const { client, registry, takes: produceResult } = fixture;
+  const { client, registry, produceResult } = fixture;
   await createTopic(client, "orders");
   const text = { key: Uint8Array.of(1), value: Uint8Array.of(2) };
   assertEquals(await produceResult("orders", text), "NONE");
@@ -111,7 +111,7 @@ Deno.test("schema validation: key validation can be enabled and disabled at runt
 
 Deno.test("schema validation: a schema that another node has just registered is accepted", async () => {
   await using fixture = await start();
-  const { node: { broker }, client, registry, takes: produceResult } = fixture;
+  const { node: { broker }, client, registry, produceResult } = fixture;
   await createTopic(client, "orders", { configs: { [VALUE]: "true" } });
   await register(registry, "orders-value", record("First"));
   const { clock, pacer, logger } = broker.surface;
@@ -128,7 +128,7 @@ Deno.test("schema validation: a schema that another node has just registered is 
 
 Deno.test("schema validation: record name strategies work for all schema types", async () => {
   await using fixture = await start();
-  const { client, registry, takes: produceResult } = fixture;
+  const { client, registry, produceResult } = fixture;
   const create = (name: string, strategyName: string) =>
     createTopic(client, name, {
       configs: { [VALUE]: "true", [VALUE_STRATEGY]: strategy(strategyName) },
@@ -179,7 +179,7 @@ Deno.test("schema validation: the result for a Protobuf schema's first message i
 
 Deno.test("schema validation: a GUID in a header is accepted until the schema is deleted", async () => {
   await using fixture = await start();
-  const { client, registry, takes: produceResult } = fixture;
+  const { client, registry, produceResult } = fixture;
   await createTopic(client, "orders", { configs: { [VALUE]: "true" } });
   const { id } = await register(registry, "orders-value", record("Order"));
   const { guid } = (await registry.readAll(({ state }) => state.byId(id)))!;
@@ -205,5 +205,5 @@ Deno.test("schema validation: without a registry, records are rejected with an a
   const batch = buildBatch([{ timestamp: RECORD_TIME_MS, value: payload(1) }]);
   const { errorCode, errorMessage } = await produceBatch(client, "orders", batch);
   assertEquals(errorName(errorCode), "INVALID_RECORD");
-  assertStringIncludes(errorMessage!, "switch confluent.*.schema.validation of the topic off");
+  assertStringIncludes(errorMessage!, "disable confluent.*.schema.validation for the topic");
 });

@@ -74,20 +74,20 @@ export class Registry implements SchemasReader {
   /**
    * Runs a query on the current state. If it fails with a 404, catches up with the log and retries.
    */
-  async read<T>(answer: (view: RegistryView) => T): Promise<T> {
+  async read<T>(query: (view: RegistryView) => T): Promise<T> {
     if (!this.isFollowed) await this.catchUp();
     try {
-      return await withParsers(() => answer(this.view));
+      return await withParsers(() => query(this.view));
     } catch (error) {
       if (!(error instanceof RegistryError) || error.status !== NOT_FOUND) throw error;
-      return await this.readAll(answer);
+      return await this.readAll(query);
     }
   }
 
   /** Catches up with the log, then runs the query. */
-  async readAll<T>(answer: (view: RegistryView) => T): Promise<T> {
+  async readAll<T>(query: (view: RegistryView) => T): Promise<T> {
     await this.catchUp();
-    return await withParsers(() => answer(this.view));
+    return await withParsers(() => query(this.view));
   }
 
   /**

@@ -54,7 +54,7 @@ export function contextPrefix(text: string): string {
 }
 
 /**
- * Resolves `name` relative to the context of `subject`. A name that is already qualified keeps its
+ * Resolves `target` relative to the context of `subject`. A qualified name keeps its
  * context.
  */
 export function besides(subject: string, target: string): string {
@@ -77,7 +77,7 @@ export function isWithin(subject: string, scope: string | null): boolean {
 
 /** `forSettings` also allows the global context. */
 export function isValidSubject(text: string, forSettings = false): boolean {
-  // deno-lint-ignore no-control-regex -- These are what is refused.
+  // deno-lint-ignore no-control-regex -- Control characters are invalid in subjects.
   if (/[\x00-\x1f\x7f-\x9f]/.test(text)) return false;
   const { context, name } = parseSubject(text);
   return !RESERVED.includes(name) && (forSettings || context !== GLOBAL_CONTEXT);

@@ -31,8 +31,8 @@ async function withRegistry() {
     return [status, error_code];
   };
   return {
-    ask: send,
-    code: errorOf,
+    send,
+    errorOf,
     node,
     [Symbol.asyncDispose]: () => node[Symbol.asyncDispose](),
   };
@@ -40,7 +40,7 @@ async function withRegistry() {
 
 Deno.test("registry: a schema has the same ID in all subjects, regardless of whitespace", async () => {
   await using registry = await withRegistry();
-  const { ask: send } = registry;
+  const { send } = registry;
   const [status, { id, version }] = await send("POST", "/subjects/a/versions", record("x"));
   assertEquals([status, id, version], [200, 1, 1]);
   const spaced = { schema: record("x").schema.replaceAll(":", " : ") };
@@ -63,7 +63,7 @@ Deno.test("registry: a schema has the same ID in all subjects, regardless of whi
 
 Deno.test("registry: the compatibility level determines which schemas are accepted, and reasons are reported", async () => {
   await using registry = await withRegistry();
-  const { ask: send, code: errorOf } = registry;
+  const { send, errorOf } = registry;
   await send("POST", "/subjects/a/versions", record("x"));
   assertEquals(await errorOf("POST", "/subjects/a/versions", record("x", "y")), [409, 40901]);
   const path = "/compatibility/subjects/a/versions/latest?verbose=true";
@@ -81,7 +81,7 @@ Deno.test("registry: the compatibility level determines which schemas are accept
 
 Deno.test("registry: a soft-deleted schema keeps its ID until it is permanently deleted", async () => {
   await using registry = await withRegistry();
-  const { ask: send, code: errorOf } = registry;
+  const { send, errorOf } = registry;
   await send("POST", "/subjects/a/versions", record("x"));
   assertEquals(await errorOf("DELETE", "/subjects/a?permanent=true"), [404, 40405]);
   assertEquals((await send("DELETE", "/subjects/a"))[1], [1]);
@@ -97,7 +97,7 @@ Deno.test("registry: a soft-deleted schema keeps its ID until it is permanently 
 
 Deno.test("registry: a referenced schema cannot be deleted", async () => {
   await using registry = await withRegistry();
-  const { ask: send, code: errorOf } = registry;
+  const { send, errorOf } = registry;
   await send("POST", "/subjects/user/versions", {
     schema: '{"type":"enum","name":"User","symbols":["A"]}',
   });
@@ -114,7 +114,7 @@ Deno.test("registry: a referenced schema cannot be deleted", async () => {
 
 Deno.test("registry: each context has a separate ID space and URL prefix", async () => {
   await using registry = await withRegistry();
-  const { ask: send, code: errorOf } = registry;
+  const { send, errorOf } = registry;
   await send("POST", "/subjects/a/versions", record("x"));
   assertEquals(
     (await send("POST", "/contexts/.dev/subjects/b%2Fc/versions", record("y")))[1].id,
@@ -129,7 +129,7 @@ Deno.test("registry: each context has a separate ID space and URL prefix", async
 
 Deno.test("registry: explicit IDs require IMPORT mode, and READONLY mode rejects registrations", async () => {
   await using registry = await withRegistry();
-  const { ask: send, code: errorOf } = registry;
+  const { send, errorOf } = registry;
   const imported = { ...record("x"), id: 70, version: 5 };
   assertEquals(await errorOf("POST", "/subjects/a/versions", imported), [422, 42205]);
   assertEquals((await send("PUT", "/mode/a", { mode: "IMPORT" }))[1], { mode: "IMPORT" });
@@ -142,7 +142,7 @@ Deno.test("registry: explicit IDs require IMPORT mode, and READONLY mode rejects
 
 Deno.test("registry: responses to edge cases match Confluent Schema Registry", async () => {
   await using registry = await withRegistry();
-  const { ask: send, code: errorOf } = registry;
+  const { send, errorOf } = registry;
   const { schema } = record("x");
   await send("POST", "/subjects/a/versions", record("x"));
   await send("POST", "/subjects/:.dev:b/versions", record("y"));
@@ -186,7 +186,7 @@ Deno.test("registry: responses to edge cases match Confluent Schema Registry", a
 
 Deno.test("registry: validateFields rejects reserved property names and types that are not imported", async () => {
   await using registry = await withRegistry();
-  const { ask: send, code: errorOf } = registry;
+  const { send, errorOf } = registry;
   const json = { schemaType: "JSON", schema: '{"type":"object","properties":{"$$a":{}}}' };
   await send("POST", "/subjects/b.proto/versions", {
     schemaType: "PROTOBUF",
@@ -210,7 +210,7 @@ Deno.test("registry: validateFields rejects reserved property names and types th
 
 Deno.test("registry: malformed requests return Confluent's error codes", async () => {
   await using registry = await withRegistry();
-  const { code: errorOf } = registry;
+  const { errorOf } = registry;
   assertEquals(await errorOf("GET", "/none"), [404, 404]);
   assertEquals(await errorOf("PUT", "/subjects", {}), [405, 405]);
   assertEquals(await errorOf("GET", "/subjects", undefined, { accept: "text/html" }), [406, 406]);
@@ -251,7 +251,7 @@ Deno.test("registry: a request body is decoded by its byte-order mark or charset
 
 Deno.test("registry: an imported Avro schema with invalid names can be looked up and corrected", async () => {
   await using registry = await withRegistry();
-  const { ask: send } = registry;
+  const { send } = registry;
   const old = record("first-name");
   assertEquals((await send("POST", "/subjects/a/versions", old))[0], 422);
   await send("PUT", "/mode/a", { mode: "IMPORT" });
@@ -264,7 +264,7 @@ Deno.test("registry: an imported Avro schema with invalid names can be looked up
 
 Deno.test("registry: responses include schemaType for Avro too", async () => {
   await using registry = await withRegistry();
-  const { ask: send } = registry;
+  const { send } = registry;
   assertEquals((await send("POST", "/subjects/a/versions", record("x")))[1].schemaType, "AVRO");
   for (const path of ["/schemas/ids/1", "/subjects/a/versions/1"]) {
     assertEquals((await send("GET", path))[1].schemaType, "AVRO");

@@ -187,11 +187,11 @@ export class SchemasTopic {
   async caughtUp(): Promise<boolean> {
     // Without a topic, the reader stays idle until the next call.
     if (!await this.open()) return false;
-    await this.passed(await listOffset(this.cluster, SCHEMAS_TOPIC, PARTITION, LATEST));
+    await this.waitForOffset(await listOffset(this.cluster, SCHEMAS_TOPIC, PARTITION, LATEST));
     return true;
   }
 
-  private async passed(offset: number): Promise<void> {
+  private async waitForOffset(offset: number): Promise<void> {
     if (this.position >= offset) return;
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     const waiter = { offset, resolve, reject };
@@ -247,7 +247,9 @@ export class SchemasTopic {
     try {
       const baseOffset = await this.cluster.retrying(() => this.produce(batch));
       // Even a rejected batch may be in the log, if a former leader replicated an earlier attempt.
-      await (baseOffset === null ? this.caughtUp() : this.passed(baseOffset + records.length));
+      await (baseOffset === null
+        ? this.caughtUp()
+        : this.waitForOffset(baseOffset + records.length));
       return pending.isFirst;
     } finally {
       this.pending = null;
@@ -375,12 +377,12 @@ export class SchemasTopic {
 
   private wake(): void {
     if (!this.waiters.some(({ offset }) => offset <= this.position)) return;
-    const { passed = [], others = [] } = Object.groupBy(
+    const { reached = [], waiting = [] } = Object.groupBy(
       this.waiters,
-      ({ offset }) => offset <= this.position ? "passed" : "others",
+      ({ offset }) => offset <= this.position ? "reached" : "waiting",
     );
-    this.waiters = others;
-    for (const { resolve } of passed) resolve();
+    this.waiters = waiting;
+    for (const { resolve } of reached) resolve();
   }
 
   close(): void {

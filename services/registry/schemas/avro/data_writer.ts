@@ -144,7 +144,7 @@ class DataWriter {
         return this.view.setFloat64(at, value, true);
       }
       case "string":
-        return typeof json === "string" ? this.string(json, path) : fail(path, "text", json);
+        return typeof json === "string" ? this.string(json, path) : fail(path, "a string", json);
       case "bytes":
         return this.withLength(this.bytesValue(type, json, path));
       case "fixed": {

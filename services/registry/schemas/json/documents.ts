@@ -23,7 +23,7 @@ export interface Target {
 
 /** A schema that is not loaded: a meta-schema, or an unresolved reference of a stored schema. */
 export interface ForeignSchema {
-  readonly foreign: string;
+  readonly external: string;
 }
 
 /** The base URI of a schema without an ID. */
@@ -92,7 +92,7 @@ export class SchemaDocuments {
       (reference.startsWith("#") ? resolvePointer(rootOf(from.document), fragment) : undefined) ??
       this.#byName(reference);
     if (found !== undefined) return found;
-    if (this.isStored || draftOfAddress(uri) !== undefined) return { foreign: uri };
+    if (this.isStored || draftOfAddress(uri) !== undefined) return { external: uri };
     const remedy = reference.startsWith("#")
       ? "that location does not exist in the schema"
       : "add the target schema to references under the same name";

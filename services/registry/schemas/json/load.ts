@@ -44,7 +44,7 @@ class Loader {
         throw new InvalidSchemaError(`${reader.path}: ${error.message}`);
       }
       // External schemas are opaque, so they always compare as equal.
-      reference.target = "foreign" in found
+      reference.target = "external" in found
         ? this.#plain("conditional", reader.raw)
         : this.#target(found, text);
     }

@@ -136,7 +136,7 @@ class Writer {
       if (typeof reference !== "string" || keyword !== "$ref" && !isModern(draft)) continue;
       const found = this.documents.resolve(reference, { raw, ...scope });
       // External schemas, such as meta-schemas, are not validated.
-      if ("foreign" in found) continue;
+      if ("external" in found) continue;
       const { $ref } = this.#refer(found);
       if (!isModern(draft)) return { $ref };
       if (written.$ref === undefined) written.$ref = $ref;
