@@ -67,7 +67,7 @@ Deno.test("produce and consume: --schema serializes and decodes records", async 
   const input = await file("records", '{"id":9223372036854775807}\n{"id":"x"}\n{"id":7}\n');
   const produced = await on("produce", "orders", "--schema", "orders-value", "-f", input);
   assertEquals(produced.code, 1);
-  assertStringIncludes(produced.err, 'line 2: "id" is to be a whole number of 64 bits');
+  assertStringIncludes(produced.err, 'line 2: "id" must be a 64-bit integer');
   assertEquals(
     (await on("consume", "orders", "--schema")).out,
     '{"id":9223372036854775807}\n{"id":7}\n',

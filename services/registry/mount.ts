@@ -7,15 +7,15 @@ import type { HttpService, SchemaValidator, ServiceHost } from "../host.ts";
 export const REGISTRY: HttpService = {
   path: "/registry",
   own: { key: "takhin.registry.address", portStep: 1 },
-  async open(surface) {
+  async open(serviceHost) {
     const { openRegistryApp } = await import("./http/app.ts");
-    return openRegistryApp(surface);
+    return openRegistryApp(serviceHost);
   },
 };
 
 /** Creates the validator for topics with schema validation enabled. */
-export async function openSchemaValidator(surface: ServiceHost): Promise<SchemaValidator> {
+export async function openSchemaValidator(serviceHost: ServiceHost): Promise<SchemaValidator> {
   const { RecordSchemas } = await import("./record_schemas.ts");
   const { sharedRegistry } = await import("./registry.ts");
-  return new RecordSchemas(sharedRegistry(surface));
+  return new RecordSchemas(sharedRegistry(serviceHost));
 }

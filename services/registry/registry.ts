@@ -169,19 +169,19 @@ async function translateStoreErrors<T>(work: Promise<T>): Promise<T> {
 const registries = new WeakMap<ServiceHost, Registry>();
 
 /** Returns the node's shared registry, which starts reading the topic on first use. */
-export function sharedRegistry(surface: ServiceHost): Registry {
-  let registry = registries.get(surface);
+export function sharedRegistry(serviceHost: ServiceHost): Registry {
+  let registry = registries.get(serviceHost);
   if (registry === undefined) {
-    const { clock, pacer, logger, config } = surface;
+    const { clock, pacer, logger, config } = serviceHost;
     registry = new Registry({
-      connect: () => surface.ownClient("schema-registry"),
+      connect: () => serviceHost.ownClient("schema-registry"),
       clock,
       pacer,
       logger,
       replicationFactor: config.number("offsets.topic.replication.factor"),
     });
-    registries.set(surface, registry);
-    surface.share(registry);
+    registries.set(serviceHost, registry);
+    serviceHost.share(registry);
   }
   return registry;
 }

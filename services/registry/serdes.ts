@@ -219,11 +219,11 @@ export class Serdes {
 const instances = new WeakMap<ServiceHost, Serdes>();
 
 /** Returns the node's shared `Serdes`. Schemas are loaded on first use. */
-export function registryOf(surface: ServiceHost): Serdes {
-  let serdes = instances.get(surface);
+export function registryOf(serviceHost: ServiceHost): Serdes {
+  let serdes = instances.get(serviceHost);
   if (serdes === undefined) {
-    serdes = new Serdes(sharedRegistry(surface), () => surface.clock.monotonic());
-    instances.set(surface, serdes);
+    serdes = new Serdes(sharedRegistry(serviceHost), () => serviceHost.clock.monotonic());
+    instances.set(serviceHost, serdes);
   }
   return serdes;
 }

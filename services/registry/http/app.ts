@@ -33,8 +33,8 @@ const OPERATIONS: readonly RegistryOperation[] = [
   {
     method: "get",
     path: "/v1/metadata/id",
-    run(c, { surface }) {
-      const clusters = { "kafka-cluster": surface.clusterId, "schema-registry-cluster": GROUP };
+    run(c, { surface: serviceHost }) {
+      const clusters = { "kafka-cluster": serviceHost.clusterId, "schema-registry-cluster": GROUP };
       return answer(c, { scope: { path: [], clusters } });
     },
   },
@@ -55,12 +55,12 @@ export interface RegistryApp extends Mounted {
   readonly routes: readonly { readonly method: string; readonly path: string }[];
 }
 
-export function openRegistryApp(surface: ServiceHost): RegistryApp {
-  const registry = sharedRegistry(surface);
+export function openRegistryApp(serviceHost: ServiceHost): RegistryApp {
+  const registry = sharedRegistry(serviceHost);
   const app = new Hono<{ Bindings: Bindings }>({
     getPath: (_, options) => (options?.env as Bindings).path,
   });
-  const service = { surface, registry };
+  const service = { surface: serviceHost, registry };
   addOperations(app, OPERATIONS, {
     run: (operation, c) => operation.run(c, service),
     otherMethod: (_, c) =>
@@ -72,7 +72,7 @@ export function openRegistryApp(surface: ServiceHost): RegistryApp {
     if (error instanceof BodyAbortedError) {
       return errorResponse(new RegistryError(400, error.message), c.env.type);
     }
-    surface.logger.error("failed to handle schema registry request", {
+    serviceHost.logger.error("failed to handle schema registry request", {
       path: c.env.path,
       error: error.stack ?? String(error),
     });
@@ -81,7 +81,7 @@ export function openRegistryApp(surface: ServiceHost): RegistryApp {
 
   return {
     routes: app.routes.filter(({ method }) => method !== "ALL"),
-    async handle(request, { asker, base, url }) {
+    async handle(request, { asker: caller, base, url }) {
       const type = responseType(request.headers.get("accept"), RESPONSE_TYPES, "server");
       try {
         if (type === null) throw new RegistryError(406, "HTTP 406 Not Acceptable");
@@ -90,7 +90,7 @@ export function openRegistryApp(surface: ServiceHost): RegistryApp {
         if (hasBody && requestType(request.headers.get("content-type"), BODY_TYPES) === null) {
           throw new RegistryError(415, "HTTP 415 Unsupported Media Type");
         }
-        return await app.fetch(request, { asker, type, ...route });
+        return await app.fetch(request, { asker: caller, type, ...route });
       } catch (error) {
         if (error instanceof RegistryError) return errorResponse(error, type);
         throw error;

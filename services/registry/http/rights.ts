@@ -33,20 +33,20 @@ const FORBIDDEN = 40301;
 
 /** Throws `RegistryError`. */
 export async function requireRight(
-  surface: ServiceHost,
-  asker: Caller,
+  serviceHost: ServiceHost,
+  caller: Caller,
   permission: Right,
 ): Promise<void> {
   const role = ROLES[permission];
-  if (!includes(asker.role, role)) {
-    surface.auditOf(asker).roleDenied(AUDIT_REQUEST);
+  if (!includes(caller.role, role)) {
+    serviceHost.auditOf(caller).roleDenied(AUDIT_REQUEST);
     throw new RegistryError(
       FORBIDDEN,
-      `This request requires the "${role}" role, but the API key has the "${asker.role}" role`,
+      `This request requires the "${role}" role, but the API key has the "${caller.role}" role`,
     );
   }
-  if (!surface.config.text("authorizer.class.name")) return;
-  using cluster = surface.clientOf(asker);
+  if (!serviceHost.config.text("authorizer.class.name")) return;
+  using cluster = serviceHost.clientOf(caller);
   const { topics: [topic] } = await cluster.ask(Metadata, {
     topics: [{ name: SCHEMAS_TOPIC }],
     allowAutoTopicCreation: false,
@@ -62,11 +62,14 @@ export async function requireRight(
   // If the topic is hidden from the caller, the Metadata request has logged the denial.
   if (topic.errorCode !== ErrorCode.TOPIC_AUTHORIZATION_FAILED) {
     const operation = permission === "AlterConfigs" ? "ALTER_CONFIGS" : permission.toUpperCase();
-    surface.auditOf(asker).denied(AUDIT_REQUEST, { operation, resource: `Topic:${SCHEMAS_TOPIC}` });
+    serviceHost.auditOf(caller).denied(AUDIT_REQUEST, {
+      operation,
+      resource: `Topic:${SCHEMAS_TOPIC}`,
+    });
   }
   throw new RegistryError(
     FORBIDDEN,
-    `${asker.principal.type}:${asker.principal.name} does not have the ${permission} permission ` +
+    `${caller.principal.type}:${caller.principal.name} does not have the ${permission} permission ` +
       `on topic ${SCHEMAS_TOPIC}`,
   );
 }

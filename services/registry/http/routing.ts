@@ -89,17 +89,17 @@ export function reads(
 
 /** Changes the registry, and records the change in the audit log under the caller's name. */
 export function applyChange<T>(
-  { surface, registry }: Service,
+  { surface: serviceHost, registry }: Service,
   c: RegistryContext,
   decide: (view: RegistryView) => Decision<T>,
 ): Promise<T> {
-  return registry.change(decide, surface.auditOf(c.env.asker));
+  return registry.change(decide, serviceHost.auditOf(c.env.asker));
 }
 
 export async function permit(
-  { surface }: Service,
+  { surface: serviceHost }: Service,
   c: RegistryContext,
   permission: Right,
 ): Promise<void> {
-  await requireRight(surface, c.env.asker, permission);
+  await requireRight(serviceHost, c.env.asker, permission);
 }

@@ -19,8 +19,8 @@ const TOPIC_RESOURCE = 2;
 const POLL_MS = 10;
 const POLLS_MAX = 3_000;
 
-const register = ({ surface }: Broker, subject: string, name: string, id?: number) =>
-  registerWith(sharedRegistry(surface), subject, name, id);
+const register = ({ surface: serviceHost }: Broker, subject: string, name: string, id?: number) =>
+  registerWith(sharedRegistry(serviceHost), subject, name, id);
 
 async function registerWith(registry: Registry, subject: string, name: string, id?: number) {
   const text = JSON.stringify({ type: "enum", name, symbols: ["A"] });
@@ -143,7 +143,7 @@ Deno.test("_schemas: a dedicated controller and a broker both register, with a r
 
 Deno.test("_schemas: a principal without DescribeConfigs can register", async () => {
   await using secured = await SecuredBroker.start();
-  const { surface } = secured.node.broker;
+  const { surface: serviceHost } = secured.node.broker;
   await register(secured.node.broker, "A", "A");
   await secured.allow(
     ...(["READ", "WRITE"] as const).map((operation) => ({
@@ -153,10 +153,10 @@ Deno.test("_schemas: a principal without DescribeConfigs can register", async ()
   );
   const principal = { type: "User", name: "alice" };
   const caller = { principal, role: "admin", host: "127.0.0.1", port: 1, clientId: "cli" } as const;
-  const { clock, pacer, logger } = surface;
-  const connect = () => surface.clientOf(caller);
+  const { clock, pacer, logger } = serviceHost;
+  const connect = () => serviceHost.clientOf(caller);
   const registry = new Registry({ connect, clock, pacer, logger, replicationFactor: -1 });
-  surface.share(registry);
+  serviceHost.share(registry);
   assertEquals(await registerWith(registry, "B", "B"), 2);
 });
 
