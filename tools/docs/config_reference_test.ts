@@ -1,13 +1,13 @@
-import { assert, assertEquals } from "../lib/testing/assert.ts";
-import { parseYaml } from "../lib/text/yaml.ts";
-import { BROKER_CONFIGS, type BrokerConfigName } from "../config/broker/mod.ts";
-import { BrokerConfig, checkBrokerConfigs } from "../config/broker_config.ts";
-import { nodeSettings } from "../config/node_settings.ts";
-import { TOPIC_CONFIGS } from "../config/topic/topic_configs.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { parseYaml } from "../../lib/text/yaml.ts";
+import { BROKER_CONFIGS, type BrokerConfigName } from "../../config/broker/mod.ts";
+import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
+import { nodeSettings } from "../../config/node_settings.ts";
+import { TOPIC_CONFIGS } from "../../config/topic/topic_configs.ts";
 import { referenceText, unusedText } from "./config_reference.ts";
 
 const DOCUMENT = Deno.readTextFileSync(
-  new URL("../docs/reference/configuration.md", import.meta.url),
+  new URL("../../docs/reference/configuration.md", import.meta.url),
 );
 
 const UNUSED_NAMES = [

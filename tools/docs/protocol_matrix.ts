@@ -2,10 +2,10 @@
  * What the documentation says about APIs, generated from their declarations and from the table of
  * those that are served: `docs/reference/protocol.md`. `deno task docs` writes it.
  */
-import { API_TABLE, apiEntry } from "../broker/dispatch/api_table.ts";
-import { APIS } from "../protocol/messages/mod.ts";
-import type { Api } from "../protocol/schema/schema.ts";
-import { parseVersions } from "../protocol/schema/versions.ts";
+import { API_TABLE, apiEntry } from "../../broker/dispatch/api_table.ts";
+import { APIS } from "../../protocol/messages/mod.ts";
+import type { Api } from "../../protocol/schema/schema.ts";
+import { parseVersions } from "../../protocol/schema/versions.ts";
 
 function range(min: number, max: number): string {
   return min === max ? String(min) : `${min}-${max}`;

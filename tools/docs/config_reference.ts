@@ -3,11 +3,11 @@
  * `docs/reference/configuration.md` (keys that Takhin acts on) and a part of `docs/reference/kafka-compatibility.md` (keys that it
  * takes without effect). `deno task docs` writes both.
  */
-import { BROKER_CONFIGS } from "../config/broker/mod.ts";
-import { CLIENT_METRICS_CONFIGS } from "../config/client_metrics_configs.ts";
-import { type ConfigKey, type ConfigKeys, REQUIRED } from "../config/define.ts";
-import { GROUP_CONFIGS } from "../config/group_configs.ts";
-import { TOPIC_CONFIGS } from "../config/topic/topic_configs.ts";
+import { BROKER_CONFIGS } from "../../config/broker/mod.ts";
+import { CLIENT_METRICS_CONFIGS } from "../../config/client_metrics_configs.ts";
+import { type ConfigKey, type ConfigKeys, REQUIRED } from "../../config/define.ts";
+import { GROUP_CONFIGS } from "../../config/group_configs.ts";
+import { TOPIC_CONFIGS } from "../../config/topic/topic_configs.ts";
 
 type Entry = readonly [name: string, key: ConfigKey];
 

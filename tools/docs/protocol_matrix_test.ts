@@ -1,6 +1,6 @@
-import { assert, assertEquals } from "../lib/testing/assert.ts";
-import { APIS } from "../protocol/messages/mod.ts";
-import { apiEntry } from "../broker/dispatch/api_table.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { APIS } from "../../protocol/messages/mod.ts";
+import { apiEntry } from "../../broker/dispatch/api_table.ts";
 import { protocolMatrix } from "./protocol_matrix.ts";
 
 const rows = protocolMatrix().split("\n");
