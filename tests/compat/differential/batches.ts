@@ -1,4 +1,4 @@
-/** Record batches for questions: sound ones and every kind of broken one. */
+/** Record batches for test cases: valid ones and every kind of invalid one. */
 import { BatchView } from "../../../protocol/records/batch.ts";
 import {
   type BatchOptions,
@@ -10,15 +10,17 @@ import {
   type CompressionId,
 } from "../../../protocol/records/compression/compression.ts";
 
-/** How old the oldest record is; well within what a topic retains. */
+/** Age of the oldest record, well within a topic's retention. */
 const RECORDS_AGE_MS = 600_000;
 
-/** The time of the oldest record: the same for both brokers, since both are asked by one process. */
+/**
+ * Timestamp of the oldest record. It is the same for both brokers because one process tests both.
+ */
 export const BASE_TIME = Date.now() - RECORDS_AGE_MS;
 
 const text = new TextEncoder();
 
-/** Records with keys, values, headers and rising timestamps. */
+/** Returns records with keys, values, headers and increasing timestamps. */
 export function someRecords(count: number, from = 0): RecordInput[] {
   return Array.from({ length: count }, (_, i) => ({
     key: text.encode(`key-${from + i}`),
@@ -42,7 +44,7 @@ export function join(...parts: Uint8Array[]): Uint8Array {
   return whole;
 }
 
-/** A batch with one thing changed; the checksum fits again unless `keepCrc` is set. */
+/** Returns a modified batch. The CRC is recomputed unless `keepCrc` is set. */
 function changed(
   change: (view: DataView, batch: BatchView) => void,
   { keepCrc = false, options = {} as BatchOptions, count = 3 } = {},
@@ -53,7 +55,7 @@ function changed(
   return batch.bytes;
 }
 
-/** Damages the records of a compressed batch. */
+/** Returns a batch whose compressed records are corrupt. */
 function brokenCompression(compression: CompressionId): Uint8Array {
   return changed((_, { bytes }) => bytes.fill(0xff, bytes.length - 8), {
     options: { compression },
@@ -61,7 +63,7 @@ function brokenCompression(compression: CompressionId): Uint8Array {
   });
 }
 
-/** A batch of the format before magic 2: one message of the given magic, checksum right or not. */
+/** Returns a legacy message set (magic 0 or 1) with one message. Its CRC is not computed. */
 function oldMessage(magic: 0 | 1): Uint8Array {
   const bytes = new Uint8Array(12 + (magic === 0 ? 14 : 22) + 5);
   const view = new DataView(bytes.buffer);
@@ -73,7 +75,7 @@ function oldMessage(magic: 0 | 1): Uint8Array {
   return bytes;
 }
 
-/** Record sets that a broker must answer alike, by what they are. */
+/** Record sets that both brokers must handle the same way, by label. */
 export const RECORD_SETS: Record<string, Uint8Array | null> = {
   "one record": someBatch(1),
   "three records": someBatch(3),
@@ -88,7 +90,7 @@ export const RECORD_SETS: Record<string, Uint8Array | null> = {
   "no timestamp": buildBatch([{ value: text.encode("v"), timestamp: -1 }]),
   "timestamp zero": buildBatch([{ value: text.encode("v"), timestamp: 0 }]),
   "timestamp minus two": buildBatch([{ value: text.encode("v"), timestamp: -2 }]),
-  "timestamps that fall": buildBatch(someRecords(5).reverse()),
+  "decreasing timestamps": buildBatch(someRecords(5).reverse()),
   "timestamp in the far future": buildBatch([{
     value: text.encode("v"),
     timestamp: 32_503_680_000_000,
@@ -108,12 +110,12 @@ export const RECORD_SETS: Record<string, Uint8Array | null> = {
   "empty": new Uint8Array(),
   "two batches": join(someBatch(2), someBatch(2, {}, 2)),
   "one byte": new Uint8Array(1),
-  "header cut": someBatch(3).subarray(0, 40),
-  "records cut": someBatch(3).subarray(0, 80),
-  "a byte too many": join(someBatch(3), new Uint8Array(1)),
-  "a cut batch behind a whole one": join(someBatch(3), someBatch(3).subarray(0, 70)),
+  "truncated header": someBatch(3).subarray(0, 40),
+  "truncated records": someBatch(3).subarray(0, 80),
+  "trailing byte": join(someBatch(3), new Uint8Array(1)),
+  "truncated batch after a complete one": join(someBatch(3), someBatch(3).subarray(0, 70)),
   "zeros": new Uint8Array(100),
-  "checksum wrong": changed((view) => view.setInt8(65, 99), { keepCrc: true }),
+  "invalid CRC": changed((view) => view.setInt8(65, 99), { keepCrc: true }),
   "magic 0": oldMessage(0),
   "magic 1": oldMessage(1),
   "magic 3": changed((view) => view.setInt8(16, 3)),
@@ -129,11 +131,11 @@ export const RECORD_SETS: Record<string, Uint8Array | null> = {
   "last offset delta too small": changed((view) => view.setInt32(23, 1)),
   "last offset delta too large": changed((view) => view.setInt32(23, 9)),
   "last offset delta negative": changed((view) => view.setInt32(23, -1)),
-  "count and delta larger alike": changed((view) => {
+  "count and delta both too large": changed((view) => {
     view.setInt32(57, 4);
     view.setInt32(23, 3);
   }),
-  "record offset delta wrong": changed((view) => view.setInt8(64, 8)),
+  "invalid record offset delta": changed((view) => view.setInt8(64, 8)),
   "record length too large": changed((view) => view.setInt8(61, 0x7e)),
   "record length negative": changed((view) => view.setInt8(61, 1)),
   "record key length beyond the record": changed((view) => view.setInt8(65, 0x7e)),
@@ -142,14 +144,14 @@ export const RECORD_SETS: Record<string, Uint8Array | null> = {
   "codec 5": changed((view) => view.setInt16(21, 5)),
   "codec 7": changed((view) => view.setInt16(21, 7)),
   "unused attribute bits": changed((view) => view.setInt16(21, 0x7f00)),
-  "gzip announced, not compressed": changed((view) => view.setInt16(21, 1)),
-  "snappy announced, not compressed": changed((view) => view.setInt16(21, 2)),
-  "lz4 announced, not compressed": changed((view) => view.setInt16(21, 3)),
-  "zstd announced, not compressed": changed((view) => view.setInt16(21, 4)),
-  "gzip broken": brokenCompression(Compression.GZIP),
-  "snappy broken": brokenCompression(Compression.SNAPPY),
-  "lz4 broken": brokenCompression(Compression.LZ4),
-  "zstd broken": brokenCompression(Compression.ZSTD),
+  "gzip attribute, not compressed": changed((view) => view.setInt16(21, 1)),
+  "snappy attribute, not compressed": changed((view) => view.setInt16(21, 2)),
+  "lz4 attribute, not compressed": changed((view) => view.setInt16(21, 3)),
+  "zstd attribute, not compressed": changed((view) => view.setInt16(21, 4)),
+  "gzip corrupt": brokenCompression(Compression.GZIP),
+  "snappy corrupt": brokenCompression(Compression.SNAPPY),
+  "lz4 corrupt": brokenCompression(Compression.LZ4),
+  "zstd corrupt": brokenCompression(Compression.ZSTD),
   "gzip count too large": changed((view) => {
     view.setInt32(57, 21);
     view.setInt32(23, 20);
@@ -177,6 +179,6 @@ export const RECORD_SETS: Record<string, Uint8Array | null> = {
   "producer with epoch -1": someBatch(1, { producerId: 9_002, baseSequence: 0 }),
   "sequence without producer": someBatch(1, { baseSequence: 3 }),
   "negative producer": someBatch(1, { producerId: -5, producerEpoch: 0, baseSequence: 0 }),
-  "max timestamp wrong": changed((view) => view.setBigInt64(35, 5n)),
+  "incorrect max timestamp": changed((view) => view.setBigInt64(35, 5n)),
   "base timestamp negative": changed((view) => view.setBigInt64(27, -77n)),
 };

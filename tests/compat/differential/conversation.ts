@@ -1,11 +1,11 @@
 /**
- * Questions that are conversations: requests over several connections, whose later ones say what
- * earlier answers told (member ids, generations, epochs). Some are sent without waiting for their
- * answer, since it comes only once somebody else has spoken. Conversations are held side by side;
- * their answers are kept in the order in which the conversations are listed.
+ * A scenario is a test case with several requests over several connections. Later requests use
+ * values from earlier responses (member ids, generations, epochs). Some requests are left in flight
+ * because their response depends on another client's request. Scenarios run concurrently, and their
+ * responses are saved in the order in which the scenarios are listed.
  *
- * A conversation asks the same number of questions whatever the answers are: it has no branches but
- * for versions. Where the connection is closed, it goes on with an answer of defaults.
+ * A scenario must send the same number of requests whatever the responses are, so it may branch
+ * only on versions. If the connection closes, it continues with a default response.
  */
 import { GROUP_METADATA_TOPIC } from "../../../coordinator/group/group_coordinator.ts";
 import { ClientConnection, ConnectionError } from "../../../peers/connection.ts";
@@ -25,22 +25,22 @@ import {
 import { pause } from "../../support/pause.ts";
 import { createTopic, deleteTopics } from "./topics_setup.ts";
 
-/** How many conversations are held with a broker at a time. */
+/** Maximum number of concurrent scenarios per broker. */
 const SIDE_BY_SIDE_MAX = 24;
 
-/** How often something is asked until it is so, and how long it rests in between. */
+/** Limit and interval for polling. */
 const ATTEMPTS_MAX = 300;
 const PAUSE_MS = 10;
 
-/** Who asks where nobody is named. */
+/** The default client id. */
 const ADMIN = "admin";
 
-/** The id that a coordinator gives to a member of the classic protocol: a name and a uuid. */
+/** A member id that the coordinator generates in the classic protocol: a name and a UUID. */
 const CLASSIC_MEMBER_ID = /^(.*)-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
-/** What is left of ids that were not told in an answer to their members. */
+/** Matches generated ids that were never returned to their own member. */
 const DRAWN_UUID = /-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g;
 
-/** APIs that list all that there is: the field of the list, and of an item's name. */
+/** APIs that list all resources, with the fields that hold the list and each item's name. */
 const LISTS: Record<string, { field: string; name: string }> = {
   ListGroups: { field: "groups", name: "groupId" },
   ListConfigResources: { field: "configResources", name: "resourceName" },
@@ -49,25 +49,27 @@ const LISTS: Record<string, { field: string; name: string }> = {
 
 export interface Conversation {
   readonly title: string;
-  /** Held once for each; they choose the versions (`Peer.version`). */
+  /**
+   * The scenario runs once per level. A level selects the API versions (`ScenarioClient.version`).
+   */
   readonly levels: readonly number[];
   readonly talk: (peer: Peer) => Promise<void>;
 }
 
 export interface AskOptions {
-  /** The connection, which is also the client id. */
+  /** The name of the connection, which is also the client id. */
   readonly as?: string;
-  /** Instead of the version that the level chooses. */
+  /** Overrides the version that the level selects. */
   readonly version?: number;
   /**
-   * Assigned partitions are counted, not named: which member gets which of them depends on the order
-   * of a hash map.
+   * Compares only the number of assigned partitions, because the assignment depends on hash map
+   * order.
    */
   readonly counted?: boolean;
   readonly timeoutMs?: number;
 }
 
-/** A question with its answer, as it came. */
+/** A request and its raw response. */
 interface Slot {
   readonly label: string;
   readonly question: string;
@@ -75,7 +77,7 @@ interface Slot {
   answer: Json;
 }
 
-/** Holds conversations, and keeps their answers in the target. */
+/** Runs scenarios and saves their responses in the target. */
 export async function hold(
   target: Target,
   conversations: readonly Conversation[],
@@ -103,15 +105,15 @@ export async function hold(
 
 let conversationCount = 0;
 
-/** The one who holds a conversation with a broker. */
+/** The client side of one scenario run. */
 export class Peer {
   private readonly connections = new Map<string, Promise<ClientConnection>>();
   private readonly slots: Slot[] = [];
   private readonly topics: string[] = [];
   private readonly open = new Set<Promise<unknown>>();
-  /** Names and topic ids that are this conversation's own, and what stands for them in answers. */
+  /** Maps this run's unique names and topic ids to their placeholders in saved responses. */
   private readonly ownNames = new Map<string, string>();
-  /** Names of groups and topics begin with it; no two conversations share it. */
+  /** Prefix for group and topic names, unique to this run. */
   private readonly prefix: string;
 
   constructor(
@@ -122,20 +124,20 @@ export class Peer {
     this.prefix = `talk${Date.now().toString(36)}x${conversationCount++}.`;
   }
 
-  /** The version in which an API is asked: the level, or the one nearest to it. */
+  /** Returns the API's supported version that is closest to the level. */
   version<Q extends Fields, S extends Fields>(api: Api<Q, S>): number {
     const versions = versionsOf(api);
     return Math.min(Math.max(this.level, versions[0]), versions.at(-1)!);
   }
 
-  /** A name that is this conversation's own; answers have it as it is given. */
+  /** Returns a name that is unique to this run. Saved responses show it without the prefix. */
   own(name: string): string {
     const full = this.prefix + name;
     this.ownNames.set(full, name);
     return full;
   }
 
-  /** A topic that is this conversation's own. Returns its full name. */
+  /** Creates a topic that is unique to this run and returns its full name. */
   async topic(name: string, partitions: number): Promise<string> {
     const full = this.own(name);
     await createTopic(this.target, full, { partitions });
@@ -145,8 +147,8 @@ export class Peer {
   }
 
   /**
-   * Asks, and keeps the answer under a label. The place among the answers is that of the question;
-   * a caller who does not await the answer at once has a request waiting at the broker.
+   * Sends a request and saves the response under `label`, in request order. To leave a request
+   * pending at the broker, await the result later.
    */
   async ask<Q extends Fields, S extends Fields>(
     label: string,
@@ -165,7 +167,7 @@ export class Peer {
     return answer;
   }
 
-  /** Asks in every version from one on; `body` may depend on the version. */
+  /** Sends the request in every version starting at `from`. `body` may depend on the version. */
   async every<Q extends Fields, S extends Fields>(
     label: string,
     api: Api<Q, S>,
@@ -180,8 +182,8 @@ export class Peer {
   }
 
   /**
-   * Asks the same again and again until the answer is as it is waited for, or for long enough.
-   * Only the last answer is kept.
+   * Repeats a request until `isWanted` accepts the response or the attempts run out. Saves only the
+   * last response.
    */
   async until<Q extends Fields, S extends Fields>(
     label: string,
@@ -202,7 +204,7 @@ export class Peer {
     }
   }
 
-  /** Asks without keeping the answer. */
+  /** Sends a request without saving the response. */
   async quietly<Q extends Fields, S extends Fields>(
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
@@ -212,7 +214,7 @@ export class Peer {
     return (await this.exchange(api, version, body, options)).answer;
   }
 
-  /** The place of an answer that is still to come. */
+  /** Creates the slot for a pending response. */
   private slot(
     label: string,
     { name }: Api,
@@ -261,7 +263,7 @@ export class Peer {
     return connecting;
   }
 
-  /** Lists of all that there is tell of other conversations as well: those items are left out. */
+  /** Removes other scenarios' resources from a list response. */
   private ownOnly(apiName: string, json: Json): Json {
     const list = LISTS[apiName];
     if (list === undefined) return json;
@@ -272,7 +274,7 @@ export class Peer {
     };
   }
 
-  /** Waits for what is still to be answered. */
+  /** Waits for all in-flight requests. */
   async finish(): Promise<void> {
     while (this.open.size > 0) await Promise.all(this.open);
   }
@@ -288,8 +290,8 @@ export class Peer {
   }
 
   /**
-   * Hands the answers over, in the order of their labels: when a question comes up that waits for
-   * another's answer may depend on the broker. Ids that the broker drew have names by then.
+   * Saves the responses in the target, with placeholders for generated ids. They are sorted by
+   * label because the order of requests that wait for other responses may depend on the broker.
    */
   async report(): Promise<void> {
     const producers = new Map<string, string>();
@@ -309,7 +311,10 @@ export class Peer {
   }
 }
 
-/** Only members that were answered to: where members are listed, their order says nothing. */
+/**
+ * Assigns a placeholder to the response's own member id. Member lists are ignored because their
+ * order is arbitrary.
+ */
 function nameMember(answer: Json, names: Map<string, string>): void {
   if (answer === null || typeof answer !== "object" || Array.isArray(answer)) return;
   const { memberId } = answer;
@@ -320,8 +325,8 @@ function nameMember(answer: Json, names: Map<string, string>): void {
 }
 
 /**
- * Which producer an id is, not which number the broker drew. Partitions of `__consumer_offsets` depend
- * on the names of groups, which are different for both brokers.
+ * Replaces generated producer ids with placeholders. Also masks `__consumer_offsets` partitions:
+ * they depend on group names, which differ between the brokers.
  */
 function nameDrawn(json: Json, producers: Map<string, string>): Json {
   if (Array.isArray(json)) return json.map((item) => nameDrawn(item, producers));
@@ -338,7 +343,7 @@ function nameDrawn(json: Json, producers: Map<string, string>): Json {
   );
 }
 
-/** An answer in which every field has its default. */
+/** Returns a response with default values in all fields. */
 function answerOfDefaults<Q extends Fields, S extends Fields>(
   { response }: Api<Q, S>,
   version: number,
@@ -348,7 +353,9 @@ function answerOfDefaults<Q extends Fields, S extends Fields>(
   return decode(response, version, new Reader(writer.copy()));
 }
 
-/** Lists that are sets: they are sorted. Assigned partitions may also only be counted. */
+/**
+ * Sorts lists that represent sets. If `counted` is set, replaces partition lists with their length.
+ */
 function tidy(json: Json, counted: boolean, key = ""): Json {
   if (Array.isArray(json)) {
     if (key === "subscribedTopicNames") return json.sort();

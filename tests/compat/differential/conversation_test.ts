@@ -1,4 +1,7 @@
-/** Conversations: what two brokers draw is the same in what is kept, and nothing depends on answers. */
+/**
+ * Tests that scenarios normalize generated ids and send the same requests whatever the responses
+ * are.
+ */
 import { FakeBroker } from "../../../peers/testing/fake_broker.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { JoinGroup } from "../../../protocol/messages/11_join_group.ts";
@@ -18,7 +21,7 @@ async function answersOf(
   return target.answers;
 }
 
-/** A broker that gives every member an id that it draws. */
+/** Returns a broker that generates a random id for each member. */
 function drawing(): FakeBroker {
   return FakeBroker.listen().on(JoinGroup, ({ groupId }) => {
     const memberId = `one-${crypto.randomUUID()}`;
@@ -27,7 +30,7 @@ function drawing(): FakeBroker {
   });
 }
 
-Deno.test("what brokers draw does not make answers different", async () => {
+Deno.test("runScenarios: generated member ids are replaced with stable placeholders", async () => {
   const talk: Conversation["talk"] = async (peer) => {
     const groupId = peer.own("group");
     const { memberId } = await peer.ask("join", JoinGroup, { groupId });
@@ -47,7 +50,7 @@ Deno.test("what brokers draw does not make answers different", async () => {
   });
 });
 
-Deno.test("an answer may wait until somebody else has asked", async () => {
+Deno.test("runScenarios: a request can stay pending until another client sends one", async () => {
   const asked = Promise.withResolvers<void>();
   await using broker = FakeBroker.listen()
     .on(JoinGroup, () => asked.promise.then(() => ({ generationId: 7, protocolName: "" })))
@@ -66,7 +69,7 @@ Deno.test("an answer may wait until somebody else has asked", async () => {
   ]);
 });
 
-Deno.test("each API is asked in the version nearest to the level", async () => {
+Deno.test("runScenarios: each API uses the version closest to the level", async () => {
   await using broker = FakeBroker.listen().on(Heartbeat, () => ({})).on(ListGroups, () => ({}));
   const answers = await answersOf(broker, async (peer) => {
     await peer.ask("a", Heartbeat, {});
@@ -80,7 +83,7 @@ Deno.test("each API is asked in the version nearest to the level", async () => {
   ]);
 });
 
-Deno.test("where a broker closes the connection, the conversation goes on", async () => {
+Deno.test("runScenarios: a scenario continues after the broker closes the connection", async () => {
   await using broker = FakeBroker.listen().on(Heartbeat, () => {
     broker.disconnectAll();
     return null;
@@ -95,7 +98,7 @@ Deno.test("where a broker closes the connection, the conversation goes on", asyn
   ]);
 });
 
-Deno.test("groups of other conversations are left out of lists", async () => {
+Deno.test("runScenarios: list responses omit other scenarios' groups", async () => {
   const own: string[] = ["somebody else's"];
   await using broker = FakeBroker.listen()
     .on(ListGroups, () => ({ groups: own.map((groupId) => ({ groupId })) }));
@@ -109,7 +112,7 @@ Deno.test("groups of other conversations are left out of lists", async () => {
   });
 });
 
-Deno.test("a difference is told by the question's label and the place", () => {
+Deno.test("compareResponses: a difference has the test case's label and the field path", () => {
   const [kafka, ours] = [0, 25].map((errorCode) => {
     const target = new Target("broker", "127.0.0.1", 0, 0);
     target.answers.push({ label: "Heartbeat v1 talk: a", question: "{}", answer: { errorCode } });

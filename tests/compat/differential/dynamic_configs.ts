@@ -1,22 +1,25 @@
-/** Waiting until a broker acts on configs: it hears of the controller's decisions a moment later. */
+/** Helpers that wait for config changes, which brokers apply asynchronously. */
 import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
 import type { Target } from "./target.ts";
 
-/** A resource that has configs: its type, as Kafka numbers them, and its name. */
+/** A config resource: Kafka's ConfigResource type id and the resource name. */
 export type Resource = readonly [type: number, name: string];
 
 const BROKER = 4;
-/** The node that is asked. */
+/** The id of the broker under test. */
 export const NODE = "1";
 const THIS_BROKER: Resource = [BROKER, NODE];
-/** The name for configs of all nodes. */
+/** The resource name for cluster-wide broker configs. */
 export const ALL_NODES = "";
 
-/** How often is looked, and how long between. */
+/** Limit and interval for polling. */
 const LOOKS_MAX = 400;
 const LOOK_PAUSE_MS = 10;
 
-/** Looks until it is so, or long enough: what is asked next then shows the difference. */
+/**
+ * Polls until the condition holds. Returns normally on timeout, because the next test case then
+ * shows the difference.
+ */
 export async function until(isSo: () => Promise<boolean>): Promise<void> {
   for (let look = 0; look < LOOKS_MAX; look++) {
     if (await isSo()) return;
@@ -24,7 +27,7 @@ export async function until(isSo: () => Promise<boolean>): Promise<void> {
   }
 }
 
-/** Where a key's value comes from, then the sources of all that is behind it. */
+/** Returns a config's source, followed by the sources of its synonyms. */
 export async function sourcesOf(
   target: Target,
   name: string,
@@ -38,7 +41,7 @@ export async function sourcesOf(
   return entry === undefined ? [] : [entry.configSource, ...entry.synonyms.map((s) => s.source)];
 }
 
-/** Where a key's value comes from; undefined where none is shown. */
+/** Returns a config's source, or undefined if the broker does not list the config. */
 export async function sourceOf(
   target: Target,
   name: string,

@@ -1,14 +1,16 @@
-/** What is known to differ from Apache Kafka 4.3.1, and why. `docs/reference/kafka-compatibility.md` says it to users. */
+/**
+ * Known differences from Apache Kafka 4.3.1, with reasons. `docs/gaps.md` documents them for users.
+ */
 import { apiEntry } from "../../../broker/dispatch/api_table.ts";
 import type { KnownDifference } from "./report.ts";
 
-/** The largest key that Kafka 4.3 lists. */
+/** The highest API key in Kafka 4.3. */
 const API_KEY_MAX = 92;
 
 const notServed = Array.from({ length: API_KEY_MAX + 1 }, (_, key) => key)
   .filter((key) => apiEntry(key) === undefined).join("|");
 
-/** Keys whose default is not Kafka's. */
+/** Configs whose default differs from Kafka's. */
 const OWN_DEFAULTS = [
   "controller.listener.names",
   "group.initial.rebalance.delay.ms",
@@ -28,44 +30,47 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
     label: /^ApiVersions /,
     path: new RegExp(`^apiKeys(\\.length|\\[(${notServed})\\])$`),
-    reason: "APIs that Takhin does not serve yet are not listed",
+    reason: "APIs that Takhin does not support yet are not listed",
   },
   {
-    label: /^FindCoordinator v[123] beyond its time$/,
+    label: /^FindCoordinator v[123] over the request quota$/,
     path: /^$/,
     reason:
-      "Kafka forgets the throttle time in an error of FindCoordinator, and mutes all the same",
+      "Kafka omits the throttle time from a FindCoordinator error but still mutes the channel",
   },
   {
     label: /^Produce .* null into /,
     path: /^$/,
-    reason: "Kafka never answers a Produce with null records; Takhin closes the connection",
+    reason: "Kafka never responds to a Produce with null records; Takhin closes the connection",
   },
   {
-    label: /^Produce .* lz4 broken into /,
+    label: /^Produce .* lz4 corrupt into /,
     path: /errorCode$/,
-    reason: "damage in a compressed batch that must be rewritten is found in another order",
+    reason:
+      "corruption in a compressed batch that must be rewritten is detected in a different order",
   },
   {
     label: /^Produce .* (into .*|random \d+)$/,
     path: /partitionResponses\[\d*\]\.errorMessage$/,
-    reason: "Takhin says why a batch cannot be read; Kafka answers a bare UNKNOWN_SERVER_ERROR",
+    reason:
+      "Takhin reports why a batch is unreadable; Kafka returns UNKNOWN_SERVER_ERROR without a " +
+      "message",
   },
   {
     label: /^AlterConfigs .* (resource twice|random \d+)$/,
     path: /^$/,
-    reason: "Kafka never answers an AlterConfigs that names a resource twice; Takhin refuses it",
+    reason: "Kafka never responds to an AlterConfigs with a duplicate resource; Takhin rejects it",
   },
   {
     label: /^IncrementalAlterConfigs .* operation (4|-1)$/,
     path: /error(Code|Message)$/,
-    reason: "an operation that there is none of is INVALID_REQUEST, not UNKNOWN_SERVER_ERROR",
+    reason: "an unknown config operation is INVALID_REQUEST, not UNKNOWN_SERVER_ERROR",
   },
   {
     label:
-      /^(IncrementalAlterConfigs|DescribeClientQuotas|DescribeUserScramCredentials|ConsumerGroupHeartbeat) .*rights \d+, as /,
+      /^(IncrementalAlterConfigs|DescribeClientQuotas|DescribeUserScramCredentials|ConsumerGroupHeartbeat) .*permissions \d+, as /,
     path: /errorMessage$/,
-    reason: "a refusal names the right that is missing",
+    reason: "an authorization error names the missing permission",
   },
   {
     label: /^CreateAcls .* (type 1|pattern [12]|operation 1|permission 1), as admin$/,
@@ -80,7 +85,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
     label: /^IncrementalAlterConfigs .* config\.providers=","$/,
     path: /error(Code|Message)$/,
-    reason: "a list of config providers without names is refused",
+    reason: "a list of config providers with empty names is rejected",
   },
   {
     label: /^CreatePartitions .* far too many$/,
@@ -90,12 +95,12 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
     label: /^(CreatePartitions .* one twice, timeout 0|DeleteTopics .* timeout 0, 2 names)$/,
     path: /./,
-    reason: "a timeout of zero is told before what else is wrong with the request",
+    reason: "a timeout of zero is reported before other errors in the request",
   },
   {
     label: /^AddPartitionsToTxn .* batch: none$/,
     path: /^$/,
-    reason: "Kafka never answers an AddPartitionsToTxn without transactions; Takhin does",
+    reason: "Kafka never responds to an AddPartitionsToTxn without transactions; Takhin does",
   },
   {
     label: /^OffsetFetch .*(consumers' fetches: no member, epoch|at random: )/,
@@ -106,7 +111,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     label:
       /^ConsumerGroup(Heartbeat|Describe) .* instances: (wrong member|unknown instance|described)/,
     path: /./,
-    reason: "an instance id that a member gives up for another one is forgotten at once",
+    reason: "when a member changes its instance id, the old id is released immediately",
   },
   {
     label: /^DescribeTopicPartitions .* name 0$/,
@@ -121,12 +126,12 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
     label: /^DescribeConfigs .*: broker, all with synonyms$/,
     path: new RegExp(`^results\\[0\\]\\.configs\\[(${OWN_DEFAULTS.join("|")})\\]`),
-    reason: "defaults that suit one node differ from Kafka's",
+    reason: "Takhin's single-node defaults differ from Kafka's",
   },
   {
     label: /^DescribeConfigs .*: broker, /,
     path: /^results\[0\]\.configs\[(log\.dir|socket\.listen\.backlog\.size)\]\.value$/,
-    reason: "data lies in ./data by default, and 1024 connections may wait to be accepted",
+    reason: "the default log directory is ./data, and the default listen backlog is 1024",
   },
   {
     label: /^DescribeConfigs /,

@@ -1,12 +1,12 @@
-/** Holds the answers of two targets against each other. */
+/** Compares the responses of two targets. */
 import type { Json } from "../../../protocol/codec/json.ts";
 import type { Target } from "./target.ts";
 
-/** A difference that is wanted, with its reason; it stands in docs/reference/kafka-compatibility.md as well. */
+/** An intentional difference and its reason. It is also listed in docs/gaps.md. */
 export interface KnownDifference {
-  /** Which questions it concerns, by label. */
+  /** Matches the labels of the affected test cases. */
   readonly label: RegExp;
-  /** Which places of the answer, by path. */
+  /** Matches the paths of the affected response fields. */
   readonly path: RegExp;
   readonly reason: string;
 }
@@ -37,7 +37,7 @@ function* differencesOf(
   } else yield [path, a, b];
 }
 
-/** Elements are paired by what names them, else by place. */
+/** Pairs array elements by their identifying field, or by index if they have none. */
 function* pairwise(
   path: string,
   a: Json[],
@@ -57,17 +57,22 @@ function* pairwise(
   for (const [key, [left, right]] of named) yield* differencesOf(`${path}[${key}]`, left, right);
 }
 
-/** All differences between the answers. Both targets must have been asked the same questions. */
+/**
+ * Returns all differences between the responses. Both targets must have run the same test cases.
+ */
 export function compareAnswers(kafka: Target, ours: Target): Difference[] {
   const differences: Difference[] = [];
   if (kafka.answers.length !== ours.answers.length) {
     throw new Error(
-      `${kafka.answers.length} answers from Kafka, ${ours.answers.length} from Takhin`,
+      `response count mismatch: ${kafka.answers.length} from Kafka, ${ours.answers.length} ` +
+        "from Takhin",
     );
   }
   kafka.answers.forEach(({ label, question, answer }, i) => {
     const other = ours.answers[i];
-    if (other.label !== label) throw new Error(`question ${i}: "${label}" and "${other.label}"`);
+    if (other.label !== label) {
+      throw new Error(`label mismatch in test case ${i}: "${label}" and "${other.label}"`);
+    }
     for (const [path, a, b] of differencesOf("", answer, other.answer)) {
       differences.push({ label, question, path, kafka: a, ours: b });
     }
@@ -75,7 +80,7 @@ export function compareAnswers(kafka: Target, ours: Target): Difference[] {
   return differences;
 }
 
-/** Parts what is known from what is not. */
+/** Separates known differences from unexpected ones. */
 export function sortDifferences(
   differences: readonly Difference[],
   known: readonly KnownDifference[],

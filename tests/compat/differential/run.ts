@@ -1,6 +1,6 @@
 /**
- * The differential: Apache Kafka and Takhin, both fresh and started from the same properties, are
- * asked the same questions; their answers are compared, times and wording aside.
+ * Differential test: sends the same requests to fresh Apache Kafka and Takhin brokers with the same
+ * configuration and compares the responses, ignoring times and message text.
  */
 import { apiEntry } from "../../../broker/dispatch/api_table.ts";
 import type { Json } from "../../../protocol/codec/json.ts";
@@ -46,7 +46,10 @@ export interface Address {
   readonly controllerPort: number;
 }
 
-/** In this order: the first finds fresh brokers, the last makes Kafka create a topic of its own. */
+/**
+ * Order matters: the early suites expect fresh brokers, and later ones make Kafka create internal
+ * topics.
+ */
 const QUESTIONS: Record<string, (target: Target) => Promise<void>> = {
   apiVersions: askApiVersions,
   frames: askFrames,
@@ -82,7 +85,7 @@ const QUESTIONS: Record<string, (target: Target) => Promise<void>> = {
   features: askFeatures,
 };
 
-/** APIs without which a set cannot be asked, and which may not be served yet. */
+/** API keys that a suite requires and that Takhin may not support yet. */
 const NEEDED: Readonly<Record<string, readonly number[]>> = {
   classicGroups: [8, 9, 11, 12, 13, 14, 15, 16, 42],
   groupOffsets: [8, 9, 11, 12, 13, 14, 15, 16, 42, 47],
@@ -92,8 +95,9 @@ const NEEDED: Readonly<Record<string, readonly number[]>> = {
 };
 
 /**
- * The sets to ask: those that are wanted, else all whose APIs Takhin serves, else all. What is left
- * out is told to `skip`. Throws where a set is wanted that there is not.
+ * Returns the suites to run: `wanted` if given, every suite if `all` is set, and otherwise those
+ * whose APIs Takhin supports. Calls `skip` for each unsupported suite. Throws if `wanted` contains
+ * an unknown suite.
  */
 export function setsOf(
   wanted: readonly string[] | undefined,
@@ -102,38 +106,40 @@ export function setsOf(
 ): string[] {
   const stranger = wanted?.find((set) => !(set in QUESTIONS));
   if (stranger !== undefined) {
-    throw new Error(`${stranger} is no set; there are ${Object.keys(QUESTIONS).join(", ")}`);
+    throw new Error(
+      `unknown suite ${stranger}; expected one of ${Object.keys(QUESTIONS).join(", ")}`,
+    );
   }
   return Object.keys(QUESTIONS).filter((set) => {
     if (wanted !== undefined) return wanted.includes(set);
     const missing = all ? [] : (NEEDED[set] ?? []).filter((key) => apiEntry(key) === undefined);
-    if (missing.length > 0) skip(set, `APIs ${missing.join(", ")} are not served yet`);
+    if (missing.length > 0) skip(set, `APIs ${missing.join(", ")} are not supported yet`);
     return missing.length === 0;
   });
 }
 
-/** How many questions that differ are printed of each set. */
+/** Maximum number of differing test cases printed per suite. */
 const PRINTED_MAX = 200;
-/** How many questions are named for which a set is asked once more. */
+/** Maximum number of test cases listed when a suite is retried. */
 const NAMED_MAX = 20;
-/** How many places are printed of an answer. */
+/** Maximum number of differing fields printed per response. */
 const PLACES_MAX = 3;
-/** How many characters are printed of a value. */
+/** Maximum number of characters printed per value. */
 const SHOWN_MAX = 1_000;
 
 /**
- * So often is a set asked while anything differs. A broker hears of the controller's decisions a
- * moment later, and on a busy machine a time runs out early: only what lasts is different.
+ * Maximum number of attempts per suite. Brokers apply metadata changes asynchronously, and timeouts
+ * can fire on a busy machine, so only a difference that persists is a failure.
  */
 const ROUNDS_MAX = 4;
 
-/** How many answers were the same, and for each that was not where it first differed. */
+/** The number of matching responses, and the first differing field of each mismatch. */
 export interface Outcome {
   readonly passed: number;
   readonly failures: readonly string[];
 }
 
-/** Asks both the sets of questions, and prints what differs. */
+/** Runs the suites against both brokers and prints the differences. */
 export async function differential(
   kafka: Address,
   ours: Address,
@@ -147,7 +153,9 @@ export async function differential(
     for (let round = 2; unknown.length > 0 && round <= ROUNDS_MAX; round++) {
       const before = new Set(unknown.map(({ label }) => label));
       const some = [...before].slice(0, NAMED_MAX).join("; ");
-      console.log(`${set}: asked ${round} times; ${before.size} differed before: ${some}`);
+      console.log(
+        `${set}: attempt ${round}; ${before.size} cases differed in the previous one: ${some}`,
+      );
       ({ asked, unknown, seen } = await askBoth(set, kafka, ours));
       unknown = unknown.filter(({ label }) => before.has(label));
     }
@@ -155,7 +163,7 @@ export async function differential(
     passed += asked - wrong.size;
     for (const found of wrong.values()) failures.push(`${set}: ${found.label}: ${placeOf(found)}`);
     const seconds = Math.round((performance.now() - begin) / 1000);
-    console.log(`${set}: ${asked} questions in ${seconds} s, ${unknown.length} differences`);
+    console.log(`${set}: ${asked} cases in ${seconds} s, ${unknown.length} differences`);
     print(unknown);
     for (const [{ reason }, times] of seen) console.log(`  known, ${times} times: ${reason}`);
   }
@@ -185,10 +193,13 @@ function print(unknown: readonly Difference[]): void {
   if (lines.length > PRINTED_MAX) console.log(`  ... ${lines.length - PRINTED_MAX} more`);
 }
 
-/** The API and version that a label begins with, in conversations with their level. */
+/** Matches the API and version at the start of a label, including a scenario's level. */
 const VERSION = /^(\S+) v(-?\d+(?:@\d+)?) /;
 
-/** One entry for a question that differs alike in several versions, with its first places. */
+/**
+ * Yields one entry, with the first differing fields, per test case that differs the same way in
+ * several versions.
+ */
 function* byVersions(differences: readonly Difference[]): Generator<string> {
   const places = new Map<string, string[]>();
   const questions = new Map<string, string>();
@@ -202,14 +213,14 @@ function* byVersions(differences: readonly Difference[]): Generator<string> {
   const versions = new Map<string, string[]>();
   for (const [label, seen] of places) {
     const version = VERSION.exec(label)?.[2] ?? "";
-    const more = seen.length > PLACES_MAX ? [`(${seen.length} places)`] : [];
+    const more = seen.length > PLACES_MAX ? [`(${seen.length} fields)`] : [];
     const what = [label.replace(VERSION, "$1 "), ...seen.slice(0, PLACES_MAX), ...more]
       .join("\n    ");
     versions.set(what, [...versions.get(what) ?? [], version]);
   }
   for (const [what, seen] of versions) {
     const asked = show(questions.get(what.slice(0, what.indexOf("\n"))));
-    yield `${what.replace("\n", ` (v${seen.join(", ")})\n`)}\n    asked ${asked}`;
+    yield `${what.replace("\n", ` (v${seen.join(", ")})\n`)}\n    request ${asked}`;
   }
 }
 

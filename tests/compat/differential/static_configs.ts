@@ -1,6 +1,6 @@
 /**
- * What the two nodes of the differential are configured with so that descriptions have something to
- * show behind defaults: values that mean about the same, in forms that are not canonical.
+ * Static configs for both brokers, so that DescribeConfigs has synonyms to show. The values are
+ * close to the defaults but not in canonical form.
  */
 export const STATIC_CONFIGS: Readonly<Record<string, string>> = {
   "log.roll.hours": "0169",

@@ -1,4 +1,4 @@
-/** Topics that questions are asked about. */
+/** Creates, fills and deletes test topics. */
 import { ListOffsets } from "../../../protocol/messages/02_list_offsets.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
@@ -7,10 +7,10 @@ import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import { until } from "./dynamic_configs.ts";
 import type { Target } from "./target.ts";
 
-/** How often a broker is asked whether it leads a new partition before that is an error. */
+/** Limit for polling until the broker leads a new partition. */
 const READY_ATTEMPTS_MAX = 200;
 const READY_PAUSE_MS = 25;
-/** How far apart batches are written. */
+/** Delay between batches. */
 const APART_MS = 3;
 
 /** Creates a topic and waits until the broker leads all its partitions. */
@@ -28,7 +28,7 @@ export async function createTopic(
     }],
   });
   const { errorCode, errorMessage } = answer.topics[0];
-  if (errorCode !== 0) throw new Error(`${target.name}: creating ${name}: ${errorMessage}`);
+  if (errorCode !== 0) throw new Error(`${target.name}: failed to create ${name}: ${errorMessage}`);
   await untilLed(target, name, partitions);
 }
 
@@ -49,8 +49,8 @@ async function untilLed(target: Target, name: string, partitions: number): Promi
 }
 
 /**
- * Writes batches into a partition, each in a request of its own, and each in a millisecond of its
- * own, so that a time finds the same batch in both brokers. Throws where one is refused.
+ * Produces each batch in a separate request and millisecond, so that a timestamp lookup finds the
+ * same batch on both brokers. Throws if a batch is rejected.
  */
 export async function fill(
   target: Target,
@@ -65,12 +65,14 @@ export async function fill(
       topicData: [{ name, partitionData: [{ index, records }] }],
     });
     const { errorCode } = answer.responses[0].partitionResponses[0];
-    if (errorCode !== 0) throw new Error(`${target.name}: filling ${name}: error ${errorCode}`);
+    if (errorCode !== 0) {
+      throw new Error(`${target.name}: failed to produce to ${name}: error ${errorCode}`);
+    }
     await new Promise((resolve) => setTimeout(resolve, APART_MS));
   }
 }
 
-/** Deletes topics, whether they exist or not, and waits until the broker has heard of it. */
+/** Deletes topics if they exist and waits until the broker has applied the deletion. */
 export async function deleteTopics(target: Target, topicNames: string[]): Promise<void> {
   await target.get(DeleteTopics, 5, { topicNames, timeoutMs: 10_000 });
   for (const name of topicNames) {

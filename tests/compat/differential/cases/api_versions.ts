@@ -1,4 +1,4 @@
-/** API 18: what is there, in every version, and how unknown versions and names are answered. */
+/** ApiVersions (18) in every version, with valid and invalid client software names and versions. */
 import { ApiVersions } from "../../../../protocol/messages/18_api_versions.ts";
 import type { Target } from "../target.ts";
 

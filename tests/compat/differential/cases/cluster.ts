@@ -1,4 +1,7 @@
-/** What one node says about its cluster, its leaders and what it may do: the small APIs. */
+/**
+ * Small cluster APIs on a single node: descriptions, elections, reassignments, ACLs and
+ * coordinators.
+ */
 import { ErrorCode } from "../../../../protocol/errors.ts";
 import { FindCoordinator } from "../../../../protocol/messages/10_find_coordinator.ts";
 import { DescribeAcls } from "../../../../protocol/messages/29_describe_acls.ts";
@@ -66,7 +69,7 @@ async function askElections(target: Target): Promise<void> {
     ["partition -1", [{ topic: "cluster-one", partitions: [-1] }]],
     ["one twice", [{ topic: "cluster-one", partitions: [0, 0] }]],
     ["unknown topic", [{ topic: "cluster-none", partitions: [0] }]],
-    ["impossible topic", [{ topic: "a b", partitions: [0] }]],
+    ["invalid topic name", [{ topic: "a b", partitions: [0] }]],
     ["no partitions", [{ topic: "cluster-one", partitions: [] }]],
   ];
   for (const timeoutMs of [0, -1]) {
@@ -97,17 +100,17 @@ async function askReassignments(target: Target): Promise<void> {
       topics: [{ name, partitions: [{ partitionIndex, replicas }] }],
       timeoutMs: 10_000,
     });
-  await alter("to where it is", "cluster-one", 0, [1]);
-  await alter("to nobody", "cluster-one", 0, []);
-  await alter("to a stranger", "cluster-one", 0, [7]);
-  await alter("to a negative one", "cluster-one", 0, [-1]);
-  await alter("to one twice", "cluster-one", 0, [1, 1]);
-  await alter("to one and a stranger", "cluster-one", 0, [1, 7]);
+  await alter("to the current replica", "cluster-one", 0, [1]);
+  await alter("to no replicas", "cluster-one", 0, []);
+  await alter("to an unknown broker", "cluster-one", 0, [7]);
+  await alter("to a negative broker id", "cluster-one", 0, [-1]);
+  await alter("to duplicate replicas", "cluster-one", 0, [1, 1]);
+  await alter("to a known and an unknown broker", "cluster-one", 0, [1, 7]);
   await alter("cancel", "cluster-one", 0, null);
   await alter("partition 9", "cluster-one", 9, [1]);
   await alter("cancel partition 9", "cluster-one", 9, null);
   await alter("unknown topic", "cluster-none", 0, [1]);
-  await alter("impossible topic", "a b", 0, [1]);
+  await alter("invalid topic name", "a b", 0, [1]);
   for (const timeoutMs of [0, 10_000]) {
     await target.every(`none, timeout ${timeoutMs}`, AlterPartitionReassignments, {
       topics: [],
@@ -121,7 +124,7 @@ async function askReassignments(target: Target): Promise<void> {
   await target.every("timeout 0", ListPartitionReassignments, { topics: null, timeoutMs: 0 });
   for (const allowReplicationFactorChange of [true, false]) {
     await target.every(
-      `factor may change ${allowReplicationFactorChange}`,
+      `allow replication factor change ${allowReplicationFactorChange}`,
       AlterPartitionReassignments,
       (version) =>
         version === 0 ? null : {
@@ -188,8 +191,8 @@ async function askAcls(target: Target): Promise<void> {
 }
 
 /**
- * Makes the broker create the topics of its coordinators, and waits until they are there. One that
- * builds no coordinators never has them.
+ * Triggers creation of the coordinators' internal topics and waits for them. The wait is bounded
+ * because a broker without coordinators never creates them.
  */
 async function untilCoordinators(target: Target): Promise<void> {
   for (const keyType of [0, 1]) {
@@ -206,7 +209,10 @@ async function untilCoordinators(target: Target): Promise<void> {
   }
 }
 
-/** Kept to the end: asking for a coordinator makes Kafka create a topic. */
+/**
+ * Runs after the other single-request suites because FindCoordinator makes Kafka create internal
+ * topics.
+ */
 export async function askCoordinators(target: Target): Promise<void> {
   await untilCoordinators(target);
   for (const keyType of [0, 1, 2, 3, -1]) {

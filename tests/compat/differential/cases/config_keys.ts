@@ -1,7 +1,6 @@
 /**
- * APIs 19, 32 and 44: every key of topics, groups and client metrics, and every key of a broker that
- * may be altered at run time, is set to something else, described with all that is behind it, and
- * deleted again.
+ * APIs 19, 32 and 44: sets every topic, group, client metrics and dynamic broker config to a
+ * non-default value, describes it with its synonyms, and deletes it.
  */
 import { ConfigSource } from "../../../../config/broker_config.ts";
 import { BROKER_CONFIGS } from "../../../../config/broker/mod.ts";
@@ -33,7 +32,7 @@ const GROUP = 32;
 const SET = 0;
 const DELETE = 1;
 
-/** Where a value comes from that was set for a resource itself. */
+/** The source of a config that is set on the resource itself, by resource type. */
 const OWN_SOURCES: Readonly<Record<number, number>> = {
   [TOPIC]: ConfigSource.TOPIC_CONFIG,
   [CLIENT_METRICS]: ConfigSource.CLIENT_METRICS_CONFIG,
@@ -42,12 +41,12 @@ const OWN_SOURCES: Readonly<Record<number, number>> = {
 
 const TOPIC_NAME = "keys-topic";
 
-/** What would end the conversation, or could not be taken back. */
+/** Changing these would disconnect the test client or could not be undone. */
 const LEFT_OUT = ["listeners", "listener.security.protocol.map"];
 
-/** Keys whose other value must be chosen with care, or has a form of its own. */
+/** Values for configs that need a specific value or have a special format. */
 const CHOSEN: Readonly<Record<string, string>> = {
-  // With ELR it cannot be removed once it is set for all.
+  // With ELR enabled, the cluster-wide value cannot be deleted once it is set.
   "min.insync.replicas": "1",
   "leader.replication.throttled.replicas": "0:1,1:1",
   "follower.replication.throttled.replicas": "*",
@@ -67,7 +66,7 @@ const CHOSEN: Readonly<Record<string, string>> = {
   "metrics": "org.apache.",
 };
 
-/** A value that the key takes and that is not its default. */
+/** Returns a valid non-default value for the config. */
 function otherValue(name: string, key: ConfigKey): string {
   if (name in CHOSEN) return CHOSEN[name];
   const { type, default: fallback } = key;
@@ -127,7 +126,7 @@ function describe(target: Target, label: string, type: number, name: string, key
   });
 }
 
-/** Alters one key. Returns whether that was accepted. */
+/** Sets or deletes one config. Returns true if the broker accepted the change. */
 async function alter(
   target: Target,
   label: string,
@@ -163,7 +162,7 @@ async function askResource(
   }
 }
 
-/** A topic that is made with a key of its own is described in the answer. */
+/** The CreateTopics response describes the configs that the request overrides. */
 async function askCreation(target: Target): Promise<void> {
   for (const [name, key] of Object.entries(KAFKA_TOPIC_CONFIGS)) {
     const value = otherValue(name, key);
@@ -179,7 +178,7 @@ async function askCreation(target: Target): Promise<void> {
   }
 }
 
-/** The topic keys that have their defaults from a broker's key. */
+/** Returns the topic configs that take their default from a broker config. */
 function topicKeysOf(brokerKey: string): string[] {
   return Object.entries(TOPIC_SYNONYMS)
     .filter(([, synonyms]) => synonyms.some(({ name }) => name === brokerKey))
@@ -216,7 +215,7 @@ async function askBrokerKey(
   await describeAll(target, `${label}, deleted`, name);
 }
 
-/** What is set for the broker goes before what is set for all. */
+/** A per-broker config overrides the cluster-wide default. */
 async function askBothLevels(target: Target, name: string, key: ConfigKey): Promise<void> {
   if (key.update !== "cluster-wide") return;
   const value = otherValue(name, key);
@@ -238,7 +237,7 @@ function dynamicSource(broker: string): number {
     : ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG;
 }
 
-/** Until the broker has heard of what is set for it and for all. */
+/** Waits until the broker has applied both the per-broker and the cluster-wide value. */
 function untilBoth(target: Target, name: string): Promise<void> {
   return until(async () => {
     const sources = await sourcesOf(target, name);

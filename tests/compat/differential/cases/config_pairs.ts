@@ -1,6 +1,6 @@
 /**
- * API 44, only checked: values that must suit each other, chosen and at random, with and without
- * others that are in force already.
+ * IncrementalAlterConfigs (44) with `validateOnly`: handpicked and random combinations of
+ * interdependent configs, with and without existing overrides.
  */
 import { BROKER_CONFIGS } from "../../../../config/broker/mod.ts";
 import { KAFKA_TOPIC_CONFIGS } from "../../../../config/topic/topic_configs.ts";
@@ -21,7 +21,7 @@ const TOPIC_NAME = "pairs-topic";
 
 const SEED = 4242;
 const RANDOM_SETS = 400;
-/** How many keys a set at random has at most. */
+/** Maximum number of configs in a random combination. */
 const RANDOM_KEYS_MAX = 4;
 
 const MAX_LONG = "9223372036854775807";
@@ -108,7 +108,7 @@ const BROKER_PAIRS: readonly Configs[] = [
   { "transaction.partition.verification.enable": "no" },
 ];
 
-/** Keys in force while the others are checked. */
+/** Overrides that are in effect during the second pass. */
 const IN_FORCE: readonly (readonly [level: string, configs: Configs])[] = [
   [ALL_NODES, { "log.retention.ms": "100", "log.retention.bytes": "1000" }],
   [NODE, { "log.local.retention.ms": "50", "log.local.retention.bytes": "60" }],
@@ -148,9 +148,9 @@ export async function askConfigPairs(target: Target): Promise<void> {
   }
   await askBrokerPairs(target, "alone");
   for (const [level, configs] of IN_FORCE) await putInForce(target, level, configs);
-  await askBrokerPairs(target, "beside others");
+  await askBrokerPairs(target, "with overrides");
   for (const configs of TOPIC_PAIRS) {
-    await check(target, "beside the broker's", TOPIC, TOPIC_NAME, configs);
+    await check(target, "with broker overrides", TOPIC, TOPIC_NAME, configs);
   }
   for (const [level, configs] of IN_FORCE) await remove(target, level, configs);
   await deleteTopics(target, [TOPIC_NAME]);
@@ -165,7 +165,7 @@ async function askBrokerPairs(target: Target, state: string): Promise<void> {
   }
 }
 
-/** Some keys with some values; the same for both brokers. */
+/** Returns random config combinations. The seed is fixed, so both brokers get the same ones. */
 function randomSets(names: readonly string[]): Configs[] {
   const random = new SeededRandom(SEED);
   const pick = <T>(items: readonly T[]) => items[Math.floor(random.fraction() * items.length)];
@@ -203,7 +203,7 @@ async function check(
 }
 
 async function putInForce(target: Target, level: string, configs: Configs): Promise<void> {
-  const label = `in force: "${level}" ${JSON.stringify(configs)}`;
+  const label = `override: "${level}" ${JSON.stringify(configs)}`;
   await target.ask(label, IncrementalAlterConfigs, 1, request(BROKER, level, configs, SET));
   const source = level === NODE
     ? ConfigSource.DYNAMIC_BROKER_CONFIG

@@ -1,4 +1,7 @@
-/** API 44, only checked: what every key of every kind of resource takes for a value. */
+/**
+ * IncrementalAlterConfigs (44) with `validateOnly`: the values that each config of each resource
+ * type accepts.
+ */
 import { AUTHORIZER_CONFIGS } from "../../../../config/broker/authorizer.ts";
 import { BROKER_CONFIGS } from "../../../../config/broker/mod.ts";
 import { CLIENT_METRICS_CONFIG_NAMES } from "../../../../config/client_metrics_config.ts";
@@ -44,13 +47,13 @@ const VALUES = [
 const SET = 0;
 
 /**
- * Kafka's broker knows nothing of our own keys, nor of its authorizer's: it takes them without effect, where
- * Takhin refuses.
+ * Excludes Takhin's and the authorizer's configs. Kafka's broker does not know them and accepts
+ * them without effect, while Takhin rejects them.
  */
 const isBrokersOwn = (name: string) =>
   !/^(takhin|cluster\.id)/.test(name) && !(name in AUTHORIZER_CONFIGS);
 
-/** Kafka's ConfigResource types, with a resource and its keys. */
+/** Kafka's ConfigResource types, each with a resource name and its configs. */
 const RESOURCES: [type: number, name: string, keys: readonly string[]][] = [
   [2, "values-topic", Object.keys(KAFKA_TOPIC_CONFIGS)],
   [4, "1", Object.keys(BROKER_CONFIGS).filter(isBrokersOwn)],

@@ -21,16 +21,16 @@ const SUBTRACT = 3;
 const RESOURCES: [label: string, type: number, name: string][] = [
   ["topic", TOPIC, "configs-topic"],
   ["unknown topic", TOPIC, "configs-none"],
-  ["impossible topic", TOPIC, "a b"],
+  ["invalid topic name", TOPIC, "a b"],
   ["empty topic", TOPIC, ""],
   ["broker", BROKER, "1"],
   ["cluster default", BROKER, ""],
   ["other broker", BROKER, "7"],
-  ["broker by a word", BROKER, "one"],
+  ["non-numeric broker id", BROKER, "one"],
   ["loggers", BROKER_LOGGER, "1"],
-  ["loggers of another", BROKER_LOGGER, "7"],
-  ["loggers of nobody", BROKER_LOGGER, ""],
-  ["loggers by a word", BROKER_LOGGER, "one"],
+  ["loggers of another broker", BROKER_LOGGER, "7"],
+  ["loggers without a broker id", BROKER_LOGGER, ""],
+  ["loggers with a non-numeric broker id", BROKER_LOGGER, "one"],
   ["client metrics", CLIENT_METRICS, "configs-metrics"],
   ["client metrics without name", CLIENT_METRICS, ""],
   ["group", GROUP, "configs-group"],
@@ -42,7 +42,7 @@ const RESOURCES: [label: string, type: number, name: string][] = [
   ["type -1", -1, "x"],
 ];
 
-/** A key and value, good or bad, by resource type. */
+/** Valid and invalid config values, by resource. */
 const VALUES: [type: number, name: string, key: string, value: string | null][] = [
   [TOPIC, "configs-topic", "retention.ms", "60000"],
   [TOPIC, "configs-topic", "retention.ms", "-1"],
@@ -182,25 +182,25 @@ async function askIncremental(target: Target): Promise<void> {
     });
   for (const [type, name, key, value] of VALUES) {
     const label = `${type} "${name}" ${key}=${value}`;
-    await ask(`${label}, only checked`, type, name, [[key, SET, value]], { validateOnly: true });
+    await ask(`${label}, validate only`, type, name, [[key, SET, value]], { validateOnly: true });
     await ask(label, type, name, [[key, SET, value]]);
   }
   const topic = (label: string, ...changes: Change[]) =>
     ask(`operations: ${label}`, TOPIC, "configs-topic", changes);
-  await topic("delete what is set", ["retention.ms", DELETE, null]);
-  await topic("delete what is not set", ["retention.bytes", DELETE, null]);
+  await topic("delete a set config", ["retention.ms", DELETE, null]);
+  await topic("delete an unset config", ["retention.bytes", DELETE, null]);
   await topic("delete with a value", ["retention.bytes", DELETE, "5"]);
   await topic("delete an unknown key", ["no.such.key", DELETE, null]);
   await topic("append to a list", ["cleanup.policy", APPEND, "compact"]);
   await topic("append again", ["cleanup.policy", APPEND, "compact"]);
   await topic("subtract from a list", ["cleanup.policy", SUBTRACT, "delete"]);
-  await topic("subtract a stranger", ["cleanup.policy", SUBTRACT, "shred"]);
+  await topic("subtract a missing item", ["cleanup.policy", SUBTRACT, "shred"]);
   await topic("append to a number", ["retention.ms", APPEND, "5"]);
   await topic("append null", ["cleanup.policy", APPEND, null]);
   await topic("operation 4", ["retention.ms", 4, "5"]);
   await topic("operation -1", ["retention.ms", -1, "5"]);
   await topic("key twice", ["retention.ms", SET, "5"], ["retention.ms", SET, "6"]);
-  await topic("good and bad", ["retention.ms", SET, "5"], ["segment.bytes", SET, "x"]);
+  await topic("valid and invalid", ["retention.ms", SET, "5"], ["segment.bytes", SET, "x"]);
   await topic("two", ["flush.ms", SET, "5"], ["flush.messages", SET, "6"]);
   await topic("none");
   const resource = {
@@ -212,7 +212,9 @@ async function askIncremental(target: Target): Promise<void> {
   await target.every("resource twice", IncrementalAlterConfigs, {
     resources: [resource, resource],
   });
-  await target.every("good and unknown", IncrementalAlterConfigs, { resources: [resource, other] });
+  await target.every("known and unknown", IncrementalAlterConfigs, {
+    resources: [resource, other],
+  });
   await target.every("no resources", IncrementalAlterConfigs, { resources: [] });
 }
 
@@ -220,7 +222,7 @@ async function askFull(target: Target): Promise<void> {
   for (const [resourceType, resourceName, name, value] of VALUES) {
     for (const validateOnly of [true, false]) {
       const label = `${resourceType} "${resourceName}" ${name}=${value}`;
-      await target.every(validateOnly ? `${label}, only checked` : label, AlterConfigs, {
+      await target.every(validateOnly ? `${label}, validate only` : label, AlterConfigs, {
         resources: [{ resourceType, resourceName, configs: [{ name, value }] }],
         validateOnly,
       });
@@ -262,7 +264,7 @@ async function askResources(target: Target, state: string): Promise<void> {
   }
 }
 
-/** Takes back what would concern the questions that follow. */
+/** Removes the overrides that would affect later test cases. */
 async function undo(target: Target): Promise<void> {
   for (
     const [resourceType, resourceName] of [[BROKER, "1"], [BROKER, ""], [

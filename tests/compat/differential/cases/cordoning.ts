@@ -1,4 +1,6 @@
-/** APIs 19, 34, 35, 37 and 44: log directories that get no new replicas (KIP-1066). */
+/**
+ * APIs 19, 34, 35, 37 and 44: cordoned log directories, which accept no new replicas (KIP-1066).
+ */
 import { ErrorCode } from "../../../../protocol/errors.ts";
 import { CreateTopics } from "../../../../protocol/messages/19_create_topics.ts";
 import { DescribeConfigs } from "../../../../protocol/messages/32_describe_configs.ts";
@@ -20,19 +22,19 @@ const TOPIC_NAME = "cordoning";
 export async function askCordoning(target: Target): Promise<void> {
   await createTopic(target, TOPIC_NAME);
   await askState(target, "before");
-  const ways = { all: "*", "by its name": await logDir(target) };
+  const ways = { all: "*", "by path": await logDir(target) };
   for (const [way, value] of Object.entries(ways)) {
     await cordon(target, way, value);
     await untilCreation(target, ErrorCode.INVALID_REPLICATION_FACTOR);
     await askState(target, way);
-    await cordon(target, `${way}, taken back`, null);
+    await cordon(target, `${way}, uncordoned`, null);
     await untilCreation(target, ErrorCode.NONE);
-    await askState(target, `${way}, taken back`);
+    await askState(target, `${way}, uncordoned`);
   }
   await deleteTopics(target, [TOPIC_NAME]);
 }
 
-/** The broker's one directory, as it is configured. */
+/** Returns the configured path of the broker's only log directory. */
 async function logDir(target: Target): Promise<string> {
   const { results } = await target.get(DescribeConfigs, 4, {
     resources: [{ resourceType: BROKER, resourceName: NODE, configurationKeys: ["log.dirs"] }],
@@ -72,7 +74,7 @@ async function askState(target: Target, state: string): Promise<void> {
       assignments: [{ partitionIndex: 0, brokerIds: [1] }],
     }),
   );
-  await target.every(`${state}: a replica to where it lies`, AlterReplicaLogDirs, {
+  await target.every(`${state}: move a replica to its current directory`, AlterReplicaLogDirs, {
     dirs: [{ path: await logDir(target), topics: [{ name: TOPIC_NAME, partitions: [0, 9] }] }],
   });
   await target.every(`${state}: more partitions`, CreatePartitions, {
@@ -85,7 +87,7 @@ async function askState(target: Target, state: string): Promise<void> {
   });
   for (const version of versionsOf(DescribeLogDirs as never)) {
     const answer = await target.get(DescribeLogDirs, version, { topics: [] });
-    // Paths, and the room of the disk, differ.
+    // Paths and disk space differ between the brokers.
     const cordoned = answer.results.map(({ errorCode, isCordoned }) => ({ errorCode, isCordoned }));
     await target.keep(
       `${DescribeLogDirs.name} v${version} ${state}`,

@@ -1,4 +1,7 @@
-/** API 57, UpdateFeatures (KIP-584), and the levels in ApiVersions. All levels end where they began. */
+/**
+ * UpdateFeatures (57, KIP-584) and the feature levels in ApiVersions. All levels are restored
+ * afterward.
+ */
 import { ApiVersions } from "../../../../protocol/messages/18_api_versions.ts";
 import { UpdateFeatures } from "../../../../protocol/messages/57_update_features.ts";
 import type { Target } from "../target.ts";
@@ -7,7 +10,7 @@ import { SAFE_DOWNGRADE, setLevel, untilLevel, UPGRADE } from "../transactions/s
 const UNSAFE_DOWNGRADE = 3;
 const UPGRADE_TYPES = [0, UPGRADE, SAFE_DOWNGRADE, UNSAFE_DOWNGRADE, 4, -1];
 
-/** Each feature with its level in a new cluster and levels to ask for. */
+/** Each feature's level in a new cluster, and the levels to request. */
 const FEATURES: Readonly<Record<string, { level: number; asked: readonly number[] }>> = {
   "transaction.version": { level: 2, asked: [-1, 0, 1, 2, 3] },
   "group.version": { level: 1, asked: [-1, 0, 1, 2] },
@@ -41,7 +44,7 @@ export async function askFeatures(target: Target): Promise<void> {
   for (const [feature, { level, asked }] of Object.entries(FEATURES)) {
     for (const maxVersionLevel of asked) {
       for (const upgradeType of UPGRADE_TYPES) {
-        // Version 0 cannot only validate: what would be done is asked below.
+        // Version 0 has no `validateOnly`, so it is tested below with real updates.
         const label = `validate ${feature} ${maxVersionLevel} type ${upgradeType}`;
         for (const version of [1, 2]) {
           await target.ask(label, UpdateFeatures, version, {
@@ -51,14 +54,14 @@ export async function askFeatures(target: Target): Promise<void> {
         }
       }
     }
-    await ask(target, `${feature} as it is`, [{ feature, maxVersionLevel: level }], false);
+    await ask(target, `${feature} unchanged`, [{ feature, maxVersionLevel: level }], false);
   }
   await ask(target, "none", [], false);
   await ask(target, "none, validated", [], true);
   const one = { feature: "transaction.version", maxVersionLevel: 1, upgradeType: SAFE_DOWNGRADE };
   const two = { feature: "group.version", maxVersionLevel: 9, upgradeType: UPGRADE };
-  await ask(target, "good and bad", [one, two], true);
-  await ask(target, "bad and good", [two, one], true);
+  await ask(target, "valid and invalid", [one, two], true);
+  await ask(target, "invalid and valid", [two, one], true);
   await ask(target, "twice", [one, { ...one, maxVersionLevel: 0 }], true);
   for (const timeoutMs of [0, -1]) {
     await target.every(`timeout ${timeoutMs}`, UpdateFeatures, { timeoutMs, featureUpdates: [] });
@@ -72,7 +75,10 @@ export async function askFeatures(target: Target): Promise<void> {
   await askLevels(target);
 }
 
-/** Goes down and up again; `metadata.version` cannot, and groups may be there. */
+/**
+ * Downgrades features and upgrades them again. Skips `metadata.version`, which cannot be
+ * downgraded, and `group.version`, because groups may exist.
+ */
 async function askLevels(target: Target): Promise<void> {
   const set = async (feature: string, maxVersionLevel: number, upgradeType: number) => {
     const label = `${feature} to ${maxVersionLevel}`;

@@ -1,4 +1,4 @@
-/** API 1: reading from every place, limits, epochs, ids and sessions (KIP-227). */
+/** Fetch (1): offsets, size limits, leader epochs, topic ids and fetch sessions (KIP-227). */
 import { Fetch } from "../../../../protocol/messages/01_fetch.ts";
 import { Compression } from "../../../../protocol/records/compression/compression.ts";
 import { someBatch } from "../batches.ts";
@@ -7,7 +7,7 @@ import { createTopic, deleteTopics, fill } from "../topics_setup.ts";
 
 const MANY_BYTES = 1_000_000;
 
-/** Long beside the time that an answer takes, in milliseconds. */
+/** Much longer than a normal response takes. */
 const WAIT_MS = 500;
 
 interface PartitionDraft {
@@ -119,7 +119,7 @@ async function askPlaces(asker: Asker, version: number): Promise<void> {
       : { replicaState: { replicaId, replicaEpoch: -1 } };
     await ask(`as replica ${replicaId}`, [one({})], replica);
   }
-  if (version >= 12) await ask("cluster id wrong", [one({})], { clusterId: "not-this-one" });
+  if (version >= 12) await ask("incorrect cluster id", [one({})], { clusterId: "not-this-one" });
 }
 
 async function askLimits(asker: Asker, version: number): Promise<void> {
@@ -182,31 +182,31 @@ async function askSessions(asker: Asker, version: number): Promise<void> {
   const answer = await ask("new", [one(0), two(0, 0, 1)], 0, 0);
   const id = answer?.sessionId ?? 0;
   await ask("nothing changed", [], id, 1);
-  await ask("read on", [one(20), two(6, 0, 1)], id, 2);
+  await ask("offsets advanced", [one(20), two(6, 0, 1)], id, 2);
   await ask("at the end", [], id, 3);
   await ask("back", [two(3, 1)], id, 4);
   await ask("one forgotten", [], id, 5, {
     forgottenTopicsData: [asker.forget(version, "fetch-two", [0])],
   });
-  await ask("a stranger forgotten", [], id, 6, {
+  await ask("unknown partition forgotten", [], id, 6, {
     forgottenTopicsData: [asker.forget(version, "fetch-none", [0])],
   });
-  await ask("an unknown one added", [none], id, 7);
-  await ask("the unknown one stays", [], id, 8);
+  await ask("unknown topic added", [none], id, 7);
+  await ask("unknown topic stays", [], id, 8);
   await ask("forgotten and added", [two(0, 1)], id, 9, {
     forgottenTopicsData: [asker.forget(version, "fetch-two", [1])],
   });
   await ask("out of range", [one(500)], id, 10);
-  await ask("out of range still", [], id, 11);
+  await ask("still out of range", [], id, 11);
   await ask("epoch skipped", [], id, 13);
   await ask("epoch repeated", [], id, 11);
-  await ask("epoch right again", [one(0)], id, 12);
+  await ask("correct epoch again", [one(0)], id, 12);
   await ask("unknown session", [one(0)], id === 1 ? 2 : 1, 1);
-  await ask("unknown session made anew", [one(0)], id === 1 ? 2 : 1, 0);
+  await ask("unknown session recreated", [one(0)], id === 1 ? 2 : 1, 0);
   await ask("session without id", [one(0)], 0, 1);
   await ask("final epoch", [one(0)], id, -1);
-  await ask("after the end", [], id, 13);
+  await ask("after closing", [], id, 13);
   await ask("epoch -2", [one(0)], 0, -2);
   await ask("new and empty", [], 0, 0);
-  await ask("new with unknown ones only", [none], 0, 0);
+  await ask("new with only unknown topics", [none], 0, 0);
 }

@@ -1,4 +1,4 @@
-/** Bytes that are no request, or none of a version that is known. */
+/** Malformed frames, and requests with an unknown API key or version. */
 import { API_TABLE } from "../../../../broker/dispatch/api_table.ts";
 import { encode } from "../../../../protocol/codec/codec.ts";
 import { isFlexible } from "../../../../protocol/codec/shape.ts";
@@ -30,7 +30,7 @@ export async function askFrames(target: Target): Promise<void> {
   await target.raw("client id longer than the frame", bytes(0, 3, 0, 0, 0, 0, 0, 5, 0, 9, 65));
   await target.raw("client id length -2", bytes(0, 3, 0, 0, 0, 0, 0, 5, 255, 254, 0, 0, 0, 0));
   for (const key of [-1, 8, 39, 76, 93, 94, 500, 32767]) {
-    // Keys that both serve, or that only Kafka serves, are asked elsewhere.
+    // Other suites cover the keys that Kafka supports.
     if (key >= 0 && key < 94) continue;
     await target.raw(`key ${key}`, join(header(key, 0, false), bytes(0, 0, 0, 0)));
   }
@@ -46,10 +46,10 @@ export async function askFrames(target: Target): Promise<void> {
       );
     }
     const flexible = isFlexible(api.request, max);
-    if (api.key === ApiVersions.key) continue; // Its answer has no fixed bytes.
+    if (api.key === ApiVersions.key) continue; // Its response bytes differ between the brokers.
     await target.raw(`${api.name} without body`, header(api.key, max, flexible));
     await target.raw(
-      `${api.name} with a length that lies`,
+      `${api.name} with an invalid length`,
       join(
         header(api.key, max, flexible),
         new Uint8Array(3).fill(0x7f),
@@ -58,7 +58,7 @@ export async function askFrames(target: Target): Promise<void> {
     );
   }
   await target.raw(
-    "Metadata with bytes behind",
+    "Metadata with trailing bytes",
     join(header(Metadata.key, 1, false), bytes(0, 0, 0, 0, 1, 2)),
   );
   await target.raw(
@@ -74,7 +74,7 @@ export async function askFrames(target: Target): Promise<void> {
     join(header(Metadata.key, 1, false), bytes(0, 0, 0, 1, 255, 255)),
   );
   await target.raw(
-    "Metadata with a name cut",
+    "Metadata with a truncated name",
     join(header(Metadata.key, 1, false), bytes(0, 0, 0, 1, 0, 5, 65)),
   );
 }

@@ -1,4 +1,4 @@
-/** APIs 34 and 35: which folders the broker has, what lies in them, and moving replicas between them. */
+/** APIs 34 and 35: describes log directories and moves replicas between them. */
 import type { Json } from "../../../../protocol/codec/json.ts";
 import { Fetch } from "../../../../protocol/messages/01_fetch.ts";
 import { ListOffsets } from "../../../../protocol/messages/02_list_offsets.ts";
@@ -9,7 +9,7 @@ import { someBatch } from "../batches.ts";
 import type { Target } from "../target.ts";
 import { createTopic, deleteTopics, fill } from "../topics_setup.ts";
 
-/** How often it is asked whether a move has ended, and the pause in between, in milliseconds. */
+/** Limit and interval for polling until a move completes. */
 const MOVE_ATTEMPTS_MAX = 400;
 const MOVE_PAUSE_MS = 25;
 
@@ -55,7 +55,7 @@ async function askMistakes(target: Target, path: string): Promise<void> {
     await ask(`name of ${length}, partition ${index}`, wish(path, name, index));
     await ask(`name of ${length}, partition ${index}, no path`, wish("/nowhere", name, index));
   }
-  await ask("a partition twice, the last is wrong", wish(path, TOPIC, 0), wish("/no", TOPIC, 0));
+  await ask("duplicate partition, last path invalid", wish(path, TOPIC, 0), wish("/no", TOPIC, 0));
   await ask(
     "many",
     wish("/no", TOPIC, 1),
@@ -64,7 +64,7 @@ async function askMistakes(target: Target, path: string): Promise<void> {
   );
 }
 
-/** What lies in the folders, each partition with the number of its folder. */
+/** Returns each replica with the index of its log directory. */
 async function places(target: Target, paths: readonly string[]): Promise<Json[]> {
   const partitions = [0, 1];
   const { results } = await target.get(DescribeLogDirs, 4, {
@@ -91,7 +91,7 @@ async function moved(target: Target, paths: readonly string[], to: number): Prom
     if (found.every(isThere)) return found;
     await new Promise((resolve) => setTimeout(resolve, MOVE_PAUSE_MS));
   }
-  throw new Error(`${target.name}: a move does not come to an end`);
+  throw new Error(`${target.name}: timed out waiting for a replica move`);
 }
 
 async function askMoves(target: Target, paths: readonly string[]): Promise<void> {
@@ -99,7 +99,7 @@ async function askMoves(target: Target, paths: readonly string[]): Promise<void>
   for (const [round, to] of [0, 1, 0].entries()) {
     const dirs = [wish(paths[to], TOPIC, 0, 1)];
     await target.ask(`move ${round}`, AlterReplicaLogDirs, 2, { dirs });
-    await target.keep(`lies, ${round}`, "", await moved(target, paths, to));
+    await target.keep(`replica locations, ${round}`, "", await moved(target, paths, to));
     await target.ask(`moved ${round}, again`, AlterReplicaLogDirs, 1, { dirs });
     await target.ask(`moved ${round}`, ListOffsets, 7, { replicaId: -1, topics });
     await target.ask(`moved ${round}`, Fetch, 12, {
@@ -118,17 +118,17 @@ async function askMoves(target: Target, paths: readonly string[]): Promise<void>
       timeoutMs: 5000,
     });
   }
-  await target.keep("lies at the end", "", await places(target, paths));
+  await target.keep("final replica locations", "", await places(target, paths));
 }
 
-/** A topic that comes later is made where it was asked for. */
+/** A topic is created in the log directory that was requested before the topic existed. */
 async function askLater(target: Target, path: string): Promise<void> {
   const dirs = [wish(path, LATER, 0, 1)];
-  await target.ask("a topic that comes later", AlterReplicaLogDirs, 2, { dirs });
+  await target.ask("topic that does not exist yet", AlterReplicaLogDirs, 2, { dirs });
   await createTopic(target, LATER, { partitions: 2 });
   const { results } = await target.get(DescribeLogDirs, 4, {
     topics: [{ topic: LATER, partitions: [0, 1] }],
   });
   const there = results.find(({ logDir }) => logDir === path)?.topics[0]?.partitions.length ?? 0;
-  await target.keep("a topic that came later lies", "", there);
+  await target.keep("location of the topic created later", "", there);
 }

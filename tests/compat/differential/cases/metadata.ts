@@ -1,4 +1,4 @@
-/** APIs 3 and 75: topics by name and id, unknown and impossible ones, flags and cursors. */
+/** APIs 3 and 75: topics by name and id, unknown topics, invalid names, flags and cursors. */
 import { ZERO_UUID } from "../../../../protocol/codec/uuid.ts";
 import { Metadata } from "../../../../protocol/messages/03_metadata.ts";
 import { DescribeTopicPartitions } from "../../../../protocol/messages/75_describe_topic_partitions.ts";
@@ -63,7 +63,7 @@ export async function askMetadata(target: Target): Promise<void> {
       });
     }
   }
-  // Versions below 4 cannot forbid it.
+  // Versions below 4 cannot disable automatic topic creation.
   await target.every("creates", Metadata, (version) => byName(`meta-auto-${version}`));
   const created = Array.from({ length: 14 }, (_, version) => `meta-auto-${version}`);
   await deleteTopics(target, created);

@@ -1,4 +1,4 @@
-/** APIs 2, 21 and 23: offsets by time and epoch, and deleting records. */
+/** APIs 2, 21 and 23: offset lookup by timestamp and leader epoch, and record deletion. */
 import { ListOffsets } from "../../../../protocol/messages/02_list_offsets.ts";
 import { DeleteRecords } from "../../../../protocol/messages/21_delete_records.ts";
 import { OffsetForLeaderEpoch } from "../../../../protocol/messages/23_offset_for_leader_epoch.ts";
@@ -53,7 +53,7 @@ async function askTimes(target: Target): Promise<void> {
   for (const timestamp of TIMES) {
     await ask(`at ${timestamp}`, "offsets-one", { timestamp });
     await ask(`at ${timestamp} of an empty log`, "offsets-empty", { timestamp });
-    await ask(`at ${timestamp} of append times`, "offsets-appendtime", { timestamp });
+    await ask(`at ${timestamp} with LogAppendTime`, "offsets-appendtime", { timestamp });
     await ask(`at ${timestamp} committed`, "offsets-one", { timestamp }, { isolationLevel: 1 });
     await ask(`at ${timestamp} of an unknown topic`, "offsets-none", { timestamp });
   }
@@ -112,7 +112,7 @@ async function askEpochs(target: Target): Promise<void> {
   }
   await ask("partition 3", "offsets-one", { partition: 3 });
   await ask("partition -1", "offsets-one", { partition: -1 });
-  await ask("impossible name", "a b", {});
+  await ask("invalid name", "a b", {});
   await ask("replica 5", "offsets-one", {}, { replicaId: 5 });
   await ask("replica -2", "offsets-one", {}, { replicaId: -2 });
   await target.every("none", OffsetForLeaderEpoch, { topics: [] });
@@ -129,7 +129,7 @@ async function askDeletion(target: Target): Promise<void> {
     await ask(`to ${offset}`, "offsets-one", { offset });
   }
   await ask("unknown topic", "offsets-none", {});
-  await ask("impossible name", "a b", {});
+  await ask("invalid name", "a b", {});
   await ask("partition 4", "offsets-one", { partitionIndex: 4 });
   await ask("partition -1", "offsets-one", { partitionIndex: -1 });
   await ask("metadata topic", "__cluster_metadata", {});

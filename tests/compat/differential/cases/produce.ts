@@ -1,4 +1,4 @@
-/** APIs 0 and 22: what is accepted into a log, and how everything else is refused. */
+/** APIs 0 and 22: which batches are appended, and the errors for all others. */
 import { Produce } from "../../../../protocol/messages/00_produce.ts";
 import { Fetch } from "../../../../protocol/messages/01_fetch.ts";
 import { ListOffsets } from "../../../../protocol/messages/02_list_offsets.ts";
@@ -17,10 +17,10 @@ import { BASE_TIME, join, RECORD_SETS, someBatch } from "../batches.ts";
 import { type Target, UNKNOWN_ID, versionsOf } from "../target.ts";
 import { createTopic, deleteTopics, fill } from "../topics_setup.ts";
 
-/** Versions in which every record set is tried: the codecs' and the errors' borders. */
+/** Versions used for every record set: those around a change in codecs or errors. */
 const VERSIONS = [3, 6, 7, 8, 9, 12, 13];
 
-/** One for each way to write that there are no records. */
+/** One version for each encoding of null records. */
 const NULL_VERSIONS = [3, 13];
 
 const PRODUCER_ID_ATTEMPTS_MAX = 200;
@@ -61,7 +61,7 @@ class Asker {
   }
 }
 
-/** A batch of three records, compressed as `compressed` does it with the records' bytes. */
+/** Returns a batch of three records whose bytes are encoded by `compressed`. */
 function batchWith(
   compression: CompressionId,
   compressed: (records: Uint8Array) => Uint8Array,
@@ -79,7 +79,10 @@ function batchWith(
   return bytes;
 }
 
-/** A frame of one stored block, after the frame's header in hexadecimal. */
+/**
+ * Returns a batch with an LZ4 frame of one uncompressed block. `header` is the frame descriptor in
+ * hex.
+ */
 function lz4Frame(header: string): Uint8Array {
   return batchWith(Compression.LZ4, (records) => {
     const length = new Uint8Array(4);
@@ -94,7 +97,7 @@ const followedBy = (compression: CompressionId, rest: (own: Uint8Array) => Uint8
     return join(own, rest(own));
   });
 
-/** What other programs than Kafka's clients may send: some of it no client for Java can read. */
+/** Compressed data that third-party clients may send. The Java client cannot read some of it. */
 const COMPRESSED_SETS: Record<string, Uint8Array> = {
   "lz4, independent blocks": lz4Frame("604082"),
   "lz4, dependent blocks": lz4Frame("4040c0"),
@@ -108,9 +111,9 @@ const COMPRESSED_SETS: Record<string, Uint8Array> = {
     (["gzip", "snappy", "lz4", "zstd"] as const).flatMap((name) => {
       const codec = Compression[name.toUpperCase() as Uppercase<typeof name>];
       return [
-        [`${name}, itself behind it`, followedBy(codec, (own) => own)],
-        [`${name}, padding behind it`, followedBy(codec, () => new Uint8Array(40))],
-        [`${name}, nothing compressed behind it`, followedBy(codec, () => compress(codec, join()))],
+        [`${name}, followed by a copy`, followedBy(codec, (own) => own)],
+        [`${name}, followed by padding`, followedBy(codec, () => new Uint8Array(40))],
+        [`${name}, followed by an empty stream`, followedBy(codec, () => compress(codec, join()))],
       ];
     }),
   ),
@@ -118,7 +121,7 @@ const COMPRESSED_SETS: Record<string, Uint8Array> = {
 
 const SMALLEST = -(2n ** 63n);
 
-/** Times that a record may claim, in milliseconds since 1970. */
+/** Record timestamps to test, as Unix time in milliseconds. */
 const TIMES: readonly bigint[] = [
   SMALLEST,
   SMALLEST + 1n,
@@ -135,7 +138,7 @@ const TIMES: readonly bigint[] = [
   -SMALLEST - 1n,
 ];
 
-/** A batch of one record with a time, which its header repeats. */
+/** Returns a batch of one record, with `time` as its base and max timestamp. */
 function batchAt(time: bigint, compression: CompressionId): Uint8Array {
   const batch = new BatchView(someBatch(1, { compression }));
   for (const at of [27, 35]) batch.view.setBigInt64(at, time);
@@ -159,7 +162,7 @@ export async function askProduce(target: Target): Promise<void> {
   for (const [name, configs] of topics) await asker.create(name, configs);
   for (const [label, records] of Object.entries(RECORD_SETS)) {
     if (records === null) {
-      // Kafka never answers: each such question lasts as long as the time-out.
+      // Kafka never responds, so each of these cases runs until the timeout.
       await asker.into(label, NULL_VERSIONS, "produce-plain", records);
       continue;
     }
@@ -176,7 +179,8 @@ export async function askProduce(target: Target): Promise<void> {
       await asker.into(`gzip, time ${time}`, [9], name, batchAt(time, Compression.GZIP));
     }
   }
-  // Only one batch is to have the latest time: of two in one millisecond, the first would be found.
+  // Only one batch may have the max timestamp: if two shared a millisecond, the lookup would return
+  // the first.
   await fill(target, "produce-appendtime", 0, [someBatch(1), someBatch(1)]);
   for (const [name] of topics) await askLog(asker, name);
   await askRequests(asker);
@@ -186,7 +190,7 @@ export async function askProduce(target: Target): Promise<void> {
   await deleteTopics(target, topics.map(([name]) => name));
 }
 
-/** What the log holds after all that. */
+/** Compares the resulting offsets and log contents. */
 async function askLog({ target }: Asker, name: string): Promise<void> {
   for (const timestamp of [-1, -2, -3, -4, -5, 0, BASE_TIME, BASE_TIME + 2]) {
     const partitions = [{ partitionIndex: 0, timestamp }];
@@ -222,7 +226,7 @@ async function askRequests(asker: Asker): Promise<void> {
     await ask("partition -1", [topic("produce-two", -1)]);
     await ask("unknown topic", [topic("produce-none", 0)]);
     await ask("known and unknown", [topic("produce-two", 0, 7), topic("produce-none", 0)]);
-    await ask("impossible name", [topic("a b", 0)]);
+    await ask("invalid name", [topic("a b", 0)]);
     await ask("empty name", [topic("", 0)]);
     for (const acks of [1, 2, -2, 100]) {
       await ask(`acks ${acks}`, [topic("produce-two", 0)], { acks });
@@ -230,9 +234,9 @@ async function askRequests(asker: Asker): Promise<void> {
     for (const timeoutMs of [0, -1, 1]) {
       await ask(`timeout ${timeoutMs}`, [topic("produce-two", 0)], { timeoutMs });
     }
-    await ask("good and broken", [asker.topic(version, "produce-two", [
+    await ask("valid and corrupt", [asker.topic(version, "produce-two", [
       { index: 0, records },
-      { index: 1, records: RECORD_SETS["checksum wrong"] },
+      { index: 1, records: RECORD_SETS["invalid CRC"] },
     ])]);
     await ask("metadata topic", [topic("__cluster_metadata", 0)]);
     await ask("transactional id, plain batch", [topic("produce-two", 0)], {
@@ -305,14 +309,14 @@ async function askSequences(asker: Asker): Promise<void> {
   }
 }
 
-/** Kafka answers COORDINATOR_LOAD_IN_PROGRESS until it has its first block of producer ids. */
+/** Kafka returns COORDINATOR_LOAD_IN_PROGRESS until it has its first block of producer ids. */
 export async function untilProducerIds(target: Target): Promise<void> {
   const body = { transactionalId: null, transactionTimeoutMs: 60_000 };
   for (let attempt = 0; attempt < PRODUCER_ID_ATTEMPTS_MAX; attempt++) {
     if ((await target.get(InitProducerId, 4, body)).errorCode === 0) return;
     await new Promise((resolve) => setTimeout(resolve, PRODUCER_ID_PAUSE_MS));
   }
-  throw new Error(`${target.name} gives no producer ids`);
+  throw new Error(`${target.name}: timed out waiting for a producer id`);
 }
 
 async function askInitProducerId(target: Target): Promise<void> {

@@ -6,9 +6,9 @@ import {
 } from "../../../../protocol/messages/50_describe_user_scram_credentials.ts";
 import type { Target } from "../target.ts";
 
-/** Types and names of an entity; null is the default. */
+/** The types and names of a quota entity. A null name is the default entity. */
 type Parts = readonly (readonly [type: string, name: string | null])[];
-/** Quotas by key; null removes. */
+/** Quota values by key. Null removes a quota. */
 type Values = Readonly<Record<string, number | null>>;
 type Change = readonly [Parts, Values];
 type Filter = readonly (readonly [type: string, matchType: number, match: string | null])[];
@@ -17,11 +17,11 @@ const EXACT = 0;
 const DEFAULT = 1;
 const SPECIFIED = 2;
 
-/** How often, and how far apart in milliseconds, is asked whether the broker has heard of a change. */
+/** Limit and interval for polling until the broker has applied a change. */
 const ATTEMPTS_MAX = 200;
 const PAUSE_MS = 10;
 
-/** Names that no client of the other questions has. */
+/** No client in the other suites uses these names. */
 const PARTS: readonly Parts[] = [
   [["user", "alice"]],
   [["user", null]],
@@ -40,7 +40,7 @@ const ADDRESSES: readonly Parts[] = [
   [["ip", "2001:db8::1"]],
 ];
 
-/** Far beyond what the questions come to, since some of these are everybody's quotas. */
+/** Far above the test's traffic, because default quotas apply to every client. */
 const PLENTY = 1_000_000_000;
 
 const entityOf = (parts: Parts) =>
@@ -63,14 +63,14 @@ const filterOf = (filter: Filter, strict: boolean) => ({
   strict,
 });
 
-/** Waits until the broker itself has heard of so many entities. */
+/** Waits until the broker reports exactly `entities` quota entities. */
 async function heardOf(target: Target, entities: number): Promise<void> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     const { entries } = await target.get(DescribeClientQuotas, 1, filterOf([], false));
     if (entries?.length === entities) return;
     await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
   }
-  throw new Error(`${target.name} did not come to ${entities} entities with quotas`);
+  throw new Error(`${target.name}: timed out waiting for ${entities} quota entities`);
 }
 
 async function describeAll(target: Target, when: string): Promise<void> {
@@ -93,12 +93,12 @@ const FILTERS: Readonly<Record<string, Filter>> = {
   address: [["ip", EXACT, "10.1.2.3"]],
   "default address": [["ip", DEFAULT, null]],
   "empty name": [["user", EXACT, ""]],
-  // What is no filter.
+  // Invalid filters.
   "empty type": [["", EXACT, "a"]],
   "type twice": [["user", EXACT, "a"], ["user", SPECIFIED, null]],
   "unknown type": [["team", EXACT, "a"]],
   "unknown type twice": [["team", EXACT, "a"], ["team", EXACT, "a"]],
-  "unknown type after a wrong match": [["user", EXACT, null], ["team", EXACT, "a"]],
+  "unknown type after an invalid match": [["user", EXACT, null], ["team", EXACT, "a"]],
   "exact without a name": [["user", EXACT, null]],
   "default with a name": [["user", DEFAULT, "a"]],
   "any with a name": [["user", SPECIFIED, "a"]],
@@ -116,23 +116,23 @@ const WRONG: Readonly<Record<string, readonly Change[]>> = {
   "unknown type": [[[["team", "a"]], { producer_byte_rate: 1 }]],
   "address and user": [[[["ip", "10.1.2.3"], ["user", "a"]], { producer_byte_rate: 1 }]],
   "address and client": [[[["ip", null], ["client-id", null]], { connection_creation_rate: 1 }]],
-  "no address": [[[["ip", "no address at all"]], { connection_creation_rate: 1 }]],
+  "invalid address": [[[["ip", "no address at all"]], { connection_creation_rate: 1 }]],
   "a user's key for an address": [[[["ip", "10.1.2.3"]], { producer_byte_rate: 1 }]],
   "an address's key for a user": [[[["user", "a"]], { connection_creation_rate: 1 }]],
   "unknown key": [[[["user", "a"]], { no_such_rate: 1 }]],
   "unknown key removed": [[[["user", "a"]], { no_such_rate: null }]],
-  "key that was not there removed": [[[["user", "a"]], { producer_byte_rate: null }]],
+  "unset key removed": [[[["user", "a"]], { producer_byte_rate: null }]],
   zero: [[[["user", "a"]], { producer_byte_rate: 0 }]],
   "less than zero": [[[["user", "a"]], { request_percentage: -0.5 }]],
   fraction: [[[["user", "a"]], { consumer_byte_rate: 1.5 }]],
   "fraction of connections": [[[["ip", "10.1.2.3"]], { connection_creation_rate: 1.5 }]],
   "too large a rate": [[[["user", "a"]], { consumer_byte_rate: 1e19 }]],
   "too many connections": [[[["ip", "10.1.2.3"]], { connection_creation_rate: 2147483648 }]],
-  "one of two keys wrong": [[[["user", "a"]], {
+  "one of two keys invalid": [[[["user", "a"]], {
     producer_byte_rate: PLENTY,
     request_percentage: 0,
   }]],
-  "one of two entities wrong": [
+  "one of two entities invalid": [
     [[["user", "b"]], { producer_byte_rate: 0 }],
     [[["user", ""]], { producer_byte_rate: PLENTY }],
   ],
@@ -143,7 +143,7 @@ const WRONG: Readonly<Record<string, readonly Change[]>> = {
 async function askWrong(target: Target): Promise<void> {
   for (const [label, changes] of Object.entries(WRONG)) {
     for (const validateOnly of [true, false]) {
-      const full = validateOnly ? `${label}, only validated` : label;
+      const full = validateOnly ? `${label}, validate only` : label;
       await target.every(full, AlterClientQuotas, bodyOf(changes, validateOnly));
     }
   }
@@ -169,7 +169,7 @@ const USERS: Readonly<Record<string, readonly string[] | null>> = {
 };
 
 export async function askQuotas(target: Target): Promise<void> {
-  await describeAll(target, "at the beginning");
+  await describeAll(target, "initially");
   await askWrong(target);
   const changes: Change[] = [
     ...PARTS.map((parts, i): Change => [parts, {
@@ -179,10 +179,10 @@ export async function askQuotas(target: Target): Promise<void> {
     }]),
     ...ADDRESSES.map((parts, i): Change => [parts, { connection_creation_rate: 1_000_000 + i }]),
   ];
-  await target.every("many, only validated", AlterClientQuotas, bodyOf(changes, true));
+  await target.every("many, validate only", AlterClientQuotas, bodyOf(changes, true));
   await target.ask("many", AlterClientQuotas, 1, bodyOf(changes));
   await heardOf(target, changes.length);
-  await describeAll(target, "when there are many");
+  await describeAll(target, "after adding many");
   for (const [label, filter] of Object.entries(FILTERS)) {
     for (const strict of [false, true]) {
       const full = `by ${label}${strict ? ", strict" : ""}`;
@@ -202,14 +202,14 @@ export async function askQuotas(target: Target): Promise<void> {
     ]),
   );
   await heardOf(target, changes.length - 1);
-  await describeAll(target, "when some have changed");
+  await describeAll(target, "after changes");
   const removals = changes.map(([parts, values]): Change => [
     parts,
     Object.fromEntries(Object.keys(values).map((key) => [key, null])),
   ]);
   await target.ask("all removed", AlterClientQuotas, 1, bodyOf(removals));
   await heardOf(target, 0);
-  await describeAll(target, "when none is left");
+  await describeAll(target, "after removing all");
   for (const [label, users] of Object.entries(USERS)) {
     await target.every(label, DescribeUserScramCredentials, {
       users: users?.map((name) => ({ name })) ?? null,

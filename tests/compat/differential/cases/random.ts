@@ -1,10 +1,10 @@
 /**
- * Requests drawn at random from the declarations of their APIs, with values that mean something:
- * topics that exist or not, offsets around the ends, epochs around the present one. What nobody
- * thought of asking is asked here. The seed is fixed, and both brokers get the same requests.
+ * Random requests generated from the API schemas, with meaningful values: known and unknown topics,
+ * offsets near the ends of the log, and epochs near the current one. They cover combinations that
+ * the handwritten cases miss. The seed is fixed, so both brokers get the same requests.
  *
- * A broker hears of the controller's decisions a moment later, in Kafka and here; so nothing is
- * asked of brokers that depends on what was just decided.
+ * In both Kafka and Takhin, brokers apply metadata changes asynchronously, so no request depends on
+ * a change that was just made.
  */
 import { apiEntry } from "../../../../broker/dispatch/api_table.ts";
 import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
@@ -18,13 +18,13 @@ import { untilProducerIds } from "./produce.ts";
 
 const SEED = 777;
 const REQUESTS_PER_VERSION = 20;
-/** How many elements an array has at most. */
+/** Maximum length of a generated array. */
 const ELEMENTS_MAX = 3;
 
 const TOPICS = ["random-a", "random-b", "random-none", "a b"];
 const CHANGING_TOPICS = ["random-x", "random-y", "random-z", "random.x", "random_x", "a b"];
 
-/** Values by field, for all APIs; an API's own come before them. */
+/** Candidate values by field name. Per-API values override them. */
 const VALUES: Record<string, readonly unknown[]> = {
   name: TOPICS,
   topic: TOPICS,
@@ -57,7 +57,7 @@ const VALUES: Record<string, readonly unknown[]> = {
   acks: [1, -1, -1, 5],
   transactionalId: [null, null, null, "t"],
   records: [
-    ...Object.entries(RECORD_SETS).filter(([name]) => !/null|broken|far future/.test(name))
+    ...Object.entries(RECORD_SETS).filter(([name]) => !/null|corrupt|far future/.test(name))
       .map(([, records]) => records),
     ...[1, 2, 3].map((count) => someBatch(count)),
   ],
@@ -90,10 +90,10 @@ const VALUES: Record<string, readonly unknown[]> = {
 
 const CONFIG_NAMES = ["retention.ms", "cleanup.policy", "segment.bytes", "none", "interval.ms"];
 
-/** Values by API and field. */
+/** Candidate values by API and field name. */
 export type OwnValues = Readonly<Record<string, Readonly<Record<string, readonly unknown[]>>>>;
 
-/** Values by API and field, where they differ from those of all. */
+/** Per-API overrides of `VALUES`. */
 const OWN_VALUES: OwnValues = {
   CreateTopics: { name: CHANGING_TOPICS, configs: [[], [{ name: "retention.ms", value: "9" }]] },
   DeleteTopics: {
@@ -104,18 +104,18 @@ const OWN_VALUES: OwnValues = {
   CreatePartitions: { name: CHANGING_TOPICS },
   AlterConfigs: { name: CONFIG_NAMES },
   IncrementalAlterConfigs: { name: CONFIG_NAMES },
-  // Versions below 4 make topics that there are not, and brokers hear of it later.
+  // Versions below 4 create missing topics, which brokers see only later.
   Metadata: { name: ["random-a", "random-b", "a b"] },
   DescribeQuorum: { topicName: ["__cluster_metadata", "random-a"] },
 };
 
 /**
- * APIs whose arrays are neither null nor empty, since that means "all", and every API of whose
- * versions is asked. Acls have their own questions; ListConfigResources tells all topics.
+ * APIs to test in every version. Their arrays are never null or empty, which would mean "all". ACLs
+ * have separate suites, and ListConfigResources is omitted because it lists all topics.
  */
 const API_KEYS = [0, 1, 2, 3, 18, 19, 20, 21, 22, 23, 32, 33, 37, 43, 44, 45, 46, 55, 60, 64, 75];
 
-/** Draws requests; the same ones each time. */
+/** Generates a deterministic sequence of random requests. */
 export class Drawer {
   private readonly random = new SeededRandom(SEED);
 
@@ -128,7 +128,7 @@ export class Drawer {
     return values[Math.floor(this.random.fraction() * values.length)];
   }
 
-  /** Draws the fields that exist in a version. */
+  /** Generates the fields that exist in `version`. */
   fields(api: string, fields: Fields, version: number): Record<string, unknown> {
     const drawn: Record<string, unknown> = {};
     for (const [name, field] of Object.entries(fields)) {
@@ -191,6 +191,6 @@ async function ask(target: Target, label: string, api: Api, version: number, bod
   try {
     await target.ask(label, api, version, body);
   } catch (error) {
-    if (!(error instanceof EncodeError)) throw error; // The version cannot say it.
+    if (!(error instanceof EncodeError)) throw error; // This version cannot encode the request.
   }
 }

@@ -1,4 +1,4 @@
-/** APIs 19, 20 and 37: creating, growing and deleting topics. */
+/** APIs 19, 20 and 37: creating topics, deleting topics and adding partitions. */
 import { ZERO_UUID } from "../../../../protocol/codec/uuid.ts";
 import { CreateTopics } from "../../../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../../../protocol/messages/20_delete_topics.ts";
@@ -18,7 +18,7 @@ const assign = (...brokers: number[][]) =>
   brokers.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds }));
 const withConfig = (name: string, value: string | null) => ({ configs: [{ name, value }] });
 
-/** One topic each, by what is asked for. The name is made to be its own in each version. */
+/** Topics to create, by label. The default topic name is derived from the label and the version. */
 const CREATIONS: Record<string, Omit<TopicDraft, "name"> & { name?: string }> = {
   "one partition": { numPartitions: 1, replicationFactor: 1 },
   "five partitions": { numPartitions: 5, replicationFactor: 1 },
@@ -202,7 +202,7 @@ export async function askTopics(target: Target): Promise<void> {
   await createTopic(target, "topics_col_lide");
   for (const validateOnly of [true, false]) {
     for (const [label, draft] of Object.entries(CREATIONS)) {
-      const full = validateOnly ? `only checked, ${label}` : label;
+      const full = validateOnly ? `validate only, ${label}` : label;
       await target.every(full, CreateTopics, (version) => ({
         topics: [{
           name: draft.name ?? `topics-${label.replaceAll(/\W/g, "")}-${version}`,
@@ -241,18 +241,22 @@ async function askPartitions(target: Target): Promise<void> {
     ["zero", { name: "topics-there", count: 0 }],
     ["minus one", { name: "topics-there", count: -1 }],
     ["same", { name: "topics-there", count: 2 }],
-    ["more, only checked", { name: "topics-there", count: 4 }],
-    // More cost Kafka seconds before it refuses them.
+    ["more, validate only", { name: "topics-there", count: 4 }],
+    // Kafka takes seconds to reject a larger count.
     ["far too many", { name: "topics-there", count: 100_000 }],
     ["unknown topic", { name: "topics-none", count: 4 }],
-    ["impossible name", { name: "a b", count: 4 }],
+    ["invalid name", { name: "a b", count: 4 }],
     ["empty name", { name: "", count: 4 }],
     ["internal topic", { name: "__cluster_metadata", count: 4 }],
     ["assigned", { name: "topics-there", count: 3, assignments: [{ brokerIds: [1] }] }],
     ["assigned too few", { name: "topics-there", count: 4, assignments: [{ brokerIds: [1] }] }],
     ["assigned none", { name: "topics-there", count: 3, assignments: [] }],
-    ["assigned a stranger", { name: "topics-there", count: 3, assignments: [{ brokerIds: [9] }] }],
-    ["assigned nobody", { name: "topics-there", count: 3, assignments: [{ brokerIds: [] }] }],
+    ["assigned an unknown broker", {
+      name: "topics-there",
+      count: 3,
+      assignments: [{ brokerIds: [9] }],
+    }],
+    ["assigned no brokers", { name: "topics-there", count: 3, assignments: [{ brokerIds: [] }] }],
     ["assigned twice", { name: "topics-there", count: 3, assignments: [{ brokerIds: [1, 1] }] }],
     ["assigned two", { name: "topics-there", count: 3, assignments: [{ brokerIds: [1, 2] }] }],
   ];
@@ -311,7 +315,7 @@ async function askDeletion(target: Target): Promise<void> {
     ["neither", [{ topicId: ZERO_UUID, name: null }]],
     ["id and name", [{ topicId, name: "topics-doomed" }]],
     ["id twice", [{ topicId }, { topicId }]],
-    ["id, and name apart", [{ topicId }, { name: "topics-doomed" }]],
+    ["id and name in separate entries", [{ topicId }, { name: "topics-doomed" }]],
     ["by id", [{ topicId }]],
   ];
   for (const [label, topics] of byId) {

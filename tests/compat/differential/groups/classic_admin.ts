@@ -1,4 +1,4 @@
-/** What everybody may ask of groups: find, describe, list and delete them, in every state. */
+/** Admin APIs for groups in every state: find the coordinator, describe, list and delete. */
 import { OffsetCommit } from "../../../../protocol/messages/08_offset_commit.ts";
 import { OffsetFetch } from "../../../../protocol/messages/09_offset_fetch.ts";
 import { FindCoordinator } from "../../../../protocol/messages/10_find_coordinator.ts";
@@ -14,10 +14,10 @@ import { TOPIC_A, TOPIC_B } from "./setup.ts";
 
 const GROUP = 0;
 
-/** How long somebody waits whom nobody is going to answer. */
+/** Timeout for a request that is expected to stay pending. */
 const WAIT_MS = 60_000;
 
-/** Groups in every state that a classic group may be in, by the name of the state. */
+/** Creates a classic group in each state. Returns the group ids by state. */
 async function groupsInAllStates(peer: Peer, suffix = ""): Promise<Record<string, string>> {
   const states = ["none", "simple", "empty", "preparing", "completing", "stable", "connect"];
   const ids = Object.fromEntries(states.map((state) => [state, peer.own(state + suffix)]));
@@ -41,7 +41,7 @@ async function groupsInAllStates(peer: Peer, suffix = ""): Promise<Record<string
       topics: committed(9, new Map(), { [TOPIC_B]: [{ partition: 0 }] }),
     }, { version: 9 });
   }
-  // It waits until the end of the conversation.
+  // This request stays pending until the scenario ends.
   peer.quietly(JoinGroup, joining(ids.preparing), {
     as: `waiter${suffix}`,
     version: 3,
@@ -60,7 +60,7 @@ async function describing(peer: Peer): Promise<void> {
       includeAuthorizedOperations: true,
     }, { from: 3 });
   }
-  await peer.every("none at all", DescribeGroups, { groups: [] });
+  await peer.every("no groups", DescribeGroups, { groups: [] });
   await peer.every("empty id", DescribeGroups, { groups: [""] });
   await peer.every("all", DescribeGroups, { groups: Object.values(ids) });
   await peer.every("one twice", DescribeGroups, { groups: [ids.stable, ids.stable, ids.none] });
@@ -114,7 +114,7 @@ async function deleting(peer: Peer): Promise<void> {
     const ids = await groupsInAllStates(peer, ` ${version}`);
     const ask = (label: string, ...groupsNames: string[]) =>
       peer.ask(`${label}, ${version}`, DeleteGroups, { groupsNames }, { version });
-    await ask("none at all");
+    await ask("no groups");
     await ask("empty id", "");
     for (const [state, id] of Object.entries(ids)) {
       await ask(state, id);

@@ -1,4 +1,4 @@
-/** Joining a classic group: the first member's whole life, and every way to be refused. */
+/** Joining a classic group: the first member's lifecycle, and every reason to reject a join. */
 import { JoinGroup } from "../../../../protocol/messages/11_join_group.ts";
 import { Heartbeat } from "../../../../protocol/messages/12_heartbeat.ts";
 import { LeaveGroup } from "../../../../protocol/messages/13_leave_group.ts";
@@ -44,13 +44,13 @@ async function oneMember(peer: Peer): Promise<void> {
   await describe("describe when empty");
   await list("list when empty");
   await one.leave("leave twice");
-  await one.heartbeat("heartbeat when gone");
-  await one.sync("sync when gone");
+  await one.heartbeat("heartbeat after leaving");
+  await one.sync("sync after leaving");
   await one.join("join with the old id");
   const heir = new ClassicMember(peer, "heir", groupId);
-  await heir.join("somebody else joins the empty group");
-  await heir.sync("somebody else syncs", someAssignments(heir));
-  await describe("describe in the end");
+  await heir.join("a new member joins the empty group");
+  await heir.sync("the new member syncs", someAssignments(heir));
+  await describe("final describe");
 }
 
 async function timeouts(peer: Peer): Promise<void> {
@@ -103,7 +103,7 @@ async function refusedJoins(peer: Peer): Promise<void> {
   await ask("unknown member with instance", { memberId: "nobody", groupInstanceId: "i" });
 }
 
-/** What an existing group makes of those that do not fit. */
+/** Joins that are incompatible with an existing group. */
 async function misfits(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const one = await settleAlone(peer, "one", groupId, {
@@ -120,7 +120,7 @@ async function misfits(peer: Peer): Promise<void> {
   await ask("unknown member of another type", { memberId: "nobody", protocolType: "x" });
   await one.join("the member with another protocol", { protocols: protocols(["uniform"]) });
   await one.join("the member with another type", { protocolType: "connect" });
-  await one.heartbeat("nothing has happened to it");
+  await one.heartbeat("the member is unaffected");
   await one.leave("leave");
   const other = new ClassicMember(peer, "other", groupId, {
     protocolType: "connect",
@@ -132,7 +132,7 @@ async function misfits(peer: Peer): Promise<void> {
   await peer.ask("list", ListGroups, {});
 }
 
-/** A member that has been given its id, but has not joined with it. */
+/** A pending member has received its id but has not yet joined with it. */
 async function pendingMembers(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const describe = (label: string) => peer.ask(label, DescribeGroups, { groups: [groupId] });
@@ -160,7 +160,7 @@ async function pendingMembers(peer: Peer): Promise<void> {
   await peer.ask("join after leave", JoinGroup, joining(groupId, { memberId: third }));
 }
 
-/** As many members as a group may have, and one more. */
+/** Fills a group to its maximum size, then tries to add one more member. */
 async function fullGroup(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const one = await settleAlone(peer, "one", groupId);
@@ -174,14 +174,14 @@ async function fullGroup(peer: Peer): Promise<void> {
   await peer.ask("unknown member", JoinGroup, joining(groupId, { memberId: "nobody" }));
   await others[0].join("a member joins again");
   await others[1].leave("a member leaves");
-  await rebalance("one that fits", one, { stay: [others[0], others[2]], come: [late] });
+  await rebalance("join after a member left", one, { stay: [others[0], others[2]], come: [late] });
   await peer.ask("describe", DescribeGroups, { groups: [groupId] });
 }
 
 export const CLASSIC_JOIN: readonly Conversation[] = [
   { title: "one member", levels: ALL_LEVELS, talk: oneMember },
   { title: "timeouts", levels: ALL_LEVELS, talk: timeouts },
-  { title: "refused joins", levels: ALL_LEVELS, talk: refusedJoins },
+  { title: "rejected joins", levels: ALL_LEVELS, talk: refusedJoins },
   { title: "misfits", levels: ALL_LEVELS, talk: misfits },
   { title: "pending members", levels: MEMBER_ID_LEVELS, talk: pendingMembers },
   { title: "full group", levels: [2, 4, 9], talk: fullGroup },

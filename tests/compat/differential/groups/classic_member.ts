@@ -1,4 +1,4 @@
-/** One member of a classic group in a conversation: it remembers its id and its generation. */
+/** A classic group member in a scenario. It tracks its member id and generation. */
 import { JoinGroup, type JoinGroupRequest } from "../../../../protocol/messages/11_join_group.ts";
 import { Heartbeat, type HeartbeatRequest } from "../../../../protocol/messages/12_heartbeat.ts";
 import { LeaveGroup } from "../../../../protocol/messages/13_leave_group.ts";
@@ -10,7 +10,7 @@ import { subscription } from "./requests.ts";
 type Fields<T> = Partial<Omit<T, "unknownTaggedFields">>;
 type JoinFields = Fields<JoinGroupRequest>;
 
-/** Long enough for every conversation that does not wait for it. */
+/** Long enough not to expire in scenarios that do not test expiration. */
 const SESSION_MS = 30_000;
 
 const MEMBER_ID_REQUIRED_VERSION = 4;
@@ -18,12 +18,12 @@ const PROTOCOL_VERSION = 5;
 
 export const SOME_METADATA = subscription(["some-topic"], { version: 0 });
 
-/** Protocols of the given names, all with the same metadata. */
+/** Returns protocols with the given names and the same metadata. */
 export function protocols(names: readonly string[], metadata = SOME_METADATA) {
   return names.map((name) => ({ name, metadata }));
 }
 
-/** JoinGroup of somebody who is not a member yet, unless it says otherwise. */
+/** Builds a new member's JoinGroup request. `rest` overrides its fields. */
 export function joining(groupId: string, rest: JoinFields = {}) {
   const { groupInstanceId = null, ...others } = rest;
   return {
@@ -38,7 +38,7 @@ export function joining(groupId: string, rest: JoinFields = {}) {
   };
 }
 
-/** LeaveGroup of one member. */
+/** Builds a LeaveGroup request for one member. */
 export function leaving(version: number, groupId: string, memberId: string) {
   return version < 3 ? { groupId, memberId } : { groupId, members: [{ memberId }] };
 }
@@ -46,18 +46,18 @@ export function leaving(version: number, groupId: string, memberId: string) {
 export class ClassicMember {
   memberId = "";
   generationId = -1;
-  /** Whether it has asked to join: it is not asked what the broker has answered. */
+  /** True once a JoinGroup request was sent, whatever the response was. */
   private hasJoined = false;
 
   constructor(
     readonly peer: Peer,
-    /** Its connection and its client id. */
+    /** The name of the connection, which is also the client id. */
     readonly name: string,
     readonly groupId: string,
     readonly traits: JoinFields = {},
   ) {}
 
-  /** Joins; in versions that want to know the member's id, twice. */
+  /** Joins the group. In versions that require a member id, the first join takes two requests. */
   async join(label: string, rest: JoinFields & AskOptions = {}): Promise<void> {
     const { version = this.peer.version(JoinGroup), as = this.name, timeoutMs, ...fields } = rest;
     const traits = { ...this.traits, ...fields };
@@ -81,7 +81,7 @@ export class ClassicMember {
     this.generationId = answer.generationId;
   }
 
-  /** Syncs. `assignments` are those that a leader gives, by the member's id. */
+  /** Sends SyncGroup. The leader passes `assignments`, keyed by member id. */
   async sync(
     label: string,
     assignments: Readonly<Record<string, Uint8Array>> = {},
@@ -125,14 +125,17 @@ export class ClassicMember {
   }
 }
 
-/** Every member gets two bytes of its own: which, tells who has been given what. */
+/**
+ * Returns a distinct two-byte assignment for each member, so that responses show which one it
+ * received.
+ */
 export function someAssignments(...members: readonly ClassicMember[]): Record<string, Uint8Array> {
   return Object.fromEntries(members.map(({ memberId }, i) => [memberId, new Uint8Array([i, 7])]));
 }
 
 /**
- * Describes a group once it is in a state with so many members. A member that waits for the others
- * is counted, one that has only been given an id is not.
+ * Describes a group once it has the given state and member count. Members waiting in JoinGroup
+ * count; pending members that only have an id do not.
  */
 export async function untilState(
   peer: Peer,
@@ -148,7 +151,7 @@ export async function untilState(
   );
 }
 
-/** The ways of a member that is alone in its group, up to the point where it is stable. */
+/** Joins and syncs a single member, which leaves its group stable. */
 export async function settleAlone(
   peer: Peer,
   name: string,
@@ -162,8 +165,8 @@ export async function settleAlone(
 }
 
 /**
- * Lets members rebalance together: newcomers join, then those who are there already, last the
- * leader. All are stable after it.
+ * Runs a full rebalance: new members join, then existing followers, then the leader. The group is
+ * stable afterward.
  */
 export async function rebalance(
   label: string,
@@ -173,11 +176,11 @@ export async function rebalance(
   const { peer, groupId } = leader;
   const joins: Promise<void>[] = [];
   for (const [i, member] of come.entries()) {
-    joins.push(member.join(`${label}: ${member.name} comes`));
+    joins.push(member.join(`${label}: ${member.name} joins`));
     await untilState(peer, groupId, "PreparingRebalance", stay.length + i + 2);
   }
   for (const member of [...stay, leader]) {
-    joins.push(member.join(`${label}: ${member.name} joins again`));
+    joins.push(member.join(`${label}: ${member.name} rejoins`));
   }
   await Promise.all(joins);
   const followers = [...stay, ...come];

@@ -1,4 +1,7 @@
-/** Rebalances of a classic group with several members: who waits, who is told to join again. */
+/**
+ * Classic group rebalances with several members: which requests wait, and which members must
+ * rejoin.
+ */
 import { JoinGroup } from "../../../../protocol/messages/11_join_group.ts";
 import { Heartbeat } from "../../../../protocol/messages/12_heartbeat.ts";
 import { LeaveGroup } from "../../../../protocol/messages/13_leave_group.ts";
@@ -27,7 +30,7 @@ async function twoMembers(peer: Peer): Promise<void> {
   const two = new ClassicMember(peer, "two", groupId);
   const second = two.join("two joins");
   await untilState(peer, groupId, "PreparingRebalance", 2);
-  await one.heartbeat("one is told to join again");
+  await one.heartbeat("one must rejoin");
   await one.sync("one syncs while preparing", someAssignments(one));
   await one.join("one joins again");
   await second;
@@ -40,22 +43,22 @@ async function twoMembers(peer: Peer): Promise<void> {
   await describe("describe with two");
   await two.join("two joins again with the same metadata");
   await two.sync("two syncs again");
-  await one.heartbeat("one has not noticed");
+  await one.heartbeat("one is unaffected");
 
   const changed = two.join("two joins again with other metadata", {
     protocols: protocols(["range"], OTHER_METADATA),
   });
   await untilState(peer, groupId, "PreparingRebalance", 2);
-  await one.heartbeat("one is told of two's other metadata");
-  await one.join("one joins for two");
+  await one.heartbeat("one must rejoin after two's metadata changed");
+  await one.join("one rejoins after two's change");
   await changed;
-  const waiting = two.sync("two waits for assignments that do not come");
+  const waiting = two.sync("two waits for assignments that never arrive");
   await one.join("one joins again while completing, unchanged");
   const again = one.join("one joins again while completing, changed", {
     protocols: protocols(["range"], OTHER_METADATA),
   });
   await waiting;
-  await two.heartbeat("two is told to join");
+  await two.heartbeat("two must rejoin");
   await two.join("two joins after that");
   await again;
   await one.sync("one syncs without assignments");
@@ -64,11 +67,11 @@ async function twoMembers(peer: Peer): Promise<void> {
 
   const led = one.join("the leader joins again, unchanged");
   await untilState(peer, groupId, "PreparingRebalance", 2);
-  await two.heartbeat("two is told that the leader wants a round");
+  await two.heartbeat("two must rejoin after the leader rejoined");
   await two.leave("two leaves instead");
   await led;
   await one.sync("one syncs alone again", someAssignments(one));
-  await describe("describe in the end");
+  await describe("final describe");
 }
 
 async function refusedSyncs(peer: Peer): Promise<void> {
@@ -108,10 +111,10 @@ async function refusedSyncs(peer: Peer): Promise<void> {
         memberId: "nobody",
       });
     }
-    await one.heartbeat(`${state}: nothing has happened`);
-    if (state === "stable") await one.join("a new round");
+    await one.heartbeat(`${state}: the member is unaffected`);
+    if (state === "stable") await one.join("start a rebalance");
   }
-  await ask("assignments for strangers", {
+  await ask("assignments for unknown members", {
     assignments: [
       { memberId: "nobody", assignment: new Uint8Array([1]) },
       { memberId: one.memberId, assignment: new Uint8Array([2]) },
@@ -150,29 +153,34 @@ async function refusedLeaves(peer: Peer): Promise<void> {
   await ask("empty member id", groupId, "");
   await ask("unknown member", groupId, "nobody");
   if (version >= 3) {
-    await peer.ask("nobody at all", LeaveGroup, { groupId, members: [] });
-    await peer.ask("unknown group, nobody", LeaveGroup, { groupId: peer.own("none"), members: [] });
+    await peer.ask("no members", LeaveGroup, { groupId, members: [] });
+    await peer.ask("unknown group, no members", LeaveGroup, {
+      groupId: peer.own("none"),
+      members: [],
+    });
     const { memberId } = one;
     const instance = { memberId, groupInstanceId: "i" };
     await peer.ask("unknown instance", LeaveGroup, { groupId, members: [instance] });
-    await one.heartbeat("still there");
+    await one.heartbeat("still a member");
     const twice = [{ memberId }, { memberId: "nobody" }, { memberId }];
-    await peer.ask("one twice and a stranger", LeaveGroup, { groupId, members: twice });
+    await peer.ask("duplicate and unknown members", LeaveGroup, { groupId, members: twice });
   }
   await peer.ask("describe", DescribeGroups, { groups: [groupId] });
 }
 
-/** Members that leave while others wait for them, and one that leaves while it waits itself. */
+/**
+ * Members leave while others are waiting for them, and one leaves while its own join is pending.
+ */
 async function leavingMidway(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const one = await settleAlone(peer, "one", groupId);
   const two = new ClassicMember(peer, "two", groupId);
   const three = new ClassicMember(peer, "three", groupId);
-  await rebalance("three of them", one, { come: [two, three] });
+  await rebalance("three members", one, { come: [two, three] });
   await three.leave("three leaves a stable group");
   await untilState(peer, groupId, "PreparingRebalance", 2);
   const waiting = one.join("one waits");
-  await two.heartbeat("two is told");
+  await two.heartbeat("two must rejoin");
   await two.leave("two leaves while one waits");
   await waiting;
   await one.sync("one syncs", someAssignments(one));
@@ -195,7 +203,7 @@ async function leavingMidway(peer: Peer): Promise<void> {
   await peer.ask("describe", DescribeGroups, { groups: [groupId] });
 }
 
-/** Somebody new joins while the others have not synced yet. */
+/** A new member joins before the existing members have synced. */
 async function joiningMidway(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const one = new ClassicMember(peer, "one", groupId);
@@ -204,7 +212,7 @@ async function joiningMidway(peer: Peer): Promise<void> {
   const second = two.join("two joins while completing");
   await untilState(peer, groupId, "PreparingRebalance", 2);
   await one.sync("one's sync comes too late", someAssignments(one));
-  await one.heartbeat("one is told");
+  await one.heartbeat("one must rejoin");
   await one.join("one joins again");
   await second;
   const synced = two.sync("two waits");
@@ -212,7 +220,9 @@ async function joiningMidway(peer: Peer): Promise<void> {
   const third = three.join("three joins while two waits");
   await synced;
   await untilState(peer, groupId, "PreparingRebalance", 3);
-  const joins = [one, two].map((member) => member.join(`${member.name} joins for three`));
+  const joins = [one, two].map((member) =>
+    member.join(`${member.name} rejoins after three joined`)
+  );
   await Promise.all([...joins, third]);
   const syncs = [two, three].map((member) => member.sync(`${member.name} syncs`));
   syncs.push(one.sync("one syncs for all", someAssignments(one, two, three)));
@@ -220,7 +230,10 @@ async function joiningMidway(peer: Peer): Promise<void> {
   await peer.ask("describe", DescribeGroups, { groups: [groupId] });
 }
 
-/** The protocol is the one that most members prefer among those that all of them have. */
+/**
+ * The coordinator selects the protocol that most members prefer among those that all members
+ * support.
+ */
 async function votes(peer: Peer): Promise<void> {
   const ballots: Record<string, string[][]> = {
     "all alike": [["a", "b"], ["a", "b"]],
@@ -244,11 +257,11 @@ async function votes(peer: Peer): Promise<void> {
     await one.join(`${label}: one joins again`);
     await Promise.all(joins);
     const misfit = joining(groupId, { protocols: protocols(["d"]) });
-    await peer.ask(`${label}: a misfit`, JoinGroup, misfit);
+    await peer.ask(`${label}: incompatible member`, JoinGroup, misfit);
   }
 }
 
-/** Consumers that keep their partitions while they rebalance tell of them in their metadata (KIP-429). */
+/** Cooperative consumers report their owned partitions in their subscription metadata (KIP-429). */
 async function cooperative(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const owning = (partitions: number[], generationId = 1) => ({
@@ -265,16 +278,16 @@ async function cooperative(peer: Peer): Promise<void> {
   const two = new ClassicMember(peer, "two", groupId, owning([]));
   const second = two.join("two joins");
   await untilState(peer, groupId, "PreparingRebalance", 2);
-  await one.join("one joins again with what it owns", owning([0, 1, 2, 3]));
+  await one.join("one rejoins with its owned partitions", owning([0, 1, 2, 3]));
   await second;
   const named = peer.level < 5 ? {} : { protocolName: "cooperative-sticky" };
   const synced = two.sync("two syncs", {}, named);
   await one.sync("one syncs", someAssignments(one, two), named);
   await synced;
-  const revoked = one.join("one joins with less", owning([0, 1], 2));
+  const revoked = one.join("one rejoins with fewer partitions", owning([0, 1], 2));
   await untilState(peer, groupId, "PreparingRebalance", 2);
-  await two.heartbeat("two is told");
-  await two.join("two joins with the same");
+  await two.heartbeat("two must rejoin");
+  await two.join("two rejoins unchanged");
   await revoked;
   await peer.ask("describe", DescribeGroups, { groups: [groupId] });
   await peer.ask("heartbeat", Heartbeat, {
@@ -286,11 +299,11 @@ async function cooperative(peer: Peer): Promise<void> {
 
 export const CLASSIC_ROUNDS: readonly Conversation[] = [
   { title: "two members", levels: ALL_LEVELS, talk: twoMembers },
-  { title: "refused syncs", levels: [0, 1, 2, 3, 4, 5], talk: refusedSyncs },
-  { title: "refused heartbeats", levels: [0, 1, 2, 3, 4], talk: refusedHeartbeats },
-  { title: "refused leaves", levels: [0, 1, 2, 3, 4, 5], talk: refusedLeaves },
-  { title: "leaving midway", levels: ALL_LEVELS, talk: leavingMidway },
-  { title: "joining midway", levels: SOME_LEVELS, talk: joiningMidway },
+  { title: "rejected syncs", levels: [0, 1, 2, 3, 4, 5], talk: refusedSyncs },
+  { title: "rejected heartbeats", levels: [0, 1, 2, 3, 4], talk: refusedHeartbeats },
+  { title: "rejected leaves", levels: [0, 1, 2, 3, 4, 5], talk: refusedLeaves },
+  { title: "leave during rebalance", levels: ALL_LEVELS, talk: leavingMidway },
+  { title: "join during rebalance", levels: SOME_LEVELS, talk: joiningMidway },
   { title: "votes", levels: SOME_LEVELS, talk: votes },
   { title: "cooperative", levels: SOME_LEVELS, talk: cooperative },
 ];

@@ -1,4 +1,4 @@
-/** Static members of a classic group (KIP-345): they come back, are replaced, fenced and removed. */
+/** Static members of a classic group (KIP-345): restart, replacement, fencing and removal. */
 import { OffsetCommit } from "../../../../protocol/messages/08_offset_commit.ts";
 import { JoinGroup } from "../../../../protocol/messages/11_join_group.ts";
 import { Heartbeat } from "../../../../protocol/messages/12_heartbeat.ts";
@@ -21,7 +21,7 @@ import { TOPIC_A, topicIds } from "./setup.ts";
 
 const OTHER_METADATA = subscription(["another-topic"], { version: 0 });
 
-/** Everything that a member may ask for, with an id that has been taken over or never was one. */
+/** Sends every member request with a fenced or unknown id. */
 async function askFenced(
   peer: Peer,
   label: string,
@@ -59,37 +59,37 @@ async function replaced(peer: Peer): Promise<void> {
   const describe = (label: string) => peer.ask(label, DescribeGroups, { groups: [groupId] });
   const leader = await settleAlone(peer, "leader", groupId, { groupInstanceId: "a" });
   const follower = new ClassicMember(peer, "follower", groupId, { groupInstanceId: "b" });
-  await rebalance("two static ones", leader, { come: [follower] });
-  await describe("describe two static ones");
+  await rebalance("two static members", leader, { come: [follower] });
+  await describe("describe two static members");
 
   const { memberId, generationId } = follower;
   const old = { memberId, generationId, groupInstanceId: "b" };
   follower.memberId = "";
-  await follower.join("the follower comes back");
-  await leader.heartbeat("the leader has not noticed");
+  await follower.join("the follower restarts");
+  await leader.heartbeat("the leader is unaffected");
   await describe("describe with the follower replaced");
   await askFenced(peer, "the old follower", groupId, old);
-  await askFenced(peer, "a stranger", groupId, { ...old, memberId: "nobody" });
+  await askFenced(peer, "unknown member", groupId, { ...old, memberId: "nobody" });
   await askFenced(peer, "unknown instance", groupId, { ...old, groupInstanceId: "c" });
   await follower.sync("the follower syncs");
-  await follower.heartbeat("the follower is there");
+  await follower.heartbeat("follower heartbeat");
 
   leader.memberId = "";
-  await leader.join("the leader comes back");
+  await leader.join("the leader restarts");
   await leader.sync("the leader syncs", someAssignments(leader, follower));
-  await leader.heartbeat("the leader is there");
-  await follower.heartbeat("the follower has not noticed");
+  await leader.heartbeat("leader heartbeat");
+  await follower.heartbeat("the follower is unaffected");
   await describe("describe with both replaced");
 
   const back = leader.join("the leader joins with its id");
   await untilState(peer, groupId, "PreparingRebalance", 2);
-  await follower.heartbeat("the follower is told");
-  await follower.join("the follower joins for the leader");
+  await follower.heartbeat("the follower must rejoin");
+  await follower.join("the follower rejoins");
   await back;
-  await describe("describe in the end");
+  await describe("final describe");
 }
 
-/** A member comes back without its id and says something else than before. */
+/** A static member restarts with different metadata or protocols. */
 async function replacedOtherwise(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const one = await settleAlone(peer, "one", groupId, {
@@ -100,28 +100,28 @@ async function replacedOtherwise(peer: Peer): Promise<void> {
     groupInstanceId: "b",
     protocols: protocols(["range", "sticky"]),
   });
-  await rebalance("two static ones", one, { come: [two] });
+  await rebalance("two static members", one, { come: [two] });
   two.memberId = "";
-  await two.join("two comes back with other metadata", {
+  await two.join("two restarts with different metadata", {
     protocols: protocols(["range", "sticky"], OTHER_METADATA),
   });
-  await one.heartbeat("one has not noticed");
+  await one.heartbeat("one is unaffected");
   await peer.ask("describe", DescribeGroups, { groups: [groupId] });
   two.memberId = "";
-  await peer.ask("two comes back with a misfit", JoinGroup, {
+  await peer.ask("two restarts with an incompatible protocol", JoinGroup, {
     ...joining(groupId, { groupInstanceId: "b", protocols: protocols(["uniform"]) }),
   }, { as: "two" });
-  const changed = two.join("two comes back with fewer protocols", {
+  const changed = two.join("two restarts with fewer protocols", {
     protocols: protocols(["sticky"]),
   });
   await untilState(peer, groupId, "PreparingRebalance", 2);
-  await one.heartbeat("one is told");
+  await one.heartbeat("one must rejoin");
   await one.join("one joins again");
   await changed;
-  await peer.ask("describe in the end", DescribeGroups, { groups: [groupId] });
+  await peer.ask("final describe", DescribeGroups, { groups: [groupId] });
 }
 
-/** A member comes back while the group is between two generations. */
+/** A static member is replaced during a rebalance. */
 async function replacedMidway(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const one = await settleAlone(peer, "one", groupId, { groupInstanceId: "a" });
@@ -129,33 +129,33 @@ async function replacedMidway(peer: Peer): Promise<void> {
   const waiting = two.join("two joins");
   await untilState(peer, groupId, "PreparingRebalance", 2);
   const twin = new ClassicMember(peer, "twin", groupId, { groupInstanceId: "b" });
-  const other = twin.join("two's twin joins while two waits");
+  const other = twin.join("two's replacement joins while two waits");
   await waiting;
   await one.join("one joins again");
   await other;
-  const synced = twin.sync("the twin waits");
+  const synced = twin.sync("the replacement waits");
   const third = new ClassicMember(peer, "third", groupId, { groupInstanceId: "b" });
-  const back = third.join("another twin comes while completing");
+  const back = third.join("a second replacement joins while completing");
   await synced;
   await untilState(peer, groupId, "PreparingRebalance", 2);
-  await twin.heartbeat("the twin is fenced");
-  await one.heartbeat("one is told");
-  await one.join("one joins for the other twin");
+  await twin.heartbeat("the first replacement is fenced");
+  await one.heartbeat("one must rejoin");
+  await one.join("one rejoins after the second replacement");
   await back;
-  const last = third.sync("the other twin syncs");
+  const last = third.sync("the second replacement syncs");
   await one.sync("one syncs", someAssignments(one, third));
   await last;
   await peer.ask("describe", DescribeGroups, { groups: [groupId] });
 }
 
-/** Who leads is the one that comes back while completing. */
+/** The leader is replaced in the CompletingRebalance state. */
 async function leaderReplacedMidway(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const one = new ClassicMember(peer, "one", groupId, { groupInstanceId: "a" });
   await one.join("one joins");
   const { memberId, generationId } = one;
   one.memberId = "";
-  await one.join("one comes back while completing");
+  await one.join("one restarts while completing");
   const old = { memberId, generationId, groupInstanceId: "a" };
   await askFenced(peer, "the old leader", groupId, old);
   await one.sync("one syncs", someAssignments(one));
@@ -163,7 +163,7 @@ async function leaderReplacedMidway(peer: Peer): Promise<void> {
   await peer.ask("describe", DescribeGroups, { groups: [groupId] });
 }
 
-/** Several members leave with one request, by member id or by instance id, right and wrong ones. */
+/** Removes several members in one request, by valid and invalid member ids and instance ids. */
 async function leavingTogether(peer: Peer): Promise<void> {
   for (const version of [3, 4, 5]) {
     const groupId = peer.own(`group ${version}`);
@@ -178,13 +178,13 @@ async function leavingTogether(peer: Peer): Promise<void> {
       ...members: { memberId: string; groupInstanceId?: string | null; reason?: string }[]
     ) => peer.ask(label, LeaveGroup, { groupId, members }, { version });
     await leave("nobody");
-    await leave("only strangers", { memberId: "nobody" }, {
+    await leave("only unknown members", { memberId: "nobody" }, {
       memberId: "",
       groupInstanceId: "z",
     }, { memberId: "" });
-    await one.heartbeat(`nothing has happened, ${version}`);
+    await one.heartbeat(`the member is unaffected, ${version}`);
     await leave(
-      "strangers, fenced ones and right ones",
+      "unknown, fenced and valid members",
       { memberId: "nobody" },
       { memberId: "nobody", groupInstanceId: "a" },
       { memberId: three.memberId, groupInstanceId: "a" },
@@ -194,17 +194,21 @@ async function leavingTogether(peer: Peer): Promise<void> {
       { memberId: three.memberId },
       { memberId: four.memberId, groupInstanceId: null, reason: "enough" },
     );
-    await one.heartbeat(`one is told, ${version}`);
+    await one.heartbeat(`one must rejoin, ${version}`);
     await one.join(`one joins again, ${version}`);
-    await leave("a static one by its member id", { memberId: one.memberId });
+    await leave("a static member by its member id", { memberId: one.memberId });
     await peer.ask(`describe, ${version}`, DescribeGroups, { groups: [groupId] });
   }
 }
 
 export const CLASSIC_STATIC: readonly Conversation[] = [
   { title: "replaced", levels: INSTANCE_LEVELS, talk: replaced },
-  { title: "replaced otherwise", levels: INSTANCE_LEVELS, talk: replacedOtherwise },
-  { title: "replaced midway", levels: INSTANCE_LEVELS, talk: replacedMidway },
-  { title: "leader replaced midway", levels: INSTANCE_LEVELS, talk: leaderReplacedMidway },
-  { title: "leaving together", levels: LATEST, talk: leavingTogether },
+  { title: "replaced with changes", levels: INSTANCE_LEVELS, talk: replacedOtherwise },
+  { title: "replaced during rebalance", levels: INSTANCE_LEVELS, talk: replacedMidway },
+  {
+    title: "leader replaced during rebalance",
+    levels: INSTANCE_LEVELS,
+    talk: leaderReplacedMidway,
+  },
+  { title: "batch leave", levels: LATEST, talk: leavingTogether },
 ];

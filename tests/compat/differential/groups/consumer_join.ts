@@ -1,4 +1,4 @@
-/** Joining a consumer group: one member's whole life, requests that lack something, wrong epochs. */
+/** Joining a consumer group: one member's lifecycle, incomplete requests and invalid epochs. */
 import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups.ts";
 import { ListGroups } from "../../../../protocol/messages/16_list_groups.ts";
 import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
@@ -27,7 +27,7 @@ async function oneConsumer(peer: Peer): Promise<void> {
   await list("list joined");
   await one.heartbeat("heartbeat");
   await one.acknowledge("acknowledge");
-  await one.full("say everything");
+  await one.full("full heartbeat");
   await describe(peer, "describe stable", groupId);
   await list("list stable");
   const latest = { groups: [groupId] };
@@ -40,13 +40,13 @@ async function oneConsumer(peer: Peer): Promise<void> {
   await describe(peer, "describe empty", groupId);
   await list("list empty");
   await peer.every("as a classic group, empty", DescribeGroups, latest);
-  await one.heartbeat("heartbeat when gone");
+  await one.heartbeat("heartbeat after leaving");
   await one.leave("leave twice");
   await one.join("join after leave");
-  await describe(peer, "describe in the end", groupId);
+  await describe(peer, "final describe", groupId);
 }
 
-/** In version 0 a member may leave it to the coordinator to choose its id. */
+/** In version 0, a member can let the coordinator generate its id. */
 async function memberIds(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const one = new ConsumerMember(peer, "one", groupId, {}, "");
@@ -64,7 +64,7 @@ async function memberIds(peer: Peer): Promise<void> {
   }
 }
 
-/** What is missing or wrong in the first heartbeat. */
+/** First heartbeats with missing or invalid fields. */
 async function refusedJoins(peer: Peer): Promise<void> {
   const ids = await topicIds(peer.target);
   const owned = [{ topicId: ids.get(TOPIC_A)!, partitions: [0] }];
@@ -117,17 +117,17 @@ async function refusedJoins(peer: Peer): Promise<void> {
   }
 }
 
-/** Heartbeats with epochs that are not the member's. */
+/** Heartbeats with a stale or invalid member epoch. */
 async function epochs(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const one = new ConsumerMember(peer, "one", groupId);
   await one.join("join");
   await one.join("join with another subscription", { subscribedTopicNames: [TOPIC_A, TOPIC_B] });
-  await one.full("say everything");
+  await one.full("full heartbeat");
   const { memberEpoch: current, assigned } = one;
   for (const [name, memberEpoch] of around(current, 99, 2_147_483_647).slice(1)) {
     await one.heartbeat(`epoch ${name}`, { memberEpoch });
-    await one.heartbeat(`epoch ${name}, owning what it has`, {
+    await one.heartbeat(`epoch ${name}, owning its assignment`, {
       memberEpoch,
       topicPartitions: assigned,
     });
@@ -135,22 +135,22 @@ async function epochs(peer: Peer): Promise<void> {
       memberEpoch,
       topicPartitions: [],
     });
-    await one.heartbeat(`epoch ${name}, owning too much`, {
+    await one.heartbeat(`epoch ${name}, owning extra partitions`, {
       memberEpoch,
       topicPartitions: [...assigned, { topicId: UNKNOWN_ID, partitions: [0] }],
     });
   }
   await one.heartbeat("unknown member", { memberId: "nobody" });
   await one.heartbeat("unknown member, epoch -1", { memberId: "nobody", memberEpoch: -1 });
-  await one.heartbeat("owning what it has not", {
+  await one.heartbeat("owning unassigned partitions", {
     topicPartitions: [{ topicId: UNKNOWN_ID, partitions: [0, 1] }],
   });
-  await one.heartbeat("an instance id that it has not", { instanceId: "i" });
-  await one.heartbeat("the right epoch");
+  await one.heartbeat("unexpected instance id", { instanceId: "i" });
+  await one.heartbeat("current epoch");
   const before = { memberEpoch: current };
-  await one.heartbeat("the epoch before, owning who knows what", before);
-  await one.heartbeat("the epoch before, owning nothing", { ...before, topicPartitions: [] });
-  await one.heartbeat("the epoch before, owning what it has", {
+  await one.heartbeat("previous epoch, owned partitions omitted", before);
+  await one.heartbeat("previous epoch, owning nothing", { ...before, topicPartitions: [] });
+  await one.heartbeat("previous epoch, owning its assignment", {
     ...before,
     topicPartitions: assigned,
   });
@@ -168,7 +168,7 @@ async function fullGroup(peer: Peer): Promise<void> {
   await late.leave("one too many leaves");
   await new ConsumerMember(peer, "member 0", groupId).join("a member joins again");
   await new ConsumerMember(peer, "member 1", groupId).leave("a member leaves");
-  await late.join("one that fits", { counted: true });
+  await late.join("join after a member left", { counted: true });
 }
 
 async function described(peer: Peer): Promise<void> {
@@ -182,7 +182,7 @@ async function described(peer: Peer): Promise<void> {
   await ask("unknown", [none]);
   await ask("classic", [classic]);
   await ask("consumer", [consumer]);
-  await ask("none at all", []);
+  await ask("no groups", []);
   await ask("empty id", [""]);
   await ask("one twice", [consumer, consumer]);
   await ask("several", [none, classic, consumer, ""]);
@@ -192,8 +192,8 @@ async function described(peer: Peer): Promise<void> {
 export const CONSUMER_JOIN: readonly Conversation[] = [
   { title: "one consumer", levels: CONSUMER_LEVELS, talk: oneConsumer },
   { title: "consumers' ids", levels: CONSUMER_LEVELS, talk: memberIds },
-  { title: "refused consumers", levels: CONSUMER_LEVELS, talk: refusedJoins },
+  { title: "rejected consumers", levels: CONSUMER_LEVELS, talk: refusedJoins },
   { title: "consumers' epochs", levels: CONSUMER_LEVELS, talk: epochs },
-  { title: "full of consumers", levels: CONSUMER_LEVELS, talk: fullGroup },
+  { title: "full consumer group", levels: CONSUMER_LEVELS, talk: fullGroup },
   { title: "described consumers", levels: CONSUMER_LEVELS, talk: described },
 ];

@@ -1,4 +1,4 @@
-/** One member of a consumer group (KIP-848) in a conversation: it remembers its epoch and partitions. */
+/** A consumer group member (KIP-848) in a scenario. It tracks its epoch and assignment. */
 import {
   ConsumerGroupHeartbeat,
   type ConsumerGroupHeartbeatRequest,
@@ -11,16 +11,16 @@ import { TOPIC_A } from "./setup.ts";
 type Fields = Partial<Omit<ConsumerGroupHeartbeatRequest, "unknownTaggedFields">>;
 type Assignment = NonNullable<ConsumerGroupHeartbeatRequest["topicPartitions"]>;
 
-/** How often all members of a group are asked at most until nothing changes any more. */
+/** Maximum number of heartbeat rounds for a group to converge. */
 const ROUNDS_MAX = 40;
 
 const ATTEMPTS_MAX = 300;
 const PAUSE_MS = 10;
 
-/** How long a member may take to give up partitions: longer than a conversation lasts. */
+/** Time allowed for revoking partitions. It is longer than any scenario. */
 const REBALANCE_MS = 60_000;
 
-/** The heartbeat of somebody who is not a member yet, unless it says otherwise. */
+/** Builds a new member's heartbeat. `rest` overrides its fields. */
 export function firstHeartbeat(groupId: string, memberId: string, rest: Fields = {}) {
   return {
     groupId,
@@ -39,29 +39,29 @@ export class ConsumerMember {
 
   constructor(
     readonly peer: Peer,
-    /** Its connection, its client id and, unless it has got another, its member id. */
+    /** The name of the connection, which is also the client id and the default member id. */
     readonly name: string,
     readonly groupId: string,
     readonly traits: Fields = {},
     public memberId: string = name,
   ) {}
 
-  /** Joins, or joins again. */
+  /** Joins or rejoins the group. */
   join(label: string, rest: Fields & AskOptions = {}): Promise<void> {
     return this.ask(label, firstHeartbeat(this.groupId, this.memberId, this.traits), rest);
   }
 
-  /** A heartbeat that only says that the member is there. */
+  /** Sends a heartbeat with only the required fields. */
   heartbeat(label: string, rest: Fields & AskOptions = {}): Promise<void> {
     return this.ask(label, this.short(), rest);
   }
 
-  /** A heartbeat that says what it owns: all that it has been assigned, and nothing else. */
+  /** Sends a heartbeat that reports the current assignment as owned. */
   acknowledge(label: string, rest: Fields & AskOptions = {}): Promise<void> {
     return this.ask(label, { ...this.short(), topicPartitions: this.assigned }, rest);
   }
 
-  /** A heartbeat that says everything; it is answered with what the member is assigned. */
+  /** Sends a heartbeat with all fields, so that the response includes the assignment. */
   full(label: string, rest: Fields & AskOptions = {}): Promise<void> {
     const { memberEpoch, assigned: topicPartitions } = this;
     const body = firstHeartbeat(this.groupId, this.memberId, this.traits);
@@ -97,7 +97,9 @@ export class ConsumerMember {
     if (answer.assignment !== null) this.assigned = answer.assignment.topicPartitions;
   }
 
-  /** Sends a heartbeat that is not kept. Returns whether it has told anything new. */
+  /**
+   * Sends a heartbeat without saving the response. Returns true if the epoch or assignment changed.
+   */
   async pulse(): Promise<boolean> {
     const before = JSON.stringify([this.memberEpoch, this.assigned]);
     this.take(
@@ -111,7 +113,7 @@ export class ConsumerMember {
   }
 }
 
-/** Lets members send heartbeats in turn until none is told anything new any more. */
+/** Sends rounds of heartbeats until no member's epoch or assignment changes. */
 export async function settle(members: readonly ConsumerMember[]): Promise<void> {
   for (let round = 0; round < ROUNDS_MAX; round++) {
     let changed = false;
@@ -121,8 +123,8 @@ export async function settle(members: readonly ConsumerMember[]): Promise<void> 
 }
 
 /**
- * Lets a member send heartbeats until it has so many partitions, or for long enough: topics that
- * match an expression are looked for in the background.
+ * Sends heartbeats until the member has `wanted` partitions or the attempts run out. The
+ * coordinator resolves regular expressions asynchronously.
  */
 export async function untilAssigned(member: ConsumerMember, wanted: number): Promise<void> {
   const count = () => member.assigned.reduce((sum, { partitions }) => sum + partitions.length, 0);
@@ -132,7 +134,6 @@ export async function untilAssigned(member: ConsumerMember, wanted: number): Pro
   }
 }
 
-/** Describes a consumer group. */
 export function describe(
   peer: Peer,
   label: string,

@@ -1,4 +1,4 @@
-/** Offsets of consumer groups: members commit and fetch in their epochs, others may not. */
+/** Consumer group offsets: commits and fetches are validated against the member epoch. */
 import { OffsetCommit } from "../../../../protocol/messages/08_offset_commit.ts";
 import { OffsetFetch } from "../../../../protocol/messages/09_offset_fetch.ts";
 import { DeleteGroups } from "../../../../protocol/messages/42_delete_groups.ts";
@@ -9,7 +9,7 @@ import { COMMIT_LEVELS, FETCH_LEVELS, LATEST } from "./levels.ts";
 import { around, committed, type FetchDraft, fetched } from "./requests.ts";
 import { TOPIC_A, TOPIC_B, topicIds } from "./setup.ts";
 
-/** The newest heartbeat, whatever version of the offsets' APIs a conversation is about. */
+/** Heartbeats use the latest version, whichever version of the offset APIs is under test. */
 const LATEST_HEARTBEAT = { version: 1 };
 
 async function commits(peer: Peer): Promise<void> {
@@ -27,8 +27,8 @@ async function commits(peer: Peer): Promise<void> {
     });
   await one.join("join", LATEST_HEARTBEAT);
   const { memberEpoch } = one;
-  await commit("in the right epoch", {});
-  await commit("a topic that it has not", {}, TOPIC_B, 1);
+  await commit("current epoch", {});
+  await commit("unassigned topic", {}, TOPIC_B, 1);
   await commit("an unknown topic", {}, "groups-none");
   for (const [name, epoch] of around(memberEpoch, -2, -1, 0, 99)) {
     const generationIdOrMemberEpoch = epoch;
@@ -43,19 +43,21 @@ async function commits(peer: Peer): Promise<void> {
     });
   }
   if (version >= 7) await commit("with an instance id", { groupInstanceId: "i" });
-  // It keeps what it has; only its epoch goes on.
+  // The member keeps its partitions, but its epoch is bumped.
   const subscribedTopicNames = [TOPIC_A, TOPIC_B];
-  await one.heartbeat("one topic more", { subscribedTopicNames, ...LATEST_HEARTBEAT });
+  await one.heartbeat("subscribe to another topic", { subscribedTopicNames, ...LATEST_HEARTBEAT });
   await commit("in the next epoch", {});
-  await commit("in the epoch before, of what it had", { generationIdOrMemberEpoch: memberEpoch });
+  await commit("previous epoch, partition assigned earlier", {
+    generationIdOrMemberEpoch: memberEpoch,
+  });
   const before = { generationIdOrMemberEpoch: memberEpoch };
-  await commit("in the epoch before, of what it got since", before, TOPIC_B, 0);
-  await commit("in an epoch before it had anything", { generationIdOrMemberEpoch: 1 });
+  await commit("previous epoch, partition assigned later", before, TOPIC_B, 0);
+  await commit("epoch before the first assignment", { generationIdOrMemberEpoch: 1 });
   await one.heartbeat("leave", { memberEpoch: -1, ...LATEST_HEARTBEAT });
-  await commit("when gone", {});
-  await commit("by nobody when empty", { memberId: "", generationIdOrMemberEpoch: -1 });
-  await commit("by somebody when empty", { memberId: "x", generationIdOrMemberEpoch: -1 });
-  await peer.ask("what is left", OffsetFetch, fetched(10, ids, [{ groupId, topics: null }]), {
+  await commit("after leaving", {});
+  await commit("without a member id when empty", { memberId: "", generationIdOrMemberEpoch: -1 });
+  await commit("unknown member when empty", { memberId: "x", generationIdOrMemberEpoch: -1 });
+  await peer.ask("stored offsets", OffsetFetch, fetched(10, ids, [{ groupId, topics: null }]), {
     version: 10,
   });
 }
@@ -78,9 +80,9 @@ async function fetches(peer: Peer): Promise<void> {
       OffsetFetch,
       fetched(version, ids, [{ groupId, topics: { [TOPIC_A]: [0, 1] }, ...rest }], requireStable),
     );
-  await fetch("by nobody");
+  await fetch("without a member");
   if (version >= 2) await fetch("everything", { topics: null });
-  if (version >= 7) await fetch("stable ones", {}, true);
+  if (version >= 7) await fetch("require stable", {}, true);
   if (version >= 9) {
     const { memberId } = one;
     for (const [name, memberEpoch] of around(one.memberEpoch, -1, 0)) {
@@ -98,7 +100,7 @@ async function fetches(peer: Peer): Promise<void> {
   }
   await one.heartbeat("leave", { memberEpoch: -1, ...LATEST_HEARTBEAT });
   await fetch("when empty");
-  if (version >= 9) await fetch("as one that is gone", { memberId: "one", memberEpoch: 2 });
+  if (version >= 9) await fetch("as a former member", { memberId: "one", memberEpoch: 2 });
 }
 
 async function deletions(peer: Peer): Promise<void> {
@@ -112,9 +114,14 @@ async function deletions(peer: Peer): Promise<void> {
       topics: names.map((name) => ({ name, partitions: [{ partitionIndex: 0 }] })),
     });
   const left = (label: string) =>
-    peer.ask(`${label}: left`, OffsetFetch, fetched(10, ids, [{ groupId, topics: null }]), {
-      version: 10,
-    });
+    peer.ask(
+      `${label}: remaining offsets`,
+      OffsetFetch,
+      fetched(10, ids, [{ groupId, topics: null }]),
+      {
+        version: 10,
+      },
+    );
   await one.join("join");
   await peer.quietly(OffsetCommit, {
     groupId,

@@ -1,4 +1,4 @@
-/** Subscriptions by regular expression (RE2), which only version 1 of the heartbeat has. */
+/** Subscriptions by regular expression (RE2), which require version 1 of ConsumerGroupHeartbeat. */
 import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
 import type { Conversation, Peer } from "../conversation.ts";
 import {
@@ -11,7 +11,7 @@ import {
 import { LATEST } from "./levels.ts";
 import { TOPIC_A, TOPIC_B, untilCoordinatorsKnow } from "./setup.ts";
 
-/** Members whose subscription is an expression. */
+/** Creates a member that subscribes to a regular expression. */
 function matching(peer: Peer, name: string, groupId: string, regex: string): ConsumerMember {
   return new ConsumerMember(peer, name, groupId, {
     subscribedTopicNames: null,
@@ -20,7 +20,7 @@ function matching(peer: Peer, name: string, groupId: string, regex: string): Con
   });
 }
 
-/** Expressions with the number of partitions that they match of the topics of all conversations. */
+/** Expressions, each with the number of partitions that it matches in the shared topics. */
 const EXPRESSIONS: [regex: string, partitions: number][] = [
   ["groups-a", 4],
   ["groups-.", 6],
@@ -37,7 +37,7 @@ const EXPRESSIONS: [regex: string, partitions: number][] = [
   ["groups-none", 0],
 ];
 
-/** What RE2 does not understand, though Java's own expressions may. */
+/** Expressions that RE2 rejects, although java.util.regex accepts some of them. */
 const MALFORMED = [
   "(",
   "[a",
@@ -74,11 +74,11 @@ async function malformed(peer: Peer): Promise<void> {
   const member = new ConsumerMember(peer, "m", groupId);
   await member.join("join with names");
   await member.heartbeat("a bad expression later", { subscribedTopicRegex: "(" });
-  await member.heartbeat("nothing has happened");
+  await member.heartbeat("the member is unaffected");
   await describe(peer, "described with names", groupId);
 }
 
-/** Names, expressions, both and neither, one after the other. */
+/** Subscribes by name, by expression, by both and by neither. */
 async function changes(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const one = matching(peer, "one", groupId, "groups-a");
@@ -101,15 +101,15 @@ async function changes(peer: Peer): Promise<void> {
     subscribedTopicRegex: "groups-b",
     serverAssignor: "range",
   });
-  await both.join("both at once");
+  await both.join("names and expression");
   await untilAssigned(both, 6);
-  await describe(peer, "both at once: described", both.groupId);
+  await describe(peer, "names and expression: described", both.groupId);
   const empty = matching(peer, "empty", peer.own("empty"), "");
   await empty.join("an empty expression");
   await describe(peer, "an empty expression: described", empty.groupId);
 }
 
-/** Two members with one expression, and one with names. */
+/** Two members share an expression, and a third subscribes by name. */
 async function shared(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const one = matching(peer, "one", groupId, "groups-a");
@@ -132,7 +132,7 @@ async function shared(peer: Peer): Promise<void> {
   await describe(peer, "one is left", groupId);
 }
 
-/** Topics that come while somebody waits for what matches. */
+/** An expression matches a newly created topic. */
 async function comingTopics(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const prefix = peer.own("some-");
@@ -149,5 +149,5 @@ export const CONSUMER_REGEX: readonly Conversation[] = [
   { title: "malformed expressions", levels: LATEST, talk: malformed },
   { title: "changed expressions", levels: LATEST, talk: changes },
   { title: "shared expressions", levels: LATEST, talk: shared },
-  { title: "coming topics", levels: LATEST, talk: comingTopics },
+  { title: "new topics", levels: LATEST, talk: comingTopics },
 ];

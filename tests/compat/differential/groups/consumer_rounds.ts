@@ -1,4 +1,6 @@
-/** Consumer groups with several members: how partitions go from one to another, epoch by epoch. */
+/**
+ * Consumer groups with several members: how partitions are revoked and reassigned, epoch by epoch.
+ */
 import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
 import type { Conversation, Peer } from "../conversation.ts";
 import { UNKNOWN_ID } from "../target.ts";
@@ -15,29 +17,29 @@ async function twoConsumers(peer: Peer): Promise<void> {
   await one.join("one joins");
   await two.join("two joins");
   await see("two waits for one");
-  await two.heartbeat("two is not given anything yet");
+  await two.heartbeat("two has no assignment yet");
   const { assigned: before } = one;
-  await one.heartbeat("one is told to give up half");
-  await see("one has not given up yet");
-  await one.heartbeat("one says nothing of what it owns");
+  await one.heartbeat("one must revoke half");
+  await see("one has not revoked yet");
+  await one.heartbeat("one omits its owned partitions");
   await one.heartbeat("one still owns all", { topicPartitions: before });
   await two.heartbeat("two still waits");
-  await one.acknowledge("one has given up half");
-  await see("two may have the other half");
-  await two.heartbeat("two is given the other half");
-  await two.acknowledge("two has taken it");
+  await one.acknowledge("one has revoked half");
+  await see("the other half is available");
+  await two.heartbeat("two is assigned the other half");
+  await two.acknowledge("two acknowledges");
   await one.heartbeat("one is stable");
   await see("both are stable");
   const { memberEpoch } = one;
-  await one.acknowledge("the epoch before, with what it owns", { memberEpoch: memberEpoch - 1 });
-  await one.heartbeat("the epoch before, with what it owned", {
+  await one.acknowledge("previous epoch, current partitions", { memberEpoch: memberEpoch - 1 });
+  await one.heartbeat("previous epoch, previous partitions", {
     memberEpoch: memberEpoch - 1,
     topicPartitions: before,
   });
   await two.leave("two leaves");
   await see("two has left");
-  await one.heartbeat("one is given all");
-  await one.acknowledge("one has taken all");
+  await one.heartbeat("one is assigned all");
+  await one.acknowledge("one acknowledges all");
   await see("one has all");
 }
 
@@ -59,13 +61,13 @@ async function threeConsumers(peer: Peer): Promise<void> {
     await settle([members[0], members[2]]);
     const counted = { counted: serverAssignor === "uniform" };
     await describe(peer, `${serverAssignor}, two are left`, groupId, counted);
-    await members[1].join(`${members[1].name} comes back`);
+    await members[1].join(`${members[1].name} rejoins`);
     await settle(members);
     await describe(peer, `${serverAssignor}, three again`, groupId, counted);
   }
 }
 
-/** Members of one group that subscribe to different topics. */
+/** Members of one group subscribe to different topics. */
 async function subscriptions(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const traits = { serverAssignor: "range" };
@@ -77,30 +79,30 @@ async function subscriptions(peer: Peer): Promise<void> {
   await one.join("one joins for A");
   await two.join("two joins for B");
   await settle([one, two]);
-  await describe(peer, "each has its own", groupId);
+  await describe(peer, "each has its own topic", groupId);
   await one.heartbeat("one subscribes to B as well", { subscribedTopicNames: [TOPIC_A, TOPIC_B] });
   await settle([one, two]);
   await describe(peer, "one has A and shares B", groupId);
   await one.heartbeat("one subscribes in another order", {
     subscribedTopicNames: [TOPIC_B, TOPIC_A],
   });
-  await one.heartbeat("one gives up A", { subscribedTopicNames: [TOPIC_B] });
-  await describe(peer, "A is not given up yet", groupId);
+  await one.heartbeat("one unsubscribes from A", { subscribedTopicNames: [TOPIC_B] });
+  await describe(peer, "A is not revoked yet", groupId);
   await settle([one, two]);
   await describe(peer, "both share B", groupId);
   await one.heartbeat("one subscribes to nothing", { subscribedTopicNames: [] });
   await settle([one, two]);
   await describe(peer, "one has nothing", groupId);
-  await one.heartbeat("one subscribes to what there is not", {
+  await one.heartbeat("one subscribes to an unknown topic", {
     subscribedTopicNames: ["groups-none"],
   });
   await settle([one, two]);
-  await one.full("one says everything", { subscribedTopicNames: [TOPIC_A] });
+  await one.full("one sends a full heartbeat", { subscribedTopicNames: [TOPIC_A] });
   await settle([one, two]);
   await describe(peer, "one is back at A", groupId);
 }
 
-/** The assignor that most members ask for is taken. */
+/** The coordinator uses the assignor that most members request. */
 async function assignors(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const wishes: [string, string | null][] = [
@@ -117,13 +119,13 @@ async function assignors(peer: Peer): Promise<void> {
     await settle(members);
     if (name !== "two") await describe(peer, `with ${name}`, groupId, { counted: true });
   }
-  await members[0].heartbeat("one changes its mind", { serverAssignor: "uniform" });
+  await members[0].heartbeat("one changes its assignor", { serverAssignor: "uniform" });
   await settle(members);
-  await describe(peer, "one has changed its mind", groupId, { counted: true });
-  await members[0].heartbeat("an assignor that there is not", { serverAssignor: "sticky" });
+  await describe(peer, "after the assignor change", groupId, { counted: true });
+  await members[0].heartbeat("unknown assignor", { serverAssignor: "sticky" });
 }
 
-/** Fields that change without a rebalance, or with one. */
+/** Changes to member fields, only some of which trigger a rebalance. */
 async function changedTraits(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const one = new ConsumerMember(peer, "one", groupId, { rackId: "r", serverAssignor: "range" });
@@ -148,7 +150,7 @@ async function changedTraits(peer: Peer): Promise<void> {
   }
 }
 
-/** Topics that come and go while somebody is subscribed to them. */
+/** A topic is created and deleted while a member subscribes to it. */
 async function changingTopics(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const late = peer.own("late");
@@ -156,35 +158,35 @@ async function changingTopics(peer: Peer): Promise<void> {
     serverAssignor: "range",
     subscribedTopicNames: [TOPIC_B, late],
   });
-  await one.join("join before the topic is there");
-  await one.acknowledge("nothing of it yet");
+  await one.join("join before the topic exists");
+  await one.acknowledge("topic not assigned yet");
   await peer.topic("late", 2);
   await untilCoordinatorsKnow(peer.target, { [late]: 2 });
   await settle([one]);
-  await one.full("the topic is there");
+  await one.full("topic created");
   await describe(peer, "described with the topic", groupId);
   await deleteTopics(peer.target, [late]);
   await untilCoordinatorsKnow(peer.target, { [late]: 0 });
   await settle([one]);
-  await one.full("the topic is gone");
+  await one.full("topic deleted");
   await describe(peer, "described without the topic", groupId);
 }
 
-/** A member that vanishes without a word while another takes over what it gives up. */
+/** Members leave or rejoin instead of acknowledging a revocation. */
 async function givingUpAll(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const one = new ConsumerMember(peer, "one", groupId);
   const two = new ConsumerMember(peer, "two", groupId);
   await one.join("one joins");
   await two.join("two joins");
-  await one.heartbeat("one is told to give up half");
+  await one.heartbeat("one must revoke half");
   await one.leave("one leaves instead");
-  await two.heartbeat("two is given all");
-  await two.acknowledge("two has taken all");
-  await one.join("one comes back");
-  await two.heartbeat("two is told to give up half");
+  await two.heartbeat("two is assigned all");
+  await two.acknowledge("two acknowledges all");
+  await one.join("one rejoins");
+  await two.heartbeat("two must revoke half");
   await two.join("two joins again instead, owning nothing");
-  await one.heartbeat("one is given half");
+  await one.heartbeat("one is assigned half");
   await describe(peer, "described", groupId);
   await peer.ask("one without its partitions", ConsumerGroupHeartbeat, {
     groupId,
@@ -199,7 +201,7 @@ export const CONSUMER_ROUNDS: readonly Conversation[] = [
   { title: "three consumers", levels: CONSUMER_LEVELS, talk: threeConsumers },
   { title: "subscriptions", levels: CONSUMER_LEVELS, talk: subscriptions },
   { title: "assignors", levels: CONSUMER_LEVELS, talk: assignors },
-  { title: "changed traits", levels: CONSUMER_LEVELS, talk: changedTraits },
+  { title: "changed member fields", levels: CONSUMER_LEVELS, talk: changedTraits },
   { title: "changing topics", levels: CONSUMER_LEVELS, talk: changingTopics },
-  { title: "giving up all", levels: CONSUMER_LEVELS, talk: givingUpAll },
+  { title: "leave during revocation", levels: CONSUMER_LEVELS, talk: givingUpAll },
 ];

@@ -1,4 +1,7 @@
-/** Static members of a consumer group: leave for a while, come back, are in use, fenced. */
+/**
+ * Static members of a consumer group: temporary leave, restart, unreleased instance ids and
+ * fencing.
+ */
 import { LeaveGroup } from "../../../../protocol/messages/13_leave_group.ts";
 import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
 import type { Conversation, Peer } from "../conversation.ts";
@@ -14,37 +17,37 @@ async function comingBack(peer: Peer): Promise<void> {
   await one.join("one joins");
   await two.join("two joins");
   await settle([one, two]);
-  await see("two static ones");
+  await see("two static members");
   await one.join("one joins again");
-  await one.acknowledge("one is still there");
+  await one.acknowledge("one is still a member");
 
   const twin = new ConsumerMember(peer, "twin", groupId, { instanceId: "a" });
-  await twin.join("a twin of one joins");
-  await twin.heartbeat("a twin in epoch 1", { memberEpoch: 1 });
-  await twin.leave("a twin leaves");
-  await twin.leave("a twin leaves for a while", -2);
+  await twin.join("a duplicate of one joins");
+  await twin.heartbeat("the duplicate in epoch 1", { memberEpoch: 1 });
+  await twin.leave("the duplicate leaves");
+  await twin.leave("the duplicate leaves temporarily", -2);
   await one.heartbeat("one without its instance id", { instanceId: null });
   await one.heartbeat("one with another instance id", { instanceId: "c" });
 
-  await one.leave("one leaves for a while", -2);
+  await one.leave("one leaves temporarily", -2);
   await see("one is away");
-  await two.heartbeat("two has not noticed");
+  await two.heartbeat("two is unaffected");
   await one.heartbeat("one's old id", { memberEpoch: two.memberEpoch });
-  await one.leave("one leaves for a while again", -2);
-  await twin.join("the twin comes back for one");
-  await twin.acknowledge("the twin has taken it");
-  await see("the twin is there");
-  await two.heartbeat("two has not noticed the twin");
+  await one.leave("one leaves temporarily again", -2);
+  await twin.join("the duplicate replaces one");
+  await twin.acknowledge("the replacement acknowledges");
+  await see("with the replacement");
+  await two.heartbeat("two is unaffected by the replacement");
   await one.heartbeat("one is fenced", { memberEpoch: twin.memberEpoch });
   await one.leave("one leaves, though it is fenced");
-  await one.join("one wants to join again");
+  await one.join("one tries to rejoin");
 
-  await twin.leave("the twin leaves for good");
-  await two.heartbeat("two is given all");
+  await twin.leave("the replacement leaves permanently");
+  await two.heartbeat("two is assigned all");
   await see("two is left");
 }
 
-/** Whoever comes back may have changed what it wants. */
+/** A static member can restart with a different subscription. */
 async function comingBackOtherwise(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const traits = { instanceId: "a", serverAssignor: "range" };
@@ -53,27 +56,27 @@ async function comingBackOtherwise(peer: Peer): Promise<void> {
   await one.join("one joins");
   await other.join("another joins");
   await settle([one, other]);
-  await one.leave("one leaves for a while", -2);
+  await one.leave("one leaves temporarily", -2);
   const heir = new ConsumerMember(peer, "heir", groupId, {
     ...traits,
     subscribedTopicNames: [TOPIC_A, TOPIC_B],
     rackId: "r",
   });
-  await heir.join("it comes back with one topic more");
+  await heir.join("it restarts with another topic");
   await settle([heir, other]);
-  await describe(peer, "with one topic more", groupId);
-  await heir.leave("the heir leaves for a while", -2);
+  await describe(peer, "with another topic", groupId);
+  await heir.leave("the replacement leaves temporarily", -2);
   const same = new ConsumerMember(peer, "heir", groupId, traits);
-  await same.join("it comes back with the same id");
+  await same.join("it restarts with the same id");
   await settle([same, other]);
   await describe(peer, "with the same id", groupId);
-  await other.leave("the other one leaves for a while, without an instance", -2);
-  await same.leave("the static one leaves for a while", -2);
-  await other.leave("the other one leaves");
-  await describe(peer, "only one that is away", groupId);
+  await other.leave("the dynamic member leaves temporarily", -2);
+  await same.leave("the static member leaves temporarily", -2);
+  await other.leave("the dynamic member leaves");
+  await describe(peer, "only an absent static member", groupId);
 }
 
-/** Leaving by instance id, which only static members can. */
+/** Heartbeats whose instance id does not match the member id. */
 async function instances(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const one = new ConsumerMember(peer, "one", groupId, { instanceId: "a" });
@@ -93,7 +96,7 @@ async function instances(peer: Peer): Promise<void> {
   await describe(peer, "described", groupId);
 }
 
-/** Administrators remove members by LeaveGroup, which knows consumer groups as well. */
+/** Admin clients remove members with LeaveGroup, which also supports consumer groups. */
 async function removed(peer: Peer): Promise<void> {
   for (const version of [0, 2, 3, 5]) {
     const groupId = peer.own(`group ${version}`);
@@ -122,8 +125,8 @@ async function removed(peer: Peer): Promise<void> {
 }
 
 export const CONSUMER_STATIC: readonly Conversation[] = [
-  { title: "coming back", levels: CONSUMER_LEVELS, talk: comingBack },
-  { title: "coming back otherwise", levels: CONSUMER_LEVELS, talk: comingBackOtherwise },
+  { title: "static restart", levels: CONSUMER_LEVELS, talk: comingBack },
+  { title: "static restart with changes", levels: CONSUMER_LEVELS, talk: comingBackOtherwise },
   { title: "instances", levels: CONSUMER_LEVELS, talk: instances },
   { title: "removed", levels: LATEST, talk: removed },
 ];

@@ -1,4 +1,4 @@
-/** Configs of groups (resource type GROUP): what they change, and where groups are listed by them. */
+/** Group configs (resource type GROUP): their effects, and how ListConfigResources lists groups. */
 import { ListGroups } from "../../../../protocol/messages/16_list_groups.ts";
 import { DescribeConfigs } from "../../../../protocol/messages/32_describe_configs.ts";
 import { IncrementalAlterConfigs } from "../../../../protocol/messages/44_incremental_alter_configs.ts";
@@ -9,15 +9,15 @@ import { settleAlone } from "./classic_member.ts";
 import { ConsumerMember, describe } from "./consumer_member.ts";
 import { LATEST } from "./levels.ts";
 
-/** Kafka's ConfigResource type, and its operations. */
+/** Kafka's ConfigResource type and AlterConfigOp types. */
 const GROUP = 32;
 const SET = 0;
 const DELETE = 1;
 
-/** The heartbeat interval of both nodes, which is Kafka's default. */
+/** The heartbeat interval of both brokers, which is Kafka's default. */
 const INTERVAL_MS = 5_000;
 
-/** Sets configs of a group; null takes one back. */
+/** Sets group configs. A null value deletes the config. */
 export async function configure(
   peer: Peer,
   label: string,
@@ -37,7 +37,10 @@ export async function configure(
   });
 }
 
-/** Waits until the coordinator has heard of a group's heartbeat interval, and with it of all else. */
+/**
+ * Waits until the coordinator applies a group's heartbeat interval, and thus the configs changed
+ * with it.
+ */
 export function untilInterval(member: ConsumerMember, wanted: number): Promise<unknown> {
   const { peer, groupId, memberId, memberEpoch, traits: { instanceId = null } } = member;
   return peer.until(
@@ -70,8 +73,8 @@ async function effects(peer: Peer): Promise<void> {
       await peer.ask(`${label}: types ${resourceTypes}`, ListConfigResources, { resourceTypes });
     }
   };
-  await described("before there is a group");
-  await listed("before there is a group");
+  await described("before the group exists");
+  await listed("before the group exists");
   await one.join("join");
   await described("without configs");
   await listed("without configs");
@@ -91,22 +94,22 @@ async function effects(peer: Peer): Promise<void> {
     "consumer.heartbeat.interval.ms": "15000",
     "consumer.session.timeout.ms": "15000",
   });
-  await one.heartbeat("nothing has happened");
+  await one.heartbeat("the member is unaffected");
   await one.leave("leave");
   await listed("configs of an empty group");
   await one.join("join again");
-  await configure(peer, "take back", groupId, {
+  await configure(peer, "delete configs", groupId, {
     "consumer.heartbeat.interval.ms": null,
     "consumer.session.timeout.ms": null,
   });
   await untilInterval(one, INTERVAL_MS);
-  await described("in the end");
+  await described("final state");
   const classic = await settleAlone(peer, "classic", peer.own("classic"));
   await configure(peer, "configs of a classic group", classic.groupId, interval);
-  await classic.heartbeat("the classic one is there");
+  await classic.heartbeat("classic member heartbeat");
 }
 
-/** A group that waits between two assignments is assigning for as long. */
+/** A group stays in the Assigning state until its assignment interval has elapsed. */
 async function assigning(peer: Peer): Promise<void> {
   const groupId = peer.own("assigning");
   const one = new ConsumerMember(peer, "one", groupId);
@@ -119,8 +122,8 @@ async function assigning(peer: Peer): Promise<void> {
   await untilInterval(one, 6_000);
   await two.join("two joins");
   await describe(peer, "described", groupId);
-  await one.heartbeat("one is not told anything");
-  await two.heartbeat("two is not given anything");
+  await one.heartbeat("one's assignment is unchanged");
+  await two.heartbeat("two has no assignment");
   const other = peer.own("reconciling");
   await new ConsumerMember(peer, "three", other).join("three joins");
   await new ConsumerMember(peer, "four", other).join("four joins");
@@ -134,13 +137,13 @@ async function assigning(peer: Peer): Promise<void> {
       await peer.ask(`states ${statesFilter}, types ${typesFilter}`, ListGroups, body);
     }
   }
-  await configure(peer, "do not wait any more", groupId, {
+  await configure(peer, "disable the assignment interval", groupId, {
     "consumer.heartbeat.interval.ms": null,
     "consumer.assignment.interval.ms": "0",
   });
   await untilInterval(one, INTERVAL_MS);
-  await one.heartbeat("one is told to give up half");
-  await describe(peer, "described in the end", groupId);
+  await one.heartbeat("one must revoke half");
+  await describe(peer, "final describe", groupId);
 }
 
 export const GROUP_CONFIGS: readonly Conversation[] = [

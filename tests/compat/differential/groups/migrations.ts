@@ -1,4 +1,4 @@
-/** Groups that turn from the classic protocol to the new one and back while they have members. */
+/** Online migration of groups from the classic protocol to the consumer protocol and back. */
 import { OffsetCommit } from "../../../../protocol/messages/08_offset_commit.ts";
 import { OffsetFetch } from "../../../../protocol/messages/09_offset_fetch.ts";
 import { JoinGroup } from "../../../../protocol/messages/11_join_group.ts";
@@ -18,7 +18,7 @@ import { ALL_LEVELS, INSTANCE_LEVELS, LATEST } from "./levels.ts";
 import { around, assignment, committed, fetched, subscription } from "./requests.ts";
 import { TOPIC_A, TOPIC_B, topicIds } from "./setup.ts";
 
-/** A consumer of the classic protocol, as the new one wants it: a real subscription. */
+/** Returns classic JoinGroup fields with a valid subscription, which an upgrade requires. */
 const consuming = (
   topics: string[] = [TOPIC_A],
   rest: Parameters<typeof subscription>[1] = {},
@@ -28,7 +28,7 @@ const consuming = (
 
 const LATEST_HEARTBEAT = { version: 1 };
 
-/** Describes a group by both APIs, since only one of them knows it. */
+/** Describes a group with both APIs, because each supports only one group type. */
 async function see(peer: Peer, label: string, groupId: string): Promise<void> {
   await describe(peer, label, groupId, { version: 1 });
   await peer.ask(label, DescribeGroups, { groups: [groupId] }, { version: 6 });
@@ -42,40 +42,40 @@ async function upgrade(peer: Peer): Promise<void> {
   const consumer = new ConsumerMember(peer, "consumer", groupId, { serverAssignor: "range" });
   await consumer.join("a consumer joins the classic group", LATEST_HEARTBEAT);
   await see(peer, "upgraded", groupId);
-  await classic.heartbeat("the classic one is told");
-  await classic.sync("the classic one syncs in the old generation");
+  await classic.heartbeat("the classic member must rejoin");
+  await classic.sync("the classic member syncs in the old generation");
   await classic.join(
-    "the classic one joins again",
+    "the classic member rejoins",
     consuming([TOPIC_A], {
       ownedPartitions: [{ topic: TOPIC_A, partitions: [0, 1, 2, 3] }],
     }),
   );
-  await classic.heartbeat("it must give up something");
-  await classic.sync("it is given less");
+  await classic.heartbeat("it must revoke partitions");
+  await classic.sync("it is assigned fewer partitions");
   await classic.join(
-    "it has given up",
+    "it has revoked partitions",
     consuming([TOPIC_A], {
       ownedPartitions: [{ topic: TOPIC_A, partitions: [0, 1] }],
     }),
   );
   await classic.sync("it syncs again");
-  await classic.heartbeat("it is there");
-  await consumer.heartbeat("the consumer is given the rest", LATEST_HEARTBEAT);
-  await consumer.acknowledge("the consumer has taken it", LATEST_HEARTBEAT);
+  await classic.heartbeat("it is still a member");
+  await consumer.heartbeat("the consumer is assigned the rest", LATEST_HEARTBEAT);
+  await consumer.acknowledge("the consumer acknowledges", LATEST_HEARTBEAT);
   await see(peer, "both are stable", groupId);
-  await classic.heartbeat("the classic one is stable");
+  await classic.heartbeat("the classic member is stable");
   await classic.heartbeat("another generation", { generationId: classic.generationId + 5 });
   await classic.heartbeat("unknown member", { memberId: "nobody" });
   await classic.heartbeat("the consumer by the classic protocol", { memberId: "consumer" });
   await consumer.leave("the consumer leaves");
   await see(peer, "downgraded", groupId);
-  await classic.heartbeat("the classic one is told of the downgrade");
-  await classic.join("the classic one joins the classic group");
-  await classic.sync("the classic one leads", someAssignments(classic));
+  await classic.heartbeat("classic heartbeat after the downgrade");
+  await classic.join("the classic member joins the classic group");
+  await classic.sync("the classic member leads", someAssignments(classic));
   await see(peer, "classic again", groupId);
 }
 
-/** Classic members that come to a group of the new protocol. */
+/** Classic members join a group that uses the consumer protocol. */
 async function classicJoiners(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const consumer = new ConsumerMember(peer, "consumer", groupId, { serverAssignor: "range" });
@@ -85,7 +85,7 @@ async function classicJoiners(peer: Peer): Promise<void> {
   await ask("another type", { protocolType: "connect" });
   await ask("empty type", { protocolType: "" });
   await ask("no protocols", { protocols: [] });
-  await ask("metadata that is no subscription", {
+  await ask("invalid subscription metadata", {
     protocols: protocols(["range"], new Uint8Array([0])),
   });
   await ask("empty metadata", { protocols: protocols(["range"], new Uint8Array()) });
@@ -93,33 +93,33 @@ async function classicJoiners(peer: Peer): Promise<void> {
   if (peer.level >= 4) await ask("without an id", {});
   const classic = new ClassicMember(peer, "classic", groupId, consuming());
   classic.memberId = "classic";
-  await classic.join("a classic one joins");
-  await see(peer, "with a classic one", groupId);
-  await classic.sync("it is given nothing yet");
+  await classic.join("a classic member joins");
+  await see(peer, "with a classic member", groupId);
+  await classic.sync("it has no assignment yet");
   await classic.heartbeat("it waits");
-  await consumer.heartbeat("the consumer is told to give up", LATEST_HEARTBEAT);
-  await consumer.acknowledge("the consumer has given up", LATEST_HEARTBEAT);
-  await classic.heartbeat("the classic one is told");
-  await classic.join("the classic one joins again");
-  await classic.sync("the classic one is given its share");
+  await consumer.heartbeat("the consumer must revoke", LATEST_HEARTBEAT);
+  await consumer.acknowledge("the consumer has revoked", LATEST_HEARTBEAT);
+  await classic.heartbeat("the classic member must rejoin");
+  await classic.join("the classic member rejoins");
+  await classic.sync("the classic member is assigned its share");
   await classic.sync("with another protocol", {}, peer.level < 5 ? {} : { protocolName: "x" });
-  await classic.heartbeat("the classic one is there");
+  await classic.heartbeat("classic member heartbeat");
   await see(peer, "both", groupId);
   const other = new ClassicMember(peer, "other", groupId, {
     protocols: protocols(["roundrobin"], subscription([TOPIC_A])),
   });
-  await other.join("a protocol that the classic one has not");
-  await classic.leave("the classic one leaves");
+  await other.join("a protocol that the classic member does not support");
+  await classic.leave("the classic member leaves");
   await settle([consumer]);
   await see(peer, "the consumer is left", groupId);
   await consumer.heartbeat("the consumer leaves", { memberEpoch: -1, ...LATEST_HEARTBEAT });
   const heir = new ClassicMember(peer, "heir", groupId, consuming());
-  await heir.join("a classic one joins the empty group");
+  await heir.join("a classic member joins the empty group");
   await heir.sync("it leads", someAssignments(heir));
   await see(peer, "classic", groupId);
 }
 
-/** Classic members with ids that the group does not know, or knows as those of others. */
+/** Classic members use ids that are unknown or belong to other members. */
 async function strangeIds(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const consumer = new ConsumerMember(peer, "consumer", groupId, { serverAssignor: "range" });
@@ -128,13 +128,13 @@ async function strangeIds(peer: Peer): Promise<void> {
   nobody.memberId = "nobody";
   await nobody.join("an unknown id joins");
   await see(peer, "with an unknown id", groupId);
-  await consumer.heartbeat("the unknown one by the new protocol", {
+  await consumer.heartbeat("the unknown id with the consumer protocol", {
     memberId: "nobody",
     memberEpoch: nobody.generationId,
     ...LATEST_HEARTBEAT,
   });
-  await nobody.heartbeat("the unknown one by the classic protocol");
-  await see(peer, "with two of the new protocol", groupId);
+  await nobody.heartbeat("the unknown id with the classic protocol");
+  await see(peer, "with two consumer protocol members", groupId);
   await nobody.leave("it leaves");
   const thief = new ClassicMember(peer, "thief", groupId, consuming());
   thief.memberId = "consumer";
@@ -142,10 +142,10 @@ async function strangeIds(peer: Peer): Promise<void> {
   await see(peer, "with the consumer's id", groupId);
   await thief.heartbeat("a classic heartbeat");
   await consumer.heartbeat("the consumer's heartbeat", LATEST_HEARTBEAT);
-  await see(peer, "in the end", groupId);
+  await see(peer, "final state", groupId);
 }
 
-/** Groups that a consumer cannot turn into one of its kind, and one that is turned when empty. */
+/** Classic groups that may not be upgradable, and empty groups, which are converted. */
 async function misfits(peer: Peer): Promise<void> {
   const groups: Record<string, Parameters<typeof joining>[1]> = {
     "connect": { protocolType: "connect" },
@@ -163,9 +163,9 @@ async function misfits(peer: Peer): Promise<void> {
     const body = firstHeartbeat(groupId, "consumer", { serverAssignor: "range" });
     await peer.ask(`${label}: a consumer joins`, ConsumerGroupHeartbeat, body);
     await see(peer, label, groupId);
-    await member.heartbeat(`${label}: the member is there`);
+    await member.heartbeat(`${label}: member heartbeat`);
     await member.leave(`${label}: the member leaves`);
-    await see(peer, `${label} in the end`, groupId);
+    await see(peer, `${label}: final state`, groupId);
   }
   const odd = { "no assignment": BYTES, "user data": assignment(TOPIC_A, [0], BYTES) };
   for (const [label, given] of Object.entries(odd)) {
@@ -185,7 +185,7 @@ async function misfits(peer: Peer): Promise<void> {
   await consumer.join("simple: join");
   await see(peer, "simple", simple);
   await peer.ask(
-    "offsets are kept",
+    "offsets are retained",
     OffsetFetch,
     fetched(10, ids, [{
       groupId: simple,
@@ -202,26 +202,26 @@ async function misfits(peer: Peer): Promise<void> {
 
 const BYTES = new Uint8Array([1, 2, 3]);
 
-/** Classic members of a group that is in the middle of a rebalance when it is upgraded. */
+/** A classic group is upgraded during a rebalance. */
 async function midway(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const classic = new ClassicMember(peer, "classic", groupId, consuming());
   await classic.join("join");
   const consumer = new ConsumerMember(peer, "consumer", groupId, { serverAssignor: "range" });
   await consumer.join("a consumer joins while completing", LATEST_HEARTBEAT);
-  await classic.sync("the classic one syncs too late", someAssignments(classic));
-  await classic.heartbeat("it is told");
+  await classic.sync("the classic member syncs too late", someAssignments(classic));
+  await classic.heartbeat("it must rejoin");
   await classic.join("it joins again");
   await classic.sync("it syncs");
   await settle([consumer]);
-  await classic.heartbeat("it is there");
+  await classic.heartbeat("it is still a member");
   await see(peer, "both", groupId);
-  await classic.leave("the classic one leaves");
+  await classic.leave("the classic member leaves");
   await settle([consumer]);
   await see(peer, "the consumer is left", groupId);
 }
 
-/** A static member that goes from one protocol to the other. */
+/** A static member switches protocols. */
 async function staticMember(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const traits = { ...consuming(), groupInstanceId: "i" };
@@ -232,16 +232,16 @@ async function staticMember(peer: Peer): Promise<void> {
     instanceId: "i",
     serverAssignor: "range",
   });
-  await consumer.join("it comes back by the new protocol", LATEST_HEARTBEAT);
+  await consumer.join("it restarts with the consumer protocol", LATEST_HEARTBEAT);
   await see(peer, "upgraded", groupId);
-  await classic.heartbeat("its old self is fenced");
-  await consumer.acknowledge("it is there", LATEST_HEARTBEAT);
+  await classic.heartbeat("the classic instance is fenced");
+  await consumer.acknowledge("it is still a member", LATEST_HEARTBEAT);
   classic.memberId = "";
-  await classic.join("it comes back by the classic protocol");
+  await classic.join("it restarts with the classic protocol");
   await see(peer, "downgraded", groupId);
-  await consumer.heartbeat("its newer self is fenced", LATEST_HEARTBEAT);
+  await consumer.heartbeat("the consumer instance is fenced", LATEST_HEARTBEAT);
   await classic.sync("sync again", someAssignments(classic));
-  await see(peer, "in the end", groupId);
+  await see(peer, "final state", groupId);
 }
 
 /** Offsets of classic members in a consumer group. */
@@ -251,7 +251,7 @@ async function offsets(peer: Peer): Promise<void> {
   const consumer = new ConsumerMember(peer, "consumer", groupId, { serverAssignor: "range" });
   await consumer.join("a consumer joins");
   const classic = new ClassicMember(peer, "classic", groupId, consuming());
-  await classic.join("a classic one joins");
+  await classic.join("a classic member joins");
   for (const version of [2, 6, 9, 10]) {
     for (const [name, epoch] of around(classic.generationId, -1, 0, 99)) {
       await peer.ask(`epoch ${name}`, OffsetCommit, {
@@ -271,9 +271,9 @@ async function offsets(peer: Peer): Promise<void> {
 export const MIGRATIONS: readonly Conversation[] = [
   { title: "upgrade", levels: ALL_LEVELS, talk: upgrade },
   { title: "classic joiners", levels: ALL_LEVELS, talk: classicJoiners },
-  { title: "strange ids", levels: ALL_LEVELS, talk: strangeIds },
-  { title: "misfit groups", levels: LATEST, talk: misfits },
-  { title: "upgraded midway", levels: ALL_LEVELS, talk: midway },
-  { title: "static migrant", levels: INSTANCE_LEVELS, talk: staticMember },
+  { title: "unexpected member ids", levels: ALL_LEVELS, talk: strangeIds },
+  { title: "incompatible groups", levels: LATEST, talk: misfits },
+  { title: "upgraded during rebalance", levels: ALL_LEVELS, talk: midway },
+  { title: "static member migration", levels: INSTANCE_LEVELS, talk: staticMember },
   { title: "mixed offsets", levels: LATEST, talk: offsets },
 ];

@@ -1,4 +1,4 @@
-/** Questions about groups, each a conversation; the sets in which they are asked. */
+/** The suites of group scenarios. */
 import { type Conversation, hold } from "../conversation.ts";
 import type { Target } from "../target.ts";
 import { deleteTopics } from "../topics_setup.ts";
@@ -49,7 +49,7 @@ export function askOffsetsOfGroups(target: Target): Promise<void> {
   return holdWithTopics(target, [...OFFSET_COMMITS, ...OFFSET_FETCHES]);
 }
 
-/** Consumer groups: APIs 68 and 69, and the others' with groups of that kind. */
+/** Consumer groups: APIs 68 and 69, and the other group APIs applied to consumer groups. */
 export function askConsumerGroups(target: Target): Promise<void> {
   return holdWithTopics(
     target,
@@ -66,12 +66,12 @@ export function askConsumerGroups(target: Target): Promise<void> {
   );
 }
 
-/** Members that fall silent, in both protocols: all of these wait at the same time. */
+/** Member timeouts in both protocols. The scenarios wait concurrently. */
 export function askGroupTimeouts(target: Target): Promise<void> {
   return holdWithTopics(target, TIMEOUTS, () => untilCoordinatorsKnow(target, TOPICS));
 }
 
-/** Requests about groups drawn at random. */
+/** Random group requests. */
 export function askRandomGroups(target: Target): Promise<void> {
   return holdWithTopics(target, GROUP_RANDOM, () => untilCoordinatorsKnow(target, TOPICS));
 }

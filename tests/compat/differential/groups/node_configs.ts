@@ -1,10 +1,9 @@
 /**
- * What the two nodes of the differential are configured with for the sake of group conversations,
- * so that these are quick and always the same: assignments are computed at once, the bounds of
- * timeouts let members expire soon, and groups are small enough to be filled.
+ * Broker configs that make group scenarios fast and deterministic: assignments are computed
+ * immediately, short timeouts are allowed, and groups are small enough to fill.
  */
 
-/** Few enough that every coordinator's partition can be waited for, enough to have several. */
+/** More than one, but few enough to wait for each partition's coordinator. */
 export const OFFSETS_PARTITIONS = 4;
 export const GROUP_SIZE_MAX = 4;
 export const SESSION_MS_MIN = 1_000;

@@ -1,4 +1,4 @@
-/** OffsetCommit: by nobody, by members, with right and wrong generations, for all kinds of partitions. */
+/** OffsetCommit from members and non-members, with valid and invalid generations and partitions. */
 import { OffsetCommit } from "../../../../protocol/messages/08_offset_commit.ts";
 import { OffsetFetch } from "../../../../protocol/messages/09_offset_fetch.ts";
 import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups.ts";
@@ -9,12 +9,12 @@ import { COMMIT_LEVELS, LATEST } from "./levels.ts";
 import { around, committed, fetched, type OffsetDraft } from "./requests.ts";
 import { TOPIC_A, TOPIC_B, topicIds } from "./setup.ts";
 
-/** `offset.metadata.max.bytes` of both nodes: Kafka's default. */
+/** `offset.metadata.max.bytes` on both brokers, which is Kafka's default. */
 const METADATA_MAX = 4096;
 
 type Offsets = Record<string, readonly OffsetDraft[]>;
 
-/** How one commits at the level of a conversation, and looks at what that has left. */
+/** Returns helpers that commit offsets at the scenario's level and fetch the stored offsets. */
 async function committing(peer: Peer) {
   const ids = await topicIds(peer.target);
   const version = peer.version(OffsetCommit);
@@ -22,7 +22,7 @@ async function committing(peer: Peer) {
     peer.ask(label, OffsetCommit, { groupId, topics: committed(version, ids, offsets), ...rest });
   const left = (label: string, groupId: string) => {
     const body = fetched(10, ids, [{ groupId, topics: null }]);
-    return peer.ask(`${label}: what is left`, OffsetFetch, body, { version: 10 });
+    return peer.ask(`${label}: stored offsets`, OffsetFetch, body, { version: 10 });
   };
   return { version, commit, left };
 }
@@ -36,9 +36,9 @@ async function simpleCommits(peer: Peer): Promise<void> {
   const partitions: Record<string, OffsetDraft[]> = {
     "several": [0, 1, 2, 3].map((partition) => ({ partition, offset: partition * 10 })),
     "lower": [{ partition: 3, offset: 1 }],
-    "partition that there is not": [{ partition: 4 }],
+    "unknown partition": [{ partition: 4 }],
     "partition -1": [{ partition: -1 }],
-    "good and bad": [{ partition: 0, offset: 8 }, { partition: 9 }],
+    "valid and invalid": [{ partition: 0, offset: 8 }, { partition: 9 }],
     "partition twice": [{ partition: 0, offset: 8 }, { partition: 0, offset: 9 }],
     "no partitions": [],
     "offset -1": [{ partition: 1, offset: -1 }],
@@ -68,9 +68,9 @@ async function simpleCommits(peer: Peer): Promise<void> {
   await commit("two topics", groupId, { [TOPIC_A]: one, [TOPIC_B]: one });
   await commit("unknown topic", groupId, { "groups-none": one });
   await commit("known and unknown topic", groupId, { "groups-none": one, [TOPIC_B]: one });
-  await commit("impossible topic", groupId, { "a b": one });
+  await commit("invalid topic name", groupId, { "a b": one });
   await commit("empty topic", groupId, { "": one });
-  await commit("partition that there is not, unknown topic", groupId, {
+  await commit("unknown partition, unknown topic", groupId, {
     "groups-none": [{ partition: 9 }],
   });
   if (version <= 4) {
@@ -80,10 +80,10 @@ async function simpleCommits(peer: Peer): Promise<void> {
       });
     }
   }
-  await left("in the end", groupId);
+  await left("final state", groupId);
 }
 
-/** Committing without being a member, or as if one were. */
+/** Commits from non-members, some of which claim to be members. */
 async function strangers(peer: Peer): Promise<void> {
   const { version, commit, left } = await committing(peer);
   const one = { [TOPIC_A]: [{ partition: 0, offset: 4 }] };
@@ -101,7 +101,7 @@ async function strangers(peer: Peer): Promise<void> {
     }),
   };
   const simple = peer.own("simple");
-  await commit("make a simple group", simple, one);
+  await commit("create a simple group", simple, one);
   const empty = peer.own("empty");
   const leaver = await settleAlone(peer, "leaver", empty);
   await leaver.leave("leave");
@@ -139,7 +139,7 @@ async function members(peer: Peer): Promise<void> {
   await one.join("join");
   await commitAs("while completing", 1);
   await commitAs("while completing, other generation", 2, { generationIdOrMemberEpoch: 5 });
-  await commit("by nobody while completing", groupId, offset(3));
+  await commit("without a member while completing", groupId, offset(3));
   await one.sync("sync");
   await commitAs("when stable", 4);
   for (const [name, generation] of around(one.generationId, -2, -1)) {
@@ -156,27 +156,27 @@ async function members(peer: Peer): Promise<void> {
   await second;
   await commitAs("the next generation, while completing", 9);
   await one.sync("one syncs");
-  await commit("one that has not synced", groupId, offset(10), {
+  await commit("member that has not synced", groupId, offset(10), {
     memberId: two.memberId,
     generationIdOrMemberEpoch: two.generationId,
   });
-  await left("after the round", groupId);
+  await left("after the rebalance", groupId);
   await two.leave("two leaves");
   await one.leave("one leaves");
-  await commitAs("when gone", 11);
-  await commit("by nobody when empty", groupId, offset(12));
+  await commitAs("after leaving", 11);
+  await commit("without a member when empty", groupId, offset(12));
   await left("when empty", groupId);
 }
 
-/** The group without a name may have offsets, though it may not have members. */
+/** The group with an empty id can have offsets but not members. */
 async function namelessGroup(peer: Peer): Promise<void> {
   const { commit, left } = await committing(peer);
   await peer.quietly(DeleteGroups, { groupsNames: [""] });
   const one = { [TOPIC_A]: [{ partition: 0, offset: 4 }] };
-  await commit("by nobody", "", one);
+  await commit("without a member", "", one);
   await commit("by a member", "", one, { memberId: "nobody" });
   await commit("in a generation", "", one, { generationIdOrMemberEpoch: 1 });
-  await left("by nobody", "");
+  await left("without a member", "");
   await peer.ask("described", DescribeGroups, { groups: [""] });
   await peer.ask("deleted", DeleteGroups, { groupsNames: [""] });
   await left("deleted", "");

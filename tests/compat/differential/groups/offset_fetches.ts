@@ -1,4 +1,4 @@
-/** OffsetFetch and OffsetDelete: what is committed, who may ask, and what may be taken away. */
+/** OffsetFetch and OffsetDelete: committed offsets, member validation and deletion rules. */
 import { OffsetCommit } from "../../../../protocol/messages/08_offset_commit.ts";
 import { OffsetFetch } from "../../../../protocol/messages/09_offset_fetch.ts";
 import { JoinGroup } from "../../../../protocol/messages/11_join_group.ts";
@@ -20,7 +20,7 @@ import { TOPIC_A, TOPIC_B, topicIds } from "./setup.ts";
 
 type Offsets = Record<string, readonly OffsetDraft[]>;
 
-/** Commits as nobody does, without a member. */
+/** Commits offsets without joining the group. */
 async function make(peer: Peer, groupId: string, offsets: Offsets): Promise<void> {
   const topics = committed(9, new Map(), offsets);
   await peer.quietly(OffsetCommit, { groupId, topics }, { version: 9 });
@@ -45,13 +45,13 @@ async function fetches(peer: Peer): Promise<void> {
   await ask("one", { [TOPIC_A]: [0] });
   await ask("all of two topics", { [TOPIC_A]: [0, 1, 2, 3], [TOPIC_B]: [0, 1] });
   await ask("not committed", { [TOPIC_A]: [2] });
-  await ask("partition that there is not", { [TOPIC_A]: [9, 0, -1] });
+  await ask("unknown partition", { [TOPIC_A]: [9, 0, -1] });
   await ask("partition twice", { [TOPIC_A]: [0, 0] });
   await ask("unknown topic", { "groups-none": [0] });
   await ask("known and unknown topic", { "groups-none": [0, 1], [TOPIC_B]: [1] });
   await ask("no partitions", { [TOPIC_A]: [] });
   await ask("no topics", {});
-  if (version < 10) await ask("impossible topic", { "a b": [0], "": [1] });
+  if (version < 10) await ask("invalid topic name", { "a b": [0], "": [1] });
   for (const unknown of ["", peer.own("none")]) {
     const label = unknown === "" ? "empty group id" : "unknown group";
     await ask(label, { [TOPIC_A]: [0, 1] }, { groupId: unknown });
@@ -99,13 +99,13 @@ async function askSeveral(
   await ask("none");
   await ask("two", all, { groupId: other, topics: { [TOPIC_B]: [0, 1] } });
   await ask("one twice", all, { groupId, topics: { [TOPIC_A]: [0] } });
-  await ask("unknown ones", { groupId: peer.own("none"), topics: null }, all, {
+  await ask("unknown groups", { groupId: peer.own("none"), topics: null }, all, {
     groupId: "",
     topics: { [TOPIC_A]: [0] },
   });
 }
 
-/** What members of a group in each state may fetch; everybody may ask. */
+/** Fetches offsets in each group state. Classic groups do not require membership. */
 async function memberFetches(peer: Peer): Promise<void> {
   const version = peer.version(OffsetFetch);
   const ids = await topicIds(peer.target);
@@ -130,7 +130,7 @@ async function memberFetches(peer: Peer): Promise<void> {
   if (version >= 9) {
     await fetch("as a member", { memberId: one.memberId, memberEpoch: one.generationId });
     await fetch("as a member in another generation", { memberId: one.memberId, memberEpoch: 9 });
-    await fetch("as somebody", { memberId: "nobody", memberEpoch: 1 });
+    await fetch("as an unknown member", { memberId: "nobody", memberEpoch: 1 });
   }
   const two = new ClassicMember(peer, "two", groupId);
   const second = two.join("two joins");
@@ -155,7 +155,7 @@ async function deletions(peer: Peer): Promise<void> {
     });
   const left = (label: string, groupId: string) => {
     const body = fetched(10, ids, [{ groupId, topics: null }]);
-    return peer.ask(`${label}: what is left`, OffsetFetch, body, { version: 10 });
+    return peer.ask(`${label}: remaining offsets`, OffsetFetch, body, { version: 10 });
   };
   const simple = peer.own("simple");
   await make(peer, simple, SOME_OFFSETS);
@@ -166,13 +166,13 @@ async function deletions(peer: Peer): Promise<void> {
   await ask("no topics of an unknown group", peer.own("none"), {});
   await ask("no partitions", simple, { [TOPIC_A]: [] });
   await ask("unknown topic", simple, { "groups-none": [0, 1] });
-  await ask("partitions that there are not", simple, { [TOPIC_A]: [9, -1] });
+  await ask("unknown partitions", simple, { [TOPIC_A]: [9, -1] });
   await ask("not committed", simple, { [TOPIC_A]: [2] });
-  await ask("good and bad", simple, { [TOPIC_A]: [0, 9], "groups-none": [0] });
+  await ask("valid and invalid", simple, { [TOPIC_A]: [0, 9], "groups-none": [0] });
   await ask("deleted already", simple, { [TOPIC_A]: [0] });
   await ask("partition twice", simple, { [TOPIC_A]: [1, 1] });
   await left("simple", simple);
-  await ask("all that is left", simple, { [TOPIC_A]: [0, 1, 2, 3], [TOPIC_B]: [0, 1] });
+  await ask("all remaining", simple, { [TOPIC_A]: [0, 1, 2, 3], [TOPIC_B]: [0, 1] });
   await left("nothing", simple);
 
   for (const protocolType of ["consumer", "connect"]) {
@@ -202,12 +202,12 @@ async function deletions(peer: Peer): Promise<void> {
   const member = await settleAlone(peer, "odd", odd, {
     protocols: protocols(["range"], new Uint8Array([0])),
   });
-  await ask("metadata that is no subscription", odd, { [TOPIC_A]: [0], [TOPIC_B]: [1] });
+  await ask("invalid subscription metadata", odd, { [TOPIC_A]: [0], [TOPIC_B]: [1] });
   await member.leave("odd leaves");
-  await ask("metadata that is no subscription, empty", odd, { [TOPIC_A]: [0], [TOPIC_B]: [1] });
+  await ask("invalid subscription metadata, empty", odd, { [TOPIC_A]: [0], [TOPIC_B]: [1] });
 }
 
-/** With a topic, its offsets go. */
+/** Deleting a topic deletes its committed offsets. */
 async function deletedTopics(peer: Peer): Promise<void> {
   const name = await peer.topic("gone", 2);
   const ids = await topicIds(peer.target);
@@ -219,7 +219,7 @@ async function deletedTopics(peer: Peer): Promise<void> {
   await deleteTopics(peer.target, [name]);
   const fetch = fetched(9, ids, [{ groupId, topics: null }]);
   await peer.until(
-    "offsets of a deleted topic go",
+    "offsets of a deleted topic are removed",
     OffsetFetch,
     fetch,
     ({ groups: [group] }) => group?.topics.length === 1,
@@ -236,7 +236,7 @@ async function deletedTopics(peer: Peer): Promise<void> {
   await make(peer, alone, { [other]: [{ partition: 0 }] });
   await deleteTopics(peer.target, [other]);
   await peer.until(
-    "the last offsets of a group go",
+    "the last offsets of a group are removed",
     OffsetFetch,
     fetched(9, ids, [{ groupId: alone, topics: null }]),
     ({ groups: [group] }) => group?.topics.length === 0,

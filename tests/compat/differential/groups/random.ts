@@ -1,6 +1,6 @@
 /**
- * Requests about groups that are drawn at random from the declarations of their APIs. Each round has
- * groups of its own: one with a classic member, one with consumers, one with offsets only.
+ * Random group requests generated from the API schemas. Each round creates three groups: one with a
+ * classic member, one with consumers, and one with only offsets.
  */
 import { ZERO_UUID } from "../../../../protocol/codec/uuid.ts";
 import { OffsetCommit } from "../../../../protocol/messages/08_offset_commit.ts";
@@ -52,7 +52,9 @@ interface Groups {
   readonly none: string;
 }
 
-/** What is drawn; `classicId` is the id of the only member that has got one from the coordinator. */
+/**
+ * Returns the candidate values. `classicId` is the only member id that the coordinator generated.
+ */
 function values({ classic, consumer, simple, none }: Groups, classicId: string): OwnValues {
   const groups = [classic, classic, consumer, consumer, simple, none, ""];
   const epochs = [0, 1, 1, 2, 2, 3, -1, -2, 9];
@@ -99,7 +101,7 @@ function values({ classic, consumer, simple, none }: Groups, classicId: string):
       rebalanceTimeoutMs: [60_000, 60_000, 60_000, -1],
       subscribedTopicNames: topics,
       subscribedTopicRegex: [null, null, null, "", "("],
-      // With `range`, who gets what does not depend on the order of a hash map.
+      // With `range`, the assignment does not depend on hash map order.
       serverAssignor: ["range", "range", "range", "range", "sticky"],
       partitions: [0, 1, 2, 3],
     },
@@ -107,12 +109,12 @@ function values({ classic, consumer, simple, none }: Groups, classicId: string):
   };
 }
 
-/** JoinGroup is only drawn for groups that nobody is in: elsewhere it waits for the others. */
+/** JoinGroup targets only empty groups, because it would otherwise wait for the other members. */
 function joinValues(groupId: string): OwnValues {
   return {
     JoinGroup: {
       groupId: [groupId, groupId, groupId, ""],
-      // Longer than all of this takes: groups are listed by their states.
+      // Sessions must outlast the scenario, because ListGroups filters by state.
       sessionTimeoutMs: [120_000, 120_000, 120_000, SESSION_MS_MIN - 1],
       rebalanceTimeoutMs: [120_000],
       memberId: ["", "", "", "nobody"],
@@ -145,7 +147,7 @@ async function round(peer: Peer, number: number, drawer: Drawer): Promise<void> 
     for (const version of versionsOf(api)) {
       drawer.ownValues = { ...drawn, ...joinValues(own(`join ${version}`)) };
       const body = drawer.fields(api.name, api.request.fields, version);
-      // Kafka does not answer a JoinGroup that names a protocol twice.
+      // Kafka never responds to a JoinGroup request with a duplicate protocol.
       if (api.key === JoinGroup.key) body.protocols = (body.protocols as object[]).slice(0, 1);
       await peer.ask(`random ${number}`, api, body, { version });
     }

@@ -1,4 +1,4 @@
-/** Requests about groups: what differs between the versions of their APIs, and members' metadata. */
+/** Builders for version-dependent group requests and member metadata. */
 import { encode } from "../../../../protocol/codec/codec.ts";
 import { Writer } from "../../../../protocol/codec/writer.ts";
 import { ConsumerProtocolAssignment } from "../../../../protocol/data/consumer_protocol_assignment.ts";
@@ -8,7 +8,7 @@ import type { OffsetFetchRequest } from "../../../../protocol/messages/09_offset
 import type { Draft, Fields, Message } from "../../../../protocol/schema/schema.ts";
 import { UNKNOWN_ID } from "../target.ts";
 
-/** A version and what follows in it: the form of metadata in the consumers' classic protocol. */
+/** Encodes a message with a version prefix, as the classic consumer protocol does. */
 function versioned<F extends Fields>(
   message: Message<F>,
   version: number,
@@ -20,7 +20,7 @@ function versioned<F extends Fields>(
   return writer.copy();
 }
 
-/** What a consumer subscribes to, as its metadata in JoinGroup. */
+/** Encodes a subscription as JoinGroup metadata. */
 export function subscription(
   topics: readonly string[],
   { version = 3, ...rest }: Omit<Draft<typeof ConsumerProtocolSubscription>, "topics"> & {
@@ -30,7 +30,7 @@ export function subscription(
   return versioned(ConsumerProtocolSubscription, version, { topics, ...rest });
 }
 
-/** What a consumer is assigned, as in SyncGroup. */
+/** Encodes an assignment for SyncGroup. */
 export function assignment(
   topic: string,
   partitions: readonly number[],
@@ -43,14 +43,14 @@ export function assignment(
 }
 
 /**
- * Epochs or generations around the right one, and others, by what they are: what a question is called
- * must not depend on what was answered.
+ * Returns the current epoch or generation, its neighbors and `others`, each with a name. The names
+ * are relative because labels must not depend on responses.
  */
 export function around(right: number, ...others: readonly number[]): [name: string, n: number][] {
   return [
     ["right", right],
-    ["right - 1", right - 1],
-    ["right + 1", right + 1],
+    ["current - 1", right - 1],
+    ["current + 1", right + 1],
     ...others.map((other): [string, number] => [String(other), other]),
   ];
 }
@@ -62,15 +62,15 @@ export interface OffsetDraft {
   readonly metadata?: string | null;
 }
 
-/** Topics by name, which versions 10 of OffsetCommit and OffsetFetch name by their ids. */
+/** Topic ids by name. OffsetCommit and OffsetFetch use ids starting at version 10. */
 export type TopicIds = ReadonlyMap<string, string>;
 
-/** The name or the id of a topic, whichever a version has; the id that no topic has for unknown names. */
+/** Returns a topic's name or id, depending on the version. Unknown names map to `UNKNOWN_ID`. */
 function topicIn(version: number, name: string, ids: TopicIds) {
   return version < 10 ? { name } : { topicId: ids.get(name) ?? UNKNOWN_ID };
 }
 
-/** OffsetCommit's topics. */
+/** Builds the topics of an OffsetCommit request. */
 export function committed(
   version: number,
   ids: TopicIds,
@@ -91,11 +91,11 @@ export interface FetchDraft {
   readonly groupId: string;
   readonly memberId?: string | null;
   readonly memberEpoch?: number;
-  /** Partitions by topic; null asks for all that the group has. */
+  /** Partitions by topic, or null for all of the group's offsets. */
   readonly topics: Record<string, readonly number[]> | null;
 }
 
-/** OffsetFetch of one group, which is all that versions below 8 can ask for. */
+/** Builds an OffsetFetch request. Versions below 8 include only the first group. */
 export function fetched(
   version: number,
   ids: TopicIds,

@@ -1,4 +1,4 @@
-/** What happens to members that say nothing any more. These conversations wait, side by side. */
+/** Members that stop responding. These scenarios wait for timeouts concurrently. */
 import { JoinGroup } from "../../../../protocol/messages/11_join_group.ts";
 import { ConsumerGroupDescribe } from "../../../../protocol/messages/69_consumer_group_describe.ts";
 import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
@@ -19,9 +19,7 @@ import { SESSION_MS_MIN } from "./node_configs.ts";
 import { subscription } from "./requests.ts";
 import { TOPIC_A } from "./setup.ts";
 
-/** Gone soon. */
 const SHORT = { sessionTimeoutMs: SESSION_MS_MIN };
-/** Waited for only a little. */
 const IMPATIENT = { rebalanceTimeoutMs: SESSION_MS_MIN };
 
 async function lonelySession(peer: Peer): Promise<void> {
@@ -36,19 +34,19 @@ async function sessions(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const one = await settleAlone(peer, "one", groupId);
   const two = new ClassicMember(peer, "two", groupId, SHORT);
-  await rebalance("two of them", one, { come: [two] });
+  await rebalance("two members", one, { come: [two] });
   await untilState(peer, groupId, "PreparingRebalance", 1);
   await two.heartbeat("two is too late");
-  await one.heartbeat("one is told");
+  await one.heartbeat("one must rejoin");
   await one.join("one joins again");
 }
 
-/** Others wait for one that has been given an id, but only for its session. */
+/** A rebalance waits for a pending member only until its session times out. */
 async function pending(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const one = await settleAlone(peer, "one", groupId);
   const body = joining(groupId, SHORT);
-  const { memberId } = await peer.ask("somebody gets an id", JoinGroup, body);
+  const { memberId } = await peer.ask("a pending member gets an id", JoinGroup, body);
   await one.join("one joins again and waits for it");
   await peer.ask("it joins too late", JoinGroup, { ...body, memberId });
 }
@@ -58,24 +56,24 @@ async function absentees(peer: Peer): Promise<void> {
   const one = await settleAlone(peer, "one", groupId, IMPATIENT);
   const two = new ClassicMember(peer, "two", groupId, IMPATIENT);
   await two.join("two joins, one does not");
-  await one.heartbeat("one is out");
+  await one.heartbeat("one is removed");
   await two.sync("two leads", someAssignments(two));
-  await two.heartbeat("two is there");
+  await two.heartbeat("two is still a member");
 }
 
-/** Static members stay though they do not join again, until their session ends. */
+/** Static members that do not rejoin stay in the group until their session times out. */
 async function staticAbsentees(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const one = await settleAlone(peer, "one", groupId, { ...IMPATIENT, groupInstanceId: "a" });
   const two = new ClassicMember(peer, "two", groupId, { ...IMPATIENT, groupInstanceId: "b" });
-  await rebalance("two static ones", one, { come: [two] });
+  await rebalance("two static members", one, { come: [two] });
   await one.join("one joins, two does not");
   await two.heartbeat("two is still a member");
-  await one.sync("one gives two something", someAssignments(one, two));
-  await two.sync("two takes it");
+  await one.sync("one assigns partitions to two", someAssignments(one, two));
+  await two.sync("two receives its assignment");
 }
 
-/** A leader that never gives out assignments. */
+/** The leader never sends assignments. */
 async function noAssignments(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const one = await settleAlone(peer, "one", groupId, IMPATIENT);
@@ -90,7 +88,7 @@ async function noAssignments(peer: Peer): Promise<void> {
   await two.sync("two leads", someAssignments(two));
 }
 
-/** Lets the members of a group be gone after the shortest session there is. */
+/** Sets the session timeout of the member's group to the minimum. */
 async function hurry(member: ConsumerMember): Promise<void> {
   await configure(member.peer, "short sessions", member.groupId, {
     "consumer.heartbeat.interval.ms": "600",
@@ -124,22 +122,22 @@ async function staticConsumerSessions(peer: Peer): Promise<void> {
   const one = new ConsumerMember(peer, "one", groupId, { instanceId: "i" });
   await one.join("join");
   await hurry(one);
-  await one.leave("leave for a while", -2);
+  await one.leave("leave temporarily", -2);
   await untilMembers(peer, groupId, 0);
-  await one.join("come back too late");
+  await one.join("rejoin too late");
 }
 
-/** Whoever does not give up partitions in time is out. */
+/** A member that does not revoke its partitions in time is removed. */
 async function unrevoked(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const one = new ConsumerMember(peer, "one", groupId, { rebalanceTimeoutMs: 300 });
   const two = new ConsumerMember(peer, "two", groupId);
   await one.join("one joins");
   await two.join("two joins");
-  await one.heartbeat("one is told to give up half");
+  await one.heartbeat("one must revoke half");
   const { memberEpoch } = one;
   await peer.until(
-    "one is out",
+    "one is removed",
     ConsumerGroupHeartbeat,
     { groupId, memberId: "one", memberEpoch },
     ({ errorCode }) => errorCode !== 0,
@@ -149,7 +147,7 @@ async function unrevoked(peer: Peer): Promise<void> {
   await describe(peer, "two has all", groupId);
 }
 
-/** Classic members of consumer groups have sessions of their own, and must join again in time. */
+/** Classic members of a consumer group have their own session timeout and must rejoin in time. */
 async function classicInConsumerGroup(peer: Peer): Promise<void> {
   const groupId = peer.own("group");
   const consumer = new ConsumerMember(peer, "consumer", groupId, { serverAssignor: "range" });
@@ -159,20 +157,20 @@ async function classicInConsumerGroup(peer: Peer): Promise<void> {
     protocols: protocols(["range"], subscription([TOPIC_A])),
   });
   classic.memberId = "classic";
-  await classic.join("a classic one joins");
+  await classic.join("a classic member joins");
   await untilMembers(peer, groupId, 1);
-  await classic.heartbeat("the classic one is too late");
+  await classic.heartbeat("the classic member is too late");
   await settle([consumer]);
   await describe(peer, "the consumer is left", groupId);
 }
 
 export const TIMEOUTS: readonly Conversation[] = [
-  { title: "lonely session", levels: SOME_LEVELS, talk: lonelySession },
+  { title: "single member session", levels: SOME_LEVELS, talk: lonelySession },
   { title: "sessions", levels: SOME_LEVELS, talk: sessions },
   { title: "pending", levels: [4, 9], talk: pending },
-  // Below version 1 the time to join again is that of the session.
+  // Version 0 uses the session timeout as the rebalance timeout.
   { title: "absentees", levels: [1, 4, 9], talk: absentees },
-  { title: "static absentees", levels: [5, 9], talk: staticAbsentees },
+  { title: "static missed rebalance", levels: [5, 9], talk: staticAbsentees },
   { title: "no assignments", levels: [1, 4, 9], talk: noAssignments },
   { title: "consumer sessions", levels: CONSUMER_LEVELS, talk: consumerSessions },
   { title: "static consumer sessions", levels: CONSUMER_LEVELS, talk: staticConsumerSessions },

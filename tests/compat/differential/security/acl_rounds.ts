@@ -1,4 +1,4 @@
-/** ACLs that are in force for some questions, and replaced by others for the next ones. */
+/** Replaces the cluster's ACLs between rounds of test cases. */
 import { ErrorCode } from "../../../../protocol/errors.ts";
 import { DescribeAcls } from "../../../../protocol/messages/29_describe_acls.ts";
 import { CreateAcls } from "../../../../protocol/messages/30_create_acls.ts";
@@ -27,10 +27,10 @@ const ANY = {
 export class AclRounds {
   private round = 0;
 
-  /** `admin` changes them; they are those of `user` where they name nobody. */
+  /** `admin` changes the ACLs. `user` is the principal of ACLs that do not specify one. */
   constructor(private readonly admin: Target, private readonly user: User) {}
 
-  /** Removes all ACLs that there are, makes others, and waits until the broker goes by them. */
+  /** Replaces all ACLs and waits until the broker has applied the new ones. */
   async replace(drafts: readonly AclDraft[]): Promise<void> {
     await this.admin.get(DeleteAcls, 3, { filters: [ANY] });
     const mark = `round-${this.round++}`;
@@ -41,7 +41,7 @@ export class AclRounds {
     });
     const { results } = await this.admin.get(CreateAcls, 3, { creations });
     const failed = results.find(({ errorCode }) => errorCode !== ErrorCode.NONE);
-    if (failed !== undefined) throw new Error(`an ACL was refused: ${failed.errorMessage}`);
+    if (failed !== undefined) throw new Error(`failed to create an ACL: ${failed.errorMessage}`);
     await until(async () => {
       const { resources } = await this.admin.get(DescribeAcls, 3, {
         ...ANY,

@@ -1,6 +1,7 @@
 /**
- * What ACLs mean together: random ones on a few resources, by literal name, prefix and wildcard, for one user,
- * others and all, from here and elsewhere, allowed and denied. Brokers tell of each resource what the asker may.
+ * How ACLs combine. Generates random ACLs that vary in pattern (literal, prefixed, wildcard),
+ * principal, host and permission type, then compares the authorized operations that the brokers
+ * report for each resource.
  */
 import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
 import { Metadata } from "../../../../protocol/messages/03_metadata.ts";

@@ -1,4 +1,4 @@
-/** What a client does on a connection, step by step, to log in and after it. */
+/** Steps that a client performs on a connection during and after authentication. */
 import type { ClientConnection } from "../../../../peers/connection.ts";
 import type { Json } from "../../../../protocol/codec/json.ts";
 import { errorName } from "../../../../protocol/errors.ts";
@@ -12,7 +12,7 @@ import { type ClientLogin, logInAt } from "../../../../security/sasl/client_logi
 import { LoginRefusedError } from "../../../../security/sasl/exchange.ts";
 import { bytesOf } from "./login_messages.ts";
 
-/** A step of a client; returns what it was answered. */
+/** One client step. Returns a summary of the response. */
 export type Step = (connection: ClientConnection) => Promise<Json>;
 
 export const shake = (mechanism: string, version = 1): Step => async (connection) => {
@@ -26,10 +26,12 @@ export const say = (text: string, version = 2): Step => async (connection) => {
   return [errorName(errorCode), errorMessage, authBytes.length > 0];
 };
 
-/** All of a login, as a client does it. Tells whether the session has an end. */
+/** Runs a complete authentication. Returns whether the session expires, or the error message. */
 export const logIn = (login: ClientLogin): Step => async (connection) => {
   try {
-    return await logInAt(connection, login, systemRandom) > 0 ? "for a time" : "for good";
+    return await logInAt(connection, login, systemRandom) > 0
+      ? "session expires"
+      : "session does not expire";
   } catch (error) {
     if (error instanceof LoginRefusedError) return error.message;
     throw error;
@@ -46,7 +48,7 @@ export const askVersions: Step = async (connection) => {
   return errorName((await connection.request(ApiVersions, 3, body)).errorCode);
 };
 
-/** Who the broker takes the client for: the owner of a token that it asks for. */
+/** Returns the authenticated principal by creating a delegation token and reading its owner. */
 export const askWho: Step = async (connection) => {
   const answer = await connection.request(CreateDelegationToken, 3, {
     ownerPrincipalType: null,

@@ -1,4 +1,4 @@
-/** What is answered to logins of every mechanism: good ones, wrong ones, and nonsense. */
+/** Valid, invalid and malformed authentication attempts for every SASL mechanism. */
 import { ClientConnection, ConnectionError } from "../../../../peers/connection.ts";
 import type { Json } from "../../../../protocol/codec/json.ts";
 import { SaslAuthenticate } from "../../../../protocol/messages/36_sasl_authenticate.ts";
@@ -14,7 +14,7 @@ import { sessionTalks } from "./sessions.ts";
 import { bearerMessages, bytesOf, GOOD, PLAIN, PROOFS, SCRAM } from "./login_messages.ts";
 import { asUser, passwordOf } from "./setup.ts";
 
-/** Says a first message that is fine, then another. */
+/** Sends a valid client-first message, then the given client-final message. */
 const prove = (final: (nonce: string) => string): Step => async (connection) => {
   const { authBytes } = await connection.request(SaslAuthenticate, 2, {
     authBytes: bytesOf(SCRAM.good),
@@ -51,18 +51,18 @@ function* talks(): Generator<[title: string, ...steps: Step[]]> {
   yield ["versions first", askVersions, shake("PLAIN"), say(GOOD), askVersions, askTopics];
   yield ["versions twice", askVersions, askVersions];
   yield ["versions after the handshake", shake("PLAIN"), askVersions, say(GOOD)];
-  yield ["nothing but a question", askTopics];
-  yield ["a question after the handshake", shake("PLAIN"), askTopics, say(GOOD)];
+  yield ["request without authentication", askTopics];
+  yield ["request after the handshake", shake("PLAIN"), askTopics, say(GOOD)];
   yield ["no handshake", say(GOOD)];
   yield ["two handshakes", shake("PLAIN"), shake("PLAIN")];
-  yield ["a handshake after the login", shake("PLAIN"), say(GOOD), shake("PLAIN"), askTopics];
-  yield ["two logins", shake("PLAIN"), say(GOOD), say(GOOD), askTopics];
+  yield ["handshake after authentication", shake("PLAIN"), say(GOOD), shake("PLAIN"), askTopics];
+  yield ["authenticate twice", shake("PLAIN"), say(GOOD), say(GOOD), askTopics];
 }
 
-/** Users of SCRAM whose names are written otherwise on the way, or could be. */
+/** SCRAM usernames that are, or might be, escaped on the wire. */
 const ODD_NAMES = ["a,b", "a=b", "a=2Cb", "zoë", " a b ", "User:a", "*", "a/b@C"];
 
-/** Makes alice, bob and those users of SCRAM. */
+/** Creates SCRAM credentials for alice, bob and the unusual usernames. */
 async function prepare(admin: Target): Promise<void> {
   const salt = bytesOf("salt");
   const upsertions = await Promise.all(["alice", "bob", ...ODD_NAMES].map(async (name) => {
@@ -78,7 +78,7 @@ const OLD_LOGINS: readonly (readonly [title: string, mechanism: string, ...messa
     ["PLAIN, wrong password", "PLAIN", PLAIN["wrong password"]],
     ["PLAIN, nothing", "PLAIN", ""],
     ["PLAIN, twice", "PLAIN", PLAIN.good, PLAIN.good],
-    ["SCRAM, half of it", "SCRAM-SHA-256", SCRAM.good],
+    ["SCRAM, first message only", "SCRAM-SHA-256", SCRAM.good],
     ["SCRAM, unknown user", "SCRAM-SHA-256", SCRAM["unknown user"]],
     ["SCRAM, wrong proof", "SCRAM-SHA-256", SCRAM.good, "c=biws,r=abc,p=AAAA"],
     ["OAUTHBEARER, garbage", "OAUTHBEARER", "x"],
@@ -87,7 +87,7 @@ const OLD_LOGINS: readonly (readonly [title: string, mechanism: string, ...messa
     ["no message", "PLAIN"],
   ];
 
-/** How many clients are there at once. Some of them wait for the end of their session. */
+/** Number of concurrent clients. Some of them wait for their session to expire. */
 const CLIENTS = 8;
 
 export async function askLogins(target: Target): Promise<void> {
@@ -101,13 +101,19 @@ export async function askLogins(target: Target): Promise<void> {
     }
   };
   await Promise.all(Array.from({ length: CLIENTS }, work));
-  for (const [title, answer] of answers) await target.keep(`login: ${title}`, title, answer);
+  for (const [title, answer] of answers) {
+    await target.keep(`authentication: ${title}`, title, answer);
+  }
   for (const [title, mechanism, ...messages] of OLD_LOGINS) {
-    await target.keep(`old login: ${title}`, title, await oldLogin(target, mechanism, messages));
+    await target.keep(
+      `legacy authentication: ${title}`,
+      title,
+      await oldLogin(target, mechanism, messages),
+    );
   }
 }
 
-/** What a client is answered on a connection of its own, until that is closed. */
+/** Runs the steps on a new connection and returns their results. Stops if the connection closes. */
 async function answersTo(steps: readonly Step[], { host, port }: Target): Promise<Json> {
   const connection = await ClientConnection.connect({ host, port, requestTimeoutMs: TIMEOUT_MS });
   const answers: Json[] = [];

@@ -1,4 +1,7 @@
-/** Logins of clients before KIP-152: after SaslHandshake v0, messages come and go as they are. */
+/**
+ * Authentication before KIP-152: after SaslHandshake v0, SASL messages are sent without Kafka
+ * headers.
+ */
 import type { Json } from "../../../../protocol/codec/json.ts";
 import { Writer } from "../../../../protocol/codec/writer.ts";
 import { encodeFrame } from "../../../../peers/frames.ts";
@@ -10,7 +13,7 @@ import { bytesOf } from "./login_messages.ts";
 const LENGTH_BYTES = 4;
 const CLOSED = "(connection closed)";
 
-/** A length, and as many bytes. */
+/** Adds a length prefix. */
 function framed(bytes: Uint8Array): Uint8Array {
   const frame = new Uint8Array(LENGTH_BYTES + bytes.length);
   new DataView(frame.buffer).setInt32(0, bytes.length);
@@ -28,7 +31,7 @@ function requestOf<Q extends Fields>(
   return writer.copy();
 }
 
-/** Reads so many bytes; null where the connection ends before. */
+/** Reads exactly `length` bytes. Returns null if the connection closes first. */
 async function read(socket: Deno.Conn, length: number): Promise<Uint8Array | null> {
   const bytes = new Uint8Array(length);
   for (let filled = 0; filled < length;) {
@@ -39,7 +42,9 @@ async function read(socket: Deno.Conn, length: number): Promise<Uint8Array | nul
   return bytes;
 }
 
-/** Whether each message is answered with anything. What that says is another one each time. */
+/**
+ * Returns whether each message got a non-empty response. The content varies, so it is not compared.
+ */
 export async function oldLogin(
   { host, port }: { readonly host: string; readonly port: number },
   mechanism: string,

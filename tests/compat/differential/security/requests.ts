@@ -1,4 +1,4 @@
-/** A request or two for each API, about things that somebody may have rights to. */
+/** A few requests per API that access resources protected by ACLs. */
 import { someBatch } from "../batches.ts";
 import { UNKNOWN_ID } from "../target.ts";
 import { TOPICS } from "./resources.ts";
@@ -17,7 +17,8 @@ const resources = (...list: readonly (readonly [type: number, name: string])[]) 
   }));
 
 /**
- * Requests by API, with the ids of `TOPICS`. They name more than one version has: what it lacks is left out.
+ * Returns requests by API name, given the ids of `TOPICS`. A request may contain fields of several
+ * versions; the encoder omits those that a version lacks.
  */
 export function requestsWith(
   ids: ReadonlyMap<string, string>,

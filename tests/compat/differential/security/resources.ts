@@ -1,4 +1,7 @@
-/** What somebody may have rights to: topics with a record, groups with offsets, transactional ids. */
+/**
+ * Resources for authorization tests: topics with records, groups with offsets, and transactional
+ * ids.
+ */
 import { ErrorCode } from "../../../../protocol/errors.ts";
 import { OffsetCommit } from "../../../../protocol/messages/08_offset_commit.ts";
 import { FindCoordinator } from "../../../../protocol/messages/10_find_coordinator.ts";
@@ -14,7 +17,7 @@ export const TOPICS = ["hidden", "seen", "shut"];
 const GROUP = 0;
 const TRANSACTION = 1;
 
-/** The topic that a coordinator has its state in is made when somebody looks for it. */
+/** Waits for a coordinator. FindCoordinator triggers creation of its internal topic. */
 async function untilCoordinated(admin: Target, keyType: number, key: string): Promise<void> {
   await until(async () => {
     const { coordinators } = await admin.get(FindCoordinator, 4, {
@@ -25,7 +28,7 @@ async function untilCoordinated(admin: Target, keyType: number, key: string): Pr
   });
 }
 
-/** Makes them. Returns the topics' ids. */
+/** Creates the resources and returns the topic ids. */
 export async function makeResources(admin: Target): Promise<Map<string, string>> {
   const ids = new Map<string, string>();
   for (const name of TOPICS) {

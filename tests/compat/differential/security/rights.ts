@@ -1,4 +1,4 @@
-/** What each API answers somebody without rights, and somebody with a few. */
+/** Each API's response to principals with no permissions or only a few. */
 import { API_TABLE } from "../../../../broker/dispatch/api_table.ts";
 import { Metadata } from "../../../../protocol/messages/03_metadata.ts";
 import { CreateAcls } from "../../../../protocol/messages/30_create_acls.ts";
@@ -14,7 +14,7 @@ import { asUser } from "./setup.ts";
 
 const CLUSTER = { type: "CLUSTER", name: CLUSTER_NAME, user: "carol" } as const;
 
-/** Bob has some rights to topics and groups, carol to the cluster, alice none. */
+/** bob has some topic and group permissions, carol has cluster permissions, and alice has none. */
 const ACLS: readonly AclDraft[] = [
   { ...CLUSTER, operation: "DESCRIBE" },
   { ...CLUSTER, operation: "CREATE" },
@@ -35,7 +35,7 @@ const ACLS: readonly AclDraft[] = [
   { type: "TRANSACTIONAL_ID", operation: "WRITE", name: "x" },
 ];
 
-/** Makes what is asked about, and the rights to it. Returns the topics' ids. */
+/** Creates the resources and their ACLs. Returns the topic ids. */
 async function prepare(admin: Target): Promise<Map<string, string>> {
   const ids = await makeResources(admin);
   const creations = ACLS.map((draft) => {
@@ -55,21 +55,21 @@ export async function askRights(target: Target): Promise<void> {
   for (const user of ["bob", "alice", "carol"] as const) {
     await asUser(target, user, async (asked) => {
       if (user === "bob") {
-        // The last of the ACLs is there, too.
+        // Wait until the broker has applied the ACLs.
         await until(async () =>
           (await asked.get(Metadata, 9, { topics: null })).topics.length === 2
         );
       }
-      // Carol would create them.
+      // carol is allowed to create these topics.
       if (user !== "carol") {
         const topics = ["s-new", "other-new"].map((name) => ({ name }));
         await asked.every("to be created", Metadata, { topics });
       }
       for (const { api } of API_TABLE) {
-        // It would tell the names of folders.
+        // The response would contain directory paths, which differ.
         if (user === "carol" && api.name === "DescribeLogDirs") continue;
         for (const [i, body] of (bodies[api.name] ?? []).entries()) {
-          await asked.every(`rights ${i}`, api, body as Draft<Message>);
+          await asked.every(`permissions ${i}`, api, body as Draft<Message>);
         }
       }
     });

@@ -1,4 +1,4 @@
-/** Sessions that end, and what comes of the next login on the same connection (KIP-368). */
+/** Session expiration and reauthentication (KIP-368). */
 import {
   askTopics,
   askVersions,
@@ -12,9 +12,9 @@ import {
 import { bearerToken, GOOD } from "./login_messages.ts";
 import { passwordOf } from "./setup.ts";
 
-/** How long a session lasts whose end is waited for, in seconds. */
+/** Lifetime of a session that the test lets expire, in seconds. */
 const SHORT_S = 3;
-/** Longer than that; and longer than a client has to wait between two logins. */
+/** Delays that exceed the short session lifetime and the minimum reauthentication interval. */
 const OVER_MS = 4_500;
 const REPEAT_MS = 1_100;
 
@@ -36,30 +36,36 @@ export function* sessionTalks(): Generator<[title: string, ...steps: Step[]]> {
   yield ["a session by token", alice, askWho];
   yield ["a session by PLAIN", byPassword("alice"), askWho];
   yield ["a session by SCRAM", byPassword("alice", "SCRAM-SHA-256"), askWho];
-  yield ["again as the same", alice, alice, askWho];
-  yield ["again as somebody else", alice, byToken("bob"), askWho];
-  yield ["again by another mechanism", alice, byPassword("alice"), askWho];
-  yield ["again by an unknown mechanism", alice, shake("X"), askWho];
-  yield ["again by an old handshake", alice, shake("OAUTHBEARER", 0), askTopics];
-  yield ["again at once, twice", alice, alice, alice, askWho];
-  yield ["again after a while, twice", alice, alice, pause(REPEAT_MS), alice, askWho];
-  yield ["again with garbage", alice, shake("OAUTHBEARER"), say("x"), askTopics];
-  yield ["again with a token that is over", alice, byToken("alice", -LONG_S), askTopics];
-  yield ["a question during the next login", alice, shake("OAUTHBEARER"), askTopics, askTopics];
-  yield ["versions during the next login", alice, shake("OAUTHBEARER"), askVersions, askTopics];
+  yield ["reauthenticate as the same user", alice, alice, askWho];
+  yield ["reauthenticate as another user", alice, byToken("bob"), askWho];
+  yield ["reauthenticate with another mechanism", alice, byPassword("alice"), askWho];
+  yield ["reauthenticate with an unknown mechanism", alice, shake("X"), askWho];
+  yield ["reauthenticate with handshake v0", alice, shake("OAUTHBEARER", 0), askTopics];
+  yield ["reauthenticate twice immediately", alice, alice, alice, askWho];
+  yield ["reauthenticate twice with a delay", alice, alice, pause(REPEAT_MS), alice, askWho];
+  yield ["reauthenticate with garbage", alice, shake("OAUTHBEARER"), say("x"), askTopics];
+  yield ["reauthenticate with an expired token", alice, byToken("alice", -LONG_S), askTopics];
+  yield ["request during reauthentication", alice, shake("OAUTHBEARER"), askTopics, askTopics];
+  yield [
+    "ApiVersions during reauthentication",
+    alice,
+    shake("OAUTHBEARER"),
+    askVersions,
+    askTopics,
+  ];
   yield ["a message without a handshake", alice, say(GOOD), askTopics];
   const short = byToken("alice", SHORT_S);
-  yield ["after its end", short, askTopics, pause(OVER_MS), askTopics];
-  yield ["versions after its end", short, pause(OVER_MS), askVersions];
-  yield ["again after its end", short, pause(OVER_MS), alice, askWho];
-  yield ["again before its end", short, alice, pause(OVER_MS), askWho];
-  yield ["PLAIN again, without an end", byPassword("alice"), byPassword("alice"), askTopics];
+  yield ["request after expiration", short, askTopics, pause(OVER_MS), askTopics];
+  yield ["ApiVersions after expiration", short, pause(OVER_MS), askVersions];
+  yield ["reauthenticate after expiration", short, pause(OVER_MS), alice, askWho];
+  yield ["reauthenticate before expiration", short, alice, pause(OVER_MS), askWho];
+  yield ["PLAIN again, without expiration", byPassword("alice"), byPassword("alice"), askTopics];
   const scram = byPassword("alice", "SCRAM-SHA-256");
   yield ["SCRAM again", scram, scram, askWho];
-  yield ["SCRAM again as somebody else", scram, byPassword("bob", "SCRAM-SHA-256"), askWho];
+  yield ["SCRAM again as another user", scram, byPassword("bob", "SCRAM-SHA-256"), askWho];
   yield ["SCRAM again with a wrong password", scram, wrongPassword, askWho];
   yield ["SCRAM, then a token", scram, alice, askWho];
-  yield ["SCRAM after its end", scram, pause(OVER_MS), askWho];
-  yield ["SCRAM again after its end", scram, pause(OVER_MS), scram, askWho];
+  yield ["SCRAM after expiration", scram, pause(OVER_MS), askWho];
+  yield ["SCRAM again after expiration", scram, pause(OVER_MS), scram, askWho];
   yield ["SCRAM, then PLAIN", byPassword("alice", "SCRAM-SHA-256"), shake("PLAIN"), askTopics];
 }

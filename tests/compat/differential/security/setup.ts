@@ -1,4 +1,6 @@
-/** Brokers where clients log in and rights count, and questions that somebody asks there. */
+/**
+ * Broker configs for authentication and authorization, and a helper that runs test cases as a user.
+ */
 import { systemRandom } from "../../../../lib/random.ts";
 import { type ClientLogin } from "../../../../security/sasl/client_login.ts";
 import { secureConnect } from "../../../../security/secure_connect.ts";
@@ -14,7 +16,7 @@ export const passwordOf = (user: string) => `${user}-secret`;
 const plainUsers = USERS.map((user) => `user_${user}="${passwordOf(user)}"`).join(" ");
 const JAAS = "listener.name.plaintext";
 
-/** The listener that all questions go to is the one named PLAINTEXT, which has logins here. */
+/** Enables SASL on the listener named PLAINTEXT, which all test cases use. */
 export const SECURITY_CONFIGS: Readonly<Record<string, string>> = {
   "listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
   "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,OAUTHBEARER",
@@ -26,16 +28,16 @@ export const SECURITY_CONFIGS: Readonly<Record<string, string>> = {
   [`${JAAS}.scram-sha-256.sasl.jaas.config`]: `${MODULES}.scram.ScramLoginModule required;`,
   [`${JAAS}.oauthbearer.sasl.jaas.config`]:
     `${MODULES}.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="admin";`,
-  // Sessions by token end anyway, those by PLAIN do not.
+  // OAUTHBEARER sessions expire with their token, and PLAIN sessions never expire.
   [`${JAAS}.scram-sha-256.connections.max.reauth.ms`]: "3000",
   "connection.failed.authentication.delay.ms": "0",
   "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-  // The controller's listener has no logins.
+  // The controller listener does not authenticate.
   "super.users": "User:admin;User:ANONYMOUS",
   "delegation.token.secret.key": "compat",
 };
 
-/** Has somebody ask; the answers are kept with the name of who got them. */
+/** Runs test cases as `user` and appends the username to their labels. */
 export async function asUser(
   target: Target,
   user: User,

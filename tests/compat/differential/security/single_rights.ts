@@ -1,4 +1,4 @@
-/** What each API answers somebody who has one right only, and somebody who has all but one. */
+/** Each API's response to a principal with exactly one permission, or with all but one. */
 import { API_TABLE } from "../../../../broker/dispatch/api_table.ts";
 import type { Json } from "../../../../protocol/codec/json.ts";
 import { EncodeError } from "../../../../protocol/codec/writer.ts";
@@ -16,7 +16,7 @@ import { type Body, requestsWith } from "./requests.ts";
 import { makeResources, TOPICS } from "./resources.ts";
 import { asUser } from "./setup.ts";
 
-/** The operations that each type of resource has. */
+/** The operations of each resource type. */
 const OPERATIONS: { readonly [Type in ResourceTypeName]?: readonly OperationName[] } = {
   TOPIC: [
     ...["READ", "WRITE", "CREATE", "DELETE", "ALTER", "DESCRIBE"] as const,
@@ -52,10 +52,13 @@ function* rounds(): Generator<[title: string, acls: readonly AclDraft[]]> {
   }
 }
 
-/** No broker has given it out. */
+/** A producer id that no broker has allocated. */
 const PRODUCER = { producerId: 987_654_321, producerEpoch: 0 };
 
-/** What an API is asked here in place of `requestsWith`: nothing may be gone in the next round. */
+/**
+ * Overrides for the destructive requests in `requestsWith`, so that the resources survive each
+ * round.
+ */
 const HARMLESS: Readonly<Record<string, readonly Body[]>> = {
   DeleteTopics: [{ topics: [{ name: "absent" }], timeoutMs: 3_000 }],
   DeleteGroups: [{ groupsNames: ["none"] }],
@@ -75,11 +78,11 @@ const HARMLESS: Readonly<Record<string, readonly Body[]>> = {
   WriteTxnMarkers: [{ markers: [] }],
 };
 
-/** Scalars that say who may do what. All others are about what is there. */
+/** Matches the scalar fields that reflect authorization. All other fields describe state. */
 const TELLING =
   /^(\w*[eE]rrorCode|name|topic|topicName|key|groupId|transactionalId|resourceName|\w+AuthorizedOperations)$/;
 
-/** An answer without what has nothing to do with rights, and may differ with each round. */
+/** Blanks the fields that are unrelated to authorization and may change between rounds. */
 function outline(answer: Json, key = ""): Json {
   if (Array.isArray(answer)) return answer.map((item) => outline(item, key));
   if (answer === null || typeof answer !== "object") return TELLING.test(key) ? answer : "";
@@ -106,7 +109,7 @@ export async function askSingleRights(target: Target): Promise<void> {
   });
 }
 
-/** Asks in the newest version that can say it. */
+/** Sends the request in the latest version that can encode it. */
 async function askNewest(
   asked: Target,
   label: string,
@@ -114,7 +117,7 @@ async function askNewest(
   body: Body,
 ): Promise<void> {
   for (const version of versionsOf(api).toReversed()) {
-    // From version 4 on, only brokers ask.
+    // Only brokers send version 4 and later.
     if (api.name === "AddPartitionsToTxn" && version > 3) continue;
     try {
       return void await asked.ask(label, api, version, { ...PRODUCER, ...body } as Draft<Message>);

@@ -1,4 +1,7 @@
-/** Delegation tokens (KIP-48): whose they are, who may see, renew and end them, and who logs in with them. */
+/**
+ * Delegation tokens (KIP-48): ownership, authentication, and permission to describe, renew and
+ * expire them.
+ */
 import type { Json } from "../../../../protocol/codec/json.ts";
 import { ClientConnection } from "../../../../peers/connection.ts";
 import { ErrorCode, errorName } from "../../../../protocol/errors.ts";
@@ -24,12 +27,12 @@ interface Token {
   readonly hmac: Uint8Array;
 }
 
-/** Others end by themselves, sooner or later. */
+/** Excludes short-lived tokens, which expire at an unpredictable point in the test. */
 const isLasting = (
   { issueTimestamp, maxTimestamp }: { issueTimestamp: number; maxTimestamp: number },
 ) => maxTimestamp - issueTimestamp > HOUR_MS;
 
-/** Asks as somebody, and keeps what `ask` makes of the answer. */
+/** Runs a callback as `user` and saves its result. */
 type Ask = (user: User, title: string, ask: (asked: Target) => Promise<Json>) => Promise<void>;
 
 const keeper = (target: Target): Ask => (user, title, ask) =>
@@ -44,7 +47,7 @@ const create = (renewers: readonly string[], owner: string | null, maxLifetimeMs
   maxLifetimeMs,
 });
 
-/** Waits until the broker has heard of a token, or of its end. */
+/** Waits until the broker lists the token, or no longer lists it. */
 function untilListed(asked: Target, id: string, isListed: boolean): Promise<void> {
   return until(async () => {
     const { tokens } = await asked.get(DescribeDelegationToken, 3, { owners: null });
@@ -62,9 +65,9 @@ async function made(user: User, target: Target, renewers: string[] = []): Promis
   return token;
 }
 
-/** The right that somebody has while the questions are asked. */
+/** The ACLs for each round. */
 const RIGHTS: Readonly<Record<string, readonly AclDraft[]>> = {
-  "no right": [],
+  "no permission": [],
   "CREATE_TOKENS for bob": [{ type: "USER", name: "User:bob", operation: "CREATE_TOKENS" }],
   "CREATE_TOKENS for all": [{ type: "USER", name: "*", operation: "CREATE_TOKENS" }],
   "DESCRIBE_TOKENS of bob": [{ type: "USER", name: "User:bob", operation: "DESCRIBE_TOKENS" }],
@@ -89,14 +92,14 @@ async function askByRights(target: Target, ask: Ask): Promise<void> {
     for (const [right, drafts] of Object.entries(RIGHTS)) {
       await acls.replace(drafts);
       for (const owner of [null, "dave", "bob", "nobody"]) {
-        await ask("dave", `${right}, made for ${owner}`, async (asked) => {
+        await ask("dave", `${right}, created for ${owner}`, async (asked) => {
           const answer = await asked.get(CreateDelegationToken, 3, create([], owner, 1));
           const { errorCode, principalName, tokenRequesterPrincipalName } = answer;
           return [errorName(errorCode), principalName, tokenRequesterPrincipalName];
         });
       }
       for (const [title, owners] of Object.entries(OWNERS)) {
-        await ask("dave", `${right}, those of ${title}`, async (asked) => {
+        await ask("dave", `${right}, owned by ${title}`, async (asked) => {
           const answer = await asked.get(DescribeDelegationToken, 3, { owners });
           const lasting = answer.tokens.filter(isLasting);
           return [
@@ -125,7 +128,7 @@ async function askChanges(target: Target, ask: Ask): Promise<void> {
         const body = { hmac: bytes, renewPeriodMs: HOUR_MS };
         return errorName((await asked.get(RenewDelegationToken, 2, body)).errorCode);
       });
-      await ask(user, `ended, ${title}`, async (asked) => {
+      await ask(user, `expired, ${title}`, async (asked) => {
         const body = { hmac: bytes, expiryTimePeriodMs: -1 };
         return errorName((await asked.get(ExpireDelegationToken, 2, body)).errorCode);
       });
@@ -133,7 +136,7 @@ async function askChanges(target: Target, ask: Ask): Promise<void> {
   }
   for (const user of ["carol", "admin", "bob", "alice"] as const) {
     for (const expiryTimePeriodMs of [HOUR_MS, -1]) {
-      await ask(user, `ends in ${expiryTimePeriodMs}`, async (asked) => {
+      await ask(user, `expires in ${expiryTimePeriodMs}`, async (asked) => {
         const answer = await asked.get(ExpireDelegationToken, 2, { hmac, expiryTimePeriodMs });
         if (answer.errorCode === ErrorCode.NONE && expiryTimePeriodMs < 0) {
           await untilListed(asked, tokenId, false);
@@ -156,7 +159,7 @@ async function askLogins(target: Target, ask: Ask): Promise<void> {
   };
   const { host, port } = target;
   for (const [title, login] of Object.entries(logins)) {
-    await ask("admin", `login, ${title}`, async () => {
+    await ask("admin", `authentication, ${title}`, async () => {
       const connection = await ClientConnection.connect({
         host,
         port,
@@ -177,7 +180,7 @@ async function askLogins(target: Target, ask: Ask): Promise<void> {
   }
 }
 
-/** Ends all tokens, so that the next round finds none. */
+/** Expires all tokens so that a retry starts without any. */
 async function clean(admin: Target): Promise<void> {
   const { tokens } = await admin.get(DescribeDelegationToken, 3, { owners: null });
   for (const { hmac, principalName } of tokens.filter(isLasting)) {
@@ -185,7 +188,7 @@ async function clean(admin: Target): Promise<void> {
       const body = { hmac: hmac.slice(), expiryTimePeriodMs: -1 };
       const { errorCode } = await owner.get(ExpireDelegationToken, 2, body);
       if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.DELEGATION_TOKEN_NOT_FOUND) {
-        throw new Error(`a token stays: ${errorName(errorCode)}`);
+        throw new Error(`failed to expire a token: ${errorName(errorCode)}`);
       }
     });
   }

@@ -1,4 +1,7 @@
-/** Requests that change and show ACLs and SCRAM users: good ones, wrong ones, and filters of every kind. */
+/**
+ * Valid and invalid requests that alter and describe ACLs and SCRAM credentials, with every kind of
+ * filter.
+ */
 import { CreateAcls } from "../../../../protocol/messages/30_create_acls.ts";
 import { DeleteAcls } from "../../../../protocol/messages/31_delete_acls.ts";
 import { DescribeAcls } from "../../../../protocol/messages/29_describe_acls.ts";
@@ -34,7 +37,7 @@ const GOOD = {
 
 type Creation = typeof GOOD;
 
-/** What is wrong, or unusual, with an ACL. */
+/** Yields invalid or unusual ACL fields. */
 function* oddCreations(): Generator<[title: string, Partial<Creation>]> {
   for (
     const principal of ["", "dave", "User", "User:", ":dave", "Group:dave", "User:a:b", "user:a"]
@@ -106,10 +109,10 @@ async function askAcls(admin: Target): Promise<void> {
   for (const [title, odd] of oddCreations()) {
     await admin.ask(title, CreateAcls, 3, { creations: [{ ...GOOD, ...odd }] });
   }
-  await admin.every("a good one and one of no operation", CreateAcls, {
+  await admin.every("one valid and one with an unknown operation", CreateAcls, {
     creations: [{ ...GOOD, resourceName: "b" }, { ...GOOD, operation: 17 }],
   });
-  await admin.every("one twice and a wrong one", CreateAcls, {
+  await admin.every("a duplicate and an invalid ACL", CreateAcls, {
     creations: [GOOD, GOOD, { ...GOOD, principal: "x" }],
   });
   await rounds.replace([
@@ -127,7 +130,7 @@ async function askAcls(admin: Target): Promise<void> {
     await admin.ask(title, DeleteAcls, 3, { filters: [{ ...ANY, ...filter }] });
   }
   await admin.every("nothing", DeleteAcls, { filters: [] });
-  await admin.every("a good one and one of no operation", DeleteAcls, {
+  await admin.every("one valid and one with an unknown operation", DeleteAcls, {
     filters: [{ ...ANY, resourceNameFilter: "none" }, { ...ANY, operation: 17 }],
   });
   await rounds.replace([]);
@@ -145,7 +148,7 @@ const USER = {
 
 function* oddUsers(): Generator<[title: string, Partial<typeof USER>]> {
   for (const iterations of [-1, 0, 4095, 4096, 16384, 16385]) {
-    yield [`${iterations} rounds`, { iterations }];
+    yield [`${iterations} iterations`, { iterations }];
   }
   for (const mechanism of [-1, 0, 2, 3]) yield [`mechanism ${mechanism}`, { mechanism }];
   for (const name of ["", " ", "a,b", "a=b", "zoë", "x".repeat(300)]) {
@@ -165,9 +168,9 @@ async function askUsers(admin: Target): Promise<void> {
   await alter("one twice", { upsertions: [USER, USER] });
   await alter("both mechanisms", { upsertions: [USER, { ...USER, mechanism: 2 }] });
   const deletion = { name: "new", mechanism: 1 };
-  await alter("made and deleted", { upsertions: [USER], deletions: [deletion] });
+  await alter("created and deleted", { upsertions: [USER], deletions: [deletion] });
   await alter("deleted twice", { deletions: [deletion, deletion] });
-  await alter("nobody deleted", { deletions: [{ name: "nobody", mechanism: 1 }] });
+  await alter("unknown user deleted", { deletions: [{ name: "nobody", mechanism: 1 }] });
   await alter("deleted, unknown mechanism", { deletions: [{ name: "new", mechanism: 7 }] });
   await alter("deleted, no name", { deletions: [{ name: "", mechanism: 1 }] });
   await until(async () => {

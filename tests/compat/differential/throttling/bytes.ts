@@ -1,4 +1,4 @@
-/** Bytes produced and fetched: how long who is throttled, by which quota, and that it is kept. */
+/** Produce and fetch quotas: throttle times, quota precedence and enforcement. */
 import { Fetch } from "../../../../protocol/messages/01_fetch.ts";
 import { Metadata } from "../../../../protocol/messages/03_metadata.ts";
 import { Produce } from "../../../../protocol/messages/00_produce.ts";
@@ -10,19 +10,18 @@ import { about, type Parts, type ThrottledClients, throttleMs, USER } from "./th
 
 const TOPIC_IDS_VERSION = 13;
 
-/** The first versions whose answers have a throttle time and which Kafka 4 serves. */
+/** The oldest versions that Kafka 4 supports and that have a throttle time. */
 const FIRST_PRODUCE_VERSION = 3;
 const FIRST_FETCH_VERSION = 4;
 
 const BATCH_BYTES = 20_000;
-/** Of which a batch is twice as much as the windows allow. */
+/** Bytes per second. One batch is twice what the quota windows allow. */
 const RATE = 1000;
 
 function batch(bytes: number): Uint8Array {
   return buildBatch([{ timestamp: 1_700_000_000_000, value: new Uint8Array(bytes) }], {});
 }
 
-/** A topic that the questions are about. */
 interface Topic {
   readonly name: string;
   readonly topicId: string;
@@ -50,7 +49,7 @@ function fetchBody({ name, topicId }: Topic, version: number) {
 
 const own = (clientId: string): Parts => [["client-id", clientId]];
 
-/** Both tell the same time to the millisecond: nothing was measured of the client before. */
+/** Throttle times match to the millisecond because the client has no earlier samples. */
 async function askExact(clients: ThrottledClients, topic: Topic): Promise<void> {
   const produces = versionsOf(Produce)
     .filter((version) => version >= FIRST_PRODUCE_VERSION)
@@ -68,7 +67,7 @@ async function askExact(clients: ThrottledClients, topic: Topic): Promise<void> 
     const body = fetchBody(topic, version);
     await clients.ask(
       connection,
-      "too much",
+      "over the quota",
       Fetch,
       version,
       body,
@@ -81,14 +80,14 @@ async function askExact(clients: ThrottledClients, topic: Topic): Promise<void> 
   for (const { version, id } of produces) {
     const connection = await clients.connect(id);
     const body = produceBody(topic, version, BATCH_BYTES);
-    await clients.ask(connection, "too much", Produce, version, body, (answer) => ({
+    await clients.ask(connection, "over the quota", Produce, version, body, (answer) => ({
       throttleTimeMs: answer.throttleTimeMs,
       errorCode: answer.responses[0].partitionResponses[0].errorCode,
     }));
   }
 }
 
-/** Whether the answer to what follows on the connection comes only after the throttle time. */
+/** Checks that the next response on the connection is delayed by the throttle time. */
 async function askMuting(clients: ThrottledClients, topic: Topic): Promise<void> {
   const cases = [
     { label: "with acks=1", acks: 1, id: clients.own("muted1") },
@@ -102,14 +101,14 @@ async function askMuting(clients: ThrottledClients, topic: Topic): Promise<void>
     const body = produceBody(topic, 9, bytes, acks);
     if (acks === 0) await connection.send(Produce, 9, body);
     else await connection.request(Produce, 9, body);
-    await clients.ask(connection, `behind a Produce ${label}`, Metadata, 12, { topics: [] }, () => {
+    await clients.ask(connection, `after a Produce ${label}`, Metadata, 12, { topics: [] }, () => {
       const waitedMs = performance.now() - begin;
-      return waitedMs >= throttleMs(bytes, RATE) ? "(kept waiting)" : waitedMs;
+      return waitedMs >= throttleMs(bytes, RATE) ? "(delayed)" : waitedMs;
     });
   }
 }
 
-/** Which quota applies: each is another rate, which the throttle time tells. */
+/** Each quota has a different rate, so the throttle time shows which one applies. */
 async function askPrecedence(clients: ThrottledClients, topic: Topic): Promise<void> {
   const [c1, c2, c3, c4, c5, c6, c7, c8] = Array.from(
     { length: 8 },
@@ -152,7 +151,7 @@ async function askPrecedence(clients: ThrottledClients, topic: Topic): Promise<v
   await ask(c4, 4);
   await ask(c5, 5);
   await drop(5);
-  // It is the user's rate again, in which what level 3 was about counts.
+  // Level 6 shares the per-user sensor with level 3, so that batch still counts.
   await ask(c6, 6, (ms) => about(throttleMs(2 * BATCH_BYTES, rates[5][1]), ms));
   await drop(6);
   await ask(c7, 7);

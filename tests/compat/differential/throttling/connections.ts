@@ -1,4 +1,4 @@
-/** Connections that come too fast (KIP-612): from an address, and to the node. */
+/** Connection creation rate limits (KIP-612), per IP address and per broker. */
 import { ClientConnection, ConnectionError } from "../../../../peers/connection.ts";
 import { ApiVersions } from "../../../../protocol/messages/18_api_versions.ts";
 import {
@@ -7,11 +7,14 @@ import {
 import { ALL_NODES, sourcesOf, until } from "../dynamic_configs.ts";
 import type { ThrottledClients } from "./throttled_clients.ts";
 
-/** Connections that are made at once; ten windows of one a second allow ten. */
+/** Number of concurrent connections. Ten windows at one connection per second allow ten. */
 const CONNECTIONS = 15;
-/** A connection is held back or refused for a window at most, which these come to. */
+/**
+ * The quota window, which is the longest that a connection is delayed. These tests reach that
+ * limit.
+ */
 const WINDOW_MS = 1_000;
-/** Timers of the broker, and the way to it, may differ by this. */
+/** Tolerance for broker timers and network latency. */
 const SLACK_MS = 200;
 
 const BROKER = 4;
@@ -20,7 +23,7 @@ const DYNAMIC_DEFAULT_BROKER_CONFIG = 3;
 const SET = 0;
 const DELETE = 1;
 
-/** Connects and asks. Returns what became of it, and after how many milliseconds. */
+/** Connects and sends one request. Returns whether it was served, and the elapsed time. */
 async function connectOnce(clients: ThrottledClients): Promise<{ served: boolean; ms: number }> {
   const begin = performance.now();
   const { host, port } = clients.target;
@@ -43,7 +46,7 @@ async function askAddress(clients: ThrottledClients): Promise<void> {
     Array.from({ length: CONNECTIONS }, () => connectOnce(clients)),
   );
   const refused = outcomes.filter(({ served }) => !served);
-  await target.keep("connections of an address", `${CONNECTIONS} at once`, {
+  await target.keep("connections from one address", `${CONNECTIONS} concurrent connections`, {
     served: outcomes.length - refused.length,
     refused: refused.length,
     refusedLater: refused.filter(({ ms }) => ms >= WINDOW_MS - SLACK_MS).length,
@@ -70,12 +73,12 @@ async function alterRate(clients: ThrottledClients, value: string | null): Promi
   });
 }
 
-/** The connections that were made just before count. */
+/** The connections from the previous test count toward the rate. */
 async function askNode(clients: ThrottledClients): Promise<void> {
   await alterRate(clients, "1");
   const { served, ms } = await connectOnce(clients);
   await alterRate(clients, null);
-  await clients.target.keep("a connection to a node that has had many", CREATION_RATE, {
+  await clients.target.keep("connection over the broker's creation rate", CREATION_RATE, {
     served,
     heldBack: ms >= WINDOW_MS - SLACK_MS,
   });

@@ -1,7 +1,7 @@
 /**
- * Throttling: what clients above their quotas are told, and what becomes of them. Throttle times are
- * compared to the millisecond where all depends on sizes; where time passes between two requests they
- * must be what is expected, give or take a second.
+ * Throttling of clients that exceed their quotas. Throttle times that depend only on sizes must
+ * match to the millisecond. Those that depend on the time between requests have a tolerance of one
+ * second.
  */
 import { createTopic, deleteTopics } from "../topics_setup.ts";
 import type { Target } from "../target.ts";

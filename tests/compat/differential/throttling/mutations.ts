@@ -1,4 +1,7 @@
-/** Changes to topics and partitions (KIP-599): refused in newer versions, waited for in older ones. */
+/**
+ * Controller mutation quotas (KIP-599): newer versions reject the request, and older ones throttle
+ * the client.
+ */
 import { Metadata } from "../../../../protocol/messages/03_metadata.ts";
 import { CreateTopics } from "../../../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../../../protocol/messages/20_delete_topics.ts";
@@ -7,9 +10,9 @@ import { ZERO_UUID } from "../../../../protocol/codec/uuid.ts";
 import { createTopic, deleteTopics } from "../topics_setup.ts";
 import { about, type ThrottledClients } from "./throttled_clients.ts";
 
-/** Changes a second; eleven windows of them fit into the bucket. */
+/** Mutations per second. The token bucket holds eleven windows' worth. */
 const RATE = 1;
-/** Overdraws the bucket by 4. */
+/** Exceeds the bucket by 4 tokens. */
 const MANY = 15;
 const OVERDRAWN_MS = 4_000;
 
@@ -23,12 +26,12 @@ const creatable = (name: string, numPartitions: number, validateOnly = false) =>
   validateOnly,
 });
 
-/** One more, when all that was overdrawn has been waited for. */
+/** Throttle time for one more mutation after the deficit has been repaid. */
 const ONE_MS = 1_000;
 
 /**
- * What is told of a change: its error, and a time that is one of those expected. A client that is not
- * refused has waited for the bucket to be even when it is asked again.
+ * Returns a mutation's error code and approximate throttle time. If the request was not rejected,
+ * the client's next request is delayed until the bucket is back at zero.
  */
 const toldOf = (errorCode: number, throttleTimeMs: number) => ({
   errorCode,
@@ -49,9 +52,9 @@ async function askCreateTopics(clients: ThrottledClients, version: number): Prom
       body,
       ({ topics, throttleTimeMs }) => toldOf(topics[0].errorCode, throttleTimeMs),
     );
-  await ask("only validated", creatable(first, MANY, true));
+  await ask("validate only", creatable(first, MANY, true));
   await ask("overdrawn", creatable(first, 1));
-  await ask("once the time is over", creatable(second, 1));
+  await ask("after the throttle time", creatable(second, 1));
   return [first, second];
 }
 
@@ -94,28 +97,28 @@ async function askDeleteTopics(clients: ThrottledClients, version: number): Prom
   await deleteTopics(clients.target, [names[1]]);
 }
 
-/** Nobody is told of it, but the topic is not made. */
+/** The client is not throttled, but the topic is not created. */
 async function askAutoCreation(clients: ThrottledClients): Promise<string[]> {
   const connection = await clients.connect(clients.own("auto"));
   const [many, wanted, after] = ["many", "wanted", "after"].map((name) => clients.own(name));
   await connection.request(CreateTopics, 7, creatable(many, MANY));
   const topics = [{ name: wanted }];
   const body = { topics, allowAutoTopicCreation: true };
-  await clients.ask(connection, "a topic that is not there", Metadata, 12, body, (answer) => ({
+  await clients.ask(connection, "unknown topic", Metadata, 12, body, (answer) => ({
     throttleTimeMs: answer.throttleTimeMs,
     errorCode: answer.topics[0].errorCode,
   }));
-  // The controller decides in order: when this one is there, the other would be, too.
+  // The controller handles requests in order, so once this topic exists, the other one would too.
   await createTopic(clients.target, after);
   const { topics: [{ errorCode }] } = await clients.target.get(Metadata, 12, {
     topics,
     allowAutoTopicCreation: false,
   });
-  await clients.target.keep("a topic that was not made by itself", wanted, { errorCode });
+  await clients.target.keep("topic is not created automatically", wanted, { errorCode });
   return [many, after];
 }
 
-/** Asks about everybody's own bucket: most of it is waiting. */
+/** Each case uses its own client id and token bucket. Most of the time is spent waiting. */
 export async function askMutations(clients: ThrottledClients): Promise<void> {
   const ids = [
     ...CREATE_VERSIONS.map((version) => `create${version}`),

@@ -1,6 +1,6 @@
 /**
- * Time of requests (KIP-124), with a quota so small that each request is beyond it and waits for a
- * whole window: so it shows in every version of every API whether its answer tells a throttle time.
+ * Request quotas (KIP-124). The quota is so small that every request is throttled for a full
+ * window, which shows whether each version of each API reports a throttle time.
  */
 import { API_TABLE, apiEntry } from "../../../../broker/dispatch/api_table.ts";
 import { AddPartitionsToTxn } from "../../../../protocol/messages/24_add_partitions_to_txn.ts";
@@ -15,10 +15,10 @@ const PERCENT = 1e-9;
 /** No broker has this id. */
 const NO_BROKER = 99;
 
-/** From this version on, Kafka never answers a request without transactions. */
+/** Starting at this version, Kafka never responds to a request without transactions. */
 const BATCHED_VERSION = 4;
 
-/** What must not have its default: a request that is answered, and breaks nothing. */
+/** Non-default fields that are needed for a request to be harmless and get a response. */
 const BODIES: Readonly<Record<number, Draft<Message>>> = {
   [Produce.key]: { acks: 1 },
   [UnregisterBroker.key]: { brokerId: NO_BROKER },
@@ -34,19 +34,19 @@ export async function askRequests(clients: ThrottledClients): Promise<void> {
       const connection = await clients.connect(id);
       await clients.ask(
         connection,
-        "beyond its time",
+        "over the request quota",
         api,
         version,
         BODIES[api.key] ?? {},
         (answer) => {
           const { throttleTimeMs } = answer as { throttleTimeMs?: number };
-          return (throttleTimeMs ?? "(not told)") as Json;
+          return (throttleTimeMs ?? "(not reported)") as Json;
         },
       );
       connection.close();
     }
   }
-  // Those that have no quota are not concerned.
+  // Clients without a quota are not throttled.
   const free = await clients.connect(clients.own("free"));
   const { api, max } = apiEntry(3)!;
   await clients.ask(

@@ -1,4 +1,4 @@
-/** Clients of a broker on which quotas are set, each with a client id that nobody had before. */
+/** Clients with quotas, each with a previously unused client id. */
 import { ClientConnection, ConnectionError } from "../../../../peers/connection.ts";
 import { DescribeClientQuotas } from "../../../../protocol/messages/48_describe_client_quotas.ts";
 import { AlterClientQuotas } from "../../../../protocol/messages/49_alter_client_quotas.ts";
@@ -7,16 +7,16 @@ import type { Api, Decoded, Draft, Fields, Message } from "../../../../protocol/
 import { until } from "../dynamic_configs.ts";
 import { describeQuestion, type Target, TIMEOUT_MS } from "../target.ts";
 
-/** Types and names of an entity; null is the default. */
+/** The types and names of a quota entity. A null name is the default entity. */
 export type Parts = readonly (readonly [type: string, name: string | null])[];
 
-/** Whom both brokers take a client for that has not authenticated. */
+/** The user name of an unauthenticated client on both brokers. */
 export const USER = "ANONYMOUS";
 
-/** How far a throttle time may be from what is expected where time passes between two requests. */
+/** Tolerance for throttle times that depend on the time between requests. */
 const TOLERANCE_MS = 1_000;
 
-/** What a rate is measured over at the beginning: all windows but the current one, in seconds. */
+/** The initial measurement span of a rate, in seconds: all windows except the current one. */
 const SPAN_S = 10;
 
 let count = 0;
@@ -28,12 +28,11 @@ export class ThrottledClients {
 
   constructor(readonly target: Target) {}
 
-  /** A name that nobody had before. */
+  /** Returns a previously unused name. */
   own(name: string): string {
     return this.prefix + name;
   }
 
-  /** A new connection. */
   async connect(clientId: string): Promise<ClientConnection> {
     const { host, port } = this.target;
     const options = { host, port, clientId, requestTimeoutMs: 4 * TIMEOUT_MS };
@@ -42,7 +41,7 @@ export class ThrottledClients {
     return connection;
   }
 
-  /** Sets one quota of each entity, and waits until the broker has heard of it. */
+  /** Sets one quota per entity and waits until the broker has applied them. */
   async limit(quotas: readonly (readonly [Parts, key: string, value: number])[]): Promise<void> {
     this.limits.push(...quotas.map(([parts, key]) => [parts, key] as const));
     await this.alter(quotas);
@@ -50,7 +49,7 @@ export class ThrottledClients {
     await until(async () => (await this.known()).isSupersetOf(expected));
   }
 
-  /** Takes quotas back. */
+  /** Removes quotas and waits until the broker has applied the change. */
   async unlimit(quotas: readonly (readonly [Parts, key: string])[]): Promise<void> {
     await this.alter(quotas.map(([parts, key]) => [parts, key, null] as const));
     const gone = new Set(quotas.map(([parts, key]) => nameOf(parts, key)));
@@ -82,7 +81,7 @@ export class ThrottledClients {
     }));
   }
 
-  /** Asks over a connection, and keeps what `told` makes of the answer. */
+  /** Sends a request on `connection` and saves the result of `summarize`. */
   async ask<Q extends Fields, S extends Fields>(
     connection: ClientConnection,
     label: string,
@@ -98,12 +97,12 @@ export class ThrottledClients {
       return answer;
     } catch (error) {
       if (!(error instanceof ConnectionError)) throw error;
-      await this.target.keep(full, describeQuestion(body), "(no answer)");
+      await this.target.keep(full, describeQuestion(body), "(no response)");
       return null;
     }
   }
 
-  /** Closes the connections and takes all quotas back. */
+  /** Closes the connections and removes all quotas. */
   async cleanUp(): Promise<void> {
     for (const connection of this.connections) connection.close();
     if (this.limits.length > 0) await this.unlimit(this.limits);
@@ -114,12 +113,12 @@ function nameOf(parts: Parts, key: string): string {
   return JSON.stringify([parts.toSorted(([a], [b]) => a < b ? -1 : 1), key]);
 }
 
-/** The throttle time where so much was done within a moment, in milliseconds. */
+/** Returns the throttle time for a burst of `amount`, in milliseconds. */
 export function throttleMs(amount: number, perSecond: number): number {
   return Math.max(0, Math.round((amount / perSecond - SPAN_S) * 1000));
 }
 
-/** A throttle time that is about what is expected; else what it is. */
+/** Returns a placeholder if `ms` is within the tolerance of `expectedMs`, and `ms` otherwise. */
 export function about(expectedMs: number, ms: number): Json {
   return Math.abs(ms - expectedMs) <= TOLERANCE_MS ? `(about ${expectedMs} ms)` : ms;
 }

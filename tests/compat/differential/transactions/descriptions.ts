@@ -1,4 +1,4 @@
-/** APIs 61, 65 and 66: what is told of producers and transactions; and what happens to late ones. */
+/** APIs 61, 65 and 66: describing producers and transactions. Also covers transaction timeouts. */
 import { DescribeProducers } from "../../../../protocol/messages/61_describe_producers.ts";
 import { DescribeTransactions } from "../../../../protocol/messages/65_describe_transactions.ts";
 import { ListTransactions } from "../../../../protocol/messages/66_list_transactions.ts";
@@ -59,7 +59,7 @@ async function lists(
       );
     await ask("all");
     for (const state of STATES) await ask(state, { stateFilters: [state] });
-    await ask("strange states", { stateFilters: ["ongoing", "x", "", "Empty", "x"] });
+    await ask("unknown states", { stateFilters: ["ongoing", "x", "", "Empty", "x"] });
     await ask("one producer", { producerIdFilters: [producerId, 999_999_999] });
     await ask("no producer", { producerIdFilters: [999_999_999] });
     await ask("producer and state", {
@@ -91,9 +91,9 @@ async function producersOf(peer: Peer): Promise<void> {
   await ask("no producers", [topic, 0, 1]);
   await ask("unknown partitions", [topic, 9, -1]);
   await ask("unknown topic", ["transactions-none", 0]);
-  await ask("bad name", ["a b", 0]);
+  await ask("invalid name", ["a b", 0]);
   await ask("empty name", ["", 0]);
-  await ask("good and bad", [topic, 0], ["transactions-none", 0]);
+  await ask("valid and invalid", [topic, 0], ["transactions-none", 0]);
   await ask("twice", [topic, 0, 0], [topic, 0]);
   const one = new TransactionalProducer(peer, "one", peer.own("one"));
   await one.init("init");
@@ -104,10 +104,10 @@ async function producersOf(peer: Peer): Promise<void> {
   await one.write("writes again", { [topic]: [1] });
   await ask("open again", [topic, 0, 1]);
   await one.finish("aborts", false);
-  await ask("at last", [topic, 0, 1]);
+  await ask("final state", [topic, 0, 1]);
 }
 
-/** Transactions that nobody ends in time. */
+/** A transaction times out. */
 async function timeouts(peer: Peer): Promise<void> {
   const topic = await peer.topic("late", 1);
   const one = new TransactionalProducer(peer, "one", peer.own("one"));
@@ -127,8 +127,8 @@ async function timeouts(peer: Peer): Promise<void> {
     await one.init("init as itself", { producerId, producerEpoch });
     await one.settle("as itself");
   }
-  await one.init("init anew");
-  await one.write("goes on", { [topic]: [0] });
+  await one.init("init again");
+  await one.write("continues", { [topic]: [0] });
   await one.finish("commits", true);
 }
 

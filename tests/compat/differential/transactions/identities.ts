@@ -1,4 +1,4 @@
-/** Who a producer is, and what it may do to its transaction: InitProducerId, AddPartitionsToTxn, EndTxn. */
+/** Producer ids, epochs and fencing in InitProducerId, AddPartitionsToTxn and EndTxn. */
 import { AddPartitionsToTxn } from "../../../../protocol/messages/24_add_partitions_to_txn.ts";
 import { InitProducerId } from "../../../../protocol/messages/22_init_producer_id.ts";
 import type { Conversation, Peer } from "../conversation.ts";
@@ -7,7 +7,9 @@ import { TOPIC_A, TOPIC_B } from "./setup.ts";
 import { adding, LEVELS, TransactionalProducer } from "./transactional_producer.ts";
 
 const MAX_TIMEOUT_MS = 900_000;
-/** From it on InitProducerId says whom the producer takes itself for (KIP-360). */
+/**
+ * Starting at this version, InitProducerId includes the current producer id and epoch (KIP-360).
+ */
 const EXPECTED_LEVEL = 3;
 
 async function inits(peer: Peer): Promise<void> {
@@ -44,23 +46,26 @@ async function inits(peer: Peer): Promise<void> {
   await one.end("fenced commits", true);
   await one.end("fenced aborts", false);
   if (peer.level >= EXPECTED_LEVEL) await one.init("fenced inits", { producerId, producerEpoch });
-  await twin.add("goes on", { [TOPIC_A]: [1] });
+  await twin.add("continues", { [TOPIC_A]: [1] });
   await twin.finish("commit", true);
   await twin.init("after a commit");
 }
 
-/** Who says whom it takes itself for is only let in where that is right, or was just now. */
+/**
+ * A producer id and epoch in InitProducerId are accepted only if they are current or were just
+ * bumped.
+ */
 async function expectations(peer: Peer, one: TransactionalProducer): Promise<void> {
   const as = (label: string, producerId: number, producerEpoch: number) =>
     one.init(label, { producerId, producerEpoch });
   await as("as itself", one.producerId, one.producerEpoch);
-  await as("as before", one.producerId, one.producerEpoch - 1);
-  await as("as before, again", one.producerId, one.producerEpoch - 1);
-  await as("two before", one.producerId, one.producerEpoch - 2);
-  await as("as later", one.producerId, one.producerEpoch + 1);
-  await as("as another", one.producerId + 1_000_000, one.producerEpoch);
+  await as("previous epoch", one.producerId, one.producerEpoch - 1);
+  await as("previous epoch, again", one.producerId, one.producerEpoch - 1);
+  await as("epoch - 2", one.producerId, one.producerEpoch - 2);
+  await as("future epoch", one.producerId, one.producerEpoch + 1);
+  await as("another producer id", one.producerId + 1_000_000, one.producerEpoch);
   await as("half", one.producerId, -1);
-  await as("the other half", -1, one.producerEpoch);
+  await as("epoch without a producer id", -1, one.producerEpoch);
   await one.add("opened", { [TOPIC_A]: [0] });
   await as("while open, as another", one.producerId + 1_000_000, 0);
   const { producerId, producerEpoch } = one;
@@ -101,7 +106,7 @@ async function additions(peer: Peer): Promise<void> {
   await one.add("no topics", {});
   await one.add("no partitions", { [TOPIC_A]: [] });
   await one.add("unknown topic", { "transactions-none": [0] });
-  await one.add("bad name", { "a b": [0] });
+  await one.add("invalid name", { "a b": [0] });
   await one.add("empty name", { "": [0] });
   await one.add("known and unknown", { [TOPIC_A]: [1, 9], "transactions-none": [0, 1] });
   await one.add("partition -1", { [TOPIC_A]: [-1] });
@@ -114,12 +119,12 @@ async function additions(peer: Peer): Promise<void> {
   await one.settle("described");
   await batches(peer, one);
   await one.finish("commit", true);
-  await one.add("in the epoch before", fresh, one.as({ producerEpoch: one.producerEpoch - 1 }));
+  await one.add("previous epoch", fresh, one.as({ producerEpoch: one.producerEpoch - 1 }));
   await one.add("next transaction", fresh);
   await one.finish("abort", false);
 }
 
-/** What only brokers ask: about several transactions, and whether partitions are in one. */
+/** Requests that only brokers send: batched transactions and partition verification. */
 async function batches(peer: Peer, one: TransactionalProducer): Promise<void> {
   if (peer.level < 4) return;
   const two = new TransactionalProducer(peer, "two", peer.own("two"));
@@ -129,10 +134,10 @@ async function batches(peer: Peer, one: TransactionalProducer): Promise<void> {
   const none = { transactionalId: peer.own("none"), producerId: 3, producerEpoch: 0 };
   const first = { [TOPIC_A]: [0] };
   await ask("none");
-  await ask("verify what is in", { ...one.identity, verifyOnly: true, partitions: first });
+  await ask("verify an added partition", { ...one.identity, verifyOnly: true, partitions: first });
   const mixed = { [TOPIC_A]: [0, 1], "__consumer_offsets": [3] };
   await ask("verify more", { ...one.identity, verifyOnly: true, partitions: mixed });
-  await ask("verify what is in nothing", {
+  await ask("verify without an open transaction", {
     ...two.identity,
     verifyOnly: true,
     partitions: first,
@@ -150,7 +155,7 @@ async function batches(peer: Peer, one: TransactionalProducer): Promise<void> {
       partitions: first,
     });
   }
-  await ask("verify another's", {
+  await ask("verify with another producer id", {
     ...one.as({ producerId: two.producerId }),
     verifyOnly: true,
     partitions: first,
@@ -167,7 +172,7 @@ async function batches(peer: Peer, one: TransactionalProducer): Promise<void> {
     { ...none, partitions: first },
   );
   await two.finish("ends", true);
-  await ask("verify what has ended", {
+  await ask("verify a completed transaction", {
     ...two.identity,
     verifyOnly: true,
     partitions: { [TOPIC_B]: [0] },
@@ -179,12 +184,12 @@ async function ends(peer: Peer): Promise<void> {
   await one.end("unknown id", true, one.as({ producerId: 7, producerEpoch: 0 }));
   await one.end("no id", true, one.as({ transactionalId: "" }));
   await one.init("init");
-  await one.end("commit of nothing", true);
-  await one.settle("commit of nothing: described");
-  await one.end("abort of nothing", false);
-  await one.settle("abort of nothing: described");
-  await one.end("abort of nothing, again", false);
-  await one.settle("abort of nothing, again: described");
+  await one.end("empty commit", true);
+  await one.settle("empty commit: described");
+  await one.end("empty abort", false);
+  await one.settle("empty abort: described");
+  await one.end("empty abort, again", false);
+  await one.settle("empty abort, again: described");
   for (const committed of [true, false]) {
     const how = committed ? "commit" : "abort";
     await one.add(`${how}: add`, { [TOPIC_A]: [0, 1] });
@@ -196,13 +201,13 @@ async function ends(peer: Peer): Promise<void> {
     await one.end(`${how}: another`, committed, another);
     const before = one.identity;
     await one.finish(how, committed);
-    await one.end(`${how}: again as before`, committed, before);
-    await one.end(`${how}: otherwise as before`, !committed, before);
-    await one.settle(`${how}: asked again`);
+    await one.end(`${how}: retry with the old epoch`, committed, before);
+    await one.end(`${how}: opposite result with the old epoch`, !committed, before);
+    await one.settle(`${how}: after the retries`);
     await one.end(`${how}: again`, committed);
     await one.settle(`${how}: again, described`);
-    await one.end(`${how}: otherwise`, !committed);
-    await one.settle(`${how}: otherwise, described`);
+    await one.end(`${how}: opposite result`, !committed);
+    await one.settle(`${how}: opposite result, described`);
     await one.initAtLast(`${how}: init`);
   }
 }

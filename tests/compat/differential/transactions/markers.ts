@@ -1,4 +1,4 @@
-/** API 27, WriteTxnMarkers: ends of transactions in partitions, as coordinators and tools write them. */
+/** WriteTxnMarkers (27): commit and abort markers, as written by coordinators and admin tools. */
 import { WriteTxnMarkers } from "../../../../protocol/messages/27_write_txn_markers.ts";
 import { Fetch } from "../../../../protocol/messages/01_fetch.ts";
 import { DescribeProducers } from "../../../../protocol/messages/61_describe_producers.ts";
@@ -42,10 +42,10 @@ async function markers(peer: Peer): Promise<void> {
   await write("none");
   await write("no partitions", { ...stranger, partitions: {} });
   await write("unknown topic", { ...stranger, partitions: { "transactions-none": [0] } });
-  await write("partitions that there are not", { ...stranger, partitions: { [topic]: [9, -1] } });
-  await write("good and bad", { ...stranger, partitions: { [topic]: [0, 9] } });
-  await write("a stranger's", { ...stranger, partitions: here });
-  await write("a stranger's again", { ...stranger, partitions: here, committed: true });
+  await write("unknown partitions", { ...stranger, partitions: { [topic]: [9, -1] } });
+  await write("valid and invalid", { ...stranger, partitions: { [topic]: [0, 9] } });
+  await write("unknown producer", { ...stranger, partitions: here });
+  await write("unknown producer again", { ...stranger, partitions: here, committed: true });
   await producers("stranger");
   for (
     const [coordinatorEpoch, producerEpoch] of [[5, 0], [4, 0], [5, 2], [5, 1], [6, 3], [-1, 3]]
@@ -75,7 +75,7 @@ async function markers(peer: Peer): Promise<void> {
       });
     }
     await producers(name);
-    await one.end("ends all the same", true);
+    await one.end("commits anyway", true);
     await one.settle("settled");
     await producers(`${name}, ended`);
   }
@@ -93,7 +93,7 @@ async function markers(peer: Peer): Promise<void> {
   );
   await write("offsets topic", { ...stranger, partitions: { "__consumer_offsets": [0, 1] } });
   await write("state topic", { ...stranger, partitions: { "__transaction_state": [0] } });
-  await producers("at last");
+  await producers("final state");
   for (const partition of [0, 1, 2]) {
     await peer.ask(`log of ${partition}`, Fetch, {
       maxWaitMs: 0,

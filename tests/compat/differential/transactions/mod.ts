@@ -1,4 +1,4 @@
-/** Questions about transactions, each a conversation, at every transaction version. */
+/** Transaction scenarios, run at every `transaction.version`. */
 import { type Conversation, hold } from "../conversation.ts";
 import { untilCoordinating } from "../groups/setup.ts";
 import type { Target } from "../target.ts";
@@ -14,12 +14,12 @@ import { WRITES } from "./writes.ts";
 
 const CONVERSATIONS = [...IDENTITIES, ...WRITES, ...OFFSETS, ...DESCRIPTIONS];
 
-/** Levels of these at which brokers are spoken to as if they had transaction version 2 (KIP-890). */
+/** Levels whose requests assume transaction version 2 (KIP-890). */
 const BUMPING_LEVELS: ReadonlySet<number> = new Set([4, BUMP_LEVEL, 12, 13]);
 
 /**
- * Without a transaction version, nobody may speak as if there were one: Apache Kafka would fail to
- * write its records down, and lock the transactional id.
+ * At transaction version 0, requests must not assume a later one: Apache Kafka would fail to write
+ * its state records and leave the transactional id locked.
  */
 const CONVERSATIONS_WITHOUT = CONVERSATIONS.map(({ levels, ...rest }) => ({
   ...rest,
@@ -28,7 +28,7 @@ const CONVERSATIONS_WITHOUT = CONVERSATIONS.map(({ levels, ...rest }) => ({
 
 const CONVERSATIONS_WITH = [...CONVERSATIONS, ...MARKERS, ...TRANSACTIONS_AT_RANDOM];
 
-/** By transaction version; the newest comes last, where it was. */
+/** Indexed by transaction version. The latest runs last, which restores the initial level. */
 const CONVERSATIONS_AT: readonly (readonly Conversation[])[] = [
   CONVERSATIONS_WITHOUT,
   CONVERSATIONS_WITH,
@@ -36,8 +36,8 @@ const CONVERSATIONS_AT: readonly (readonly Conversation[])[] = [
 ];
 
 /**
- * Apache Kafka puts its own questions to a coordinator into one request and answers them all as it
- * would the first: what is written in different versions at a time gets errors at random.
+ * Runs one level at a time. Apache Kafka batches its verification requests to a coordinator and
+ * handles them all like the first, so concurrent writes in different versions get random errors.
  */
 async function holdApart(target: Target, conversation: Conversation): Promise<void> {
   for (const level of conversation.levels) {

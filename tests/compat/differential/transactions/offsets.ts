@@ -1,4 +1,7 @@
-/** Offsets within transactions: AddOffsetsToTxn, TxnOffsetCommit, and OffsetFetch while they are open. */
+/**
+ * Transactional offsets: AddOffsetsToTxn, TxnOffsetCommit, and OffsetFetch during an open
+ * transaction.
+ */
 import { OffsetCommit } from "../../../../protocol/messages/08_offset_commit.ts";
 import { OffsetFetch } from "../../../../protocol/messages/09_offset_fetch.ts";
 import { OffsetDelete } from "../../../../protocol/messages/47_offset_delete.ts";
@@ -16,10 +19,10 @@ import {
   TransactionalProducer,
 } from "./transactional_producer.ts";
 
-/** From it on a member says who it is (KIP-447). */
+/** Starting at this version, TxnOffsetCommit identifies the group member (KIP-447). */
 const MEMBER_LEVEL = 3;
 
-/** What is committed, in all versions that can ask for what is stable. */
+/** Fetches the committed offsets, with and without `requireStable` in versions that support it. */
 async function offsetsOf(
   label: string,
   peer: Peer,
@@ -126,14 +129,14 @@ async function several(peer: Peer, one: TransactionalProducer, groupId: string):
     { name: TOPIC_A, partitions: [offset(2), offset(3, null)] },
     { name: TOPIC_B, partitions: [offset(1, "m")] },
   ]);
-  await ask("good and bad", [
+  await ask("valid and invalid", [
     { name: TOPIC_A, partitions: [offset(2, "m".repeat(5_000)), offset(3, "n")] },
     { name: "transactions-none", partitions: [offset(0)] },
   ]);
   await ask("partition twice", [{ name: TOPIC_A, partitions: [offset(2, "a"), offset(2, "b")] }]);
 }
 
-/** What members of a group may commit, and who is none. */
+/** Transactional commits from members and non-members of a group. */
 async function members(peer: Peer): Promise<void> {
   const group = peer.own("group");
   const member = await settleAlone(peer, "member", group);
@@ -142,7 +145,7 @@ async function members(peer: Peer): Promise<void> {
   if (peer.level < BUMP_LEVEL) await one.addOffsets("add", group);
   const { memberId, generationId } = member;
   const at = [TOPIC_A, 0, 1] as const;
-  await one.commitOffset("as nobody", group, at);
+  await one.commitOffset("without member fields", group, at);
   if (peer.level >= MEMBER_LEVEL) {
     for (const [name, generation] of around(generationId, -1)) {
       await one.commitOffset(`generation ${name}`, group, at, {

@@ -1,7 +1,7 @@
 /**
- * Requests about transactions that are drawn at random from the declarations of their APIs. Each round
- * has three transactional ids of its own: one with an open transaction, one without, one that nobody
- * knows; epochs and sequences lie around the right ones.
+ * Random transaction requests generated from the API schemas. Each round has three transactional
+ * ids: one with an open transaction, one without, and one unknown. Epochs and sequences are close
+ * to the current ones.
  */
 import { InitProducerId } from "../../../../protocol/messages/22_init_producer_id.ts";
 import { AddPartitionsToTxn } from "../../../../protocol/messages/24_add_partitions_to_txn.ts";
@@ -57,7 +57,8 @@ function values(
   };
   return {
     AddPartitionsToTxn: all,
-    // No group at all lies on a partition of its own, which may or may not be the others' as well.
+    // The empty group id maps to an offsets partition that may or may not be shared with the other
+    // groups.
     AddOffsetsToTxn: { ...all, groupId: groups.filter((group) => group !== "") },
     TxnOffsetCommit: all,
     EndTxn: all,
@@ -82,7 +83,7 @@ async function round(peer: Peer, number: number, drawer: Drawer): Promise<void> 
         const body = drawer.fields(api.name, api.request.fields, version);
         if (api.key === AddPartitionsToTxn.key) body.transactions = apart(body.transactions);
         await peer.ask(`random ${number}`, api, body, { version });
-        // What is decided may or may not be done when the next one asks.
+        // Otherwise a commit or abort might still be in progress when the next request arrives.
         await open.settle("settled");
         await idle.settle("settled");
       }
@@ -90,7 +91,10 @@ async function round(peer: Peer, number: number, drawer: Drawer): Promise<void> 
   }
 }
 
-/** Transactions of one request are worked on in any order: each is another's. */
+/**
+ * Removes duplicate transactional ids, because the transactions in a request are handled in any
+ * order.
+ */
 function apart(transactions: unknown): unknown {
   if (!Array.isArray(transactions)) return transactions;
   const ids = transactions.map(({ transactionalId }) => transactionalId);

@@ -1,4 +1,4 @@
-/** What conversations about transactions need of a broker before they begin. */
+/** Broker setup for transaction scenarios. */
 import { InitProducerId } from "../../../../protocol/messages/22_init_producer_id.ts";
 import { FindCoordinator } from "../../../../protocol/messages/10_find_coordinator.ts";
 import { ApiVersions } from "../../../../protocol/messages/18_api_versions.ts";
@@ -6,15 +6,15 @@ import { UpdateFeatures } from "../../../../protocol/messages/57_update_features
 import { until } from "../groups/setup.ts";
 import type { Target } from "../target.ts";
 
-/** Topics that transactions may name, but nobody reads. */
+/** Shared topics that transactions can add. No scenario reads them. */
 export const TOPIC_A = "transactions-a";
 export const TOPIC_B = "transactions-b";
 export const TOPICS: Readonly<Record<string, number>> = { [TOPIC_A]: 4, [TOPIC_B]: 2 };
 
-/** Few enough that every coordinator's partition can be waited for, enough to have several. */
+/** More than one, but few enough to wait for each partition's coordinator. */
 export const TRANSACTION_PARTITIONS = 4;
 
-/** What the two nodes are configured with, so that what waits for a time does not wait long. */
+/** Broker configs that keep transaction scenarios fast. */
 export const TRANSACTION_CONFIGS: Readonly<Record<string, string>> = {
   "transaction.state.log.num.partitions": String(TRANSACTION_PARTITIONS),
   "transaction.abort.timed.out.transaction.cleanup.interval.ms": "200",
@@ -25,10 +25,13 @@ const TRANSACTION = 1;
 export const UPGRADE = 1;
 export const SAFE_DOWNGRADE = 2;
 
-/** Waits until the broker coordinates transactions: asking for it makes the topic that it needs. */
+/**
+ * Waits until the transaction coordinators are loaded. FindCoordinator triggers creation of
+ * `__transaction_state`.
+ */
 export async function untilTransactions(target: Target): Promise<void> {
   const coordinatorKeys = Array.from({ length: TRANSACTION_PARTITIONS }, (_, i) => `warm-${i}`);
-  await until("no coordinator of transactions is found", target, async () => {
+  await until("transaction coordinator not found", target, async () => {
     const { coordinators } = await target.get(FindCoordinator, 6, {
       keyType: TRANSACTION,
       coordinatorKeys,
@@ -36,14 +39,14 @@ export async function untilTransactions(target: Target): Promise<void> {
     return coordinators.every(({ errorCode }) => errorCode === 0);
   });
   for (const transactionalId of coordinatorKeys) {
-    await until("coordinators of transactions do not answer", target, async () => {
+    await until("transaction coordinators did not load", target, async () => {
       const body = { transactionalId, transactionTimeoutMs: 60_000 };
       return (await target.get(InitProducerId, 5, body)).errorCode === 0;
     });
   }
 }
 
-/** The finalised levels as the broker tells them. */
+/** Returns the finalized feature levels that the broker reports. */
 export async function finalizedLevels(target: Target): Promise<Map<string, number>> {
   const { finalizedFeatures } = await target.get(ApiVersions, 4, {
     clientSoftwareName: "takhin",
@@ -52,14 +55,14 @@ export async function finalizedLevels(target: Target): Promise<Map<string, numbe
   return new Map(finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]));
 }
 
-/** Waits until the broker tells of a level. */
+/** Waits until the broker reports the feature level. */
 export async function untilLevel(target: Target, feature: string, level: number): Promise<void> {
   await until(`${feature} is not ${level}`, target, async () => {
     return ((await finalizedLevels(target)).get(feature) ?? 0) === level;
   });
 }
 
-/** Finalises a level and waits until the broker knows of it. */
+/** Finalizes a feature level and waits until the broker reports it. */
 export async function setLevel(target: Target, feature: string, level: number): Promise<void> {
   const present = (await finalizedLevels(target)).get(feature) ?? 0;
   if (present === level) return;

@@ -1,4 +1,7 @@
-/** A producer of transactions that asks one thing after the other, each in the version of the level. */
+/**
+ * A transactional producer that sends one request at a time, in the versions that the level
+ * selects.
+ */
 import { Produce } from "../../../../protocol/messages/00_produce.ts";
 import { InitProducerId } from "../../../../protocol/messages/22_init_producer_id.ts";
 import { AddPartitionsToTxn } from "../../../../protocol/messages/24_add_partitions_to_txn.ts";
@@ -13,13 +16,18 @@ import type { Peer } from "../conversation.ts";
 
 export const TIMEOUT_MS = 60_000;
 
-/** The versions of the APIs of transactions. */
+/** The versions of the transaction APIs. */
 export const LEVELS = [0, 1, 2, 3, 4, 5];
-/** Of each way in which they work, one: as clients first did, with a batch of transactions, with KIP-890. */
+/**
+ * One level for each distinct behavior: the original protocol, batched transactions and KIP-890.
+ */
 export const SOME_LEVELS = [0, 3, 4, 5];
-/** From it on a producer's epoch grows with every transaction, and nothing is added by requests. */
+/**
+ * Starting at this level, every transaction bumps the producer epoch, and partitions are added
+ * implicitly.
+ */
 export const BUMP_LEVEL = 5;
-/** From it on AddPartitionsToTxn is about several transactions. */
+/** Starting at this version, AddPartitionsToTxn carries several transactions. */
 const BATCH_LEVEL = 4;
 
 const BUMP_PRODUCE_VERSION = 12;
@@ -52,7 +60,7 @@ export class TransactionalProducer {
     return { transactionalId, producerId, producerEpoch };
   }
 
-  /** Another epoch of the same producer, or another id. */
+  /** Returns this producer's identity with some fields overridden. */
   as(other: Partial<Identity>): Identity {
     return { ...this.identity, ...other };
   }
@@ -67,7 +75,7 @@ export class TransactionalProducer {
     this.sequences.clear();
   }
 
-  /** InitProducerId; goes on as what it is answered. */
+  /** Sends InitProducerId and adopts the returned id and epoch. */
   async init(
     label: string,
     rest: Draft<typeof InitProducerId["request"]> = {},
@@ -79,7 +87,7 @@ export class TransactionalProducer {
     return answer.errorCode;
   }
 
-  /** As `init`, again and again while a transaction is being completed. */
+  /** Like `init`, but retries while a transaction is completing. */
   async initAtLast(label: string): Promise<void> {
     const { transactionalId } = this;
     const body = { transactionalId, transactionTimeoutMs: TIMEOUT_MS };
@@ -92,7 +100,7 @@ export class TransactionalProducer {
     this.take(answer);
   }
 
-  /** AddPartitionsToTxn. */
+  /** Sends AddPartitionsToTxn. */
   async add(label: string, partitions: Partitions, as = this.identity, verifyOnly = false) {
     await this.peer.ask(
       this.label(label),
@@ -105,7 +113,7 @@ export class TransactionalProducer {
     await this.peer.ask(this.label(label), AddOffsetsToTxn, { ...as, groupId });
   }
 
-  /** TxnOffsetCommit of one partition. */
+  /** Sends TxnOffsetCommit for one partition. */
   async commitOffset(
     label: string,
     groupId: string,
@@ -127,12 +135,12 @@ export class TransactionalProducer {
     });
   }
 
-  /** The version of Produce that a client of the level speaks. */
+  /** The Produce version that a client at this level uses. */
   get produceVersion(): number {
     return this.peer.level >= BUMP_LEVEL ? BUMP_PRODUCE_VERSION : PRODUCE_VERSION;
   }
 
-  /** Writes a batch of two records, by default the next one of the producer in the partition. */
+  /** Produces a batch of two records, by default with the partition's next sequence number. */
   async produce(
     label: string,
     topic: string,
@@ -166,7 +174,7 @@ export class TransactionalProducer {
     if (code === 0) this.sequences.set(key, baseSequence + 2);
   }
 
-  /** Has partitions in its transaction, in the way of the level, with records in them. */
+  /** Produces to partitions, first adding them to the transaction if the level requires it. */
   async write(label: string, partitions: Partitions): Promise<void> {
     if (this.peer.level < BUMP_LEVEL) await this.add(`${label}: add`, partitions);
     for (const [topic, indexes] of Object.entries(partitions)) {
@@ -174,7 +182,7 @@ export class TransactionalProducer {
     }
   }
 
-  /** EndTxn; goes on as what it is answered. Returns the error code. */
+  /** Sends EndTxn and adopts the returned id and epoch. Returns the error code. */
   async end(label: string, committed: boolean, as = this.identity): Promise<number> {
     const answer = await this.peer.ask(this.label(label), EndTxn, { ...as, committed });
     const { errorCode, producerId } = answer;
@@ -182,7 +190,7 @@ export class TransactionalProducer {
     return errorCode;
   }
 
-  /** Waits until no decision is on its way to partitions; keeps how the transaction stands. */
+  /** Waits until no commit or abort is in progress, and saves the transaction's state. */
   async settle(label: string): Promise<void> {
     await this.peer.until(
       this.label(label),
@@ -192,7 +200,7 @@ export class TransactionalProducer {
     );
   }
 
-  /** As `settle`, once the transaction is not open any more. */
+  /** Like `settle`, but waits until the transaction is complete. */
   async untilClosed(label: string): Promise<void> {
     await this.peer.until(
       this.label(label),
@@ -202,7 +210,7 @@ export class TransactionalProducer {
     );
   }
 
-  /** Ends its transaction, and waits until that is done. */
+  /** Ends the transaction and waits until it is complete. */
   async finish(label: string, committed: boolean): Promise<void> {
     await this.end(label, committed);
     await this.settle(`${label}, settled`);
@@ -214,7 +222,7 @@ export interface Addition extends Identity {
   readonly partitions: Partitions;
 }
 
-/** AddPartitionsToTxn; versions below 4 say the first transaction only. */
+/** Builds an AddPartitionsToTxn request. Versions below 4 include only the first transaction. */
 export function adding(
   level: number,
   additions: readonly Addition[],

@@ -1,4 +1,4 @@
-/** Records of transactions: what Produce takes, and what readers of either isolation level see. */
+/** Transactional records: what Produce accepts, and what consumers see at each isolation level. */
 import { Produce } from "../../../../protocol/messages/00_produce.ts";
 import { Fetch } from "../../../../protocol/messages/01_fetch.ts";
 import { ListOffsets } from "../../../../protocol/messages/02_list_offsets.ts";
@@ -12,16 +12,16 @@ import { UNKNOWN_ID, versionsOf } from "../target.ts";
 import { BUMP_LEVEL, LEVELS, TransactionalProducer } from "./transactional_producer.ts";
 
 const PRODUCE_LEVELS = [3, 8, 10, 11, 12, 13];
-/** From it on Produce adds partitions to the transaction (KIP-890). */
+/** Starting at this version, Produce adds partitions to the transaction (KIP-890). */
 const ADDING_PRODUCE = 12;
-/** From it on topics are named by their ids. */
+/** Starting at this version, Produce identifies topics by id. */
 const ID_PRODUCE = 13;
 
 const FETCH_BYTES = 1_000_000;
 
-/** Produce in the level's version, of batches whatever they are. */
+/** Produces arbitrary batches in the level's Produce version. */
 class Writer {
-  /** Asks all but Produce in the versions that go with it. */
+  /** Sends all other requests, in the versions that match the Produce version. */
   readonly producer: TransactionalProducer;
 
   constructor(
@@ -63,7 +63,7 @@ class Writer {
     return someBatch(count, { ...own, ...options });
   }
 
-  /** Adds partitions where Produce does not. */
+  /** Adds partitions explicitly if this Produce version does not add them. */
   async add(label: string, topic: string, ...indexes: number[]): Promise<void> {
     if (this.peer.level < ADDING_PRODUCE) await this.producer.add(label, { [topic]: indexes });
   }
@@ -88,14 +88,14 @@ async function produces(peer: Peer): Promise<void> {
   await into("not added", writer.batch(0), 3);
   await producer.settle("not added: described");
   await writer.add("add", topic, 0, 1);
-  await into("another's id", writer.batch(0), 0, peer.own("another"));
+  await into("another transactional id", writer.batch(0), 0, peer.own("another"));
   await into("without id", writer.batch(0), 0, null);
   await into("empty id", writer.batch(0), 0, "");
   await into("not transactional", writer.batch(0, { transactional: false }));
   await into("without producer", writer.batch(-1, { producerId: -1, producerEpoch: -1 }));
   await into("control", writer.batch(0, { control: true }));
   await into("first", writer.batch(0));
-  await into("not transactional, in it", writer.batch(2, { transactional: false }));
+  await into("not transactional, during a transaction", writer.batch(2, { transactional: false }));
   await into("next", writer.batch(2));
   await into("duplicate", writer.batch(2));
   await into("gap", writer.batch(9));
@@ -127,7 +127,7 @@ async function produces(peer: Peer): Promise<void> {
   await state("written", peer, topic, 4);
   const before = { producerEpoch: producer.producerEpoch };
   await producer.finish("commit", true);
-  await into("duplicate of what is committed", writer.batch(10, before));
+  await into("duplicate of a committed batch", writer.batch(10, before));
   await into("late", writer.batch(12, before));
   await into("not added again", writer.batch(12));
   await into("not added again, from 0", writer.batch(0));
@@ -138,7 +138,7 @@ async function produces(peer: Peer): Promise<void> {
   await state("ended", peer, topic, 4);
 }
 
-/** What the partitions of a topic know of producers, and where readers stand. */
+/** Compares each partition's producer state and its end offset at both isolation levels. */
 async function state(label: string, peer: Peer, topic: string, count: number): Promise<void> {
   const indexes = Array.from({ length: count }, (_, i) => i);
   await peer.ask(`${label}: producers`, DescribeProducers, {
@@ -168,7 +168,7 @@ async function isolation(peer: Peer): Promise<void> {
   await plain("plain", peer, topic);
   await one.write("opens", here);
   await reads("one open", peer, topic, ids);
-  await plain("plain within", peer, topic);
+  await plain("plain during a transaction", peer, topic);
   await two.write("opens", here);
   await three.write("opens", here);
   await one.finish("aborts", false);
@@ -198,7 +198,7 @@ async function plain(label: string, peer: Peer, name: string): Promise<void> {
   }, { version: 9 });
 }
 
-/** Offsets and records at both isolation levels; in all versions where much is to be seen. */
+/** Reads offsets and records at both isolation levels. The highest level uses every API version. */
 async function reads(
   label: string,
   peer: Peer,
