@@ -35,13 +35,13 @@ export function someBatch(count = 3, options: BatchOptions = {}, from = 0): Uint
 }
 
 export function join(...parts: Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
+  const joined = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
   let at = 0;
   for (const part of parts) {
-    whole.set(part, at);
+    joined.set(part, at);
     at += part.length;
   }
-  return whole;
+  return joined;
 }
 
 /** Returns a modified batch. The CRC is recomputed unless `keepCrc` is set. */
@@ -56,7 +56,7 @@ function changed(
 }
 
 /** Returns a batch whose compressed records are corrupt. */
-function brokenCompression(compression: CompressionId): Uint8Array {
+function corruptCompressedBatch(compression: CompressionId): Uint8Array {
   return changed((_, { bytes }) => bytes.fill(0xff, bytes.length - 8), {
     options: { compression },
     count: 50,
@@ -64,7 +64,7 @@ function brokenCompression(compression: CompressionId): Uint8Array {
 }
 
 /** Returns a legacy message set (magic 0 or 1) with one message. Its CRC is not computed. */
-function oldMessage(magic: 0 | 1): Uint8Array {
+function legacyMessage(magic: 0 | 1): Uint8Array {
   const bytes = new Uint8Array(12 + (magic === 0 ? 14 : 22) + 5);
   const view = new DataView(bytes.buffer);
   view.setInt32(8, bytes.length - 12);
@@ -116,8 +116,8 @@ export const RECORD_SETS: Record<string, Uint8Array | null> = {
   "truncated batch after a complete one": join(someBatch(3), someBatch(3).subarray(0, 70)),
   "zeros": new Uint8Array(100),
   "invalid CRC": changed((view) => view.setInt8(65, 99), { keepCrc: true }),
-  "magic 0": oldMessage(0),
-  "magic 1": oldMessage(1),
+  "magic 0": legacyMessage(0),
+  "magic 1": legacyMessage(1),
   "magic 3": changed((view) => view.setInt8(16, 3)),
   "magic -1": changed((view) => view.setInt8(16, -1)),
   "length 0": changed((view) => view.setInt32(8, 0), { keepCrc: true }),
@@ -148,10 +148,10 @@ export const RECORD_SETS: Record<string, Uint8Array | null> = {
   "snappy attribute, not compressed": changed((view) => view.setInt16(21, 2)),
   "lz4 attribute, not compressed": changed((view) => view.setInt16(21, 3)),
   "zstd attribute, not compressed": changed((view) => view.setInt16(21, 4)),
-  "gzip corrupt": brokenCompression(Compression.GZIP),
-  "snappy corrupt": brokenCompression(Compression.SNAPPY),
-  "lz4 corrupt": brokenCompression(Compression.LZ4),
-  "zstd corrupt": brokenCompression(Compression.ZSTD),
+  "gzip corrupt": corruptCompressedBatch(Compression.GZIP),
+  "snappy corrupt": corruptCompressedBatch(Compression.SNAPPY),
+  "lz4 corrupt": corruptCompressedBatch(Compression.LZ4),
+  "zstd corrupt": corruptCompressedBatch(Compression.ZSTD),
   "gzip count too large": changed((view) => {
     view.setInt32(57, 21);
     view.setInt32(23, 20);

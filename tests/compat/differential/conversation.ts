@@ -15,22 +15,16 @@ import { DecodeError, Reader } from "../../../protocol/codec/reader.ts";
 import { isUuid } from "../../../protocol/codec/uuid.ts";
 import { Writer } from "../../../protocol/codec/writer.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../../protocol/schema/schema.ts";
-import {
-  describeFailure,
-  describeQuestion,
-  type Target,
-  TIMEOUT_MS,
-  versionsOf,
-} from "./target.ts";
+import { describeFailure, describeRequest, type Target, TIMEOUT_MS, versionsOf } from "./target.ts";
 import { pause } from "../../support/pause.ts";
 import { createTopic, deleteTopics } from "./topics_setup.ts";
 
 /** Maximum number of concurrent scenarios per broker. */
-const SIDE_BY_SIDE_MAX = 24;
+const CONCURRENT_SCENARIOS_MAX = 24;
 
 /** Limit and interval for polling. */
 const ATTEMPTS_MAX = 300;
-const PAUSE_MS = 10;
+const POLL_INTERVAL_MS = 10;
 
 /** The default client id. */
 const ADMIN = "admin";
@@ -38,7 +32,7 @@ const ADMIN = "admin";
 /** A member id that the coordinator generates in the classic protocol: a name and a UUID. */
 const CLASSIC_MEMBER_ID = /^(.*)-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 /** Matches generated ids that were never returned to their own member. */
-const DRAWN_UUID = /-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g;
+const GENERATED_UUID = /-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g;
 
 /** APIs that list all resources, with the fields that hold the list and each item's name. */
 const LISTS: Record<string, { field: string; name: string }> = {
@@ -47,16 +41,16 @@ const LISTS: Record<string, { field: string; name: string }> = {
   ListTransactions: { field: "transactionStates", name: "transactionalId" },
 };
 
-export interface Conversation {
+export interface Scenario {
   readonly title: string;
   /**
    * The scenario runs once per level. A level selects the API versions (`ScenarioClient.version`).
    */
   readonly levels: readonly number[];
-  readonly talk: (peer: Peer) => Promise<void>;
+  readonly run: (client: ScenarioClient) => Promise<void>;
 }
 
-export interface AskOptions {
+export interface SendOptions {
   /** The name of the connection, which is also the client id. */
   readonly as?: string;
   /** Overrides the version that the level selects. */
@@ -72,47 +66,49 @@ export interface AskOptions {
 /** A request and its raw response. */
 interface Slot {
   readonly label: string;
-  readonly question: string;
+  readonly request: string;
   readonly counted: boolean;
-  answer: Json;
+  response: Json;
 }
 
 /** Runs scenarios and saves their responses in the target. */
-export async function hold(
+export async function runScenarios(
   target: Target,
-  conversations: readonly Conversation[],
+  scenarios: readonly Scenario[],
 ): Promise<void> {
-  const peers = conversations.flatMap(({ title, levels, talk }) =>
-    levels.map((level) => ({ peer: new Peer(target, title, level), talk }))
+  const clients = scenarios.flatMap(({ title, levels, run }) =>
+    levels.map((level) => ({ client: new ScenarioClient(target, title, level), run }))
   );
-  const waiting = peers.values();
+  const waiting = clients.values();
   const work = async () => {
-    for (const { peer, talk } of waiting) {
+    for (const { client, run } of waiting) {
       try {
-        await talk(peer);
-        await peer.finish();
-        await peer.cleanUp();
+        await run(client);
+        await client.finish();
+        await client.cleanUp();
       } catch (error) {
-        throw new Error(`${target.name}: "${peer.title}" at level ${peer.level}`, { cause: error });
+        throw new Error(`${target.name}: "${client.title}" at level ${client.level}`, {
+          cause: error,
+        });
       } finally {
-        await peer.close();
+        await client.close();
       }
     }
   };
-  await Promise.all(Array.from({ length: SIDE_BY_SIDE_MAX }, work));
-  for (const { peer } of peers) await peer.report();
+  await Promise.all(Array.from({ length: CONCURRENT_SCENARIOS_MAX }, work));
+  for (const { client } of clients) await client.report();
 }
 
-let conversationCount = 0;
+let scenarioCount = 0;
 
 /** The client side of one scenario run. */
-export class Peer {
+export class ScenarioClient {
   private readonly connections = new Map<string, Promise<ClientConnection>>();
   private readonly slots: Slot[] = [];
   private readonly topics: string[] = [];
-  private readonly open = new Set<Promise<unknown>>();
+  private readonly inFlight = new Set<Promise<unknown>>();
   /** Maps this run's unique names and topic ids to their placeholders in saved responses. */
-  private readonly ownNames = new Map<string, string>();
+  private readonly uniqueNames = new Map<string, string>();
   /** Prefix for group and topic names, unique to this run. */
   private readonly prefix: string;
 
@@ -121,7 +117,7 @@ export class Peer {
     readonly title: string,
     readonly level: number,
   ) {
-    this.prefix = `talk${Date.now().toString(36)}x${conversationCount++}.`;
+    this.prefix = `talk${Date.now().toString(36)}x${scenarioCount++}.`;
   }
 
   /** Returns the API's supported version that is closest to the level. */
@@ -131,18 +127,18 @@ export class Peer {
   }
 
   /** Returns a name that is unique to this run. Saved responses show it without the prefix. */
-  own(name: string): string {
+  unique(name: string): string {
     const full = this.prefix + name;
-    this.ownNames.set(full, name);
+    this.uniqueNames.set(full, name);
     return full;
   }
 
   /** Creates a topic that is unique to this run and returns its full name. */
   async topic(name: string, partitions: number): Promise<string> {
-    const full = this.own(name);
+    const full = this.unique(name);
     await createTopic(this.target, full, { partitions });
     this.topics.push(full);
-    this.ownNames.set(await this.target.topicId(full), name);
+    this.uniqueNames.set(await this.target.topicId(full), name);
     return full;
   }
 
@@ -150,34 +146,34 @@ export class Peer {
    * Sends a request and saves the response under `label`, in request order. To leave a request
    * pending at the broker, await the result later.
    */
-  async ask<Q extends Fields, S extends Fields>(
+  async send<Q extends Fields, S extends Fields>(
     label: string,
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
-    options: AskOptions = {},
+    options: SendOptions = {},
   ): Promise<Decoded<Message<S>>> {
     const { version = this.version(api) } = options;
     const slot = this.slot(label, api, version, body, options);
     this.slots.push(slot);
-    const answered = this.exchange(api, version, body, options);
-    this.open.add(answered);
-    const { answer, json } = await answered;
-    this.open.delete(answered);
-    slot.answer = json;
-    return answer;
+    const pending = this.exchange(api, version, body, options);
+    this.inFlight.add(pending);
+    const { response, json } = await pending;
+    this.inFlight.delete(pending);
+    slot.response = json;
+    return response;
   }
 
   /** Sends the request in every version starting at `from`. `body` may depend on the version. */
-  async every<Q extends Fields, S extends Fields>(
+  async sendAllVersions<Q extends Fields, S extends Fields>(
     label: string,
     api: Api<Q, S>,
     body: Draft<Message<Q>> | ((version: number) => Draft<Message<Q>>),
-    { from = 0, ...options }: AskOptions & { from?: number } = {},
+    { from = 0, ...options }: SendOptions & { from?: number } = {},
   ): Promise<void> {
     for (const version of versionsOf(api)) {
       if (version < from) continue;
       const draft = typeof body === "function" ? body(version) : body;
-      await this.ask(label, api, draft, { ...options, version });
+      await this.send(label, api, draft, { ...options, version });
     }
   }
 
@@ -189,29 +185,29 @@ export class Peer {
     label: string,
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
-    isWanted: (answer: Decoded<Message<S>>) => boolean,
-    options: AskOptions = {},
+    isWanted: (response: Decoded<Message<S>>) => boolean,
+    options: SendOptions = {},
   ): Promise<Decoded<Message<S>>> {
     const { version = this.version(api) } = options;
     for (let attempt = 1;; attempt++) {
-      const { answer, json } = await this.exchange(api, version, body, options);
-      if (isWanted(answer) || attempt >= ATTEMPTS_MAX || typeof json === "string") {
+      const { response, json } = await this.exchange(api, version, body, options);
+      if (isWanted(response) || attempt >= ATTEMPTS_MAX || typeof json === "string") {
         const slot = this.slot(label, api, version, body, options);
-        this.slots.push({ ...slot, answer: json });
-        return answer;
+        this.slots.push({ ...slot, response: json });
+        return response;
       }
-      await pause(PAUSE_MS);
+      await pause(POLL_INTERVAL_MS);
     }
   }
 
   /** Sends a request without saving the response. */
-  async quietly<Q extends Fields, S extends Fields>(
+  async sendUnsaved<Q extends Fields, S extends Fields>(
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
-    options: AskOptions = {},
+    options: SendOptions = {},
   ): Promise<Decoded<Message<S>>> {
     const { version = this.version(api) } = options;
-    return (await this.exchange(api, version, body, options)).answer;
+    return (await this.exchange(api, version, body, options)).response;
   }
 
   /** Creates the slot for a pending response. */
@@ -220,14 +216,14 @@ export class Peer {
     { name }: Api,
     version: number,
     body: object,
-    { counted = false }: AskOptions,
+    { counted = false }: SendOptions,
   ): Slot {
     const level = version === this.level ? "" : `@${this.level}`;
     return {
       label: `${name} v${version}${level} ${this.title}: ${label}`,
-      question: describeQuestion(body),
+      request: describeRequest(body),
       counted,
-      answer: null,
+      response: null,
     };
   }
 
@@ -235,20 +231,20 @@ export class Peer {
     api: Api<Q, S>,
     version: number,
     body: Draft<Message<Q>>,
-    { as = ADMIN, timeoutMs = TIMEOUT_MS }: AskOptions,
-  ): Promise<{ answer: Decoded<Message<S>>; json: Json }> {
+    { as = ADMIN, timeoutMs = TIMEOUT_MS }: SendOptions,
+  ): Promise<{ response: Decoded<Message<S>>; json: Json }> {
     try {
       const connection = await this.connect(as, timeoutMs);
-      const answer = await connection.request(api, version, body);
+      const response = await connection.request(api, version, body);
       const json = toJson(
         api.response,
         version,
-        answer as Record<string, unknown>,
+        response as Record<string, unknown>,
       );
-      return { answer, json: this.ownOnly(api.name, json) };
+      return { response, json: this.filterOwned(api.name, json) };
     } catch (error) {
       if (!(error instanceof ConnectionError) && !(error instanceof DecodeError)) throw error;
-      return { answer: answerOfDefaults(api, version), json: describeFailure(error) };
+      return { response: defaultResponse(api, version), json: describeFailure(error) };
     }
   }
 
@@ -264,7 +260,7 @@ export class Peer {
   }
 
   /** Removes other scenarios' resources from a list response. */
-  private ownOnly(apiName: string, json: Json): Json {
+  private filterOwned(apiName: string, json: Json): Json {
     const list = LISTS[apiName];
     if (list === undefined) return json;
     const { [list.field]: items, ...rest } = json as { [key: string]: { [key: string]: Json }[] };
@@ -276,7 +272,7 @@ export class Peer {
 
   /** Waits for all in-flight requests. */
   async finish(): Promise<void> {
-    while (this.open.size > 0) await Promise.all(this.open);
+    while (this.inFlight.size > 0) await Promise.all(this.inFlight);
   }
 
   async cleanUp(): Promise<void> {
@@ -295,18 +291,18 @@ export class Peer {
    */
   async report(): Promise<void> {
     const producers = new Map<string, string>();
-    for (const slot of this.slots) slot.answer = nameDrawn(slot.answer, producers);
+    for (const slot of this.slots) slot.response = maskGeneratedIds(slot.response, producers);
     this.slots.sort((a, b) => a.label < b.label ? -1 : a.label > b.label ? 1 : 0);
     const names = new Map<string, string>();
-    for (const { answer } of this.slots) nameMember(answer, names);
-    for (const [full, name] of this.ownNames) names.set(full, name);
+    for (const { response } of this.slots) nameMember(response, names);
+    for (const [full, name] of this.uniqueNames) names.set(full, name);
     const renamed = (text: string) => {
-      for (const [drawn, name] of names) text = text.replaceAll(drawn, name);
-      return text.replaceAll(DRAWN_UUID, "-#?");
+      for (const [generated, name] of names) text = text.replaceAll(generated, name);
+      return text.replaceAll(GENERATED_UUID, "-#?");
     };
-    for (const { label, question, answer, counted } of this.slots) {
-      const named = tidy(JSON.parse(renamed(JSON.stringify(answer))), counted);
-      await this.target.keep(label, renamed(question), named);
+    for (const { label, request, response, counted } of this.slots) {
+      const named = normalizeLists(JSON.parse(renamed(JSON.stringify(response))), counted);
+      await this.target.save(label, renamed(request), named);
     }
   }
 }
@@ -315,9 +311,9 @@ export class Peer {
  * Assigns a placeholder to the response's own member id. Member lists are ignored because their
  * order is arbitrary.
  */
-function nameMember(answer: Json, names: Map<string, string>): void {
-  if (answer === null || typeof answer !== "object" || Array.isArray(answer)) return;
-  const { memberId } = answer;
+function nameMember(response: Json, names: Map<string, string>): void {
+  if (response === null || typeof response !== "object" || Array.isArray(response)) return;
+  const { memberId } = response;
   if (typeof memberId !== "string" || names.has(memberId)) return;
   const classic = CLASSIC_MEMBER_ID.exec(memberId);
   if (classic !== null) names.set(memberId, `${classic[1]}-#${names.size + 1}`);
@@ -328,14 +324,16 @@ function nameMember(answer: Json, names: Map<string, string>): void {
  * Replaces generated producer ids with placeholders. Also masks `__consumer_offsets` partitions:
  * they depend on group names, which differ between the brokers.
  */
-function nameDrawn(json: Json, producers: Map<string, string>): Json {
-  if (Array.isArray(json)) return json.map((item) => nameDrawn(item, producers));
+function maskGeneratedIds(json: Json, producers: Map<string, string>): Json {
+  if (Array.isArray(json)) return json.map((item) => maskGeneratedIds(item, producers));
   if (json === null || typeof json !== "object") return json;
   const isOffsets = json.topic === GROUP_METADATA_TOPIC;
   return Object.fromEntries(
     Object.entries(json).map(([key, value]) => {
       if (isOffsets && key === "partitions") return [key, "(partitions)"];
-      if (key !== "producerId" || Number(value) < 0) return [key, nameDrawn(value, producers)];
+      if (key !== "producerId" || Number(value) < 0) {
+        return [key, maskGeneratedIds(value, producers)];
+      }
       const id = String(value);
       if (!producers.has(id)) producers.set(id, `(producer ${producers.size + 1})`);
       return [key, producers.get(id)!];
@@ -344,7 +342,7 @@ function nameDrawn(json: Json, producers: Map<string, string>): Json {
 }
 
 /** Returns a response with default values in all fields. */
-function answerOfDefaults<Q extends Fields, S extends Fields>(
+function defaultResponse<Q extends Fields, S extends Fields>(
   { response }: Api<Q, S>,
   version: number,
 ): Decoded<Message<S>> {
@@ -356,16 +354,16 @@ function answerOfDefaults<Q extends Fields, S extends Fields>(
 /**
  * Sorts lists that represent sets. If `counted` is set, replaces partition lists with their length.
  */
-function tidy(json: Json, counted: boolean, key = ""): Json {
+function normalizeLists(json: Json, counted: boolean, key = ""): Json {
   if (Array.isArray(json)) {
     if (key === "subscribedTopicNames") return json.sort();
     if (key !== "partitions" || !json.every((item) => typeof item === "number")) {
-      return json.map((item) => tidy(item, counted));
+      return json.map((item) => normalizeLists(item, counted));
     }
     return counted ? `(${json.length})` : json.sort((a, b) => a - b);
   }
   if (json === null || typeof json !== "object") return json;
   return Object.fromEntries(
-    Object.entries(json).map(([name, value]) => [name, tidy(value, counted, name)]),
+    Object.entries(json).map(([name, value]) => [name, normalizeLists(value, counted, name)]),
   );
 }

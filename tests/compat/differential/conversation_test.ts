@@ -7,40 +7,40 @@ import { assertEquals } from "../../../lib/testing/assert.ts";
 import { JoinGroup } from "../../../protocol/messages/11_join_group.ts";
 import { Heartbeat } from "../../../protocol/messages/12_heartbeat.ts";
 import { ListGroups } from "../../../protocol/messages/16_list_groups.ts";
-import { type Conversation, hold } from "./conversation.ts";
-import { compareAnswers } from "./report.ts";
-import { type Answer, Target } from "./target.ts";
+import { runScenarios, type Scenario } from "./conversation.ts";
+import { compareResponses } from "./report.ts";
+import { type SavedResponse, Target } from "./target.ts";
 
-async function answersOf(
+async function responsesOf(
   broker: FakeBroker,
-  talk: Conversation["talk"],
+  run: Scenario["run"],
   levels: readonly number[] = [0],
-): Promise<Answer[]> {
+): Promise<SavedResponse[]> {
   const target = new Target("broker", "127.0.0.1", broker.port, 0);
-  await hold(target, [{ title: "talk", levels, talk }]);
-  return target.answers;
+  await runScenarios(target, [{ title: "demo", levels, run }]);
+  return target.responses;
 }
 
 /** Returns a broker that generates a random id for each member. */
-function drawing(): FakeBroker {
+function randomIdBroker(): FakeBroker {
   return FakeBroker.listen().on(JoinGroup, ({ groupId }) => {
     const memberId = `one-${crypto.randomUUID()}`;
-    const stranger = `two-${crypto.randomUUID()}`;
-    return { memberId, leader: stranger, protocolName: groupId, members: [{ memberId }] };
+    const unknownId = `two-${crypto.randomUUID()}`;
+    return { memberId, leader: unknownId, protocolName: groupId, members: [{ memberId }] };
   });
 }
 
 Deno.test("runScenarios: generated member ids are replaced with stable placeholders", async () => {
-  const talk: Conversation["talk"] = async (peer) => {
-    const groupId = peer.own("group");
-    const { memberId } = await peer.ask("join", JoinGroup, { groupId });
-    await peer.ask("join again", JoinGroup, { groupId, memberId });
+  const run: Scenario["run"] = async (client) => {
+    const groupId = client.unique("group");
+    const { memberId } = await client.send("join", JoinGroup, { groupId });
+    await client.send("join again", JoinGroup, { groupId, memberId });
   };
-  await using one = drawing();
-  await using other = drawing();
-  const [answers, others] = [await answersOf(one, talk), await answersOf(other, talk)];
-  assertEquals(answers, others);
-  assertEquals(answers[0].answer, {
+  await using one = randomIdBroker();
+  await using other = randomIdBroker();
+  const [responses, others] = [await responsesOf(one, run), await responsesOf(other, run)];
+  assertEquals(responses, others);
+  assertEquals(responses[0].response, {
     errorCode: 0,
     generationId: -1,
     protocolName: "group",
@@ -51,35 +51,38 @@ Deno.test("runScenarios: generated member ids are replaced with stable placehold
 });
 
 Deno.test("runScenarios: a request can stay pending until another client sends one", async () => {
-  const asked = Promise.withResolvers<void>();
+  const heartbeatReceived = Promise.withResolvers<void>();
   await using broker = FakeBroker.listen()
-    .on(JoinGroup, () => asked.promise.then(() => ({ generationId: 7, protocolName: "" })))
+    .on(
+      JoinGroup,
+      () => heartbeatReceived.promise.then(() => ({ generationId: 7, protocolName: "" })),
+    )
     .on(Heartbeat, () => {
-      asked.resolve();
+      heartbeatReceived.resolve();
       return {};
     });
-  const answers = await answersOf(broker, async (peer) => {
-    const joining = peer.ask("join", JoinGroup, {}, { as: "one" });
-    await peer.ask("heartbeat", Heartbeat, {}, { as: "two" });
-    assertEquals((await joining).generationId, 7);
+  const responses = await responsesOf(broker, async (client) => {
+    const pendingJoin = client.send("join", JoinGroup, {}, { as: "one" });
+    await client.send("heartbeat", Heartbeat, {}, { as: "two" });
+    assertEquals((await pendingJoin).generationId, 7);
   });
-  assertEquals(answers.map(({ label }) => label), [
-    "Heartbeat v0 talk: heartbeat",
-    "JoinGroup v0 talk: join",
+  assertEquals(responses.map(({ label }) => label), [
+    "Heartbeat v0 demo: heartbeat",
+    "JoinGroup v0 demo: join",
   ]);
 });
 
 Deno.test("runScenarios: each API uses the version closest to the level", async () => {
   await using broker = FakeBroker.listen().on(Heartbeat, () => ({})).on(ListGroups, () => ({}));
-  const answers = await answersOf(broker, async (peer) => {
-    await peer.ask("a", Heartbeat, {});
-    await peer.ask("b", ListGroups, {});
+  const responses = await responsesOf(broker, async (client) => {
+    await client.send("a", Heartbeat, {});
+    await client.send("b", ListGroups, {});
   }, [1, 5]);
-  assertEquals(answers.map(({ label }) => label), [
-    "Heartbeat v1 talk: a",
-    "ListGroups v1 talk: b",
-    "Heartbeat v4@5 talk: a",
-    "ListGroups v5 talk: b",
+  assertEquals(responses.map(({ label }) => label), [
+    "Heartbeat v1 demo: a",
+    "ListGroups v1 demo: b",
+    "Heartbeat v4@5 demo: a",
+    "ListGroups v5 demo: b",
   ]);
 });
 
@@ -88,25 +91,25 @@ Deno.test("runScenarios: a scenario continues after the broker closes the connec
     broker.disconnectAll();
     return null;
   });
-  const answers = await answersOf(broker, async (peer) => {
-    const { errorCode } = await peer.ask("heartbeat", Heartbeat, {});
-    await peer.until("again", Heartbeat, {}, () => errorCode !== 0);
+  const responses = await responsesOf(broker, async (client) => {
+    const { errorCode } = await client.send("heartbeat", Heartbeat, {});
+    await client.until("again", Heartbeat, {}, () => errorCode !== 0);
   });
-  assertEquals(answers.map(({ answer }) => answer), [
+  assertEquals(responses.map(({ response }) => response), [
     "(connection closed)",
     "(connection closed)",
   ]);
 });
 
 Deno.test("runScenarios: list responses omit other scenarios' groups", async () => {
-  const own: string[] = ["somebody else's"];
+  const groupIds: string[] = ["other-group"];
   await using broker = FakeBroker.listen()
-    .on(ListGroups, () => ({ groups: own.map((groupId) => ({ groupId })) }));
-  const answers = await answersOf(broker, async (peer) => {
-    own.push(peer.own("b"), peer.own("a"));
-    await peer.ask("list", ListGroups, {});
+    .on(ListGroups, () => ({ groups: groupIds.map((groupId) => ({ groupId })) }));
+  const responses = await responsesOf(broker, async (client) => {
+    groupIds.push(client.unique("b"), client.unique("a"));
+    await client.send("list", ListGroups, {});
   });
-  assertEquals(answers[0].answer, {
+  assertEquals(responses[0].response, {
     errorCode: 0,
     groups: [{ groupId: "a", protocolType: "" }, { groupId: "b", protocolType: "" }],
   });
@@ -115,12 +118,16 @@ Deno.test("runScenarios: list responses omit other scenarios' groups", async () 
 Deno.test("compareResponses: a difference has the test case's label and the field path", () => {
   const [kafka, ours] = [0, 25].map((errorCode) => {
     const target = new Target("broker", "127.0.0.1", 0, 0);
-    target.answers.push({ label: "Heartbeat v1 talk: a", question: "{}", answer: { errorCode } });
+    target.responses.push({
+      label: "Heartbeat v1 demo: a",
+      request: "{}",
+      response: { errorCode },
+    });
     return target;
   });
-  assertEquals(compareAnswers(kafka, ours), [{
-    label: "Heartbeat v1 talk: a",
-    question: "{}",
+  assertEquals(compareResponses(kafka, ours), [{
+    label: "Heartbeat v1 demo: a",
+    request: "{}",
     path: "errorCode",
     kafka: 0,
     ours: 25,

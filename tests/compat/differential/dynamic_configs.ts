@@ -13,17 +13,17 @@ const THIS_BROKER: Resource = [BROKER, NODE];
 export const ALL_NODES = "";
 
 /** Limit and interval for polling. */
-const LOOKS_MAX = 400;
-const LOOK_PAUSE_MS = 10;
+const ATTEMPTS_MAX = 400;
+const POLL_INTERVAL_MS = 10;
 
 /**
  * Polls until the condition holds. Returns normally on timeout, because the next test case then
  * shows the difference.
  */
-export async function until(isSo: () => Promise<boolean>): Promise<void> {
-  for (let look = 0; look < LOOKS_MAX; look++) {
-    if (await isSo()) return;
-    await new Promise((resolve) => setTimeout(resolve, LOOK_PAUSE_MS));
+export async function until(condition: () => Promise<boolean>): Promise<void> {
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    if (await condition()) return;
+    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
   }
 }
 
@@ -33,11 +33,11 @@ export async function sourcesOf(
   name: string,
   [resourceType, resourceName] = THIS_BROKER,
 ): Promise<number[]> {
-  const answer = await target.get(DescribeConfigs, 4, {
+  const response = await target.get(DescribeConfigs, 4, {
     resources: [{ resourceType, resourceName, configurationKeys: [name] }],
     includeSynonyms: true,
   });
-  const [entry] = answer.results[0].configs;
+  const [entry] = response.results[0].configs;
   return entry === undefined ? [] : [entry.configSource, ...entry.synonyms.map((s) => s.source)];
 }
 

@@ -1,5 +1,6 @@
 /**
- * Known differences from Apache Kafka 4.3.1, with reasons. `docs/gaps.md` documents them for users.
+ * Known differences from Apache Kafka 4.3.1, with reasons. They are documented for users in
+ * `docs/reference/kafka-compatibility.md`.
  */
 import { apiEntry } from "../../../broker/dispatch/api_table.ts";
 import type { KnownDifference } from "./report.ts";
@@ -7,11 +8,11 @@ import type { KnownDifference } from "./report.ts";
 /** The highest API key in Kafka 4.3. */
 const API_KEY_MAX = 92;
 
-const notServed = Array.from({ length: API_KEY_MAX + 1 }, (_, key) => key)
+const unsupportedKeys = Array.from({ length: API_KEY_MAX + 1 }, (_, key) => key)
   .filter((key) => apiEntry(key) === undefined).join("|");
 
 /** Configs whose default differs from Kafka's. */
-const OWN_DEFAULTS = [
+const DIFFERENT_DEFAULTS = [
   "controller.listener.names",
   "group.initial.rebalance.delay.ms",
   "listeners",
@@ -29,7 +30,7 @@ const OWN_DEFAULTS = [
 export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
     label: /^ApiVersions /,
-    path: new RegExp(`^apiKeys(\\.length|\\[(${notServed})\\])$`),
+    path: new RegExp(`^apiKeys(\\.length|\\[(${unsupportedKeys})\\])$`),
     reason: "APIs that Takhin does not support yet are not listed",
   },
   {
@@ -125,7 +126,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   },
   {
     label: /^DescribeConfigs .*: broker, all with synonyms$/,
-    path: new RegExp(`^results\\[0\\]\\.configs\\[(${OWN_DEFAULTS.join("|")})\\]`),
+    path: new RegExp(`^results\\[0\\]\\.configs\\[(${DIFFERENT_DEFAULTS.join("|")})\\]`),
     reason: "Takhin's single-node defaults differ from Kafka's",
   },
   {

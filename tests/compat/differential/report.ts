@@ -2,7 +2,7 @@
 import type { Json } from "../../../protocol/codec/json.ts";
 import type { Target } from "./target.ts";
 
-/** An intentional difference and its reason. It is also listed in docs/gaps.md. */
+/** An intentional difference, also listed in docs/reference/kafka-compatibility.md. */
 export interface KnownDifference {
   /** Matches the labels of the affected test cases. */
   readonly label: RegExp;
@@ -13,7 +13,7 @@ export interface KnownDifference {
 
 export interface Difference {
   readonly label: string;
-  readonly question: string;
+  readonly request: string;
   readonly path: string;
   readonly kafka: Json | undefined;
   readonly ours: Json | undefined;
@@ -60,28 +60,28 @@ function* pairwise(
 /**
  * Returns all differences between the responses. Both targets must have run the same test cases.
  */
-export function compareAnswers(kafka: Target, ours: Target): Difference[] {
+export function compareResponses(kafka: Target, ours: Target): Difference[] {
   const differences: Difference[] = [];
-  if (kafka.answers.length !== ours.answers.length) {
+  if (kafka.responses.length !== ours.responses.length) {
     throw new Error(
-      `response count mismatch: ${kafka.answers.length} from Kafka, ${ours.answers.length} ` +
+      `response count mismatch: ${kafka.responses.length} from Kafka, ${ours.responses.length} ` +
         "from Takhin",
     );
   }
-  kafka.answers.forEach(({ label, question, answer }, i) => {
-    const other = ours.answers[i];
+  kafka.responses.forEach(({ label, request, response }, i) => {
+    const other = ours.responses[i];
     if (other.label !== label) {
       throw new Error(`label mismatch in test case ${i}: "${label}" and "${other.label}"`);
     }
-    for (const [path, a, b] of differencesOf("", answer, other.answer)) {
-      differences.push({ label, question, path, kafka: a, ours: b });
+    for (const [path, a, b] of differencesOf("", response, other.response)) {
+      differences.push({ label, request, path, kafka: a, ours: b });
     }
   });
   return differences;
 }
 
 /** Separates known differences from unexpected ones. */
-export function sortDifferences(
+export function classifyDifferences(
   differences: readonly Difference[],
   known: readonly KnownDifference[],
 ): { unknown: Difference[]; seen: Map<KnownDifference, number> } {

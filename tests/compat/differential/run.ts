@@ -6,38 +6,38 @@ import { apiEntry } from "../../../broker/dispatch/api_table.ts";
 import type { Json } from "../../../protocol/codec/json.ts";
 import { KNOWN_DIFFERENCES } from "./known.ts";
 import {
-  askClassicGroups,
-  askConsumerGroups,
-  askGroupTimeouts,
-  askOffsetsOfGroups,
-  askRandomGroups,
+  testClassicGroups,
+  testConsumerGroups,
+  testGroupOffsets,
+  testGroupTimeouts,
+  testRandomGroups,
 } from "./groups/mod.ts";
-import { askApiVersions } from "./cases/api_versions.ts";
-import { askCluster, askCoordinators } from "./cases/cluster.ts";
-import { askCordoning } from "./cases/cordoning.ts";
-import { askConfigs } from "./cases/configs.ts";
-import { askConfigKeys } from "./cases/config_keys.ts";
-import { askConfigPairs } from "./cases/config_pairs.ts";
-import { askConfigValues } from "./cases/config_values.ts";
-import { askFeatures } from "./cases/features.ts";
-import { askFetch } from "./cases/fetch.ts";
-import { askFrames } from "./cases/frames.ts";
-import { askLogDirs } from "./cases/log_dirs.ts";
-import { askMetadata } from "./cases/metadata.ts";
-import { askOffsets } from "./cases/offsets.ts";
-import { askProduce } from "./cases/produce.ts";
-import { askQuotas } from "./cases/quotas.ts";
-import { askRandom } from "./cases/random.ts";
-import { askTopics } from "./cases/topics.ts";
-import { askAclRules } from "./security/acl_rules.ts";
-import { askLogins } from "./security/logins.ts";
-import { askRights } from "./security/rights.ts";
-import { askSingleRights } from "./security/single_rights.ts";
-import { askTokens } from "./security/tokens.ts";
-import { askUsersAndAcls } from "./security/users_and_acls.ts";
-import { askThrottling } from "./throttling/mod.ts";
-import { askTransactions } from "./transactions/mod.ts";
-import { compareAnswers, type Difference, sortDifferences } from "./report.ts";
+import { testApiVersions } from "./cases/api_versions.ts";
+import { testCluster, testCoordinators } from "./cases/cluster.ts";
+import { testCordoning } from "./cases/cordoning.ts";
+import { testConfigs } from "./cases/configs.ts";
+import { testConfigKeys } from "./cases/config_keys.ts";
+import { testConfigPairs } from "./cases/config_pairs.ts";
+import { testConfigValues } from "./cases/config_values.ts";
+import { testFeatures } from "./cases/features.ts";
+import { testFetch } from "./cases/fetch.ts";
+import { testFrames } from "./cases/frames.ts";
+import { testLogDirs } from "./cases/log_dirs.ts";
+import { testMetadata } from "./cases/metadata.ts";
+import { testOffsets } from "./cases/offsets.ts";
+import { testProduce } from "./cases/produce.ts";
+import { testQuotas } from "./cases/quotas.ts";
+import { testRandom } from "./cases/random.ts";
+import { testTopics } from "./cases/topics.ts";
+import { testAclRules } from "./security/acl_rules.ts";
+import { testAuthentication } from "./security/logins.ts";
+import { testPermissions } from "./security/rights.ts";
+import { testSinglePermissions } from "./security/single_rights.ts";
+import { testTokens } from "./security/tokens.ts";
+import { testUsersAndAcls } from "./security/users_and_acls.ts";
+import { testThrottling } from "./throttling/mod.ts";
+import { testTransactions } from "./transactions/mod.ts";
+import { classifyDifferences, compareResponses, type Difference } from "./report.ts";
 import { Target } from "./target.ts";
 
 export interface Address {
@@ -50,43 +50,43 @@ export interface Address {
  * Order matters: the early suites expect fresh brokers, and later ones make Kafka create internal
  * topics.
  */
-const QUESTIONS: Record<string, (target: Target) => Promise<void>> = {
-  apiVersions: askApiVersions,
-  frames: askFrames,
-  metadata: askMetadata,
-  topics: askTopics,
-  produce: askProduce,
-  fetch: askFetch,
-  offsets: askOffsets,
-  logDirs: askLogDirs,
-  configs: askConfigs,
-  configValues: askConfigValues,
-  configKeys: askConfigKeys,
-  configPairs: askConfigPairs,
-  cordoning: askCordoning,
-  quotas: askQuotas,
-  cluster: askCluster,
-  random: askRandom,
-  coordinators: askCoordinators,
-  classicGroups: askClassicGroups,
-  groupOffsets: askOffsetsOfGroups,
-  consumerGroups: askConsumerGroups,
-  groupTimeouts: askGroupTimeouts,
-  randomGroups: askRandomGroups,
-  transactions: askTransactions,
-  throttling: askThrottling,
-  rights: askRights,
-  singleRights: askSingleRights,
-  aclRules: askAclRules,
-  openAclRules: askAclRules,
-  logins: askLogins,
-  tokens: askTokens,
-  usersAndAcls: askUsersAndAcls,
-  features: askFeatures,
+const SUITES: Record<string, (target: Target) => Promise<void>> = {
+  apiVersions: testApiVersions,
+  frames: testFrames,
+  metadata: testMetadata,
+  topics: testTopics,
+  produce: testProduce,
+  fetch: testFetch,
+  offsets: testOffsets,
+  logDirs: testLogDirs,
+  configs: testConfigs,
+  configValues: testConfigValues,
+  configKeys: testConfigKeys,
+  configPairs: testConfigPairs,
+  cordoning: testCordoning,
+  quotas: testQuotas,
+  cluster: testCluster,
+  random: testRandom,
+  coordinators: testCoordinators,
+  classicGroups: testClassicGroups,
+  groupOffsets: testGroupOffsets,
+  consumerGroups: testConsumerGroups,
+  groupTimeouts: testGroupTimeouts,
+  randomGroups: testRandomGroups,
+  transactions: testTransactions,
+  throttling: testThrottling,
+  rights: testPermissions,
+  singleRights: testSinglePermissions,
+  aclRules: testAclRules,
+  openAclRules: testAclRules,
+  logins: testAuthentication,
+  tokens: testTokens,
+  usersAndAcls: testUsersAndAcls,
+  features: testFeatures,
 };
 
 /** API keys that a suite requires and that Takhin may not support yet. */
-const NEEDED: Readonly<Record<string, readonly number[]>> = {
+const REQUIRED_APIS: Readonly<Record<string, readonly number[]>> = {
   classicGroups: [8, 9, 11, 12, 13, 14, 15, 16, 42],
   groupOffsets: [8, 9, 11, 12, 13, 14, 15, 16, 42, 47],
   consumerGroups: [8, 9, 11, 12, 13, 14, 15, 16, 42, 47, 68, 69],
@@ -102,18 +102,20 @@ const NEEDED: Readonly<Record<string, readonly number[]>> = {
 export function setsOf(
   wanted: readonly string[] | undefined,
   all: boolean,
-  skip: (set: string, why: string) => void,
+  skip: (suite: string, why: string) => void,
 ): string[] {
-  const stranger = wanted?.find((set) => !(set in QUESTIONS));
-  if (stranger !== undefined) {
+  const unknownSuite = wanted?.find((suite) => !(suite in SUITES));
+  if (unknownSuite !== undefined) {
     throw new Error(
-      `unknown suite ${stranger}; expected one of ${Object.keys(QUESTIONS).join(", ")}`,
+      `unknown suite ${unknownSuite}; expected one of ${Object.keys(SUITES).join(", ")}`,
     );
   }
-  return Object.keys(QUESTIONS).filter((set) => {
-    if (wanted !== undefined) return wanted.includes(set);
-    const missing = all ? [] : (NEEDED[set] ?? []).filter((key) => apiEntry(key) === undefined);
-    if (missing.length > 0) skip(set, `APIs ${missing.join(", ")} are not supported yet`);
+  return Object.keys(SUITES).filter((suite) => {
+    if (wanted !== undefined) return wanted.includes(suite);
+    const missing = all
+      ? []
+      : (REQUIRED_APIS[suite] ?? []).filter((key) => apiEntry(key) === undefined);
+    if (missing.length > 0) skip(suite, `APIs ${missing.join(", ")} are not supported yet`);
     return missing.length === 0;
   });
 }
@@ -123,7 +125,7 @@ const PRINTED_MAX = 200;
 /** Maximum number of test cases listed when a suite is retried. */
 const NAMED_MAX = 20;
 /** Maximum number of differing fields printed per response. */
-const PLACES_MAX = 3;
+const FIELDS_MAX = 3;
 /** Maximum number of characters printed per value. */
 const SHOWN_MAX = 1_000;
 
@@ -143,47 +145,49 @@ export interface Outcome {
 export async function differential(
   kafka: Address,
   ours: Address,
-  sets: readonly string[],
+  suites: readonly string[],
 ): Promise<Outcome> {
   let passed = 0;
   const failures: string[] = [];
-  for (const set of sets) {
-    const begin = performance.now();
-    let { asked, unknown, seen } = await askBoth(set, kafka, ours);
+  for (const suite of suites) {
+    const startMs = performance.now();
+    let { total, unknown, seen } = await runSuite(suite, kafka, ours);
     for (let round = 2; unknown.length > 0 && round <= ROUNDS_MAX; round++) {
       const before = new Set(unknown.map(({ label }) => label));
       const some = [...before].slice(0, NAMED_MAX).join("; ");
       console.log(
-        `${set}: attempt ${round}; ${before.size} cases differed in the previous one: ${some}`,
+        `${suite}: attempt ${round}; ${before.size} cases differed in the previous one: ${some}`,
       );
-      ({ asked, unknown, seen } = await askBoth(set, kafka, ours));
+      ({ total, unknown, seen } = await runSuite(suite, kafka, ours));
       unknown = unknown.filter(({ label }) => before.has(label));
     }
-    const wrong = new Map(unknown.toReversed().map((found) => [found.label, found]));
-    passed += asked - wrong.size;
-    for (const found of wrong.values()) failures.push(`${set}: ${found.label}: ${placeOf(found)}`);
-    const seconds = Math.round((performance.now() - begin) / 1000);
-    console.log(`${set}: ${asked} cases in ${seconds} s, ${unknown.length} differences`);
+    const mismatches = new Map(unknown.toReversed().map((found) => [found.label, found]));
+    passed += total - mismatches.size;
+    for (const found of mismatches.values()) {
+      failures.push(`${suite}: ${found.label}: ${formatDifference(found)}`);
+    }
+    const seconds = Math.round((performance.now() - startMs) / 1000);
+    console.log(`${suite}: ${total} cases in ${seconds} s, ${unknown.length} differences`);
     print(unknown);
     for (const [{ reason }, times] of seen) console.log(`  known, ${times} times: ${reason}`);
   }
   return { passed, failures };
 }
 
-async function askBoth(set: string, kafka: Address, ours: Address) {
+async function runSuite(suite: string, kafka: Address, ours: Address) {
   const targets = [
     new Target("Kafka", kafka.host, kafka.port, kafka.controllerPort),
     new Target("Takhin", ours.host, ours.port, ours.controllerPort),
   ];
   try {
-    await Promise.all(targets.map((target) => QUESTIONS[set](target)));
+    await Promise.all(targets.map((target) => SUITES[suite](target)));
   } finally {
     for (const target of targets) target.close();
   }
-  const differences = compareAnswers(targets[0], targets[1]);
+  const differences = compareResponses(targets[0], targets[1]);
   return {
-    asked: targets[0].answers.length,
-    ...sortDifferences(differences, KNOWN_DIFFERENCES),
+    total: targets[0].responses.length,
+    ...classifyDifferences(differences, KNOWN_DIFFERENCES),
   };
 }
 
@@ -201,30 +205,30 @@ const VERSION = /^(\S+) v(-?\d+(?:@\d+)?) /;
  * several versions.
  */
 function* byVersions(differences: readonly Difference[]): Generator<string> {
-  const places = new Map<string, string[]>();
-  const questions = new Map<string, string>();
+  const fields = new Map<string, string[]>();
+  const requests = new Map<string, string>();
   for (const difference of differences) {
-    const { label, question } = difference;
-    const seen = places.get(label) ?? [];
-    questions.set(label.replace(VERSION, "$1 "), question);
-    seen.push(placeOf(difference));
-    places.set(label, seen);
+    const { label, request } = difference;
+    const seen = fields.get(label) ?? [];
+    requests.set(label.replace(VERSION, "$1 "), request);
+    seen.push(formatDifference(difference));
+    fields.set(label, seen);
   }
   const versions = new Map<string, string[]>();
-  for (const [label, seen] of places) {
+  for (const [label, seen] of fields) {
     const version = VERSION.exec(label)?.[2] ?? "";
-    const more = seen.length > PLACES_MAX ? [`(${seen.length} fields)`] : [];
-    const what = [label.replace(VERSION, "$1 "), ...seen.slice(0, PLACES_MAX), ...more]
+    const more = seen.length > FIELDS_MAX ? [`(${seen.length} fields)`] : [];
+    const entry = [label.replace(VERSION, "$1 "), ...seen.slice(0, FIELDS_MAX), ...more]
       .join("\n    ");
-    versions.set(what, [...versions.get(what) ?? [], version]);
+    versions.set(entry, [...versions.get(entry) ?? [], version]);
   }
-  for (const [what, seen] of versions) {
-    const asked = show(questions.get(what.slice(0, what.indexOf("\n"))));
-    yield `${what.replace("\n", ` (v${seen.join(", ")})\n`)}\n    request ${asked}`;
+  for (const [entry, seen] of versions) {
+    const total = show(requests.get(entry.slice(0, entry.indexOf("\n"))));
+    yield `${entry.replace("\n", ` (v${seen.join(", ")})\n`)}\n    request ${total}`;
   }
 }
 
-function placeOf({ path, kafka, ours }: Difference): string {
+function formatDifference({ path, kafka, ours }: Difference): string {
   return `${path}: Kafka ${show(kafka)}, Takhin ${show(ours)}`;
 }
 

@@ -9,9 +9,9 @@ import type { Target } from "./target.ts";
 
 /** Limit for polling until the broker leads a new partition. */
 const READY_ATTEMPTS_MAX = 200;
-const READY_PAUSE_MS = 25;
+const READY_POLL_MS = 25;
 /** Delay between batches. */
-const APART_MS = 3;
+const BATCH_INTERVAL_MS = 3;
 
 /** Creates a topic and waits until the broker leads all its partitions. */
 export async function createTopic(
@@ -19,7 +19,7 @@ export async function createTopic(
   name: string,
   { partitions = 1, configs = {} as Record<string, string> } = {},
 ): Promise<void> {
-  const answer = await target.get(CreateTopics, 7, {
+  const response = await target.get(CreateTopics, 7, {
     topics: [{
       name,
       numPartitions: partitions,
@@ -27,12 +27,12 @@ export async function createTopic(
       configs: Object.entries(configs).map(([name, value]) => ({ name, value })),
     }],
   });
-  const { errorCode, errorMessage } = answer.topics[0];
+  const { errorCode, errorMessage } = response.topics[0];
   if (errorCode !== 0) throw new Error(`${target.name}: failed to create ${name}: ${errorMessage}`);
-  await untilLed(target, name, partitions);
+  await untilLeader(target, name, partitions);
 }
 
-async function untilLed(target: Target, name: string, partitions: number): Promise<void> {
+async function untilLeader(target: Target, name: string, partitions: number): Promise<void> {
   const topics = [{
     name,
     partitions: Array.from({ length: partitions }, (_, partitionIndex) => ({
@@ -41,9 +41,9 @@ async function untilLed(target: Target, name: string, partitions: number): Promi
     })),
   }];
   for (let attempt = 0; attempt < READY_ATTEMPTS_MAX; attempt++) {
-    const answer = await target.get(ListOffsets, 7, { replicaId: -1, topics });
-    if (answer.topics[0].partitions.every(({ errorCode }) => errorCode === 0)) return;
-    await new Promise((resolve) => setTimeout(resolve, READY_PAUSE_MS));
+    const response = await target.get(ListOffsets, 7, { replicaId: -1, topics });
+    if (response.topics[0].partitions.every(({ errorCode }) => errorCode === 0)) return;
+    await new Promise((resolve) => setTimeout(resolve, READY_POLL_MS));
   }
   throw new Error(`${target.name}: ${name} has no leader`);
 }
@@ -59,16 +59,16 @@ export async function fill(
   batches: readonly Uint8Array[],
 ): Promise<void> {
   for (const records of batches) {
-    const answer = await target.get(Produce, 9, {
+    const response = await target.get(Produce, 9, {
       acks: -1,
       timeoutMs: 10_000,
       topicData: [{ name, partitionData: [{ index, records }] }],
     });
-    const { errorCode } = answer.responses[0].partitionResponses[0];
+    const { errorCode } = response.responses[0].partitionResponses[0];
     if (errorCode !== 0) {
       throw new Error(`${target.name}: failed to produce to ${name}: error ${errorCode}`);
     }
-    await new Promise((resolve) => setTimeout(resolve, APART_MS));
+    await new Promise((resolve) => setTimeout(resolve, BATCH_INTERVAL_MS));
   }
 }
 

@@ -2,7 +2,7 @@
 import { ApiVersions } from "../../../../protocol/messages/18_api_versions.ts";
 import type { Target } from "../target.ts";
 
-export async function askApiVersions(target: Target): Promise<void> {
+export async function testApiVersions(target: Target): Promise<void> {
   const names: [label: string, name: string, version: string][] = [
     ["good", "takhin-differential", "1.0.0"],
     ["dots and dashes", "a.b-c9", "v1.2-3.x"],
@@ -15,6 +15,6 @@ export async function askApiVersions(target: Target): Promise<void> {
     ["one letter", "n", "1"],
   ];
   for (const [label, clientSoftwareName, clientSoftwareVersion] of names) {
-    await target.every(label, ApiVersions, { clientSoftwareName, clientSoftwareVersion });
+    await target.sendAllVersions(label, ApiVersions, { clientSoftwareName, clientSoftwareVersion });
   }
 }

@@ -17,25 +17,25 @@ import type { Target } from "../target.ts";
 import { createTopic, deleteTopics } from "../topics_setup.ts";
 
 const COORDINATOR_ATTEMPTS_MAX = 100;
-const COORDINATOR_PAUSE_MS = 30;
+const COORDINATOR_POLL_MS = 30;
 
-export async function askCluster(target: Target): Promise<void> {
+export async function testCluster(target: Target): Promise<void> {
   await createTopic(target, "cluster-one", { partitions: 2 });
-  await askDescriptions(target);
-  await askElections(target);
-  await askReassignments(target);
-  await askAcls(target);
+  await testDescriptions(target);
+  await testElections(target);
+  await testReassignments(target);
+  await testAcls(target);
   for (const brokerId of [7, -1, 2147483647]) {
-    await target.every(`broker ${brokerId}`, UnregisterBroker, { brokerId });
+    await target.sendAllVersions(`broker ${brokerId}`, UnregisterBroker, { brokerId });
   }
   await deleteTopics(target, ["cluster-one"]);
 }
 
-async function askDescriptions(target: Target): Promise<void> {
+async function testDescriptions(target: Target): Promise<void> {
   for (const includeClusterAuthorizedOperations of [true, false]) {
     for (const endpointType of [0, 1, 2, 3, -1]) {
       for (const includeFencedBrokers of [true, false]) {
-        await target.every(
+        await target.sendAllVersions(
           `operations ${includeClusterAuthorizedOperations} endpoints ${endpointType} fenced ${includeFencedBrokers}`,
           DescribeCluster,
           { includeClusterAuthorizedOperations, endpointType, includeFencedBrokers },
@@ -44,7 +44,7 @@ async function askDescriptions(target: Target): Promise<void> {
     }
   }
   const quorum = (label: string, topicName: string, ...indexes: number[]) =>
-    target.every(label, DescribeQuorum, {
+    target.sendAllVersions(label, DescribeQuorum, {
       topics: [{
         topicName,
         partitions: indexes.map((partitionIndex) => ({ partitionIndex })),
@@ -56,11 +56,11 @@ async function askDescriptions(target: Target): Promise<void> {
   await quorum("metadata, none", "__cluster_metadata");
   await quorum("a topic", "cluster-one", 0);
   await quorum("an unknown topic", "cluster-none", 0);
-  await target.every("no topics", DescribeQuorum, { topics: [] });
+  await target.sendAllVersions("no topics", DescribeQuorum, { topics: [] });
 }
 
-async function askElections(target: Target): Promise<void> {
-  const questions: [string, { topic: string; partitions: number[] }[] | null][] = [
+async function testElections(target: Target): Promise<void> {
+  const cases: [string, { topic: string; partitions: number[] }[] | null][] = [
     ["all", null],
     ["none", []],
     ["one", [{ topic: "cluster-one", partitions: [0] }]],
@@ -73,16 +73,16 @@ async function askElections(target: Target): Promise<void> {
     ["no partitions", [{ topic: "cluster-one", partitions: [] }]],
   ];
   for (const timeoutMs of [0, -1]) {
-    for (const [label, topicPartitions] of questions) {
-      await target.every(`timeout ${timeoutMs}: ${label}`, ElectLeaders, {
+    for (const [label, topicPartitions] of cases) {
+      await target.sendAllVersions(`timeout ${timeoutMs}: ${label}`, ElectLeaders, {
         topicPartitions,
         timeoutMs,
       });
     }
   }
   for (const electionType of [0, 1, 2, -1]) {
-    for (const [label, topicPartitions] of questions) {
-      await target.every(
+    for (const [label, topicPartitions] of cases) {
+      await target.sendAllVersions(
         `type ${electionType}: ${label}`,
         ElectLeaders,
         (version) =>
@@ -94,9 +94,9 @@ async function askElections(target: Target): Promise<void> {
   }
 }
 
-async function askReassignments(target: Target): Promise<void> {
+async function testReassignments(target: Target): Promise<void> {
   const alter = (label: string, name: string, partitionIndex: number, replicas: number[] | null) =>
-    target.every(label, AlterPartitionReassignments, {
+    target.sendAllVersions(label, AlterPartitionReassignments, {
       topics: [{ name, partitions: [{ partitionIndex, replicas }] }],
       timeoutMs: 10_000,
     });
@@ -112,18 +112,21 @@ async function askReassignments(target: Target): Promise<void> {
   await alter("unknown topic", "cluster-none", 0, [1]);
   await alter("invalid topic name", "a b", 0, [1]);
   for (const timeoutMs of [0, 10_000]) {
-    await target.every(`none, timeout ${timeoutMs}`, AlterPartitionReassignments, {
+    await target.sendAllVersions(`none, timeout ${timeoutMs}`, AlterPartitionReassignments, {
       topics: [],
       timeoutMs,
     });
   }
-  await target.every("timeout 0", AlterPartitionReassignments, {
+  await target.sendAllVersions("timeout 0", AlterPartitionReassignments, {
     topics: [{ name: "cluster-one", partitions: [{ partitionIndex: 0, replicas: [1] }] }],
     timeoutMs: 0,
   });
-  await target.every("timeout 0", ListPartitionReassignments, { topics: null, timeoutMs: 0 });
+  await target.sendAllVersions("timeout 0", ListPartitionReassignments, {
+    topics: null,
+    timeoutMs: 0,
+  });
   for (const allowReplicationFactorChange of [true, false]) {
-    await target.every(
+    await target.sendAllVersions(
       `allow replication factor change ${allowReplicationFactorChange}`,
       AlterPartitionReassignments,
       (version) =>
@@ -141,11 +144,11 @@ async function askReassignments(target: Target): Promise<void> {
     ["unknown topic", [{ name: "cluster-none", partitionIndexes: [0] }]],
   ];
   for (const [label, topics] of list) {
-    await target.every(label, ListPartitionReassignments, { topics });
+    await target.sendAllVersions(label, ListPartitionReassignments, { topics });
   }
 }
 
-async function askAcls(target: Target): Promise<void> {
+async function testAcls(target: Target): Promise<void> {
   const any = {
     resourceTypeFilter: 1,
     resourceNameFilter: null,
@@ -165,28 +168,28 @@ async function askAcls(target: Target): Promise<void> {
   };
   const old = (version: number) => version === 1 && { patternTypeFilter: 3 };
   for (const resourceTypeFilter of [0, 1, 2, 99]) {
-    await target.every(`type ${resourceTypeFilter}`, DescribeAcls, (version) => ({
+    await target.sendAllVersions(`type ${resourceTypeFilter}`, DescribeAcls, (version) => ({
       ...any,
       resourceTypeFilter,
       ...old(version),
     }));
-    await target.every(`type ${resourceTypeFilter}`, DeleteAcls, (version) => ({
+    await target.sendAllVersions(`type ${resourceTypeFilter}`, DeleteAcls, (version) => ({
       filters: [{ ...any, resourceTypeFilter, ...old(version) }],
     }));
   }
   for (const principal of ["User:a", "nonsense", ""]) {
-    await target.every(`principal "${principal}"`, CreateAcls, {
+    await target.sendAllVersions(`principal "${principal}"`, CreateAcls, {
       creations: [{ ...acl, principal }],
     });
   }
-  await target.every("two", CreateAcls, { creations: [acl, acl] });
-  await target.every("none", CreateAcls, { creations: [] });
-  await target.every("none", DeleteAcls, { filters: [] });
+  await target.sendAllVersions("two", CreateAcls, { creations: [acl, acl] });
+  await target.sendAllVersions("none", CreateAcls, { creations: [] });
+  await target.sendAllVersions("none", DeleteAcls, { filters: [] });
   for (const operation of [0, 1, 99]) {
-    await target.every(`operation ${operation}`, CreateAcls, {
+    await target.sendAllVersions(`operation ${operation}`, CreateAcls, {
       creations: [{ ...acl, operation }],
     });
-    await target.every(`operation ${operation}`, DescribeAcls, { ...any, operation });
+    await target.sendAllVersions(`operation ${operation}`, DescribeAcls, { ...any, operation });
   }
 }
 
@@ -204,7 +207,7 @@ async function untilCoordinators(target: Target): Promise<void> {
       if (
         coordinators.every(({ errorCode }) => errorCode !== ErrorCode.COORDINATOR_NOT_AVAILABLE)
       ) break;
-      await new Promise((resolve) => setTimeout(resolve, COORDINATOR_PAUSE_MS));
+      await new Promise((resolve) => setTimeout(resolve, COORDINATOR_POLL_MS));
     }
   }
 }
@@ -213,23 +216,23 @@ async function untilCoordinators(target: Target): Promise<void> {
  * Runs after the other single-request suites because FindCoordinator makes Kafka create internal
  * topics.
  */
-export async function askCoordinators(target: Target): Promise<void> {
+export async function testCoordinators(target: Target): Promise<void> {
   await untilCoordinators(target);
   for (const keyType of [0, 1, 2, 3, -1]) {
     for (const key of ["coordinator-a", ""]) {
-      await target.every(`type ${keyType} "${key}"`, FindCoordinator, (version) => {
+      await target.sendAllVersions(`type ${keyType} "${key}"`, FindCoordinator, (version) => {
         if (version === 0 && keyType !== 0) return null;
         const type = version === 0 ? {} : { keyType };
         return version < 4 ? { key, ...type } : { coordinatorKeys: [key], ...type };
       });
     }
-    await target.every(
+    await target.sendAllVersions(
       `type ${keyType}, two`,
       FindCoordinator,
       (version) =>
         version < 4 ? null : { coordinatorKeys: ["coordinator-a", "coordinator-b"], keyType },
     );
-    await target.every(
+    await target.sendAllVersions(
       `type ${keyType}, none`,
       FindCoordinator,
       (version) => version < 4 ? null : { coordinatorKeys: [], keyType },

@@ -33,7 +33,7 @@ const SET = 0;
 const DELETE = 1;
 
 /** The source of a config that is set on the resource itself, by resource type. */
-const OWN_SOURCES: Readonly<Record<number, number>> = {
+const RESOURCE_SOURCES: Readonly<Record<number, number>> = {
   [TOPIC]: ConfigSource.TOPIC_CONFIG,
   [CLIENT_METRICS]: ConfigSource.CLIENT_METRICS_CONFIG,
   [GROUP]: ConfigSource.GROUP_CONFIG,
@@ -42,10 +42,10 @@ const OWN_SOURCES: Readonly<Record<number, number>> = {
 const TOPIC_NAME = "keys-topic";
 
 /** Changing these would disconnect the test client or could not be undone. */
-const LEFT_OUT = ["listeners", "listener.security.protocol.map"];
+const EXCLUDED = ["listeners", "listener.security.protocol.map"];
 
 /** Values for configs that need a specific value or have a special format. */
-const CHOSEN: Readonly<Record<string, string>> = {
+const SPECIAL_VALUES: Readonly<Record<string, string>> = {
   // With ELR enabled, the cluster-wide value cannot be deleted once it is set.
   "min.insync.replicas": "1",
   "leader.replication.throttled.replicas": "0:1,1:1",
@@ -68,25 +68,25 @@ const CHOSEN: Readonly<Record<string, string>> = {
 
 /** Returns a valid non-default value for the config. */
 function otherValue(name: string, key: ConfigKey): string {
-  if (name in CHOSEN) return CHOSEN[name];
+  if (name in SPECIAL_VALUES) return SPECIAL_VALUES[name];
   const { type, default: fallback } = key;
-  const given = typeof fallback === "string" ? fallback : "3600000";
+  const defaultValue = typeof fallback === "string" ? fallback : "3600000";
   switch (type) {
     case "boolean":
-      return given === "true" ? "false" : "true";
+      return defaultValue === "true" ? "false" : "true";
     case "int":
     case "short":
     case "long":
       return firstValid(name, key, [
-        String(BigInt(given) + 1n),
-        String(BigInt(given) - 1n),
+        String(BigInt(defaultValue) + 1n),
+        String(BigInt(defaultValue) - 1n),
         String(key.min),
       ]);
     case "double":
       return "0.75";
     case "list":
     case "string":
-      return key.in?.find((value) => value !== given) ?? "other";
+      return key.in?.find((value) => value !== defaultValue) ?? "other";
     default:
       return "other";
   }
@@ -104,22 +104,22 @@ function firstValid(name: string, key: ConfigKey, candidates: readonly string[])
   return valid;
 }
 
-export async function askConfigKeys(target: Target): Promise<void> {
+export async function testConfigKeys(target: Target): Promise<void> {
   await createTopic(target, TOPIC_NAME);
-  await askResource(target, TOPIC, TOPIC_NAME, KAFKA_TOPIC_CONFIGS);
-  await askCreation(target);
-  await askResource(target, GROUP, "keys-group", GROUP_CONFIGS);
-  await askResource(target, CLIENT_METRICS, "keys-metrics", CLIENT_METRICS_CONFIGS);
+  await testResource(target, TOPIC, TOPIC_NAME, KAFKA_TOPIC_CONFIGS);
+  await testCreation(target);
+  await testResource(target, GROUP, "keys-group", GROUP_CONFIGS);
+  await testResource(target, CLIENT_METRICS, "keys-metrics", CLIENT_METRICS_CONFIGS);
   for (const [name, key] of Object.entries(BROKER_CONFIGS)) {
-    if (key.update === undefined || LEFT_OUT.includes(name)) continue;
-    for (const broker of [NODE, ALL_NODES]) await askBrokerKey(target, name, key, broker);
-    await askBothLevels(target, name, key);
+    if (key.update === undefined || EXCLUDED.includes(name)) continue;
+    for (const broker of [NODE, ALL_NODES]) await testBrokerKey(target, name, key, broker);
+    await testBothLevels(target, name, key);
   }
   await deleteTopics(target, [TOPIC_NAME]);
 }
 
 function describe(target: Target, label: string, type: number, name: string, keys: string[]) {
-  return target.ask(label, DescribeConfigs, 4, {
+  return target.send(label, DescribeConfigs, 4, {
     resources: [{ resourceType: type, resourceName: name, configurationKeys: keys }],
     includeSynonyms: true,
     includeDocumentation: true,
@@ -135,13 +135,13 @@ async function alter(
   value: string | null,
 ): Promise<boolean> {
   const configOperation = value === null ? DELETE : SET;
-  const answer = await target.ask(label, IncrementalAlterConfigs, 1, {
+  const response = await target.send(label, IncrementalAlterConfigs, 1, {
     resources: [{ resourceType, resourceName, configs: [{ name, configOperation, value }] }],
   });
-  return answer?.responses[0].errorCode === 0;
+  return response?.responses[0].errorCode === 0;
 }
 
-async function askResource(
+async function testResource(
   target: Target,
   type: number,
   resource: string,
@@ -152,7 +152,7 @@ async function askResource(
     const value = otherValue(name, key);
     const before = await sourceOf(target, name, at);
     if (await alter(target, `${type} ${name}=${value}`, at, name, value)) {
-      await untilSource(target, name, OWN_SOURCES[type], at);
+      await untilSource(target, name, RESOURCE_SOURCES[type], at);
     }
     await describe(target, `${type} ${name}=${value}`, type, resource, [name]);
     if (await alter(target, `${type} ${name} deleted`, at, name, null)) {
@@ -163,10 +163,10 @@ async function askResource(
 }
 
 /** The CreateTopics response describes the configs that the request overrides. */
-async function askCreation(target: Target): Promise<void> {
+async function testCreation(target: Target): Promise<void> {
   for (const [name, key] of Object.entries(KAFKA_TOPIC_CONFIGS)) {
     const value = otherValue(name, key);
-    await target.ask(`with ${name}=${value}`, CreateTopics, 7, {
+    await target.send(`with ${name}=${value}`, CreateTopics, 7, {
       topics: [{
         name: "keys-other",
         numPartitions: 1,
@@ -195,7 +195,7 @@ async function describeAll(target: Target, label: string, name: string): Promise
   }
 }
 
-async function askBrokerKey(
+async function testBrokerKey(
   target: Target,
   name: string,
   key: ConfigKey,
@@ -216,7 +216,7 @@ async function askBrokerKey(
 }
 
 /** A per-broker config overrides the cluster-wide default. */
-async function askBothLevels(target: Target, name: string, key: ConfigKey): Promise<void> {
+async function testBothLevels(target: Target, name: string, key: ConfigKey): Promise<void> {
   if (key.update !== "cluster-wide") return;
   const value = otherValue(name, key);
   const before = await sourceOf(target, name);

@@ -109,7 +109,7 @@ const BROKER_PAIRS: readonly Configs[] = [
 ];
 
 /** Overrides that are in effect during the second pass. */
-const IN_FORCE: readonly (readonly [level: string, configs: Configs])[] = [
+const OVERRIDES: readonly (readonly [level: string, configs: Configs])[] = [
   [ALL_NODES, { "log.retention.ms": "100", "log.retention.bytes": "1000" }],
   [NODE, { "log.local.retention.ms": "50", "log.local.retention.bytes": "60" }],
   [ALL_NODES, { "log.cleaner.max.compaction.lag.ms": "70", "log.cleaner.threads": "2" }],
@@ -140,23 +140,23 @@ const VALUES = [
 const DYNAMIC_NAMES = Object.entries(BROKER_CONFIGS)
   .filter(([, { update }]) => update !== undefined).map(([name]) => name);
 
-export async function askConfigPairs(target: Target): Promise<void> {
+export async function testConfigPairs(target: Target): Promise<void> {
   await createTopic(target, TOPIC_NAME);
   for (const configs of TOPIC_PAIRS) await check(target, "alone", TOPIC, TOPIC_NAME, configs);
   for (const configs of randomSets(Object.keys(KAFKA_TOPIC_CONFIGS))) {
     await check(target, "at random", TOPIC, TOPIC_NAME, configs);
   }
-  await askBrokerPairs(target, "alone");
-  for (const [level, configs] of IN_FORCE) await putInForce(target, level, configs);
-  await askBrokerPairs(target, "with overrides");
+  await testBrokerPairs(target, "alone");
+  for (const [level, configs] of OVERRIDES) await applyOverrides(target, level, configs);
+  await testBrokerPairs(target, "with overrides");
   for (const configs of TOPIC_PAIRS) {
     await check(target, "with broker overrides", TOPIC, TOPIC_NAME, configs);
   }
-  for (const [level, configs] of IN_FORCE) await remove(target, level, configs);
+  for (const [level, configs] of OVERRIDES) await remove(target, level, configs);
   await deleteTopics(target, [TOPIC_NAME]);
 }
 
-async function askBrokerPairs(target: Target, state: string): Promise<void> {
+async function testBrokerPairs(target: Target, state: string): Promise<void> {
   for (const level of [NODE, ALL_NODES]) {
     for (const configs of BROKER_PAIRS) await check(target, state, BROKER, level, configs);
     for (const configs of randomSets(DYNAMIC_NAMES)) {
@@ -199,12 +199,12 @@ async function check(
 ): Promise<void> {
   const label = `${state}: ${type} "${name}" ${JSON.stringify(configs)}`;
   const body = { ...request(type, name, configs, SET), validateOnly: true };
-  await target.ask(label, IncrementalAlterConfigs, 1, body);
+  await target.send(label, IncrementalAlterConfigs, 1, body);
 }
 
-async function putInForce(target: Target, level: string, configs: Configs): Promise<void> {
+async function applyOverrides(target: Target, level: string, configs: Configs): Promise<void> {
   const label = `override: "${level}" ${JSON.stringify(configs)}`;
-  await target.ask(label, IncrementalAlterConfigs, 1, request(BROKER, level, configs, SET));
+  await target.send(label, IncrementalAlterConfigs, 1, request(BROKER, level, configs, SET));
   const source = level === NODE
     ? ConfigSource.DYNAMIC_BROKER_CONFIG
     : ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG;

@@ -50,24 +50,24 @@ const SET = 0;
  * Excludes Takhin's and the authorizer's configs. Kafka's broker does not know them and accepts
  * them without effect, while Takhin rejects them.
  */
-const isBrokersOwn = (name: string) =>
+const isKafkaBrokerConfig = (name: string) =>
   !/^(takhin|cluster\.id)/.test(name) && !(name in AUTHORIZER_CONFIGS);
 
 /** Kafka's ConfigResource types, each with a resource name and its configs. */
 const RESOURCES: [type: number, name: string, keys: readonly string[]][] = [
   [2, "values-topic", Object.keys(KAFKA_TOPIC_CONFIGS)],
-  [4, "1", Object.keys(BROKER_CONFIGS).filter(isBrokersOwn)],
+  [4, "1", Object.keys(BROKER_CONFIGS).filter(isKafkaBrokerConfig)],
   [16, "values-metrics", CLIENT_METRICS_CONFIG_NAMES],
   [32, "values-group", GROUP_CONFIG_NAMES],
 ];
 
-export async function askConfigValues(target: Target): Promise<void> {
+export async function testConfigValues(target: Target): Promise<void> {
   await createTopic(target, "values-topic");
   for (const [resourceType, resourceName, keys] of RESOURCES) {
     for (const name of keys) {
       for (const value of VALUES) {
         const configs = [{ name, configOperation: SET, value }];
-        await target.ask(
+        await target.send(
           `${resourceType} ${name}=${JSON.stringify(value)}`,
           IncrementalAlterConfigs,
           1,

@@ -120,31 +120,31 @@ const VALUES: [type: number, name: string, key: string, value: string | null][] 
 
 type Change = [key: string, operation: number, value: string | null];
 
-export async function askConfigs(target: Target): Promise<void> {
+export async function testConfigs(target: Target): Promise<void> {
   await createTopic(target, "configs-topic", { configs: { "segment.ms": "1000000" } });
-  await askDescriptions(target, "fresh");
-  await askIncremental(target);
-  await askDescriptions(target, "changed");
-  await askFull(target);
-  await askDescriptions(target, "changed again");
-  await askResources(target, "with some");
+  await testDescriptions(target, "fresh");
+  await testIncremental(target);
+  await testDescriptions(target, "changed");
+  await testFull(target);
+  await testDescriptions(target, "changed again");
+  await testResources(target, "with some");
   await undo(target);
-  await askResources(target, "with none");
+  await testResources(target, "with none");
   await deleteTopics(target, ["configs-topic"]);
 }
 
-async function askDescriptions(target: Target, state: string): Promise<void> {
+async function testDescriptions(target: Target, state: string): Promise<void> {
   for (const [label, resourceType, resourceName] of RESOURCES) {
-    const ask = (what: string, configurationKeys: string[] | null, rest: object = {}) =>
-      target.every(`${state}: ${label}, ${what}`, DescribeConfigs, {
+    const send = (what: string, configurationKeys: string[] | null, rest: object = {}) =>
+      target.sendAllVersions(`${state}: ${label}, ${what}`, DescribeConfigs, {
         resources: [{ resourceType, resourceName, configurationKeys }],
         ...rest,
       });
-    await ask("all", null);
-    await ask("all with synonyms", null, { includeSynonyms: true });
-    await ask("none", []);
-    await ask("some", ["retention.ms", "log.retention.ms", "interval.ms", "no.such.key"]);
-    await target.every(
+    await send("all", null);
+    await send("all with synonyms", null, { includeSynonyms: true });
+    await send("none", []);
+    await send("some", ["retention.ms", "log.retention.ms", "interval.ms", "no.such.key"]);
+    await target.sendAllVersions(
       `${state}: ${label}, documented`,
       DescribeConfigs,
       (version) =>
@@ -155,9 +155,9 @@ async function askDescriptions(target: Target, state: string): Promise<void> {
     );
   }
   const topic = { resourceType: TOPIC, resourceName: "configs-topic", configurationKeys: null };
-  await target.every(`${state}: twice`, DescribeConfigs, { resources: [topic, topic] });
-  await target.every(`${state}: no resources`, DescribeConfigs, { resources: [] });
-  await target.every(`${state}: several`, DescribeConfigs, {
+  await target.sendAllVersions(`${state}: twice`, DescribeConfigs, { resources: [topic, topic] });
+  await target.sendAllVersions(`${state}: no resources`, DescribeConfigs, { resources: [] });
+  await target.sendAllVersions(`${state}: several`, DescribeConfigs, {
     resources: RESOURCES.slice(0, 6).map(([, resourceType, resourceName]) => ({
       resourceType,
       resourceName,
@@ -166,9 +166,9 @@ async function askDescriptions(target: Target, state: string): Promise<void> {
   });
 }
 
-async function askIncremental(target: Target): Promise<void> {
-  const ask = (label: string, type: number, name: string, changes: Change[], rest: object = {}) =>
-    target.every(label, IncrementalAlterConfigs, {
+async function testIncremental(target: Target): Promise<void> {
+  const send = (label: string, type: number, name: string, changes: Change[], rest: object = {}) =>
+    target.sendAllVersions(label, IncrementalAlterConfigs, {
       resources: [{
         resourceType: type,
         resourceName: name,
@@ -182,11 +182,11 @@ async function askIncremental(target: Target): Promise<void> {
     });
   for (const [type, name, key, value] of VALUES) {
     const label = `${type} "${name}" ${key}=${value}`;
-    await ask(`${label}, validate only`, type, name, [[key, SET, value]], { validateOnly: true });
-    await ask(label, type, name, [[key, SET, value]]);
+    await send(`${label}, validate only`, type, name, [[key, SET, value]], { validateOnly: true });
+    await send(label, type, name, [[key, SET, value]]);
   }
   const topic = (label: string, ...changes: Change[]) =>
-    ask(`operations: ${label}`, TOPIC, "configs-topic", changes);
+    send(`operations: ${label}`, TOPIC, "configs-topic", changes);
   await topic("delete a set config", ["retention.ms", DELETE, null]);
   await topic("delete an unset config", ["retention.bytes", DELETE, null]);
   await topic("delete with a value", ["retention.bytes", DELETE, "5"]);
@@ -209,20 +209,20 @@ async function askIncremental(target: Target): Promise<void> {
     configs: [{ name: "retention.ms", configOperation: SET, value: "7" }],
   };
   const other = { ...resource, resourceName: "configs-none" };
-  await target.every("resource twice", IncrementalAlterConfigs, {
+  await target.sendAllVersions("resource twice", IncrementalAlterConfigs, {
     resources: [resource, resource],
   });
-  await target.every("known and unknown", IncrementalAlterConfigs, {
+  await target.sendAllVersions("known and unknown", IncrementalAlterConfigs, {
     resources: [resource, other],
   });
-  await target.every("no resources", IncrementalAlterConfigs, { resources: [] });
+  await target.sendAllVersions("no resources", IncrementalAlterConfigs, { resources: [] });
 }
 
-async function askFull(target: Target): Promise<void> {
+async function testFull(target: Target): Promise<void> {
   for (const [resourceType, resourceName, name, value] of VALUES) {
     for (const validateOnly of [true, false]) {
       const label = `${resourceType} "${resourceName}" ${name}=${value}`;
-      await target.every(validateOnly ? `${label}, validate only` : label, AlterConfigs, {
+      await target.sendAllVersions(validateOnly ? `${label}, validate only` : label, AlterConfigs, {
         resources: [{ resourceType, resourceName, configs: [{ name, value }] }],
         validateOnly,
       });
@@ -234,13 +234,15 @@ async function askFull(target: Target): Promise<void> {
     configs: [{ name: "flush.ms", value: "7" }, { name: "segment.ms", value: "900000" }],
   };
   const twice = [{ name: "flush.ms", value: "7" }, { name: "flush.ms", value: "8" }];
-  await target.every("two keys", AlterConfigs, { resources: [resource] });
-  await target.every("key twice", AlterConfigs, { resources: [{ ...resource, configs: twice }] });
-  await target.every("resource twice", AlterConfigs, { resources: [resource, resource] });
-  await target.every("no resources", AlterConfigs, { resources: [] });
+  await target.sendAllVersions("two keys", AlterConfigs, { resources: [resource] });
+  await target.sendAllVersions("key twice", AlterConfigs, {
+    resources: [{ ...resource, configs: twice }],
+  });
+  await target.sendAllVersions("resource twice", AlterConfigs, { resources: [resource, resource] });
+  await target.sendAllVersions("no resources", AlterConfigs, { resources: [] });
 }
 
-async function askResources(target: Target, state: string): Promise<void> {
+async function testResources(target: Target, state: string): Promise<void> {
   const types = [
     [],
     [TOPIC],
@@ -256,7 +258,7 @@ async function askResources(target: Target, state: string): Promise<void> {
     [TOPIC, TOPIC],
   ];
   for (const resourceTypes of types) {
-    await target.every(
+    await target.sendAllVersions(
       `${state}: types ${resourceTypes}`,
       ListConfigResources,
       (version) => version === 0 ? resourceTypes.length === 0 ? {} : null : { resourceTypes },
@@ -275,7 +277,7 @@ async function undo(target: Target): Promise<void> {
       "configs-group",
     ]] as const
   ) {
-    await target.every(`empty ${resourceType} "${resourceName}"`, AlterConfigs, {
+    await target.sendAllVersions(`empty ${resourceType} "${resourceName}"`, AlterConfigs, {
       resources: [{ resourceType, resourceName, configs: [] }],
     });
   }

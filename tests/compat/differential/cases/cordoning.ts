@@ -19,17 +19,17 @@ const DELETE = 1;
 const KEY = "cordoned.log.dirs";
 const TOPIC_NAME = "cordoning";
 
-export async function askCordoning(target: Target): Promise<void> {
+export async function testCordoning(target: Target): Promise<void> {
   await createTopic(target, TOPIC_NAME);
-  await askState(target, "before");
+  await testState(target, "before");
   const ways = { all: "*", "by path": await logDir(target) };
   for (const [way, value] of Object.entries(ways)) {
     await cordon(target, way, value);
     await untilCreation(target, ErrorCode.INVALID_REPLICATION_FACTOR);
-    await askState(target, way);
+    await testState(target, way);
     await cordon(target, `${way}, uncordoned`, null);
     await untilCreation(target, ErrorCode.NONE);
-    await askState(target, `${way}, uncordoned`);
+    await testState(target, `${way}, uncordoned`);
   }
   await deleteTopics(target, [TOPIC_NAME]);
 }
@@ -45,7 +45,7 @@ async function logDir(target: Target): Promise<string> {
 async function cordon(target: Target, label: string, value: string | null): Promise<void> {
   const configOperation = value === null ? DELETE : SET;
   const configs = [{ name: KEY, configOperation, value }];
-  await target.ask(label, IncrementalAlterConfigs, 1, {
+  await target.send(label, IncrementalAlterConfigs, 1, {
     resources: [{ resourceType: BROKER, resourceName: NODE, configs }],
   });
 }
@@ -59,13 +59,13 @@ async function untilCreation(target: Target, code: number): Promise<void> {
   });
 }
 
-async function askState(target: Target, state: string): Promise<void> {
+async function testState(target: Target, state: string): Promise<void> {
   const creation = (topic: object) => ({
     topics: [{ ...NEW_TOPIC, ...topic }],
     validateOnly: true,
   });
-  await target.every(`${state}: topic`, CreateTopics, creation({}));
-  await target.every(
+  await target.sendAllVersions(`${state}: topic`, CreateTopics, creation({}));
+  await target.sendAllVersions(
     `${state}: topic by assignment`,
     CreateTopics,
     creation({
@@ -74,22 +74,29 @@ async function askState(target: Target, state: string): Promise<void> {
       assignments: [{ partitionIndex: 0, brokerIds: [1] }],
     }),
   );
-  await target.every(`${state}: move a replica to its current directory`, AlterReplicaLogDirs, {
-    dirs: [{ path: await logDir(target), topics: [{ name: TOPIC_NAME, partitions: [0, 9] }] }],
-  });
-  await target.every(`${state}: more partitions`, CreatePartitions, {
+  await target.sendAllVersions(
+    `${state}: move a replica to its current directory`,
+    AlterReplicaLogDirs,
+    {
+      dirs: [{ path: await logDir(target), topics: [{ name: TOPIC_NAME, partitions: [0, 9] }] }],
+    },
+  );
+  await target.sendAllVersions(`${state}: more partitions`, CreatePartitions, {
     topics: [{ name: TOPIC_NAME, count: 3, assignments: null }],
     validateOnly: true,
   });
-  await target.every(`${state}: more by assignment`, CreatePartitions, {
+  await target.sendAllVersions(`${state}: more by assignment`, CreatePartitions, {
     topics: [{ name: TOPIC_NAME, count: 2, assignments: [{ brokerIds: [1] }] }],
     validateOnly: true,
   });
   for (const version of versionsOf(DescribeLogDirs as never)) {
-    const answer = await target.get(DescribeLogDirs, version, { topics: [] });
+    const response = await target.get(DescribeLogDirs, version, { topics: [] });
     // Paths and disk space differ between the brokers.
-    const cordoned = answer.results.map(({ errorCode, isCordoned }) => ({ errorCode, isCordoned }));
-    await target.keep(
+    const cordoned = response.results.map(({ errorCode, isCordoned }) => ({
+      errorCode,
+      isCordoned,
+    }));
+    await target.save(
       `${DescribeLogDirs.name} v${version} ${state}`,
       "none of the topics",
       cordoned,

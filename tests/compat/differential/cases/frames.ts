@@ -20,7 +20,7 @@ function header(requestApiKey: number, requestApiVersion: number, flexible: bool
   return writer.copy();
 }
 
-export async function askFrames(target: Target): Promise<void> {
+export async function testFrames(target: Target): Promise<void> {
   const bytes = (...values: number[]) => new Uint8Array(values);
   await target.raw("empty frame", bytes());
   await target.raw("one byte", bytes(0));

@@ -5,39 +5,74 @@ import { DescribeTopicPartitions } from "../../../../protocol/messages/75_descri
 import { type Target, UNKNOWN_ID } from "../target.ts";
 import { createTopic, deleteTopics } from "../topics_setup.ts";
 
-const IMPOSSIBLE_NAMES = ["", ".", "..", "a b", "ä", "a/b", "n".repeat(249), "n".repeat(250)];
+const INVALID_NAMES = ["", ".", "..", "a b", "ä", "a/b", "n".repeat(249), "n".repeat(250)];
 
-export async function askMetadata(target: Target): Promise<void> {
+export async function testMetadata(target: Target): Promise<void> {
   await createTopic(target, "meta-1");
   await createTopic(target, "meta-3", { partitions: 3 });
   const id = await target.topicId("meta-3");
-  const quiet = { allowAutoTopicCreation: false };
+  const noCreation = { allowAutoTopicCreation: false };
   const byName = (...names: string[]) => ({ topics: names.map((name) => ({ name })) });
 
-  await target.every(
+  await target.sendAllVersions(
     "all topics",
     Metadata,
     (version) => version === 0 ? { topics: [] } : { topics: null },
   );
-  await target.every("no topics", Metadata, (version) => version === 0 ? null : { topics: [] });
-  await target.every("one topic", Metadata, byName("meta-3"));
-  await target.every("two topics", Metadata, byName("meta-1", "meta-3"));
-  await target.every("one twice", Metadata, byName("meta-1", "meta-1"));
-  await target.every("unknown, no creation", Metadata, { ...byName("meta-none"), ...quiet });
-  await target.every("known and unknown, no creation", Metadata, {
-    ...byName("meta-none", "meta-1"),
-    ...quiet,
+  await target.sendAllVersions(
+    "no topics",
+    Metadata,
+    (version) => version === 0 ? null : { topics: [] },
+  );
+  await target.sendAllVersions("one topic", Metadata, byName("meta-3"));
+  await target.sendAllVersions("two topics", Metadata, byName("meta-1", "meta-3"));
+  await target.sendAllVersions("one twice", Metadata, byName("meta-1", "meta-1"));
+  await target.sendAllVersions("unknown, no creation", Metadata, {
+    ...byName("meta-none"),
+    ...noCreation,
   });
-  for (const name of IMPOSSIBLE_NAMES) {
-    await target.every(`name ${JSON.stringify(name.slice(0, 9))} of ${name.length}`, Metadata, {
-      ...byName(name),
-      ...quiet,
-    });
+  await target.sendAllVersions("known and unknown, no creation", Metadata, {
+    ...byName("meta-none", "meta-1"),
+    ...noCreation,
+  });
+  for (const name of INVALID_NAMES) {
+    await target.sendAllVersions(
+      `name ${JSON.stringify(name.slice(0, 9))} of ${name.length}`,
+      Metadata,
+      {
+        ...byName(name),
+        ...noCreation,
+      },
+    );
   }
   for (const name of [".", "a b", "n".repeat(250)]) {
-    await target.every(`create ${JSON.stringify(name.slice(0, 9))}`, Metadata, byName(name));
+    await target.sendAllVersions(
+      `create ${JSON.stringify(name.slice(0, 9))}`,
+      Metadata,
+      byName(name),
+    );
   }
-  const topicQuestions: [string, { topicId?: string; name: string | null }[]][] = [
+  await testTopicIds(target, id);
+  for (const cluster of [true, false]) {
+    for (const topic of [true, false]) {
+      await target.sendAllVersions(`authorized operations ${cluster} ${topic}`, Metadata, {
+        ...byName("meta-1", "meta-none"),
+        ...noCreation,
+        includeClusterAuthorizedOperations: cluster,
+        includeTopicAuthorizedOperations: topic,
+      });
+    }
+  }
+  // Versions below 4 cannot disable automatic topic creation.
+  await target.sendAllVersions("creates", Metadata, (version) => byName(`meta-auto-${version}`));
+  const created = Array.from({ length: 14 }, (_, version) => `meta-auto-${version}`);
+  await deleteTopics(target, created);
+  await testTopicPartitions(target);
+  await deleteTopics(target, ["meta-1", "meta-3"]);
+}
+
+async function testTopicIds(target: Target, id: string): Promise<void> {
+  const topicCases: [string, { topicId?: string; name: string | null }[]][] = [
     ["by id", [{ topicId: id, name: null }]],
     ["by id twice", [{ topicId: id, name: null }, { topicId: id, name: null }]],
     ["by unknown id", [{ topicId: UNKNOWN_ID, name: null }]],
@@ -46,47 +81,31 @@ export async function askMetadata(target: Target): Promise<void> {
     ["by neither", [{ topicId: ZERO_UUID, name: null }]],
     ["one by id, one by name", [{ topicId: id, name: null }, { name: "meta-1" }]],
   ];
-  for (const [label, topics] of topicQuestions) {
-    await target.every(
+  for (const [label, topics] of topicCases) {
+    await target.sendAllVersions(
       label,
       Metadata,
-      (version) => version < 10 ? null : { topics, ...quiet },
+      (version) => version < 10 ? null : { topics, allowAutoTopicCreation: false },
     );
   }
-  for (const cluster of [true, false]) {
-    for (const topic of [true, false]) {
-      await target.every(`authorized operations ${cluster} ${topic}`, Metadata, {
-        ...byName("meta-1", "meta-none"),
-        ...quiet,
-        includeClusterAuthorizedOperations: cluster,
-        includeTopicAuthorizedOperations: topic,
-      });
-    }
-  }
-  // Versions below 4 cannot disable automatic topic creation.
-  await target.every("creates", Metadata, (version) => byName(`meta-auto-${version}`));
-  const created = Array.from({ length: 14 }, (_, version) => `meta-auto-${version}`);
-  await deleteTopics(target, created);
-  await askTopicPartitions(target);
-  await deleteTopics(target, ["meta-1", "meta-3"]);
 }
 
-async function askTopicPartitions(target: Target): Promise<void> {
-  const ask = (label: string, names: string[], rest: object = {}) =>
-    target.every(label, DescribeTopicPartitions, {
+async function testTopicPartitions(target: Target): Promise<void> {
+  const send = (label: string, names: string[], rest: object = {}) =>
+    target.sendAllVersions(label, DescribeTopicPartitions, {
       topics: names.map((name) => ({ name })),
       ...rest,
     });
-  await ask("all", []);
-  await ask("one", ["meta-3"]);
-  await ask("two, unsorted", ["meta-3", "meta-1"]);
-  await ask("unknown", ["meta-none"]);
-  await ask("known and unknown", ["meta-none", "meta-1"]);
-  await ask("one twice", ["meta-1", "meta-1"]);
-  for (const name of IMPOSSIBLE_NAMES) await ask(`name ${name.slice(0, 9)}${name.length}`, [name]);
+  await send("all", []);
+  await send("one", ["meta-3"]);
+  await send("two, unsorted", ["meta-3", "meta-1"]);
+  await send("unknown", ["meta-none"]);
+  await send("known and unknown", ["meta-none", "meta-1"]);
+  await send("one twice", ["meta-1", "meta-1"]);
+  for (const name of INVALID_NAMES) await send(`name ${name.slice(0, 9)}${name.length}`, [name]);
   for (const responsePartitionLimit of [-1, 0, 1, 2, 3, 4, 5, 3000]) {
-    await ask(`limit ${responsePartitionLimit}`, ["meta-1", "meta-3"], { responsePartitionLimit });
-    await ask(`limit ${responsePartitionLimit} of all`, [], { responsePartitionLimit });
+    await send(`limit ${responsePartitionLimit}`, ["meta-1", "meta-3"], { responsePartitionLimit });
+    await send(`limit ${responsePartitionLimit} of all`, [], { responsePartitionLimit });
   }
   const cursors: [topicName: string, partitionIndex: number][] = [
     ["meta-1", 0],
@@ -102,9 +121,9 @@ async function askTopicPartitions(target: Target): Promise<void> {
   ];
   for (const [topicName, partitionIndex] of cursors) {
     const cursor = { topicName, partitionIndex };
-    await ask(`cursor ${topicName} ${partitionIndex}`, ["meta-1", "meta-3"], { cursor });
-    await ask(`cursor ${topicName} ${partitionIndex}, all`, [], { cursor });
-    await ask(`cursor ${topicName} ${partitionIndex}, limit 1`, ["meta-1", "meta-3"], {
+    await send(`cursor ${topicName} ${partitionIndex}`, ["meta-1", "meta-3"], { cursor });
+    await send(`cursor ${topicName} ${partitionIndex}, all`, [], { cursor });
+    await send(`cursor ${topicName} ${partitionIndex}, limit 1`, ["meta-1", "meta-3"], {
       cursor,
       responsePartitionLimit: 1,
     });

@@ -24,14 +24,14 @@ const VERSIONS = [3, 6, 7, 8, 9, 12, 13];
 const NULL_VERSIONS = [3, 13];
 
 const PRODUCER_ID_ATTEMPTS_MAX = 200;
-const PRODUCER_ID_PAUSE_MS = 25;
+const PRODUCER_ID_POLL_MS = 25;
 
 interface Part {
   index: number;
   records: Uint8Array | null;
 }
 
-class Asker {
+class RequestSender {
   private readonly ids = new Map<string, string>();
 
   constructor(readonly target: Target) {}
@@ -47,14 +47,14 @@ class Asker {
       : { topicId: this.ids.get(name) ?? UNKNOWN_ID, partitionData };
   }
 
-  ask(label: string, version: number, topicData: object[], rest: object = {}) {
+  send(label: string, version: number, topicData: object[], rest: object = {}) {
     const body = { acks: -1, timeoutMs: 10_000, topicData, ...rest };
-    return this.target.ask(label, Produce, version, body);
+    return this.target.send(label, Produce, version, body);
   }
 
   async into(label: string, versions: readonly number[], name: string, records: Part["records"]) {
     for (const version of versions) {
-      await this.ask(`${label} into ${name}`, version, [
+      await this.send(`${label} into ${name}`, version, [
         this.topic(version, name, [{ index: 0, records }]),
       ]);
     }
@@ -91,10 +91,10 @@ function lz4Frame(header: string): Uint8Array {
   });
 }
 
-const followedBy = (compression: CompressionId, rest: (own: Uint8Array) => Uint8Array) =>
+const followedBy = (compression: CompressionId, rest: (data: Uint8Array) => Uint8Array) =>
   batchWith(compression, (records) => {
-    const own = compress(compression, records);
-    return join(own, rest(own));
+    const data = compress(compression, records);
+    return join(data, rest(data));
   });
 
 /** Compressed data that third-party clients may send. The Java client cannot read some of it. */
@@ -111,7 +111,7 @@ const COMPRESSED_SETS: Record<string, Uint8Array> = {
     (["gzip", "snappy", "lz4", "zstd"] as const).flatMap((name) => {
       const codec = Compression[name.toUpperCase() as Uppercase<typeof name>];
       return [
-        [`${name}, followed by a copy`, followedBy(codec, (own) => own)],
+        [`${name}, followed by a copy`, followedBy(codec, (data) => data)],
         [`${name}, followed by padding`, followedBy(codec, () => new Uint8Array(40))],
         [`${name}, followed by an empty stream`, followedBy(codec, () => compress(codec, join()))],
       ];
@@ -146,8 +146,8 @@ function batchAt(time: bigint, compression: CompressionId): Uint8Array {
   return batch.bytes;
 }
 
-export async function askProduce(target: Target): Promise<void> {
-  const asker = new Asker(target);
+export async function testProduce(target: Target): Promise<void> {
+  const sender = new RequestSender(target);
   const topics: [string, Record<string, string>][] = [
     ["produce-plain", {}],
     ["produce-compact", { "cleanup.policy": "compact" }],
@@ -159,47 +159,47 @@ export async function askProduce(target: Target): Promise<void> {
       "message.timestamp.after.max.ms": "3600000",
     }],
   ];
-  for (const [name, configs] of topics) await asker.create(name, configs);
+  for (const [name, configs] of topics) await sender.create(name, configs);
   for (const [label, records] of Object.entries(RECORD_SETS)) {
     if (records === null) {
       // Kafka never responds, so each of these cases runs until the timeout.
-      await asker.into(label, NULL_VERSIONS, "produce-plain", records);
+      await sender.into(label, NULL_VERSIONS, "produce-plain", records);
       continue;
     }
-    await asker.into(label, VERSIONS, "produce-plain", records);
-    for (const [name] of topics.slice(1)) await asker.into(label, [9], name, records);
+    await sender.into(label, VERSIONS, "produce-plain", records);
+    for (const [name] of topics.slice(1)) await sender.into(label, [9], name, records);
   }
   for (const [label, records] of Object.entries(COMPRESSED_SETS)) {
-    await asker.into(label, [7, 9], "produce-plain", records);
-    await asker.into(label, [9], "produce-gzip", records);
+    await sender.into(label, [7, 9], "produce-plain", records);
+    await sender.into(label, [9], "produce-gzip", records);
   }
   for (const time of TIMES) {
     for (const [name] of topics) {
-      await asker.into(`time ${time}`, [9], name, batchAt(time, Compression.NONE));
-      await asker.into(`gzip, time ${time}`, [9], name, batchAt(time, Compression.GZIP));
+      await sender.into(`time ${time}`, [9], name, batchAt(time, Compression.NONE));
+      await sender.into(`gzip, time ${time}`, [9], name, batchAt(time, Compression.GZIP));
     }
   }
   // Only one batch may have the max timestamp: if two shared a millisecond, the lookup would return
   // the first.
   await fill(target, "produce-appendtime", 0, [someBatch(1), someBatch(1)]);
-  for (const [name] of topics) await askLog(asker, name);
-  await askRequests(asker);
-  await askSizes(asker);
-  await askSequences(asker);
-  await askInitProducerId(target);
+  for (const [name] of topics) await testLog(sender, name);
+  await testRequests(sender);
+  await testSizes(sender);
+  await testSequences(sender);
+  await testInitProducerId(target);
   await deleteTopics(target, topics.map(([name]) => name));
 }
 
 /** Compares the resulting offsets and log contents. */
-async function askLog({ target }: Asker, name: string): Promise<void> {
+async function testLog({ target }: RequestSender, name: string): Promise<void> {
   for (const timestamp of [-1, -2, -3, -4, -5, 0, BASE_TIME, BASE_TIME + 2]) {
     const partitions = [{ partitionIndex: 0, timestamp }];
-    await target.ask(`of ${name} at ${timestamp}`, ListOffsets, 9, {
+    await target.send(`of ${name} at ${timestamp}`, ListOffsets, 9, {
       replicaId: -1,
       topics: [{ name, partitions }],
     });
   }
-  await target.ask(`all of ${name}`, Fetch, 12, {
+  await target.send(`all of ${name}`, Fetch, 12, {
     maxWaitMs: 0,
     minBytes: 0,
     topics: [{
@@ -209,103 +209,103 @@ async function askLog({ target }: Asker, name: string): Promise<void> {
   });
 }
 
-async function askRequests(asker: Asker): Promise<void> {
-  await asker.create("produce-two", {}, 2);
+async function testRequests(sender: RequestSender): Promise<void> {
+  await sender.create("produce-two", {}, 2);
   const records = someBatch(2);
   for (const version of versionsOf(Produce)) {
     const topic = (name: string, ...parts: number[]) =>
-      asker.topic(version, name, parts.map((index) => ({ index, records })));
-    const ask = (label: string, topics: object[], rest: object = {}) =>
-      asker.ask(label, version, topics, rest);
-    await ask("no topics", []);
-    await ask("no partitions", [topic("produce-two")]);
-    await ask("two partitions", [topic("produce-two", 0, 1)]);
-    await ask("partition twice", [topic("produce-two", 0, 0)]);
-    await ask("topic twice", [topic("produce-two", 0), topic("produce-two", 1)]);
-    await ask("partition 2", [topic("produce-two", 2)]);
-    await ask("partition -1", [topic("produce-two", -1)]);
-    await ask("unknown topic", [topic("produce-none", 0)]);
-    await ask("known and unknown", [topic("produce-two", 0, 7), topic("produce-none", 0)]);
-    await ask("invalid name", [topic("a b", 0)]);
-    await ask("empty name", [topic("", 0)]);
+      sender.topic(version, name, parts.map((index) => ({ index, records })));
+    const send = (label: string, topics: object[], rest: object = {}) =>
+      sender.send(label, version, topics, rest);
+    await send("no topics", []);
+    await send("no partitions", [topic("produce-two")]);
+    await send("two partitions", [topic("produce-two", 0, 1)]);
+    await send("partition twice", [topic("produce-two", 0, 0)]);
+    await send("topic twice", [topic("produce-two", 0), topic("produce-two", 1)]);
+    await send("partition 2", [topic("produce-two", 2)]);
+    await send("partition -1", [topic("produce-two", -1)]);
+    await send("unknown topic", [topic("produce-none", 0)]);
+    await send("known and unknown", [topic("produce-two", 0, 7), topic("produce-none", 0)]);
+    await send("invalid name", [topic("a b", 0)]);
+    await send("empty name", [topic("", 0)]);
     for (const acks of [1, 2, -2, 100]) {
-      await ask(`acks ${acks}`, [topic("produce-two", 0)], { acks });
+      await send(`acks ${acks}`, [topic("produce-two", 0)], { acks });
     }
     for (const timeoutMs of [0, -1, 1]) {
-      await ask(`timeout ${timeoutMs}`, [topic("produce-two", 0)], { timeoutMs });
+      await send(`timeout ${timeoutMs}`, [topic("produce-two", 0)], { timeoutMs });
     }
-    await ask("valid and corrupt", [asker.topic(version, "produce-two", [
+    await send("valid and corrupt", [sender.topic(version, "produce-two", [
       { index: 0, records },
       { index: 1, records: RECORD_SETS["invalid CRC"] },
     ])]);
-    await ask("metadata topic", [topic("__cluster_metadata", 0)]);
-    await ask("transactional id, plain batch", [topic("produce-two", 0)], {
+    await send("metadata topic", [topic("__cluster_metadata", 0)]);
+    await send("transactional id, plain batch", [topic("produce-two", 0)], {
       transactionalId: "produce-tx",
     });
-    await ask("empty transactional id", [topic("produce-two", 0)], { transactionalId: "" });
+    await send("empty transactional id", [topic("produce-two", 0)], { transactionalId: "" });
   }
-  await deleteTopics(asker.target, ["produce-two"]);
+  await deleteTopics(sender.target, ["produce-two"]);
 }
 
-async function askSizes(asker: Asker): Promise<void> {
-  await asker.create("produce-small", { "max.message.bytes": "500" });
-  await asker.create("produce-segment", {
+async function testSizes(sender: RequestSender): Promise<void> {
+  await sender.create("produce-small", { "max.message.bytes": "500" });
+  await sender.create("produce-segment", {
     "segment.bytes": "1048576",
     "max.message.bytes": "5000000",
   });
   for (const version of VERSIONS) {
-    const ask = (label: string, name: string, records: Uint8Array) =>
-      asker.ask(label, version, [asker.topic(version, name, [{ index: 0, records }])]);
-    await ask("small", "produce-small", someBatch(2));
-    await ask("above the limit", "produce-small", someBatch(10));
-    await ask("second above the limit", "produce-small", join(someBatch(1), someBatch(10)));
-    await ask("compressed below the limit", "produce-small", someBatch(20, { compression: 4 }));
+    const send = (label: string, name: string, records: Uint8Array) =>
+      sender.send(label, version, [sender.topic(version, name, [{ index: 0, records }])]);
+    await send("small", "produce-small", someBatch(2));
+    await send("above the limit", "produce-small", someBatch(10));
+    await send("second above the limit", "produce-small", join(someBatch(1), someBatch(10)));
+    await send("compressed below the limit", "produce-small", someBatch(20, { compression: 4 }));
   }
   const large = someBatch(20_000);
-  await asker.into("larger than a segment", [9], "produce-segment", large);
-  for (const name of ["produce-small", "produce-segment"]) await askLog(asker, name);
-  await deleteTopics(asker.target, ["produce-small", "produce-segment"]);
+  await sender.into("larger than a segment", [9], "produce-segment", large);
+  for (const name of ["produce-small", "produce-segment"]) await testLog(sender, name);
+  await deleteTopics(sender.target, ["produce-small", "produce-segment"]);
 }
 
-async function askSequences(asker: Asker): Promise<void> {
+async function testSequences(sender: RequestSender): Promise<void> {
   for (const version of [3, 8, 9, 13]) {
     const name = `produce-sequence-${version}`;
-    await asker.create(name);
-    const ask = (
+    await sender.create(name);
+    const send = (
       label: string,
       producerId: number,
       producerEpoch: number,
       baseSequence: number,
       count = 2,
     ) =>
-      asker.ask(`sequences: ${label}`, version, [
-        asker.topic(version, name, [{
+      sender.send(`sequences: ${label}`, version, [
+        sender.topic(version, name, [{
           index: 0,
           records: someBatch(count, { producerId, producerEpoch, baseSequence }),
         }]),
       ]);
-    await ask("first of a producer", 5000, 0, 0);
-    await ask("next", 5000, 0, 2);
-    await ask("duplicate", 5000, 0, 2);
-    await ask("older duplicate", 5000, 0, 0);
-    await ask("gap", 5000, 0, 7);
-    await ask("overlap", 5000, 0, 3);
-    await ask("duplicate of another size", 5000, 0, 2, 1);
-    for (let i = 0; i < 6; i++) await ask(`more ${i}`, 5000, 0, 4 + 2 * i);
-    await ask("duplicate out of the window", 5000, 0, 0);
-    await ask("fifth duplicate", 5000, 0, 6);
-    await ask("new epoch", 5000, 1, 0);
-    await ask("old epoch", 5000, 0, 16);
-    await ask("newer epoch, not from 0", 5000, 2, 5);
-    await ask("epoch after that", 5000, 2, 0);
-    await ask("unknown producer, not from 0", 5001, 0, 5);
-    await ask("unknown producer, next", 5001, 0, 7);
-    await ask("unknown producer, epoch 3", 5002, 3, 0);
-    await ask("largest sequence", 5003, 0, 2147483646);
-    await ask("wrapped", 5003, 0, 0);
-    await ask("negative sequence", 5004, 0, -2);
-    await askLog(asker, name);
-    await deleteTopics(asker.target, [name]);
+    await send("first of a producer", 5000, 0, 0);
+    await send("next", 5000, 0, 2);
+    await send("duplicate", 5000, 0, 2);
+    await send("older duplicate", 5000, 0, 0);
+    await send("gap", 5000, 0, 7);
+    await send("overlap", 5000, 0, 3);
+    await send("duplicate of another size", 5000, 0, 2, 1);
+    for (let i = 0; i < 6; i++) await send(`more ${i}`, 5000, 0, 4 + 2 * i);
+    await send("duplicate out of the window", 5000, 0, 0);
+    await send("fifth duplicate", 5000, 0, 6);
+    await send("new epoch", 5000, 1, 0);
+    await send("old epoch", 5000, 0, 16);
+    await send("newer epoch, not from 0", 5000, 2, 5);
+    await send("epoch after that", 5000, 2, 0);
+    await send("unknown producer, not from 0", 5001, 0, 5);
+    await send("unknown producer, next", 5001, 0, 7);
+    await send("unknown producer, epoch 3", 5002, 3, 0);
+    await send("largest sequence", 5003, 0, 2147483646);
+    await send("wrapped", 5003, 0, 0);
+    await send("negative sequence", 5004, 0, -2);
+    await testLog(sender, name);
+    await deleteTopics(sender.target, [name]);
   }
 }
 
@@ -314,24 +314,24 @@ export async function untilProducerIds(target: Target): Promise<void> {
   const body = { transactionalId: null, transactionTimeoutMs: 60_000 };
   for (let attempt = 0; attempt < PRODUCER_ID_ATTEMPTS_MAX; attempt++) {
     if ((await target.get(InitProducerId, 4, body)).errorCode === 0) return;
-    await new Promise((resolve) => setTimeout(resolve, PRODUCER_ID_PAUSE_MS));
+    await new Promise((resolve) => setTimeout(resolve, PRODUCER_ID_POLL_MS));
   }
   throw new Error(`${target.name}: timed out waiting for a producer id`);
 }
 
-async function askInitProducerId(target: Target): Promise<void> {
+async function testInitProducerId(target: Target): Promise<void> {
   await untilProducerIds(target);
-  await target.every("plain", InitProducerId, {
+  await target.sendAllVersions("plain", InitProducerId, {
     transactionalId: null,
     transactionTimeoutMs: 60_000,
   });
   for (const transactionTimeoutMs of [0, -1, 2147483647]) {
-    await target.every(`timeout ${transactionTimeoutMs}`, InitProducerId, {
+    await target.sendAllVersions(`timeout ${transactionTimeoutMs}`, InitProducerId, {
       transactionalId: null,
       transactionTimeoutMs,
     });
   }
-  await target.every("empty id", InitProducerId, {
+  await target.sendAllVersions("empty id", InitProducerId, {
     transactionalId: "",
     transactionTimeoutMs: 60_000,
   });
@@ -340,7 +340,7 @@ async function askInitProducerId(target: Target): Promise<void> {
     3,
   ]];
   for (const [producerId, producerEpoch] of given) {
-    await target.every(
+    await target.sendAllVersions(
       `given ${producerId} ${producerEpoch}`,
       InitProducerId,
       (version) =>

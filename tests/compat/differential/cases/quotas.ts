@@ -19,7 +19,7 @@ const SPECIFIED = 2;
 
 /** Limit and interval for polling until the broker has applied a change. */
 const ATTEMPTS_MAX = 200;
-const PAUSE_MS = 10;
+const POLL_INTERVAL_MS = 10;
 
 /** No client in the other suites uses these names. */
 const PARTS: readonly Parts[] = [
@@ -41,7 +41,7 @@ const ADDRESSES: readonly Parts[] = [
 ];
 
 /** Far above the test's traffic, because default quotas apply to every client. */
-const PLENTY = 1_000_000_000;
+const HIGH_RATE = 1_000_000_000;
 
 const entityOf = (parts: Parts) =>
   parts.map(([entityType, entityName]) => ({ entityType, entityName }));
@@ -64,17 +64,17 @@ const filterOf = (filter: Filter, strict: boolean) => ({
 });
 
 /** Waits until the broker reports exactly `entities` quota entities. */
-async function heardOf(target: Target, entities: number): Promise<void> {
+async function untilEntityCount(target: Target, entities: number): Promise<void> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     const { entries } = await target.get(DescribeClientQuotas, 1, filterOf([], false));
     if (entries?.length === entities) return;
-    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
   }
   throw new Error(`${target.name}: timed out waiting for ${entities} quota entities`);
 }
 
 async function describeAll(target: Target, when: string): Promise<void> {
-  await target.every(`of all, ${when}`, DescribeClientQuotas, filterOf([], false));
+  await target.sendAllVersions(`of all, ${when}`, DescribeClientQuotas, filterOf([], false));
 }
 
 const FILTERS: Readonly<Record<string, Filter>> = {
@@ -108,7 +108,7 @@ const FILTERS: Readonly<Record<string, Filter>> = {
   "client and address": [["client-id", SPECIFIED, null], ["ip", DEFAULT, null]],
 };
 
-const WRONG: Readonly<Record<string, readonly Change[]>> = {
+const INVALID_CHANGES: Readonly<Record<string, readonly Change[]>> = {
   "empty entity": [[[], { producer_byte_rate: 1 }]],
   "empty user": [[[["user", ""]], { producer_byte_rate: 1 }]],
   "empty client id": [[[["client-id", ""]], { producer_byte_rate: 1 }]],
@@ -129,35 +129,35 @@ const WRONG: Readonly<Record<string, readonly Change[]>> = {
   "too large a rate": [[[["user", "a"]], { consumer_byte_rate: 1e19 }]],
   "too many connections": [[[["ip", "10.1.2.3"]], { connection_creation_rate: 2147483648 }]],
   "one of two keys invalid": [[[["user", "a"]], {
-    producer_byte_rate: PLENTY,
+    producer_byte_rate: HIGH_RATE,
     request_percentage: 0,
   }]],
   "one of two entities invalid": [
     [[["user", "b"]], { producer_byte_rate: 0 }],
-    [[["user", ""]], { producer_byte_rate: PLENTY }],
+    [[["user", ""]], { producer_byte_rate: HIGH_RATE }],
   ],
   "type twice in an entity": [[[["user", ""], ["user", "a"]], { producer_byte_rate: 0 }]],
   "no keys": [[[["user", "a"]], {}]],
 };
 
-async function askWrong(target: Target): Promise<void> {
-  for (const [label, changes] of Object.entries(WRONG)) {
+async function testInvalidChanges(target: Target): Promise<void> {
+  for (const [label, changes] of Object.entries(INVALID_CHANGES)) {
     for (const validateOnly of [true, false]) {
       const full = validateOnly ? `${label}, validate only` : label;
-      await target.every(full, AlterClientQuotas, bodyOf(changes, validateOnly));
+      await target.sendAllVersions(full, AlterClientQuotas, bodyOf(changes, validateOnly));
     }
   }
-  const twice = bodyOf([[[["user", "a"]], { producer_byte_rate: PLENTY }]], true);
+  const twice = bodyOf([[[["user", "a"]], { producer_byte_rate: HIGH_RATE }]], true);
   const [entry] = twice.entries;
-  await target.every("key twice", AlterClientQuotas, {
+  await target.sendAllVersions("key twice", AlterClientQuotas, {
     ...twice,
     entries: [{ ...entry, ops: [...entry.ops, ...entry.ops] }],
   });
-  await target.every("entity twice", AlterClientQuotas, {
+  await target.sendAllVersions("entity twice", AlterClientQuotas, {
     ...twice,
     entries: [entry, { ...entry, ops: [] }],
   });
-  await target.every("nothing", AlterClientQuotas, bodyOf([]));
+  await target.sendAllVersions("nothing", AlterClientQuotas, bodyOf([]));
 }
 
 const USERS: Readonly<Record<string, readonly string[] | null>> = {
@@ -168,50 +168,50 @@ const USERS: Readonly<Record<string, readonly string[] | null>> = {
   "alice twice": ["alice", "alice", "bob"],
 };
 
-export async function askQuotas(target: Target): Promise<void> {
+export async function testQuotas(target: Target): Promise<void> {
   await describeAll(target, "initially");
-  await askWrong(target);
+  await testInvalidChanges(target);
   const changes: Change[] = [
     ...PARTS.map((parts, i): Change => [parts, {
-      producer_byte_rate: PLENTY + i,
+      producer_byte_rate: HIGH_RATE + i,
       consumer_byte_rate: 2 ** 53 + 2 * i,
       ...(i % 2 === 0 ? { request_percentage: 1e6 + 0.125, controller_mutation_rate: 1e6 } : {}),
     }]),
     ...ADDRESSES.map((parts, i): Change => [parts, { connection_creation_rate: 1_000_000 + i }]),
   ];
-  await target.every("many, validate only", AlterClientQuotas, bodyOf(changes, true));
-  await target.ask("many", AlterClientQuotas, 1, bodyOf(changes));
-  await heardOf(target, changes.length);
+  await target.sendAllVersions("many, validate only", AlterClientQuotas, bodyOf(changes, true));
+  await target.send("many", AlterClientQuotas, 1, bodyOf(changes));
+  await untilEntityCount(target, changes.length);
   await describeAll(target, "after adding many");
   for (const [label, filter] of Object.entries(FILTERS)) {
     for (const strict of [false, true]) {
       const full = `by ${label}${strict ? ", strict" : ""}`;
-      await target.every(full, DescribeClientQuotas, filterOf(filter, strict));
+      await target.sendAllVersions(full, DescribeClientQuotas, filterOf(filter, strict));
     }
   }
-  await target.ask(
+  await target.send(
     "one changed, one removed",
     AlterClientQuotas,
     1,
     bodyOf([
-      [PARTS[0], { producer_byte_rate: 2 * PLENTY, consumer_byte_rate: null }],
+      [PARTS[0], { producer_byte_rate: 2 * HIGH_RATE, consumer_byte_rate: null }],
       [PARTS[1], {
         producer_byte_rate: null,
         consumer_byte_rate: null,
       }],
     ]),
   );
-  await heardOf(target, changes.length - 1);
+  await untilEntityCount(target, changes.length - 1);
   await describeAll(target, "after changes");
   const removals = changes.map(([parts, values]): Change => [
     parts,
     Object.fromEntries(Object.keys(values).map((key) => [key, null])),
   ]);
-  await target.ask("all removed", AlterClientQuotas, 1, bodyOf(removals));
-  await heardOf(target, 0);
+  await target.send("all removed", AlterClientQuotas, 1, bodyOf(removals));
+  await untilEntityCount(target, 0);
   await describeAll(target, "after removing all");
   for (const [label, users] of Object.entries(USERS)) {
-    await target.every(label, DescribeUserScramCredentials, {
+    await target.sendAllVersions(label, DescribeUserScramCredentials, {
       users: users?.map((name) => ({ name })) ?? null,
     });
   }

@@ -91,10 +91,10 @@ const VALUES: Record<string, readonly unknown[]> = {
 const CONFIG_NAMES = ["retention.ms", "cleanup.policy", "segment.bytes", "none", "interval.ms"];
 
 /** Candidate values by API and field name. */
-export type OwnValues = Readonly<Record<string, Readonly<Record<string, readonly unknown[]>>>>;
+export type ApiValues = Readonly<Record<string, Readonly<Record<string, readonly unknown[]>>>>;
 
 /** Per-API overrides of `VALUES`. */
-const OWN_VALUES: OwnValues = {
+const API_VALUES: ApiValues = {
   CreateTopics: { name: CHANGING_TOPICS, configs: [[], [{ name: "retention.ms", value: "9" }]] },
   DeleteTopics: {
     name: CHANGING_TOPICS,
@@ -116,12 +116,12 @@ const OWN_VALUES: OwnValues = {
 const API_KEYS = [0, 1, 2, 3, 18, 19, 20, 21, 22, 23, 32, 33, 37, 43, 44, 45, 46, 55, 60, 64, 75];
 
 /** Generates a deterministic sequence of random requests. */
-export class Drawer {
+export class RequestGenerator {
   private readonly random = new SeededRandom(SEED);
 
   constructor(
     private readonly topicIds: readonly string[],
-    public ownValues: OwnValues = OWN_VALUES,
+    public apiValues: ApiValues = API_VALUES,
   ) {}
 
   pick<T>(values: readonly T[]): T {
@@ -130,16 +130,16 @@ export class Drawer {
 
   /** Generates the fields that exist in `version`. */
   fields(api: string, fields: Fields, version: number): Record<string, unknown> {
-    const drawn: Record<string, unknown> = {};
+    const generated: Record<string, unknown> = {};
     for (const [name, field] of Object.entries(fields)) {
       if (!hasVersion(parseVersions(field.versions), version)) continue;
-      drawn[name] = this.field(api, name, field, version);
+      generated[name] = this.field(api, name, field, version);
     }
-    return drawn;
+    return generated;
   }
 
   private field(api: string, name: string, field: Field, version: number): unknown {
-    const values = this.ownValues[api]?.[name] ?? VALUES[name];
+    const values = this.apiValues[api]?.[name] ?? VALUES[name];
     if (field.kind === "array") {
       if (api === "CreateTopics" && values !== undefined) return this.pick(values);
       return this.array(api, name, field, version);
@@ -167,29 +167,29 @@ export class Drawer {
   }
 }
 
-export async function askRandom(target: Target): Promise<void> {
+export async function testRandom(target: Target): Promise<void> {
   await untilProducerIds(target);
   for (const name of ["random-a", "random-b"]) {
     await createTopic(target, name, { partitions: 2 });
     await fill(target, name, 0, [0, 1, 2].map((i) => someBatch(3, {}, i * 3)));
   }
   const ids = [await target.topicId("random-a"), await target.topicId("random-b")];
-  const drawer = new Drawer(ids);
+  const generator = new RequestGenerator(ids);
   for (const key of API_KEYS) {
     const api = apiEntry(key)!.api as Api;
     for (const version of versionsOf(api)) {
       for (let i = 0; i < REQUESTS_PER_VERSION; i++) {
-        const body = drawer.fields(api.name, api.request.fields, version);
-        await ask(target, `random ${i}`, api, version, body);
+        const body = generator.fields(api.name, api.request.fields, version);
+        await send(target, `random ${i}`, api, version, body);
       }
     }
   }
   await deleteTopics(target, ["random-a", "random-b", ...CHANGING_TOPICS]);
 }
 
-async function ask(target: Target, label: string, api: Api, version: number, body: object) {
+async function send(target: Target, label: string, api: Api, version: number, body: object) {
   try {
-    await target.ask(label, api, version, body);
+    await target.send(label, api, version, body);
   } catch (error) {
     if (!(error instanceof EncodeError)) throw error; // This version cannot encode the request.
   }

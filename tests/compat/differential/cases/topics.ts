@@ -197,13 +197,13 @@ const CREATIONS: Record<string, Omit<TopicDraft, "name"> & { name?: string }> = 
   "collides with underscore": { name: "topics_col.lide", numPartitions: 1, replicationFactor: 1 },
 };
 
-export async function askTopics(target: Target): Promise<void> {
+export async function testTopics(target: Target): Promise<void> {
   await createTopic(target, "topics-there", { partitions: 2 });
   await createTopic(target, "topics_col_lide");
   for (const validateOnly of [true, false]) {
     for (const [label, draft] of Object.entries(CREATIONS)) {
       const full = validateOnly ? `validate only, ${label}` : label;
-      await target.every(full, CreateTopics, (version) => ({
+      await target.sendAllVersions(full, CreateTopics, (version) => ({
         topics: [{
           name: draft.name ?? `topics-${label.replaceAll(/\W/g, "")}-${version}`,
           ...draft,
@@ -217,25 +217,28 @@ export async function askTopics(target: Target): Promise<void> {
     { name: "topics-b", numPartitions: 0, replicationFactor: 1 },
     { name: "topics-there", numPartitions: 1, replicationFactor: 1 },
   ];
-  await target.every("none", CreateTopics, { topics: [] });
-  await target.every("none, timeout 0", CreateTopics, { topics: [], timeoutMs: 0 });
-  await target.every("several, timeout 0", CreateTopics, { topics: several, timeoutMs: 0 });
-  await target.every("several", CreateTopics, { topics: several, validateOnly: true });
-  await target.every("one twice", CreateTopics, {
+  await target.sendAllVersions("none", CreateTopics, { topics: [] });
+  await target.sendAllVersions("none, timeout 0", CreateTopics, { topics: [], timeoutMs: 0 });
+  await target.sendAllVersions("several, timeout 0", CreateTopics, {
+    topics: several,
+    timeoutMs: 0,
+  });
+  await target.sendAllVersions("several", CreateTopics, { topics: several, validateOnly: true });
+  await target.sendAllVersions("one twice", CreateTopics, {
     topics: [several[0], several[0], { ...several[0], name: "topics-c" }],
     validateOnly: true,
   });
   for (const timeoutMs of [0, -1]) {
-    await target.every(`timeout ${timeoutMs}`, CreateTopics, (version) => ({
+    await target.sendAllVersions(`timeout ${timeoutMs}`, CreateTopics, (version) => ({
       topics: [{ name: `topics-t${timeoutMs}-${version}`, numPartitions: 1, replicationFactor: 1 }],
       timeoutMs,
     }));
   }
-  await askPartitions(target);
-  await askDeletion(target);
+  await testPartitions(target);
+  await testDeletion(target);
 }
 
-async function askPartitions(target: Target): Promise<void> {
+async function testPartitions(target: Target): Promise<void> {
   const counts: [string, object][] = [
     ["fewer", { name: "topics-there", count: 1 }],
     ["zero", { name: "topics-there", count: 0 }],
@@ -261,51 +264,60 @@ async function askPartitions(target: Target): Promise<void> {
     ["assigned two", { name: "topics-there", count: 3, assignments: [{ brokerIds: [1, 2] }] }],
   ];
   for (const [label, topic] of counts) {
-    await target.every(label, CreatePartitions, {
+    await target.sendAllVersions(label, CreatePartitions, {
       topics: [{ assignments: null, ...topic }],
       timeoutMs: 10_000,
       validateOnly: true,
     });
   }
   const there = { name: "topics-there", count: 5, assignments: null };
-  await target.every("no topics", CreatePartitions, { topics: [], timeoutMs: 10_000 });
-  await target.every("one twice", CreatePartitions, {
+  await target.sendAllVersions("no topics", CreatePartitions, { topics: [], timeoutMs: 10_000 });
+  await target.sendAllVersions("one twice", CreatePartitions, {
     topics: [there, there],
     timeoutMs: 10_000,
     validateOnly: true,
   });
-  await target.every("timeout 0", CreatePartitions, { topics: [there], validateOnly: true });
-  await target.every("no topics, timeout 0", CreatePartitions, { topics: [] });
-  await target.every("one twice, timeout 0", CreatePartitions, { topics: [there, there] });
-  await target.every("more", CreatePartitions, (version) => ({
+  await target.sendAllVersions("timeout 0", CreatePartitions, {
+    topics: [there],
+    validateOnly: true,
+  });
+  await target.sendAllVersions("no topics, timeout 0", CreatePartitions, { topics: [] });
+  await target.sendAllVersions("one twice, timeout 0", CreatePartitions, {
+    topics: [there, there],
+  });
+  await target.sendAllVersions("more", CreatePartitions, (version) => ({
     topics: [{ ...there, count: 5 + version }],
     timeoutMs: 10_000,
   }));
 }
 
-async function askDeletion(target: Target): Promise<void> {
+async function testDeletion(target: Target): Promise<void> {
   const names = (...topicNames: string[]) => (version: number) => ({
     ...(version < 6 ? { topicNames } : { topics: topicNames.map((name) => ({ name })) }),
     timeoutMs: 10_000,
   });
-  await target.every("none", DeleteTopics, names());
-  await target.every("unknown", DeleteTopics, names("topics-none"));
-  await target.every("impossible", DeleteTopics, names("a b"));
-  await target.every("empty", DeleteTopics, names(""));
-  await target.every("metadata topic", DeleteTopics, names("__cluster_metadata"));
-  await target.every("unknown twice", DeleteTopics, names("topics-none", "topics-none"));
+  await target.sendAllVersions("none", DeleteTopics, names());
+  await target.sendAllVersions("unknown", DeleteTopics, names("topics-none"));
+  await target.sendAllVersions("invalid name", DeleteTopics, names("a b"));
+  await target.sendAllVersions("empty", DeleteTopics, names(""));
+  await target.sendAllVersions("metadata topic", DeleteTopics, names("__cluster_metadata"));
+  await target.sendAllVersions("unknown twice", DeleteTopics, names("topics-none", "topics-none"));
   for (const topicNames of [["topics-none"], ["topics-none", "topics-none"], []]) {
-    await target.every(`timeout 0, ${topicNames.length} names`, DeleteTopics, (version) => ({
-      ...names(...topicNames)(version),
-      timeoutMs: 0,
-    }));
+    await target.sendAllVersions(
+      `timeout 0, ${topicNames.length} names`,
+      DeleteTopics,
+      (version) => ({
+        ...names(...topicNames)(version),
+        timeoutMs: 0,
+      }),
+    );
   }
   for (const version of [1, 2, 3, 4, 5, 6]) {
     await createTopic(target, "topics-doomed");
-    await target.ask("one", DeleteTopics, version, names("topics-doomed")(version));
+    await target.send("one", DeleteTopics, version, names("topics-doomed")(version));
     await createTopic(target, "topics-doomed");
     const twice = names("topics-doomed", "topics-doomed", "topics-none")(version);
-    await target.ask("one twice and an unknown one", DeleteTopics, version, twice);
+    await target.send("one twice and an unknown one", DeleteTopics, version, twice);
     await deleteTopics(target, ["topics-doomed"]);
   }
   await createTopic(target, "topics-doomed");
@@ -319,7 +331,7 @@ async function askDeletion(target: Target): Promise<void> {
     ["by id", [{ topicId }]],
   ];
   for (const [label, topics] of byId) {
-    await target.ask(label, DeleteTopics, 6, { topics, timeoutMs: 10_000 });
+    await target.send(label, DeleteTopics, 6, { topics, timeoutMs: 10_000 });
   }
   await deleteTopics(target, ["topics-there", "topics_col_lide"]);
 }

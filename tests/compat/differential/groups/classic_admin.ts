@@ -6,10 +6,16 @@ import { JoinGroup } from "../../../../protocol/messages/11_join_group.ts";
 import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups.ts";
 import { ListGroups } from "../../../../protocol/messages/16_list_groups.ts";
 import { DeleteGroups } from "../../../../protocol/messages/42_delete_groups.ts";
-import type { Conversation, Peer } from "../conversation.ts";
-import { ClassicMember, joining, protocols, settleAlone, untilState } from "./classic_member.ts";
+import type { Scenario, ScenarioClient } from "../conversation.ts";
+import {
+  ClassicMember,
+  joinRequest,
+  protocols,
+  settleAlone,
+  untilState,
+} from "./classic_member.ts";
 import { LATEST } from "./levels.ts";
-import { committed, fetched } from "./requests.ts";
+import { commitTopics, offsetFetchRequest } from "./requests.ts";
 import { TOPIC_A, TOPIC_B } from "./setup.ts";
 
 const GROUP = 0;
@@ -18,57 +24,62 @@ const GROUP = 0;
 const WAIT_MS = 60_000;
 
 /** Creates a classic group in each state. Returns the group ids by state. */
-async function groupsInAllStates(peer: Peer, suffix = ""): Promise<Record<string, string>> {
+async function groupsInAllStates(
+  client: ScenarioClient,
+  suffix = "",
+): Promise<Record<string, string>> {
   const states = ["none", "simple", "empty", "preparing", "completing", "stable", "connect"];
-  const ids = Object.fromEntries(states.map((state) => [state, peer.own(state + suffix)]));
-  await peer.quietly(OffsetCommit, {
+  const ids = Object.fromEntries(states.map((state) => [state, client.unique(state + suffix)]));
+  await client.sendUnsaved(OffsetCommit, {
     groupId: ids.simple,
-    topics: committed(9, new Map(), { [TOPIC_A]: [{ partition: 0 }, { partition: 1 }] }),
+    topics: commitTopics(9, new Map(), { [TOPIC_A]: [{ partition: 0 }, { partition: 1 }] }),
   }, { version: 9 });
-  const leaver = await settleAlone(peer, "leaver", ids.empty);
+  const leaver = await settleAlone(client, "leaver", ids.empty);
   await leaver.leave("leave");
-  await new ClassicMember(peer, "completer", ids.completing).join("join");
-  await settleAlone(peer, "worker", ids.connect, {
+  await new ClassicMember(client, "completer", ids.completing).join("join");
+  await settleAlone(client, "worker", ids.connect, {
     protocolType: "connect",
     protocols: protocols(["sessioned"]),
   });
   for (const id of [ids.stable, ids.preparing]) {
-    const member = await settleAlone(peer, `member`, id, { groupInstanceId: "i" });
-    await peer.quietly(OffsetCommit, {
+    const member = await settleAlone(client, `member`, id, { groupInstanceId: "i" });
+    await client.sendUnsaved(OffsetCommit, {
       groupId: id,
       memberId: member.memberId,
       generationIdOrMemberEpoch: member.generationId,
-      topics: committed(9, new Map(), { [TOPIC_B]: [{ partition: 0 }] }),
+      topics: commitTopics(9, new Map(), { [TOPIC_B]: [{ partition: 0 }] }),
     }, { version: 9 });
   }
   // This request stays pending until the scenario ends.
-  peer.quietly(JoinGroup, joining(ids.preparing), {
+  client.sendUnsaved(JoinGroup, joinRequest(ids.preparing), {
     as: `waiter${suffix}`,
     version: 3,
     timeoutMs: WAIT_MS,
   });
-  await untilState(peer, ids.preparing, "PreparingRebalance", 2);
+  await untilState(client, ids.preparing, "PreparingRebalance", 2);
   return ids;
 }
 
-async function describing(peer: Peer): Promise<void> {
-  const ids = await groupsInAllStates(peer);
+async function describing(client: ScenarioClient): Promise<void> {
+  const ids = await groupsInAllStates(client);
   for (const [state, id] of Object.entries(ids)) {
-    await peer.every(state, DescribeGroups, { groups: [id] });
-    await peer.every(`${state}, with operations`, DescribeGroups, {
+    await client.sendAllVersions(state, DescribeGroups, { groups: [id] });
+    await client.sendAllVersions(`${state}, with operations`, DescribeGroups, {
       groups: [id],
       includeAuthorizedOperations: true,
     }, { from: 3 });
   }
-  await peer.every("no groups", DescribeGroups, { groups: [] });
-  await peer.every("empty id", DescribeGroups, { groups: [""] });
-  await peer.every("all", DescribeGroups, { groups: Object.values(ids) });
-  await peer.every("one twice", DescribeGroups, { groups: [ids.stable, ids.stable, ids.none] });
+  await client.sendAllVersions("no groups", DescribeGroups, { groups: [] });
+  await client.sendAllVersions("empty id", DescribeGroups, { groups: [""] });
+  await client.sendAllVersions("all", DescribeGroups, { groups: Object.values(ids) });
+  await client.sendAllVersions("one twice", DescribeGroups, {
+    groups: [ids.stable, ids.stable, ids.none],
+  });
 }
 
-async function listing(peer: Peer): Promise<void> {
-  await groupsInAllStates(peer);
-  await peer.every("all", ListGroups, {});
+async function listing(client: ScenarioClient): Promise<void> {
+  await groupsInAllStates(client);
+  await client.sendAllVersions("all", ListGroups, {});
   const states = [
     ["Stable"],
     ["stable"],
@@ -84,7 +95,9 @@ async function listing(peer: Peer): Promise<void> {
     ["Stable", "Stable", "nonsense"],
   ];
   for (const statesFilter of states) {
-    await peer.every(`states ${statesFilter}`, ListGroups, { statesFilter }, { from: 4 });
+    await client.sendAllVersions(`states ${statesFilter}`, ListGroups, { statesFilter }, {
+      from: 4,
+    });
   }
   const types = [
     ["classic"],
@@ -100,58 +113,70 @@ async function listing(peer: Peer): Promise<void> {
     ["nonsense", "classic"],
   ];
   for (const typesFilter of types) {
-    await peer.every(`types ${typesFilter}`, ListGroups, { typesFilter }, { from: 5 });
-    await peer.every(`types ${typesFilter}, stable`, ListGroups, {
+    await client.sendAllVersions(`types ${typesFilter}`, ListGroups, { typesFilter }, { from: 5 });
+    await client.sendAllVersions(`types ${typesFilter}, stable`, ListGroups, {
       typesFilter,
       statesFilter: ["Stable"],
     }, { from: 5 });
   }
 }
 
-async function deleting(peer: Peer): Promise<void> {
-  const fetch = (groupId: string) => fetched(9, new Map(), [{ groupId, topics: null }]);
+async function deleting(client: ScenarioClient): Promise<void> {
+  const fetch = (groupId: string) => offsetFetchRequest(9, new Map(), [{ groupId, topics: null }]);
   for (const version of [0, 1, 2]) {
-    const ids = await groupsInAllStates(peer, ` ${version}`);
-    const ask = (label: string, ...groupsNames: string[]) =>
-      peer.ask(`${label}, ${version}`, DeleteGroups, { groupsNames }, { version });
-    await ask("no groups");
-    await ask("empty id", "");
+    const ids = await groupsInAllStates(client, ` ${version}`);
+    const send = (label: string, ...groupsNames: string[]) =>
+      client.send(`${label}, ${version}`, DeleteGroups, { groupsNames }, { version });
+    await send("no groups");
+    await send("empty id", "");
     for (const [state, id] of Object.entries(ids)) {
-      await ask(state, id);
-      await ask(`${state} again`, id);
-      await peer.ask(`describe ${state}, ${version}`, DescribeGroups, { groups: [id] });
-      await peer.ask(`fetch ${state}, ${version}`, OffsetFetch, fetch(id), { version: 9 });
+      await send(state, id);
+      await send(`${state} again`, id);
+      await client.send(`describe ${state}, ${version}`, DescribeGroups, { groups: [id] });
+      await client.send(`fetch ${state}, ${version}`, OffsetFetch, fetch(id), { version: 9 });
     }
-    const again = await groupsInAllStates(peer, ` ${version} again`);
-    await ask("all", ...Object.values(again));
-    await ask("one twice", again.none, again.none, again.stable);
+    const again = await groupsInAllStates(client, ` ${version} again`);
+    await send("all", ...Object.values(again));
+    await send("one twice", again.none, again.none, again.stable);
   }
 }
 
-async function finding(peer: Peer): Promise<void> {
+async function finding(client: ScenarioClient): Promise<void> {
   const body = (version: number, keys: string[], keyType: number) => ({
     ...(version < 4 ? { key: keys[0] } : { coordinatorKeys: keys }),
     ...(version === 0 ? {} : { keyType }),
   });
   for (const key of ["some group", "", "g".repeat(300), "ä/☃"]) {
-    await peer.every(
+    await client.sendAllVersions(
       `group ${key.slice(0, 9)}`,
       FindCoordinator,
       (version) => body(version, [key], GROUP),
     );
   }
-  await peer.every("two groups", FindCoordinator, (version) => body(version, ["a", "b"], GROUP), {
+  await client.sendAllVersions(
+    "two groups",
+    FindCoordinator,
+    (version) => body(version, ["a", "b"], GROUP),
+    {
+      from: 4,
+    },
+  );
+  await client.sendAllVersions(
+    "one twice",
+    FindCoordinator,
+    (version) => body(version, ["a", "a"], GROUP),
+    {
+      from: 4,
+    },
+  );
+  await client.sendAllVersions("none", FindCoordinator, (version) => body(version, [], GROUP), {
     from: 4,
   });
-  await peer.every("one twice", FindCoordinator, (version) => body(version, ["a", "a"], GROUP), {
-    from: 4,
-  });
-  await peer.every("none", FindCoordinator, (version) => body(version, [], GROUP), { from: 4 });
 }
 
-export const CLASSIC_ADMIN: readonly Conversation[] = [
-  { title: "describing", levels: LATEST, talk: describing },
-  { title: "listing", levels: LATEST, talk: listing },
-  { title: "deleting", levels: LATEST, talk: deleting },
-  { title: "finding", levels: LATEST, talk: finding },
+export const CLASSIC_ADMIN: readonly Scenario[] = [
+  { title: "describing", levels: LATEST, run: describing },
+  { title: "listing", levels: LATEST, run: listing },
+  { title: "deleting", levels: LATEST, run: deleting },
+  { title: "finding", levels: LATEST, run: finding },
 ];

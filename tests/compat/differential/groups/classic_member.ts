@@ -4,7 +4,7 @@ import { Heartbeat, type HeartbeatRequest } from "../../../../protocol/messages/
 import { LeaveGroup } from "../../../../protocol/messages/13_leave_group.ts";
 import { SyncGroup, type SyncGroupRequest } from "../../../../protocol/messages/14_sync_group.ts";
 import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups.ts";
-import type { AskOptions, Peer } from "../conversation.ts";
+import type { ScenarioClient, SendOptions } from "../conversation.ts";
 import { subscription } from "./requests.ts";
 
 type Fields<T> = Partial<Omit<T, "unknownTaggedFields">>;
@@ -24,7 +24,7 @@ export function protocols(names: readonly string[], metadata = SOME_METADATA) {
 }
 
 /** Builds a new member's JoinGroup request. `rest` overrides its fields. */
-export function joining(groupId: string, rest: JoinFields = {}) {
+export function joinRequest(groupId: string, rest: JoinFields = {}) {
   const { groupInstanceId = null, ...others } = rest;
   return {
     groupId,
@@ -39,7 +39,7 @@ export function joining(groupId: string, rest: JoinFields = {}) {
 }
 
 /** Builds a LeaveGroup request for one member. */
-export function leaving(version: number, groupId: string, memberId: string) {
+export function leaveRequest(version: number, groupId: string, memberId: string) {
   return version < 3 ? { groupId, memberId } : { groupId, members: [{ memberId }] };
 }
 
@@ -50,45 +50,45 @@ export class ClassicMember {
   private hasJoined = false;
 
   constructor(
-    readonly peer: Peer,
+    readonly client: ScenarioClient,
     /** The name of the connection, which is also the client id. */
     readonly name: string,
     readonly groupId: string,
-    readonly traits: JoinFields = {},
+    readonly defaults: JoinFields = {},
   ) {}
 
   /** Joins the group. In versions that require a member id, the first join takes two requests. */
-  async join(label: string, rest: JoinFields & AskOptions = {}): Promise<void> {
-    const { version = this.peer.version(JoinGroup), as = this.name, timeoutMs, ...fields } = rest;
-    const traits = { ...this.traits, ...fields };
+  async join(label: string, rest: JoinFields & SendOptions = {}): Promise<void> {
+    const { version = this.client.version(JoinGroup), as = this.name, timeoutMs, ...fields } = rest;
+    const defaults = { ...this.defaults, ...fields };
     const options = { version, as, timeoutMs };
     const isKnown = this.hasJoined || this.memberId !== "" ||
-      typeof traits.groupInstanceId === "string";
+      typeof defaults.groupInstanceId === "string";
     this.hasJoined = true;
     if (version >= MEMBER_ID_REQUIRED_VERSION && !isKnown) {
-      const answer = await this.peer.ask(
+      const response = await this.client.send(
         `${label}, without an id`,
         JoinGroup,
-        joining(this.groupId, traits),
+        joinRequest(this.groupId, defaults),
         options,
       );
-      this.memberId = answer.memberId;
+      this.memberId = response.memberId;
     }
-    const body = joining(this.groupId, { memberId: this.memberId, ...traits });
-    const answer = await this.peer.ask(label, JoinGroup, body, options);
-    if (answer.errorCode !== 0) return;
-    this.memberId = answer.memberId;
-    this.generationId = answer.generationId;
+    const body = joinRequest(this.groupId, { memberId: this.memberId, ...defaults });
+    const response = await this.client.send(label, JoinGroup, body, options);
+    if (response.errorCode !== 0) return;
+    this.memberId = response.memberId;
+    this.generationId = response.generationId;
   }
 
   /** Sends SyncGroup. The leader passes `assignments`, keyed by member id. */
   async sync(
     label: string,
     assignments: Readonly<Record<string, Uint8Array>> = {},
-    rest: Fields<SyncGroupRequest> & AskOptions = {},
+    rest: Fields<SyncGroupRequest> & SendOptions = {},
   ): Promise<Uint8Array> {
-    const { version = this.peer.version(SyncGroup), as = this.name, ...fields } = rest;
-    const { traits: { groupInstanceId = null, protocolType = "consumer", protocols } } = this;
+    const { version = this.client.version(SyncGroup), as = this.name, ...fields } = rest;
+    const { defaults: { groupInstanceId = null, protocolType = "consumer", protocols } } = this;
     const body = {
       groupId: this.groupId,
       generationId: this.generationId,
@@ -103,13 +103,13 @@ export class ClassicMember {
       })),
       ...fields,
     };
-    return (await this.peer.ask(label, SyncGroup, body, { version, as })).assignment;
+    return (await this.client.send(label, SyncGroup, body, { version, as })).assignment;
   }
 
-  async heartbeat(label: string, rest: Fields<HeartbeatRequest> & AskOptions = {}): Promise<void> {
+  async heartbeat(label: string, rest: Fields<HeartbeatRequest> & SendOptions = {}): Promise<void> {
     const { version, as = this.name, ...fields } = rest;
-    const { traits: { groupInstanceId = null } } = this;
-    await this.peer.ask(label, Heartbeat, {
+    const { defaults: { groupInstanceId = null } } = this;
+    await this.client.send(label, Heartbeat, {
       groupId: this.groupId,
       generationId: this.generationId,
       memberId: this.memberId,
@@ -119,9 +119,9 @@ export class ClassicMember {
   }
 
   async leave(label: string): Promise<void> {
-    const version = this.peer.version(LeaveGroup);
-    const body = leaving(version, this.groupId, this.memberId);
-    await this.peer.ask(label, LeaveGroup, body, { as: this.name });
+    const version = this.client.version(LeaveGroup);
+    const body = leaveRequest(version, this.groupId, this.memberId);
+    await this.client.send(label, LeaveGroup, body, { as: this.name });
   }
 }
 
@@ -138,12 +138,12 @@ export function someAssignments(...members: readonly ClassicMember[]): Record<st
  * count; pending members that only have an id do not.
  */
 export async function untilState(
-  peer: Peer,
+  client: ScenarioClient,
   groupId: string,
   state: string,
   memberCount: number,
 ): Promise<void> {
-  await peer.until(
+  await client.until(
     `in ${state} with ${memberCount}`,
     DescribeGroups,
     { groups: [groupId] },
@@ -153,12 +153,12 @@ export async function untilState(
 
 /** Joins and syncs a single member, which leaves its group stable. */
 export async function settleAlone(
-  peer: Peer,
+  client: ScenarioClient,
   name: string,
   groupId: string,
-  traits: JoinFields = {},
+  defaults: JoinFields = {},
 ): Promise<ClassicMember> {
-  const member = new ClassicMember(peer, name, groupId, traits);
+  const member = new ClassicMember(client, name, groupId, defaults);
   await member.join(`${name} joins alone`);
   await member.sync(`${name} syncs alone`, someAssignments(member));
   return member;
@@ -171,19 +171,22 @@ export async function settleAlone(
 export async function rebalance(
   label: string,
   leader: ClassicMember,
-  { stay = [], come = [] }: { stay?: readonly ClassicMember[]; come?: readonly ClassicMember[] },
+  { existing = [], newMembers = [] }: {
+    existing?: readonly ClassicMember[];
+    newMembers?: readonly ClassicMember[];
+  },
 ): Promise<void> {
-  const { peer, groupId } = leader;
+  const { client, groupId } = leader;
   const joins: Promise<void>[] = [];
-  for (const [i, member] of come.entries()) {
+  for (const [i, member] of newMembers.entries()) {
     joins.push(member.join(`${label}: ${member.name} joins`));
-    await untilState(peer, groupId, "PreparingRebalance", stay.length + i + 2);
+    await untilState(client, groupId, "PreparingRebalance", existing.length + i + 2);
   }
-  for (const member of [...stay, leader]) {
+  for (const member of [...existing, leader]) {
     joins.push(member.join(`${label}: ${member.name} rejoins`));
   }
   await Promise.all(joins);
-  const followers = [...stay, ...come];
+  const followers = [...existing, ...newMembers];
   const syncs = followers.map((member) => member.sync(`${label}: ${member.name} syncs`));
   syncs.push(leader.sync(`${label}: leader syncs`, someAssignments(leader, ...followers)));
   await Promise.all(syncs);

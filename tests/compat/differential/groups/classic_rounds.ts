@@ -7,11 +7,11 @@ import { Heartbeat } from "../../../../protocol/messages/12_heartbeat.ts";
 import { LeaveGroup } from "../../../../protocol/messages/13_leave_group.ts";
 import { SyncGroup } from "../../../../protocol/messages/14_sync_group.ts";
 import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups.ts";
-import type { Conversation, Peer } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../conversation.ts";
 import {
   ClassicMember,
-  joining,
-  leaving,
+  joinRequest,
+  leaveRequest,
   protocols,
   rebalance,
   settleAlone,
@@ -23,13 +23,13 @@ import { around, subscription } from "./requests.ts";
 
 const OTHER_METADATA = subscription(["another-topic"], { version: 0 });
 
-async function twoMembers(peer: Peer): Promise<void> {
-  const groupId = peer.own("group");
-  const describe = (label: string) => peer.ask(label, DescribeGroups, { groups: [groupId] });
-  const one = await settleAlone(peer, "one", groupId);
-  const two = new ClassicMember(peer, "two", groupId);
+async function twoMembers(client: ScenarioClient): Promise<void> {
+  const groupId = client.unique("group");
+  const describe = (label: string) => client.send(label, DescribeGroups, { groups: [groupId] });
+  const one = await settleAlone(client, "one", groupId);
+  const two = new ClassicMember(client, "two", groupId);
   const second = two.join("two joins");
-  await untilState(peer, groupId, "PreparingRebalance", 2);
+  await untilState(client, groupId, "PreparingRebalance", 2);
   await one.heartbeat("one must rejoin");
   await one.sync("one syncs while preparing", someAssignments(one));
   await one.join("one joins again");
@@ -48,7 +48,7 @@ async function twoMembers(peer: Peer): Promise<void> {
   const changed = two.join("two joins again with other metadata", {
     protocols: protocols(["range"], OTHER_METADATA),
   });
-  await untilState(peer, groupId, "PreparingRebalance", 2);
+  await untilState(client, groupId, "PreparingRebalance", 2);
   await one.heartbeat("one must rejoin after two's metadata changed");
   await one.join("one rejoins after two's change");
   await changed;
@@ -66,7 +66,7 @@ async function twoMembers(peer: Peer): Promise<void> {
   await describe("describe without assignments");
 
   const led = one.join("the leader joins again, unchanged");
-  await untilState(peer, groupId, "PreparingRebalance", 2);
+  await untilState(client, groupId, "PreparingRebalance", 2);
   await two.heartbeat("two must rejoin after the leader rejoined");
   await two.leave("two leaves instead");
   await led;
@@ -74,12 +74,12 @@ async function twoMembers(peer: Peer): Promise<void> {
   await describe("final describe");
 }
 
-async function refusedSyncs(peer: Peer): Promise<void> {
-  const groupId = peer.own("group");
-  const one = await settleAlone(peer, "one", groupId);
-  const protocol = peer.level < 5 ? {} : { protocolType: "consumer", protocolName: "range" };
-  const ask = (label: string, rest: object) =>
-    peer.ask(label, SyncGroup, {
+async function rejectedSyncs(client: ScenarioClient): Promise<void> {
+  const groupId = client.unique("group");
+  const one = await settleAlone(client, "one", groupId);
+  const protocol = client.level < 5 ? {} : { protocolType: "consumer", protocolName: "range" };
+  const send = (label: string, rest: object) =>
+    client.send(label, SyncGroup, {
       groupId,
       generationId: one.generationId,
       memberId: one.memberId,
@@ -87,26 +87,26 @@ async function refusedSyncs(peer: Peer): Promise<void> {
       ...rest,
     });
   for (const state of ["stable", "completing"]) {
-    await ask(`${state}: empty group id`, { groupId: "" });
-    await ask(`${state}: unknown group`, { groupId: peer.own("none") });
-    await ask(`${state}: empty member id`, { memberId: "" });
-    await ask(`${state}: unknown member`, { memberId: "nobody" });
+    await send(`${state}: empty group id`, { groupId: "" });
+    await send(`${state}: unknown group`, { groupId: client.unique("none") });
+    await send(`${state}: empty member id`, { memberId: "" });
+    await send(`${state}: unknown member`, { memberId: "nobody" });
     for (const [name, generationId] of around(one.generationId, -1, 99).slice(1)) {
-      await ask(`${state}: generation ${name}`, { generationId });
-      await ask(`${state}: unknown member, generation ${name}`, {
+      await send(`${state}: generation ${name}`, { generationId });
+      await send(`${state}: unknown member, generation ${name}`, {
         memberId: "nobody",
         generationId,
       });
     }
-    if (peer.level >= 3) await ask(`${state}: unknown instance`, { groupInstanceId: "i" });
-    if (peer.level >= 5) {
-      await ask(`${state}: another type`, { protocolType: "connect" });
-      await ask(`${state}: another name`, { protocolName: "uniform" });
-      await ask(`${state}: no type`, { protocolType: null });
-      await ask(`${state}: no name`, { protocolName: null });
-      await ask(`${state}: neither`, { protocolType: null, protocolName: null });
-      await ask(`${state}: empty type and name`, { protocolType: "", protocolName: "" });
-      await ask(`${state}: another type, unknown member`, {
+    if (client.level >= 3) await send(`${state}: unknown instance`, { groupInstanceId: "i" });
+    if (client.level >= 5) {
+      await send(`${state}: another type`, { protocolType: "connect" });
+      await send(`${state}: another name`, { protocolName: "uniform" });
+      await send(`${state}: no type`, { protocolType: null });
+      await send(`${state}: no name`, { protocolName: null });
+      await send(`${state}: neither`, { protocolType: null, protocolName: null });
+      await send(`${state}: empty type and name`, { protocolType: "", protocolName: "" });
+      await send(`${state}: another type, unknown member`, {
         protocolType: "x",
         memberId: "nobody",
       });
@@ -114,7 +114,7 @@ async function refusedSyncs(peer: Peer): Promise<void> {
     await one.heartbeat(`${state}: the member is unaffected`);
     if (state === "stable") await one.join("start a rebalance");
   }
-  await ask("assignments for unknown members", {
+  await send("assignments for unknown members", {
     assignments: [
       { memberId: "nobody", assignment: new Uint8Array([1]) },
       { memberId: one.memberId, assignment: new Uint8Array([2]) },
@@ -123,12 +123,12 @@ async function refusedSyncs(peer: Peer): Promise<void> {
   });
 }
 
-async function refusedHeartbeats(peer: Peer): Promise<void> {
-  const groupId = peer.own("group");
-  const one = await settleAlone(peer, "one", groupId);
-  const questions: [string, object][] = [
+async function rejectedHeartbeats(client: ScenarioClient): Promise<void> {
+  const groupId = client.unique("group");
+  const one = await settleAlone(client, "one", groupId);
+  const cases: [string, object][] = [
     ["empty group id", { groupId: "" }],
-    ["unknown group", { groupId: peer.own("none") }],
+    ["unknown group", { groupId: client.unique("none") }],
     ["empty member id", { memberId: "" }],
     ["unknown member", { memberId: "nobody" }],
     ["unknown member, other generation", { memberId: "nobody", generationId: 9 }],
@@ -136,62 +136,62 @@ async function refusedHeartbeats(peer: Peer): Promise<void> {
     ["generation before", { generationId: one.generationId - 1 }],
     ["generation after", { generationId: one.generationId + 1 }],
   ];
-  for (const [label, rest] of questions) await one.heartbeat(label, rest);
-  if (peer.level >= 3) await one.heartbeat("unknown instance", { groupInstanceId: "i" });
+  for (const [label, rest] of cases) await one.heartbeat(label, rest);
+  if (client.level >= 3) await one.heartbeat("unknown instance", { groupInstanceId: "i" });
   await one.leave("leave");
-  for (const [label, rest] of questions) await one.heartbeat(`empty: ${label}`, rest);
+  for (const [label, rest] of cases) await one.heartbeat(`empty: ${label}`, rest);
 }
 
-async function refusedLeaves(peer: Peer): Promise<void> {
-  const groupId = peer.own("group");
-  const one = await settleAlone(peer, "one", groupId);
-  const version = peer.version(LeaveGroup);
-  const ask = (label: string, group: string, memberId: string) =>
-    peer.ask(label, LeaveGroup, leaving(version, group, memberId));
-  await ask("empty group id", "", one.memberId);
-  await ask("unknown group", peer.own("none"), one.memberId);
-  await ask("empty member id", groupId, "");
-  await ask("unknown member", groupId, "nobody");
+async function rejectedLeaves(client: ScenarioClient): Promise<void> {
+  const groupId = client.unique("group");
+  const one = await settleAlone(client, "one", groupId);
+  const version = client.version(LeaveGroup);
+  const send = (label: string, group: string, memberId: string) =>
+    client.send(label, LeaveGroup, leaveRequest(version, group, memberId));
+  await send("empty group id", "", one.memberId);
+  await send("unknown group", client.unique("none"), one.memberId);
+  await send("empty member id", groupId, "");
+  await send("unknown member", groupId, "nobody");
   if (version >= 3) {
-    await peer.ask("no members", LeaveGroup, { groupId, members: [] });
-    await peer.ask("unknown group, no members", LeaveGroup, {
-      groupId: peer.own("none"),
+    await client.send("no members", LeaveGroup, { groupId, members: [] });
+    await client.send("unknown group, no members", LeaveGroup, {
+      groupId: client.unique("none"),
       members: [],
     });
     const { memberId } = one;
     const instance = { memberId, groupInstanceId: "i" };
-    await peer.ask("unknown instance", LeaveGroup, { groupId, members: [instance] });
+    await client.send("unknown instance", LeaveGroup, { groupId, members: [instance] });
     await one.heartbeat("still a member");
     const twice = [{ memberId }, { memberId: "nobody" }, { memberId }];
-    await peer.ask("duplicate and unknown members", LeaveGroup, { groupId, members: twice });
+    await client.send("duplicate and unknown members", LeaveGroup, { groupId, members: twice });
   }
-  await peer.ask("describe", DescribeGroups, { groups: [groupId] });
+  await client.send("describe", DescribeGroups, { groups: [groupId] });
 }
 
 /**
  * Members leave while others are waiting for them, and one leaves while its own join is pending.
  */
-async function leavingMidway(peer: Peer): Promise<void> {
-  const groupId = peer.own("group");
-  const one = await settleAlone(peer, "one", groupId);
-  const two = new ClassicMember(peer, "two", groupId);
-  const three = new ClassicMember(peer, "three", groupId);
-  await rebalance("three members", one, { come: [two, three] });
+async function leaveDuringRebalance(client: ScenarioClient): Promise<void> {
+  const groupId = client.unique("group");
+  const one = await settleAlone(client, "one", groupId);
+  const two = new ClassicMember(client, "two", groupId);
+  const three = new ClassicMember(client, "three", groupId);
+  await rebalance("three members", one, { newMembers: [two, three] });
   await three.leave("three leaves a stable group");
-  await untilState(peer, groupId, "PreparingRebalance", 2);
+  await untilState(client, groupId, "PreparingRebalance", 2);
   const waiting = one.join("one waits");
   await two.heartbeat("two must rejoin");
   await two.leave("two leaves while one waits");
   await waiting;
   await one.sync("one syncs", someAssignments(one));
 
-  const guest = new ClassicMember(peer, "guest", groupId);
+  const guest = new ClassicMember(client, "guest", groupId);
   const joined = guest.join("a guest joins");
-  await untilState(peer, groupId, "PreparingRebalance", 2);
-  if (peer.level >= 4) {
-    const version = peer.version(LeaveGroup);
-    const body = leaving(version, groupId, guest.memberId);
-    await peer.ask("the guest leaves while it waits", LeaveGroup, body);
+  await untilState(client, groupId, "PreparingRebalance", 2);
+  if (client.level >= 4) {
+    const version = client.version(LeaveGroup);
+    const body = leaveRequest(version, groupId, guest.memberId);
+    await client.send("the guest leaves while it waits", LeaveGroup, body);
     await joined;
     await one.join("one joins again, alone");
   } else {
@@ -200,26 +200,26 @@ async function leavingMidway(peer: Peer): Promise<void> {
     await guest.leave("the guest leaves while completing");
     await one.join("one joins after the guest");
   }
-  await peer.ask("describe", DescribeGroups, { groups: [groupId] });
+  await client.send("describe", DescribeGroups, { groups: [groupId] });
 }
 
 /** A new member joins before the existing members have synced. */
-async function joiningMidway(peer: Peer): Promise<void> {
-  const groupId = peer.own("group");
-  const one = new ClassicMember(peer, "one", groupId);
+async function joinDuringRebalance(client: ScenarioClient): Promise<void> {
+  const groupId = client.unique("group");
+  const one = new ClassicMember(client, "one", groupId);
   await one.join("one joins");
-  const two = new ClassicMember(peer, "two", groupId);
+  const two = new ClassicMember(client, "two", groupId);
   const second = two.join("two joins while completing");
-  await untilState(peer, groupId, "PreparingRebalance", 2);
+  await untilState(client, groupId, "PreparingRebalance", 2);
   await one.sync("one's sync comes too late", someAssignments(one));
   await one.heartbeat("one must rejoin");
   await one.join("one joins again");
   await second;
   const synced = two.sync("two waits");
-  const three = new ClassicMember(peer, "three", groupId);
+  const three = new ClassicMember(client, "three", groupId);
   const third = three.join("three joins while two waits");
   await synced;
-  await untilState(peer, groupId, "PreparingRebalance", 3);
+  await untilState(client, groupId, "PreparingRebalance", 3);
   const joins = [one, two].map((member) =>
     member.join(`${member.name} rejoins after three joined`)
   );
@@ -227,14 +227,14 @@ async function joiningMidway(peer: Peer): Promise<void> {
   const syncs = [two, three].map((member) => member.sync(`${member.name} syncs`));
   syncs.push(one.sync("one syncs for all", someAssignments(one, two, three)));
   await Promise.all(syncs);
-  await peer.ask("describe", DescribeGroups, { groups: [groupId] });
+  await client.send("describe", DescribeGroups, { groups: [groupId] });
 }
 
 /**
  * The coordinator selects the protocol that most members prefer among those that all members
  * support.
  */
-async function votes(peer: Peer): Promise<void> {
+async function votes(client: ScenarioClient): Promise<void> {
   const ballots: Record<string, string[][]> = {
     "all alike": [["a", "b"], ["a", "b"]],
     "one in common": [["a", "b"], ["c", "b"]],
@@ -243,27 +243,27 @@ async function votes(peer: Peer): Promise<void> {
     "last choice of all": [["a", "c"], ["b", "c"]],
   };
   for (const [label, [first, ...others]] of Object.entries(ballots)) {
-    const groupId = peer.own(label);
-    const traits = (names: readonly string[]) => ({ protocols: protocols(names) });
-    const one = await settleAlone(peer, `${label} one`, groupId, traits(first));
-    const come = others.map((names, i) =>
-      new ClassicMember(peer, `${label} other ${i}`, groupId, traits(names))
+    const groupId = client.unique(label);
+    const defaults = (names: readonly string[]) => ({ protocols: protocols(names) });
+    const one = await settleAlone(client, `${label} one`, groupId, defaults(first));
+    const newMembers = others.map((names, i) =>
+      new ClassicMember(client, `${label} other ${i}`, groupId, defaults(names))
     );
     const joins: Promise<void>[] = [];
-    for (const [i, member] of come.entries()) {
+    for (const [i, member] of newMembers.entries()) {
       joins.push(member.join(`${label}: ${i} joins`));
-      await untilState(peer, groupId, "PreparingRebalance", i + 2);
+      await untilState(client, groupId, "PreparingRebalance", i + 2);
     }
     await one.join(`${label}: one joins again`);
     await Promise.all(joins);
-    const misfit = joining(groupId, { protocols: protocols(["d"]) });
-    await peer.ask(`${label}: incompatible member`, JoinGroup, misfit);
+    const incompatibleJoin = joinRequest(groupId, { protocols: protocols(["d"]) });
+    await client.send(`${label}: incompatible member`, JoinGroup, incompatibleJoin);
   }
 }
 
 /** Cooperative consumers report their owned partitions in their subscription metadata (KIP-429). */
-async function cooperative(peer: Peer): Promise<void> {
-  const groupId = peer.own("group");
+async function cooperative(client: ScenarioClient): Promise<void> {
+  const groupId = client.unique("group");
   const owning = (partitions: number[], generationId = 1) => ({
     protocols: protocols(
       ["cooperative-sticky"],
@@ -274,36 +274,36 @@ async function cooperative(peer: Peer): Promise<void> {
       }),
     ),
   });
-  const one = await settleAlone(peer, "one", groupId, owning([]));
-  const two = new ClassicMember(peer, "two", groupId, owning([]));
+  const one = await settleAlone(client, "one", groupId, owning([]));
+  const two = new ClassicMember(client, "two", groupId, owning([]));
   const second = two.join("two joins");
-  await untilState(peer, groupId, "PreparingRebalance", 2);
+  await untilState(client, groupId, "PreparingRebalance", 2);
   await one.join("one rejoins with its owned partitions", owning([0, 1, 2, 3]));
   await second;
-  const named = peer.level < 5 ? {} : { protocolName: "cooperative-sticky" };
+  const named = client.level < 5 ? {} : { protocolName: "cooperative-sticky" };
   const synced = two.sync("two syncs", {}, named);
   await one.sync("one syncs", someAssignments(one, two), named);
   await synced;
   const revoked = one.join("one rejoins with fewer partitions", owning([0, 1], 2));
-  await untilState(peer, groupId, "PreparingRebalance", 2);
+  await untilState(client, groupId, "PreparingRebalance", 2);
   await two.heartbeat("two must rejoin");
   await two.join("two rejoins unchanged");
   await revoked;
-  await peer.ask("describe", DescribeGroups, { groups: [groupId] });
-  await peer.ask("heartbeat", Heartbeat, {
+  await client.send("describe", DescribeGroups, { groups: [groupId] });
+  await client.send("heartbeat", Heartbeat, {
     groupId,
     memberId: two.memberId,
     generationId: two.generationId,
   });
 }
 
-export const CLASSIC_ROUNDS: readonly Conversation[] = [
-  { title: "two members", levels: ALL_LEVELS, talk: twoMembers },
-  { title: "rejected syncs", levels: [0, 1, 2, 3, 4, 5], talk: refusedSyncs },
-  { title: "rejected heartbeats", levels: [0, 1, 2, 3, 4], talk: refusedHeartbeats },
-  { title: "rejected leaves", levels: [0, 1, 2, 3, 4, 5], talk: refusedLeaves },
-  { title: "leave during rebalance", levels: ALL_LEVELS, talk: leavingMidway },
-  { title: "join during rebalance", levels: SOME_LEVELS, talk: joiningMidway },
-  { title: "votes", levels: SOME_LEVELS, talk: votes },
-  { title: "cooperative", levels: SOME_LEVELS, talk: cooperative },
+export const CLASSIC_REBALANCES: readonly Scenario[] = [
+  { title: "two members", levels: ALL_LEVELS, run: twoMembers },
+  { title: "rejected syncs", levels: [0, 1, 2, 3, 4, 5], run: rejectedSyncs },
+  { title: "rejected heartbeats", levels: [0, 1, 2, 3, 4], run: rejectedHeartbeats },
+  { title: "rejected leaves", levels: [0, 1, 2, 3, 4, 5], run: rejectedLeaves },
+  { title: "leave during rebalance", levels: ALL_LEVELS, run: leaveDuringRebalance },
+  { title: "join during rebalance", levels: SOME_LEVELS, run: joinDuringRebalance },
+  { title: "votes", levels: SOME_LEVELS, run: votes },
+  { title: "cooperative", levels: SOME_LEVELS, run: cooperative },
 ];

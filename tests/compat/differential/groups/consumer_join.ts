@@ -3,7 +3,7 @@ import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups
 import { ListGroups } from "../../../../protocol/messages/16_list_groups.ts";
 import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
 import { ConsumerGroupDescribe } from "../../../../protocol/messages/69_consumer_group_describe.ts";
-import type { Conversation, Peer } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../conversation.ts";
 import { UNKNOWN_ID } from "../target.ts";
 import { settleAlone } from "./classic_member.ts";
 import { ConsumerMember, describe, firstHeartbeat } from "./consumer_member.ts";
@@ -15,47 +15,50 @@ import { TOPIC_A, TOPIC_B, topicIds } from "./setup.ts";
 /** The newest version of ListGroups. */
 const LIST_VERSION = 5;
 
-async function oneConsumer(peer: Peer): Promise<void> {
-  const groupId = peer.own("group");
-  const list = (label: string) => peer.ask(label, ListGroups, {}, { version: LIST_VERSION });
-  const one = new ConsumerMember(peer, "one", groupId, { serverAssignor: "uniform", rackId: "r" });
-  await describe(peer, "describe before", groupId);
+async function oneConsumer(client: ScenarioClient): Promise<void> {
+  const groupId = client.unique("group");
+  const list = (label: string) => client.send(label, ListGroups, {}, { version: LIST_VERSION });
+  const one = new ConsumerMember(client, "one", groupId, {
+    serverAssignor: "uniform",
+    rackId: "r",
+  });
+  await describe(client, "describe before", groupId);
   await one.heartbeat("heartbeat before", { memberEpoch: 1 });
   await one.leave("leave before");
   await one.join("join");
-  await describe(peer, "describe joined", groupId);
+  await describe(client, "describe joined", groupId);
   await list("list joined");
   await one.heartbeat("heartbeat");
   await one.acknowledge("acknowledge");
   await one.full("full heartbeat");
-  await describe(peer, "describe stable", groupId);
+  await describe(client, "describe stable", groupId);
   await list("list stable");
   const latest = { groups: [groupId] };
-  await peer.every("as a classic group", DescribeGroups, latest);
+  await client.sendAllVersions("as a classic group", DescribeGroups, latest);
   await one.join("join again");
   await one.acknowledge("acknowledge again");
   await one.heartbeat("other client id", { as: "another" });
-  await describe(peer, "describe from another client", groupId);
+  await describe(client, "describe from another client", groupId);
   await one.leave("leave");
-  await describe(peer, "describe empty", groupId);
+  await describe(client, "describe empty", groupId);
   await list("list empty");
-  await peer.every("as a classic group, empty", DescribeGroups, latest);
+  await client.sendAllVersions("as a classic group, empty", DescribeGroups, latest);
   await one.heartbeat("heartbeat after leaving");
   await one.leave("leave twice");
   await one.join("join after leave");
-  await describe(peer, "final describe", groupId);
+  await describe(client, "final describe", groupId);
 }
 
 /** In version 0, a member can let the coordinator generate its id. */
-async function memberIds(peer: Peer): Promise<void> {
-  const groupId = peer.own("group");
-  const one = new ConsumerMember(peer, "one", groupId, {}, "");
+async function memberIds(client: ScenarioClient): Promise<void> {
+  const groupId = client.unique("group");
+  const one = new ConsumerMember(client, "one", groupId, {}, "");
   await one.join("join without an id");
   await one.heartbeat("heartbeat");
-  await describe(peer, "describe", groupId);
+  await describe(client, "describe", groupId);
   await one.leave("leave");
   for (const memberId of ["m".repeat(300), "a b", "ä", UNKNOWN_ID]) {
-    const other = new ConsumerMember(peer, "other", groupId, {}, memberId);
+    const other = new ConsumerMember(client, "other", groupId, {}, memberId);
     await other.join(`join as ${memberId.slice(0, 4)}`);
     await other.leave(`leave as ${memberId.slice(0, 4)}`);
   }
@@ -65,8 +68,8 @@ async function memberIds(peer: Peer): Promise<void> {
 }
 
 /** First heartbeats with missing or invalid fields. */
-async function refusedJoins(peer: Peer): Promise<void> {
-  const ids = await topicIds(peer.target);
+async function rejectedJoins(client: ScenarioClient): Promise<void> {
+  const ids = await topicIds(client.target);
   const owned = [{ topicId: ids.get(TOPIC_A)!, partitions: [0] }];
   const changes: Record<string, Parameters<typeof firstHeartbeat>[2]> = {
     "nothing": {},
@@ -105,22 +108,22 @@ async function refusedJoins(peer: Peer): Promise<void> {
     "epoch 1, bad assignor": { memberEpoch: 1, serverAssignor: "x" },
   };
   for (const [label, rest] of Object.entries(changes)) {
-    const groupId = peer.own(label);
-    await peer.ask(label, ConsumerGroupHeartbeat, firstHeartbeat(groupId, "m", rest));
-    await describe(peer, `${label}: described`, groupId);
-    await peer.ask(`${label}, no group`, ConsumerGroupHeartbeat, firstHeartbeat("", "m", rest));
+    const groupId = client.unique(label);
+    await client.send(label, ConsumerGroupHeartbeat, firstHeartbeat(groupId, "m", rest));
+    await describe(client, `${label}: described`, groupId);
+    await client.send(`${label}, no group`, ConsumerGroupHeartbeat, firstHeartbeat("", "m", rest));
     const memberId = rest?.memberEpoch === undefined ? null : "";
     if (memberId !== null) {
       const body = firstHeartbeat(groupId, memberId, rest);
-      await peer.ask(`${label}, no member id`, ConsumerGroupHeartbeat, body);
+      await client.send(`${label}, no member id`, ConsumerGroupHeartbeat, body);
     }
   }
 }
 
 /** Heartbeats with a stale or invalid member epoch. */
-async function epochs(peer: Peer): Promise<void> {
-  const groupId = peer.own("group");
-  const one = new ConsumerMember(peer, "one", groupId);
+async function epochs(client: ScenarioClient): Promise<void> {
+  const groupId = client.unique("group");
+  const one = new ConsumerMember(client, "one", groupId);
   await one.join("join");
   await one.join("join with another subscription", { subscribedTopicNames: [TOPIC_A, TOPIC_B] });
   await one.full("full heartbeat");
@@ -154,46 +157,46 @@ async function epochs(peer: Peer): Promise<void> {
     ...before,
     topicPartitions: assigned,
   });
-  await describe(peer, "describe", groupId);
+  await describe(client, "describe", groupId);
 }
 
-async function fullGroup(peer: Peer): Promise<void> {
-  const groupId = peer.own("group");
+async function fullGroup(client: ScenarioClient): Promise<void> {
+  const groupId = client.unique("group");
   for (let i = 0; i < GROUP_SIZE_MAX; i++) {
-    await new ConsumerMember(peer, `member ${i}`, groupId).join(`join ${i}`);
+    await new ConsumerMember(client, `member ${i}`, groupId).join(`join ${i}`);
   }
-  const late = new ConsumerMember(peer, "late", groupId);
+  const late = new ConsumerMember(client, "late", groupId);
   await late.join("one too many");
   await late.heartbeat("one too many, epoch 1", { memberEpoch: 1 });
   await late.leave("one too many leaves");
-  await new ConsumerMember(peer, "member 0", groupId).join("a member joins again");
-  await new ConsumerMember(peer, "member 1", groupId).leave("a member leaves");
+  await new ConsumerMember(client, "member 0", groupId).join("a member joins again");
+  await new ConsumerMember(client, "member 1", groupId).leave("a member leaves");
   await late.join("join after a member left", { counted: true });
 }
 
-async function described(peer: Peer): Promise<void> {
-  const none = peer.own("none");
-  const classic = peer.own("classic");
-  const consumer = peer.own("consumer");
-  await settleAlone(peer, "classic", classic);
-  await new ConsumerMember(peer, "one", consumer).join("join");
-  const ask = (label: string, groupIds: string[], includeAuthorizedOperations = false) =>
-    peer.ask(label, ConsumerGroupDescribe, { groupIds, includeAuthorizedOperations });
-  await ask("unknown", [none]);
-  await ask("classic", [classic]);
-  await ask("consumer", [consumer]);
-  await ask("no groups", []);
-  await ask("empty id", [""]);
-  await ask("one twice", [consumer, consumer]);
-  await ask("several", [none, classic, consumer, ""]);
-  await ask("with operations", [none, classic, consumer], true);
+async function described(client: ScenarioClient): Promise<void> {
+  const none = client.unique("none");
+  const classic = client.unique("classic");
+  const consumer = client.unique("consumer");
+  await settleAlone(client, "classic", classic);
+  await new ConsumerMember(client, "one", consumer).join("join");
+  const send = (label: string, groupIds: string[], includeAuthorizedOperations = false) =>
+    client.send(label, ConsumerGroupDescribe, { groupIds, includeAuthorizedOperations });
+  await send("unknown", [none]);
+  await send("classic", [classic]);
+  await send("consumer", [consumer]);
+  await send("no groups", []);
+  await send("empty id", [""]);
+  await send("one twice", [consumer, consumer]);
+  await send("several", [none, classic, consumer, ""]);
+  await send("with operations", [none, classic, consumer], true);
 }
 
-export const CONSUMER_JOIN: readonly Conversation[] = [
-  { title: "one consumer", levels: CONSUMER_LEVELS, talk: oneConsumer },
-  { title: "consumers' ids", levels: CONSUMER_LEVELS, talk: memberIds },
-  { title: "rejected consumers", levels: CONSUMER_LEVELS, talk: refusedJoins },
-  { title: "consumers' epochs", levels: CONSUMER_LEVELS, talk: epochs },
-  { title: "full consumer group", levels: CONSUMER_LEVELS, talk: fullGroup },
-  { title: "described consumers", levels: CONSUMER_LEVELS, talk: described },
+export const CONSUMER_JOIN: readonly Scenario[] = [
+  { title: "one consumer", levels: CONSUMER_LEVELS, run: oneConsumer },
+  { title: "consumers' ids", levels: CONSUMER_LEVELS, run: memberIds },
+  { title: "rejected consumers", levels: CONSUMER_LEVELS, run: rejectedJoins },
+  { title: "consumers' epochs", levels: CONSUMER_LEVELS, run: epochs },
+  { title: "full consumer group", levels: CONSUMER_LEVELS, run: fullGroup },
+  { title: "described consumers", levels: CONSUMER_LEVELS, run: described },
 ];

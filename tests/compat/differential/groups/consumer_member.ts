@@ -5,7 +5,7 @@ import {
 } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
 import { ConsumerGroupDescribe } from "../../../../protocol/messages/69_consumer_group_describe.ts";
 import { pause } from "../../../support/pause.ts";
-import type { AskOptions, Peer } from "../conversation.ts";
+import type { ScenarioClient, SendOptions } from "../conversation.ts";
 import { TOPIC_A } from "./setup.ts";
 
 type Fields = Partial<Omit<ConsumerGroupHeartbeatRequest, "unknownTaggedFields">>;
@@ -15,7 +15,7 @@ type Assignment = NonNullable<ConsumerGroupHeartbeatRequest["topicPartitions"]>;
 const ROUNDS_MAX = 40;
 
 const ATTEMPTS_MAX = 300;
-const PAUSE_MS = 10;
+const POLL_INTERVAL_MS = 10;
 
 /** Time allowed for revoking partitions. It is longer than any scenario. */
 const REBALANCE_MS = 60_000;
@@ -38,34 +38,34 @@ export class ConsumerMember {
   assigned: Assignment = [];
 
   constructor(
-    readonly peer: Peer,
+    readonly client: ScenarioClient,
     /** The name of the connection, which is also the client id and the default member id. */
     readonly name: string,
     readonly groupId: string,
-    readonly traits: Fields = {},
+    readonly defaults: Fields = {},
     public memberId: string = name,
   ) {}
 
   /** Joins or rejoins the group. */
-  join(label: string, rest: Fields & AskOptions = {}): Promise<void> {
-    return this.ask(label, firstHeartbeat(this.groupId, this.memberId, this.traits), rest);
+  join(label: string, rest: Fields & SendOptions = {}): Promise<void> {
+    return this.send(label, firstHeartbeat(this.groupId, this.memberId, this.defaults), rest);
   }
 
   /** Sends a heartbeat with only the required fields. */
-  heartbeat(label: string, rest: Fields & AskOptions = {}): Promise<void> {
-    return this.ask(label, this.short(), rest);
+  heartbeat(label: string, rest: Fields & SendOptions = {}): Promise<void> {
+    return this.send(label, this.short(), rest);
   }
 
   /** Sends a heartbeat that reports the current assignment as owned. */
-  acknowledge(label: string, rest: Fields & AskOptions = {}): Promise<void> {
-    return this.ask(label, { ...this.short(), topicPartitions: this.assigned }, rest);
+  acknowledge(label: string, rest: Fields & SendOptions = {}): Promise<void> {
+    return this.send(label, { ...this.short(), topicPartitions: this.assigned }, rest);
   }
 
   /** Sends a heartbeat with all fields, so that the response includes the assignment. */
-  full(label: string, rest: Fields & AskOptions = {}): Promise<void> {
+  full(label: string, rest: Fields & SendOptions = {}): Promise<void> {
     const { memberEpoch, assigned: topicPartitions } = this;
-    const body = firstHeartbeat(this.groupId, this.memberId, this.traits);
-    return this.ask(label, { ...body, memberEpoch, topicPartitions }, rest);
+    const body = firstHeartbeat(this.groupId, this.memberId, this.defaults);
+    return this.send(label, { ...body, memberEpoch, topicPartitions }, rest);
   }
 
   leave(label: string, memberEpoch = -1): Promise<void> {
@@ -73,37 +73,37 @@ export class ConsumerMember {
   }
 
   private short(): Fields {
-    const { groupId, memberId, memberEpoch, traits: { instanceId = null } } = this;
+    const { groupId, memberId, memberEpoch, defaults: { instanceId = null } } = this;
     return { groupId, memberId, memberEpoch, instanceId };
   }
 
-  private async ask(label: string, body: Fields, rest: Fields & AskOptions): Promise<void> {
+  private async send(label: string, body: Fields, rest: Fields & SendOptions): Promise<void> {
     const { as = this.name, version, counted, ...fields } = rest;
     const options = { as, version, counted };
     const request = { ...body, ...fields };
-    const answer = await this.peer.ask(label, ConsumerGroupHeartbeat, request, options);
-    if (request.memberId === this.memberId) this.take(answer);
+    const response = await this.client.send(label, ConsumerGroupHeartbeat, request, options);
+    if (request.memberId === this.memberId) this.update(response);
   }
 
-  private take(answer: {
+  private update(response: {
     errorCode: number;
     memberId: string | null;
     memberEpoch: number;
     assignment: { topicPartitions: Assignment } | null;
   }): void {
-    if (answer.errorCode !== 0) return;
-    this.memberId = answer.memberId ?? this.memberId;
-    this.memberEpoch = answer.memberEpoch;
-    if (answer.assignment !== null) this.assigned = answer.assignment.topicPartitions;
+    if (response.errorCode !== 0) return;
+    this.memberId = response.memberId ?? this.memberId;
+    this.memberEpoch = response.memberEpoch;
+    if (response.assignment !== null) this.assigned = response.assignment.topicPartitions;
   }
 
   /**
    * Sends a heartbeat without saving the response. Returns true if the epoch or assignment changed.
    */
-  async pulse(): Promise<boolean> {
+  async poll(): Promise<boolean> {
     const before = JSON.stringify([this.memberEpoch, this.assigned]);
-    this.take(
-      await this.peer.quietly(
+    this.update(
+      await this.client.sendUnsaved(
         ConsumerGroupHeartbeat,
         { ...this.short(), topicPartitions: this.assigned },
         { as: this.name },
@@ -117,7 +117,7 @@ export class ConsumerMember {
 export async function settle(members: readonly ConsumerMember[]): Promise<void> {
   for (let round = 0; round < ROUNDS_MAX; round++) {
     let changed = false;
-    for (const member of members) changed = await member.pulse() || changed;
+    for (const member of members) changed = await member.poll() || changed;
     if (!changed) return;
   }
 }
@@ -129,16 +129,16 @@ export async function settle(members: readonly ConsumerMember[]): Promise<void> 
 export async function untilAssigned(member: ConsumerMember, wanted: number): Promise<void> {
   const count = () => member.assigned.reduce((sum, { partitions }) => sum + partitions.length, 0);
   for (let attempt = 0; count() !== wanted && attempt < ATTEMPTS_MAX; attempt++) {
-    await member.pulse();
-    await pause(PAUSE_MS);
+    await member.poll();
+    await pause(POLL_INTERVAL_MS);
   }
 }
 
 export function describe(
-  peer: Peer,
+  client: ScenarioClient,
   label: string,
   groupId: string,
-  options: AskOptions = {},
+  options: SendOptions = {},
 ): Promise<unknown> {
-  return peer.ask(label, ConsumerGroupDescribe, { groupIds: [groupId] }, options);
+  return client.send(label, ConsumerGroupDescribe, { groupIds: [groupId] }, options);
 }

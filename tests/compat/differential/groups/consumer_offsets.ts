@@ -3,26 +3,26 @@ import { OffsetCommit } from "../../../../protocol/messages/08_offset_commit.ts"
 import { OffsetFetch } from "../../../../protocol/messages/09_offset_fetch.ts";
 import { DeleteGroups } from "../../../../protocol/messages/42_delete_groups.ts";
 import { OffsetDelete } from "../../../../protocol/messages/47_offset_delete.ts";
-import type { Conversation, Peer } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../conversation.ts";
 import { ConsumerMember, describe, settle } from "./consumer_member.ts";
 import { COMMIT_LEVELS, FETCH_LEVELS, LATEST } from "./levels.ts";
-import { around, committed, type FetchDraft, fetched } from "./requests.ts";
+import { around, commitTopics, type FetchDraft, offsetFetchRequest } from "./requests.ts";
 import { TOPIC_A, TOPIC_B, topicIds } from "./setup.ts";
 
 /** Heartbeats use the latest version, whichever version of the offset APIs is under test. */
 const LATEST_HEARTBEAT = { version: 1 };
 
-async function commits(peer: Peer): Promise<void> {
-  const ids = await topicIds(peer.target);
-  const version = peer.version(OffsetCommit);
-  const groupId = peer.own("group");
-  const one = new ConsumerMember(peer, "one", groupId);
+async function commits(client: ScenarioClient): Promise<void> {
+  const ids = await topicIds(client.target);
+  const version = client.version(OffsetCommit);
+  const groupId = client.unique("group");
+  const one = new ConsumerMember(client, "one", groupId);
   const commit = (label: string, rest: object, topic = TOPIC_A, partition = 0) =>
-    peer.ask(label, OffsetCommit, {
+    client.send(label, OffsetCommit, {
       groupId,
       memberId: one.memberId,
       generationIdOrMemberEpoch: one.memberEpoch,
-      topics: committed(version, ids, { [topic]: [{ partition, offset: 7 }] }),
+      topics: commitTopics(version, ids, { [topic]: [{ partition, offset: 7 }] }),
       ...rest,
     });
   await one.join("join", LATEST_HEARTBEAT);
@@ -57,28 +57,38 @@ async function commits(peer: Peer): Promise<void> {
   await commit("after leaving", {});
   await commit("without a member id when empty", { memberId: "", generationIdOrMemberEpoch: -1 });
   await commit("unknown member when empty", { memberId: "x", generationIdOrMemberEpoch: -1 });
-  await peer.ask("stored offsets", OffsetFetch, fetched(10, ids, [{ groupId, topics: null }]), {
-    version: 10,
-  });
+  await client.send(
+    "stored offsets",
+    OffsetFetch,
+    offsetFetchRequest(10, ids, [{ groupId, topics: null }]),
+    {
+      version: 10,
+    },
+  );
 }
 
-async function fetches(peer: Peer): Promise<void> {
-  const ids = await topicIds(peer.target);
-  const version = peer.version(OffsetFetch);
-  const groupId = peer.own("group");
-  const one = new ConsumerMember(peer, "one", groupId);
+async function fetches(client: ScenarioClient): Promise<void> {
+  const ids = await topicIds(client.target);
+  const version = client.version(OffsetFetch);
+  const groupId = client.unique("group");
+  const one = new ConsumerMember(client, "one", groupId);
   await one.join("join", LATEST_HEARTBEAT);
-  await peer.quietly(OffsetCommit, {
+  await client.sendUnsaved(OffsetCommit, {
     groupId,
     memberId: one.memberId,
     generationIdOrMemberEpoch: one.memberEpoch,
-    topics: committed(9, ids, { [TOPIC_A]: [{ partition: 0, offset: 7 }] }),
+    topics: commitTopics(9, ids, { [TOPIC_A]: [{ partition: 0, offset: 7 }] }),
   }, { version: 9 });
   const fetch = (label: string, rest: Partial<FetchDraft> = {}, requireStable?: boolean) =>
-    peer.ask(
+    client.send(
       label,
       OffsetFetch,
-      fetched(version, ids, [{ groupId, topics: { [TOPIC_A]: [0, 1] }, ...rest }], requireStable),
+      offsetFetchRequest(
+        version,
+        ids,
+        [{ groupId, topics: { [TOPIC_A]: [0, 1] }, ...rest }],
+        requireStable,
+      ),
     );
   await fetch("without a member");
   if (version >= 2) await fetch("everything", { topics: null });
@@ -103,52 +113,52 @@ async function fetches(peer: Peer): Promise<void> {
   if (version >= 9) await fetch("as a former member", { memberId: "one", memberEpoch: 2 });
 }
 
-async function deletions(peer: Peer): Promise<void> {
-  const ids = await topicIds(peer.target);
-  const groupId = peer.own("group");
-  const one = new ConsumerMember(peer, "one", groupId);
-  const two = new ConsumerMember(peer, "two", groupId);
+async function deletions(client: ScenarioClient): Promise<void> {
+  const ids = await topicIds(client.target);
+  const groupId = client.unique("group");
+  const one = new ConsumerMember(client, "one", groupId);
+  const two = new ConsumerMember(client, "two", groupId);
   const remove = (label: string, ...names: string[]) =>
-    peer.ask(label, OffsetDelete, {
+    client.send(label, OffsetDelete, {
       groupId,
       topics: names.map((name) => ({ name, partitions: [{ partitionIndex: 0 }] })),
     });
-  const left = (label: string) =>
-    peer.ask(
+  const fetchAll = (label: string) =>
+    client.send(
       `${label}: remaining offsets`,
       OffsetFetch,
-      fetched(10, ids, [{ groupId, topics: null }]),
+      offsetFetchRequest(10, ids, [{ groupId, topics: null }]),
       {
         version: 10,
       },
     );
   await one.join("join");
-  await peer.quietly(OffsetCommit, {
+  await client.sendUnsaved(OffsetCommit, {
     groupId,
     memberId: one.memberId,
     generationIdOrMemberEpoch: one.memberEpoch,
-    topics: committed(10, ids, { [TOPIC_A]: [{ partition: 0 }], [TOPIC_B]: [{ partition: 0 }] }),
+    topics: commitTopics(10, ids, { [TOPIC_A]: [{ partition: 0 }], [TOPIC_B]: [{ partition: 0 }] }),
   });
   await remove("subscribed and others", TOPIC_A, TOPIC_B, "groups-none");
-  await left("subscribed and others");
-  await peer.ask("delete a stable group", DeleteGroups, { groupsNames: [groupId] });
+  await fetchAll("subscribed and others");
+  await client.send("delete a stable group", DeleteGroups, { groupsNames: [groupId] });
   await two.join("two joins");
-  await peer.ask("delete a reconciling group", DeleteGroups, { groupsNames: [groupId] });
+  await client.send("delete a reconciling group", DeleteGroups, { groupsNames: [groupId] });
   await settle([one, two]);
   await one.leave("one leaves");
   await two.leave("two leaves");
   await remove("when empty", TOPIC_A);
-  await left("when empty");
-  await peer.ask("delete an empty group", DeleteGroups, { groupsNames: [groupId] });
-  await peer.ask("delete it again", DeleteGroups, { groupsNames: [groupId] });
-  await describe(peer, "describe when deleted", groupId);
+  await fetchAll("when empty");
+  await client.send("delete an empty group", DeleteGroups, { groupsNames: [groupId] });
+  await client.send("delete it again", DeleteGroups, { groupsNames: [groupId] });
+  await describe(client, "describe when deleted", groupId);
   await one.heartbeat("heartbeat when deleted", { memberEpoch: 3 });
-  await left("when deleted");
+  await fetchAll("when deleted");
   await one.join("join a group that was deleted");
 }
 
-export const CONSUMER_OFFSETS: readonly Conversation[] = [
-  { title: "consumers' commits", levels: COMMIT_LEVELS, talk: commits },
-  { title: "consumers' fetches", levels: FETCH_LEVELS, talk: fetches },
-  { title: "consumers' deletions", levels: LATEST, talk: deletions },
+export const CONSUMER_OFFSETS: readonly Scenario[] = [
+  { title: "consumers' commits", levels: COMMIT_LEVELS, run: commits },
+  { title: "consumers' fetches", levels: FETCH_LEVELS, run: fetches },
+  { title: "consumers' deletions", levels: LATEST, run: deletions },
 ];

@@ -4,7 +4,7 @@ import { DescribeConfigs } from "../../../../protocol/messages/32_describe_confi
 import { IncrementalAlterConfigs } from "../../../../protocol/messages/44_incremental_alter_configs.ts";
 import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
 import { ListConfigResources } from "../../../../protocol/messages/74_list_config_resources.ts";
-import type { Conversation, Peer } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../conversation.ts";
 import { settleAlone } from "./classic_member.ts";
 import { ConsumerMember, describe } from "./consumer_member.ts";
 import { LATEST } from "./levels.ts";
@@ -19,12 +19,12 @@ const INTERVAL_MS = 5_000;
 
 /** Sets group configs. A null value deletes the config. */
 export async function configure(
-  peer: Peer,
+  client: ScenarioClient,
   label: string,
   groupId: string,
   configs: Readonly<Record<string, string | null>>,
 ): Promise<void> {
-  await peer.ask(label, IncrementalAlterConfigs, {
+  await client.send(label, IncrementalAlterConfigs, {
     resources: [{
       resourceType: GROUP,
       resourceName: groupId,
@@ -42,8 +42,8 @@ export async function configure(
  * with it.
  */
 export function untilInterval(member: ConsumerMember, wanted: number): Promise<unknown> {
-  const { peer, groupId, memberId, memberEpoch, traits: { instanceId = null } } = member;
-  return peer.until(
+  const { client, groupId, memberId, memberEpoch, defaults: { instanceId = null } } = member;
+  return client.until(
     `heartbeats every ${wanted} ms`,
     ConsumerGroupHeartbeat,
     { groupId, memberId, memberEpoch, instanceId },
@@ -52,11 +52,11 @@ export function untilInterval(member: ConsumerMember, wanted: number): Promise<u
   );
 }
 
-async function effects(peer: Peer): Promise<void> {
-  const groupId = peer.own("group");
-  const one = new ConsumerMember(peer, "one", groupId);
+async function effects(client: ScenarioClient): Promise<void> {
+  const groupId = client.unique("group");
+  const one = new ConsumerMember(client, "one", groupId);
   const described = (label: string) =>
-    peer.every(label, DescribeConfigs, {
+    client.sendAllVersions(label, DescribeConfigs, {
       resources: [{
         resourceType: GROUP,
         resourceName: groupId,
@@ -70,7 +70,7 @@ async function effects(peer: Peer): Promise<void> {
     }, { from: 1 });
   const listed = async (label: string) => {
     for (const resourceTypes of [[], [GROUP], [2], [GROUP, 16]]) {
-      await peer.ask(`${label}: types ${resourceTypes}`, ListConfigResources, { resourceTypes });
+      await client.send(`${label}: types ${resourceTypes}`, ListConfigResources, { resourceTypes });
     }
   };
   await described("before the group exists");
@@ -79,18 +79,18 @@ async function effects(peer: Peer): Promise<void> {
   await described("without configs");
   await listed("without configs");
   const interval = { "consumer.heartbeat.interval.ms": "7000" };
-  await configure(peer, "set", groupId, {
+  await configure(client, "set", groupId, {
     ...interval,
     "consumer.session.timeout.ms": "46000",
   });
   await untilInterval(one, 7_000);
   await described("with configs");
   await listed("with configs");
-  await configure(peer, "one out of bounds", groupId, {
+  await configure(client, "one out of bounds", groupId, {
     "consumer.heartbeat.interval.ms": "499",
     "consumer.session.timeout.ms": "47000",
   });
-  await configure(peer, "longer than the session", groupId, {
+  await configure(client, "longer than the session", groupId, {
     "consumer.heartbeat.interval.ms": "15000",
     "consumer.session.timeout.ms": "15000",
   });
@@ -98,55 +98,57 @@ async function effects(peer: Peer): Promise<void> {
   await one.leave("leave");
   await listed("configs of an empty group");
   await one.join("join again");
-  await configure(peer, "delete configs", groupId, {
+  await configure(client, "delete configs", groupId, {
     "consumer.heartbeat.interval.ms": null,
     "consumer.session.timeout.ms": null,
   });
   await untilInterval(one, INTERVAL_MS);
   await described("final state");
-  const classic = await settleAlone(peer, "classic", peer.own("classic"));
-  await configure(peer, "configs of a classic group", classic.groupId, interval);
+  const classic = await settleAlone(client, "classic", client.unique("classic"));
+  await configure(client, "configs of a classic group", classic.groupId, interval);
   await classic.heartbeat("classic member heartbeat");
 }
 
 /** A group stays in the Assigning state until its assignment interval has elapsed. */
-async function assigning(peer: Peer): Promise<void> {
-  const groupId = peer.own("assigning");
-  const one = new ConsumerMember(peer, "one", groupId);
-  const two = new ConsumerMember(peer, "two", groupId);
+async function assigning(client: ScenarioClient): Promise<void> {
+  const groupId = client.unique("assigning");
+  const one = new ConsumerMember(client, "one", groupId);
+  const two = new ConsumerMember(client, "two", groupId);
   await one.join("one joins");
-  await configure(peer, "wait between assignments", groupId, {
+  await configure(client, "wait between assignments", groupId, {
     "consumer.heartbeat.interval.ms": "6000",
     "consumer.assignment.interval.ms": "15000",
   });
   await untilInterval(one, 6_000);
   await two.join("two joins");
-  await describe(peer, "described", groupId);
+  await describe(client, "described", groupId);
   await one.heartbeat("one's assignment is unchanged");
   await two.heartbeat("two has no assignment");
-  const other = peer.own("reconciling");
-  await new ConsumerMember(peer, "three", other).join("three joins");
-  await new ConsumerMember(peer, "four", other).join("four joins");
-  await new ConsumerMember(peer, "five", peer.own("stable")).join("five joins");
-  await settleAlone(peer, "classic", peer.own("classic"));
-  await peer.every("all", ListGroups, {});
+  const other = client.unique("reconciling");
+  await new ConsumerMember(client, "three", other).join("three joins");
+  await new ConsumerMember(client, "four", other).join("four joins");
+  await new ConsumerMember(client, "five", client.unique("stable")).join("five joins");
+  await settleAlone(client, "classic", client.unique("classic"));
+  await client.sendAllVersions("all", ListGroups, {});
   for (const statesFilter of [["Assigning"], ["reconciling"], ["Stable"], ["Assigning", "Empty"]]) {
-    await peer.every(`states ${statesFilter}`, ListGroups, { statesFilter }, { from: 4 });
+    await client.sendAllVersions(`states ${statesFilter}`, ListGroups, { statesFilter }, {
+      from: 4,
+    });
     for (const typesFilter of [["consumer"], ["Consumer", "share"], ["classic"]]) {
       const body = { statesFilter, typesFilter };
-      await peer.ask(`states ${statesFilter}, types ${typesFilter}`, ListGroups, body);
+      await client.send(`states ${statesFilter}, types ${typesFilter}`, ListGroups, body);
     }
   }
-  await configure(peer, "disable the assignment interval", groupId, {
+  await configure(client, "disable the assignment interval", groupId, {
     "consumer.heartbeat.interval.ms": null,
     "consumer.assignment.interval.ms": "0",
   });
   await untilInterval(one, INTERVAL_MS);
   await one.heartbeat("one must revoke half");
-  await describe(peer, "final describe", groupId);
+  await describe(client, "final describe", groupId);
 }
 
-export const GROUP_CONFIGS: readonly Conversation[] = [
-  { title: "group configs", levels: LATEST, talk: effects },
-  { title: "assigning", levels: LATEST, talk: assigning },
+export const GROUP_CONFIGS: readonly Scenario[] = [
+  { title: "group configs", levels: LATEST, run: effects },
+  { title: "assigning", levels: LATEST, run: assigning },
 ];

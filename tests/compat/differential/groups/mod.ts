@@ -1,15 +1,15 @@
 /** The suites of group scenarios. */
-import { type Conversation, hold } from "../conversation.ts";
+import { runScenarios, type Scenario } from "../conversation.ts";
 import type { Target } from "../target.ts";
 import { deleteTopics } from "../topics_setup.ts";
 import { CLASSIC_ADMIN } from "./classic_admin.ts";
 import { CLASSIC_JOIN } from "./classic_join.ts";
-import { CLASSIC_ROUNDS } from "./classic_rounds.ts";
+import { CLASSIC_REBALANCES } from "./classic_rounds.ts";
 import { CLASSIC_STATIC } from "./classic_static.ts";
 import { CONSUMER_JOIN } from "./consumer_join.ts";
 import { CONSUMER_OFFSETS } from "./consumer_offsets.ts";
 import { CONSUMER_REGEX } from "./consumer_regex.ts";
-import { CONSUMER_ROUNDS } from "./consumer_rounds.ts";
+import { CONSUMER_REBALANCES } from "./consumer_rounds.ts";
 import { CONSUMER_STATIC } from "./consumer_static.ts";
 import { GROUP_CONFIGS } from "./group_configs.ts";
 import { MIGRATIONS } from "./migrations.ts";
@@ -17,45 +17,45 @@ import { OFFSET_COMMITS } from "./offset_commits.ts";
 import { OFFSET_FETCHES } from "./offset_fetches.ts";
 import { GROUP_RANDOM } from "./random.ts";
 import { TIMEOUTS } from "./timeouts.ts";
-import { makeTopics, TOPICS, untilCoordinating, untilCoordinatorsKnow } from "./setup.ts";
+import { createSharedTopics, TOPICS, untilCoordinating, untilCoordinatorsKnow } from "./setup.ts";
 
-async function holdWithTopics(
+async function runWithTopics(
   target: Target,
-  conversations: readonly Conversation[],
+  scenarios: readonly Scenario[],
   ready = () => Promise.resolve(),
 ): Promise<void> {
   await untilCoordinating(target);
-  await makeTopics(target);
+  await createSharedTopics(target);
   await ready();
   try {
-    await hold(target, conversations);
+    await runScenarios(target, scenarios);
   } finally {
     await deleteTopics(target, Object.keys(TOPICS));
   }
 }
 
 /** The classic protocol: APIs 10 to 16 and 42. */
-export function askClassicGroups(target: Target): Promise<void> {
-  return holdWithTopics(target, [
+export function testClassicGroups(target: Target): Promise<void> {
+  return runWithTopics(target, [
     ...CLASSIC_JOIN,
-    ...CLASSIC_ROUNDS,
+    ...CLASSIC_REBALANCES,
     ...CLASSIC_STATIC,
     ...CLASSIC_ADMIN,
   ]);
 }
 
 /** Committed offsets: APIs 8, 9 and 47. */
-export function askOffsetsOfGroups(target: Target): Promise<void> {
-  return holdWithTopics(target, [...OFFSET_COMMITS, ...OFFSET_FETCHES]);
+export function testGroupOffsets(target: Target): Promise<void> {
+  return runWithTopics(target, [...OFFSET_COMMITS, ...OFFSET_FETCHES]);
 }
 
 /** Consumer groups: APIs 68 and 69, and the other group APIs applied to consumer groups. */
-export function askConsumerGroups(target: Target): Promise<void> {
-  return holdWithTopics(
+export function testConsumerGroups(target: Target): Promise<void> {
+  return runWithTopics(
     target,
     [
       ...CONSUMER_JOIN,
-      ...CONSUMER_ROUNDS,
+      ...CONSUMER_REBALANCES,
       ...CONSUMER_REGEX,
       ...CONSUMER_STATIC,
       ...CONSUMER_OFFSETS,
@@ -67,11 +67,11 @@ export function askConsumerGroups(target: Target): Promise<void> {
 }
 
 /** Member timeouts in both protocols. The scenarios wait concurrently. */
-export function askGroupTimeouts(target: Target): Promise<void> {
-  return holdWithTopics(target, TIMEOUTS, () => untilCoordinatorsKnow(target, TOPICS));
+export function testGroupTimeouts(target: Target): Promise<void> {
+  return runWithTopics(target, TIMEOUTS, () => untilCoordinatorsKnow(target, TOPICS));
 }
 
 /** Random group requests. */
-export function askRandomGroups(target: Target): Promise<void> {
-  return holdWithTopics(target, GROUP_RANDOM, () => untilCoordinatorsKnow(target, TOPICS));
+export function testRandomGroups(target: Target): Promise<void> {
+  return runWithTopics(target, GROUP_RANDOM, () => untilCoordinatorsKnow(target, TOPICS));
 }

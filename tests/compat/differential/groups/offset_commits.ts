@@ -3,10 +3,10 @@ import { OffsetCommit } from "../../../../protocol/messages/08_offset_commit.ts"
 import { OffsetFetch } from "../../../../protocol/messages/09_offset_fetch.ts";
 import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups.ts";
 import { DeleteGroups } from "../../../../protocol/messages/42_delete_groups.ts";
-import type { Conversation, Peer } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../conversation.ts";
 import { ClassicMember, settleAlone, untilState } from "./classic_member.ts";
 import { COMMIT_LEVELS, LATEST } from "./levels.ts";
-import { around, committed, fetched, type OffsetDraft } from "./requests.ts";
+import { around, commitTopics, type OffsetDraft, offsetFetchRequest } from "./requests.ts";
 import { TOPIC_A, TOPIC_B, topicIds } from "./setup.ts";
 
 /** `offset.metadata.max.bytes` on both brokers, which is Kafka's default. */
@@ -15,24 +15,28 @@ const METADATA_MAX = 4096;
 type Offsets = Record<string, readonly OffsetDraft[]>;
 
 /** Returns helpers that commit offsets at the scenario's level and fetch the stored offsets. */
-async function committing(peer: Peer) {
-  const ids = await topicIds(peer.target);
-  const version = peer.version(OffsetCommit);
+async function commitHelpers(client: ScenarioClient) {
+  const ids = await topicIds(client.target);
+  const version = client.version(OffsetCommit);
   const commit = (label: string, groupId: string, offsets: Offsets, rest: object = {}) =>
-    peer.ask(label, OffsetCommit, { groupId, topics: committed(version, ids, offsets), ...rest });
-  const left = (label: string, groupId: string) => {
-    const body = fetched(10, ids, [{ groupId, topics: null }]);
-    return peer.ask(`${label}: stored offsets`, OffsetFetch, body, { version: 10 });
+    client.send(label, OffsetCommit, {
+      groupId,
+      topics: commitTopics(version, ids, offsets),
+      ...rest,
+    });
+  const fetchAll = (label: string, groupId: string) => {
+    const body = offsetFetchRequest(10, ids, [{ groupId, topics: null }]);
+    return client.send(`${label}: stored offsets`, OffsetFetch, body, { version: 10 });
   };
-  return { version, commit, left };
+  return { version, commit, fetchAll };
 }
 
-async function simpleCommits(peer: Peer): Promise<void> {
-  const { version, commit, left } = await committing(peer);
-  const groupId = peer.own("simple");
+async function simpleCommits(client: ScenarioClient): Promise<void> {
+  const { version, commit, fetchAll } = await commitHelpers(client);
+  const groupId = client.unique("simple");
   await commit("first", groupId, { [TOPIC_A]: [{ partition: 0, offset: 5 }] });
-  await peer.ask("described", DescribeGroups, { groups: [groupId] });
-  await left("first", groupId);
+  await client.send("described", DescribeGroups, { groups: [groupId] });
+  await fetchAll("first", groupId);
   const partitions: Record<string, OffsetDraft[]> = {
     "several": [0, 1, 2, 3].map((partition) => ({ partition, offset: partition * 10 })),
     "lower": [{ partition: 3, offset: 1 }],
@@ -61,7 +65,7 @@ async function simpleCommits(peer: Peer): Promise<void> {
   };
   for (const [label, drafts] of Object.entries(partitions)) {
     await commit(label, groupId, { [TOPIC_A]: drafts });
-    await left(label, groupId);
+    await fetchAll(label, groupId);
   }
   const one = [{ partition: 0, offset: 3 }];
   await commit("no topics", groupId, {});
@@ -75,17 +79,17 @@ async function simpleCommits(peer: Peer): Promise<void> {
   });
   if (version <= 4) {
     for (const retentionTimeMs of [-1, 0, 1_000_000, -2]) {
-      await commit(`retention ${retentionTimeMs}`, peer.own("kept"), { [TOPIC_A]: one }, {
+      await commit(`retention ${retentionTimeMs}`, client.unique("kept"), { [TOPIC_A]: one }, {
         retentionTimeMs,
       });
     }
   }
-  await left("final state", groupId);
+  await fetchAll("final state", groupId);
 }
 
 /** Commits from non-members, some of which claim to be members. */
-async function strangers(peer: Peer): Promise<void> {
-  const { version, commit, left } = await committing(peer);
+async function nonMembers(client: ScenarioClient): Promise<void> {
+  const { version, commit, fetchAll } = await commitHelpers(client);
   const one = { [TOPIC_A]: [{ partition: 0, offset: 4 }] };
   const claims: Record<string, object> = {
     "nobody": {},
@@ -100,19 +104,19 @@ async function strangers(peer: Peer): Promise<void> {
       "an instance in generation 1": { groupInstanceId: "i", generationIdOrMemberEpoch: 1 },
     }),
   };
-  const simple = peer.own("simple");
+  const simple = client.unique("simple");
   await commit("create a simple group", simple, one);
-  const empty = peer.own("empty");
-  const leaver = await settleAlone(peer, "leaver", empty);
+  const empty = client.unique("empty");
+  const leaver = await settleAlone(client, "leaver", empty);
   await leaver.leave("leave");
-  const full = peer.own("full");
-  await settleAlone(peer, "member", full);
+  const full = client.unique("full");
+  await settleAlone(client, "member", full);
   for (const [label, claim] of Object.entries(claims)) {
-    await commit(`${label}, new group`, peer.own(`new ${label}`), one, claim);
+    await commit(`${label}, new group`, client.unique(`new ${label}`), one, claim);
     await commit(`${label}, simple group`, simple, one, claim);
     await commit(`${label}, empty group`, empty, one, claim);
     await commit(`${label}, full group`, full, one, claim);
-    await commit(`${label}, new group, unknown topic`, peer.own(`newer ${label}`), {
+    await commit(`${label}, new group, unknown topic`, client.unique(`newer ${label}`), {
       "groups-none": [{ partition: 0 }],
     }, claim);
     await commit(`${label}, full group, unknown partition`, full, {
@@ -120,15 +124,15 @@ async function strangers(peer: Peer): Promise<void> {
     }, claim);
   }
   for (const id of [simple, empty, full]) {
-    await left("strangers", id);
-    await peer.ask("described", DescribeGroups, { groups: [id] });
+    await fetchAll("non-members", id);
+    await client.send("described", DescribeGroups, { groups: [id] });
   }
 }
 
-async function members(peer: Peer): Promise<void> {
-  const { commit, left } = await committing(peer);
-  const groupId = peer.own("group");
-  const one = new ClassicMember(peer, "one", groupId);
+async function members(client: ScenarioClient): Promise<void> {
+  const { commit, fetchAll } = await commitHelpers(client);
+  const groupId = client.unique("group");
+  const one = new ClassicMember(client, "one", groupId);
   const offset = (value: number) => ({ [TOPIC_A]: [{ partition: 0, offset: value }] });
   const commitAs = (label: string, value: number, rest: object = {}) =>
     commit(label, groupId, offset(value), {
@@ -147,10 +151,10 @@ async function members(peer: Peer): Promise<void> {
   }
   await commitAs("unknown member", 6, { memberId: "nobody" });
   await commitAs("empty member", 7, { memberId: "" });
-  await left("when stable", groupId);
-  const two = new ClassicMember(peer, "two", groupId);
+  await fetchAll("when stable", groupId);
+  const two = new ClassicMember(client, "two", groupId);
   const second = two.join("two joins");
-  await untilState(peer, groupId, "PreparingRebalance", 2);
+  await untilState(client, groupId, "PreparingRebalance", 2);
   await commitAs("while preparing", 8);
   await one.join("one joins again", {});
   await second;
@@ -160,31 +164,31 @@ async function members(peer: Peer): Promise<void> {
     memberId: two.memberId,
     generationIdOrMemberEpoch: two.generationId,
   });
-  await left("after the rebalance", groupId);
+  await fetchAll("after the rebalance", groupId);
   await two.leave("two leaves");
   await one.leave("one leaves");
   await commitAs("after leaving", 11);
   await commit("without a member when empty", groupId, offset(12));
-  await left("when empty", groupId);
+  await fetchAll("when empty", groupId);
 }
 
 /** The group with an empty id can have offsets but not members. */
-async function namelessGroup(peer: Peer): Promise<void> {
-  const { commit, left } = await committing(peer);
-  await peer.quietly(DeleteGroups, { groupsNames: [""] });
+async function namelessGroup(client: ScenarioClient): Promise<void> {
+  const { commit, fetchAll } = await commitHelpers(client);
+  await client.sendUnsaved(DeleteGroups, { groupsNames: [""] });
   const one = { [TOPIC_A]: [{ partition: 0, offset: 4 }] };
   await commit("without a member", "", one);
   await commit("by a member", "", one, { memberId: "nobody" });
   await commit("in a generation", "", one, { generationIdOrMemberEpoch: 1 });
-  await left("without a member", "");
-  await peer.ask("described", DescribeGroups, { groups: [""] });
-  await peer.ask("deleted", DeleteGroups, { groupsNames: [""] });
-  await left("deleted", "");
+  await fetchAll("without a member", "");
+  await client.send("described", DescribeGroups, { groups: [""] });
+  await client.send("deleted", DeleteGroups, { groupsNames: [""] });
+  await fetchAll("deleted", "");
 }
 
-export const OFFSET_COMMITS: readonly Conversation[] = [
-  { title: "simple commits", levels: COMMIT_LEVELS, talk: simpleCommits },
-  { title: "strangers", levels: COMMIT_LEVELS, talk: strangers },
-  { title: "members' commits", levels: COMMIT_LEVELS, talk: members },
-  { title: "group without a name", levels: LATEST, talk: namelessGroup },
+export const OFFSET_COMMITS: readonly Scenario[] = [
+  { title: "simple commits", levels: COMMIT_LEVELS, run: simpleCommits },
+  { title: "non-members", levels: COMMIT_LEVELS, run: nonMembers },
+  { title: "members' commits", levels: COMMIT_LEVELS, run: members },
+  { title: "group without a name", levels: LATEST, run: namelessGroup },
 ];

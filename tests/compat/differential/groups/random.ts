@@ -17,14 +17,14 @@ import { OffsetDelete } from "../../../../protocol/messages/47_offset_delete.ts"
 import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
 import { ConsumerGroupDescribe } from "../../../../protocol/messages/69_consumer_group_describe.ts";
 import type { Api } from "../../../../protocol/schema/schema.ts";
-import type { Conversation, Peer } from "../conversation.ts";
-import { Drawer, type OwnValues } from "../cases/random.ts";
+import type { Scenario, ScenarioClient } from "../conversation.ts";
+import { type ApiValues, RequestGenerator } from "../cases/random.ts";
 import { versionsOf } from "../target.ts";
 import { settleAlone, SOME_METADATA } from "./classic_member.ts";
 import { ConsumerMember } from "./consumer_member.ts";
 import { LATEST } from "./levels.ts";
 import { SESSION_MS_MIN } from "./node_configs.ts";
-import { assignment, committed } from "./requests.ts";
+import { assignment, commitTopics } from "./requests.ts";
 import { TOPIC_A, TOPIC_B, topicIds } from "./setup.ts";
 
 const ROUNDS = 16;
@@ -55,7 +55,7 @@ interface Groups {
 /**
  * Returns the candidate values. `classicId` is the only member id that the coordinator generated.
  */
-function values({ classic, consumer, simple, none }: Groups, classicId: string): OwnValues {
+function values({ classic, consumer, simple, none }: Groups, classicId: string): ApiValues {
   const groups = [classic, classic, consumer, consumer, simple, none, ""];
   const epochs = [0, 1, 1, 2, 2, 3, -1, -2, 9];
   const topics = [TOPIC_A, TOPIC_A, TOPIC_B, "groups-none"];
@@ -110,7 +110,7 @@ function values({ classic, consumer, simple, none }: Groups, classicId: string):
 }
 
 /** JoinGroup targets only empty groups, because it would otherwise wait for the other members. */
-function joinValues(groupId: string): OwnValues {
+function joinValues(groupId: string): ApiValues {
   return {
     JoinGroup: {
       groupId: [groupId, groupId, groupId, ""],
@@ -127,39 +127,43 @@ function joinValues(groupId: string): OwnValues {
   };
 }
 
-async function round(peer: Peer, number: number, drawer: Drawer): Promise<void> {
-  const own = (kind: string) => peer.own(`${kind} ${number}`);
+async function round(
+  client: ScenarioClient,
+  number: number,
+  generator: RequestGenerator,
+): Promise<void> {
+  const unique = (kind: string) => client.unique(`${kind} ${number}`);
   const groups = {
-    classic: own("classic"),
-    consumer: own("consumer"),
-    simple: own("simple"),
-    none: own("none"),
+    classic: unique("classic"),
+    consumer: unique("consumer"),
+    simple: unique("simple"),
+    none: unique("none"),
   };
-  const member = await settleAlone(peer, `classic ${number}`, groups.classic);
+  const member = await settleAlone(client, `classic ${number}`, groups.classic);
   for (const name of ["one", "two"]) {
-    await new ConsumerMember(peer, name, groups.consumer, { serverAssignor: "range" })
+    await new ConsumerMember(client, name, groups.consumer, { serverAssignor: "range" })
       .join(`${name} joins, ${number}`);
   }
-  const topics = committed(9, new Map(), { [TOPIC_A]: [{ partition: 0 }, { partition: 1 }] });
-  await peer.quietly(OffsetCommit, { groupId: groups.simple, topics }, { version: 9 });
-  const drawn = values(groups, member.memberId);
+  const topics = commitTopics(9, new Map(), { [TOPIC_A]: [{ partition: 0 }, { partition: 1 }] });
+  await client.sendUnsaved(OffsetCommit, { groupId: groups.simple, topics }, { version: 9 });
+  const generated = values(groups, member.memberId);
   for (const api of APIS) {
     for (const version of versionsOf(api)) {
-      drawer.ownValues = { ...drawn, ...joinValues(own(`join ${version}`)) };
-      const body = drawer.fields(api.name, api.request.fields, version);
+      generator.apiValues = { ...generated, ...joinValues(unique(`join ${version}`)) };
+      const body = generator.fields(api.name, api.request.fields, version);
       // Kafka never responds to a JoinGroup request with a duplicate protocol.
       if (api.key === JoinGroup.key) body.protocols = (body.protocols as object[]).slice(0, 1);
-      await peer.ask(`random ${number}`, api, body, { version });
+      await client.send(`random ${number}`, api, body, { version });
     }
   }
 }
 
-async function rounds(peer: Peer): Promise<void> {
-  await peer.quietly(DeleteGroups, { groupsNames: [""] });
-  const drawer = new Drawer([...(await topicIds(peer.target)).values(), ZERO_UUID]);
-  for (let number = 0; number < ROUNDS; number++) await round(peer, number, drawer);
+async function rounds(client: ScenarioClient): Promise<void> {
+  await client.sendUnsaved(DeleteGroups, { groupsNames: [""] });
+  const generator = new RequestGenerator([...(await topicIds(client.target)).values(), ZERO_UUID]);
+  for (let number = 0; number < ROUNDS; number++) await round(client, number, generator);
 }
 
-export const GROUP_RANDOM: readonly Conversation[] = [
-  { title: "at random", levels: LATEST, talk: rounds },
+export const GROUP_RANDOM: readonly Scenario[] = [
+  { title: "at random", levels: LATEST, run: rounds },
 ];

@@ -46,11 +46,11 @@ export function assignment(
  * Returns the current epoch or generation, its neighbors and `others`, each with a name. The names
  * are relative because labels must not depend on responses.
  */
-export function around(right: number, ...others: readonly number[]): [name: string, n: number][] {
+export function around(current: number, ...others: readonly number[]): [name: string, n: number][] {
   return [
-    ["right", right],
-    ["current - 1", right - 1],
-    ["current + 1", right + 1],
+    ["current", current],
+    ["current - 1", current - 1],
+    ["current + 1", current + 1],
     ...others.map((other): [string, number] => [String(other), other]),
   ];
 }
@@ -71,7 +71,7 @@ function topicIn(version: number, name: string, ids: TopicIds) {
 }
 
 /** Builds the topics of an OffsetCommit request. */
-export function committed(
+export function commitTopics(
   version: number,
   ids: TopicIds,
   offsets: Record<string, readonly OffsetDraft[]>,
@@ -96,7 +96,7 @@ export interface FetchDraft {
 }
 
 /** Builds an OffsetFetch request. Versions below 8 include only the first group. */
-export function fetched(
+export function offsetFetchRequest(
   version: number,
   ids: TopicIds,
   groups: readonly FetchDraft[],

@@ -13,7 +13,7 @@ export const TOPIC_B = "groups-b";
 export const TOPICS: Readonly<Record<string, number>> = { [TOPIC_A]: 4, [TOPIC_B]: 2 };
 
 const ATTEMPTS_MAX = 500;
-const PAUSE_MS = 20;
+const POLL_INTERVAL_MS = 20;
 
 const GROUP = 0;
 
@@ -29,17 +29,17 @@ function onePerCoordinator(name: string): string[] {
 export async function until(
   what: string,
   target: Target,
-  holds: () => Promise<boolean>,
+  condition: () => Promise<boolean>,
 ): Promise<void> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-    if (await holds()) return;
-    await pause(PAUSE_MS);
+    if (await condition()) return;
+    await pause(POLL_INTERVAL_MS);
   }
   throw new Error(`${target.name}: ${what}`);
 }
 
 /** Creates the shared topics. */
-export async function makeTopics(target: Target): Promise<void> {
+export async function createSharedTopics(target: Target): Promise<void> {
   for (const [name, partitions] of Object.entries(TOPICS)) {
     await createTopic(target, name, { partitions });
   }

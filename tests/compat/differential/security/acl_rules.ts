@@ -29,19 +29,32 @@ const GROUPS = ["a", "ab", "b", "*", "*a"];
 
 const TYPES: readonly ResourceTypeName[] = ["TOPIC", "TOPIC", "TOPIC", "GROUP", "GROUP", "CLUSTER"];
 const TOPIC_OPERATIONS: readonly OperationName[] = [
-  ...["ALL", "READ", "WRITE", "CREATE", "DELETE", "ALTER", "DESCRIBE"] as const,
-  ...["DESCRIBE_CONFIGS", "ALTER_CONFIGS"] as const,
+  "ALL",
+  "READ",
+  "WRITE",
+  "CREATE",
+  "DELETE",
+  "ALTER",
+  "DESCRIBE",
+  "DESCRIBE_CONFIGS",
+  "ALTER_CONFIGS",
 ];
 const OPERATIONS: { readonly [Type in ResourceTypeName]?: readonly OperationName[] } = {
   TOPIC: TOPIC_OPERATIONS,
   GROUP: ["ALL", "READ", "DELETE", "DESCRIBE", "DESCRIBE_CONFIGS", "ALTER_CONFIGS"],
   CLUSTER: [
-    ...["ALL", "CREATE", "ALTER", "DESCRIBE", "CLUSTER_ACTION", "IDEMPOTENT_WRITE"] as const,
-    ...["DESCRIBE_CONFIGS", "ALTER_CONFIGS"] as const,
+    "ALL",
+    "CREATE",
+    "ALTER",
+    "DESCRIBE",
+    "CLUSTER_ACTION",
+    "IDEMPOTENT_WRITE",
+    "DESCRIBE_CONFIGS",
+    "ALTER_CONFIGS",
   ],
 };
 
-class AclMaker {
+class AclGenerator {
   private readonly random = new SeededRandom(SEED);
 
   private pick<T>(from: readonly T[]): T {
@@ -73,16 +86,16 @@ class AclMaker {
 const describeAcl = ({ type, name, pattern, user, host, operation, permission }: AclDraft) =>
   `${permission} ${user}@${host} ${operation} ${type} ${name} ${pattern}`;
 
-export async function askAclRules(target: Target): Promise<void> {
+export async function testAclRules(target: Target): Promise<void> {
   await asUser(target, "admin", async (admin) => {
     for (const name of TOPICS) await createTopic(admin, name);
     const rounds = new AclRounds(admin, "dave");
-    const maker = new AclMaker();
+    const generator = new AclGenerator();
     await asUser(target, "dave", async (dave) => {
       for (let i = 0; i < ROUNDS; i++) {
-        const acls = maker.next();
+        const acls = generator.next();
         await rounds.replace(acls);
-        await askWhatIsAllowed(dave, `${i}: ${acls.map(describeAcl).join("; ")}`);
+        await testAuthorizedOperations(dave, `${i}: ${acls.map(describeAcl).join("; ")}`);
       }
     });
     await rounds.replace([]);
@@ -90,16 +103,16 @@ export async function askAclRules(target: Target): Promise<void> {
   });
 }
 
-async function askWhatIsAllowed(dave: Target, rules: string): Promise<void> {
+async function testAuthorizedOperations(dave: Target, rules: string): Promise<void> {
   const topics = [...TOPICS, "absent"].map((name) => ({ name }));
-  await dave.ask(`${rules}, all`, Metadata, 12, {
+  await dave.send(`${rules}, all`, Metadata, 12, {
     topics: null,
     includeTopicAuthorizedOperations: true,
   });
-  await dave.ask(`${rules}, named`, DescribeTopicPartitions, 0, { topics });
-  await dave.ask(rules, DescribeGroups, 5, { groups: GROUPS, includeAuthorizedOperations: true });
-  await dave.ask(rules, DescribeCluster, 1, { includeClusterAuthorizedOperations: true });
-  await dave.ask(rules, InitProducerId, 4, {
+  await dave.send(`${rules}, named`, DescribeTopicPartitions, 0, { topics });
+  await dave.send(rules, DescribeGroups, 5, { groups: GROUPS, includeAuthorizedOperations: true });
+  await dave.send(rules, DescribeCluster, 1, { includeClusterAuthorizedOperations: true });
+  await dave.send(rules, InitProducerId, 4, {
     transactionalId: null,
     transactionTimeoutMs: 1_000,
     producerId: -1,

@@ -87,7 +87,7 @@ export function bearerMessages(nowS: number): Readonly<Record<string, string>> {
     "no exp claim": token({ sub: "alice" }),
     "expired": token({ ...good, exp: nowS - HOUR_S }),
     "issued in the future": token({ ...good, iat: nowS + HOUR_S, exp: nowS + 2 * HOUR_S }),
-    "nobody": token({ exp: good.exp }),
+    "no sub claim": token({ exp: good.exp }),
     "RS256 without a signature": token(good, "RS256"),
     "garbage": "x",
     "nothing": "",

@@ -15,19 +15,21 @@ import { bytesOf } from "./login_messages.ts";
 /** One client step. Returns a summary of the response. */
 export type Step = (connection: ClientConnection) => Promise<Json>;
 
-export const shake = (mechanism: string, version = 1): Step => async (connection) => {
-  const answer = await connection.request(SaslHandshake, version, { mechanism });
-  return [errorName(answer.errorCode), ...answer.mechanisms.toSorted()];
+export const handshake = (mechanism: string, version = 1): Step => async (connection) => {
+  const response = await connection.request(SaslHandshake, version, { mechanism });
+  return [errorName(response.errorCode), ...response.mechanisms.toSorted()];
 };
 
-export const say = (text: string, version = 2): Step => async (connection) => {
-  const answer = await connection.request(SaslAuthenticate, version, { authBytes: bytesOf(text) });
-  const { errorCode, errorMessage, authBytes } = answer;
+export const authenticate = (text: string, version = 2): Step => async (connection) => {
+  const response = await connection.request(SaslAuthenticate, version, {
+    authBytes: bytesOf(text),
+  });
+  const { errorCode, errorMessage, authBytes } = response;
   return [errorName(errorCode), errorMessage, authBytes.length > 0];
 };
 
 /** Runs a complete authentication. Returns whether the session expires, or the error message. */
-export const logIn = (login: ClientLogin): Step => async (connection) => {
+export const authenticateWith = (login: ClientLogin): Step => async (connection) => {
   try {
     return await logInAt(connection, login, systemRandom) > 0
       ? "session expires"
@@ -38,24 +40,24 @@ export const logIn = (login: ClientLogin): Step => async (connection) => {
   }
 };
 
-export const askTopics: Step = async (connection) => {
+export const getTopicCount: Step = async (connection) => {
   const { topics } = await connection.request(Metadata, 9, { topics: [] });
   return topics.length;
 };
 
-export const askVersions: Step = async (connection) => {
+export const getApiVersions: Step = async (connection) => {
   const body = { clientSoftwareName: "compat", clientSoftwareVersion: "1" };
   return errorName((await connection.request(ApiVersions, 3, body)).errorCode);
 };
 
 /** Returns the authenticated principal by creating a delegation token and reading its owner. */
-export const askWho: Step = async (connection) => {
-  const answer = await connection.request(CreateDelegationToken, 3, {
+export const getPrincipal: Step = async (connection) => {
+  const response = await connection.request(CreateDelegationToken, 3, {
     ownerPrincipalType: null,
     ownerPrincipalName: null,
     maxLifetimeMs: 1_000,
   });
-  return [errorName(answer.errorCode), answer.principalType, answer.principalName];
+  return [errorName(response.errorCode), response.principalType, response.principalName];
 };
 
 export const pause = (ms: number): Step => () =>

@@ -8,9 +8,17 @@ import {
 import { saltPassword, SCRAM_SHA_256 } from "../../../../security/sasl/scram_keys.ts";
 import type { Target } from "../target.ts";
 import { TIMEOUT_MS } from "../target.ts";
-import { askTopics, askVersions, askWho, logIn, say, shake, type Step } from "./login_steps.ts";
-import { oldLogin } from "./old_logins.ts";
-import { sessionTalks } from "./sessions.ts";
+import {
+  authenticate,
+  authenticateWith,
+  getApiVersions,
+  getPrincipal,
+  getTopicCount,
+  handshake,
+  type Step,
+} from "./login_steps.ts";
+import { legacyAuthentication } from "./old_logins.ts";
+import { sessionCases } from "./sessions.ts";
 import { bearerMessages, bytesOf, GOOD, PLAIN, PROOFS, SCRAM } from "./login_messages.ts";
 import { asUser, passwordOf } from "./setup.ts";
 
@@ -20,14 +28,14 @@ const prove = (final: (nonce: string) => string): Step => async (connection) => 
     authBytes: bytesOf(SCRAM.good),
   });
   const [, nonce = ""] = /r=([^,]+)/.exec(new TextDecoder().decode(authBytes)) ?? [];
-  return say(final(nonce))(connection);
+  return authenticate(final(nonce))(connection);
 };
 
-function* talks(): Generator<[title: string, ...steps: Step[]]> {
+function* authenticationCases(): Generator<[title: string, ...steps: Step[]]> {
   for (const mechanism of ["PLAIN", "SCRAM-SHA-512", "plain", ""]) {
-    yield [`handshake for "${mechanism}"`, shake(mechanism), askTopics];
+    yield [`handshake for "${mechanism}"`, handshake(mechanism), getTopicCount];
   }
-  yield ["unknown mechanism, old version", shake("X", 0), askTopics];
+  yield ["unknown mechanism, old version", handshake("X", 0), getTopicCount];
   const mechanisms = {
     "PLAIN": PLAIN,
     "SCRAM-SHA-256": SCRAM,
@@ -35,45 +43,69 @@ function* talks(): Generator<[title: string, ...steps: Step[]]> {
   };
   for (const [mechanism, messages] of Object.entries(mechanisms)) {
     for (const [title, message] of Object.entries(messages)) {
-      yield [`${mechanism}, ${title}`, shake(mechanism), say(message), askTopics];
+      yield [`${mechanism}, ${title}`, handshake(mechanism), authenticate(message), getTopicCount];
     }
   }
   for (const [title, final] of Object.entries(PROOFS)) {
-    yield [`SCRAM-SHA-256, ${title}`, shake("SCRAM-SHA-256"), prove(final), askTopics];
+    yield [`SCRAM-SHA-256, ${title}`, handshake("SCRAM-SHA-256"), prove(final), getTopicCount];
   }
-  for (const user of ODD_NAMES) {
+  for (const user of UNUSUAL_NAMES) {
     const login = { mechanism: "SCRAM-SHA-256", user, password: passwordOf(user) };
-    yield [`SCRAM-SHA-256, as "${user}"`, logIn(login), askWho];
+    yield [`SCRAM-SHA-256, as "${user}"`, authenticateWith(login), getPrincipal];
   }
   for (const version of [0, 1]) {
-    yield [`PLAIN, version ${version}`, shake("PLAIN"), say(GOOD, version), askTopics];
+    yield [
+      `PLAIN, version ${version}`,
+      handshake("PLAIN"),
+      authenticate(GOOD, version),
+      getTopicCount,
+    ];
   }
-  yield ["versions first", askVersions, shake("PLAIN"), say(GOOD), askVersions, askTopics];
-  yield ["versions twice", askVersions, askVersions];
-  yield ["versions after the handshake", shake("PLAIN"), askVersions, say(GOOD)];
-  yield ["request without authentication", askTopics];
-  yield ["request after the handshake", shake("PLAIN"), askTopics, say(GOOD)];
-  yield ["no handshake", say(GOOD)];
-  yield ["two handshakes", shake("PLAIN"), shake("PLAIN")];
-  yield ["handshake after authentication", shake("PLAIN"), say(GOOD), shake("PLAIN"), askTopics];
-  yield ["authenticate twice", shake("PLAIN"), say(GOOD), say(GOOD), askTopics];
+  yield [
+    "versions first",
+    getApiVersions,
+    handshake("PLAIN"),
+    authenticate(GOOD),
+    getApiVersions,
+    getTopicCount,
+  ];
+  yield ["versions twice", getApiVersions, getApiVersions];
+  yield ["versions after the handshake", handshake("PLAIN"), getApiVersions, authenticate(GOOD)];
+  yield ["request without authentication", getTopicCount];
+  yield ["request after the handshake", handshake("PLAIN"), getTopicCount, authenticate(GOOD)];
+  yield ["no handshake", authenticate(GOOD)];
+  yield ["two handshakes", handshake("PLAIN"), handshake("PLAIN")];
+  yield [
+    "handshake after authentication",
+    handshake("PLAIN"),
+    authenticate(GOOD),
+    handshake("PLAIN"),
+    getTopicCount,
+  ];
+  yield [
+    "authenticate twice",
+    handshake("PLAIN"),
+    authenticate(GOOD),
+    authenticate(GOOD),
+    getTopicCount,
+  ];
 }
 
 /** SCRAM usernames that are, or might be, escaped on the wire. */
-const ODD_NAMES = ["a,b", "a=b", "a=2Cb", "zoë", " a b ", "User:a", "*", "a/b@C"];
+const UNUSUAL_NAMES = ["a,b", "a=b", "a=2Cb", "zoë", " a b ", "User:a", "*", "a/b@C"];
 
 /** Creates SCRAM credentials for alice, bob and the unusual usernames. */
 async function prepare(admin: Target): Promise<void> {
   const salt = bytesOf("salt");
-  const upsertions = await Promise.all(["alice", "bob", ...ODD_NAMES].map(async (name) => {
+  const upsertions = await Promise.all(["alice", "bob", ...UNUSUAL_NAMES].map(async (name) => {
     const saltedPassword = await saltPassword(SCRAM_SHA_256, passwordOf(name), salt, 4096);
     return { name, mechanism: 1, iterations: 4096, salt, saltedPassword };
   }));
-  await admin.ask("users", AlterUserScramCredentials, 0, { upsertions });
+  await admin.send("users", AlterUserScramCredentials, 0, { upsertions });
 }
 
-const OLD_LOGINS: readonly (readonly [title: string, mechanism: string, ...messages: string[]])[] =
-  [
+const LEGACY_CASES:
+  readonly (readonly [title: string, mechanism: string, ...messages: string[]])[] = [
     ["PLAIN", "PLAIN", PLAIN.good],
     ["PLAIN, wrong password", "PLAIN", PLAIN["wrong password"]],
     ["PLAIN, nothing", "PLAIN", ""],
@@ -90,40 +122,40 @@ const OLD_LOGINS: readonly (readonly [title: string, mechanism: string, ...messa
 /** Number of concurrent clients. Some of them wait for their session to expire. */
 const CLIENTS = 8;
 
-export async function askLogins(target: Target): Promise<void> {
+export async function testAuthentication(target: Target): Promise<void> {
   await asUser(target, "admin", prepare);
-  const waiting = [...talks(), ...sessionTalks()];
-  const answers = new Map(waiting.map(([title]): [string, Json] => [title, null]));
+  const waiting = [...authenticationCases(), ...sessionCases()];
+  const responses = new Map(waiting.map(([title]): [string, Json] => [title, null]));
   const work = async () => {
-    for (let talk = waiting.shift(); talk !== undefined; talk = waiting.shift()) {
-      const [title, ...steps] = talk;
-      answers.set(title, await answersTo(steps, target));
+    for (let run = waiting.shift(); run !== undefined; run = waiting.shift()) {
+      const [title, ...steps] = run;
+      responses.set(title, await runSteps(steps, target));
     }
   };
   await Promise.all(Array.from({ length: CLIENTS }, work));
-  for (const [title, answer] of answers) {
-    await target.keep(`authentication: ${title}`, title, answer);
+  for (const [title, response] of responses) {
+    await target.save(`authentication: ${title}`, title, response);
   }
-  for (const [title, mechanism, ...messages] of OLD_LOGINS) {
-    await target.keep(
+  for (const [title, mechanism, ...messages] of LEGACY_CASES) {
+    await target.save(
       `legacy authentication: ${title}`,
       title,
-      await oldLogin(target, mechanism, messages),
+      await legacyAuthentication(target, mechanism, messages),
     );
   }
 }
 
 /** Runs the steps on a new connection and returns their results. Stops if the connection closes. */
-async function answersTo(steps: readonly Step[], { host, port }: Target): Promise<Json> {
+async function runSteps(steps: readonly Step[], { host, port }: Target): Promise<Json> {
   const connection = await ClientConnection.connect({ host, port, requestTimeoutMs: TIMEOUT_MS });
-  const answers: Json[] = [];
+  const responses: Json[] = [];
   try {
-    for (const step of steps) answers.push(await step(connection));
+    for (const step of steps) responses.push(await step(connection));
   } catch (error) {
     if (!(error instanceof ConnectionError)) throw error;
-    answers.push("(connection closed)");
+    responses.push("(connection closed)");
   } finally {
     connection.close();
   }
-  return answers;
+  return responses;
 }

@@ -45,7 +45,7 @@ async function read(socket: Deno.Conn, length: number): Promise<Uint8Array | nul
 /**
  * Returns whether each message got a non-empty response. The content varies, so it is not compared.
  */
-export async function oldLogin(
+export async function legacyAuthentication(
   { host, port }: { readonly host: string; readonly port: number },
   mechanism: string,
   messages: readonly string[],
@@ -56,14 +56,14 @@ export async function oldLogin(
     ...messages.map((message) => framed(bytesOf(message))),
     requestOf(Metadata, 1, { topics: [] }),
   ];
-  const answers: Json[] = [];
+  const responses: Json[] = [];
   try {
     for (const frame of frames) {
       await socket.write(frame);
       const head = await read(socket, LENGTH_BYTES);
       const length = head === null ? null : new DataView(head.buffer).getInt32(0);
-      if (length === null || await read(socket, length) === null) return [...answers, CLOSED];
-      answers.push(length > 0);
+      if (length === null || await read(socket, length) === null) return [...responses, CLOSED];
+      responses.push(length > 0);
     }
   } catch (error) {
     if (
@@ -71,9 +71,9 @@ export async function oldLogin(
     ) {
       throw error;
     }
-    answers.push(CLOSED);
+    responses.push(CLOSED);
   } finally {
     socket.close();
   }
-  return answers;
+  return responses;
 }

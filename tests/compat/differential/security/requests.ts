@@ -1,11 +1,14 @@
 /** A few requests per API that access resources protected by ACLs. */
 import { someBatch } from "../batches.ts";
+import type { TopicIds } from "../groups/requests.ts";
 import { UNKNOWN_ID } from "../target.ts";
 import { TOPICS } from "./resources.ts";
 
 const ABSENT = "absent";
+const TIMEOUT_MS = 3_000;
 
 export type Body = Readonly<Record<string, unknown>>;
+type Requests = Readonly<Record<string, readonly Body[]>>;
 
 const named = (names: readonly string[]) => names.map((name) => ({ name }));
 const resources = (...list: readonly (readonly [type: number, name: string])[]) =>
@@ -20,28 +23,55 @@ const resources = (...list: readonly (readonly [type: number, name: string])[]) 
  * Returns requests by API name, given the ids of `TOPICS`. A request may contain fields of several
  * versions; the encoder omits those that a version lacks.
  */
-export function requestsWith(
-  ids: ReadonlyMap<string, string>,
-): Readonly<Record<string, readonly Body[]>> {
+export function requestsWith(ids: TopicIds): Requests {
+  const topics = [...TOPICS, ABSENT].map((name) => topicEntry(name, ids));
+  return {
+    ...topicRequests(topics, ids),
+    ...groupRequests(topics),
+    ...transactionRequests(topics),
+    ...adminRequests(),
+  };
+}
+
+/** Returns a topic entry with the fields of every API that takes one. */
+function topicEntry(name: string, ids: TopicIds) {
   const partition = {
-    ...{ partitionIndex: 0, partition: 0, index: 0, records: someBatch(1), offset: 0, count: 3 },
-    ...{ committedOffset: 0, committedMetadata: "", timestamp: -1, leaderEpoch: 0 },
+    partitionIndex: 0,
+    partition: 0,
+    index: 0,
+    records: someBatch(1),
+    offset: 0,
+    count: 3,
+    committedOffset: 0,
+    committedMetadata: "",
+    timestamp: -1,
+    leaderEpoch: 0,
   };
   const partitions = [partition];
-  const topic = (name: string) => ({
-    ...{ name, topic: name, topicName: name, topicId: ids.get(name) ?? UNKNOWN_ID },
-    ...{ partitions, partitionData: partitions, partitionIndexes: [0] },
-    ...{ numPartitions: 1, replicationFactor: 1, count: 3, assignments: [] },
-  });
-  const topics = [...TOPICS, ABSENT].map(topic);
-  const fetched = TOPICS.map(topic).map((each) => ({
+  return {
+    name,
+    topic: name,
+    topicName: name,
+    topicId: ids.get(name) ?? UNKNOWN_ID,
+    partitions,
+    partitionData: partitions,
+    partitionIndexes: [0],
+    numPartitions: 1,
+    replicationFactor: 1,
+    count: 3,
+    assignments: [],
+  };
+}
+
+function topicRequests(topics: readonly Body[], ids: TopicIds): Requests {
+  const topic = (name: string) => topicEntry(name, ids);
+  const fetchTopics = TOPICS.map(topic).map((each) => ({
     ...each,
     partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1_000_000 }],
   }));
-  const timeoutMs = 3_000;
   return {
-    Produce: [{ acks: 1, timeoutMs, topicData: topics }],
-    Fetch: [{ sessionEpoch: -1, replicaId: -1, maxBytes: 1_000_000, topics: fetched }],
+    Produce: [{ acks: 1, timeoutMs: TIMEOUT_MS, topicData: topics }],
+    Fetch: [{ sessionEpoch: -1, replicaId: -1, maxBytes: 1_000_000, topics: fetchTopics }],
     ListOffsets: [{ replicaId: -1, topics }],
     Metadata: [
       { topics: null, includeTopicAuthorizedOperations: true },
@@ -53,6 +83,31 @@ export function requestsWith(
         includeTopicAuthorizedOperations: true,
       },
     ],
+    CreateTopics: [{
+      topics: ["own1", "other"].map(topic),
+      timeoutMs: TIMEOUT_MS,
+      validateOnly: true,
+    }],
+    DeleteTopics: [
+      {
+        topicNames: [...TOPICS, ABSENT],
+        topics: named([...TOPICS, ABSENT]),
+        timeoutMs: TIMEOUT_MS,
+      },
+      {
+        topics: TOPICS.map((name) => ({ name: null, topicId: ids.get(name) })),
+        timeoutMs: TIMEOUT_MS,
+      },
+    ],
+    DeleteRecords: [{ topics, timeoutMs: TIMEOUT_MS }],
+    OffsetForLeaderEpoch: [{ replicaId: -1, topics }],
+    CreatePartitions: [{ topics: TOPICS.map(topic), timeoutMs: TIMEOUT_MS, validateOnly: true }],
+    DescribeTopicPartitions: [{ topics: [] }, { topics: named([...TOPICS, ABSENT]) }],
+  };
+}
+
+function groupRequests(topics: readonly Body[]): Requests {
+  return {
     OffsetCommit: [{ groupId: "g", topics }, { groupId: "other", topics }],
     OffsetFetch: [
       { groupId: "g", topics, groups: [{ groupId: "g", topics }, { groupId: "other" }] },
@@ -68,14 +123,16 @@ export function requestsWith(
     SyncGroup: [{ groupId: "other", protocolType: "consumer", protocolName: "range" }],
     DescribeGroups: [{ groups: ["g", "other"], includeAuthorizedOperations: true }],
     ListGroups: [{}],
-    CreateTopics: [{ topics: ["own1", "other"].map(topic), timeoutMs, validateOnly: true }],
-    DeleteTopics: [
-      { topicNames: [...TOPICS, ABSENT], topics: named([...TOPICS, ABSENT]), timeoutMs },
-      { topics: TOPICS.map((name) => ({ name: null, topicId: ids.get(name) })), timeoutMs },
-    ],
-    DeleteRecords: [{ topics, timeoutMs }],
+    DeleteGroups: [{ groupsNames: ["other", "d"] }],
+    OffsetDelete: [{ groupId: "g", topics }],
+    ConsumerGroupHeartbeat: [{ groupId: "other" }],
+    ConsumerGroupDescribe: [{ groupIds: ["other"] }],
+  };
+}
+
+function transactionRequests(topics: readonly Body[]): Requests {
+  return {
     InitProducerId: [{ transactionalId: "y", transactionTimeoutMs: 1_000 }],
-    OffsetForLeaderEpoch: [{ replicaId: -1, topics }],
     AddPartitionsToTxn: [
       { v3AndBelowTransactionalId: "y", v3AndBelowTopics: topics },
       { v3AndBelowTransactionalId: "x", v3AndBelowTopics: topics },
@@ -92,6 +149,14 @@ export function requestsWith(
       { transactionalId: "y", groupId: "g", topics },
       { transactionalId: "x", groupId: "other", topics },
     ],
+    DescribeProducers: [{ topics: topics.slice(0, 1) }],
+    DescribeTransactions: [{ transactionalIds: ["x", "y"] }],
+    ListTransactions: [{}],
+  };
+}
+
+function adminRequests(): Requests {
+  return {
     DescribeAcls: [{
       resourceTypeFilter: 1,
       patternTypeFilter: 1,
@@ -114,14 +179,14 @@ export function requestsWith(
     }],
     AlterReplicaLogDirs: [{ dirs: [{ path: "/d", topics: [{ name: "seen", partitions: [0] }] }] }],
     DescribeLogDirs: [{ topics: null }],
-    CreatePartitions: [{ topics: TOPICS.map(topic), timeoutMs, validateOnly: true }],
-    DeleteGroups: [{ groupsNames: ["other", "d"] }],
-    ElectLeaders: [{ topicPartitions: [{ topic: "seen", partitions: [0] }], timeoutMs }],
+    ElectLeaders: [{
+      topicPartitions: [{ topic: "seen", partitions: [0] }],
+      timeoutMs: TIMEOUT_MS,
+    }],
     AlterPartitionReassignments: [{
       topics: [{ name: "seen", partitions: [{ partitionIndex: 0, replicas: null }] }],
     }],
     ListPartitionReassignments: [{ topics: null }],
-    OffsetDelete: [{ groupId: "g", topics }],
     DescribeClientQuotas: [{ components: [] }],
     AlterClientQuotas: [{
       entries: [{ entity: [{ entityType: "user", entityName: "a" }], ops: [] }],
@@ -134,13 +199,7 @@ export function requestsWith(
     }],
     UpdateFeatures: [{ validateOnly: true }],
     DescribeCluster: [{ includeClusterAuthorizedOperations: true }],
-    DescribeProducers: [{ topics: topics.slice(0, 1) }],
     UnregisterBroker: [{ brokerId: 99 }],
-    DescribeTransactions: [{ transactionalIds: ["x", "y"] }],
-    ListTransactions: [{}],
-    ConsumerGroupHeartbeat: [{ groupId: "other" }],
-    ConsumerGroupDescribe: [{ groupIds: ["other"] }],
     ListConfigResources: [{}],
-    DescribeTopicPartitions: [{ topics: [] }, { topics: named([...TOPICS, ABSENT]) }],
   };
 }

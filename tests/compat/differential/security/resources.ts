@@ -29,7 +29,7 @@ async function untilCoordinated(admin: Target, keyType: number, key: string): Pr
 }
 
 /** Creates the resources and returns the topic ids. */
-export async function makeResources(admin: Target): Promise<Map<string, string>> {
+export async function createResources(admin: Target): Promise<Map<string, string>> {
   const ids = new Map<string, string>();
   for (const name of TOPICS) {
     await createTopic(admin, name);

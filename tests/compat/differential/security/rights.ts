@@ -9,7 +9,7 @@ import { until } from "../dynamic_configs.ts";
 import type { Target } from "../target.ts";
 import { deleteTopics } from "../topics_setup.ts";
 import { requestsWith } from "./requests.ts";
-import { makeResources, TOPICS } from "./resources.ts";
+import { createResources, TOPICS } from "./resources.ts";
 import { asUser } from "./setup.ts";
 
 const CLUSTER = { type: "CLUSTER", name: CLUSTER_NAME, user: "carol" } as const;
@@ -37,7 +37,7 @@ const ACLS: readonly AclDraft[] = [
 
 /** Creates the resources and their ACLs. Returns the topic ids. */
 async function prepare(admin: Target): Promise<Map<string, string>> {
-  const ids = await makeResources(admin);
+  const ids = await createResources(admin);
   const creations = ACLS.map((draft) => {
     const { id: _, patternType, ...acl } = makeAcl("", { user: "bob", ...draft });
     return { ...acl, resourcePatternType: patternType };
@@ -46,30 +46,30 @@ async function prepare(admin: Target): Promise<Map<string, string>> {
   return ids;
 }
 
-export async function askRights(target: Target): Promise<void> {
+export async function testPermissions(target: Target): Promise<void> {
   let ids = new Map<string, string>();
   await asUser(target, "admin", async (admin) => {
     ids = await prepare(admin);
   });
   const bodies = requestsWith(ids);
   for (const user of ["bob", "alice", "carol"] as const) {
-    await asUser(target, user, async (asked) => {
+    await asUser(target, user, async (client) => {
       if (user === "bob") {
         // Wait until the broker has applied the ACLs.
         await until(async () =>
-          (await asked.get(Metadata, 9, { topics: null })).topics.length === 2
+          (await client.get(Metadata, 9, { topics: null })).topics.length === 2
         );
       }
       // carol is allowed to create these topics.
       if (user !== "carol") {
         const topics = ["s-new", "other-new"].map((name) => ({ name }));
-        await asked.every("to be created", Metadata, { topics });
+        await client.sendAllVersions("to be created", Metadata, { topics });
       }
       for (const { api } of API_TABLE) {
         // The response would contain directory paths, which differ.
         if (user === "carol" && api.name === "DescribeLogDirs") continue;
         for (const [i, body] of (bodies[api.name] ?? []).entries()) {
-          await asked.every(`permissions ${i}`, api, body as Draft<Message>);
+          await client.sendAllVersions(`permissions ${i}`, api, body as Draft<Message>);
         }
       }
     });

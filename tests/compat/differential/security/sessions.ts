@@ -1,12 +1,12 @@
 /** Session expiration and reauthentication (KIP-368). */
 import {
-  askTopics,
-  askVersions,
-  askWho,
-  logIn,
+  authenticate,
+  authenticateWith,
+  getApiVersions,
+  getPrincipal,
+  getTopicCount,
+  handshake,
   pause,
-  say,
-  shake,
   type Step,
 } from "./login_steps.ts";
 import { bearerToken, GOOD } from "./login_messages.ts";
@@ -15,7 +15,7 @@ import { passwordOf } from "./setup.ts";
 /** Lifetime of a session that the test lets expire, in seconds. */
 const SHORT_S = 3;
 /** Delays that exceed the short session lifetime and the minimum reauthentication interval. */
-const OVER_MS = 4_500;
+const EXPIRATION_WAIT_MS = 4_500;
 const REPEAT_MS = 1_100;
 
 const LONG_S = 3_600;
@@ -23,49 +23,81 @@ const LONG_S = 3_600;
 const byToken = (user: string, lifetimeS = LONG_S): Step => (connection) => {
   const exp = Math.ceil(Date.now() / 1000) + lifetimeS;
   const password = bearerToken({ sub: user, iat: exp - lifetimeS - 10, exp });
-  return logIn({ mechanism: "OAUTHBEARER", user, password })(connection);
+  return authenticateWith({ mechanism: "OAUTHBEARER", user, password })(connection);
 };
 
 const byPassword = (user: string, mechanism = "PLAIN"): Step =>
-  logIn({ mechanism, user, password: passwordOf(user) });
+  authenticateWith({ mechanism, user, password: passwordOf(user) });
 
-const wrongPassword = logIn({ mechanism: "SCRAM-SHA-256", user: "alice", password: "x" });
+const wrongPassword = authenticateWith({
+  mechanism: "SCRAM-SHA-256",
+  user: "alice",
+  password: "x",
+});
 
-export function* sessionTalks(): Generator<[title: string, ...steps: Step[]]> {
+export function* sessionCases(): Generator<[title: string, ...steps: Step[]]> {
   const alice = byToken("alice");
-  yield ["a session by token", alice, askWho];
-  yield ["a session by PLAIN", byPassword("alice"), askWho];
-  yield ["a session by SCRAM", byPassword("alice", "SCRAM-SHA-256"), askWho];
-  yield ["reauthenticate as the same user", alice, alice, askWho];
-  yield ["reauthenticate as another user", alice, byToken("bob"), askWho];
-  yield ["reauthenticate with another mechanism", alice, byPassword("alice"), askWho];
-  yield ["reauthenticate with an unknown mechanism", alice, shake("X"), askWho];
-  yield ["reauthenticate with handshake v0", alice, shake("OAUTHBEARER", 0), askTopics];
-  yield ["reauthenticate twice immediately", alice, alice, alice, askWho];
-  yield ["reauthenticate twice with a delay", alice, alice, pause(REPEAT_MS), alice, askWho];
-  yield ["reauthenticate with garbage", alice, shake("OAUTHBEARER"), say("x"), askTopics];
-  yield ["reauthenticate with an expired token", alice, byToken("alice", -LONG_S), askTopics];
-  yield ["request during reauthentication", alice, shake("OAUTHBEARER"), askTopics, askTopics];
+  yield ["a session by token", alice, getPrincipal];
+  yield ["a session by PLAIN", byPassword("alice"), getPrincipal];
+  yield ["a session by SCRAM", byPassword("alice", "SCRAM-SHA-256"), getPrincipal];
+  yield ["reauthenticate as the same user", alice, alice, getPrincipal];
+  yield ["reauthenticate as another user", alice, byToken("bob"), getPrincipal];
+  yield ["reauthenticate with another mechanism", alice, byPassword("alice"), getPrincipal];
+  yield ["reauthenticate with an unknown mechanism", alice, handshake("X"), getPrincipal];
+  yield ["reauthenticate with handshake v0", alice, handshake("OAUTHBEARER", 0), getTopicCount];
+  yield ["reauthenticate twice immediately", alice, alice, alice, getPrincipal];
+  yield ["reauthenticate twice with a delay", alice, alice, pause(REPEAT_MS), alice, getPrincipal];
+  yield [
+    "reauthenticate with garbage",
+    alice,
+    handshake("OAUTHBEARER"),
+    authenticate("x"),
+    getTopicCount,
+  ];
+  yield ["reauthenticate with an expired token", alice, byToken("alice", -LONG_S), getTopicCount];
+  yield [
+    "request during reauthentication",
+    alice,
+    handshake("OAUTHBEARER"),
+    getTopicCount,
+    getTopicCount,
+  ];
   yield [
     "ApiVersions during reauthentication",
     alice,
-    shake("OAUTHBEARER"),
-    askVersions,
-    askTopics,
+    handshake("OAUTHBEARER"),
+    getApiVersions,
+    getTopicCount,
   ];
-  yield ["a message without a handshake", alice, say(GOOD), askTopics];
+  yield ["a message without a handshake", alice, authenticate(GOOD), getTopicCount];
   const short = byToken("alice", SHORT_S);
-  yield ["request after expiration", short, askTopics, pause(OVER_MS), askTopics];
-  yield ["ApiVersions after expiration", short, pause(OVER_MS), askVersions];
-  yield ["reauthenticate after expiration", short, pause(OVER_MS), alice, askWho];
-  yield ["reauthenticate before expiration", short, alice, pause(OVER_MS), askWho];
-  yield ["PLAIN again, without expiration", byPassword("alice"), byPassword("alice"), askTopics];
+  yield [
+    "request after expiration",
+    short,
+    getTopicCount,
+    pause(EXPIRATION_WAIT_MS),
+    getTopicCount,
+  ];
+  yield ["ApiVersions after expiration", short, pause(EXPIRATION_WAIT_MS), getApiVersions];
+  yield ["reauthenticate after expiration", short, pause(EXPIRATION_WAIT_MS), alice, getPrincipal];
+  yield ["reauthenticate before expiration", short, alice, pause(EXPIRATION_WAIT_MS), getPrincipal];
+  yield [
+    "PLAIN again, without expiration",
+    byPassword("alice"),
+    byPassword("alice"),
+    getTopicCount,
+  ];
   const scram = byPassword("alice", "SCRAM-SHA-256");
-  yield ["SCRAM again", scram, scram, askWho];
-  yield ["SCRAM again as another user", scram, byPassword("bob", "SCRAM-SHA-256"), askWho];
-  yield ["SCRAM again with a wrong password", scram, wrongPassword, askWho];
-  yield ["SCRAM, then a token", scram, alice, askWho];
-  yield ["SCRAM after expiration", scram, pause(OVER_MS), askWho];
-  yield ["SCRAM again after expiration", scram, pause(OVER_MS), scram, askWho];
-  yield ["SCRAM, then PLAIN", byPassword("alice", "SCRAM-SHA-256"), shake("PLAIN"), askTopics];
+  yield ["SCRAM again", scram, scram, getPrincipal];
+  yield ["SCRAM again as another user", scram, byPassword("bob", "SCRAM-SHA-256"), getPrincipal];
+  yield ["SCRAM again with a wrong password", scram, wrongPassword, getPrincipal];
+  yield ["SCRAM, then a token", scram, alice, getPrincipal];
+  yield ["SCRAM after expiration", scram, pause(EXPIRATION_WAIT_MS), getPrincipal];
+  yield ["SCRAM again after expiration", scram, pause(EXPIRATION_WAIT_MS), scram, getPrincipal];
+  yield [
+    "SCRAM, then PLAIN",
+    byPassword("alice", "SCRAM-SHA-256"),
+    handshake("PLAIN"),
+    getTopicCount,
+  ];
 }

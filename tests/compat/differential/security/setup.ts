@@ -41,18 +41,18 @@ export const SECURITY_CONFIGS: Readonly<Record<string, string>> = {
 export async function asUser(
   target: Target,
   user: User,
-  ask: (target: Target) => Promise<void>,
+  run: (target: Target) => Promise<void>,
 ): Promise<void> {
   const { name, host, port, controllerPort } = target;
   const login: ClientLogin = { mechanism: "PLAIN", user, password: passwordOf(user) };
   const connect = secureConnect(Deno.connect, { tls: null, login: () => login }, systemRandom);
-  const own = new Target(name, host, port, controllerPort, connect);
+  const userTarget = new Target(name, host, port, controllerPort, connect);
   try {
-    await ask(own);
+    await run(userTarget);
   } finally {
-    own.close();
+    userTarget.close();
   }
-  for (const answer of own.answers) {
-    target.answers.push({ ...answer, label: `${answer.label}, as ${user}` });
+  for (const response of userTarget.responses) {
+    target.responses.push({ ...response, label: `${response.label}, as ${user}` });
   }
 }

@@ -13,24 +13,35 @@ import { type Target, versionsOf } from "../target.ts";
 import { deleteTopics } from "../topics_setup.ts";
 import { AclRounds } from "./acl_rounds.ts";
 import { type Body, requestsWith } from "./requests.ts";
-import { makeResources, TOPICS } from "./resources.ts";
+import { createResources, TOPICS } from "./resources.ts";
 import { asUser } from "./setup.ts";
 
 /** The operations of each resource type. */
 const OPERATIONS: { readonly [Type in ResourceTypeName]?: readonly OperationName[] } = {
   TOPIC: [
-    ...["READ", "WRITE", "CREATE", "DELETE", "ALTER", "DESCRIBE"] as const,
-    ...["DESCRIBE_CONFIGS", "ALTER_CONFIGS"] as const,
+    "READ",
+    "WRITE",
+    "CREATE",
+    "DELETE",
+    "ALTER",
+    "DESCRIBE",
+    "DESCRIBE_CONFIGS",
+    "ALTER_CONFIGS",
   ],
   GROUP: ["READ", "DELETE", "DESCRIBE", "DESCRIBE_CONFIGS", "ALTER_CONFIGS"],
   CLUSTER: [
-    ...["CREATE", "ALTER", "DESCRIBE", "CLUSTER_ACTION", "IDEMPOTENT_WRITE"] as const,
-    ...["DESCRIBE_CONFIGS", "ALTER_CONFIGS"] as const,
+    "CREATE",
+    "ALTER",
+    "DESCRIBE",
+    "CLUSTER_ACTION",
+    "IDEMPOTENT_WRITE",
+    "DESCRIBE_CONFIGS",
+    "ALTER_CONFIGS",
   ],
   TRANSACTIONAL_ID: ["DESCRIBE", "WRITE", "TWO_PHASE_COMMIT"],
 };
 
-const RIGHTS = Object.entries(OPERATIONS).flatMap(([type, operations]) =>
+const PERMISSIONS = Object.entries(OPERATIONS).flatMap(([type, operations]) =>
   operations.map((operation) => ({
     type: type as ResourceTypeName,
     name: type === "CLUSTER" ? CLUSTER_NAME : "*",
@@ -45,10 +56,12 @@ const EVERYTHING: readonly AclDraft[] = Object.keys(OPERATIONS).map((type) => ({
 }));
 
 function* rounds(): Generator<[title: string, acls: readonly AclDraft[]]> {
-  for (const right of RIGHTS) yield [`only ${right.operation} on ${right.type}`, [right]];
-  for (const right of RIGHTS) {
-    const title = `all but ${right.operation} on ${right.type}`;
-    yield [title, [...EVERYTHING, { ...right, permission: "DENY" }]];
+  for (const permission of PERMISSIONS) {
+    yield [`only ${permission.operation} on ${permission.type}`, [permission]];
+  }
+  for (const permission of PERMISSIONS) {
+    const title = `all but ${permission.operation} on ${permission.type}`;
+    yield [title, [...EVERYTHING, { ...permission, permission: "DENY" }]];
   }
 }
 
@@ -79,29 +92,31 @@ const HARMLESS: Readonly<Record<string, readonly Body[]>> = {
 };
 
 /** Matches the scalar fields that reflect authorization. All other fields describe state. */
-const TELLING =
+const AUTHORIZATION_FIELDS =
   /^(\w*[eE]rrorCode|name|topic|topicName|key|groupId|transactionalId|resourceName|\w+AuthorizedOperations)$/;
 
 /** Blanks the fields that are unrelated to authorization and may change between rounds. */
-function outline(answer: Json, key = ""): Json {
-  if (Array.isArray(answer)) return answer.map((item) => outline(item, key));
-  if (answer === null || typeof answer !== "object") return TELLING.test(key) ? answer : "";
+function outline(response: Json, key = ""): Json {
+  if (Array.isArray(response)) return response.map((item) => outline(item, key));
+  if (response === null || typeof response !== "object") {
+    return AUTHORIZATION_FIELDS.test(key) ? response : "";
+  }
   return Object.fromEntries(
-    Object.entries(answer).map(([name, value]) => [name, outline(value, name)]),
+    Object.entries(response).map(([name, value]) => [name, outline(value, name)]),
   );
 }
 
-export async function askSingleRights(target: Target): Promise<void> {
+export async function testSinglePermissions(target: Target): Promise<void> {
   await asUser(target, "admin", async (admin) => {
-    const requests = { ...requestsWith(await makeResources(admin)), ...HARMLESS };
+    const requests = { ...requestsWith(await createResources(admin)), ...HARMLESS };
     const acls = new AclRounds(admin, "dave");
     await asUser(target, "dave", async (dave) => {
       for (const [title, drafts] of rounds()) {
         await acls.replace(drafts);
-        await askAll(dave, title, requests);
+        await testAll(dave, title, requests);
       }
-      for (const [i, each] of dave.answers.entries()) {
-        dave.answers[i] = { ...each, answer: outline(each.answer) };
+      for (const [i, each] of dave.responses.entries()) {
+        dave.responses[i] = { ...each, response: outline(each.response) };
       }
     });
     await acls.replace([]);
@@ -110,8 +125,8 @@ export async function askSingleRights(target: Target): Promise<void> {
 }
 
 /** Sends the request in the latest version that can encode it. */
-async function askNewest(
-  asked: Target,
+async function sendLatest(
+  client: Target,
   label: string,
   api: Api<Fields, Fields>,
   body: Body,
@@ -120,21 +135,26 @@ async function askNewest(
     // Only brokers send version 4 and later.
     if (api.name === "AddPartitionsToTxn" && version > 3) continue;
     try {
-      return void await asked.ask(label, api, version, { ...PRODUCER, ...body } as Draft<Message>);
+      return void await client.send(
+        label,
+        api,
+        version,
+        { ...PRODUCER, ...body } as Draft<Message>,
+      );
     } catch (error) {
       if (!(error instanceof EncodeError)) throw error;
     }
   }
 }
 
-async function askAll(
-  asked: Target,
+async function testAll(
+  client: Target,
   title: string,
   requests: Readonly<Record<string, readonly Body[]>>,
 ): Promise<void> {
   for (const { api } of API_TABLE) {
     for (const [i, body] of (requests[api.name] ?? []).entries()) {
-      await askNewest(asked, `${title}, ${i}`, api, body);
+      await sendLatest(client, `${title}, ${i}`, api, body);
     }
   }
 }

@@ -15,7 +15,7 @@ import type { AclDraft } from "../../../../security/testing/acls.ts";
 import { until } from "../dynamic_configs.ts";
 import { type Target, TIMEOUT_MS } from "../target.ts";
 import { AclRounds } from "./acl_rounds.ts";
-import { askTopics, askWho, logIn } from "./login_steps.ts";
+import { authenticateWith, getPrincipal, getTopicCount } from "./login_steps.ts";
 import { asUser, type User } from "./setup.ts";
 
 const HOUR_MS = 3_600_000;
@@ -28,16 +28,16 @@ interface Token {
 }
 
 /** Excludes short-lived tokens, which expire at an unpredictable point in the test. */
-const isLasting = (
+const isLongLived = (
   { issueTimestamp, maxTimestamp }: { issueTimestamp: number; maxTimestamp: number },
 ) => maxTimestamp - issueTimestamp > HOUR_MS;
 
 /** Runs a callback as `user` and saves its result. */
-type Ask = (user: User, title: string, ask: (asked: Target) => Promise<Json>) => Promise<void>;
+type RunAs = (user: User, title: string, runAs: (client: Target) => Promise<Json>) => Promise<void>;
 
-const keeper = (target: Target): Ask => (user, title, ask) =>
-  asUser(target, user, async (asked) => {
-    await asked.keep(`token: ${title}`, title, await ask(asked));
+const runnerFor = (target: Target): RunAs => (user, title, runAs) =>
+  asUser(target, user, async (client) => {
+    await client.save(`token: ${title}`, title, await runAs(client));
   });
 
 const create = (renewers: readonly string[], owner: string | null, maxLifetimeMs = -1) => ({
@@ -48,25 +48,25 @@ const create = (renewers: readonly string[], owner: string | null, maxLifetimeMs
 });
 
 /** Waits until the broker lists the token, or no longer lists it. */
-function untilListed(asked: Target, id: string, isListed: boolean): Promise<void> {
+function untilListed(client: Target, id: string, isListed: boolean): Promise<void> {
   return until(async () => {
-    const { tokens } = await asked.get(DescribeDelegationToken, 3, { owners: null });
+    const { tokens } = await client.get(DescribeDelegationToken, 3, { owners: null });
     return tokens.some(({ tokenId }) => tokenId === id) === isListed;
   });
 }
 
-async function made(user: User, target: Target, renewers: string[] = []): Promise<Token> {
+async function createToken(user: User, target: Target, renewers: string[] = []): Promise<Token> {
   let token: Token = { tokenId: "", hmac: new Uint8Array() };
-  await asUser(target, user, async (asked) => {
-    const answer = await asked.get(CreateDelegationToken, 3, create(renewers, null));
-    token = { tokenId: answer.tokenId, hmac: answer.hmac.slice() };
-    await untilListed(asked, token.tokenId, true);
+  await asUser(target, user, async (client) => {
+    const response = await client.get(CreateDelegationToken, 3, create(renewers, null));
+    token = { tokenId: response.tokenId, hmac: response.hmac.slice() };
+    await untilListed(client, token.tokenId, true);
   });
   return token;
 }
 
 /** The ACLs for each round. */
-const RIGHTS: Readonly<Record<string, readonly AclDraft[]>> = {
+const PERMISSIONS: Readonly<Record<string, readonly AclDraft[]>> = {
   "no permission": [],
   "CREATE_TOKENS for bob": [{ type: "USER", name: "User:bob", operation: "CREATE_TOKENS" }],
   "CREATE_TOKENS for all": [{ type: "USER", name: "*", operation: "CREATE_TOKENS" }],
@@ -84,26 +84,26 @@ const OWNERS = {
   "another type": [ofUser("bob", "Group")],
 };
 
-async function askByRights(target: Target, ask: Ask): Promise<void> {
-  await made("bob", target);
-  await made("bob", target, ["dave"]);
+async function testPermissions(target: Target, runAs: RunAs): Promise<void> {
+  await createToken("bob", target);
+  await createToken("bob", target, ["dave"]);
   await asUser(target, "admin", async (admin) => {
     const acls = new AclRounds(admin, "dave");
-    for (const [right, drafts] of Object.entries(RIGHTS)) {
+    for (const [permission, drafts] of Object.entries(PERMISSIONS)) {
       await acls.replace(drafts);
       for (const owner of [null, "dave", "bob", "nobody"]) {
-        await ask("dave", `${right}, created for ${owner}`, async (asked) => {
-          const answer = await asked.get(CreateDelegationToken, 3, create([], owner, 1));
-          const { errorCode, principalName, tokenRequesterPrincipalName } = answer;
+        await runAs("dave", `${permission}, created for ${owner}`, async (client) => {
+          const response = await client.get(CreateDelegationToken, 3, create([], owner, 1));
+          const { errorCode, principalName, tokenRequesterPrincipalName } = response;
           return [errorName(errorCode), principalName, tokenRequesterPrincipalName];
         });
       }
       for (const [title, owners] of Object.entries(OWNERS)) {
-        await ask("dave", `${right}, owned by ${title}`, async (asked) => {
-          const answer = await asked.get(DescribeDelegationToken, 3, { owners });
-          const lasting = answer.tokens.filter(isLasting);
+        await runAs("dave", `${permission}, owned by ${title}`, async (client) => {
+          const response = await client.get(DescribeDelegationToken, 3, { owners });
+          const lasting = response.tokens.filter(isLongLived);
           return [
-            errorName(answer.errorCode),
+            errorName(response.errorCode),
             ...lasting.map((each) => `${each.principalName}, ${each.renewers.length}`).sort(),
           ];
         });
@@ -113,42 +113,42 @@ async function askByRights(target: Target, ask: Ask): Promise<void> {
   });
 }
 
-async function askChanges(target: Target, ask: Ask): Promise<void> {
-  const { tokenId, hmac } = await made("alice", target, ["bob"]);
+async function testChanges(target: Target, runAs: RunAs): Promise<void> {
+  const { tokenId, hmac } = await createToken("alice", target, ["bob"]);
   const other = hmac.map((byte) => byte ^ 1);
   for (const user of ["alice", "bob", "carol", "admin"] as const) {
     for (const renewPeriodMs of [-1, 0, HOUR_MS, 2 ** 50]) {
-      await ask(user, `renewed for ${renewPeriodMs}`, async (asked) => {
-        const answer = await asked.get(RenewDelegationToken, 2, { hmac, renewPeriodMs });
-        return [errorName(answer.errorCode), Number(answer.expiryTimestampMs) > 0];
+      await runAs(user, `renewed for ${renewPeriodMs}`, async (client) => {
+        const response = await client.get(RenewDelegationToken, 2, { hmac, renewPeriodMs });
+        return [errorName(response.errorCode), Number(response.expiryTimestampMs) > 0];
       });
     }
     for (const [title, bytes] of Object.entries({ unknown: other, empty: new Uint8Array() })) {
-      await ask(user, `renewed, ${title}`, async (asked) => {
+      await runAs(user, `renewed, ${title}`, async (client) => {
         const body = { hmac: bytes, renewPeriodMs: HOUR_MS };
-        return errorName((await asked.get(RenewDelegationToken, 2, body)).errorCode);
+        return errorName((await client.get(RenewDelegationToken, 2, body)).errorCode);
       });
-      await ask(user, `expired, ${title}`, async (asked) => {
+      await runAs(user, `expired, ${title}`, async (client) => {
         const body = { hmac: bytes, expiryTimePeriodMs: -1 };
-        return errorName((await asked.get(ExpireDelegationToken, 2, body)).errorCode);
+        return errorName((await client.get(ExpireDelegationToken, 2, body)).errorCode);
       });
     }
   }
   for (const user of ["carol", "admin", "bob", "alice"] as const) {
     for (const expiryTimePeriodMs of [HOUR_MS, -1]) {
-      await ask(user, `expires in ${expiryTimePeriodMs}`, async (asked) => {
-        const answer = await asked.get(ExpireDelegationToken, 2, { hmac, expiryTimePeriodMs });
-        if (answer.errorCode === ErrorCode.NONE && expiryTimePeriodMs < 0) {
-          await untilListed(asked, tokenId, false);
+      await runAs(user, `expires in ${expiryTimePeriodMs}`, async (client) => {
+        const response = await client.get(ExpireDelegationToken, 2, { hmac, expiryTimePeriodMs });
+        if (response.errorCode === ErrorCode.NONE && expiryTimePeriodMs < 0) {
+          await untilListed(client, tokenId, false);
         }
-        return [errorName(answer.errorCode), Number(answer.expiryTimestampMs) > 0];
+        return [errorName(response.errorCode), Number(response.expiryTimestampMs) > 0];
       });
     }
   }
 }
 
-async function askLogins(target: Target, ask: Ask): Promise<void> {
-  const { tokenId, hmac } = await made("alice", target);
+async function testAuthentication(target: Target, runAs: RunAs): Promise<void> {
+  const { tokenId, hmac } = await createToken("alice", target);
   const password = hmac.toBase64();
   const logins = {
     "good": { user: tokenId, password, isToken: true },
@@ -159,20 +159,20 @@ async function askLogins(target: Target, ask: Ask): Promise<void> {
   };
   const { host, port } = target;
   for (const [title, login] of Object.entries(logins)) {
-    await ask("admin", `authentication, ${title}`, async () => {
+    await runAs("admin", `authentication, ${title}`, async () => {
       const connection = await ClientConnection.connect({
         host,
         port,
         requestTimeoutMs: TIMEOUT_MS,
       });
       try {
-        const result = await logIn({ mechanism: "SCRAM-SHA-256", ...login })(connection);
+        const result = await authenticateWith({ mechanism: "SCRAM-SHA-256", ...login })(connection);
         if (title !== "good") return result;
         const seen = await connection.request(DescribeDelegationToken, 3, { owners: null });
         const body = { hmac, renewPeriodMs: HOUR_MS };
         const renewed = await connection.request(RenewDelegationToken, 2, body);
         const codes = [seen.errorCode, renewed.errorCode].map(errorName);
-        return [result, await askTopics(connection), await askWho(connection), ...codes];
+        return [result, await getTopicCount(connection), await getPrincipal(connection), ...codes];
       } finally {
         connection.close();
       }
@@ -183,7 +183,7 @@ async function askLogins(target: Target, ask: Ask): Promise<void> {
 /** Expires all tokens so that a retry starts without any. */
 async function clean(admin: Target): Promise<void> {
   const { tokens } = await admin.get(DescribeDelegationToken, 3, { owners: null });
-  for (const { hmac, principalName } of tokens.filter(isLasting)) {
+  for (const { hmac, principalName } of tokens.filter(isLongLived)) {
     await asUser(admin, principalName as User, async (owner) => {
       const body = { hmac: hmac.slice(), expiryTimePeriodMs: -1 };
       const { errorCode } = await owner.get(ExpireDelegationToken, 2, body);
@@ -194,10 +194,10 @@ async function clean(admin: Target): Promise<void> {
   }
 }
 
-export async function askTokens(target: Target): Promise<void> {
-  const ask = keeper(target);
-  await askByRights(target, ask);
-  await askChanges(target, ask);
-  await askLogins(target, ask);
+export async function testTokens(target: Target): Promise<void> {
+  const runAs = runnerFor(target);
+  await testPermissions(target, runAs);
+  await testChanges(target, runAs);
+  await testAuthentication(target, runAs);
   await asUser(target, "admin", clean);
 }

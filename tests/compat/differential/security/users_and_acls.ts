@@ -38,7 +38,7 @@ const GOOD = {
 type Creation = typeof GOOD;
 
 /** Yields invalid or unusual ACL fields. */
-function* oddCreations(): Generator<[title: string, Partial<Creation>]> {
+function* unusualCreations(): Generator<[title: string, Partial<Creation>]> {
   for (
     const principal of ["", "dave", "User", "User:", ":dave", "Group:dave", "User:a:b", "user:a"]
   ) {
@@ -49,8 +49,8 @@ function* oddCreations(): Generator<[title: string, Partial<Creation>]> {
   }
   for (const resourceName of ["a", "*", CLUSTER_NAME]) {
     for (const resourcePatternType of [LITERAL, PREFIXED]) {
-      const place = { resourceType: CLUSTER, resourceName, resourcePatternType };
-      yield [`cluster "${resourceName}", ${resourcePatternType}`, { ...place, operation: 8 }];
+      const resource = { resourceType: CLUSTER, resourceName, resourcePatternType };
+      yield [`cluster "${resourceName}", ${resourcePatternType}`, { ...resource, operation: 8 }];
     }
   }
   yield ["prefix *", { resourceName: "*", resourcePatternType: PREFIXED }];
@@ -102,17 +102,17 @@ function* filters(): Generator<[title: string, Partial<typeof ANY>]> {
   }
 }
 
-async function askAcls(admin: Target): Promise<void> {
+async function testAcls(admin: Target): Promise<void> {
   const rounds = new AclRounds(admin, "dave");
   await rounds.replace([]);
-  await admin.every("nothing", CreateAcls, { creations: [] });
-  for (const [title, odd] of oddCreations()) {
-    await admin.ask(title, CreateAcls, 3, { creations: [{ ...GOOD, ...odd }] });
+  await admin.sendAllVersions("nothing", CreateAcls, { creations: [] });
+  for (const [title, overrides] of unusualCreations()) {
+    await admin.send(title, CreateAcls, 3, { creations: [{ ...GOOD, ...overrides }] });
   }
-  await admin.every("one valid and one with an unknown operation", CreateAcls, {
+  await admin.sendAllVersions("one valid and one with an unknown operation", CreateAcls, {
     creations: [{ ...GOOD, resourceName: "b" }, { ...GOOD, operation: 17 }],
   });
-  await admin.every("a duplicate and an invalid ACL", CreateAcls, {
+  await admin.sendAllVersions("a duplicate and an invalid ACL", CreateAcls, {
     creations: [GOOD, GOOD, { ...GOOD, principal: "x" }],
   });
   await rounds.replace([
@@ -123,14 +123,14 @@ async function askAcls(admin: Target): Promise<void> {
     { type: "CLUSTER", name: CLUSTER_NAME, operation: "ALTER" },
   ]);
   for (const [title, filter] of filters()) {
-    await admin.every(title, DescribeAcls, { ...ANY, ...filter });
+    await admin.sendAllVersions(title, DescribeAcls, { ...ANY, ...filter });
   }
   const all = [...filters()].filter(([title]) => title !== "any");
   for (const [title, filter] of all) {
-    await admin.ask(title, DeleteAcls, 3, { filters: [{ ...ANY, ...filter }] });
+    await admin.send(title, DeleteAcls, 3, { filters: [{ ...ANY, ...filter }] });
   }
-  await admin.every("nothing", DeleteAcls, { filters: [] });
-  await admin.every("one valid and one with an unknown operation", DeleteAcls, {
+  await admin.sendAllVersions("nothing", DeleteAcls, { filters: [] });
+  await admin.sendAllVersions("one valid and one with an unknown operation", DeleteAcls, {
     filters: [{ ...ANY, resourceNameFilter: "none" }, { ...ANY, operation: 17 }],
   });
   await rounds.replace([]);
@@ -146,7 +146,7 @@ const USER = {
   saltedPassword: bytes(32),
 };
 
-function* oddUsers(): Generator<[title: string, Partial<typeof USER>]> {
+function* unusualUsers(): Generator<[title: string, Partial<typeof USER>]> {
   for (const iterations of [-1, 0, 4095, 4096, 16384, 16385]) {
     yield [`${iterations} iterations`, { iterations }];
   }
@@ -160,11 +160,13 @@ function* oddUsers(): Generator<[title: string, Partial<typeof USER>]> {
   }
 }
 
-async function askUsers(admin: Target): Promise<void> {
+async function testUsers(admin: Target): Promise<void> {
   const alter = (title: string, body: { upsertions?: object[]; deletions?: object[] }) =>
-    admin.ask(title, AlterUserScramCredentials, 0, body);
+    admin.send(title, AlterUserScramCredentials, 0, body);
   await alter("nothing", {});
-  for (const [title, odd] of oddUsers()) await alter(title, { upsertions: [{ ...USER, ...odd }] });
+  for (const [title, overrides] of unusualUsers()) {
+    await alter(title, { upsertions: [{ ...USER, ...overrides }] });
+  }
   await alter("one twice", { upsertions: [USER, USER] });
   await alter("both mechanisms", { upsertions: [USER, { ...USER, mechanism: 2 }] });
   const deletion = { name: "new", mechanism: 1 };
@@ -181,7 +183,7 @@ async function askUsers(admin: Target): Promise<void> {
   });
   for (const users of [null, [], ["new"], ["nobody"], ["new", "new"], ["new", "nobody"], [""]]) {
     const named = users?.map((name) => ({ name })) ?? null;
-    await admin.ask(`${users}`, DescribeUserScramCredentials, 0, { users: named });
+    await admin.send(`${users}`, DescribeUserScramCredentials, 0, { users: named });
   }
   const names = (await admin.get(DescribeUserScramCredentials, 0, { users: null })).results;
   await alter("all deleted", {
@@ -193,9 +195,9 @@ async function askUsers(admin: Target): Promise<void> {
   });
 }
 
-export async function askUsersAndAcls(target: Target): Promise<void> {
+export async function testUsersAndAcls(target: Target): Promise<void> {
   await asUser(target, "admin", async (admin) => {
-    await askAcls(admin);
-    await askUsers(admin);
+    await testAcls(admin);
+    await testUsers(admin);
   });
 }

@@ -47,25 +47,25 @@ function fetchBody({ name, topicId }: Topic, version: number) {
   };
 }
 
-const own = (clientId: string): Parts => [["client-id", clientId]];
+const clientEntity = (clientId: string): Parts => [["client-id", clientId]];
 
 /** Throttle times match to the millisecond because the client has no earlier samples. */
-async function askExact(clients: ThrottledClients, topic: Topic): Promise<void> {
+async function testExact(clients: ThrottledClients, topic: Topic): Promise<void> {
   const produces = versionsOf(Produce)
     .filter((version) => version >= FIRST_PRODUCE_VERSION)
-    .map((version) => ({ version, id: clients.own(`produce${version}`) }));
+    .map((version) => ({ version, id: clients.unique(`produce${version}`) }));
   const fetches = versionsOf(Fetch)
     .filter((version) => version >= FIRST_FETCH_VERSION)
-    .map((version) => ({ version, id: clients.own(`fetch${version}`) }));
+    .map((version) => ({ version, id: clients.unique(`fetch${version}`) }));
   await clients.limit([
-    ...produces.map(({ id }) => [own(id), "producer_byte_rate", RATE] as const),
-    ...fetches.map(({ id }) => [own(id), "consumer_byte_rate", RATE] as const),
+    ...produces.map(({ id }) => [clientEntity(id), "producer_byte_rate", RATE] as const),
+    ...fetches.map(({ id }) => [clientEntity(id), "consumer_byte_rate", RATE] as const),
   ]);
   await fill(clients.target, topic.name, 0, [batch(BATCH_BYTES)]);
   for (const { version, id } of fetches) {
     const connection = await clients.connect(id);
     const body = fetchBody(topic, version);
-    await clients.ask(
+    await clients.send(
       connection,
       "over the quota",
       Fetch,
@@ -80,39 +80,41 @@ async function askExact(clients: ThrottledClients, topic: Topic): Promise<void> 
   for (const { version, id } of produces) {
     const connection = await clients.connect(id);
     const body = produceBody(topic, version, BATCH_BYTES);
-    await clients.ask(connection, "over the quota", Produce, version, body, (answer) => ({
-      throttleTimeMs: answer.throttleTimeMs,
-      errorCode: answer.responses[0].partitionResponses[0].errorCode,
+    await clients.send(connection, "over the quota", Produce, version, body, (response) => ({
+      throttleTimeMs: response.throttleTimeMs,
+      errorCode: response.responses[0].partitionResponses[0].errorCode,
     }));
   }
 }
 
 /** Checks that the next response on the connection is delayed by the throttle time. */
-async function askMuting(clients: ThrottledClients, topic: Topic): Promise<void> {
+async function testMuting(clients: ThrottledClients, topic: Topic): Promise<void> {
   const cases = [
-    { label: "with acks=1", acks: 1, id: clients.own("muted1") },
-    { label: "with acks=0", acks: 0, id: clients.own("muted0") },
+    { label: "with acks=1", acks: 1, id: clients.unique("muted1") },
+    { label: "with acks=0", acks: 0, id: clients.unique("muted0") },
   ];
   const bytes = RATE * 11;
-  await clients.limit(cases.map(({ id }) => [own(id), "producer_byte_rate", RATE] as const));
+  await clients.limit(
+    cases.map(({ id }) => [clientEntity(id), "producer_byte_rate", RATE] as const),
+  );
   for (const { label, acks, id } of cases) {
     const connection = await clients.connect(id);
-    const begin = performance.now();
+    const startMs = performance.now();
     const body = produceBody(topic, 9, bytes, acks);
     if (acks === 0) await connection.send(Produce, 9, body);
     else await connection.request(Produce, 9, body);
-    await clients.ask(connection, `after a Produce ${label}`, Metadata, 12, { topics: [] }, () => {
-      const waitedMs = performance.now() - begin;
+    await clients.send(connection, `after a Produce ${label}`, Metadata, 12, { topics: [] }, () => {
+      const waitedMs = performance.now() - startMs;
       return waitedMs >= throttleMs(bytes, RATE) ? "(delayed)" : waitedMs;
     });
   }
 }
 
 /** Each quota has a different rate, so the throttle time shows which one applies. */
-async function askPrecedence(clients: ThrottledClients, topic: Topic): Promise<void> {
+async function testPrecedence(clients: ThrottledClients, topic: Topic): Promise<void> {
   const [c1, c2, c3, c4, c5, c6, c7, c8] = Array.from(
     { length: 8 },
-    (_, i) => clients.own(`client${i + 1}`),
+    (_, i) => clients.unique(`client${i + 1}`),
   );
   const key = "producer_byte_rate";
   const rates: (readonly [Parts, number])[] = [
@@ -126,41 +128,41 @@ async function askPrecedence(clients: ThrottledClients, topic: Topic): Promise<v
     [[["client-id", null]], 1800],
   ];
   await clients.limit(rates.map(([parts, rate]) => [parts, key, rate] as const));
-  const ask = async (
+  const send = async (
     id: string,
     level: number,
-    told: (throttleTimeMs: number) => Json = (throttleTimeMs) => throttleTimeMs,
+    summarize: (throttleTimeMs: number) => Json = (throttleTimeMs) => throttleTimeMs,
   ) => {
     const connection = await clients.connect(id);
     const body = produceBody(topic, 9, BATCH_BYTES);
-    await clients.ask(
+    await clients.send(
       connection,
       `by the quota of level ${level}`,
       Produce,
       9,
       body,
-      (answer) => told(answer.throttleTimeMs),
+      (response) => summarize(response.throttleTimeMs),
     );
   };
-  const drop = (level: number) => clients.unlimit([[rates[level - 1][0], key]]);
-  await ask(c1, 1);
-  await ask(c2, 2);
+  const drop = (level: number) => clients.removeQuotas([[rates[level - 1][0], key]]);
+  await send(c1, 1);
+  await send(c2, 2);
   await drop(2);
-  await ask(c3, 3);
+  await send(c3, 3);
   await drop(3);
-  await ask(c4, 4);
-  await ask(c5, 5);
+  await send(c4, 4);
+  await send(c5, 5);
   await drop(5);
   // Level 6 shares the per-user sensor with level 3, so that batch still counts.
-  await ask(c6, 6, (ms) => about(throttleMs(2 * BATCH_BYTES, rates[5][1]), ms));
+  await send(c6, 6, (ms) => about(throttleMs(2 * BATCH_BYTES, rates[5][1]), ms));
   await drop(6);
-  await ask(c7, 7);
-  await ask(c8, 8);
+  await send(c7, 7);
+  await send(c8, 8);
 }
 
-export async function askBytes(clients: ThrottledClients, name: string): Promise<void> {
+export async function testBytes(clients: ThrottledClients, name: string): Promise<void> {
   const topic = { name, topicId: await clients.target.topicId(name) };
-  await askExact(clients, topic);
-  await askMuting(clients, topic);
-  await askPrecedence(clients, topic);
+  await testExact(clients, topic);
+  await testMuting(clients, topic);
+  await testPrecedence(clients, topic);
 }

@@ -25,33 +25,33 @@ const DELETE = 1;
 
 /** Connects and sends one request. Returns whether it was served, and the elapsed time. */
 async function connectOnce(clients: ThrottledClients): Promise<{ served: boolean; ms: number }> {
-  const begin = performance.now();
+  const startMs = performance.now();
   const { host, port } = clients.target;
   const connection = await ClientConnection.connect({ host, port, clientId: "many" });
   try {
     await connection.request(ApiVersions, 0, {});
-    return { served: true, ms: performance.now() - begin };
+    return { served: true, ms: performance.now() - startMs };
   } catch (error) {
     if (!(error instanceof ConnectionError)) throw error;
-    return { served: false, ms: performance.now() - begin };
+    return { served: false, ms: performance.now() - startMs };
   } finally {
     connection.close();
   }
 }
 
-async function askAddress(clients: ThrottledClients): Promise<void> {
+async function testAddress(clients: ThrottledClients): Promise<void> {
   const { target } = clients;
   await clients.limit([[[["ip", target.host]], "connection_creation_rate", 1]]);
   const outcomes = await Promise.all(
     Array.from({ length: CONNECTIONS }, () => connectOnce(clients)),
   );
-  const refused = outcomes.filter(({ served }) => !served);
-  await target.keep("connections from one address", `${CONNECTIONS} concurrent connections`, {
-    served: outcomes.length - refused.length,
-    refused: refused.length,
-    refusedLater: refused.filter(({ ms }) => ms >= WINDOW_MS - SLACK_MS).length,
+  const rejected = outcomes.filter(({ served }) => !served);
+  await target.save("connections from one address", `${CONNECTIONS} concurrent connections`, {
+    served: outcomes.length - rejected.length,
+    rejected: rejected.length,
+    rejectedAfterDelay: rejected.filter(({ ms }) => ms >= WINDOW_MS - SLACK_MS).length,
   });
-  await clients.unlimit([[[["ip", target.host]], "connection_creation_rate"]]);
+  await clients.removeQuotas([[[["ip", target.host]], "connection_creation_rate"]]);
 }
 
 async function alterRate(clients: ThrottledClients, value: string | null): Promise<void> {
@@ -74,17 +74,17 @@ async function alterRate(clients: ThrottledClients, value: string | null): Promi
 }
 
 /** The connections from the previous test count toward the rate. */
-async function askNode(clients: ThrottledClients): Promise<void> {
+async function testNode(clients: ThrottledClients): Promise<void> {
   await alterRate(clients, "1");
   const { served, ms } = await connectOnce(clients);
   await alterRate(clients, null);
-  await clients.target.keep("connection over the broker's creation rate", CREATION_RATE, {
+  await clients.target.save("connection over the broker's creation rate", CREATION_RATE, {
     served,
-    heldBack: ms >= WINDOW_MS - SLACK_MS,
+    delayed: ms >= WINDOW_MS - SLACK_MS,
   });
 }
 
-export async function askConnections(clients: ThrottledClients): Promise<void> {
-  await askAddress(clients);
-  await askNode(clients);
+export async function testConnections(clients: ThrottledClients): Promise<void> {
+  await testAddress(clients);
+  await testNode(clients);
 }

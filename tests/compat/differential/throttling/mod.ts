@@ -5,21 +5,21 @@
  */
 import { createTopic, deleteTopics } from "../topics_setup.ts";
 import type { Target } from "../target.ts";
-import { askBytes } from "./bytes.ts";
-import { askConnections } from "./connections.ts";
-import { askMutations } from "./mutations.ts";
-import { askRequests } from "./requests.ts";
+import { testBytes } from "./bytes.ts";
+import { testConnections } from "./connections.ts";
+import { testMutations } from "./mutations.ts";
+import { testRequests } from "./requests.ts";
 import { ThrottledClients } from "./throttled_clients.ts";
 
-export async function askThrottling(target: Target): Promise<void> {
+export async function testThrottling(target: Target): Promise<void> {
   const clients = new ThrottledClients(target);
-  const topic = clients.own("topic");
+  const topic = clients.unique("topic");
   await createTopic(target, topic);
   try {
-    await askRequests(clients);
-    await askMutations(clients);
-    await askBytes(clients, topic);
-    await askConnections(clients);
+    await testRequests(clients);
+    await testMutations(clients);
+    await testBytes(clients, topic);
+    await testConnections(clients);
   } finally {
     await clients.cleanUp();
     await deleteTopics(target, [topic]);

@@ -33,80 +33,80 @@ const ONE_MS = 1_000;
  * Returns a mutation's error code and approximate throttle time. If the request was not rejected,
  * the client's next request is delayed until the bucket is back at zero.
  */
-const toldOf = (errorCode: number, throttleTimeMs: number) => ({
+const summarizeMutation = (errorCode: number, throttleTimeMs: number) => ({
   errorCode,
   throttleTimeMs: throttleTimeMs === 0
     ? 0
     : about(throttleTimeMs < 2 * ONE_MS ? ONE_MS : OVERDRAWN_MS, throttleTimeMs),
 });
 
-async function askCreateTopics(clients: ThrottledClients, version: number): Promise<string[]> {
-  const connection = await clients.connect(clients.own(`create${version}`));
-  const [first, second] = [clients.own(`a${version}`), clients.own(`b${version}`)];
-  const ask = (label: string, body: ReturnType<typeof creatable>) =>
-    clients.ask(
+async function testCreateTopics(clients: ThrottledClients, version: number): Promise<string[]> {
+  const connection = await clients.connect(clients.unique(`create${version}`));
+  const [first, second] = [clients.unique(`a${version}`), clients.unique(`b${version}`)];
+  const send = (label: string, body: ReturnType<typeof creatable>) =>
+    clients.send(
       connection,
       label,
       CreateTopics,
       version,
       body,
-      ({ topics, throttleTimeMs }) => toldOf(topics[0].errorCode, throttleTimeMs),
+      ({ topics, throttleTimeMs }) => summarizeMutation(topics[0].errorCode, throttleTimeMs),
     );
-  await ask("validate only", creatable(first, MANY, true));
-  await ask("overdrawn", creatable(first, 1));
-  await ask("after the throttle time", creatable(second, 1));
+  await send("validate only", creatable(first, MANY, true));
+  await send("overdrawn", creatable(first, 1));
+  await send("after the throttle time", creatable(second, 1));
   return [first, second];
 }
 
-async function askCreatePartitions(clients: ThrottledClients, version: number): Promise<string[]> {
-  const connection = await clients.connect(clients.own(`partitions${version}`));
-  const name = clients.own(`p${version}`);
+async function testCreatePartitions(clients: ThrottledClients, version: number): Promise<string[]> {
+  const connection = await clients.connect(clients.unique(`partitions${version}`));
+  const name = clients.unique(`p${version}`);
   await createTopic(clients.target, name);
   for (const [label, count] of [["many", 1 + MANY], ["one more", 2 + MANY]] as const) {
     const body = { topics: [{ name, count, assignments: null }], timeoutMs: 5000 };
-    await clients.ask(
+    await clients.send(
       connection,
       label,
       CreatePartitions,
       version,
       body,
-      (answer) => toldOf(answer.results[0].errorCode, answer.throttleTimeMs),
+      (response) => summarizeMutation(response.results[0].errorCode, response.throttleTimeMs),
     );
   }
   return [name];
 }
 
-async function askDeleteTopics(clients: ThrottledClients, version: number): Promise<void> {
-  const connection = await clients.connect(clients.own(`delete${version}`));
-  const names = [clients.own(`d${version}`), clients.own(`e${version}`)];
+async function testDeleteTopics(clients: ThrottledClients, version: number): Promise<void> {
+  const connection = await clients.connect(clients.unique(`delete${version}`));
+  const names = [clients.unique(`d${version}`), clients.unique(`e${version}`)];
   await createTopic(clients.target, names[0], { partitions: MANY });
   await createTopic(clients.target, names[1]);
   for (const [i, name] of names.entries()) {
     const topics = { topics: [{ name, topicId: ZERO_UUID }], timeoutMs: 5000 };
     const body = version >= 6 ? topics : { topicNames: [name], timeoutMs: 5000 };
     const label = i === 0 ? "many partitions" : "one more";
-    await clients.ask(
+    await clients.send(
       connection,
       label,
       DeleteTopics,
       version,
       body,
-      (answer) => toldOf(answer.responses[0].errorCode, answer.throttleTimeMs),
+      (response) => summarizeMutation(response.responses[0].errorCode, response.throttleTimeMs),
     );
   }
   await deleteTopics(clients.target, [names[1]]);
 }
 
 /** The client is not throttled, but the topic is not created. */
-async function askAutoCreation(clients: ThrottledClients): Promise<string[]> {
-  const connection = await clients.connect(clients.own("auto"));
-  const [many, wanted, after] = ["many", "wanted", "after"].map((name) => clients.own(name));
+async function testAutoCreation(clients: ThrottledClients): Promise<string[]> {
+  const connection = await clients.connect(clients.unique("auto"));
+  const [many, wanted, after] = ["many", "wanted", "after"].map((name) => clients.unique(name));
   await connection.request(CreateTopics, 7, creatable(many, MANY));
   const topics = [{ name: wanted }];
   const body = { topics, allowAutoTopicCreation: true };
-  await clients.ask(connection, "unknown topic", Metadata, 12, body, (answer) => ({
-    throttleTimeMs: answer.throttleTimeMs,
-    errorCode: answer.topics[0].errorCode,
+  await clients.send(connection, "unknown topic", Metadata, 12, body, (response) => ({
+    throttleTimeMs: response.throttleTimeMs,
+    errorCode: response.topics[0].errorCode,
   }));
   // The controller handles requests in order, so once this topic exists, the other one would too.
   await createTopic(clients.target, after);
@@ -114,12 +114,12 @@ async function askAutoCreation(clients: ThrottledClients): Promise<string[]> {
     topics,
     allowAutoTopicCreation: false,
   });
-  await clients.target.keep("topic is not created automatically", wanted, { errorCode });
+  await clients.target.save("topic is not created automatically", wanted, { errorCode });
   return [many, after];
 }
 
 /** Each case uses its own client id and token bucket. Most of the time is spent waiting. */
-export async function askMutations(clients: ThrottledClients): Promise<void> {
+export async function testMutations(clients: ThrottledClients): Promise<void> {
   const ids = [
     ...CREATE_VERSIONS.map((version) => `create${version}`),
     ...PARTITIONS_VERSIONS.map((version) => `partitions${version}`),
@@ -127,14 +127,16 @@ export async function askMutations(clients: ThrottledClients): Promise<void> {
     "auto",
   ];
   await clients.limit(
-    ids.map((id) => [[["client-id", clients.own(id)]], "controller_mutation_rate", RATE] as const),
+    ids.map((id) =>
+      [[["client-id", clients.unique(id)]], "controller_mutation_rate", RATE] as const
+    ),
   );
-  const made: string[] = [];
-  for (const version of CREATE_VERSIONS) made.push(...await askCreateTopics(clients, version));
+  const created: string[] = [];
+  for (const version of CREATE_VERSIONS) created.push(...await testCreateTopics(clients, version));
   for (const version of PARTITIONS_VERSIONS) {
-    made.push(...await askCreatePartitions(clients, version));
+    created.push(...await testCreatePartitions(clients, version));
   }
-  for (const version of DELETE_VERSIONS) await askDeleteTopics(clients, version);
-  made.push(...await askAutoCreation(clients));
-  await deleteTopics(clients.target, made);
+  for (const version of DELETE_VERSIONS) await testDeleteTopics(clients, version);
+  created.push(...await testAutoCreation(clients));
+  await deleteTopics(clients.target, created);
 }

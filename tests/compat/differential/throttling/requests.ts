@@ -24,22 +24,22 @@ const BODIES: Readonly<Record<number, Draft<Message>>> = {
   [UnregisterBroker.key]: { brokerId: NO_BROKER },
 };
 
-export async function askRequests(clients: ThrottledClients): Promise<void> {
-  const id = clients.own("requests");
+export async function testRequests(clients: ThrottledClients): Promise<void> {
+  const id = clients.unique("requests");
   await clients.limit([[[["client-id", id]], "request_percentage", PERCENT]]);
   for (const { api, min, max } of API_TABLE) {
     if (!api.listeners.includes("broker")) continue;
     const last = api.key === AddPartitionsToTxn.key ? BATCHED_VERSION - 1 : max;
     for (let version = min; version <= last; version++) {
       const connection = await clients.connect(id);
-      await clients.ask(
+      await clients.send(
         connection,
         "over the request quota",
         api,
         version,
         BODIES[api.key] ?? {},
-        (answer) => {
-          const { throttleTimeMs } = answer as { throttleTimeMs?: number };
+        (response) => {
+          const { throttleTimeMs } = response as { throttleTimeMs?: number };
           return (throttleTimeMs ?? "(not reported)") as Json;
         },
       );
@@ -47,14 +47,14 @@ export async function askRequests(clients: ThrottledClients): Promise<void> {
     }
   }
   // Clients without a quota are not throttled.
-  const free = await clients.connect(clients.own("free"));
+  const free = await clients.connect(clients.unique("free"));
   const { api, max } = apiEntry(3)!;
-  await clients.ask(
+  await clients.send(
     free,
     "without a quota",
     api,
     max,
     {},
-    (answer) => (answer as { throttleTimeMs?: number }).throttleTimeMs as Json,
+    (response) => (response as { throttleTimeMs?: number }).throttleTimeMs as Json,
   );
 }

@@ -5,7 +5,7 @@ import { AlterClientQuotas } from "../../../../protocol/messages/49_alter_client
 import type { Json } from "../../../../protocol/codec/json.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../../../protocol/schema/schema.ts";
 import { until } from "../dynamic_configs.ts";
-import { describeQuestion, type Target, TIMEOUT_MS } from "../target.ts";
+import { describeRequest, type Target, TIMEOUT_MS } from "../target.ts";
 
 /** The types and names of a quota entity. A null name is the default entity. */
 export type Parts = readonly (readonly [type: string, name: string | null])[];
@@ -29,7 +29,7 @@ export class ThrottledClients {
   constructor(readonly target: Target) {}
 
   /** Returns a previously unused name. */
-  own(name: string): string {
+  unique(name: string): string {
     return this.prefix + name;
   }
 
@@ -50,10 +50,10 @@ export class ThrottledClients {
   }
 
   /** Removes quotas and waits until the broker has applied the change. */
-  async unlimit(quotas: readonly (readonly [Parts, key: string])[]): Promise<void> {
+  async removeQuotas(quotas: readonly (readonly [Parts, key: string])[]): Promise<void> {
     await this.alter(quotas.map(([parts, key]) => [parts, key, null] as const));
-    const gone = new Set(quotas.map(([parts, key]) => nameOf(parts, key)));
-    await until(async () => (await this.known()).isDisjointFrom(gone));
+    const removed = new Set(quotas.map(([parts, key]) => nameOf(parts, key)));
+    await until(async () => (await this.known()).isDisjointFrom(removed));
   }
 
   private async alter(
@@ -82,22 +82,22 @@ export class ThrottledClients {
   }
 
   /** Sends a request on `connection` and saves the result of `summarize`. */
-  async ask<Q extends Fields, S extends Fields>(
+  async send<Q extends Fields, S extends Fields>(
     connection: ClientConnection,
     label: string,
     api: Api<Q, S>,
     version: number,
     body: Draft<Message<Q>>,
-    told: (answer: Decoded<Message<S>>) => Json,
+    summarize: (response: Decoded<Message<S>>) => Json,
   ): Promise<Decoded<Message<S>> | null> {
     const full = `${api.name} v${version} ${label}`;
     try {
-      const answer = await connection.request(api, version, body);
-      await this.target.keep(full, describeQuestion(body), told(answer));
-      return answer;
+      const response = await connection.request(api, version, body);
+      await this.target.save(full, describeRequest(body), summarize(response));
+      return response;
     } catch (error) {
       if (!(error instanceof ConnectionError)) throw error;
-      await this.target.keep(full, describeQuestion(body), "(no response)");
+      await this.target.save(full, describeRequest(body), "(no response)");
       return null;
     }
   }
@@ -105,7 +105,7 @@ export class ThrottledClients {
   /** Closes the connections and removes all quotas. */
   async cleanUp(): Promise<void> {
     for (const connection of this.connections) connection.close();
-    if (this.limits.length > 0) await this.unlimit(this.limits);
+    if (this.limits.length > 0) await this.removeQuotas(this.limits);
   }
 }
 

@@ -2,7 +2,7 @@
 import { DescribeProducers } from "../../../../protocol/messages/61_describe_producers.ts";
 import { DescribeTransactions } from "../../../../protocol/messages/65_describe_transactions.ts";
 import { ListTransactions } from "../../../../protocol/messages/66_list_transactions.ts";
-import type { Conversation, Peer } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../conversation.ts";
 import { versionsOf } from "../target.ts";
 import { TOPIC_A, TOPIC_B } from "./setup.ts";
 import { BUMP_LEVEL, SOME_LEVELS, TransactionalProducer } from "./transactional_producer.ts";
@@ -18,103 +18,103 @@ const STATES = [
   "PrepareEpochFence",
 ];
 
-async function descriptions(peer: Peer): Promise<void> {
-  const one = new TransactionalProducer(peer, "one", peer.own("one"));
-  const two = new TransactionalProducer(peer, "two", peer.own("two"));
+async function descriptions(client: ScenarioClient): Promise<void> {
+  const one = new TransactionalProducer(client, "one", client.unique("one"));
+  const two = new TransactionalProducer(client, "two", client.unique("two"));
   const describe = (label: string, ...transactionalIds: string[]) =>
-    peer.ask(`described: ${label}`, DescribeTransactions, { transactionalIds });
+    client.send(`described: ${label}`, DescribeTransactions, { transactionalIds });
   const ids = [one.transactionalId, two.transactionalId];
   await describe("none");
   await describe("unknown", ...ids, "");
-  await lists("unknown", peer, one, two);
+  await lists("unknown", client, one, two);
   await one.init("init");
   await two.init("init");
   await describe("fresh", ...ids);
-  await lists("fresh", peer, one, two);
+  await lists("fresh", client, one, two);
   await one.add("add", { [TOPIC_A]: [0, 3], [TOPIC_B]: [1] });
   await describe("open", ...ids);
   await describe("twice", ids[0], ids[0]);
-  await lists("open", peer, one, two);
+  await lists("open", client, one, two);
   await one.finish("commits", true);
   await two.add("add", { [TOPIC_A]: [1] });
   await two.finish("aborts", false);
   await describe("ended", ...ids);
-  await lists("ended", peer, one, two);
+  await lists("ended", client, one, two);
 }
 
 async function lists(
   label: string,
-  peer: Peer,
+  client: ScenarioClient,
   ...producers: readonly TransactionalProducer[]
 ): Promise<void> {
   const [{ producerId }] = producers;
-  const prefix = peer.own("").replaceAll(".", "\\.");
+  const prefix = client.unique("").replaceAll(".", "\\.");
   for (const version of versionsOf(ListTransactions as never)) {
-    const ask = (what: string, rest: object = {}) =>
-      peer.ask(
+    const send = (what: string, rest: object = {}) =>
+      client.send(
         `listed, ${label}: ${what}`,
         ListTransactions,
         { stateFilters: [], producerIdFilters: [], ...rest },
         { version },
       );
-    await ask("all");
-    for (const state of STATES) await ask(state, { stateFilters: [state] });
-    await ask("unknown states", { stateFilters: ["ongoing", "x", "", "Empty", "x"] });
-    await ask("one producer", { producerIdFilters: [producerId, 999_999_999] });
-    await ask("no producer", { producerIdFilters: [999_999_999] });
-    await ask("producer and state", {
+    await send("all");
+    for (const state of STATES) await send(state, { stateFilters: [state] });
+    await send("unknown states", { stateFilters: ["ongoing", "x", "", "Empty", "x"] });
+    await send("one producer", { producerIdFilters: [producerId, 999_999_999] });
+    await send("no producer", { producerIdFilters: [999_999_999] });
+    await send("producer and state", {
       producerIdFilters: [producerId],
       stateFilters: ["Ongoing", "CompleteAbort"],
     });
     if (version >= 1) {
       for (const durationFilter of [-2, -1, 0, 1_000_000]) {
-        await ask(`duration ${durationFilter}`, { durationFilter });
+        await send(`duration ${durationFilter}`, { durationFilter });
       }
     }
     if (version < 2) continue;
     const patterns = { all: ".*", own: `${prefix}.*`, one: `${prefix}one`, part: "one", bad: "(" };
     for (const [name, transactionalIdPattern] of Object.entries(patterns)) {
-      await ask(`pattern ${name}`, { transactionalIdPattern });
+      await send(`pattern ${name}`, { transactionalIdPattern });
     }
-    await ask("empty pattern", { transactionalIdPattern: "" });
+    await send("empty pattern", { transactionalIdPattern: "" });
   }
 }
 
-async function producersOf(peer: Peer): Promise<void> {
-  const topic = await peer.topic("described", 2);
-  const ask = (label: string, ...topics: [name: string, ...indexes: number[]][]) =>
-    peer.ask(label, DescribeProducers, {
+async function producersOf(client: ScenarioClient): Promise<void> {
+  const topic = await client.topic("described", 2);
+  const send = (label: string, ...topics: [name: string, ...indexes: number[]][]) =>
+    client.send(label, DescribeProducers, {
       topics: topics.map(([name, ...partitionIndexes]) => ({ name, partitionIndexes })),
     });
-  await ask("none");
-  await ask("no partitions", [topic]);
-  await ask("no producers", [topic, 0, 1]);
-  await ask("unknown partitions", [topic, 9, -1]);
-  await ask("unknown topic", ["transactions-none", 0]);
-  await ask("invalid name", ["a b", 0]);
-  await ask("empty name", ["", 0]);
-  await ask("valid and invalid", [topic, 0], ["transactions-none", 0]);
-  await ask("twice", [topic, 0, 0], [topic, 0]);
-  const one = new TransactionalProducer(peer, "one", peer.own("one"));
+  await send("none");
+  await send("no partitions", [topic]);
+  await send("no producers", [topic, 0, 1]);
+  await send("unknown partitions", [topic, 9, -1]);
+  await send("unknown topic", ["transactions-none", 0]);
+  await send("invalid name", ["a b", 0]);
+  await send("empty name", ["", 0]);
+  await send("valid and invalid", [topic, 0], ["transactions-none", 0]);
+  await send("twice", [topic, 0, 0], [topic, 0]);
+  const one = new TransactionalProducer(client, "one", client.unique("one"));
   await one.init("init");
   await one.write("writes", { [topic]: [0, 1] });
-  await ask("open", [topic, 0, 1]);
+  await send("open", [topic, 0, 1]);
   await one.finish("commits", true);
-  await ask("ended", [topic, 0, 1]);
+  await send("ended", [topic, 0, 1]);
   await one.write("writes again", { [topic]: [1] });
-  await ask("open again", [topic, 0, 1]);
+  await send("open again", [topic, 0, 1]);
   await one.finish("aborts", false);
-  await ask("final state", [topic, 0, 1]);
+  await send("final state", [topic, 0, 1]);
 }
 
 /** A transaction times out. */
-async function timeouts(peer: Peer): Promise<void> {
-  const topic = await peer.topic("late", 1);
-  const one = new TransactionalProducer(peer, "one", peer.own("one"));
+async function timeouts(client: ScenarioClient): Promise<void> {
+  const topic = await client.topic("late", 1);
+  const one = new TransactionalProducer(client, "one", client.unique("one"));
   await one.init("init", { transactionTimeoutMs: 300 });
   await one.write("opens", { [topic]: [0] });
   await one.untilClosed("aborted");
-  await peer.ask("producers", DescribeProducers, {
+  await client.send("producers", DescribeProducers, {
     topics: [{ name: topic, partitionIndexes: [0] }],
   });
   await one.produce("late", topic, 0);
@@ -122,7 +122,7 @@ async function timeouts(peer: Peer): Promise<void> {
   await one.end("late commit", true);
   await one.end("late abort", false);
   await one.settle("described");
-  if (peer.level >= 3) {
+  if (client.level >= 3) {
     const { producerId, producerEpoch } = one;
     await one.init("init as itself", { producerId, producerEpoch });
     await one.settle("as itself");
@@ -132,8 +132,8 @@ async function timeouts(peer: Peer): Promise<void> {
   await one.finish("commits", true);
 }
 
-export const DESCRIPTIONS: readonly Conversation[] = [
-  { title: "descriptions", levels: [3, BUMP_LEVEL], talk: descriptions },
-  { title: "producers", levels: [3, BUMP_LEVEL], talk: producersOf },
-  { title: "timeouts", levels: SOME_LEVELS, talk: timeouts },
+export const DESCRIPTIONS: readonly Scenario[] = [
+  { title: "descriptions", levels: [3, BUMP_LEVEL], run: descriptions },
+  { title: "producers", levels: [3, BUMP_LEVEL], run: producersOf },
+  { title: "timeouts", levels: SOME_LEVELS, run: timeouts },
 ];

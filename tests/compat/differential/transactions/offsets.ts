@@ -8,8 +8,8 @@ import { OffsetDelete } from "../../../../protocol/messages/47_offset_delete.ts"
 import { DeleteGroups } from "../../../../protocol/messages/42_delete_groups.ts";
 import { TxnOffsetCommit } from "../../../../protocol/messages/28_txn_offset_commit.ts";
 import { settleAlone } from "../groups/classic_member.ts";
-import { around, committed, fetched } from "../groups/requests.ts";
-import type { Conversation, Peer } from "../conversation.ts";
+import { around, commitTopics, offsetFetchRequest } from "../groups/requests.ts";
+import type { Scenario, ScenarioClient } from "../conversation.ts";
 import { versionsOf } from "../target.ts";
 import { TOPIC_A, TOPIC_B } from "./setup.ts";
 import {
@@ -25,30 +25,30 @@ const MEMBER_LEVEL = 3;
 /** Fetches the committed offsets, with and without `requireStable` in versions that support it. */
 async function offsetsOf(
   label: string,
-  peer: Peer,
+  client: ScenarioClient,
   groupId: string,
   ids: ReadonlyMap<string, string>,
 ): Promise<void> {
   for (const version of versionsOf(OffsetFetch as never)) {
-    if (peer.level < BUMP_LEVEL && version !== 9) continue;
+    if (client.level < BUMP_LEVEL && version !== 9) continue;
     for (const stable of version < 7 ? [undefined] : [false, true]) {
       for (const topics of [{ [TOPIC_A]: [0, 1] }, null]) {
         if (topics === null && version < 2) continue;
         const what = `${topics === null ? "all" : "some"}${stable ? ", stable" : ""}`;
-        const body = fetched(version, ids, [{ groupId, topics }], stable);
-        await peer.ask(`${label}: ${what}`, OffsetFetch, body, { version });
+        const body = offsetFetchRequest(version, ids, [{ groupId, topics }], stable);
+        await client.send(`${label}: ${what}`, OffsetFetch, body, { version });
       }
     }
   }
 }
 
-async function commits(peer: Peer): Promise<void> {
+async function commits(client: ScenarioClient): Promise<void> {
   const ids = new Map([
-    [TOPIC_A, await peer.target.topicId(TOPIC_A)],
-    [TOPIC_B, await peer.target.topicId(TOPIC_B)],
+    [TOPIC_A, await client.target.topicId(TOPIC_A)],
+    [TOPIC_B, await client.target.topicId(TOPIC_B)],
   ]);
-  const one = new TransactionalProducer(peer, "one", peer.own("one"));
-  const group = peer.own("group");
+  const one = new TransactionalProducer(client, "one", client.unique("one"));
+  const group = client.unique("group");
   await one.addOffsets("unknown id", group, one.as({ producerId: 7, producerEpoch: 0 }));
   await one.addOffsets("no id", group, one.as({ transactionalId: "" }));
   await one.commitOffset("unknown id", group, [TOPIC_A, 0, 1], {
@@ -57,7 +57,7 @@ async function commits(peer: Peer): Promise<void> {
   await one.init("init");
   await one.commitOffset("not added", group, [TOPIC_A, 0, 1]);
   await one.settle("not added: described");
-  if (peer.level >= BUMP_LEVEL) await one.finish("not added: aborts", false);
+  if (client.level >= BUMP_LEVEL) await one.finish("not added: aborts", false);
   for (const [name, producerEpoch] of around(one.producerEpoch, -1)) {
     await one.addOffsets(`epoch ${name}`, group, one.as({ producerEpoch }));
   }
@@ -66,87 +66,104 @@ async function commits(peer: Peer): Promise<void> {
   await one.settle("added: described");
   await one.commitOffset("first", group, [TOPIC_A, 0, 5]);
   await one.commitOffset("second", group, [TOPIC_A, 1, 6]);
-  await offsetsOf("open", peer, group, ids);
+  await offsetsOf("open", client, group, ids);
   await one.commitOffset("no group", "", [TOPIC_A, 0, 5]);
   await one.commitOffset("unknown topic", group, ["transactions-none", 0, 5]);
   await one.commitOffset("partition 9", group, [TOPIC_A, 9, 5]);
   await one.commitOffset("partition -1", group, [TOPIC_A, -1, 5]);
   await one.commitOffset("offset -1", group, [TOPIC_A, 2, -1]);
   await one.commitOffset("another id", group, [TOPIC_A, 0, 7], {
-    as: one.as({ transactionalId: peer.own("another") }),
+    as: one.as({ transactionalId: client.unique("another") }),
   });
   await one.commitOffset("empty id", group, [TOPIC_A, 0, 7], {
     as: one.as({ transactionalId: "" }),
   });
   for (const [name, producerEpoch] of around(one.producerEpoch, -1)) {
-    if (name === "right") continue;
+    if (name === "current") continue;
     await one.commitOffset(`epoch ${name}`, group, [TOPIC_A, 2, 7], {
       as: one.as({ producerEpoch }),
     });
   }
-  await several(peer, one, group);
+  await several(client, one, group);
   await one.settle("described");
-  await peer.ask("offsets of open transactions are not deleted", OffsetDelete, {
+  await client.send("offsets of open transactions are not deleted", OffsetDelete, {
     groupId: group,
     topics: [{ name: TOPIC_A, partitions: [{ partitionIndex: 0 }] }],
   });
   await one.finish("commits", true);
-  await offsetsOf("committed", peer, group, ids);
+  await offsetsOf("committed", client, group, ids);
   await one.addOffsets("second: add", group);
   await one.commitOffset("second: commit", group, [TOPIC_A, 0, 9]);
-  await peer.ask("plain commit meanwhile", OffsetCommit, {
+  await client.send("plain commit meanwhile", OffsetCommit, {
     groupId: group,
-    topics: committed(9, ids, { [TOPIC_A]: [{ partition: 1, offset: 20 }] }),
+    topics: commitTopics(9, ids, { [TOPIC_A]: [{ partition: 1, offset: 20 }] }),
   }, { version: 9 });
-  await offsetsOf("second open", peer, group, ids);
-  await peer.ask("group with an open transaction is deleted", DeleteGroups, {
+  await offsetsOf("second open", client, group, ids);
+  await client.send("group with an open transaction is deleted", DeleteGroups, {
     groupsNames: [group],
   });
   await one.finish("second aborts", false);
-  await offsetsOf("aborted", peer, group, ids);
-  await one.addOffsets("third: add", peer.own("third"));
-  await one.commitOffset("third: commit", peer.own("third"), [TOPIC_B, 0, 3]);
-  await peer.ask("third: plain commit of the same", OffsetCommit, {
-    groupId: peer.own("third"),
-    topics: committed(9, ids, { [TOPIC_B]: [{ partition: 0, offset: 8 }] }),
-  }, { version: 9 });
-  await one.finish("third commits", true);
-  await offsetsOf("third", peer, peer.own("third"), ids);
+  await offsetsOf("aborted", client, group, ids);
+  await interleavedCommit(client, one, ids);
 }
 
-async function several(peer: Peer, one: TransactionalProducer, groupId: string): Promise<void> {
+/** A plain commit writes to a partition that has a pending transactional offset. */
+async function interleavedCommit(
+  client: ScenarioClient,
+  one: TransactionalProducer,
+  ids: ReadonlyMap<string, string>,
+): Promise<void> {
+  await one.addOffsets("third: add", client.unique("third"));
+  await one.commitOffset("third: commit", client.unique("third"), [TOPIC_B, 0, 3]);
+  await client.send("third: plain commit of the same", OffsetCommit, {
+    groupId: client.unique("third"),
+    topics: commitTopics(9, ids, { [TOPIC_B]: [{ partition: 0, offset: 8 }] }),
+  }, { version: 9 });
+  await one.finish("third commits", true);
+  await offsetsOf("third", client, client.unique("third"), ids);
+}
+
+async function several(
+  client: ScenarioClient,
+  one: TransactionalProducer,
+  groupId: string,
+): Promise<void> {
   const offset = (partitionIndex: number, committedMetadata: string | null = "") => ({
     partitionIndex,
     committedOffset: 3,
     committedMetadata,
-    ...(peer.level < 2 ? {} : { committedLeaderEpoch: 0 }),
+    ...(client.level < 2 ? {} : { committedLeaderEpoch: 0 }),
   });
-  const ask = (label: string, topics: { name: string; partitions: object[] }[]) =>
-    peer.ask(`several: ${label}`, TxnOffsetCommit, { ...one.identity, groupId, topics } as never);
-  await ask("no topics", []);
-  await ask("no partitions", [{ name: TOPIC_A, partitions: [] }]);
-  await ask("two topics", [
+  const send = (label: string, topics: { name: string; partitions: object[] }[]) =>
+    client.send(
+      `several: ${label}`,
+      TxnOffsetCommit,
+      { ...one.identity, groupId, topics } as never,
+    );
+  await send("no topics", []);
+  await send("no partitions", [{ name: TOPIC_A, partitions: [] }]);
+  await send("two topics", [
     { name: TOPIC_A, partitions: [offset(2), offset(3, null)] },
     { name: TOPIC_B, partitions: [offset(1, "m")] },
   ]);
-  await ask("valid and invalid", [
+  await send("valid and invalid", [
     { name: TOPIC_A, partitions: [offset(2, "m".repeat(5_000)), offset(3, "n")] },
     { name: "transactions-none", partitions: [offset(0)] },
   ]);
-  await ask("partition twice", [{ name: TOPIC_A, partitions: [offset(2, "a"), offset(2, "b")] }]);
+  await send("partition twice", [{ name: TOPIC_A, partitions: [offset(2, "a"), offset(2, "b")] }]);
 }
 
 /** Transactional commits from members and non-members of a group. */
-async function members(peer: Peer): Promise<void> {
-  const group = peer.own("group");
-  const member = await settleAlone(peer, "member", group);
-  const one = new TransactionalProducer(peer, "one", peer.own("one"));
+async function members(client: ScenarioClient): Promise<void> {
+  const group = client.unique("group");
+  const member = await settleAlone(client, "member", group);
+  const one = new TransactionalProducer(client, "one", client.unique("one"));
   await one.init("init");
-  if (peer.level < BUMP_LEVEL) await one.addOffsets("add", group);
+  if (client.level < BUMP_LEVEL) await one.addOffsets("add", group);
   const { memberId, generationId } = member;
   const at = [TOPIC_A, 0, 1] as const;
   await one.commitOffset("without member fields", group, at);
-  if (peer.level >= MEMBER_LEVEL) {
+  if (client.level >= MEMBER_LEVEL) {
     for (const [name, generation] of around(generationId, -1)) {
       await one.commitOffset(`generation ${name}`, group, at, {
         memberId,
@@ -160,17 +177,17 @@ async function members(peer: Peer): Promise<void> {
       generationId,
       groupInstanceId: "i",
     });
-    const none = peer.own("none");
-    if (peer.level < BUMP_LEVEL) await one.addOffsets("add unknown group", none);
+    const none = client.unique("none");
+    if (client.level < BUMP_LEVEL) await one.addOffsets("add unknown group", none);
     await one.commitOffset("unknown group, as a member", none, at, { memberId, generationId });
   }
   await one.finish("commits", true);
-  const ids = new Map([[TOPIC_A, await peer.target.topicId(TOPIC_A)]]);
-  await offsetsOf("committed", peer, group, ids);
+  const ids = new Map([[TOPIC_A, await client.target.topicId(TOPIC_A)]]);
+  await offsetsOf("committed", client, group, ids);
   await member.leave("leaves");
 }
 
-export const OFFSETS: readonly Conversation[] = [
-  { title: "offsets", levels: LEVELS, talk: commits },
-  { title: "members", levels: SOME_LEVELS, talk: members },
+export const OFFSETS: readonly Scenario[] = [
+  { title: "offsets", levels: LEVELS, run: commits },
+  { title: "members", levels: SOME_LEVELS, run: members },
 ];

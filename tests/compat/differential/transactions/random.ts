@@ -9,9 +9,9 @@ import { AddOffsetsToTxn } from "../../../../protocol/messages/25_add_offsets_to
 import { EndTxn } from "../../../../protocol/messages/26_end_txn.ts";
 import { TxnOffsetCommit } from "../../../../protocol/messages/28_txn_offset_commit.ts";
 import type { Api } from "../../../../protocol/schema/schema.ts";
-import type { Conversation, Peer } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../conversation.ts";
 import { LATEST } from "../groups/levels.ts";
-import { Drawer, type OwnValues } from "../cases/random.ts";
+import { type ApiValues, RequestGenerator } from "../cases/random.ts";
 import { versionsOf } from "../target.ts";
 import { TOPIC_A, TOPIC_B } from "./setup.ts";
 import { TransactionalProducer } from "./transactional_producer.ts";
@@ -32,7 +32,7 @@ function values(
   idle: TransactionalProducer,
   none: string,
   groups: readonly string[],
-): OwnValues {
+): ApiValues {
   const ids = [open.transactionalId, open.transactionalId, idle.transactionalId, none, ""];
   const topics = [TOPIC_A, TOPIC_A, TOPIC_B, "transactions-none"];
   const all = {
@@ -70,19 +70,25 @@ function values(
   };
 }
 
-async function round(peer: Peer, number: number, drawer: Drawer): Promise<void> {
-  const open = new TransactionalProducer(peer, `open ${number}`, peer.own(`open ${number}`));
-  const idle = new TransactionalProducer(peer, `idle ${number}`, peer.own(`idle ${number}`));
-  const groups = [peer.own(`group ${number}`), peer.own(`other ${number}`), ""];
+async function round(
+  client: ScenarioClient,
+  number: number,
+  generator: RequestGenerator,
+): Promise<void> {
+  const open = new TransactionalProducer(client, `open ${number}`, client.unique(`open ${number}`));
+  const idle = new TransactionalProducer(client, `idle ${number}`, client.unique(`idle ${number}`));
+  const groups = [client.unique(`group ${number}`), client.unique(`other ${number}`), ""];
   await open.init("init");
   await idle.init("init");
-  drawer.ownValues = values(open, idle, peer.own(`none ${number}`), groups);
+  generator.apiValues = values(open, idle, client.unique(`none ${number}`), groups);
   for (const api of APIS) {
     for (const version of versionsOf(api)) {
       for (let i = 0; i < REQUESTS_PER_VERSION; i++) {
-        const body = drawer.fields(api.name, api.request.fields, version);
-        if (api.key === AddPartitionsToTxn.key) body.transactions = apart(body.transactions);
-        await peer.ask(`random ${number}`, api, body, { version });
+        const body = generator.fields(api.name, api.request.fields, version);
+        if (api.key === AddPartitionsToTxn.key) {
+          body.transactions = withoutDuplicates(body.transactions);
+        }
+        await client.send(`random ${number}`, api, body, { version });
         // Otherwise a commit or abort might still be in progress when the next request arrives.
         await open.settle("settled");
         await idle.settle("settled");
@@ -95,17 +101,17 @@ async function round(peer: Peer, number: number, drawer: Drawer): Promise<void> 
  * Removes duplicate transactional ids, because the transactions in a request are handled in any
  * order.
  */
-function apart(transactions: unknown): unknown {
+function withoutDuplicates(transactions: unknown): unknown {
   if (!Array.isArray(transactions)) return transactions;
   const ids = transactions.map(({ transactionalId }) => transactionalId);
   return transactions.filter((_, i) => ids.indexOf(ids[i]) === i);
 }
 
-async function rounds(peer: Peer): Promise<void> {
-  const drawer = new Drawer([]);
-  for (let number = 0; number < ROUNDS; number++) await round(peer, number, drawer);
+async function rounds(client: ScenarioClient): Promise<void> {
+  const generator = new RequestGenerator([]);
+  for (let number = 0; number < ROUNDS; number++) await round(client, number, generator);
 }
 
-export const TRANSACTIONS_AT_RANDOM: readonly Conversation[] = [
-  { title: "transactions at random", levels: LATEST, talk: rounds },
+export const RANDOM_TRANSACTIONS: readonly Scenario[] = [
+  { title: "transactions at random", levels: LATEST, run: rounds },
 ];

@@ -64,9 +64,9 @@ export async function untilLevel(target: Target, feature: string, level: number)
 
 /** Finalizes a feature level and waits until the broker reports it. */
 export async function setLevel(target: Target, feature: string, level: number): Promise<void> {
-  const present = (await finalizedLevels(target)).get(feature) ?? 0;
-  if (present === level) return;
-  const upgradeType = level > present ? UPGRADE : SAFE_DOWNGRADE;
+  const current = (await finalizedLevels(target)).get(feature) ?? 0;
+  if (current === level) return;
+  const upgradeType = level > current ? UPGRADE : SAFE_DOWNGRADE;
   const { errorCode, errorMessage } = await target.get(UpdateFeatures, 2, {
     featureUpdates: [{ feature, maxVersionLevel: level, upgradeType }],
   });

@@ -12,7 +12,7 @@ import { DescribeTransactions } from "../../../../protocol/messages/65_describe_
 import type { BatchOptions } from "../../../../protocol/records/builder.ts";
 import type { Draft } from "../../../../protocol/schema/schema.ts";
 import { someBatch } from "../batches.ts";
-import type { Peer } from "../conversation.ts";
+import type { ScenarioClient } from "../conversation.ts";
 
 export const TIMEOUT_MS = 60_000;
 
@@ -53,7 +53,11 @@ export class TransactionalProducer {
   producerEpoch = -1;
   private readonly sequences = new Map<string, number>();
 
-  constructor(readonly peer: Peer, readonly name: string, public transactionalId: string) {}
+  constructor(
+    readonly client: ScenarioClient,
+    readonly name: string,
+    public transactionalId: string,
+  ) {}
 
   get identity(): Identity {
     const { transactionalId, producerId, producerEpoch } = this;
@@ -69,7 +73,7 @@ export class TransactionalProducer {
     return `${this.name}: ${label}`;
   }
 
-  private take({ producerId, producerEpoch }: { producerId: number; producerEpoch: number }) {
+  private update({ producerId, producerEpoch }: { producerId: number; producerEpoch: number }) {
     this.producerId = producerId;
     this.producerEpoch = producerEpoch;
     this.sequences.clear();
@@ -82,35 +86,35 @@ export class TransactionalProducer {
   ): Promise<number> {
     const { transactionalId } = this;
     const body = { transactionalId, transactionTimeoutMs: TIMEOUT_MS, ...rest };
-    const answer = await this.peer.ask(this.label(label), InitProducerId, body);
-    if (answer.errorCode === 0) this.take(answer);
-    return answer.errorCode;
+    const response = await this.client.send(this.label(label), InitProducerId, body);
+    if (response.errorCode === 0) this.update(response);
+    return response.errorCode;
   }
 
   /** Like `init`, but retries while a transaction is completing. */
-  async initAtLast(label: string): Promise<void> {
+  async initWithRetries(label: string): Promise<void> {
     const { transactionalId } = this;
     const body = { transactionalId, transactionTimeoutMs: TIMEOUT_MS };
-    const answer = await this.peer.until(
+    const response = await this.client.until(
       this.label(label),
       InitProducerId,
       body,
       ({ errorCode }) => errorCode === 0,
     );
-    this.take(answer);
+    this.update(response);
   }
 
   /** Sends AddPartitionsToTxn. */
   async add(label: string, partitions: Partitions, as = this.identity, verifyOnly = false) {
-    await this.peer.ask(
+    await this.client.send(
       this.label(label),
       AddPartitionsToTxn,
-      adding(this.peer.level, [{ ...as, verifyOnly, partitions }]),
+      addPartitionsRequest(this.client.level, [{ ...as, verifyOnly, partitions }]),
     );
   }
 
   async addOffsets(label: string, groupId: string, as = this.identity): Promise<void> {
-    await this.peer.ask(this.label(label), AddOffsetsToTxn, { ...as, groupId });
+    await this.client.send(this.label(label), AddOffsetsToTxn, { ...as, groupId });
   }
 
   /** Sends TxnOffsetCommit for one partition. */
@@ -120,9 +124,9 @@ export class TransactionalProducer {
     [topic, partition, offset]: readonly [string, number, number],
     { as = this.identity, ...member }: CommitDraft & { as?: Identity } = {},
   ): Promise<void> {
-    await this.peer.ask(this.label(label), TxnOffsetCommit, {
+    await this.client.send(this.label(label), TxnOffsetCommit, {
       ...as,
-      ...(this.peer.level < 3 ? {} : member),
+      ...(this.client.level < 3 ? {} : member),
       groupId,
       topics: [{
         name: topic,
@@ -137,7 +141,7 @@ export class TransactionalProducer {
 
   /** The Produce version that a client at this level uses. */
   get produceVersion(): number {
-    return this.peer.level >= BUMP_LEVEL ? BUMP_PRODUCE_VERSION : PRODUCE_VERSION;
+    return this.client.level >= BUMP_LEVEL ? BUMP_PRODUCE_VERSION : PRODUCE_VERSION;
   }
 
   /** Produces a batch of two records, by default with the partition's next sequence number. */
@@ -159,7 +163,7 @@ export class TransactionalProducer {
       baseSequence,
       ...options,
     });
-    const answer = await this.peer.ask(
+    const response = await this.client.send(
       this.label(label),
       Produce,
       {
@@ -170,13 +174,13 @@ export class TransactionalProducer {
       },
       { version },
     );
-    const code = answer.responses[0]?.partitionResponses[0]?.errorCode;
+    const code = response.responses[0]?.partitionResponses[0]?.errorCode;
     if (code === 0) this.sequences.set(key, baseSequence + 2);
   }
 
   /** Produces to partitions, first adding them to the transaction if the level requires it. */
   async write(label: string, partitions: Partitions): Promise<void> {
-    if (this.peer.level < BUMP_LEVEL) await this.add(`${label}: add`, partitions);
+    if (this.client.level < BUMP_LEVEL) await this.add(`${label}: add`, partitions);
     for (const [topic, indexes] of Object.entries(partitions)) {
       for (const index of indexes) await this.produce(`${label}: ${index}`, topic, index);
     }
@@ -184,15 +188,15 @@ export class TransactionalProducer {
 
   /** Sends EndTxn and adopts the returned id and epoch. Returns the error code. */
   async end(label: string, committed: boolean, as = this.identity): Promise<number> {
-    const answer = await this.peer.ask(this.label(label), EndTxn, { ...as, committed });
-    const { errorCode, producerId } = answer;
-    if (errorCode === 0 && producerId >= 0) this.take(answer);
+    const response = await this.client.send(this.label(label), EndTxn, { ...as, committed });
+    const { errorCode, producerId } = response;
+    if (errorCode === 0 && producerId >= 0) this.update(response);
     return errorCode;
   }
 
   /** Waits until no commit or abort is in progress, and saves the transaction's state. */
   async settle(label: string): Promise<void> {
-    await this.peer.until(
+    await this.client.until(
       this.label(label),
       DescribeTransactions,
       { transactionalIds: [this.transactionalId] },
@@ -202,7 +206,7 @@ export class TransactionalProducer {
 
   /** Like `settle`, but waits until the transaction is complete. */
   async untilClosed(label: string): Promise<void> {
-    await this.peer.until(
+    await this.client.until(
       this.label(label),
       DescribeTransactions,
       { transactionalIds: [this.transactionalId] },
@@ -223,7 +227,7 @@ export interface Addition extends Identity {
 }
 
 /** Builds an AddPartitionsToTxn request. Versions below 4 include only the first transaction. */
-export function adding(
+export function addPartitionsRequest(
   level: number,
   additions: readonly Addition[],
 ): Draft<typeof AddPartitionsToTxn["request"]> {
