@@ -6,7 +6,7 @@ import { JoinGroup } from "../../../../protocol/messages/11_join_group.ts";
 import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups.ts";
 import { ListGroups } from "../../../../protocol/messages/16_list_groups.ts";
 import { DeleteGroups } from "../../../../protocol/messages/42_delete_groups.ts";
-import type { Scenario, ScenarioClient } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../scenario.ts";
 import {
   ClassicMember,
   joinRequest,

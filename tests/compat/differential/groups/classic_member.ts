@@ -4,7 +4,7 @@ import { Heartbeat, type HeartbeatRequest } from "../../../../protocol/messages/
 import { LeaveGroup } from "../../../../protocol/messages/13_leave_group.ts";
 import { SyncGroup, type SyncGroupRequest } from "../../../../protocol/messages/14_sync_group.ts";
 import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups.ts";
-import type { ScenarioClient, SendOptions } from "../conversation.ts";
+import type { ScenarioClient, SendOptions } from "../scenario.ts";
 import { subscription } from "./requests.ts";
 
 type Fields<T> = Partial<Omit<T, "unknownTaggedFields">>;

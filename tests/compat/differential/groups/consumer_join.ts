@@ -3,7 +3,7 @@ import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups
 import { ListGroups } from "../../../../protocol/messages/16_list_groups.ts";
 import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
 import { ConsumerGroupDescribe } from "../../../../protocol/messages/69_consumer_group_describe.ts";
-import type { Scenario, ScenarioClient } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../scenario.ts";
 import { UNKNOWN_ID } from "../target.ts";
 import { settleAlone } from "./classic_member.ts";
 import { ConsumerMember, describe, firstHeartbeat } from "./consumer_member.ts";

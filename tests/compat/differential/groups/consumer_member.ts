@@ -5,7 +5,7 @@ import {
 } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
 import { ConsumerGroupDescribe } from "../../../../protocol/messages/69_consumer_group_describe.ts";
 import { pause } from "../../../support/pause.ts";
-import type { ScenarioClient, SendOptions } from "../conversation.ts";
+import type { ScenarioClient, SendOptions } from "../scenario.ts";
 import { TOPIC_A } from "./setup.ts";
 
 type Fields = Partial<Omit<ConsumerGroupHeartbeatRequest, "unknownTaggedFields">>;

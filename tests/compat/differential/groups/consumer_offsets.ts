@@ -3,7 +3,7 @@ import { OffsetCommit } from "../../../../protocol/messages/08_offset_commit.ts"
 import { OffsetFetch } from "../../../../protocol/messages/09_offset_fetch.ts";
 import { DeleteGroups } from "../../../../protocol/messages/42_delete_groups.ts";
 import { OffsetDelete } from "../../../../protocol/messages/47_offset_delete.ts";
-import type { Scenario, ScenarioClient } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../scenario.ts";
 import { ConsumerMember, describe, settle } from "./consumer_member.ts";
 import { COMMIT_LEVELS, FETCH_LEVELS, LATEST } from "./levels.ts";
 import { around, commitTopics, type FetchDraft, offsetFetchRequest } from "./requests.ts";

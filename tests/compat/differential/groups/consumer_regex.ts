@@ -1,6 +1,6 @@
 /** Subscriptions by regular expression (RE2), which require version 1 of ConsumerGroupHeartbeat. */
 import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
-import type { Scenario, ScenarioClient } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../scenario.ts";
 import {
   ConsumerMember,
   describe,

@@ -4,7 +4,7 @@
  */
 import { LeaveGroup } from "../../../../protocol/messages/13_leave_group.ts";
 import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
-import type { Scenario, ScenarioClient } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../scenario.ts";
 import { ConsumerMember, describe, firstHeartbeat, settle } from "./consumer_member.ts";
 import { CONSUMER_LEVELS, LATEST } from "./levels.ts";
 import { TOPIC_A, TOPIC_B } from "./setup.ts";

@@ -4,7 +4,7 @@ import { DescribeConfigs } from "../../../../protocol/messages/32_describe_confi
 import { IncrementalAlterConfigs } from "../../../../protocol/messages/44_incremental_alter_configs.ts";
 import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
 import { ListConfigResources } from "../../../../protocol/messages/74_list_config_resources.ts";
-import type { Scenario, ScenarioClient } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../scenario.ts";
 import { settleAlone } from "./classic_member.ts";
 import { ConsumerMember, describe } from "./consumer_member.ts";
 import { LATEST } from "./levels.ts";

@@ -5,7 +5,7 @@ import { JoinGroup } from "../../../../protocol/messages/11_join_group.ts";
 import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups.ts";
 import { ListGroups } from "../../../../protocol/messages/16_list_groups.ts";
 import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
-import type { Scenario, ScenarioClient } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../scenario.ts";
 import {
   ClassicMember,
   joinRequest,

@@ -1,15 +1,15 @@
 /** The suites of group scenarios. */
-import { runScenarios, type Scenario } from "../conversation.ts";
+import { runScenarios, type Scenario } from "../scenario.ts";
 import type { Target } from "../target.ts";
 import { deleteTopics } from "../topics_setup.ts";
 import { CLASSIC_ADMIN } from "./classic_admin.ts";
 import { CLASSIC_JOIN } from "./classic_join.ts";
-import { CLASSIC_REBALANCES } from "./classic_rounds.ts";
+import { CLASSIC_REBALANCES } from "./classic_rebalances.ts";
 import { CLASSIC_STATIC } from "./classic_static.ts";
 import { CONSUMER_JOIN } from "./consumer_join.ts";
 import { CONSUMER_OFFSETS } from "./consumer_offsets.ts";
 import { CONSUMER_REGEX } from "./consumer_regex.ts";
-import { CONSUMER_REBALANCES } from "./consumer_rounds.ts";
+import { CONSUMER_REBALANCES } from "./consumer_rebalances.ts";
 import { CONSUMER_STATIC } from "./consumer_static.ts";
 import { GROUP_CONFIGS } from "./group_configs.ts";
 import { MIGRATIONS } from "./migrations.ts";

@@ -3,7 +3,7 @@ import { OffsetCommit } from "../../../../protocol/messages/08_offset_commit.ts"
 import { OffsetFetch } from "../../../../protocol/messages/09_offset_fetch.ts";
 import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups.ts";
 import { DeleteGroups } from "../../../../protocol/messages/42_delete_groups.ts";
-import type { Scenario, ScenarioClient } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../scenario.ts";
 import { ClassicMember, settleAlone, untilState } from "./classic_member.ts";
 import { COMMIT_LEVELS, LATEST } from "./levels.ts";
 import { around, commitTopics, type OffsetDraft, offsetFetchRequest } from "./requests.ts";

@@ -4,7 +4,7 @@ import { OffsetFetch } from "../../../../protocol/messages/09_offset_fetch.ts";
 import { JoinGroup } from "../../../../protocol/messages/11_join_group.ts";
 import { DeleteGroups } from "../../../../protocol/messages/42_delete_groups.ts";
 import { OffsetDelete } from "../../../../protocol/messages/47_offset_delete.ts";
-import type { Scenario, ScenarioClient } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../scenario.ts";
 import { deleteTopics } from "../topics_setup.ts";
 import {
   ClassicMember,

@@ -17,7 +17,7 @@ import { OffsetDelete } from "../../../../protocol/messages/47_offset_delete.ts"
 import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
 import { ConsumerGroupDescribe } from "../../../../protocol/messages/69_consumer_group_describe.ts";
 import type { Api } from "../../../../protocol/schema/schema.ts";
-import type { Scenario, ScenarioClient } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../scenario.ts";
 import { type ApiValues, RequestGenerator } from "../cases/random.ts";
 import { versionsOf } from "../target.ts";
 import { settleAlone, SOME_METADATA } from "./classic_member.ts";

@@ -2,7 +2,7 @@
 import { JoinGroup } from "../../../../protocol/messages/11_join_group.ts";
 import { ConsumerGroupDescribe } from "../../../../protocol/messages/69_consumer_group_describe.ts";
 import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
-import type { Scenario, ScenarioClient } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../scenario.ts";
 import {
   ClassicMember,
   joinRequest,

@@ -8,8 +8,8 @@ import {
   handshake,
   pause,
   type Step,
-} from "./login_steps.ts";
-import { bearerToken, GOOD } from "./login_messages.ts";
+} from "./sasl_steps.ts";
+import { bearerToken, GOOD } from "./sasl_messages.ts";
 import { passwordOf } from "./setup.ts";
 
 /** Lifetime of a session that the test lets expire, in seconds. */

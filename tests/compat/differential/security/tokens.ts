@@ -15,7 +15,7 @@ import type { AclDraft } from "../../../../security/testing/acls.ts";
 import { until } from "../dynamic_configs.ts";
 import { type Target, TIMEOUT_MS } from "../target.ts";
 import { AclRounds } from "./acl_rounds.ts";
-import { authenticateWith, getPrincipal, getTopicCount } from "./login_steps.ts";
+import { authenticateWith, getPrincipal, getTopicCount } from "./sasl_steps.ts";
 import { asUser, type User } from "./setup.ts";
 
 const HOUR_MS = 3_600_000;

@@ -2,7 +2,7 @@
 import { DescribeProducers } from "../../../../protocol/messages/61_describe_producers.ts";
 import { DescribeTransactions } from "../../../../protocol/messages/65_describe_transactions.ts";
 import { ListTransactions } from "../../../../protocol/messages/66_list_transactions.ts";
-import type { Scenario, ScenarioClient } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../scenario.ts";
 import { versionsOf } from "../target.ts";
 import { TOPIC_A, TOPIC_B } from "./setup.ts";
 import { BUMP_LEVEL, SOME_LEVELS, TransactionalProducer } from "./transactional_producer.ts";

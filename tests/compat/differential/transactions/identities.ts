@@ -1,7 +1,7 @@
 /** Producer ids, epochs and fencing in InitProducerId, AddPartitionsToTxn and EndTxn. */
 import { AddPartitionsToTxn } from "../../../../protocol/messages/24_add_partitions_to_txn.ts";
 import { InitProducerId } from "../../../../protocol/messages/22_init_producer_id.ts";
-import type { Scenario, ScenarioClient } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../scenario.ts";
 import { around } from "../groups/requests.ts";
 import { TOPIC_A, TOPIC_B } from "./setup.ts";
 import { addPartitionsRequest, LEVELS, TransactionalProducer } from "./transactional_producer.ts";

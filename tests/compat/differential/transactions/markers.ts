@@ -2,7 +2,7 @@
 import { WriteTxnMarkers } from "../../../../protocol/messages/27_write_txn_markers.ts";
 import { Fetch } from "../../../../protocol/messages/01_fetch.ts";
 import { DescribeProducers } from "../../../../protocol/messages/61_describe_producers.ts";
-import type { Scenario, ScenarioClient } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../scenario.ts";
 import { around } from "../groups/requests.ts";
 import { BUMP_LEVEL, type Partitions, TransactionalProducer } from "./transactional_producer.ts";
 

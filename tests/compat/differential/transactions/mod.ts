@@ -1,5 +1,5 @@
 /** Transaction scenarios, run at every `transaction.version`. */
-import { runScenarios, type Scenario } from "../conversation.ts";
+import { runScenarios, type Scenario } from "../scenario.ts";
 import { untilCoordinating } from "../groups/setup.ts";
 import type { Target } from "../target.ts";
 import { createTopic, deleteTopics } from "../topics_setup.ts";

@@ -9,7 +9,7 @@ import { DeleteGroups } from "../../../../protocol/messages/42_delete_groups.ts"
 import { TxnOffsetCommit } from "../../../../protocol/messages/28_txn_offset_commit.ts";
 import { settleAlone } from "../groups/classic_member.ts";
 import { around, commitTopics, offsetFetchRequest } from "../groups/requests.ts";
-import type { Scenario, ScenarioClient } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../scenario.ts";
 import { versionsOf } from "../target.ts";
 import { TOPIC_A, TOPIC_B } from "./setup.ts";
 import {

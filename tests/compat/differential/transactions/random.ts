@@ -9,7 +9,7 @@ import { AddOffsetsToTxn } from "../../../../protocol/messages/25_add_offsets_to
 import { EndTxn } from "../../../../protocol/messages/26_end_txn.ts";
 import { TxnOffsetCommit } from "../../../../protocol/messages/28_txn_offset_commit.ts";
 import type { Api } from "../../../../protocol/schema/schema.ts";
-import type { Scenario, ScenarioClient } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../scenario.ts";
 import { LATEST } from "../groups/levels.ts";
 import { type ApiValues, RequestGenerator } from "../cases/random.ts";
 import { versionsOf } from "../target.ts";

@@ -12,7 +12,7 @@ import { DescribeTransactions } from "../../../../protocol/messages/65_describe_
 import type { BatchOptions } from "../../../../protocol/records/builder.ts";
 import type { Draft } from "../../../../protocol/schema/schema.ts";
 import { someBatch } from "../batches.ts";
-import type { ScenarioClient } from "../conversation.ts";
+import type { ScenarioClient } from "../scenario.ts";
 
 export const TIMEOUT_MS = 60_000;
 

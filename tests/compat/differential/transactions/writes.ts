@@ -6,7 +6,7 @@ import { DeleteRecords } from "../../../../protocol/messages/21_delete_records.t
 import { DescribeProducers } from "../../../../protocol/messages/61_describe_producers.ts";
 import type { BatchOptions } from "../../../../protocol/records/builder.ts";
 import { BASE_TIME, join, someBatch } from "../batches.ts";
-import type { Scenario, ScenarioClient } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../scenario.ts";
 import { around } from "../groups/requests.ts";
 import { UNKNOWN_ID, versionsOf } from "../target.ts";
 import { BUMP_LEVEL, LEVELS, TransactionalProducer } from "./transactional_producer.ts";

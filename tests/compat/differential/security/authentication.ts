@@ -16,10 +16,10 @@ import {
   getTopicCount,
   handshake,
   type Step,
-} from "./login_steps.ts";
-import { legacyAuthentication } from "./old_logins.ts";
+} from "./sasl_steps.ts";
+import { legacyAuthentication } from "./legacy_authentication.ts";
 import { sessionCases } from "./sessions.ts";
-import { bearerMessages, bytesOf, GOOD, PLAIN, PROOFS, SCRAM } from "./login_messages.ts";
+import { bearerMessages, bytesOf, GOOD, PLAIN, PROOFS, SCRAM } from "./sasl_messages.ts";
 import { asUser, passwordOf } from "./setup.ts";
 
 /** Sends a valid client-first message, then the given client-final message. */

@@ -2,7 +2,7 @@
  * Consumer groups with several members: how partitions are revoked and reassigned, epoch by epoch.
  */
 import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
-import type { Scenario, ScenarioClient } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../scenario.ts";
 import { UNKNOWN_ID } from "../target.ts";
 import { deleteTopics } from "../topics_setup.ts";
 import { ConsumerMember, describe, settle } from "./consumer_member.ts";

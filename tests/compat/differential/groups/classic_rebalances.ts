@@ -7,7 +7,7 @@ import { Heartbeat } from "../../../../protocol/messages/12_heartbeat.ts";
 import { LeaveGroup } from "../../../../protocol/messages/13_leave_group.ts";
 import { SyncGroup } from "../../../../protocol/messages/14_sync_group.ts";
 import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups.ts";
-import type { Scenario, ScenarioClient } from "../conversation.ts";
+import type { Scenario, ScenarioClient } from "../scenario.ts";
 import {
   ClassicMember,
   joinRequest,

@@ -8,7 +8,7 @@ import { encodeFrame } from "../../../../peers/frames.ts";
 import { Metadata } from "../../../../protocol/messages/03_metadata.ts";
 import { SaslHandshake } from "../../../../protocol/messages/17_sasl_handshake.ts";
 import type { Api, Draft, Fields, Message } from "../../../../protocol/schema/schema.ts";
-import { bytesOf } from "./login_messages.ts";
+import { bytesOf } from "./sasl_messages.ts";
 
 const LENGTH_BYTES = 4;
 const CLOSED = "(connection closed)";

@@ -10,7 +10,7 @@ import { CreateDelegationToken } from "../../../../protocol/messages/38_create_d
 import { systemRandom } from "../../../../lib/random.ts";
 import { type ClientLogin, logInAt } from "../../../../security/sasl/client_login.ts";
 import { LoginRefusedError } from "../../../../security/sasl/exchange.ts";
-import { bytesOf } from "./login_messages.ts";
+import { bytesOf } from "./sasl_messages.ts";
 
 /** One client step. Returns a summary of the response. */
 export type Step = (connection: ClientConnection) => Promise<Json>;

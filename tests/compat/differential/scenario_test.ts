@@ -7,7 +7,7 @@ import { assertEquals } from "../../../lib/testing/assert.ts";
 import { JoinGroup } from "../../../protocol/messages/11_join_group.ts";
 import { Heartbeat } from "../../../protocol/messages/12_heartbeat.ts";
 import { ListGroups } from "../../../protocol/messages/16_list_groups.ts";
-import { runScenarios, type Scenario } from "./conversation.ts";
+import { runScenarios, type Scenario } from "./scenario.ts";
 import { compareResponses } from "./report.ts";
 import { type SavedResponse, Target } from "./target.ts";
 
