@@ -4,11 +4,31 @@ import type { MetricsText } from "./metrics_text.ts";
 
 export type MetricType = "counter" | "gauge" | "summary" | "histogram";
 
-export interface Family {
+/** The static declaration of a family. The metrics reference is generated from these. */
+export interface Descriptor {
   /** A counter's name includes the `_total` suffix. */
   readonly name: string;
   readonly type: MetricType;
   readonly help: string;
+  /** Does not include `le` of histograms and `quantile` of summaries. */
+  readonly labelNames: readonly string[];
+}
+
+const declare =
+  (type: MetricType) =>
+  (name: string, help: string, labelNames: readonly string[] = []): Descriptor => ({
+    name,
+    type,
+    help,
+    labelNames,
+  });
+
+export const counter = declare("counter");
+export const gauge = declare("gauge");
+export const summary = declare("summary");
+export const histogram = declare("histogram");
+
+export interface Family extends Descriptor {
   /** An upper bound on the number of series. */
   readonly count: number;
   /** Writes the series incrementally. */
@@ -37,16 +57,9 @@ export function labels(values: Readonly<Record<string, string | number>>): strin
   return text === "" ? "" : `${text}}`;
 }
 
-type Descriptor = Pick<Family, "name" | "type" | "help">;
-
-/** Creates a family with one unlabeled series. */
-export function single(
-  type: "counter" | "gauge",
-  name: string,
-  help: string,
-  value: number,
-): Family {
-  return rows({ type, name, help }, [value], () => "", (each) => each);
+/** Creates a family with one unlabeled series, or with none if the value is null. */
+export function single(descriptor: Descriptor, value: number | null): Family {
+  return rows(descriptor, value === null ? [] : [value], () => "", (each) => each);
 }
 
 /** Creates a family with one series per row, skipping rows whose value is null. */

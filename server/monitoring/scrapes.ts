@@ -1,7 +1,7 @@
 /** Builds the `/metrics` response, with the most important families first. */
 import { OneAtATime } from "../../lib/async/serial_queue.ts";
 import type { Pacer, Steps } from "../../lib/async/pacer.ts";
-import { type Family, labels, rows } from "../../metrics/family.ts";
+import { type Family, gauge, labels, rows, single } from "../../metrics/family.ts";
 import { MetricsText, type TextFormat } from "../../metrics/metrics_text.ts";
 import { SeriesRoom } from "../../metrics/series_room.ts";
 import {
@@ -20,6 +20,18 @@ import { telemetryFamilies } from "./families/telemetry.ts";
 import { topicFamilies, trafficFamilies } from "./families/topics.ts";
 import type { NodeView } from "./node_view.ts";
 import { EVERYTHING, type Selection } from "./selection.ts";
+
+export const SCRAPE_METRICS = {
+  omitted: gauge(
+    "takhin_metrics_series_left_out",
+    "Number of series omitted because of takhin.metrics.series.max, by family.",
+    ["family"],
+  ),
+  restricted: gauge(
+    "takhin_metrics_restricted",
+    "1 if series of topics and groups are omitted because the caller may not describe the cluster.",
+  ),
+};
 
 /** How long a full scrape is cached. */
 const CACHE_MS = 1_000;
@@ -119,11 +131,7 @@ function* writeAll(text: MetricsText, families: readonly Family[]): Steps<void> 
 
 function omittedFamily(families: readonly Family[]): Family {
   return rows(
-    {
-      name: "takhin_metrics_series_left_out",
-      type: "gauge",
-      help: "Number of series omitted because of takhin.metrics.series.max, by family.",
-    },
+    SCRAPE_METRICS.omitted,
     families,
     ({ name }) => labels({ family: name }),
     ({ count }) => count,
@@ -131,15 +139,5 @@ function omittedFamily(families: readonly Family[]): Family {
 }
 
 function restrictedFamily({ showsNames }: Selection): Family {
-  return rows(
-    {
-      name: "takhin_metrics_restricted",
-      type: "gauge",
-      help:
-        "1 if series of topics and groups are omitted because the caller may not describe the cluster.",
-    },
-    [showsNames ? 0 : 1],
-    () => labels({}),
-    (value) => value,
-  );
+  return single(SCRAPE_METRICS.restricted, showsNames ? 0 : 1);
 }

@@ -1,12 +1,90 @@
 /** Metrics of the controller, the metadata quorum, and this node's replicas. */
 import { isActive, type MetadataImage, NO_LEADER } from "../../../cluster/image/metadata_image.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
-import { type Family, labels, rows, single } from "../../../metrics/family.ts";
+import { counter, type Family, gauge, labels, rows, single } from "../../../metrics/family.ts";
 import { countLedPartitions } from "../leader_partitions.ts";
 import type { NodeView } from "../node_view.ts";
 
-const gauge = (name: string, help: string, value: number) => single("gauge", name, help, value);
-const counter = (name: string, help: string, value: number) => single("counter", name, help, value);
+const CONTROLLER = "kafka_controller_kafkacontroller_";
+const RAFT = "kafka_server_raftmetrics_";
+const REPLICA_MANAGER = "kafka_server_replicamanager_";
+
+export const CONTROLLER_METRICS = {
+  isActive: gauge(`${CONTROLLER}activecontrollercount`, "1 if this node is the active controller."),
+  offline: gauge(`${CONTROLLER}offlinepartitionscount`, "Number of partitions without a leader."),
+  topics: gauge(`${CONTROLLER}globaltopiccount`, "Number of topics in the cluster."),
+  partitions: gauge(`${CONTROLLER}globalpartitioncount`, "Number of partitions in the cluster."),
+  unfenced: gauge(`${CONTROLLER}activebrokercount`, "Number of unfenced brokers."),
+  fenced: gauge(`${CONTROLLER}fencedbrokercount`, "Number of fenced brokers."),
+  imbalanced: gauge(
+    `${CONTROLLER}preferredreplicaimbalancecount`,
+    "Number of partitions whose leader is not the preferred replica.",
+  ),
+  uncleanElections: counter(
+    "kafka_controller_controllerstats_uncleanleaderelections_total",
+    "Unclean leader elections performed by this controller.",
+  ),
+  brokers: gauge("kafka_brokers", "Number of active brokers."),
+  brokerInfo: gauge("kafka_broker_info", "ID and address of each active broker.", [
+    "id",
+    "address",
+  ]),
+};
+
+export const QUORUM_METRICS = {
+  state: gauge(`${RAFT}current_state`, "State of this node in the metadata quorum.", [
+    "current_state",
+  ]),
+  leader: gauge(`${RAFT}current_leader`, "ID of the quorum leader, or -1 if unknown."),
+  vote: gauge(`${RAFT}current_vote`, "ID of the node that this node voted for, or -1."),
+  epoch: gauge(`${RAFT}current_epoch`, "Current epoch of the metadata quorum."),
+  highWatermark: gauge(`${RAFT}high_watermark`, "High watermark of the metadata log."),
+  logEndOffset: gauge(`${RAFT}log_end_offset`, "Log end offset of the metadata log."),
+  commitLatency: gauge(
+    `${RAFT}commit_latency_avg`,
+    "Average metadata commit latency in milliseconds.",
+  ),
+  appendRate: gauge(
+    `${RAFT}append_records_rate`,
+    "Metadata records appended per second as the leader.",
+  ),
+  fetchRate: gauge(
+    `${RAFT}fetch_records_rate`,
+    "Metadata records fetched per second from the leader.",
+  ),
+};
+
+export const REPLICA_METRICS = {
+  hosted: gauge(
+    `${REPLICA_MANAGER}partitioncount`,
+    "Number of partitions with a replica on this broker.",
+  ),
+  led: gauge(`${REPLICA_MANAGER}leadercount`, "Number of partitions that this broker leads."),
+  offline: gauge(
+    `${REPLICA_MANAGER}offlinereplicacount`,
+    "Number of offline replicas on this broker.",
+  ),
+  underReplicated: gauge(
+    `${REPLICA_MANAGER}underreplicatedpartitions`,
+    "Number of under-replicated partitions that this broker leads.",
+  ),
+  underMinIsr: gauge(
+    `${REPLICA_MANAGER}underminisrpartitioncount`,
+    "Number of partitions that this broker leads whose ISR is smaller than min.insync.replicas.",
+  ),
+  atMinIsr: gauge(
+    `${REPLICA_MANAGER}atminisrpartitioncount`,
+    "Number of partitions that this broker leads whose ISR size equals min.insync.replicas.",
+  ),
+  isrShrinks: counter(
+    `${REPLICA_MANAGER}isrshrinks_total`,
+    "ISR shrinks of partitions that this broker leads.",
+  ),
+  isrExpands: counter(
+    `${REPLICA_MANAGER}isrexpands_total`,
+    "ISR expansions of partitions that this broker leads.",
+  ),
+};
 
 /** Counts the partitions of the whole cluster in one pass. */
 function* countPartitions({ topicsByName }: MetadataImage): Steps<Record<string, number>> {
@@ -28,29 +106,15 @@ export function* controllerFamilies({ services, metadata }: NodeView): Steps<Fam
   const { partitions, offline, imbalanced } = yield* countPartitions(image);
   const brokers = [...image.brokers.values()];
   const fenced = brokers.filter((broker) => broker.fenced).length;
-  const metric = (name: string, help: string, value: number) =>
-    gauge(`kafka_controller_kafkacontroller_${name}`, help, value);
   return [
-    metric(
-      "activecontrollercount",
-      "1 if this node is the active controller.",
-      Number(controller.isActive),
-    ),
-    metric("offlinepartitionscount", "Number of partitions without a leader.", offline),
-    metric("globaltopiccount", "Number of topics in the cluster.", image.topicsByName.size),
-    metric("globalpartitioncount", "Number of partitions in the cluster.", partitions),
-    metric("activebrokercount", "Number of unfenced brokers.", brokers.length - fenced),
-    metric("fencedbrokercount", "Number of fenced brokers.", fenced),
-    metric(
-      "preferredreplicaimbalancecount",
-      "Number of partitions whose leader is not the preferred replica.",
-      imbalanced,
-    ),
-    counter(
-      "kafka_controller_controllerstats_uncleanleaderelections_total",
-      "Unclean leader elections performed by this controller.",
-      metadata.uncleanElections,
-    ),
+    single(CONTROLLER_METRICS.isActive, Number(controller.isActive)),
+    single(CONTROLLER_METRICS.offline, offline),
+    single(CONTROLLER_METRICS.topics, image.topicsByName.size),
+    single(CONTROLLER_METRICS.partitions, partitions),
+    single(CONTROLLER_METRICS.unfenced, brokers.length - fenced),
+    single(CONTROLLER_METRICS.fenced, fenced),
+    single(CONTROLLER_METRICS.imbalanced, imbalanced),
+    single(CONTROLLER_METRICS.uncleanElections, metadata.uncleanElections),
   ];
 }
 
@@ -59,9 +123,9 @@ export function brokerFamilies({ services: { image, controller } }: NodeView): F
   if (!controller.isActive) return [];
   const brokers = [...image.brokers.values()].filter(({ id }) => isActive(image, id));
   return [
-    gauge("kafka_brokers", "Number of active brokers.", brokers.length),
+    single(CONTROLLER_METRICS.brokers, brokers.length),
     rows(
-      { name: "kafka_broker_info", type: "gauge", help: "ID and address of each active broker." },
+      CONTROLLER_METRICS.brokerInfo,
       brokers,
       ({ id, endpoints: [endpoint] }) =>
         labels({ id, address: endpoint === undefined ? "" : `${endpoint.host}:${endpoint.port}` }),
@@ -75,43 +139,16 @@ export function quorumFamilies({ services: { nodeId, raft }, metadata }: NodeVie
   const isLeader = leaderId === nodeId;
   const state = isLeader ? "leader" : leaderId === NO_LEADER ? "unattached" : "follower";
   const rates = metadata.takePace();
-  const metric = (name: string, help: string, value: number) =>
-    gauge(`kafka_server_raftmetrics_${name}`, help, value);
   return [
-    rows(
-      {
-        name: "kafka_server_raftmetrics_current_state",
-        type: "gauge",
-        help: "State of this node in the metadata quorum.",
-      },
-      [state],
-      (each) => labels({ current_state: each }),
-      () => 1,
-    ),
-    metric("current_leader", "ID of the quorum leader, or -1 if unknown.", leaderId),
-    metric(
-      "current_vote",
-      "ID of the node that this node voted for, or -1.",
-      isLeader ? nodeId : NO_LEADER,
-    ),
-    metric("current_epoch", "Current epoch of the metadata quorum.", epoch),
-    metric("high_watermark", "High watermark of the metadata log.", raft.highWatermark),
-    metric("log_end_offset", "Log end offset of the metadata log.", raft.logEndOffset),
-    metric(
-      "commit_latency_avg",
-      "Average metadata commit latency in milliseconds.",
-      rates.commitLatencyMs,
-    ),
-    metric(
-      "append_records_rate",
-      "Metadata records appended per second as the leader.",
-      rates.appendedPerSecond,
-    ),
-    metric(
-      "fetch_records_rate",
-      "Metadata records fetched per second from the leader.",
-      rates.fetchedPerSecond,
-    ),
+    rows(QUORUM_METRICS.state, [state], (each) => labels({ current_state: each }), () => 1),
+    single(QUORUM_METRICS.leader, leaderId),
+    single(QUORUM_METRICS.vote, isLeader ? nodeId : NO_LEADER),
+    single(QUORUM_METRICS.epoch, epoch),
+    single(QUORUM_METRICS.highWatermark, raft.highWatermark),
+    single(QUORUM_METRICS.logEndOffset, raft.logEndOffset),
+    single(QUORUM_METRICS.commitLatency, rates.commitLatencyMs),
+    single(QUORUM_METRICS.appendRate, rates.appendedPerSecond),
+    single(QUORUM_METRICS.fetchRate, rates.fetchedPerSecond),
   ];
 }
 
@@ -119,31 +156,14 @@ export function quorumFamilies({ services: { nodeId, raft }, metadata }: NodeVie
 export function* replicaFamilies({ services: { replicas }, metadata }: NodeView): Steps<Family[]> {
   const counts = yield* countLedPartitions(replicas);
   const { all, offline } = replicas.countReplicas();
-  const metric = (name: string, help: string, value: number) =>
-    gauge(`kafka_server_replicamanager_${name}`, help, value);
-  const change = (name: string, help: string, value: number) =>
-    counter(`kafka_server_replicamanager_${name}_total`, help, value);
   return [
-    metric("partitioncount", "Number of partitions with a replica on this broker.", all),
-    metric("leadercount", "Number of partitions that this broker leads.", counts.led),
-    metric("offlinereplicacount", "Number of offline replicas on this broker.", offline),
-    metric(
-      "underreplicatedpartitions",
-      "Number of under-replicated partitions that this broker leads.",
-      counts.underReplicated,
-    ),
-    metric(
-      "underminisrpartitioncount",
-      "Number of partitions that this broker leads whose ISR is smaller than " +
-        "min.insync.replicas.",
-      counts.underMinIsr,
-    ),
-    metric(
-      "atminisrpartitioncount",
-      "Number of partitions that this broker leads whose ISR size equals min.insync.replicas.",
-      counts.atMinIsr,
-    ),
-    change("isrshrinks", "ISR shrinks of partitions that this broker leads.", metadata.shrinks),
-    change("isrexpands", "ISR expansions of partitions that this broker leads.", metadata.expands),
+    single(REPLICA_METRICS.hosted, all),
+    single(REPLICA_METRICS.led, counts.led),
+    single(REPLICA_METRICS.offline, offline),
+    single(REPLICA_METRICS.underReplicated, counts.underReplicated),
+    single(REPLICA_METRICS.underMinIsr, counts.underMinIsr),
+    single(REPLICA_METRICS.atMinIsr, counts.atMinIsr),
+    single(REPLICA_METRICS.isrShrinks, metadata.shrinks),
+    single(REPLICA_METRICS.isrExpands, metadata.expands),
   ];
 }

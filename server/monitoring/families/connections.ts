@@ -1,9 +1,37 @@
 /** Connections by listener and by client software (`socket-server-metrics` in Kafka). */
-import { type Family, labels, rows } from "../../../metrics/family.ts";
+import {
+  counter,
+  type Descriptor,
+  type Family,
+  gauge,
+  labels,
+  rows,
+} from "../../../metrics/family.ts";
 import type { Server } from "../../../broker/network/server.ts";
 import type { NodeView } from "../node_view.ts";
 
 const PREFIX = "kafka_server_socket_server_metrics_";
+
+export const CONNECTION_METRICS = {
+  open: gauge(`${PREFIX}connection_count`, "Number of open connections.", [
+    "listener",
+    "networkProcessor",
+  ]),
+  accepted: counter(`${PREFIX}connection_creation_total`, "Connections accepted.", [
+    "listener",
+    "networkProcessor",
+  ]),
+  closed: counter(`${PREFIX}connection_close_total`, "Connections closed.", [
+    "listener",
+    "networkProcessor",
+  ]),
+  bySoftware: gauge(`${PREFIX}connections_software`, "Open connections by client software.", [
+    "clientSoftwareName",
+    "clientSoftwareVersion",
+    "listener",
+    "networkProcessor",
+  ]),
+};
 
 /** Kafka also labels these by network thread. Takhin has only one. */
 const NETWORK_PROCESSOR = 0;
@@ -43,32 +71,21 @@ function softwareOf(server: Server): Software[] {
 export function connectionFamilies({ server }: NodeView): Family[] {
   const listeners = [...server.accepted];
   const metric = (
-    type: "counter" | "gauge",
-    name: string,
-    help: string,
+    descriptor: Descriptor,
     valueOf: (counts: { opened: number; ended: number }) => number,
   ) =>
     rows(
-      { name: PREFIX + name, type, help },
+      descriptor,
       listeners,
       ([listener]) => labels({ listener, networkProcessor: NETWORK_PROCESSOR }),
       ([, counts]) => valueOf(counts),
     );
   return [
-    metric(
-      "gauge",
-      "connection_count",
-      "Number of open connections.",
-      ({ opened, ended }) => opened - ended,
-    ),
-    metric("counter", "connection_creation_total", "Connections accepted.", ({ opened }) => opened),
-    metric("counter", "connection_close_total", "Connections closed.", ({ ended }) => ended),
+    metric(CONNECTION_METRICS.open, ({ opened, ended }) => opened - ended),
+    metric(CONNECTION_METRICS.accepted, ({ opened }) => opened),
+    metric(CONNECTION_METRICS.closed, ({ ended }) => ended),
     rows(
-      {
-        name: `${PREFIX}connections_software`,
-        type: "gauge",
-        help: "Open connections by client software.",
-      },
+      CONNECTION_METRICS.bySoftware,
       softwareOf(server),
       ({ count: _, ...software }) => labels({ ...software, networkProcessor: NETWORK_PROCESSOR }),
       ({ count }) => count,

@@ -3,7 +3,7 @@
  * match Kafka's metrics.
  */
 import { BOUNDS_S, type Durations } from "../../../metrics/durations.ts";
-import { type Family, labels } from "../../../metrics/family.ts";
+import { type Descriptor, type Family, labels } from "../../../metrics/family.ts";
 
 /** Three bucket bounds per decade are exported. The others only improve the quantiles. */
 const IS_EXPORTED = BOUNDS_S.map((bound) => /^(?:1|2\.5|5)(?:0*$|e)/.test(bound.toExponential()));
@@ -17,12 +17,11 @@ export interface Measured {
   readonly durations: Durations;
 }
 
-export function histogram(name: string, help: string, all: readonly Measured[]): Family {
+export function histogramFamily(descriptor: Descriptor, all: readonly Measured[]): Family {
+  const { name } = descriptor;
   const seriesEach = IS_EXPORTED.filter(Boolean).length + 3;
   return {
-    name,
-    type: "histogram",
-    help,
+    ...descriptor,
     count: all.length * seriesEach,
     *write(text) {
       for (const { labels: baseLabels, durations } of all) {
@@ -43,11 +42,10 @@ export function histogram(name: string, help: string, all: readonly Measured[]):
 }
 
 /** The values are in milliseconds, as in Kafka. */
-export function summary(name: string, help: string, all: readonly Measured[]): Family {
+export function summaryFamily(descriptor: Descriptor, all: readonly Measured[]): Family {
+  const { name } = descriptor;
   return {
-    name,
-    type: "summary",
-    help,
+    ...descriptor,
     count: all.length * (QUANTILES.length + 2),
     *write(text) {
       for (const { labels: baseLabels, durations } of all) {

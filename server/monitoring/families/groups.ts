@@ -1,7 +1,7 @@
 /** Consumer group counts and consumer lag, with the metric names of kafka_exporter. */
 import type { GroupShard } from "../../../coordinator/group/group_shard.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
-import { type Family, indexed, labels, rows, single } from "../../../metrics/family.ts";
+import { type Family, gauge, indexed, labels, rows, single } from "../../../metrics/family.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { findRemote, GroupLags, logsByTopic, NO_LAG, readLags } from "../consumer_lag.ts";
 import type { NodeView } from "../node_view.ts";
@@ -12,6 +12,40 @@ import type { Selection } from "../selection.ts";
  * The classic group states that Kafka has metrics for. Other states count only toward the total.
  */
 const STATES = ["PreparingRebalance", "CompletingRebalance", "Stable", "Dead", "Empty"];
+
+const GROUP_COUNT = "kafka_coordinator_group_groupmetadatamanager_numgroups";
+
+/** One family for each of `STATES`, in the same order. */
+export const GROUP_STATE_METRICS = STATES.map((state) =>
+  gauge(GROUP_COUNT + state.toLowerCase(), `Number of groups in state ${state}.`)
+);
+
+export const GROUP_METRICS = {
+  members: gauge("kafka_consumergroup_members", "Number of members in the group.", [
+    "consumergroup",
+  ]),
+  lagSum: gauge(
+    "kafka_consumergroup_lag_sum",
+    "Consumer lag of the group on the topic, in records.",
+    ["consumergroup", "topic"],
+  ),
+  lagUnknown: gauge(
+    "takhin_consumergroup_lag_unknown_partitions",
+    "Partitions of a topic for which a group's lag is unknown; omitted if there are none.",
+    ["consumergroup", "topic"],
+  ),
+  lag: gauge("kafka_consumergroup_lag", "Consumer lag of the group on the partition, in records.", [
+    "consumergroup",
+    "topic",
+    "partition",
+  ]),
+  offset: gauge(
+    "kafka_consumergroup_current_offset",
+    "Committed offset of the group on the partition.",
+    ["consumergroup", "topic", "partition"],
+  ),
+  count: gauge(GROUP_COUNT, "Number of groups that this node coordinates."),
+};
 
 function* countOffsets({ offsets }: GroupShard): Steps<number> {
   yield;
@@ -53,19 +87,12 @@ async function readGroups(
   }
 }
 
-const gauge = (name: string, help: string) =>
-  ({ name: `kafka_consumergroup_${name}`, type: "gauge", help }) as const;
-
 function stateFamilies(states: readonly string[]): Family[] {
   const counts = new Map(STATES.map((state) => [state, 0]));
   for (const state of states) counts.set(state, (counts.get(state) ?? 0) + 1);
-  const metric = (name: string, help: string, count: number) =>
-    single("gauge", `kafka_coordinator_group_groupmetadatamanager_numgroups${name}`, help, count);
   return [
-    metric("", "Number of groups that this node coordinates.", states.length),
-    ...STATES.map((state) =>
-      metric(state.toLowerCase(), `Number of groups in state ${state}.`, counts.get(state)!)
-    ),
+    single(GROUP_METRICS.count, states.length),
+    ...STATES.map((state, i) => single(GROUP_STATE_METRICS[i], counts.get(state)!)),
   ];
 }
 
@@ -89,25 +116,20 @@ export async function groupFamilies(
     sums: [
       ...isAll ? stateFamilies(groups.states) : [],
       indexed(
-        gauge("members", "Number of members in the group."),
+        GROUP_METRICS.members,
         selection.topic === null ? groups.ids.length : 0,
         (i) => labels({ consumergroup: groups.ids[i] }),
         (i) => groups.members[i],
       ),
       indexed(
-        gauge("lag_sum", "Consumer lag of the group on the topic, in records."),
+        GROUP_METRICS.lagSum,
         sums.lags.length,
         (i) => labels({ consumergroup: sums.groups[i], topic: sums.topics[i] }),
         // A partial sum would look like a group that has caught up.
         (i) => sums.unknown[i] > 0 ? null : sums.lags[i],
       ),
       rows(
-        {
-          name: "takhin_consumergroup_lag_unknown_partitions",
-          type: "gauge",
-          help:
-            "Partitions of a topic for which a group's lag is unknown; omitted if there are none.",
-        },
+        GROUP_METRICS.lagUnknown,
         [...sums.unknown.keys().filter((i) => sums.unknown[i] > 0)],
         (i) => labels({ consumergroup: sums.groups[i], topic: sums.topics[i] }),
         (i) => sums.unknown[i],
@@ -115,13 +137,13 @@ export async function groupFamilies(
     ],
     partitions: [
       indexed(
-        gauge("lag", "Consumer lag of the group on the partition, in records."),
+        GROUP_METRICS.lag,
         partitionCount,
         partitionLabels,
         (i) => partitions.lags[i] === NO_LAG ? null : partitions.lags[i],
       ),
       indexed(
-        gauge("current_offset", "Committed offset of the group on the partition."),
+        GROUP_METRICS.offset,
         partitionCount,
         partitionLabels,
         (i) => partitions.offsets[i],

@@ -3,51 +3,114 @@ import { isDiskFailure } from "../../../lib/fs/files.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
 import { processUse } from "../../../lib/os/process_usage.ts";
 import { VERSION } from "../../../lib/version.ts";
-import { type Family, labels, rows, single } from "../../../metrics/family.ts";
+import {
+  counter,
+  type Descriptor,
+  type Family,
+  gauge,
+  histogram,
+  labels,
+  rows,
+  single,
+} from "../../../metrics/family.ts";
 import type { LogDirectory } from "../../../storage/manager/log_directory.ts";
 import type { NodeView } from "../node_view.ts";
-import { histogram } from "./durations.ts";
+import { histogramFamily } from "./durations.ts";
 
-const gauge = (name: string, help: string, value: number) => single("gauge", name, help, value);
+const IDLE_HELP = "Fraction of time that the event loop is idle, from 0 to 1.";
 
-/** Returns no family if the operating system does not provide the value. */
-function optionalGauge(name: string, help: string, value: number | null): Family[] {
-  return value === null ? [] : [gauge(name, help, value)];
-}
+export const NODE_METRICS = {
+  state: gauge(
+    "kafka_server_kafkaserver_brokerstate",
+    "Broker state: 1 starting, 2 recovering, 3 running, 6 shutting down.",
+  ),
+  build: gauge("takhin_build_info", "Takhin version.", ["version"]),
+  handlerIdle: gauge(
+    "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
+    IDLE_HELP,
+  ),
+  networkIdle: gauge("kafka_network_socketserver_networkprocessoravgidle_percent", IDLE_HELP),
+  eventLoopDelay: histogram(
+    "takhin_event_loop_delay_seconds",
+    "Event loop delay, measured as timer latency.",
+  ),
+  purgatory: gauge(
+    "kafka_server_delayedoperationpurgatory_purgatorysize",
+    "Number of delayed requests in the purgatory.",
+    ["delayedOperation"],
+  ),
+  requestQueue: gauge(
+    "kafka_network_requestchannel_requestqueuesize",
+    "Number of connections with a request queued behind another.",
+  ),
+  fetchSessions: gauge(
+    "kafka_server_fetchsessioncache_numincrementalfetchsessions",
+    "Number of incremental fetch sessions (KIP-227).",
+  ),
+  sessionEvictions: counter(
+    "kafka_server_fetchsessioncache_incrementalfetchsessionevictions_total",
+    "Fetch sessions evicted from the cache.",
+  ),
+  buffers: gauge("takhin_buffer_bytes", "Memory used by request and response buffers, in bytes.", [
+    "pool",
+  ]),
+};
 
+export const DIRECTORY_METRICS = {
+  offlineCount: gauge(
+    "kafka_log_logmanager_offlinelogdirectorycount",
+    "Number of offline log directories.",
+  ),
+  isOffline: gauge(
+    "kafka_log_logmanager_logdirectoryoffline",
+    "1 if the log directory is offline.",
+    ["logDirectory"],
+  ),
+  free: gauge("takhin_log_directory_free_bytes", "Usable space on the log directory's disk.", [
+    "logDirectory",
+  ]),
+  size: gauge("takhin_log_directory_size_bytes", "Total size of the log directory's disk.", [
+    "logDirectory",
+  ]),
+  uncleanable: gauge(
+    "kafka_log_logcleanermanager_uncleanable_partitions_count",
+    "Number of partitions that are no longer compacted because compaction failed.",
+    ["logDirectory"],
+  ),
+};
+
+export const PROCESS_METRICS = {
+  cpu: counter("process_cpu_seconds_total", "Total user and system CPU time in seconds."),
+  resident: gauge("process_resident_memory_bytes", "Resident memory size in bytes."),
+  virtual: gauge("process_virtual_memory_bytes", "Virtual memory size in bytes."),
+  openFiles: gauge("process_open_fds", "Number of open file descriptors."),
+  openFilesMax: gauge("process_max_fds", "Maximum number of open file descriptors."),
+  startTime: gauge("process_start_time_seconds", "Process start time in Unix seconds."),
+  diskRead: gauge("kafka_server_kafkaserver_linux_disk_read_bytes", "Bytes read from disk."),
+  diskWritten: gauge("kafka_server_kafkaserver_linux_disk_write_bytes", "Bytes written to disk."),
+};
+
+/** A value that the operating system does not provide is null, so its family has no series. */
 function processFamilies(): Family[] {
   const use = processUse();
-  const disk = "kafka_server_kafkaserver_linux_disk_";
   return [
-    single(
-      "counter",
-      "process_cpu_seconds_total",
-      "Total user and system CPU time in seconds.",
-      use.cpuSeconds,
-    ),
-    gauge("process_resident_memory_bytes", "Resident memory size in bytes.", use.residentBytes),
-    ...optionalGauge(
-      "process_virtual_memory_bytes",
-      "Virtual memory size in bytes.",
-      use.virtualBytes,
-    ),
-    ...optionalGauge("process_open_fds", "Number of open file descriptors.", use.openFiles),
-    gauge("process_max_fds", "Maximum number of open file descriptors.", use.openFilesMax),
-    gauge("process_start_time_seconds", "Process start time in Unix seconds.", use.startSeconds),
-    ...optionalGauge(`${disk}read_bytes`, "Bytes read from disk.", use.diskReadBytes),
-    ...optionalGauge(`${disk}write_bytes`, "Bytes written to disk.", use.diskWrittenBytes),
+    single(PROCESS_METRICS.cpu, use.cpuSeconds),
+    single(PROCESS_METRICS.resident, use.residentBytes),
+    single(PROCESS_METRICS.virtual, use.virtualBytes),
+    single(PROCESS_METRICS.openFiles, use.openFiles),
+    single(PROCESS_METRICS.openFilesMax, use.openFilesMax),
+    single(PROCESS_METRICS.startTime, use.startSeconds),
+    single(PROCESS_METRICS.diskRead, use.diskReadBytes),
+    single(PROCESS_METRICS.diskWritten, use.diskWrittenBytes),
   ];
 }
 
 function eventLoopFamilies({ eventLoop }: NodeView): Family[] {
   const idle = eventLoop.takeIdleShare();
-  const help = "Fraction of time that the event loop is idle, from 0 to 1.";
   return [
-    gauge("kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", help, idle),
-    gauge("kafka_network_socketserver_networkprocessoravgidle_percent", help, idle),
-    histogram("takhin_event_loop_delay_seconds", "Event loop delay, measured as timer latency.", [
-      { labels: {}, durations: eventLoop.delays },
-    ]),
+    single(NODE_METRICS.handlerIdle, idle),
+    single(NODE_METRICS.networkIdle, idle),
+    histogramFamily(NODE_METRICS.eventLoopDelay, [{ labels: {}, durations: eventLoop.delays }]),
   ];
 }
 
@@ -56,37 +119,16 @@ function waitingFamilies({ services, server }: NodeView): Family[] {
   const { requests, answers } = server.bufferBytes;
   return [
     rows(
-      {
-        name: "kafka_server_delayedoperationpurgatory_purgatorysize",
-        type: "gauge",
-        help: "Number of delayed requests in the purgatory.",
-      },
+      NODE_METRICS.purgatory,
       [["Fetch", waitingFetches.size], ["Produce", counts.unacknowledged]] as const,
       ([delayedOperation]) => labels({ delayedOperation }),
       ([, size]) => size,
     ),
-    gauge(
-      "kafka_network_requestchannel_requestqueuesize",
-      "Number of connections with a request queued behind another.",
-      server.waitingRequests,
-    ),
-    gauge(
-      "kafka_server_fetchsessioncache_numincrementalfetchsessions",
-      "Number of incremental fetch sessions (KIP-227).",
-      fetchSessions.size,
-    ),
-    single(
-      "counter",
-      "kafka_server_fetchsessioncache_incrementalfetchsessionevictions_total",
-      "Fetch sessions evicted from the cache.",
-      fetchSessions.evictions,
-    ),
+    single(NODE_METRICS.requestQueue, server.waitingRequests),
+    single(NODE_METRICS.fetchSessions, fetchSessions.size),
+    single(NODE_METRICS.sessionEvictions, fetchSessions.evictions),
     rows(
-      {
-        name: "takhin_buffer_bytes",
-        type: "gauge",
-        help: "Memory used by request and response buffers, in bytes.",
-      },
+      NODE_METRICS.buffers,
       [["requests", requests], ["answers", answers]] as const,
       ([pool]) => labels({ pool }),
       ([, bytes]) => bytes,
@@ -120,55 +162,24 @@ function* directoryFamilies(view: NodeView): Steps<Family[]> {
     each,
   }));
   const metric = (
-    name: string,
-    help: string,
+    descriptor: Descriptor,
     valueOf: (row: typeof directories[number]) => number | null,
-  ) => rows({ name, type: "gauge", help }, directories, (row) => row.labels, valueOf);
+  ) => rows(descriptor, directories, (row) => row.labels, valueOf);
+  const offline = logs.directories.filter(({ isOffline }) => isOffline);
   return [
-    gauge(
-      "kafka_log_logmanager_offlinelogdirectorycount",
-      "Number of offline log directories.",
-      logs.directories.filter(({ isOffline }) => isOffline).length,
-    ),
-    metric(
-      "kafka_log_logmanager_logdirectoryoffline",
-      "1 if the log directory is offline.",
-      (row) => {
-        return Number(row.each.isOffline);
-      },
-    ),
-    metric(
-      "takhin_log_directory_free_bytes",
-      "Usable space on the log directory's disk.",
-      (row) => {
-        return row.space?.usableBytes ?? null;
-      },
-    ),
-    metric("takhin_log_directory_size_bytes", "Total size of the log directory's disk.", (row) => {
-      return row.space?.totalBytes ?? null;
-    }),
-    metric(
-      "kafka_log_logcleanermanager_uncleanable_partitions_count",
-      "Number of partitions that are no longer compacted because compaction failed.",
-      ({ each }) => uncleanable.get(each.id) ?? 0,
-    ),
+    single(DIRECTORY_METRICS.offlineCount, offline.length),
+    metric(DIRECTORY_METRICS.isOffline, ({ each }) => Number(each.isOffline)),
+    metric(DIRECTORY_METRICS.free, ({ space }) => space?.usableBytes ?? null),
+    metric(DIRECTORY_METRICS.size, ({ space }) => space?.totalBytes ?? null),
+    metric(DIRECTORY_METRICS.uncleanable, ({ each }) => uncleanable.get(each.id) ?? 0),
   ];
 }
 
 export function* nodeFamilies(view: NodeView): Steps<Family[]> {
   const directories = yield* directoryFamilies(view);
   return [
-    gauge(
-      "kafka_server_kafkaserver_brokerstate",
-      "Broker state: 1 starting, 2 recovering, 3 running, 6 shutting down.",
-      view.state.number,
-    ),
-    rows(
-      { name: "takhin_build_info", type: "gauge", help: "Takhin version." },
-      [VERSION],
-      (version) => labels({ version }),
-      () => 1,
-    ),
+    single(NODE_METRICS.state, view.state.number),
+    rows(NODE_METRICS.build, [VERSION], (version) => labels({ version }), () => 1),
     ...eventLoopFamilies(view),
     ...waitingFamilies(view),
     ...directories,

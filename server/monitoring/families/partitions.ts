@@ -5,7 +5,7 @@
 import type { PartitionImage } from "../../../cluster/image/metadata_image.ts";
 import type { Partition } from "../../../cluster/replicas/partition.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
-import { type Family, labels, rows } from "../../../metrics/family.ts";
+import { type Family, gauge, labels, rows } from "../../../metrics/family.ts";
 import type { NodeView } from "../node_view.ts";
 import type { Selection } from "../selection.ts";
 
@@ -62,6 +62,11 @@ const METRICS: readonly PartitionMetric[] = [
   ["kafka_cluster_partition_replicascount", "Number of replicas.", replicaCount],
 ];
 
+/** One family for each of `METRICS`, in the same order. */
+export const PARTITION_METRICS = METRICS.map(([name, help]) =>
+  gauge(name, help, ["topic", "partition"])
+);
+
 export function* partitionFamilies(
   { services: { replicas } }: NodeView,
   { topic: only }: Selection,
@@ -75,13 +80,8 @@ export function* partitionFamilies(
     if (partition.isLeader) led.push(partition);
   }
   const labelsOf = ({ topic, index }: Partition) => labels({ topic, partition: index });
-  return METRICS.map(([name, help, valueOf]) =>
+  return METRICS.map(([name, , valueOf], i) =>
     // Every replica reports its log. Only the leader reports the other metrics.
-    rows(
-      { name, type: "gauge", help },
-      name.startsWith("kafka_log_") ? all : led,
-      labelsOf,
-      valueOf,
-    )
+    rows(PARTITION_METRICS[i], name.startsWith("kafka_log_") ? all : led, labelsOf, valueOf)
   );
 }

@@ -1,10 +1,39 @@
 /** Requests, by API (`RequestMetrics` in Kafka). */
-import { type Family, labels, rows } from "../../../metrics/family.ts";
+import {
+  counter,
+  type Descriptor,
+  type Family,
+  histogram,
+  labels,
+  rows,
+  summary,
+} from "../../../metrics/family.ts";
 import { errorName } from "../../../protocol/errors.ts";
 import type { NodeView } from "../node_view.ts";
-import { histogram, summary } from "./durations.ts";
+import { histogramFamily, summaryFamily } from "./durations.ts";
 
 const PREFIX = "kafka_network_requestmetrics_";
+
+export const REQUEST_METRICS = {
+  requests: counter(`${PREFIX}requests_total`, "Requests received, by API and version.", [
+    "request",
+    "version",
+  ]),
+  errors: counter(`${PREFIX}errors_total`, "Error codes in responses, including NONE.", [
+    "request",
+    "error",
+  ]),
+  totalTime: summary(
+    `${PREFIX}totaltimems`,
+    "Recent request latency in milliseconds, from receiving the request to sending the response.",
+    ["request"],
+  ),
+  duration: histogram(
+    "takhin_request_duration_seconds",
+    "Request latency, from receiving the request to sending the response.",
+    ["request"],
+  ),
+};
 
 interface Counted {
   readonly labels: string;
@@ -24,26 +53,12 @@ export function requestFamilies({ services: { counts } }: NodeView): Family[] {
     }
     if (durations.count > 0) measured.push({ labels: { request }, durations });
   }
-  const counter = (name: string, help: string, all: readonly Counted[]) =>
-    rows(
-      { name: PREFIX + name, type: "counter", help },
-      all,
-      (each) => each.labels,
-      ({ count }) => count,
-    );
+  const counterFamily = (descriptor: Descriptor, all: readonly Counted[]) =>
+    rows(descriptor, all, (each) => each.labels, ({ count }) => count);
   return [
-    counter("requests_total", "Requests received, by API and version.", requests),
-    counter("errors_total", "Error codes in responses, including NONE.", errors),
-    summary(
-      `${PREFIX}totaltimems`,
-      "Recent request latency in milliseconds, from receiving the request to sending the " +
-        "response.",
-      measured,
-    ),
-    histogram(
-      "takhin_request_duration_seconds",
-      "Request latency, from receiving the request to sending the response.",
-      measured,
-    ),
+    counterFamily(REQUEST_METRICS.requests, requests),
+    counterFamily(REQUEST_METRICS.errors, errors),
+    summaryFamily(REQUEST_METRICS.totalTime, measured),
+    histogramFamily(REQUEST_METRICS.duration, measured),
   ];
 }

@@ -1,20 +1,45 @@
 /** Metrics of auditing, authentication and certificate expiry. */
-import { type Family, labels, rows } from "../../../metrics/family.ts";
+import { counter, type Family, gauge, labels, rows, single } from "../../../metrics/family.ts";
 import type { NodeView } from "../node_view.ts";
 
 const PREFIX = "kafka_server_socket_server_metrics_";
+
+export const SECURITY_METRICS = {
+  auditDropped: counter(
+    "takhin_audit_events_dropped_total",
+    "Audit events that could not be written.",
+    ["sink"],
+  ),
+  auditSuppressed: counter(
+    "takhin_audit_events_suppressed_total",
+    "Audit events omitted by the rate limit.",
+  ),
+  succeeded: counter(`${PREFIX}successful_authentication_total`, "Successful authentications.", [
+    "listener",
+    "networkProcessor",
+  ]),
+  failed: counter(`${PREFIX}failed_authentication_total`, "Failed authentications.", [
+    "listener",
+    "networkProcessor",
+  ]),
+  certificate: gauge(
+    "takhin_certificate_remaining_seconds",
+    "Time until the listener's certificate expires.",
+    ["listener"],
+  ),
+};
 
 /** Kafka also labels these by network thread. Takhin has only one. */
 const NETWORK_PROCESSOR = 0;
 
 export function securityFamilies({ security, services: { clock } }: NodeView): Family[] {
   const authentications = [...security.logins.counts];
-  const counter = (name: string, help: string, count: "succeeded" | "failed") =>
+  const authenticationFamily = (outcome: "succeeded" | "failed") =>
     rows(
-      { name: `${PREFIX}${name}_authentication_total`, type: "counter", help },
+      SECURITY_METRICS[outcome],
       authentications,
       ([listener]) => labels({ listener, networkProcessor: NETWORK_PROCESSOR }),
-      ([, counts]) => counts[count],
+      ([, counts]) => counts[outcome],
     );
   const { audit } = security.rights;
   const drops = [["file", audit.fileDrops.total], [
@@ -22,34 +47,12 @@ export function securityFamilies({ security, services: { clock } }: NodeView): F
     audit.topic?.drops.total ?? 0,
   ]] as const;
   return [
+    rows(SECURITY_METRICS.auditDropped, drops, ([sink]) => labels({ sink }), ([, total]) => total),
+    single(SECURITY_METRICS.auditSuppressed, audit.output.suppressed),
+    authenticationFamily("succeeded"),
+    authenticationFamily("failed"),
     rows(
-      {
-        name: "takhin_audit_events_dropped_total",
-        type: "counter",
-        help: "Audit events that could not be written.",
-      },
-      drops,
-      ([sink]) => labels({ sink }),
-      ([, total]) => total,
-    ),
-    rows(
-      {
-        name: "takhin_audit_events_suppressed_total",
-        type: "counter",
-        help: "Audit events omitted by the rate limit.",
-      },
-      [audit.output.suppressed],
-      () => labels({}),
-      (total) => total,
-    ),
-    counter("successful", "Successful authentications.", "succeeded"),
-    counter("failed", "Failed authentications.", "failed"),
-    rows(
-      {
-        name: "takhin_certificate_remaining_seconds",
-        type: "gauge",
-        help: "Time until the listener's certificate expires.",
-      },
+      SECURITY_METRICS.certificate,
       security.certificateEnds(),
       ([listener]) => labels({ listener }),
       ([, endMs]) => (endMs - clock.now()) / 1000,

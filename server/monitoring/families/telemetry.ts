@@ -2,8 +2,20 @@
  * Client telemetry (KIP-714), aggregated by client software because there may be thousands of
  * clients.
  */
-import { type Family, labels, rows } from "../../../metrics/family.ts";
+import { type Family, gauge, labels, rows } from "../../../metrics/family.ts";
 import type { NodeView } from "../node_view.ts";
+
+export const TELEMETRY_METRICS = {
+  values: gauge(
+    "takhin_client_values",
+    "Sum of the values that clients push for the metric (KIP-714).",
+    ["clientSoftwareName", "metric"],
+  ),
+  pushing: gauge("takhin_client_pushing", "Number of clients that push the metric.", [
+    "clientSoftwareName",
+    "metric",
+  ]),
+};
 
 /** Clients choose their software name, so the cardinality is capped. */
 const SOFTWARE_MAX = 20;
@@ -30,19 +42,8 @@ export function telemetryFamilies({ services: { telemetry } }: NodeView): Family
     }
   }
   const all = [...sums.values()];
-  const own = (name: string, help: string, valueOf: (sum: Sum) => number) =>
-    rows(
-      { name: `takhin_client_${name}`, type: "gauge", help },
-      all,
-      (sum) => sum.labels,
-      valueOf,
-    );
   return [
-    own(
-      "values",
-      "Sum of the values that clients push for the metric (KIP-714).",
-      ({ sum }) => sum,
-    ),
-    own("pushing", "Number of clients that push the metric.", ({ count }) => count),
+    rows(TELEMETRY_METRICS.values, all, (each) => each.labels, ({ sum }) => sum),
+    rows(TELEMETRY_METRICS.pushing, all, (each) => each.labels, ({ count }) => count),
   ];
 }

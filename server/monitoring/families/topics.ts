@@ -2,7 +2,15 @@
 import type { TopicImage } from "../../../cluster/image/metadata_image.ts";
 import { NO_LEADER } from "../../../cluster/image/metadata_image.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
-import { type Family, labels, rows, single } from "../../../metrics/family.ts";
+import {
+  counter,
+  type Descriptor,
+  type Family,
+  gauge,
+  labels,
+  rows,
+  single,
+} from "../../../metrics/family.ts";
 import type { TopicTraffic, TrafficKind } from "../../../metrics/topic_traffic.ts";
 import type { NodeView } from "../node_view.ts";
 import type { Selection } from "../selection.ts";
@@ -10,21 +18,68 @@ import type { Selection } from "../selection.ts";
 const PREFIX = "kafka_server_brokertopicmetrics_";
 
 /** Each has one series per topic, and an unlabeled series for the total. */
-const COUNTERS: readonly (readonly [kind: TrafficKind, name: string, help: string])[] = [
-  ["records", "messagesin", "Records appended."],
-  ["bytesIn", "bytesin", "Bytes of record batches appended."],
-  ["bytesOut", "bytesout", "Bytes of records sent to consumers."],
-  ["bytesRejected", "bytesrejected", "Bytes of record batches rejected as too large."],
-  ["produced", "totalproducerequests", "Produce requests, counted per partition."],
-  ["fetched", "totalfetchrequests", "Fetch requests, counted per partition."],
-  ["produceFailed", "failedproducerequests", "Appends that failed unexpectedly."],
-  ["fetchFailed", "failedfetchrequests", "Reads that failed unexpectedly."],
+const COUNTERS: readonly (readonly [TrafficKind, Descriptor])[] = [
+  ["records", counter(`${PREFIX}messagesin_total`, "Records appended.", ["topic"])],
+  ["bytesIn", counter(`${PREFIX}bytesin_total`, "Bytes of record batches appended.", ["topic"])],
+  [
+    "bytesOut",
+    counter(`${PREFIX}bytesout_total`, "Bytes of records sent to consumers.", ["topic"]),
+  ],
+  [
+    "bytesRejected",
+    counter(`${PREFIX}bytesrejected_total`, "Bytes of record batches rejected as too large.", [
+      "topic",
+    ]),
+  ],
+  [
+    "produced",
+    counter(`${PREFIX}totalproducerequests_total`, "Produce requests, counted per partition.", [
+      "topic",
+    ]),
+  ],
+  [
+    "fetched",
+    counter(`${PREFIX}totalfetchrequests_total`, "Fetch requests, counted per partition.", [
+      "topic",
+    ]),
+  ],
+  [
+    "produceFailed",
+    counter(`${PREFIX}failedproducerequests_total`, "Appends that failed unexpectedly.", ["topic"]),
+  ],
+  [
+    "fetchFailed",
+    counter(`${PREFIX}failedfetchrequests_total`, "Reads that failed unexpectedly.", ["topic"]),
+  ],
 ];
 
 /** Kafka reports only totals for these. */
-const TOTALS: readonly (readonly [kind: TrafficKind, name: string, help: string])[] = [
-  ["replicationBytesIn", "replicationbytesin", "Bytes of records fetched from leaders."],
-  ["replicationBytesOut", "replicationbytesout", "Bytes of records sent to followers."],
+const TOTALS: readonly (readonly [TrafficKind, Descriptor])[] = [
+  [
+    "replicationBytesIn",
+    counter(`${PREFIX}replicationbytesin_total`, "Bytes of records fetched from leaders."),
+  ],
+  [
+    "replicationBytesOut",
+    counter(`${PREFIX}replicationbytesout_total`, "Bytes of records sent to followers."),
+  ],
+];
+
+const CONVERSIONS = ["produce", "fetch"].map((direction) =>
+  counter(
+    `${PREFIX}${direction}messageconversions_total`,
+    "Record format conversions. Always 0, because only one format is supported.",
+  )
+);
+
+const PARTITION_COUNT = gauge("kafka_topic_partitions", "Number of partitions in the topic.", [
+  "topic",
+]);
+
+export const TOPIC_METRICS: readonly Descriptor[] = [
+  ...[...COUNTERS, ...TOTALS].map(([, descriptor]) => descriptor),
+  ...CONVERSIONS,
+  PARTITION_COUNT,
 ];
 
 interface Row {
@@ -42,22 +97,12 @@ export function* trafficFamilies(
     if (isSelected && traffic.hasAny) all.push({ labels: labels({ topic }), traffic });
     yield;
   }
-  const families = COUNTERS.map(([kind, name, help]) => {
-    const named = { name: `${PREFIX}${name}_total`, type: "counter", help } as const;
-    return rows(named, all, (row) => row.labels, ({ traffic }) => traffic.value(kind));
-  });
+  const families = COUNTERS.map(([kind, descriptor]) =>
+    rows(descriptor, all, (row) => row.labels, ({ traffic }) => traffic.value(kind))
+  );
   if (only !== null) return families;
-  const totals = TOTALS.map(([kind, name, help]) =>
-    single("counter", `${PREFIX}${name}_total`, help, topics.total.value(kind))
-  );
-  const conversions = ["produce", "fetch"].map((direction) =>
-    single(
-      "counter",
-      `${PREFIX}${direction}messageconversions_total`,
-      "Record format conversions. Always 0, because only one format is supported.",
-      0,
-    )
-  );
+  const totals = TOTALS.map(([kind, descriptor]) => single(descriptor, topics.total.value(kind)));
+  const conversions = CONVERSIONS.map((descriptor) => single(descriptor, 0));
   return [...families, ...totals, ...conversions];
 }
 
@@ -78,14 +123,9 @@ export function* topicFamilies(
     if ((only === null || topic.name === only) && isReportedBy(nodeId, topic)) reported.push(topic);
     yield;
   }
-  const named = {
-    name: "kafka_topic_partitions",
-    type: "gauge",
-    help: "Number of partitions in the topic.",
-  } as const;
   return [
     rows(
-      named,
+      PARTITION_COUNT,
       reported,
       ({ name }) => labels({ topic: name }),
       ({ partitions }) => partitions.length,
