@@ -11,7 +11,7 @@ const GUIDE = new URL("../../../docs/operate/cluster.md", import.meta.url);
 /** The distance between a node's client port and its controller port. */
 const CONTROLLER_PORT_OFFSET = 100;
 
-/** The non-empty lines of a section's code blocks in one language, in order. */
+/** Returns the non-empty lines of a section's code blocks in one language, in order. */
 export async function guideLines(heading: string, language: string): Promise<string[]> {
   const sections = (await Deno.readTextFile(GUIDE)).split(/^## /m);
   const section = sections.find((text) => text.startsWith(`${heading}\n`));
@@ -26,13 +26,13 @@ export class GuideMachines implements AsyncDisposable {
   private readonly ports = ReservedPorts.find([0, 1, 2, 100, 101, 102], systemRandom);
   private readonly started: NodeProcess[] = [];
 
-  /** `settings` are for the test's needs and unrelated to the guide's steps. */
+  /** `settings` holds extra configs that the test needs and the guide does not mention. */
   constructor(
     readonly folder: TemporaryFolder,
     private readonly settings: Readonly<Record<string, string>>,
   ) {}
 
-  /** The first node's directory has the name that it has in the archives of earlier releases. */
+  /** Node 1 uses `d`, the name of the data directory in the archives of earlier releases. */
   dataDirectory(id: number): string {
     return this.folder.join(id === 1 ? "d" : `node-${id}`);
   }
@@ -42,8 +42,8 @@ export class GuideMachines implements AsyncDisposable {
     return `127.0.0.1:${this.ports.first + offset + id - 1}`;
   }
 
-  /** Replaces the guide's hosts, ports and paths as machine `id` sees them. */
-  private localized(line: string, id: number): string {
+  /** Replaces the guide's hosts, ports and paths with the local ones for machine `id`. */
+  private localize(line: string, id: number): string {
     return line
       .replace(/kafka-(\d)\.example\.org:(\d+)/g, (_, host, port) => this.address(+host, port))
       .replace(/0\.0\.0\.0:(\d+)/g, (_, port) => this.address(id, port))
@@ -62,7 +62,7 @@ export class GuideMachines implements AsyncDisposable {
       if (line.startsWith("cluster.id=")) return /^cluster\.id=.*$/m.exec(meta)![0];
       if (line.startsWith("node.id=")) return `node.id=${id}`;
       const isAdvertised = line.startsWith("advertised.listeners=");
-      return this.localized(isAdvertised ? line.replaceAll("kafka-1", `kafka-${id}`) : line, id);
+      return this.localize(isAdvertised ? line.replaceAll("kafka-1", `kafka-${id}`) : line, id);
     });
     const file = this.folder.join(`node-${id}.properties`);
     await Deno.writeTextFile(file, lines.join("\n"));
@@ -85,7 +85,7 @@ export class GuideMachines implements AsyncDisposable {
 
   /** Runs a `takhin` command line on machine `id`, requires success, and returns its output. */
   async run(line: string, id = 1, input?: string): Promise<string> {
-    const [program, ...args] = this.localized(line, id).split(" ");
+    const [program, ...args] = this.localize(line, id).split(" ");
     assertEquals(program, "takhin");
     const result = await runProgram([...args, "--bootstrap-server", this.address(id)], { input });
     assertEquals(result.code, 0, `${line}: ${result.stderr}`);
