@@ -1,20 +1,20 @@
-/** What has changed since the last time that something landed, as far as a clone can tell. */
+/** Determines from git history which files have changed recently. */
 import { run } from "./processes.ts";
 
 /**
- * In a clone of main nobody can tell where it was before. What was committed in this time before the
- * last commit counts as new, in hours.
+ * A clone of main has no merge base to compare with, so commits made within this many hours of HEAD
+ * count as new.
  */
 const RECENT_HOURS = 12;
 
 export interface Changes {
-  /** The last commit, in hexadecimal. */
+  /** The hash of HEAD. */
   readonly head: string;
-  /** Files that changed; null where it is unknown, so that all may have. */
+  /** The changed files, or null if unknown, in which case every file counts as changed. */
   readonly paths: readonly string[] | null;
 }
 
-/** Asks git. A folder without git, or a clone without history, is one of which nothing is known. */
+/** Queries git. The paths are unknown outside a repository and in a clone without history. */
 export async function changesOf(): Promise<Changes> {
   const head = await git("rev-parse", "HEAD");
   if (head === null) return { head: "0", paths: null };
@@ -23,17 +23,19 @@ export async function changesOf(): Promise<Changes> {
   return { head, paths: paths?.split("\n") ?? null };
 }
 
-/** Where a branch left main; on main itself, the last commit that is not recent. */
+/**
+ * Returns the branch's merge base with main or, on main itself, the last commit that is not recent.
+ */
 async function baseOf(head: string): Promise<string | null> {
-  const left = await git("merge-base", head, "origin/main");
-  if (left !== null && left !== head) return left;
+  const mergeBase = await git("merge-base", head, "origin/main");
+  if (mergeBase !== null && mergeBase !== head) return mergeBase;
   const committedAt = Number(await git("log", "-1", "--format=%ct", head));
   return await git("rev-list", "-1", `--before=${committedAt - RECENT_HOURS * 3600}`, head);
 }
 
-/** What git says, or null where it fails or says nothing. */
+/** Returns git's output, or null if it fails or prints nothing. */
 async function git(...args: readonly string[]): Promise<string | null> {
   const { code, stdout } = await run(["git", ...args]);
-  const said = new TextDecoder().decode(stdout).trim();
-  return code === 0 && said !== "" ? said : null;
+  const output = new TextDecoder().decode(stdout).trim();
+  return code === 0 && output !== "" ? output : null;
 }

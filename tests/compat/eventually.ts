@@ -1,29 +1,29 @@
-/** Waiting for a condition that only asking can tell. */
+/** Polls for a condition. */
 import { CheckError } from "./report.ts";
 
-/** How long it may take, in milliseconds. */
 const TIMEOUT_MS = 60_000;
 
-/** How long to wait before asking again, in milliseconds. */
-const ASK_AGAIN_MS = 50;
+const POLL_INTERVAL_MS = 50;
 
 /**
- * Asks until the answer is another than `undefined`, and returns it.
- * Throws `CheckError` that says what did not happen in time, with what `ask` said of it last.
+ * Calls `poll` until it returns a value other than `undefined`, and returns that value. On timeout,
+ * throws `CheckError` with the description and the last state that `poll` passed to `observe`.
  */
 export async function eventually<T>(
-  what: string,
-  ask: (say: (seen: string) => void) => Promise<T | undefined>,
+  description: string,
+  poll: (say: (observed: string) => void) => Promise<T | undefined>,
   timeoutMs = TIMEOUT_MS,
 ): Promise<T> {
-  const end = performance.now() + timeoutMs;
-  let seen = "nothing";
+  const deadline = performance.now() + timeoutMs;
+  let observed = "nothing";
   for (;;) {
-    const answer = await ask((text) => seen = text);
-    if (answer !== undefined) return answer;
-    if (performance.now() > end) {
-      throw new CheckError(`${what}: not within ${timeoutMs} ms; last seen: ${seen}`);
+    const result = await poll((text) => observed = text);
+    if (result !== undefined) return result;
+    if (performance.now() > deadline) {
+      throw new CheckError(
+        `timed out after ${timeoutMs} ms waiting until ${description}; last observed: ${observed}`,
+      );
     }
-    await new Promise((resolve) => setTimeout(resolve, ASK_AGAIN_MS));
+    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
   }
 }

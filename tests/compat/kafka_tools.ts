@@ -1,11 +1,11 @@
 /**
- * Apache Kafka's command-line tools, run by Java virtual machines that stay. Each runs one after the
- * other; whoever asks while all are at work waits for the next that is free.
+ * Runs Apache Kafka's command-line tools in a pool of long-lived JVMs. Each JVM runs one command at
+ * a time; if all are busy, the caller waits for the next free one.
  */
 import { javaCommand } from "./nodes.ts";
 import { ProgramError } from "./processes.ts";
 
-/** The tools by the names of their scripts. */
+/** The main class of each tool, by script name. */
 const CLASSES = {
   "kafka-acls": "org.apache.kafka.tools.AclCommand",
   "kafka-broker-api-versions": "org.apache.kafka.tools.BrokerApiVersionsCommand",
@@ -33,18 +33,20 @@ const CLASSES = {
 
 export type KafkaTool = keyof typeof CLASSES;
 
-/** How long one command may take, in milliseconds. */
 const COMMAND_TIMEOUT_MS = 300_000;
 
 const HEAP_MIB = 1024;
 
-/** How many virtual machines there are at most: two parts run at a time, one of them asks two brokers. */
-const MACHINES_MAX = 3;
+/**
+ * The pool size. Two parts run concurrently, and one of them may query two brokers at the same
+ * time.
+ */
+const JVMS_MAX = 3;
 
-/** This one ends without closing its client, which looks for its broker for ever once that is gone. */
-const LEAVES_CLIENT: KafkaTool = "kafka-transactions";
-/** So many of them are borne until the virtual machine is started anew; each takes 4 % of a core. */
-const LEFT_CLIENTS_MAX = 5;
+/** This tool exits without closing its client, which reconnects forever after its broker stops. */
+const LEAKING_TOOL: KafkaTool = "kafka-transactions";
+/** The JVM is restarted after this many leaked clients, because each uses 4% of a core. */
+const LEAKED_CLIENTS_MAX = 5;
 
 export interface ToolResult {
   readonly code: number;
@@ -52,62 +54,61 @@ export interface ToolResult {
   readonly stderr: string;
 }
 
-/** Each word in base64 behind a letter, so that an empty one is a word as well. */
+/** Encodes an argument as base64 with a prefix character, so that an empty argument is not lost. */
 const encodeWord = (text: string) => `=${new TextEncoder().encode(text).toBase64()}`;
 const decodeWord = (word: string) => new TextDecoder().decode(Uint8Array.fromBase64(word.slice(1)));
 
 export class KafkaTools {
-  private readonly idle: ToolMachine[] = [];
-  private readonly waiting: ((machine: ToolMachine) => void)[] = [];
+  private readonly idle: ToolJvm[] = [];
+  private readonly waiting: ((jvm: ToolJvm) => void)[] = [];
   private started = 0;
 
-  /** Runs a tool. Throws `ProgramError` where it does not end. */
+  /** Runs a tool. Throws `ProgramError` if it times out or terminates the JVM. */
   async run(tool: KafkaTool, args: readonly string[], input = ""): Promise<ToolResult> {
     const words = [input, CLASSES[tool], ...args].map(encodeWord);
-    const machine = await this.take();
-    const answer = await machine.ask(words.join(" "));
-    if (tool === LEAVES_CLIENT) machine.leftClients++;
-    if (answer === undefined || machine.leftClients === LEFT_CLIENTS_MAX) {
-      await machine.close();
-      this.giveBack(new ToolMachine());
-    } else this.giveBack(machine);
-    if (answer === undefined) {
-      throw new ProgramError(`${tool} ended the virtual machine or took too long`);
+    const jvm = await this.take();
+    const response = await jvm.ask(words.join(" "));
+    if (tool === LEAKING_TOOL) jvm.leftClients++;
+    if (response === undefined || jvm.leftClients === LEAKED_CLIENTS_MAX) {
+      await jvm.close();
+      this.giveBack(new ToolJvm());
+    } else this.giveBack(jvm);
+    if (response === undefined) {
+      throw new ProgramError(`${tool} terminated the JVM or timed out`);
     }
-    const [code, stdout, stderr] = answer.split(" ");
+    const [code, stdout, stderr] = response.split(" ");
     return { code: Number(code), stdout: decodeWord(stdout), stderr: decodeWord(stderr) };
   }
 
-  /** Runs a tool that must succeed. Returns what it wrote to its standard output. */
+  /** Runs a tool that must succeed, and returns its standard output. */
   async mustRun(tool: KafkaTool, args: readonly string[], input = ""): Promise<string> {
     const { code, stdout, stderr } = await this.run(tool, args, input);
     if (code === 0) return stdout;
-    throw new ProgramError(`${tool} ended with ${code}: ${stderr}${stdout}`);
+    throw new ProgramError(`${tool} exited with ${code}: ${stderr}${stdout}`);
   }
 
-  private take(): Promise<ToolMachine> | ToolMachine {
-    const machine = this.idle.pop();
-    if (machine !== undefined) return machine;
-    if (this.started === MACHINES_MAX) return new Promise((resolve) => this.waiting.push(resolve));
+  private take(): Promise<ToolJvm> | ToolJvm {
+    const jvm = this.idle.pop();
+    if (jvm !== undefined) return jvm;
+    if (this.started === JVMS_MAX) return new Promise((resolve) => this.waiting.push(resolve));
     this.started++;
-    return new ToolMachine();
+    return new ToolJvm();
   }
 
-  private giveBack(machine: ToolMachine): void {
+  private giveBack(jvm: ToolJvm): void {
     const next = this.waiting.shift();
-    if (next === undefined) this.idle.push(machine);
-    else next(machine);
+    if (next === undefined) this.idle.push(jvm);
+    else next(jvm);
   }
 
-  /** Ends the virtual machines; nobody may be asking any more. */
+  /** Stops the JVMs. No command may be in progress. */
   async close(): Promise<void> {
-    for (const machine of this.idle) await machine.close();
+    for (const jvm of this.idle) await jvm.close();
   }
 }
 
-/** A virtual machine, which answers a line with a line. */
-class ToolMachine {
-  /** How many clients look for their brokers in it. */
+/** A JVM that runs ToolServer, which responds to each request line with one line. */
+class ToolJvm {
   leftClients = 0;
   private readonly child: Deno.ChildProcess;
   private readonly input: WritableStreamDefaultWriter<Uint8Array>;
@@ -125,20 +126,20 @@ class ToolMachine {
     this.answers = lines(this.child.stdout);
   }
 
-  /** Returns nothing where it has ended, or is ended since it took too long. */
-  async ask(question: string): Promise<string | undefined> {
-    await this.input.write(new TextEncoder().encode(`${question}\n`));
+  /** Returns undefined if the JVM has exited or was killed on timeout. */
+  async ask(request: string): Promise<string | undefined> {
+    await this.input.write(new TextEncoder().encode(`${request}\n`));
     const timer = setTimeout(() => this.child.kill("SIGKILL"), COMMAND_TIMEOUT_MS);
     try {
-      const answer = await this.answers.next();
-      return answer.done ? undefined : answer.value;
+      const response = await this.answers.next();
+      return response.done ? undefined : response.value;
     } finally {
       clearTimeout(timer);
     }
   }
 
   async close(): Promise<void> {
-    await this.input.close().catch(() => {}); // It may have ended by itself.
+    await this.input.close().catch(() => {}); // It may have already exited.
     await this.child.status;
   }
 }

@@ -1,4 +1,4 @@
-/** A Kerberos realm in a folder, with MIT's key distribution center on a port of this machine. */
+/** A Kerberos realm stored in a directory, with an MIT KDC on a loopback port. */
 import { joinPath } from "../../lib/fs/files.ts";
 import { freePort, HOST } from "./nodes.ts";
 import { mustRun } from "./processes.ts";
@@ -8,7 +8,7 @@ export const REALM = "COMPAT.TEST";
 
 const PROGRAMS = "/usr/sbin";
 
-function configuration(folder: string, address: string): string {
+function configuration(directory: string, address: string): string {
   return `[libdefaults]
   default_realm = ${REALM}
   dns_lookup_kdc = false
@@ -22,8 +22,8 @@ function configuration(folder: string, address: string): string {
 [realms]
   ${REALM} = {
     kdc = ${address}
-    database_name = ${joinPath(folder, "principals")}
-    key_stash_file = ${joinPath(folder, "stash")}
+    database_name = ${joinPath(directory, "principals")}
+    key_stash_file = ${joinPath(directory, "stash")}
   }
 [logging]
   kdc = STDERR
@@ -33,37 +33,40 @@ function configuration(folder: string, address: string): string {
 export class KerberosRealm implements AsyncDisposable {
   private constructor(
     private readonly folder: string,
-    /** Its `krb5.conf`. */
+    /** The path of `krb5.conf`. */
     readonly config: string,
     private readonly center: RunningProgram,
   ) {}
 
-  /** `folder` must be empty. */
-  static async start(folder: string, principals: readonly string[]): Promise<KerberosRealm> {
-    const config = joinPath(folder, "krb5.conf");
-    await Deno.writeTextFile(config, configuration(folder, `${HOST}:${freePort()}`));
+  /** `directory` must be empty. */
+  static async start(directory: string, principals: readonly string[]): Promise<KerberosRealm> {
+    const config = joinPath(directory, "krb5.conf");
+    await Deno.writeTextFile(config, configuration(directory, `${HOST}:${freePort()}`));
     const options = { env: { KRB5_CONFIG: config, KRB5_KDC_PROFILE: config } };
     const admin = (...args: string[]) => mustRun([`${PROGRAMS}/kadmin.local`, ...args], options);
     await mustRun([`${PROGRAMS}/kdb5_util`, "create", "-s", "-P", crypto.randomUUID()], options);
     for (const principal of principals) {
       await admin("addprinc", "-randkey", principal);
-      await admin("ktadd", "-k", keytab(folder, principal), principal);
+      await admin("ktadd", "-k", keytab(directory, principal), principal);
     }
-    const center = await RunningProgram.start(
-      "the key distribution center",
-      joinPath(folder, "kdc.log"),
+    const kdc = await RunningProgram.start(
+      "the KDC",
+      joinPath(directory, "kdc.log"),
       [`${PROGRAMS}/krb5kdc`, "-n"],
       /commencing operation/,
       options,
     );
-    return new KerberosRealm(folder, config, center);
+    return new KerberosRealm(directory, config, kdc);
   }
 
   keytabOf(principal: string): string {
     return keytab(this.folder, principal);
   }
 
-  /** In which a client finds the realm, and gets the tickets of a principal by itself. */
+  /**
+   * Returns the environment variables with which a client finds the realm and obtains the
+   * principal's tickets.
+   */
   environmentOf(principal: string): Record<string, string> {
     return {
       KRB5_CONFIG: this.config,
@@ -78,6 +81,6 @@ export class KerberosRealm implements AsyncDisposable {
   }
 }
 
-function keytab(folder: string, principal: string): string {
-  return joinPath(folder, `${principal.replace("/", "-")}.keytab`);
+function keytab(directory: string, principal: string): string {
+  return joinPath(directory, `${principal.replace("/", "-")}.keytab`);
 }

@@ -1,4 +1,4 @@
-/** Who runs when: most parts wait most of the time, so two of them share the processors. */
+/** Schedules the parts. Most of them mostly wait, so two run concurrently. */
 import type { Lane } from "./parts.ts";
 
 export const LANES = 2;
@@ -8,14 +8,16 @@ export interface Job {
   readonly run: () => Promise<void>;
 }
 
-/** Runs all jobs: first those that run alone, then in two lanes the others, then what comes last. */
+/**
+ * Runs the exclusive jobs, then the parallel jobs in two lanes, then the jobs that must run last.
+ */
 export async function runInLanes(jobs: readonly Job[]): Promise<void> {
   const of = (lane: Lane) => jobs.filter((job) => job.lane === lane).values();
-  const beside = of("beside");
+  const parallel = of("beside");
   const lane = async (jobs: Iterable<Job>) => {
     for (const { run } of jobs) await run();
   };
   await lane(of("alone"));
-  await Promise.all(Array.from({ length: LANES }, () => lane(beside)));
+  await Promise.all(Array.from({ length: LANES }, () => lane(parallel)));
   await lane(of("last"));
 }

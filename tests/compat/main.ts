@@ -1,6 +1,7 @@
 /**
- * `deno task compat`: foreign clients and tools against this broker, and the folders of both opened by
- * each other. Installs what it needs; everything stays below `.cache/compat`.
+ * `deno task compat` tests Takhin with third-party clients and Kafka's tools, and starts each
+ * broker on the other's log directories. It installs its dependencies and writes its files under
+ * `.cache/compat`.
  */
 import { type Changes, changesOf } from "./changes.ts";
 import { install } from "./install/mod.ts";
@@ -11,7 +12,7 @@ import { cached } from "./paths.ts";
 import { chooseFull } from "./plan.ts";
 import { Report, Totals } from "./report.ts";
 
-/** How long all parts together may take where nothing else is said, in seconds. */
+/** The default time budget for all parts. */
 const BUDGET_SECONDS = 900;
 
 const USAGE = `deno task compat [OPTION] [PART...]
@@ -29,7 +30,7 @@ interface Arguments {
   readonly budgetSeconds: number;
 }
 
-/** Returns null where something is unknown. */
+/** Returns null if an option or part is unknown. */
 function parse(args: readonly string[]): Arguments | null {
   const budget = args.map((arg) => /^--budget=(-?\d+)$/.exec(arg)).find((found) => found !== null);
   const others = args.filter((arg) => arg !== budget?.[0]);
@@ -41,42 +42,42 @@ function parse(args: readonly string[]): Arguments | null {
 }
 
 interface Plan {
-  /** The parts to run in full. */
+  /** The parts to run at full size. */
   readonly full: readonly string[];
-  /** When they are to be done, in seconds since the beginning; one that would be later runs small. */
+  /** The deadline, in seconds since the start. A part that would miss it runs at small size. */
   readonly endSeconds: number;
 }
 
-/** Makes the plan, and says why it is so where nobody has said what to run. */
+/** Creates the plan, and explains it if the command line did not select parts. */
 function planOf({ names, options, budgetSeconds }: Arguments, { head, paths }: Changes): Plan {
   if (options.has("--all")) return { full: Object.keys(PARTS), endSeconds: Infinity };
   if (names.length > 0) return { full: options.has("--small") ? [] : names, endSeconds: Infinity };
   const full = chooseFull(PARTS, head, paths, budgetSeconds);
-  const changed = paths === null ? "everything may have" : `${paths.length} files have`;
-  const turn = head.slice(0, 8);
-  console.log(`${changed} changed, it is the turn of ${turn}, ${budgetSeconds} s are left`);
-  console.log(`in full: ${full.join(", ") || "nothing"}`);
+  const changed = paths === null ? "changed files: unknown" : `changed files: ${paths.length}`;
+  const commit = head.slice(0, 8);
+  console.log(`${changed}; commit: ${commit}; time budget: ${budgetSeconds} s`);
+  console.log(`full size: ${full.join(", ") || "none"}`);
   return { full, endSeconds: budgetSeconds };
 }
 
 async function runPart(name: string, report: Report, kafkaTools: KafkaTools): Promise<void> {
   const size = report.isSmall ? "small" : "full";
   console.log(`== ${name} (${size})`);
-  const begin = performance.now();
+  const startMs = performance.now();
   try {
     await PARTS[name].run(report, kafkaTools);
   } catch (error) {
-    await report.check("the part runs to its end", () => Promise.reject(error));
+    await report.check("the part completes", () => Promise.reject(error));
   }
-  console.log(`== ${name} (${size}) took ${Math.round((performance.now() - begin) / 1000)} s`);
+  console.log(`== ${name} (${size}) took ${Math.round((performance.now() - startMs) / 1000)} s`);
 }
 
 async function main(args: Arguments): Promise<number> {
-  const begin = performance.now();
+  const startMs = performance.now();
   const totals = new Totals();
   const report = new Report("install", totals);
   const installed = await report.check(
-    "everything is there",
+    "dependencies are installed",
     () => install(report.note.bind(report)),
   );
   if (!installed || args.options.has("--install")) return installed ? 0 : await totals.close();
@@ -89,10 +90,12 @@ async function main(args: Arguments): Promise<number> {
   await runInLanes(names.map((name) => ({
     lane: PARTS[name].lane,
     run: () => {
-      const end = (performance.now() - begin) / 1000 + PARTS[name].seconds.full;
+      const end = (performance.now() - startMs) / 1000 + PARTS[name].seconds.full;
       const isFull = full.includes(name) && end <= endSeconds;
       const report = new Report(name, totals, isFull ? undefined : changes.head);
-      if (full.includes(name) && !isFull) report.notRun("all of it, since time is short");
+      if (full.includes(name) && !isFull) {
+        report.notRun("the full size, which would exceed the time budget");
+      }
       return runPart(name, report, kafkaTools);
     },
   })));

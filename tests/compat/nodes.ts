@@ -1,6 +1,6 @@
 /**
- * The two brokers as processes of their own, started with the same configuration: Takhin by the
- * command that its users have, and Apache Kafka 4.3.1.
+ * Starts either broker as a separate process with the same configuration: Takhin with its
+ * user-facing command, and Apache Kafka 4.3.1.
  */
 import { formatProperties } from "../../lib/text/properties.ts";
 import { joinPath } from "../../lib/fs/files.ts";
@@ -13,13 +13,13 @@ import { RunningProgram } from "./running_program.ts";
 
 export const HOST = "127.0.0.1";
 
-/** How many ports are chosen at a time. */
+/** The number of ports reserved at a time. */
 const PORTS = 10;
 
-/** Ports that are this process's until it ends, and that no node has yet. */
+/** Unassigned ports, reserved until this process exits. */
 const ports: number[] = [];
 
-/** A port that nobody listens on, and that nobody else is given. */
+/** Returns an unused port that is reserved for the caller. */
 export function freePort(): number {
   if (ports.length === 0) {
     const distances = Array.from({ length: PORTS }, (_, i) => i);
@@ -29,36 +29,36 @@ export function freePort(): number {
   return ports.pop()!;
 }
 
-/** Where a node lies and listens; the same for every start of it. */
+/** A node's paths and ports, which stay the same across restarts. */
 export interface NodeSite {
   readonly port: number;
   readonly controllerPort: number;
-  /** The file that it is started with. */
+  /** The path of its configuration file. */
   readonly config: string;
-  /** Its `log.dirs`, or the folder that they are in where there are several. */
+  /** Its log directory, or their parent if it has several. */
   readonly data: string;
   readonly logDirs: readonly string[];
-  /** What a new folder is formatted with. */
+  /** The cluster ID for formatting a new log directory. */
   readonly clusterId: string;
 }
 
 /**
- * Writes the configuration of a node of broker and controller, in the form that Kafka's users have,
- * with one log directory or several.
+ * Writes a standard `server.properties` for a combined broker and controller with one or more log
+ * directories.
  */
 export async function makeSite(
-  folder: string,
+  directory: string,
   extra: Readonly<Record<string, string>> = {},
   directories = 1,
   { clusterId = randomUuid(systemRandom), controllerPort = freePort() } = {},
 ): Promise<NodeSite> {
-  await Deno.mkdir(folder, { recursive: true });
+  await Deno.mkdir(directory, { recursive: true });
   const port = freePort();
-  const data = joinPath(folder, "logs");
+  const data = joinPath(directory, "logs");
   const logDirs = directories === 1
     ? [data]
     : Array.from({ length: directories }, (_, i) => joinPath(data, String(i)));
-  const config = joinPath(folder, "server.properties");
+  const config = joinPath(directory, "server.properties");
   await Deno.writeTextFile(
     config,
     formatProperties(Object.entries({
@@ -77,7 +77,7 @@ export async function makeSite(
       "share.coordinator.state.topic.replication.factor": "1",
       "share.coordinator.state.topic.min.isr": "1",
       "group.initial.rebalance.delay.ms": "0",
-      // The records' timestamps are years old.
+      // The test records have timestamps that are years old.
       "log.retention.ms": "-1",
       ...extra,
     })),
@@ -85,7 +85,7 @@ export async function makeSite(
   return { port, controllerPort, config, data, logDirs, clusterId };
 }
 
-/** The defaults of a cluster that is to lose a node at any time. */
+/** Defaults for a cluster that must tolerate the loss of a node. */
 const REPLICATED = {
   "default.replication.factor": "3",
   "min.insync.replicas": "2",
@@ -94,9 +94,9 @@ const REPLICATED = {
   "transaction.state.log.min.isr": "2",
 };
 
-/** The same for the nodes of a cluster, three at least, each below a folder of its own. */
+/** Like `createSite`, for a cluster of at least three nodes, each in a separate subdirectory. */
 export function makeSites(
-  folder: string,
+  directory: string,
   count: number,
   extra: Readonly<Record<string, string>> = {},
 ): Promise<NodeSite[]> {
@@ -105,17 +105,17 @@ export function makeSites(
   const voters = ports.map((port, i) => `${i + 1}@${HOST}:${port}`).join(",");
   return Promise.all(ports.map((controllerPort, i) => {
     const id = String(i + 1);
-    const own = { "node.id": id, "cluster.id": clusterId, "controller.quorum.voters": voters };
-    const configs = { ...REPLICATED, ...extra, ...own };
-    return makeSite(joinPath(folder, `node-${id}`), configs, 1, { clusterId, controllerPort });
+    const identity = { "node.id": id, "cluster.id": clusterId, "controller.quorum.voters": voters };
+    const configs = { ...REPLICATED, ...extra, ...identity };
+    return makeSite(joinPath(directory, `node-${id}`), configs, 1, { clusterId, controllerPort });
   }));
 }
 
-/** A node that runs. Leaving the scope of `await using` ends it at once, if it still does. */
+/** A running node. Disposing of it kills the process. */
 export class RunningNode implements AsyncDisposable {
   private constructor(readonly site: NodeSite, private readonly program: RunningProgram) {}
 
-  /** Starts a program and waits for the line that says it serves. */
+  /** Starts the process and waits for its ready line. */
   static async start(
     name: string,
     site: NodeSite,
@@ -151,12 +151,12 @@ export class RunningNode implements AsyncDisposable {
     return this.site.port;
   }
 
-  /** Asks it to stop, and waits. Throws `ProgramError` where it does not do so in order. */
+  /** Shuts the node down. Throws `ProgramError` if the shutdown is not graceful. */
   stop(): Promise<void> {
     return this.program.stop();
   }
 
-  /** Ends it at once, as `kill -9` does. */
+  /** Sends SIGKILL. */
   kill(): Promise<void> {
     return this.program.kill();
   }
@@ -180,17 +180,23 @@ export async function startTakhin(
   );
 }
 
-/** The program with the permissions that its users give it; a command of it follows. */
+/**
+ * Returns the command line that runs Takhin with its normal permissions. The caller appends a
+ * subcommand.
+ */
 export async function takhinCommand(): Promise<string[]> {
   const { tasks } = JSON.parse(await Deno.readTextFile(joinPath(PROJECT, "deno.json")));
   const [, ...args] = String(tasks.takhin).split(" ");
   return [Deno.execPath(), ...args];
 }
 
-/** What `install/class_archive.ts` makes. Java starts without it as well, or with that of another Java. */
+/**
+ * Created by `install/class_archive.ts`. Java also starts if it is missing or from another Java
+ * version.
+ */
 export const CLASS_ARCHIVE = cached("archive/classes.jsa");
 
-/** The arguments of a Java virtual machine that sees Kafka's classes. */
+/** Returns the command line of a JVM with Kafka on its class path. */
 export function javaCommand(
   heapMiB: number,
   logLevel: string,
@@ -199,7 +205,7 @@ export function javaCommand(
   return [
     "java",
     ...sharing,
-    // It would say so among what programs write.
+    // Archive warnings would be mixed into the program's output.
     "-Xlog:cds=off",
     "-Xlog:cds+dynamic=off",
     `-Xmx${heapMiB}m`,
@@ -212,7 +218,7 @@ export function javaCommand(
   ];
 }
 
-/** Starts Apache Kafka; a folder that is not there yet is formatted, with these further options. */
+/** Starts Apache Kafka. An unformatted log directory is first formatted with `formatOptions`. */
 export async function startKafka(
   site: NodeSite,
   formatOptions: readonly string[] = [],

@@ -1,4 +1,4 @@
-/** Two brokers beside each other, fresh, with the same configuration but for folders and ports. */
+/** A new Kafka broker and a new Takhin node whose configurations differ only in paths and ports. */
 import { joinPath } from "../../lib/fs/files.ts";
 import { makeSite, type RunningNode, startKafka } from "./nodes.ts";
 import { dataFolder, emptyFolder } from "./paths.ts";
@@ -9,15 +9,15 @@ export interface Pair {
   readonly takhin: RunningNode;
 }
 
-/** Starts both, runs something with them, and stops them in order. */
+/** Starts both brokers, calls `run`, and shuts them down gracefully. */
 export async function withPair(
   name: string,
   run: (pair: Pair) => Promise<void>,
   configs: Readonly<Record<string, string>> = {},
   directories = 1,
 ): Promise<Pair> {
-  const folder = await emptyFolder(dataFolder(name));
-  const site = (name: string) => makeSite(joinPath(folder, name), configs, directories);
+  const directory = await emptyFolder(dataFolder(name));
+  const site = (name: string) => makeSite(joinPath(directory, name), configs, directories);
   await using kafka = await startKafka(await site("kafka"));
   await using takhin = await startSubject(await site("takhin"));
   await run({ kafka, takhin });

@@ -1,4 +1,4 @@
-/** All parts of `compat`, with what decides when and how much of each is run. */
+/** The parts of `compat`, with the data that determines when and at which size each runs. */
 import type { KafkaTools } from "./kafka_tools.ts";
 import { alerts } from "./parts/alerts.ts";
 import { apiVersions } from "./parts/api_versions.ts";
@@ -31,22 +31,22 @@ import { transactions } from "./parts/transactions.ts";
 import type { Report } from "./report.ts";
 
 /**
- * `beside`: another part may run at the same time. `alone`: it measures time or needs all processors.
- * `last`: it looks at what the others have left.
+ * `parallel` parts may run concurrently. `exclusive` parts measure time or need all cores. `last`
+ * parts inspect the files that the other parts left.
  */
 export type Lane = "beside" | "alone" | "last";
 
 export interface Part {
-  /** In the small size (`Report.isSmall`) it does a little of everything that it is for. */
+  /** At small size (`Report.isSmall`), a part runs a sample of its checks. */
   readonly run: (report: Report, kafkaTools: KafkaTools) => Promise<void>;
   readonly lane: Lane;
-  /** How long it takes on two processors that have something else to do, too, in seconds. */
+  /** The expected duration on two busy cores. */
   readonly seconds: { readonly small: number; readonly full: number };
-  /** Beginnings of paths: where one of these files has changed, the part is run in full. */
+  /** Path prefixes. The part runs at full size if a matching file has changed. */
   readonly protects: readonly string[];
 }
 
-/** Those that take long come first, so that neither lane waits for the other in the end. */
+/** The slowest parts come first, so that both lanes finish at about the same time. */
 export const PARTS: Readonly<Record<string, Part>> = {
   tools: {
     run: tools,

@@ -1,37 +1,40 @@
-/** Where things lie: the project, and what this task installs and leaves, all below `.cache/compat`. */
+/**
+ * The paths of the project and of this task's installations and data, which are under
+ * `.cache/compat`.
+ */
 import { joinPath } from "../../lib/fs/files.ts";
 
 const here = decodeURIComponent(new URL(".", import.meta.url).pathname);
 
-/** The project's folder. */
+/** The project's root directory. */
 export const PROJECT = decodeURIComponent(new URL("../../", import.meta.url).pathname);
 
 const CACHE = joinPath(PROJECT, ".cache/compat");
 
-/** A path below this task's own folder. */
+/** Returns a path under tests/compat/. */
 export const ownFile = (name: string) => joinPath(here, name);
 
-/** A path below the cache. */
+/** Returns a path under the cache. */
 export const cached = (name: string) => joinPath(CACHE, name);
 
-/** Where the Java virtual machine finds Kafka, and where this task's own programs as well. */
+/** The class path for Kafka, without and with this task's Java programs. */
 export const KAFKA_CLASS_PATH = `${cached("kafka")}/*`;
 export const CLASS_PATH = `${cached("classes/own.jar")}:${KAFKA_CLASS_PATH}`;
 
-/** Python with the clients. */
+/** The Python interpreter of the virtual environment with the clients. */
 export const PYTHON = cached("python/bin/python");
 
-/** The folder of a part's data, which stays until the part runs again. */
+/** Returns a part's data directory, which is retained until the part runs again. */
 export const dataFolder = (name: string) => cached(`data/${name}`);
 
-/** Makes a folder that is empty. */
+/** Creates an empty directory, replacing any existing one. */
 export async function emptyFolder(path: string): Promise<string> {
   await removeFolder(path);
   await Deno.mkdir(path, { recursive: true });
   return path;
 }
 
-/** Removes a folder with all in it; one that does not exist is no error. */
+/** Removes a directory recursively, if it exists. */
 export async function removeFolder(path: string): Promise<void> {
   try {
     await Deno.remove(path, { recursive: true });
@@ -40,24 +43,24 @@ export async function removeFolder(path: string): Promise<void> {
   }
 }
 
-/** All files below a folder, sorted, as paths. */
+/** Returns the sorted paths of all files under a directory. */
 export async function filesBelow(folder: string): Promise<string[]> {
   const paths: string[] = [];
   for await (const { name, isDirectory } of Deno.readDir(folder)) {
     const path = joinPath(folder, name);
-    if (isDirectory) paths.push(...await filesBelow(path).catch(noneIfGone));
+    if (isDirectory) paths.push(...await filesBelow(path).catch(emptyIfNotFound));
     else paths.push(path);
   }
   return paths.sort();
 }
 
-/** A broker that runs removes the folders of deleted partitions whenever it likes. */
-function noneIfGone(error: unknown): string[] {
+/** A running broker may remove the directories of deleted partitions at any time. */
+function emptyIfNotFound(error: unknown): string[] {
   if (error instanceof Deno.errors.NotFound) return [];
   throw error;
 }
 
-/** Copies a folder with all in it; the target must not exist. */
+/** Copies a directory recursively. The target must not exist. */
 export async function copyFolder(from: string, to: string): Promise<void> {
   await Deno.mkdir(to, { recursive: true });
   for await (const { name, isDirectory } of Deno.readDir(from)) {

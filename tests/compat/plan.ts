@@ -1,7 +1,7 @@
 /**
- * What is run in full: first what protects something that has changed, then the rest, as far as time
- * allows. Where the list begins depends on the commit, so that everything has its turn, and the same
- * commit gets the same plan. All else is run in its small size.
+ * Chooses the parts to run at full size within the time budget: first those that protect a changed
+ * file, then the rest. The order rotates with the commit, so every part is chosen eventually and a
+ * commit always gets the same plan. All other parts run at small size.
  */
 import { LANES } from "./lanes.ts";
 import type { Part } from "./parts.ts";
@@ -9,25 +9,25 @@ import { rotated } from "./rotation.ts";
 
 type Timed = Pick<Part, "lane" | "seconds" | "protects">;
 
-/** The names of parts of which a file has changed that they protect. Null: nobody knows what has. */
+/** Returns the parts that protect a changed file, or all parts if `changed` is null (unknown). */
 export function concerned(
   parts: Readonly<Record<string, Timed>>,
   changed: readonly string[] | null,
 ): string[] {
   return Object.keys(parts).filter((name) =>
-    changed?.some((path) => parts[name].protects.some((folder) => path.startsWith(folder))) ?? true
+    changed?.some((path) => parts[name].protects.some((prefix) => path.startsWith(prefix))) ?? true
   );
 }
 
-/** How long parts take together, in seconds. */
+/** Estimates the total duration of the parts, in seconds. */
 export function duration(parts: readonly { lane: Part["lane"]; seconds: number }[]): number {
-  const beside = parts.filter(({ lane }) => lane === "beside").map(({ seconds }) => seconds);
-  const others = parts.filter(({ lane }) => lane !== "beside").map(({ seconds }) => seconds);
+  const parallel = parts.filter(({ lane }) => lane === "beside").map(({ seconds }) => seconds);
+  const sequential = parts.filter(({ lane }) => lane !== "beside").map(({ seconds }) => seconds);
   const sum = (all: readonly number[]) => all.reduce((total, each) => total + each, 0);
-  return Math.max(sum(beside) / LANES, ...beside, 0) + sum(others);
+  return Math.max(sum(parallel) / LANES, ...parallel, 0) + sum(sequential);
 }
 
-/** The names of the parts to run in full, in order of their importance. */
+/** Returns the parts to run at full size, in priority order. */
 export function chooseFull(
   parts: Readonly<Record<string, Timed>>,
   head: string,

@@ -16,42 +16,42 @@ const PARTS = {
   dump: part("last", 100, "cli/"),
 };
 
-Deno.test("plan: a part is concerned where a file has changed that it protects", () => {
+Deno.test("plan: a part is affected if a file that it protects has changed", () => {
   assertEquals(concerned(PARTS, ["storage/log/log.ts", "lib/fs/files.ts"]), ["folders", "crash"]);
   assertEquals(concerned(PARTS, []), []);
 });
 
-Deno.test("plan: where nobody knows what has changed, every part is concerned", () => {
+Deno.test("plan: every part is affected if the changes are unknown", () => {
   assertEquals(concerned(PARTS, null), Object.keys(PARTS));
 });
 
-Deno.test("plan: parts beside each other share two lanes, the others follow them", () => {
+Deno.test("plan: parallel parts share two lanes and the other parts run sequentially", () => {
   assertEquals(duration([{ lane: "beside", seconds: 60 }, { lane: "beside", seconds: 40 }]), 60);
   const three = Array.from({ length: 3 }, () => ({ lane: "beside" as const, seconds: 60 }));
   assertEquals(duration([...three, { lane: "alone", seconds: 5 }]), 95);
   assertEquals(duration([]), 0);
 });
 
-Deno.test("plan: what has changed comes first, whosever turn it is", () => {
-  // All four in their small size take 30 s; one more in full takes 90 s more.
+Deno.test("plan: affected parts come first for every commit", () => {
+  // All four take 30 s at small size, and one at full size adds 90 s.
   for (const head of ["00000000", "00000001", "00000002", "00000003"]) {
     assertEquals(chooseFull(PARTS, head, ["cli/main.ts"], 120), ["dump"]);
   }
 });
 
-Deno.test("plan: with time left, every part has its turn with some commit", () => {
+Deno.test("plan: every part is chosen for some commit if there is spare time", () => {
   const chosen = ["00000000", "00000001", "00000002", "00000003"]
     .map((head) => chooseFull(PARTS, head, [], 120)[0]);
   assertEquals(new Set(chosen), new Set(Object.keys(PARTS)));
 });
 
-Deno.test("plan: no more is chosen than there is time for, be it nothing", () => {
+Deno.test("plan: the chosen parts fit the time budget, even if that leaves none", () => {
   assertEquals(chooseFull(PARTS, "00000000", null, 0), []);
   const all = chooseFull(PARTS, "00000000", null, 1000);
   assert(Object.keys(PARTS).every((name) => all.includes(name)));
 });
 
-Deno.test("rotation: the same commit gets the same, all items are kept", () => {
+Deno.test("rotated: is deterministic for a commit and keeps all items", () => {
   assertEquals(rotated([1, 2, 3], "00000004ff"), [2, 3, 1]);
   assertEquals(rotated([], "00000004ff"), []);
 });

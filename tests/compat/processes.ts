@@ -1,11 +1,11 @@
-/** Foreign programs: run to their end, with what they wrote. */
+/** Runs external programs to completion and captures their output. */
 
 import { PROJECT } from "./paths.ts";
 
-/** How long a program may run where nothing else is said, in milliseconds. */
+/** The default timeout for a program. */
 const TIMEOUT_MS = 300_000;
 
-/** How much of a program's output an error quotes, in characters. */
+/** The maximum length of the output that an error quotes. */
 const QUOTED_CHARS = 2000;
 
 export interface Finished {
@@ -17,18 +17,18 @@ export interface Finished {
 export interface RunOptions {
   readonly timeoutMs?: number;
   readonly env?: Record<string, string>;
-  /** Gets what the program writes to its standard output, where it is too much to keep. */
+  /** Receives standard output in chunks, for output that is too large to buffer. */
   readonly output?: (chunk: Uint8Array) => void;
 }
 
-/** A program could not be run, or failed. */
+/** A program failed to start or failed while running. */
 export class ProgramError extends Error {
   override name = "ProgramError";
 }
 
 /**
- * Runs a program to its end, in the project's folder.
- * Throws `ProgramError` where it is missing or takes too long.
+ * Runs a program to completion in the project directory. Throws `ProgramError` if it is missing or
+ * times out.
  */
 export async function run(
   [program, ...args]: readonly string[],
@@ -47,14 +47,14 @@ export async function run(
       stderr: "piped",
     }).spawn();
   } catch (error) {
-    throw new ProgramError(`${program} cannot be run: ${messageOf(error)}`);
+    throw new ProgramError(`failed to start ${program}: ${messageOf(error)}`);
   }
   const [stdout, stderr, { code }] = await Promise.all([
-    output === undefined ? bytesOf(child.stdout) : handOver(child.stdout, output),
+    output === undefined ? bytesOf(child.stdout) : forwardChunks(child.stdout, output),
     bytesOf(child.stderr),
     child.status,
   ]);
-  if (abort.aborted) throw new ProgramError(`${program} did not end within ${timeoutMs} ms`);
+  if (abort.aborted) throw new ProgramError(`${program} timed out after ${timeoutMs} ms`);
   return { code, stdout, stderr: new TextDecoder().decode(stderr) };
 }
 
@@ -62,7 +62,7 @@ async function bytesOf(stream: ReadableStream<Uint8Array>): Promise<Uint8Array> 
   return new Uint8Array(await new Response(stream).arrayBuffer());
 }
 
-async function handOver(
+async function forwardChunks(
   stream: ReadableStream<Uint8Array>,
   output: (chunk: Uint8Array) => void,
 ): Promise<Uint8Array> {
@@ -70,7 +70,7 @@ async function handOver(
   return new Uint8Array();
 }
 
-/** Whether a program is there and succeeds. */
+/** Returns whether a program is installed and exits with 0. */
 export async function succeeds(command: readonly string[]): Promise<boolean> {
   try {
     return (await run(command)).code === 0;
@@ -80,24 +80,24 @@ export async function succeeds(command: readonly string[]): Promise<boolean> {
   }
 }
 
-/** Runs a program that must succeed. Returns what it wrote. */
+/** Runs a program that must succeed, and returns its standard output. */
 export async function mustRun(
   command: readonly string[],
   options: RunOptions = {},
 ): Promise<Uint8Array> {
   const { code, stdout, stderr } = await run(command, options);
   if (code === 0) return stdout;
-  const said = `${stderr}${new TextDecoder().decode(stdout.subarray(-QUOTED_CHARS))}`;
+  const output = `${stderr}${new TextDecoder().decode(stdout.subarray(-QUOTED_CHARS))}`;
   throw new ProgramError(
-    `${command.slice(0, 4).join(" ")} … ended with ${code}: ${said.slice(-QUOTED_CHARS)}`,
+    `${command.slice(0, 4).join(" ")} … exited with ${code}: ${output.slice(-QUOTED_CHARS)}`,
   );
 }
 
-/** How long one attempt to download may take, in milliseconds, and how many there are. */
+/** The timeout per download attempt, and the number of attempts. */
 const DOWNLOAD_TIMEOUT_MS = 900_000;
 const DOWNLOAD_ATTEMPTS = 3;
 
-/** Runs a program that fetches from a registry, which may fail for a moment. */
+/** Runs a program that downloads from a package registry, and retries if it fails. */
 export async function mustDownload(
   command: readonly string[],
   options?: RunOptions,
@@ -113,7 +113,7 @@ export async function mustDownload(
   }
 }
 
-/** The message of whatever was thrown. */
+/** Returns the message of any thrown value. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

@@ -1,11 +1,11 @@
-/** A node gets another certificate while it runs. */
+/** Replaces the certificate of a running node. */
 import { connect } from "node:tls";
 import { testdataPath } from "../../lib/testing/testdata.ts";
 import { eventually } from "./eventually.ts";
 import { HOST } from "./nodes.ts";
 
-/** The certificate that clients are shown. */
-function shown(port: number): Promise<string> {
+/** Returns the fingerprint of the certificate that the node presents. */
+function presentedFingerprint(port: number): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host: HOST, port, rejectUnauthorized: false }, () => {
       resolve(socket.getPeerCertificate().fingerprint256);
@@ -16,18 +16,19 @@ function shown(port: number): Promise<string> {
 }
 
 /**
- * Replaces the file and waits until clients see it. A node looks at it once a minute; `hurry` has it do so now.
+ * Replaces the file and waits until clients see the new certificate. A node checks the file once a
+ * minute; `triggerReload` makes it do so immediately.
  */
 export async function renewCertificate(
   file: string,
   port: number,
-  hurry: () => Promise<void> | void,
+  triggerReload: () => Promise<void> | void,
 ): Promise<void> {
-  const before = await shown(port);
+  const before = await presentedFingerprint(port);
   await Deno.copyFile(testdataPath("tls/server2.pem"), file);
-  await hurry();
+  await triggerReload();
   await eventually(
-    "the new one is shown",
-    async () => await shown(port) === before ? undefined : true,
+    "the node presents the new certificate",
+    async () => await presentedFingerprint(port) === before ? undefined : true,
   );
 }

@@ -1,7 +1,7 @@
-/** Taking turns, such that the same commit always gets the same. */
+/** Deterministic rotation by commit hash. */
 
-/** A list that begins elsewhere with each commit. */
+/** Rotates a list by an amount that depends on the commit. */
 export function rotated<T>(items: readonly T[], head: string): T[] {
-  const begin = items.length === 0 ? 0 : Number.parseInt(head.slice(0, 8), 16) % items.length;
-  return [...items.slice(begin), ...items.slice(0, begin)];
+  const start = items.length === 0 ? 0 : Number.parseInt(head.slice(0, 8), 16) % items.length;
+  return [...items.slice(start), ...items.slice(0, start)];
 }

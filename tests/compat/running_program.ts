@@ -1,11 +1,11 @@
-/** A program that runs beside the checks, says on its output how far it is, and is stopped in the end. */
+/** A background process whose output lines can be awaited. */
 import { PROJECT } from "./paths.ts";
 import { ProgramError, type RunOptions } from "./processes.ts";
 
-/** How long a program may take to say what is waited for, and to stop, in milliseconds. */
+/** The default timeout for an expected line, and the timeout for stopping. */
 const TIMEOUT_MS = 60_000;
 
-/** How many lines are kept that nobody has waited for yet. */
+/** The maximum number of buffered lines. */
 const LINES_MAX = 1000;
 
 interface Waiter {
@@ -13,7 +13,7 @@ interface Waiter {
   readonly said: PromiseWithResolvers<string>;
 }
 
-/** A program that runs. Leaving the scope of `await using` ends it at once, if it still does. */
+/** A running process. Disposing of it kills the process. */
 export class RunningProgram implements AsyncDisposable {
   private readonly output: Promise<void>;
   private lines: string[] = [];
@@ -30,14 +30,14 @@ export class RunningProgram implements AsyncDisposable {
       .then(() => log.close());
     child.status.then(async ({ code, signal }) => {
       await this.output;
-      this.ended = new ProgramError(`${name} ended with ${signal ?? code}; see ${logPath}`);
+      this.ended = new ProgramError(`${name} exited with ${signal ?? code}; see ${logPath}`);
       this.waiter?.said.reject(this.ended);
     });
   }
 
   /**
-   * Starts a program and waits for the line that says it serves. What it writes is added to a file.
-   * Throws `ProgramError` where it ends, or does not say so in time.
+   * Starts a program, appends its output to a log file, and waits for its ready line. Throws
+   * `ProgramError` if it exits or times out first.
    */
   static async start(
     name: string,
@@ -71,22 +71,23 @@ export class RunningProgram implements AsyncDisposable {
   }
 
   /**
-   * Waits for a line, be it said already, and forgets it with all before it. One may wait at a time.
-   * Throws `ProgramError` where the program ends, or does not say it in time.
+   * Waits for a matching line, which may already be buffered, and discards it and all earlier
+   * lines. Only one call may be pending. Throws `ProgramError` if the program exits or times out
+   * first.
    */
   async says(line: RegExp, timeoutMs = TIMEOUT_MS): Promise<string> {
-    const said = Promise.withResolvers<string>();
+    const matched = Promise.withResolvers<string>();
     const { name, logPath } = this;
     const timer = setTimeout(() => {
-      said.reject(
-        new ProgramError(`${name} does not say ${line} within ${timeoutMs} ms; see ${logPath}`),
+      matched.reject(
+        new ProgramError(`${name} did not print ${line} within ${timeoutMs} ms; see ${logPath}`),
       );
     }, timeoutMs);
-    this.waiter = { line, said };
+    this.waiter = { line, said: matched };
     this.look();
-    if (this.ended !== undefined) said.reject(this.ended);
+    if (this.ended !== undefined) matched.reject(this.ended);
     try {
-      return await said.promise;
+      return await matched.promise;
     } finally {
       clearTimeout(timer);
       this.waiter = undefined;
@@ -115,24 +116,26 @@ export class RunningProgram implements AsyncDisposable {
     }
   }
 
-  /** Asks it to stop, and waits. Throws `ProgramError` where it does not do so in order. */
+  /** Sends SIGTERM and waits. Throws `ProgramError` if the shutdown is not graceful. */
   async stop(): Promise<void> {
     this.child.kill("SIGTERM");
     const timer = setTimeout(() => this.kill(), TIMEOUT_MS);
     const { code, signal } = await this.child.status;
     clearTimeout(timer);
     await this.output;
-    // Java says 128 + 15 even after a stop in order.
+    // Java exits with 128 + 15 even after a graceful shutdown.
     if (signal === null && (code === 0 || code === 143)) return;
-    throw new ProgramError(`${this.name} stopped with ${signal ?? code}; see ${this.logPath}`);
+    throw new ProgramError(
+      `${this.name} failed to shut down gracefully (${signal ?? code}); see ${this.logPath}`,
+    );
   }
 
-  /** Ends it at once, as `kill -9` does. */
+  /** Sends SIGKILL. */
   async kill(): Promise<void> {
     try {
       this.child.kill("SIGKILL");
     } catch {
-      // It has ended by itself.
+      // It has already exited.
     }
     await this.child.status;
     await this.output;

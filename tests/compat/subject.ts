@@ -1,6 +1,6 @@
 /**
- * The broker that is checked: Takhin, or Apache Kafka in its place where `COMPAT_AGAINST=kafka` is
- * set. Apache Kafka must pass as well: what it fails is wrong with the check.
+ * The broker under test: Takhin, or Apache Kafka if `COMPAT_AGAINST=kafka` is set. Kafka must pass
+ * too; if it fails a check, the check is incorrect.
  */
 import { ClusterClient, type TopicMetadata } from "../../client/cluster.ts";
 import { eventually } from "./eventually.ts";
@@ -13,19 +13,19 @@ import {
   startTakhin,
 } from "./nodes.ts";
 
-/** Apache Kafka stands in Takhin's place. */
+/** Whether Apache Kafka replaces Takhin. */
 export const isKafka = Deno.env.get("COMPAT_AGAINST") === "kafka";
 
 export const subjectName = isKafka ? "Apache Kafka" : "Takhin";
 
-/** Starts the broker that is checked. */
+/** Starts the broker under test. */
 export function startSubject(site: NodeSite): Promise<RunningNode> {
   return isKafka ? startKafka(site) : startTakhin(site);
 }
 
-/** The broker that is checked, or a cluster of them, in one place over all restarts. */
+/** The broker or cluster under test. Its directories and ports stay the same across restarts. */
 export class Subject implements AsyncDisposable {
-  /** Whose turn it is to be killed. */
+  /** The number of kills so far, which selects the next node to kill. */
   private turn = 0;
 
   private constructor(private readonly nodes: RunningNode[]) {}
@@ -45,10 +45,10 @@ export class Subject implements AsyncDisposable {
     return this.nodes.map(({ bootstrap }) => bootstrap).join(",");
   }
 
-  /** Stops it in order and starts it again, nodes of a cluster in turn. `whileDown` runs in between. */
+  /** Performs a graceful rolling restart. `whileDown` runs while each node is stopped. */
   async restart(whileDown: () => Promise<void> = () => Promise.resolve()): Promise<void> {
     for (const i of this.nodes.keys()) {
-      if (this.nodes.length > 1) await replicasAreInSync(this.bootstrap);
+      if (this.nodes.length > 1) await waitForFullIsr(this.bootstrap);
       await this.nodes[i].stop();
       await whileDown();
       this.nodes[i] = await startSubject(this.nodes[i].site);
@@ -56,14 +56,14 @@ export class Subject implements AsyncDisposable {
   }
 
   /**
-   * Ends it as `kill -9` does, and starts it again: of a cluster each time another node, which comes back
-   * when the others have taken over.
+   * Kills a node with SIGKILL and restarts it. In a cluster, each call kills the next node and
+   * waits for its partitions to fail over before the restart.
    */
   async killAndStart(): Promise<void> {
     const i = this.turn++ % this.nodes.length;
-    if (this.nodes.length > 1) await replicasAreInSync(this.bootstrap);
+    if (this.nodes.length > 1) await waitForFullIsr(this.bootstrap);
     await this.nodes[i].kill();
-    if (this.nodes.length > 1) await othersLead(this.bootstrap, i + 1);
+    if (this.nodes.length > 1) await waitForFailover(this.bootstrap, i + 1);
     this.nodes[i] = await startSubject(this.nodes[i].site);
   }
 
@@ -76,33 +76,36 @@ export class Subject implements AsyncDisposable {
   }
 }
 
-/** Waits until something holds for all partitions, as any node that answers tells them. */
-async function allPartitions(
+/**
+ * Waits until a condition is true for all partitions, according to the metadata of any reachable
+ * node.
+ */
+async function waitForAllPartitions(
   bootstrapServers: string,
   what: string,
-  holds: (partition: TopicMetadata["partitions"][number]) => boolean,
+  condition: (partition: TopicMetadata["partitions"][number]) => boolean,
 ): Promise<void> {
   await eventually(what, async (say) => {
     using client = new ClusterClient({ bootstrapServers, clientId: "subject" });
     const { topics } = await client.retrying(() => client.metadata(null));
     const failing = topics.flatMap(({ name, partitions }) =>
-      partitions.filter((each) => !holds(each)).map((each) => ({ name, ...each }))
+      partitions.filter((each) => !condition(each)).map((each) => ({ name, ...each }))
     );
-    say(`${failing.length} partitions are otherwise, such as ${JSON.stringify(failing[0])}`);
+    say(`${failing.length} partitions do not match, such as ${JSON.stringify(failing[0])}`);
     return failing.length === 0 ? true : undefined;
   });
 }
 
-const replicasAreInSync = (bootstrap: string) =>
-  allPartitions(
+const waitForFullIsr = (bootstrap: string) =>
+  waitForAllPartitions(
     bootstrap,
-    "all replicas are in sync",
+    "all replicas are in the ISR",
     ({ replicaNodes, isrNodes }) => replicaNodes.length === isrNodes.length,
   );
 
-const othersLead = (bootstrap: string, id: number) =>
-  allPartitions(
+const waitForFailover = (bootstrap: string, id: number) =>
+  waitForAllPartitions(
     bootstrap,
-    `other nodes lead in place of node ${id}`,
+    `the partitions of node ${id} have failed over`,
     ({ leaderId }) => leaderId >= 0 && leaderId !== id,
   );

@@ -1,15 +1,18 @@
 /**
- * Runs a command beside a new cluster of three nodes: other clients' own tests, or Kafka's tools.
+ * Runs a command, such as another client's test suite or a Kafka tool, against a new three-node
+ * cluster.
  *
- *     deno run -A tests/compat/with_cluster.ts [KEY=VALUE]... -- COMMAND [ARGUMENT]...
+ * `deno run -A tests/compat/with_cluster.ts [KEY=VALUE]... -- COMMAND [ARGUMENT]...`
  *
- * KEY=VALUE are configs of all nodes, such as `broker.rack=rack{id}`; `CLUSTER_NODES=5` starts more of them.
- * The command finds them in `BOOTSTRAP_SERVERS`. With `CLUSTER_AGAINST=kafka` they are Apache Kafka's.
- * It may stop and start them, too: `curl -f -X POST $CLUSTER_CONTROL/stop/2`, and `/start/2`.
+ * - KEY=VALUE sets a config on all nodes, such as `broker.rack=rack{id}`.
+ * - `CLUSTER_NODES=5` sets the number of nodes, and `CLUSTER_AGAINST=kafka` starts Apache Kafka
+ *   instead.
+ * - The command gets the addresses in `BOOTSTRAP_SERVERS`.
+ * - It can stop and start nodes with `curl -f -X POST $CLUSTER_CONTROL/stop/2` and `/start/2`.
  *
- * So franz-go's tests run with `sh -c 'KGO_SEEDS=$BOOTSTRAP_SERVERS KGO_TEST_RF=3 go test ./pkg/kgo'`, and
- * librdkafka's with `metadata.broker.list=$BOOTSTRAP_SERVERS` in `test.conf`. These count on
- * `group.initial.rebalance.delay.ms=3000`, which is Kafka's default.
+ * Run franz-go's tests with `sh -c 'KGO_SEEDS=$BOOTSTRAP_SERVERS KGO_TEST_RF=3 go test ./pkg/kgo'`,
+ * and librdkafka's with `metadata.broker.list=$BOOTSTRAP_SERVERS` in `test.conf`. These rely on
+ * Kafka's default `group.initial.rebalance.delay.ms=3000`.
  */
 import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
@@ -41,8 +44,10 @@ const running = new Map<string, ClusterNode>();
 async function start(id: string): Promise<void> {
   if (running.has(id)) return;
   const { configs } = plan.nodes[Number(id) - 1];
-  const own = Object.entries(configs).map(([key, value]) => [key, value.replaceAll("{id}", id)]);
-  running.set(id, await startNode(Object.fromEntries(own)));
+  const nodeConfigs = Object.entries(configs).map((
+    [key, value],
+  ) => [key, value.replaceAll("{id}", id)]);
+  running.set(id, await startNode(Object.fromEntries(nodeConfigs)));
 }
 
 async function stop(id: string): Promise<void> {
@@ -52,10 +57,10 @@ async function stop(id: string): Promise<void> {
 }
 
 const control = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, async ({ url }) => {
-  const [, what, id] = new URL(url).pathname.split("/");
-  const change = { start, stop }[what];
+  const [, action, id] = new URL(url).pathname.split("/");
+  const change = { start, stop }[action];
   if (change === undefined || plan.nodes[Number(id) - 1] === undefined) {
-    return new Response("ask for /start/ID or /stop/ID\n", { status: 404 });
+    return new Response("not found; use /start/ID or /stop/ID\n", { status: 404 });
   }
   await change(id);
   return new Response();

@@ -4,9 +4,9 @@ import org.apache.kafka.connect.runtime.distributed.DistributedHerder;
 import org.eclipse.jetty.util.thread.ShutdownThread;
 
 /**
- * A distributed worker of Kafka Connect, as <code>connect-distributed.sh</code> starts it, but that its
- * web server is stopped by Connect alone. Otherwise the server stops itself at the same time, and now
- * and then Connect waits a minute for it.
+ * A distributed Kafka Connect worker, like <code>connect-distributed.sh</code>, but without Jetty's
+ * shutdown hook. With the hook, Jetty and Connect stop the web server concurrently, and Connect
+ * occasionally waits a minute for it.
  *
  * <pre>
  * ConnectWorker PROPERTIES_FILE

@@ -19,43 +19,43 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 
 /**
- * Members of consumer groups that hold their partitions until they are asked to stop.
+ * Consumer group members that hold their partitions until the process receives SIGTERM.
  *
  * <pre>
  * HoldingMembers HOST:PORT,... MEMBER...
- * MEMBER: TOPIC,...|~RE2_PATTERN PARTITIONS_OF_ALL_MEMBERS KEY=VALUE...
+ * MEMBER: TOPIC,...|~RE2_PATTERN TOTAL_PARTITIONS KEY=VALUE...
  * </pre>
  *
- * The words of a member are separated by blanks. Members join each broker one after the other, so that
- * the history is the same everywhere: the next one once those of its group hold all partitions. Then
- * each commits the same offset for what it holds. They leave in the opposite order, in the same way.
+ * The fields of a MEMBER are space-separated. Members join one at a time, so that the group history is
+ * the same on every broker: the next member starts once the previous one's group holds all partitions.
+ * Then each member commits the same offset for its partitions. They leave one at a time, in reverse order.
  */
 public final class HoldingMembers {
     private static final Duration POLL = Duration.ofMillis(50);
-    private static final Duration LOOK = Duration.ofMillis(10);
+    private static final Duration CHECK_INTERVAL = Duration.ofMillis(10);
     private static final Duration SETTLE_TIMEOUT = Duration.ofSeconds(40);
     private static final long OFFSET = 3;
 
     private HoldingMembers() {}
 
-    /** What a member knows of its group. */
+    /** A member's current generation and assignment. */
     private record Holding(int generation, Set<TopicPartition> partitions) {}
 
     private static final class Member extends Thread {
         private final String broker;
         private final String topics;
-        private final int partitionsOfAll;
+        private final int totalPartitions;
         private final Properties config = new Properties();
         private final CompletableFuture<Void> committed = new CompletableFuture<>();
         private volatile Holding holding = new Holding(-1, Set.of());
-        private volatile boolean commits;
-        private volatile boolean leaves;
+        private volatile boolean shouldCommit;
+        private volatile boolean leaving;
 
-        Member(String broker, String words) {
-            String[] parts = words.split(" ");
+        Member(String broker, String spec) {
+            String[] parts = spec.split(" ");
             this.broker = broker;
             topics = parts[0];
-            partitionsOfAll = Integer.parseInt(parts[1]);
+            totalPartitions = Integer.parseInt(parts[1]);
             config.putAll(Map.of(
                 "bootstrap.servers", broker,
                 "key.deserializer", ByteArrayDeserializer.class.getName(),
@@ -89,16 +89,16 @@ public final class HoldingMembers {
                 } else {
                     consumer.subscribe(List.of(topics.split(",")));
                 }
-                while (!leaves) {
+                while (!leaving) {
                     consumer.poll(POLL);
                     holding = new Holding(
                         consumer.groupMetadata().generationId(), Set.copyOf(consumer.assignment()));
-                    if (commits && !committed.isDone()) {
+                    if (shouldCommit && !committed.isDone()) {
                         consumer.commitSync(offsets(consumer.assignment()));
                         committed.complete(null);
                     }
                 }
-                // Static members would stay until their session ends.
+                // Static members would otherwise stay until their session expires.
                 consumer.close(
                     CloseOptions.groupMembershipOperation(GroupMembershipOperation.LEAVE_GROUP));
             }
@@ -126,7 +126,7 @@ public final class HoldingMembers {
                 }
             }
             for (Member member : members) {
-                member.commits = true;
+                member.shouldCommit = true;
                 member.committed.get();
             }
             System.out.println("all members hold their partitions");
@@ -141,10 +141,10 @@ public final class HoldingMembers {
         while (!isSettled(group)) {
             boolean failed = group.stream().anyMatch(member -> member.committed.isCompletedExceptionally());
             if (failed || System.nanoTime() > end) {
-                throw new TimeoutException(group.get(0).group() + " does not settle: "
+                throw new TimeoutException(group.get(0).group() + " did not stabilize: "
                     + group.stream().map(member -> member.holding).toList());
             }
-            Thread.sleep(LOOK.toMillis());
+            Thread.sleep(CHECK_INTERVAL.toMillis());
         }
     }
 
@@ -153,7 +153,7 @@ public final class HoldingMembers {
         Set<TopicPartition> held = new HashSet<>();
         holdings.forEach(holding -> held.addAll(holding.partitions));
         int count = holdings.stream().mapToInt(holding -> holding.partitions.size()).sum();
-        return held.size() == group.get(0).partitionsOfAll
+        return held.size() == group.get(0).totalPartitions
             && count == held.size()
             && holdings.stream().map(Holding::generation).distinct().count() == 1;
     }
@@ -162,7 +162,7 @@ public final class HoldingMembers {
         try {
             for (int i = members.size() - 1; i >= 0; i--) {
                 Member member = members.get(i);
-                member.leaves = true;
+                member.leaving = true;
                 member.join();
                 List<Member> group = groups.get(member.group());
                 group.remove(member);

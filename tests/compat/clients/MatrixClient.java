@@ -24,11 +24,11 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
- * Apache Kafka's own client. The form of the lines is described in records/lines.ts.
+ * Produces and consumes with Apache Kafka's Java client. records/lines.ts describes the line format.
  *
  * <pre>
  * write HOST:PORT FILE TOPIC=CODEC...   writes the lines of a file to each topic
- * read HOST:PORT FOLDER TOPIC...        writes FOLDER/TOPIC with a line for each record
+ * read HOST:PORT DIR TOPIC...           writes DIR/TOPIC with a line for each record
  * </pre>
  */
 public final class MatrixClient {
@@ -49,7 +49,7 @@ public final class MatrixClient {
         }
     }
 
-    /** What security.ts says, a line for each key. */
+    /** Adds the properties that security.ts passes in the environment. */
     private static void addSecurity(Properties config) throws IOException {
         config.load(new StringReader(System.getenv().getOrDefault("COMPAT_CLIENT_SECURITY", "")));
     }

@@ -17,13 +17,13 @@ import java.util.List;
 import org.apache.kafka.common.utils.Exit;
 
 /**
- * Runs Kafka's command-line tools one after the other in this one Java virtual machine, since a start
- * of it takes longer than most of them.
+ * Runs Kafka's command-line tools sequentially in one JVM, because starting a JVM takes longer than
+ * most commands.
  *
- * <p>A line of input is a command: what the tool reads, its class, then its arguments, each in base64,
- * separated by blanks. The answer is a line: the exit code, what the tool wrote to its standard output
- * and to its standard error, in the same form. Each command gets the classes of the tools anew, so
- * that nothing which they keep in static fields outlives it.
+ * <p>Each input line is a command: the tool's standard input, its class and its arguments, each in
+ * base64, space-separated. The response is one line with the exit code and, in the same encoding, the
+ * tool's standard output and standard error. Each command reloads the tool classes, so that their static
+ * state does not leak into the next command.
  */
 public final class ToolServer {
     private static final String TOOLS = "org.apache.kafka.tools.";
@@ -37,12 +37,12 @@ public final class ToolServer {
 
     private ToolServer() {}
 
-    /** Ends a tool that asked to exit. */
+    /** Unwinds a tool that called Exit. */
     private static final class Exited extends ThreadDeath {
         private static final long serialVersionUID = 1L;
     }
 
-    /** Loads the tools' classes itself, all others where everybody's are. */
+    /** Loads the tool classes itself and delegates all other classes to its parent. */
     private static final class ToolClassLoader extends URLClassLoader {
         ToolClassLoader(URL[] jars) {
             super(jars, ToolServer.class.getClassLoader());
@@ -58,8 +58,8 @@ public final class ToolServer {
                 if (loaded != null) {
                     return loaded;
                 }
-                boolean isHere = findResource(name.replace('.', '/') + ".class") != null;
-                return isHere ? findClass(name) : super.loadClass(name, resolve);
+                boolean isInToolJar = findResource(name.replace('.', '/') + ".class") != null;
+                return isInToolJar ? findClass(name) : super.loadClass(name, resolve);
             }
         }
     }
@@ -87,7 +87,7 @@ public final class ToolServer {
     private static void exited(int code) {
         if (exitCode == null) {
             exitCode = code;
-            // Tools that catch everything go on for a while; nobody would have seen what they write.
+            // A tool that catches Throwable keeps running. Discard the output that a real exit would prevent.
             System.setOut(new PrintStream(OutputStream.nullOutputStream()));
             System.setErr(new PrintStream(OutputStream.nullOutputStream()));
         }
@@ -137,7 +137,7 @@ public final class ToolServer {
         return new String(Base64.getDecoder().decode(word.substring(1)), StandardCharsets.UTF_8);
     }
 
-    /** A letter stands in front, so that an empty text is a word as well. */
+    /** Adds a prefix character, so that an empty string is not lost. */
     private static String encode(ByteArrayOutputStream bytes) {
         return "=" + Base64.getEncoder().encodeToString(bytes.toByteArray());
     }

@@ -14,18 +14,18 @@ import org.apache.kafka.streams.kstream.Grouped;
 import org.apache.kafka.streams.kstream.Materialized;
 
 /**
- * An instance of the word count with Kafka Streams: words of the lines in one topic, counted in a
- * store, every new count to another topic, as text.
+ * A Kafka Streams word count. It counts the words of the lines in one topic in a state store, and
+ * produces each updated count to another topic as a string.
  *
  * <pre>
  * WordCount LINES_TOPIC COUNTS_TOPIC remain|leave KEY=VALUE...
  * </pre>
  *
- * It says its state and its active tasks whenever they change. Asked to stop, it closes in order; its
- * member remains in the group, as is Streams' default, or leaves it.
+ * It prints its state and active tasks whenever they change. On SIGTERM it closes gracefully, and either
+ * remains in the group (the Streams default) or leaves it.
  */
 public final class WordCount {
-    private static final Duration LOOK = Duration.ofMillis(20);
+    private static final Duration CHECK_INTERVAL = Duration.ofMillis(20);
     private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(30);
 
     private WordCount() {}
@@ -50,12 +50,12 @@ public final class WordCount {
             System.out.println(closed ? "closed" : "not closed in time");
         }));
         streams.start();
-        String said = "";
-        while (!closing.await(LOOK.toMillis(), TimeUnit.MILLISECONDS)) {
-            String now = streams.state() + " with tasks " + tasks(streams);
-            if (!now.equals(said)) {
-                System.out.println(now);
-                said = now;
+        String lastStatus = "";
+        while (!closing.await(CHECK_INTERVAL.toMillis(), TimeUnit.MILLISECONDS)) {
+            String status = streams.state() + " with tasks " + tasks(streams);
+            if (!status.equals(lastStatus)) {
+                System.out.println(status);
+                lastStatus = status;
             }
         }
     }

@@ -1,4 +1,4 @@
-"""confluent-kafka, which binds librdkafka."""
+"""Produces and consumes with confluent-kafka (librdkafka)."""
 
 import sys
 
@@ -47,7 +47,7 @@ def write(bootstrap, path, topic, codec):
 def read(bootstrap, topic, output):
     consumer = Consumer({
         "bootstrap.servers": bootstrap,
-        "group.id": "unused",  # The library asks for one; nothing is committed or subscribed.
+        "group.id": "unused",  # Required by the library, although no group is used.
         "enable.auto.commit": False,
         "enable.partition.eof": True,
         "auto.offset.reset": "error",

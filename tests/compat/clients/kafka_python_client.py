@@ -1,4 +1,4 @@
-"""kafka-python, a client in Python alone."""
+"""Produces and consumes with kafka-python, a pure Python client."""
 
 import sys
 
@@ -10,13 +10,13 @@ POLL_MS = 1000
 BATCH = 10_000
 
 
-class GivenToken(AbstractTokenProvider):
+class StaticTokenProvider(AbstractTokenProvider):
     def token(self):
         return lines.security()["sasl_plain_password"]
 
 
 def security():
-    return {**lines.security(), "sasl_oauth_token_provider": GivenToken()}
+    return {**lines.security(), "sasl_oauth_token_provider": StaticTokenProvider()}
 
 
 def write(bootstrap, path, topic, codec):

@@ -1,8 +1,8 @@
 /**
- * kafkajs, a client in JavaScript, with codecs registered as its users do.
+ * Produces records with kafkajs, with codecs registered the way its users register them.
  *
- * `write HOST:PORT FILE TOPIC=CODEC...` writes the lines of a file to each topic. It reads nothing:
- * kafkajs consumes in groups only.
+ * `write HOST:PORT FILE TOPIC=CODEC...` writes the lines of a file to each topic. There is no
+ * `read` command, because kafkajs consumes only in groups.
  */
 import { Buffer } from "node:buffer";
 import { CompressionCodecs, CompressionTypes, Kafka, logLevel, type Message } from "kafkajs";
@@ -12,7 +12,7 @@ import { snappyCompress } from "../../../lib/compression/snappy.ts";
 import { zstdCompress } from "../../../lib/compression/zstd.ts";
 import { type Bytes, linesOf, recordOf } from "../records/lines.ts";
 
-/** How many records go into one request. */
+/** Records per produce request. */
 const CHUNK_RECORDS = 1000;
 
 const ZSTD_LEVEL = 3;
@@ -25,15 +25,16 @@ const TYPES: Readonly<Record<string, CompressionTypes>> = {
   zstd: CompressionTypes.ZSTD,
 };
 
-/** What kafkajs hands to a codec. */
+/** The argument that kafkajs passes to a codec. */
 interface Encoder {
   readonly buffer: Buffer;
 }
 
-/** A codec that only writes: nothing is read. */
+/** Creates a compress-only codec. */
 const codecOf = (compress: (bytes: Uint8Array) => Uint8Array) => () => ({
   compress: (encoder: Encoder) => Promise.resolve(asBuffer(compress(encoder.buffer))),
-  decompress: () => Promise.reject(new Error("This program reads nothing")),
+  decompress: () =>
+    Promise.reject(new Error("Decompression is not supported: this program only produces")),
 });
 
 CompressionCodecs[CompressionTypes.Snappy] = codecOf(snappyCompress);
@@ -44,21 +45,21 @@ const bufferOf = (bytes: Bytes) => bytes === null ? null : asBuffer(bytes);
 
 function messageOf(line: string): Message {
   const { partition, timestamp, key, value, headers } = recordOf(line);
-  const named: Record<string, Buffer[]> = {};
+  const headersByName: Record<string, Buffer[]> = {};
   for (const [name, value] of headers) {
-    (named[new TextDecoder().decode(name)] ??= []).push(bufferOf(value)!);
+    (headersByName[new TextDecoder().decode(name)] ??= []).push(bufferOf(value)!);
   }
   return {
     partition,
     timestamp: String(timestamp),
     key: bufferOf(key),
     value: bufferOf(value),
-    headers: named,
+    headers: headersByName,
   };
 }
 
-const [what, broker, path, ...targets] = Deno.args;
-if (what !== "write") throw new Error(`kafkajs cannot ${what}`);
+const [command, broker, path, ...targets] = Deno.args;
+if (command !== "write") throw new Error(`unsupported command: ${command}`);
 const lines = linesOf(await Deno.readTextFile(path));
 const security = JSON.parse(Deno.env.get("COMPAT_CLIENT_SECURITY") ?? "{}");
 if (security.sasl?.mechanism === "oauthbearer") {

@@ -1,10 +1,10 @@
-/** kcat, the command-line client over librdkafka. */
+/** Produces and consumes with kcat, the command-line client built on librdkafka. */
 import { mustRun } from "../processes.ts";
 import { type CompatRecord, lineOf, linesOf, recordOf } from "../records/lines.ts";
 import type { Codec } from "./mod.ts";
 import { type ClientSecurity, librdkafkaSettings } from "./security.ts";
 
-/** What stands between records and between a key and its value; no record contains them. */
+/** The record and key delimiters. No record contains them. */
 const RECORD_END = "<end of record>";
 const KEY_END = "<end of key>";
 
@@ -19,7 +19,7 @@ const optionsOf = (security: ClientSecurity | undefined) =>
     [key, value],
   ) => ["-X", `${key}=${value}`]);
 
-/** What kcat can write of a record. */
+/** Reduces a record to what kcat can produce. */
 export function withinKcat(record: CompatRecord): CompatRecord {
   const orNull = (bytes: Uint8Array | null) => bytes?.length === 0 ? null : bytes;
   return {
@@ -30,7 +30,7 @@ export function withinKcat(record: CompatRecord): CompatRecord {
   };
 }
 
-/** One run writes to one partition, so each partition gets a file of its own. */
+/** Each kcat run produces to one partition, so each partition gets a separate input file. */
 export async function kcatWrite(
   bootstrap: string,
   input: string,
@@ -45,9 +45,9 @@ export async function kcatWrite(
     await writeForKcat(file, ofPartition);
     for (const [topic, codec] of topics) {
       const target = ["-b", bootstrap, "-t", topic, "-p", String(partition), "-z", codec];
-      const form = ["-Z", "-D", RECORD_END, "-K", KEY_END, ...headers];
-      const reliably = ["-X", "enable.idempotence=true", "-X", "linger.ms=20"];
-      const command = ["kcat", "-P", ...options, ...target, ...form, ...reliably, "-l", file];
+      const format = ["-Z", "-D", RECORD_END, "-K", KEY_END, ...headers];
+      const settings = ["-X", "enable.idempotence=true", "-X", "linger.ms=20"];
+      const command = ["kcat", "-P", ...options, ...target, ...format, ...settings, "-l", file];
       await mustRun(command, { env: security?.environment });
     }
     await Deno.remove(file);
@@ -57,23 +57,23 @@ export async function kcatWrite(
 async function writeForKcat(path: string, records: readonly CompatRecord[]): Promise<void> {
   const file = await Deno.open(path, { create: true, write: true, truncate: true });
   const writer = file.writable.getWriter();
-  const [keyEnd, recordEnd, nothing] = [KEY_END, RECORD_END, ""].map(utf8);
+  const [keyEnd, recordEnd, empty] = [KEY_END, RECORD_END, ""].map(utf8);
   for (const { key, value } of records) {
-    for (const bytes of [key ?? nothing, keyEnd, value ?? nothing, recordEnd]) {
+    for (const bytes of [key ?? empty, keyEnd, value ?? empty, recordEnd]) {
       await writer.write(bytes);
     }
   }
   await writer.close();
 }
 
-/** Everything but the headers ends where its length says. */
+/** The key and value are length-delimited; the headers end at the newline. */
 const FORMAT = "%p %o %T %K %S %h\n%k%s\n";
 
-/** Reads one topic after the other. */
+/** Consumes the topics sequentially. */
 export async function* kcatRead(
   bootstrap: string,
   topics: readonly string[],
-  _folder: string,
+  _directory: string,
   security?: ClientSecurity,
 ): AsyncGenerator<[topic: string, lines: string[]]> {
   for (const topic of topics) {
@@ -100,7 +100,7 @@ function parse(bytes: Uint8Array): string[] {
     const headers = text.slice(numbers.join(" ").length + 1);
     const key = take(keyLength);
     const value = take(valueLength);
-    at++; // The end of the line.
+    at++; // Skip the newline.
     lines.push(
       lineOf({ partition, offset, timestamp, key, value, headers: parseHeaders(headers) }),
     );
@@ -108,7 +108,7 @@ function parse(bytes: Uint8Array): string[] {
   return lines;
 }
 
-/** `name=value,name=value`; the generator makes no value that holds a comma or is "NULL". */
+/** Parses `name=value,name=value`. Generated values never contain a comma or equal "NULL". */
 function parseHeaders(text: string): CompatRecord["headers"] {
   if (text === "") return [];
   return text.split(",").map((header) => {

@@ -1,4 +1,4 @@
-"""The lines in which records are written down; their form is described in records/lines.ts."""
+"""Parses and formats records in the line format of records/lines.ts."""
 
 import json
 import os
@@ -29,15 +29,15 @@ def line(partition, offset, timestamp, key, value, headers):
 
 
 def security():
-    """What security.ts says, in the words of the client."""
+    """Returns the client settings that security.ts passes in the environment."""
     return json.loads(os.environ.get("COMPAT_CLIENT_SECURITY", "{}"))
 
 
 def main(args, write, read):
-    """write HOST:PORT FILE TOPIC=CODEC... | read HOST:PORT FOLDER TOPIC..."""
-    what, bootstrap, path, *rest = args
+    """write HOST:PORT FILE TOPIC=CODEC... | read HOST:PORT DIR TOPIC..."""
+    command, bootstrap, path, *rest = args
     for each in rest:
-        if what == "write":
+        if command == "write":
             write(bootstrap, path, *each.split("="))
         else:
             with (Path(path) / each).open("w", encoding="ascii") as output:

@@ -1,4 +1,4 @@
-/** The foreign clients behind one interface. */
+/** A common interface for the third-party clients. */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { javaCommand } from "../nodes.ts";
 import { cached, ownFile, PYTHON } from "../paths.ts";
@@ -22,19 +22,19 @@ export const CODECS: readonly Codec[] = ["none", "gzip", "snappy", "lz4", "zstd"
 
 const JAVA_HEAP_MIB = 512;
 
-/** How long one client may take for all its topics, in milliseconds. */
+/** Timeout for one client run across all of its topics. */
 const TIMEOUT_MS = 600_000;
 
 export interface Writer {
   readonly name: string;
-  /** What it cannot say, and what its input is instead. */
+  /** Describes which records the client cannot produce, and adapts its input accordingly. */
   readonly limits?: {
     readonly because: string;
     readonly adapt: (record: CompatRecord) => CompatRecord;
-    /** It lets its library choose the timestamps. */
+    /** False if the client library assigns the timestamps. */
     readonly timestamps?: false;
   };
-  /** Writes the lines of a file to each topic, compressed as it says. */
+  /** Produces the lines of a file to each topic, using that topic's codec. */
   write(
     bootstrap: string,
     input: string,
@@ -45,11 +45,11 @@ export interface Writer {
 
 export interface Reader {
   readonly name: string;
-  /** Reads topics from beginning to end. Returns the lines of each, in the order it got them. */
+  /** Consumes each topic from start to end and yields its lines in the order received. */
   read(
     bootstrap: string,
     topics: readonly string[],
-    folder: string,
+    directory: string,
     security?: ClientSecurity,
   ): AsyncIterable<[topic: string, lines: string[]]>;
 }
@@ -57,7 +57,10 @@ export interface Reader {
 const assignments = (topics: ReadonlyMap<string, Codec>) =>
   [...topics].map(([topic, codec]) => `${topic}=${codec}`);
 
-/** A client that is a program with the arguments that records/lines.ts and clients/ share. */
+/**
+ * Wraps a client program that takes the common arguments (lines.py) and line format
+ * (records/lines.ts).
+ */
 function program(
   name: string,
   command: readonly string[],
@@ -73,10 +76,10 @@ function program(
       const args = ["write", bootstrap, input, ...assignments(topics)];
       await mustRun([...command, ...args], options(security));
     },
-    async *read(bootstrap, topics, folder, security) {
-      await mustRun([...command, "read", bootstrap, folder, ...topics], options(security));
+    async *read(bootstrap, topics, directory, security) {
+      await mustRun([...command, "read", bootstrap, directory, ...topics], options(security));
       for (const topic of topics) {
-        const path = joinPath(folder, topic);
+        const path = joinPath(directory, topic);
         const text = await Deno.readTextFile(path);
         await Deno.remove(path);
         yield [topic, linesOf(text)];
@@ -86,7 +89,7 @@ function program(
 }
 
 const withoutNullHeaders: Writer["limits"] = {
-  because: "it refuses a header whose value is null, and is given empty ones instead",
+  because: "it rejects null header values, so it gets empty ones",
   adapt: (record) => ({
     ...record,
     headers: record.headers.map(([name, value]) => [name, value ?? new Uint8Array()] as const),
@@ -129,8 +132,9 @@ const kafkajs: Writer = {
 const kcat: Writer & Reader = {
   name: "kcat",
   limits: {
-    because: "it takes no timestamps, the same headers for all records of a run, and makes " +
-      "null of what is empty",
+    because:
+      "it cannot set timestamps, uses the same headers for all records of a run, and sends " +
+      "empty keys and values as null",
     adapt: withinKcat,
     timestamps: false,
   },
@@ -138,7 +142,7 @@ const kcat: Writer & Reader = {
   read: kcatRead,
 };
 
-/** Built only where there is a Go compiler. */
+/** Built only if a Go compiler is installed. */
 export const FRANZ_GO: Writer & Reader = program(
   "franz-go",
   [cached("franz-go/client")],

@@ -1,9 +1,9 @@
-"""confluent-kafka's serializers against a schema registry.
+"""Runs confluent-kafka's serializers against a schema registry.
 
 usage: registry_client.py URL TOPIC encode|decode [TYPE=HEX]...
        registry_client.py URL TOPIC consume BOOTSTRAP
-Writes a line TYPE=HEX for each type, or checks that each payload is the order that all clients write: those that
-are given, or the first record of each topic TOPIC-TYPE.
+`encode` prints a TYPE=HEX line for each schema type. `decode` checks that each payload is the expected order,
+and `consume` checks the first record of each topic TOPIC-TYPE.
 """
 import json
 import sys
@@ -46,7 +46,7 @@ def context(name):
 
 
 def first_value(consumer, name):
-    """The value of the first record; fails where there is none within half a minute."""
+    """Returns the value of the first record. Fails if no record arrives within 30 seconds."""
     consumer.assign([TopicPartition(f"{topic}-{name}", 0, OFFSET_BEGINNING)])
     record = consumer.poll(30)
     assert record is not None and record.error() is None, f"{name}: {record and record.error()}"

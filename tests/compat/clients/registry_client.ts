@@ -1,8 +1,10 @@
 /**
- * The schema registry by @kafkajs/confluent-schema-registry, as `registry_client.py` asks it by Python.
- * Arguments: URL TOPIC encode; or URL TOPIC decode TYPE=HEX..., which fails where the data is another order.
+ * Uses the schema registry through @kafkajs/confluent-schema-registry; the counterpart of
+ * `registry_client.py`. Arguments: `URL TOPIC encode`, or `URL TOPIC decode TYPE=HEX...`, which
+ * fails if a payload is not the expected order.
  *
- * It is run without the project's lock: whoever starts Takhin would download what is in there.
+ * It runs without the project's lock file, because every Takhin user would download the packages
+ * listed there.
  */
 import { Buffer } from "node:buffer";
 
@@ -28,5 +30,5 @@ if (action === "encode") {
 for (const payload of payloads) {
   const [type, hex] = payload.split("=");
   const { id } = await registry.decode(Buffer.from(hex, "hex"));
-  if (String(id) !== String(ORDER.id)) throw new Error(`${type}: the id is ${id}`);
+  if (String(id) !== String(ORDER.id)) throw new Error(`${type}: unexpected order ID ${id}`);
 }

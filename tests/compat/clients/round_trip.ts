@@ -1,4 +1,4 @@
-/** A client logs in, writes records, and reads them back. */
+/** Authenticates a client, produces records, and consumes them again. */
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { cached, emptyFolder } from "../paths.ts";
 import { generateRecords } from "../records/generator.ts";
@@ -13,40 +13,40 @@ import type { Report } from "../report.ts";
 import { FRANZ_GO, READERS, type Writer, WRITERS } from "./mod.ts";
 import type { ClientSecurity } from "./security.ts";
 
-/** How many partitions the broker is to give a new topic. */
+/** The `num.partitions` that the broker must be configured with. */
 export const PARTITIONS = 3;
 
 const INPUT = { seed: 20_261, partitions: PARTITIONS, count: 1_000 };
 
-/** All clients that are here. */
+/** Returns the installed clients. */
 export function installedWriters(report: Report): readonly Writer[] {
   if (systemFiles.exists(cached("franz-go/client"))) return [...WRITERS, FRANZ_GO];
-  report.note("franz-go is left out: there is no Go");
+  report.note("skipping franz-go: Go is not installed");
   return WRITERS;
 }
 
 export interface RoundTrip {
   readonly bootstrap: string;
   readonly security: ClientSecurity;
-  /** Tells its topic and its files from those of the client's other trips. */
+  /** Distinguishes the topic and files from those of the client's other round trips. */
   readonly label: string;
-  /** Its files come into a folder below this one. */
+  /** The parent of the directory for this round trip's files. */
   readonly folder: string;
 }
 
-/** Returns what is worth saying of its success. */
+/** Returns a summary for the report. */
 export async function roundTrip(writer: Writer, trip: RoundTrip): Promise<string> {
   const { bootstrap, security } = trip;
   const topic = `${writer.name} ${trip.label}`.replaceAll(" ", "-");
-  const folder = await emptyFolder(joinPath(trip.folder, topic));
+  const directory = await emptyFolder(joinPath(trip.folder, topic));
   const adapt = writer.limits?.adapt ?? ((record: CompatRecord) => record);
   const written = Array.from(generateRecords(INPUT), (record) => lineOf(adapt(record)));
-  const input = joinPath(folder, "input");
+  const input = joinPath(directory, "input");
   await Deno.writeTextFile(input, `${written.join("\n")}\n`);
   await writer.write(bootstrap, input, new Map([[topic, "none"]]), security);
-  // kafkajs reads in groups only.
+  // kafkajs consumes only in groups, so another client reads its records.
   const reader = [...READERS, FRANZ_GO].find(({ name }) => name === writer.name) ?? READERS[0];
-  for await (const [, lines] of reader.read(bootstrap, [topic], folder, security)) {
+  for await (const [, lines] of reader.read(bootstrap, [topic], directory, security)) {
     requireRecords(withoutTimestamps(byPartition(lines)), withoutTimestamps(byPartition(written)));
   }
   return `${written.length} records, read by ${reader.name}`;

@@ -1,20 +1,23 @@
-/** How a client gets in where TLS and logins are asked for, in the words of each client. */
+/** Translates TLS and SASL settings into each client's configuration. */
 import { testdataPath } from "../../../lib/testing/testdata.ts";
 
-const AUTHORITY = testdataPath("tls/ca.crt");
-/** Key and certificate of a client. */
-const KEYS = testdataPath("tls/alice.pem");
+const CA_FILE = testdataPath("tls/ca.crt");
+/** The client's private key and certificate. */
+const CLIENT_PEM_FILE = testdataPath("tls/alice.pem");
 
 export interface ClientSecurity {
   readonly protocol: "SSL" | "SASL_PLAINTEXT" | "SASL_SSL";
-  /** With a certificate where there is none. */
+  /** SASL credentials. If absent, the client authenticates with its certificate. */
   readonly login?: {
     readonly mechanism: "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512" | "OAUTHBEARER" | "GSSAPI";
     readonly user: string;
-    /** For OAUTHBEARER an unsecured token, which some clients make themselves; for GSSAPI a keytab. */
+    /**
+     * For OAUTHBEARER, an unsecured token (some clients create their own). For GSSAPI, a keytab
+     * path.
+     */
     readonly password: string;
   };
-  /** What else the client's process is told. */
+  /** Additional environment variables for the client process. */
   readonly environment?: Settings;
 }
 
@@ -24,29 +27,30 @@ const hasTls = ({ protocol }: ClientSecurity) => protocol !== "SASL_PLAINTEXT";
 
 const hasToken = ({ login }: ClientSecurity) => login?.mechanism === "OAUTHBEARER";
 
-/** The environment in which the programs of clients/ run. */
+/** Returns the environment that passes the settings to a program in clients/. */
 export const asEnvironment = (settings: unknown) => ({
   COMPAT_CLIENT_SECURITY: JSON.stringify(settings),
 });
 
-/** For librdkafka. */
 export function librdkafkaSettings(security: ClientSecurity): Settings {
   const { protocol, login } = security;
   return {
     "security.protocol": protocol,
-    ...hasTls(security) ? { "ssl.ca.location": AUTHORITY } : {},
-    ...login === undefined ? { "ssl.certificate.location": KEYS, "ssl.key.location": KEYS } : {
-      "sasl.mechanism": login.mechanism,
-      "sasl.username": login.user,
-      "sasl.password": login.password,
-    },
+    ...hasTls(security) ? { "ssl.ca.location": CA_FILE } : {},
+    ...login === undefined
+      ? { "ssl.certificate.location": CLIENT_PEM_FILE, "ssl.key.location": CLIENT_PEM_FILE }
+      : {
+        "sasl.mechanism": login.mechanism,
+        "sasl.username": login.user,
+        "sasl.password": login.password,
+      },
     ...hasToken(security)
       ? {
         "enable.sasl.oauthbearer.unsecure.jwt": "true",
         "sasl.oauthbearer.config": `principal=${login!.user}`,
       }
       : {},
-    // No kinit: Kerberos gets tickets by the environment.
+    // Disable kinit: the Kerberos library obtains tickets using the environment variables.
     ...login?.mechanism === "GSSAPI" ? { "sasl.kerberos.min.time.before.relogin": "0" } : {},
   };
 }
@@ -66,18 +70,18 @@ function loginModule({ mechanism, user, password }: NonNullable<ClientSecurity["
   return `${MODULES}.${name}LoginModule required username="${user}" password="${password}"`;
 }
 
-/** For Apache Kafka's client: a line for each key. */
+/** Returns the properties file for Apache Kafka's Java client. */
 export function javaProperties(security: ClientSecurity): string {
   const { protocol, login } = security;
   const settings: Settings = {
     "security.protocol": protocol,
-    ...hasTls(security)
-      ? { "ssl.truststore.type": "PEM", "ssl.truststore.location": AUTHORITY }
-      : {},
-    ...login === undefined ? { "ssl.keystore.type": "PEM", "ssl.keystore.location": KEYS } : {
-      "sasl.mechanism": login.mechanism,
-      "sasl.jaas.config": `${loginModule(login)};`,
-    },
+    ...hasTls(security) ? { "ssl.truststore.type": "PEM", "ssl.truststore.location": CA_FILE } : {},
+    ...login === undefined
+      ? { "ssl.keystore.type": "PEM", "ssl.keystore.location": CLIENT_PEM_FILE }
+      : {
+        "sasl.mechanism": login.mechanism,
+        "sasl.jaas.config": `${loginModule(login)};`,
+      },
   };
   return Object.entries(settings).map(([key, value]) => `${key}=${value}`).join("\n");
 }
@@ -86,8 +90,8 @@ export function kafkaPythonSettings(security: ClientSecurity): Settings {
   const { protocol, login } = security;
   return {
     security_protocol: protocol,
-    ...hasTls(security) ? { ssl_cafile: AUTHORITY } : {},
-    ...login === undefined ? { ssl_certfile: KEYS, ssl_keyfile: KEYS } : {
+    ...hasTls(security) ? { ssl_cafile: CA_FILE } : {},
+    ...login === undefined ? { ssl_certfile: CLIENT_PEM_FILE, ssl_keyfile: CLIENT_PEM_FILE } : {
       sasl_mechanism: login.mechanism,
       sasl_plain_username: login.user,
       sasl_plain_password: login.password,
@@ -95,13 +99,13 @@ export function kafkaPythonSettings(security: ClientSecurity): Settings {
   };
 }
 
-/** For kafkajs, whose keys hold the text of certificates. */
+/** kafkajs takes the contents of certificates instead of paths. */
 export function kafkajsSettings(security: ClientSecurity): unknown {
   const { login } = security;
-  const keys = login === undefined ? Deno.readTextFileSync(KEYS) : undefined;
+  const keys = login === undefined ? Deno.readTextFileSync(CLIENT_PEM_FILE) : undefined;
   return {
     ssl: hasTls(security)
-      ? { ca: Deno.readTextFileSync(AUTHORITY), cert: keys, key: keys }
+      ? { ca: Deno.readTextFileSync(CA_FILE), cert: keys, key: keys }
       : undefined,
     sasl: login === undefined ? undefined : {
       mechanism: login.mechanism.toLowerCase(),
@@ -114,7 +118,7 @@ export function kafkajsSettings(security: ClientSecurity): unknown {
 export function franzGoSettings(security: ClientSecurity): Settings {
   const { login } = security;
   return {
-    ...hasTls(security) ? { authority: AUTHORITY } : {},
-    ...login === undefined ? { keys: KEYS } : login,
+    ...hasTls(security) ? { authority: CA_FILE } : {},
+    ...login === undefined ? { keys: CLIENT_PEM_FILE } : login,
   };
 }

@@ -1,4 +1,4 @@
-/** A stopped node's folders, copied, changed, and opened by either broker. */
+/** Copies a stopped node's log directories, modifies the copy, and starts either broker on it. */
 import { ClusterClient } from "../../../client/cluster.ts";
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { makeSite, type NodeSite, type RunningNode } from "../nodes.ts";
@@ -6,38 +6,41 @@ import { copyFolder, emptyFolder } from "../paths.ts";
 
 export type Start = (site: NodeSite) => Promise<RunningNode>;
 
-/** The copy, before a broker opens it. */
+/** The copied log directories. */
 export interface Copy {
   readonly logDirs: readonly string[];
-  /** The folder of a partition. */
+  /** Returns the directory of a partition. */
   find(partition: string): string;
 }
 
-/** The `log.dirs` of a node below a folder. */
-export const logDirsOf = (folder: string) =>
-  ["logs", "logs-2"].map((name) => joinPath(folder, name));
+/** Returns the `log.dirs` of a node under a base directory. */
+export const logDirsOf = (directory: string) =>
+  ["logs", "logs-2"].map((name) => joinPath(directory, name));
 
-/** A node with these directories. */
+/** Configures a node that uses `logDirsOf(directory)`. */
 export function siteOf(
-  folder: string,
+  directory: string,
   config: Readonly<Record<string, string>>,
 ): Promise<NodeSite> {
-  return makeSite(folder, { ...config, "log.dirs": logDirsOf(folder).join(",") });
+  return makeSite(directory, { ...config, "log.dirs": logDirsOf(directory).join(",") });
 }
 
 export interface Opening<T> {
   readonly start: Start;
   readonly config: Readonly<Record<string, string>>;
-  /** Whose `logDirsOf` are copied, and below what. */
+  /** The base directories of the original and of the copy. */
   readonly from: string;
   readonly to: string;
   readonly change: (copy: Copy) => Promise<unknown>;
   readonly look: (client: ClusterClient, copy: Copy) => Promise<T>;
 }
 
-/** Opens a changed copy. Returns what is seen of it. Throws `ProgramError` where the node ends. */
-export async function openChanged<T>(opening: Opening<T>): Promise<T> {
-  const { start, config, from, to, change, look } = opening;
+/**
+ * Starts a broker on a modified copy and returns the result of `inspect`. Throws `ProgramError` if
+ * the node exits.
+ */
+export async function openChanged<T>(options: Opening<T>): Promise<T> {
+  const { start, config, from, to, change, look: inspect } = options;
   await emptyFolder(to);
   const logDirs = logDirsOf(to);
   for (const [i, logDir] of logDirsOf(from).entries()) await copyFolder(logDir, logDirs[i]);
@@ -48,9 +51,9 @@ export async function openChanged<T>(opening: Opening<T>): Promise<T> {
   await using node = await start(await siteOf(to, config));
   const client = new ClusterClient({ bootstrapServers: node.bootstrap, clientId: "changed" });
   try {
-    const seen = await look(client, copy);
+    const result = await inspect(client, copy);
     await node.stop();
-    return seen;
+    return result;
   } finally {
     client.close();
   }

@@ -1,6 +1,7 @@
 /**
- * What only Apache Kafka writes into its folders so far: transactions, quotas, users, share groups, configs
- * of groups and client metrics. Takhin leaves it where it is.
+ * State that this test writes and reads only through Apache Kafka: transactions, quotas, users,
+ * share groups, group configs and client metrics. It must survive while Takhin runs on the
+ * directories.
  */
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { eventually } from "../eventually.ts";
@@ -27,20 +28,20 @@ export async function writeKafkaOnly(
   client: ClusterClient,
   tools: KafkaTools,
 ): Promise<void> {
-  const at = ["--bootstrap-server", node.bootstrap];
+  const address = ["--bootstrap-server", node.bootstrap];
   for (const [entity, config] of CONFIGS) {
-    const what = [...entity.split(" "), "--add-config", config];
-    await tools.mustRun("kafka-configs", [...at, "--alter", ...what]);
+    const args = [...entity.split(" "), "--add-config", config];
+    await tools.mustRun("kafka-configs", [...address, "--alter", ...args]);
   }
   await tools.mustRun("kafka-producer-perf-test", [
-    ...at,
+    ...address,
     ..."--num-records 500 --record-size 50 --throughput -1".split(" "),
     ...`--topic ${TOPIC} --transactional-id billing --transaction-duration-ms 20`.split(" "),
   ]);
   if (!await hasShareGroups(client)) return;
-  await eventually("a share group reads", async (say) => {
+  await eventually("a share group consumes records", async (say) => {
     const { code, stderr, stdout } = await tools.run("kafka-console-share-consumer", [
-      ...at,
+      ...address,
       ...`--topic ${TOPIC} --group shared --max-messages 10 --timeout-ms 20000`.split(" "),
     ]);
     say(stderr);
@@ -53,16 +54,18 @@ export async function showKafkaOnly(
   client: ClusterClient,
   tools: KafkaTools,
 ): Promise<string> {
-  const at = ["--bootstrap-server", node.bootstrap];
-  const shown: string[] = [];
+  const address = ["--bootstrap-server", node.bootstrap];
+  const outputs: string[] = [];
   for (const [entity] of CONFIGS) {
-    shown.push(await tools.mustRun("kafka-configs", [...at, "--describe", ...entity.split(" ")]));
+    outputs.push(
+      await tools.mustRun("kafka-configs", [...address, "--describe", ...entity.split(" ")]),
+    );
   }
-  shown.push(await tools.mustRun("kafka-transactions", [...at, "list"]));
-  if (!await hasShareGroups(client)) return shown.join("");
+  outputs.push(await tools.mustRun("kafka-transactions", [...address, "list"]));
+  if (!await hasShareGroups(client)) return outputs.join("");
   const group = ["--describe", "--group", "shared"];
-  for (const what of ["--offsets", "--state"]) {
-    shown.push(await tools.mustRun("kafka-share-groups", [...at, ...group, what]));
+  for (const args of ["--offsets", "--state"]) {
+    outputs.push(await tools.mustRun("kafka-share-groups", [...address, ...group, args]));
   }
-  return shown.join("");
+  return outputs.join("");
 }

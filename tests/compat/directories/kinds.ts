@@ -1,6 +1,6 @@
 /**
- * A folder with every kind of topic, group and setting in it. Either broker is asked for the same, round
- * after round, so that each goes on in what the other has left.
+ * Fills log directories with every kind of topic, group and config. Each round sends the same
+ * requests to either broker, so each continues from the state that the other left.
  */
 import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { commitOffsets } from "../../../client/admin/group_offsets.ts";
@@ -21,7 +21,7 @@ import type { KafkaTools } from "../kafka_tools.ts";
 import type { RunningNode } from "../nodes.ts";
 import { featureLevels } from "./show.ts";
 
-/** Settings under which segments roll, are compacted and deleted while one looks on. */
+/** Makes segments roll, get compacted and get deleted while the test runs. */
 export const KINDS_CONFIG = {
   "log.cleaner.backoff.ms": "100",
   "log.flush.start.offset.checkpoint.interval.ms": "100",
@@ -32,8 +32,8 @@ export const KINDS_CONFIG = {
 };
 
 /**
- * Segments roll by their time. By full indexes they must not: Kafka, when it recovers a segment that was
- * closed and opened again meanwhile, finds more entries for its index than it had, and does not start.
+ * Segments roll by time. They must not roll on a full index: if Kafka recovers a segment that was
+ * closed and reopened, it generates more entries than the index had and fails to start.
  */
 const ROLLING = { "segment.ms": "20", "index.interval.bytes": "500" };
 
@@ -75,7 +75,7 @@ const SET = 0;
 
 const utf8 = (text: string) => new TextEncoder().encode(text);
 
-/** Asks for a new round of everything. Throws where something is refused. */
+/** Runs one round of all operations. Throws if the broker rejects any of them. */
 export async function writeKinds(
   node: RunningNode,
   client: ClusterClient,
@@ -83,14 +83,14 @@ export async function writeKinds(
   round: number,
 ): Promise<void> {
   const { topics } = await client.metadata(null);
-  const there = new Set(topics.map(({ name }) => name));
-  if (there.has("recreated")) await deleteTopics(client, ["recreated"]);
+  const existing = new Set(topics.map(({ name }) => name));
+  if (existing.has("recreated")) await deleteTopics(client, ["recreated"]);
   const missing = Object.keys(TOPIC_KINDS).filter((name) =>
-    !there.has(name) || name === "recreated"
+    !existing.has(name) || name === "recreated"
   );
   await createTopics(client, [...missing, `gone-${round}`]);
   await deleteTopics(client, [`gone-${round}`]);
-  if (there.has("grown")) await grow(client, "grown");
+  if (existing.has("grown")) await addPartition(client, "grown");
   for (const name of Object.keys(TOPIC_KINDS)) await writeTopic(client, name, round);
   await deleteRecords(client, "deleted-records", -200);
   await deleteRecords(client, "wholly-deleted", 0);
@@ -115,8 +115,8 @@ async function createTopics(client: ClusterClient, names: readonly string[]): Pr
   const { topics } = await client.ask(CreateTopics, {
     topics: names.map((name) => {
       const { partitions: numPartitions = 1, configs = {} } = TOPIC_KINDS[name] ?? {};
-      const own = Object.entries(configs).map(([name, value]) => ({ name, value }));
-      return { name, numPartitions, replicationFactor: 1, configs: own };
+      const topicConfigs = Object.entries(configs).map(([name, value]) => ({ name, value }));
+      return { name, numPartitions, replicationFactor: 1, configs: topicConfigs };
     }),
     timeoutMs: TIMEOUT_MS,
   });
@@ -129,7 +129,7 @@ async function deleteTopics(client: ClusterClient, names: readonly string[]): Pr
   for (const { errorCode, errorMessage } of responses) requireNoError(errorCode, errorMessage);
 }
 
-async function grow(client: ClusterClient, name: string): Promise<void> {
+async function addPartition(client: ClusterClient, name: string): Promise<void> {
   const { partitions } = await client.retrying(() => client.topic(name));
   const { results } = await client.ask(CreatePartitions, {
     topics: [{ name, count: partitions.length + 1, assignments: null }],
@@ -139,13 +139,14 @@ async function grow(client: ClusterClient, name: string): Promise<void> {
   for (const { errorCode, errorMessage } of results) requireNoError(errorCode, errorMessage);
 }
 
-/** Writes to all partitions of a topic, in small batches, as old as the round. */
+/** Produces small batches with current timestamps to every partition of a topic. */
 async function writeTopic(client: ClusterClient, name: string, round: number): Promise<void> {
   const { codec, records = RECORDS } = TOPIC_KINDS[name];
   const random = new SeededRandom(round + name.length);
   const producer = new Producer(client, { topic: name, compression: codec });
   if (records === 0) return;
-  await client.metadata([name]); // What was known of it may be another topic of this name.
+  // The cached metadata may be for a deleted topic with the same name.
+  await client.metadata([name]);
   await producer.start();
   for (let i = 0; i < records; i++) {
     const key = utf8(`key-${Math.floor(random.fraction() * KEYS)}`);
@@ -157,14 +158,14 @@ async function writeTopic(client: ClusterClient, name: string, round: number): P
   await producer.flush();
 }
 
-/** Lets a partition begin at an offset, or so many records before its end. */
+/** Moves the log start offset to the log end offset plus `from`, which is zero or negative. */
 async function deleteRecords(client: ClusterClient, name: string, from: number): Promise<void> {
   const offset = from + await listOffset(client, name, 0, LATEST);
-  const answer = await client.askLeader(name, 0, DeleteRecords, {
+  const response = await client.askLeader(name, 0, DeleteRecords, {
     topics: [{ name, partitions: [{ partitionIndex: 0, offset }] }],
     timeoutMs: TIMEOUT_MS,
   });
-  requireNoError(answer.topics[0].partitions[0].errorCode);
+  requireNoError(response.topics[0].partitions[0].errorCode);
 }
 
 async function alterConfigs(
@@ -181,9 +182,9 @@ async function alterConfigs(
   for (const { errorCode, errorMessage } of responses) requireNoError(errorCode, errorMessage);
 }
 
-/** A group, named by its protocol, reads on. */
+/** Consumes more records in a group that is named after its protocol. */
 async function consume(node: RunningNode, protocol: string, tools: KafkaTools): Promise<void> {
-  await eventually(`a group of the ${protocol} protocol reads`, async (say) => {
+  await eventually(`a group consumes with the ${protocol} protocol`, async (say) => {
     const { code, stderr } = await tools.run("kafka-console-consumer", [
       "--bootstrap-server",
       node.bootstrap,

@@ -1,4 +1,4 @@
-/** The metadata image that the files of a stopped node's metadata log come to. */
+/** Builds the metadata image from the metadata log of a stopped node. */
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import { MetadataLoader } from "../../../cluster/metadata/metadata_loader.ts";
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
@@ -7,17 +7,20 @@ import { listSnapshots, readSnapshot, snapshotPath } from "../../../raft/log/sna
 
 export const METADATA_LOG_NAME = "__cluster_metadata-0";
 
-/** Replays what a folder holds. Throws where it holds what is no metadata record of Kafka's. */
-export function metadataImageIn(folder: string): MetadataImage {
+/**
+ * Replays the snapshot and log in a directory. Throws if a record is not a valid Kafka metadata
+ * record.
+ */
+export function metadataImageIn(directory: string): MetadataImage {
   const loader = new MetadataLoader();
-  const snapshot = listSnapshots(systemFiles, folder).at(-1);
+  const snapshot = listSnapshots(systemFiles, directory).at(-1);
   if (snapshot !== undefined) {
-    const { values } = readSnapshot(systemFiles, snapshotPath(folder, snapshot));
+    const { values } = readSnapshot(systemFiles, snapshotPath(directory, snapshot));
     loader.handleSnapshot(snapshot, values);
   }
-  const logs = systemFiles.list(folder).filter(({ name }) => name.endsWith(".log"));
+  const logs = systemFiles.list(directory).filter(({ name }) => name.endsWith(".log"));
   for (const { name } of logs.sort((a, b) => a.name < b.name ? -1 : 1)) {
-    for (const batch of batchesOf(systemFiles.readFile(joinPath(folder, name)))) {
+    for (const batch of batchesOf(systemFiles.readFile(joinPath(directory, name)))) {
       if (batch.isControl || batch.baseOffset < (snapshot?.endOffset ?? 0)) continue;
       loader.handleCommit({
         values: readRecords(batch).map(({ value }) => value!),

@@ -1,11 +1,14 @@
-/** What holds of a stopped node's folders whoever wrote them. */
+/** Invariants of a stopped node's log directories, regardless of which broker wrote them. */
 import { METADATA_LOG_NAME, metadataImageIn } from "./metadata_image_in.ts";
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { readPartitionMetadata } from "../../../storage/text_formats.ts";
 import { readMetaProperties } from "../../../storage/manager/meta_properties.ts";
 import { requireSame, requireTrue } from "../report.ts";
 
-/** What Kafka has in `log.dirs`: by the end of `KafkaRaftServer`'s and `LogManager`'s constants. */
+/**
+ * The files that Kafka creates in `log.dirs`, from the constants in `KafkaRaftServer` and
+ * `LogManager`.
+ */
 const TOP_FILES = new Set([
   ".kafka_cleanshutdown",
   ".lock",
@@ -16,10 +19,10 @@ const TOP_FILES = new Set([
   "recovery-point-offset-checkpoint",
   "replication-offset-checkpoint",
 ]);
-/** Both write small files anew beside the old ones and rename them then; a kill may come in between. */
-const BEGUN = /(?<=checkpoint|metadata|snapshot|properties|shutdown|quorum-state)\.tmp$/;
+/** Both brokers replace small files by renaming a temporary file, which a kill may leave behind. */
+const TEMPORARY_SUFFIX = /(?<=checkpoint|metadata|snapshot|properties|shutdown|quorum-state)\.tmp$/;
 const PARTITION = /^[a-zA-Z0-9._-]+-\d+$/;
-const PUT_ASIDE = /^[a-zA-Z0-9._-]+-\d+\.[0-9a-f]{32}-(delete|stray|future)$/;
+const RENAMED_PARTITION = /^[a-zA-Z0-9._-]+-\d+\.[0-9a-f]{32}-(delete|stray|future)$/;
 const LOG_FILE = /^\d{20}\.(log|index|timeindex|txnindex|snapshot)(\.deleted)?$/;
 const PARTITION_FILES = new Set(["leader-epoch-checkpoint", "partition.metadata"]);
 const METADATA_FILE = /^(quorum-state|\d{20}-\d{10}\.checkpoint(\.deleted)?)$/;
@@ -27,24 +30,27 @@ const METADATA_FILE = /^(quorum-state|\d{20}-\d{10}\.checkpoint(\.deleted)?)$/;
 const NODE_ID = 1;
 
 /**
- * Throws `CheckError` where a folder holds what Kafka does not know, or what is left there by a kill
- * after an orderly end. Returns how much there is.
+ * Throws `CheckError` if a directory contains a file that Kafka does not know, or a temporary file
+ * after a graceful shutdown. Returns a summary with the file count.
  */
 export function requireKafkasFiles(logDirs: readonly string[], end: "stop" | "kill"): string {
-  const wholeName = (name: string) => end === "kill" ? name.replace(BEGUN, "") : name;
+  const finalName = (name: string) => end === "kill" ? name.replace(TEMPORARY_SUFFIX, "") : name;
   let count = 0;
   for (const logDir of logDirs) {
     for (const { name, isDirectory } of systemFiles.list(logDir)) {
       const known = isDirectory
-        ? PARTITION.test(name) || PUT_ASIDE.test(name)
-        : TOP_FILES.has(wholeName(name));
-      requireTrue(known, `${logDir} holds ${name}`);
+        ? PARTITION.test(name) || RENAMED_PARTITION.test(name)
+        : TOP_FILES.has(finalName(name));
+      requireTrue(known, `unexpected entry in ${logDir}: ${name}`);
       if (!isDirectory) continue;
       for (const file of systemFiles.list(joinPath(logDir, name))) {
-        const fileName = wholeName(file.name);
+        const fileName = finalName(file.name);
         const isKnown = LOG_FILE.test(fileName) || PARTITION_FILES.has(fileName) ||
           (name === METADATA_LOG_NAME && METADATA_FILE.test(fileName));
-        requireTrue(isKnown && !file.isDirectory, `${logDir}/${name} holds ${file.name}`);
+        requireTrue(
+          isKnown && !file.isDirectory,
+          `unexpected entry in ${logDir}/${name}: ${file.name}`,
+        );
         count++;
       }
     }
@@ -53,8 +59,8 @@ export function requireKafkasFiles(logDirs: readonly string[], end: "stop" | "ki
 }
 
 /**
- * The metadata says of each partition the `directory.id` of the folder that it lies in, and its folder
- * says the topic's id. Throws `CheckError`. Returns how many partitions there are.
+ * Throws `CheckError` unless the metadata has the `directory.id` of each partition's log directory,
+ * and each `partition.metadata` has the topic ID. Returns a summary with the partition count.
  */
 export function requireDirectories(logDirs: readonly string[]): string {
   const image = metadataImageIn(joinPath(logDirs[0], METADATA_LOG_NAME));

@@ -1,4 +1,4 @@
-/** Everything that a client can see of what lies in a broker's folders, a line each. */
+/** Describes all client-visible state of a broker's log directories, one item per line. */
 import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { committedOffsets } from "../../../client/admin/group_offsets.ts";
 import { describeGroup, listGroups } from "../../../client/admin/groups.ts";
@@ -9,17 +9,17 @@ import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs
 import { ListConfigResources } from "../../../protocol/messages/74_list_config_resources.ts";
 import { readPartition, type ReadRecord } from "../../support/records.ts";
 
-/** Topics of which the cleaner or retention may take more at any time. */
-const SETTLING: ReadonlySet<string> = new Set(["compacted", "retained"]);
+/** Topics that compaction or retention may shrink at any time. */
+const SHRINKING_TOPICS: ReadonlySet<string> = new Set(["compacted", "retained"]);
 
 const TOPIC_RESOURCE = 2;
 const BROKER_RESOURCE = 4;
 
-/** Where a config comes from: of the topic, of the broker or of all brokers at run time. */
-const OWN_SOURCES = [1, 2, 3];
+/** The dynamic config sources: topic, per-broker and cluster-wide. */
+const DYNAMIC_SOURCES = [1, 2, 3];
 
-/** Kafka's internal topics but for the one that both brokers write. */
-const isForeign = (topic: string) => topic.startsWith("__") && topic !== "__consumer_offsets";
+/** Matches the internal topics other than `__consumer_offsets`, which both brokers write. */
+const isIgnoredTopic = (topic: string) => topic.startsWith("__") && topic !== "__consumer_offsets";
 
 export async function showFolder(client: ClusterClient): Promise<string> {
   const lines = [
@@ -32,7 +32,7 @@ export async function showFolder(client: ClusterClient): Promise<string> {
   return lines.join("\n");
 }
 
-/** The finalised levels of features, by name. */
+/** Returns the finalized feature levels by name. */
 export async function featureLevels(client: ClusterClient): Promise<Map<string, number>> {
   const { finalizedFeatures } = await client.ask(ApiVersions, {
     clientSoftwareName: "compat",
@@ -56,7 +56,7 @@ async function topicLines(client: ClusterClient): Promise<string[]> {
       const { partitionIndex, leaderId, replicaNodes, isrNodes } = partition;
       const at = `${name}-${partitionIndex}`;
       lines.push(`${at} leader=${leaderId} replicas=${replicaNodes} isr=${isrNodes}`);
-      // What lies in it are groups and transactions, which go on by themselves.
+      // Coordinators write to internal topics in the background.
       if (isInternal) continue;
       lines.push(...await recordLines(client, name!, partitionIndex));
     }
@@ -73,12 +73,12 @@ async function recordLines(
   const end = await listOffset(client, topic, partition, LATEST);
   const at = `${topic}-${partition}`;
   const records = await readPartition(client, topic, partition, start);
-  if (!SETTLING.has(topic)) {
+  if (!SHRINKING_TOPICS.has(topic)) {
     return [`${at} from ${start} to ${end}`, ...records.map((each) => recordLine(at, each))];
   }
   const last = new Map(records.map((record) => [record.key, record]));
-  const kept = topic === "compacted" ? [...last.values()] : records.slice(-1);
-  return [`${at} to ${end}`, ...kept.map((each) => recordLine(at, each)).sort()];
+  const stable = topic === "compacted" ? [...last.values()] : records.slice(-1);
+  return [`${at} to ${end}`, ...stable.map((each) => recordLine(at, each)).sort()];
 }
 
 const recordLine = (at: string, { offset, timestamp, key, value }: ReadRecord) =>
@@ -99,7 +99,7 @@ async function configLines(client: ClusterClient): Promise<string[]> {
   });
   return results.flatMap(({ errorCode, errorMessage, resourceName, configs }) => {
     requireNoError(errorCode, errorMessage);
-    return configs.filter(({ configSource }) => OWN_SOURCES.includes(configSource))
+    return configs.filter(({ configSource }) => DYNAMIC_SOURCES.includes(configSource))
       .map(({ name, value }) => `config of ${JSON.stringify(resourceName)}: ${name}=${value}`);
   }).sort();
 }
@@ -119,14 +119,14 @@ async function groupLines(client: ClusterClient): Promise<string[]> {
   return lines;
 }
 
-/** Which folder each partition lies in. */
+/** Lists the log directory of each partition. */
 async function placementLines(client: ClusterClient): Promise<string[]> {
   const { results } = await client.ask(DescribeLogDirs, { topics: null });
   return results.flatMap(({ errorCode, logDir, topics }) => {
     requireNoError(errorCode);
-    return topics.filter(({ name }) => !isForeign(name)).flatMap(({ name, partitions }) =>
+    return topics.filter(({ name }) => !isIgnoredTopic(name)).flatMap(({ name, partitions }) =>
       partitions.map(({ partitionIndex, isFutureKey }) =>
-        `${name}-${partitionIndex} lies in ${logDir}${isFutureKey ? ", not yet" : ""}`
+        `${name}-${partitionIndex} is stored in ${logDir}${isFutureKey ? " (future)" : ""}`
       )
     );
   }).sort();

@@ -28,8 +28,7 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
 /**
- * A member of a group with Apache Kafka's own client. What it prints and obeys is described in
- * events.ts.
+ * A group member that uses Apache Kafka's Java client. events.ts describes its input and output.
  *
  * <pre>
  * GroupMember HOST:PORT GROUP TOPIC range|sticky|cooperative-sticky|consumer
@@ -38,7 +37,7 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 public final class GroupMember implements ConsumerRebalanceListener {
     private static final Duration POLL = Duration.ofMillis(100);
 
-    /** A commit follows so many records or so long after the one before. */
+    /** Commits after this many records or this much time, whichever comes first. */
     private static final int COMMIT_RECORDS = 200;
     private static final long COMMIT_NANOS = 250_000_000;
 
@@ -83,14 +82,14 @@ public final class GroupMember implements ConsumerRebalanceListener {
     }
 
     private void run(String topic) {
-        say("started", Long.toString(ProcessHandle.current().pid()));
-        Thread orders = new Thread(this::obey);
-        orders.setDaemon(true);
-        orders.start();
+        emit("started", Long.toString(ProcessHandle.current().pid()));
+        Thread commandReader = new Thread(this::awaitLeaveCommand);
+        commandReader.setDaemon(true);
+        commandReader.start();
         consumer.subscribe(List.of(topic), this);
         while (!leaving) {
             for (ConsumerRecord<byte[], String> record : consumer.poll(POLL)) {
-                say("record", record.partition() + " " + record.offset() + " " + record.value());
+                emit("record", record.partition() + " " + record.offset() + " " + record.value());
                 uncommitted.put(
                     new TopicPartition(topic, record.partition()), new OffsetAndMetadata(record.offset() + 1));
                 uncommittedRecords++;
@@ -102,12 +101,12 @@ public final class GroupMember implements ConsumerRebalanceListener {
         }
         commit();
         consumer.close();
-        say("left", "");
+        emit("left", "");
         out.flush();
     }
 
-    /** Leaves at the first line, or when nobody is there to give one. */
-    private void obey() {
+    /** Starts leaving at the first input line or at EOF. */
+    private void awaitLeaveCommand() {
         try (BufferedReader lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.US_ASCII))) {
             lines.readLine();
         } catch (IOException e) {
@@ -116,7 +115,7 @@ public final class GroupMember implements ConsumerRebalanceListener {
         leaving = true;
     }
 
-    /** Commits what is not yet. What cannot be committed is tried again with what follows. */
+    /** Commits the pending offsets. If that fails, they are retried with the next commit. */
     private void commit() {
         out.flush();
         committedAt = System.nanoTime();
@@ -126,10 +125,10 @@ public final class GroupMember implements ConsumerRebalanceListener {
         try {
             consumer.commitSync(uncommitted);
         } catch (KafkaException e) {
-            say("failed", e.toString().replace('\n', ' '));
+            emit("failed", e.toString().replace('\n', ' '));
             return;
         }
-        say("committed", uncommitted.entrySet().stream()
+        emit("committed", uncommitted.entrySet().stream()
             .map(each -> each.getKey().partition() + ":" + each.getValue().offset())
             .collect(Collectors.joining(",")));
         uncommitted.clear();
@@ -138,37 +137,37 @@ public final class GroupMember implements ConsumerRebalanceListener {
 
     @Override
     public void onPartitionsAssigned(Collection<TopicPartition> partitions) {
-        sayPartitions("assigned", partitions);
+        emitPartitions("assigned", partitions);
     }
 
     @Override
     public void onPartitionsRevoked(Collection<TopicPartition> partitions) {
         commit();
-        giveUp("revoked", partitions);
+        release("revoked", partitions);
     }
 
     @Override
     public void onPartitionsLost(Collection<TopicPartition> partitions) {
-        giveUp("lost", partitions);
+        release("lost", partitions);
     }
 
-    private void giveUp(String how, Collection<TopicPartition> partitions) {
+    private void release(String event, Collection<TopicPartition> partitions) {
         uncommitted.keySet().removeAll(partitions);
-        sayPartitions(how, partitions);
+        emitPartitions(event, partitions);
     }
 
-    private void sayPartitions(String what, Collection<TopicPartition> partitions) {
+    private void emitPartitions(String event, Collection<TopicPartition> partitions) {
         if (partitions.isEmpty()) {
             return;
         }
         Function<TopicPartition, String> number = each -> Integer.toString(each.partition());
-        say(what, partitions.stream().map(number).collect(Collectors.joining(",")));
+        emit(event, partitions.stream().map(number).collect(Collectors.joining(",")));
         out.flush();
     }
 
-    private void say(String what, String data) {
+    private void emit(String event, String data) {
         Instant now = Instant.now();
         long micros = now.getEpochSecond() * 1_000_000 + now.getNano() / 1000;
-        out.print(micros + " " + what + " " + data + "\n");
+        out.print(micros + " " + event + " " + data + "\n");
     }
 }

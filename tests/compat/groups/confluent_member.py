@@ -1,10 +1,10 @@
-"""A member of a group with confluent-kafka, which binds librdkafka.
+"""A group member that uses confluent-kafka (librdkafka).
 
 confluent_member.py HOST:PORT GROUP TOPIC range|cooperative-sticky|consumer
 
-It waits for a commit only before it gives up partitions. Otherwise it goes on polling until the
-answer is there: while a program waits in `commit` and the broker is away for longer than the session
-lasts, librdkafka waits for the program to hear of that, and neither looks for the coordinator.
+It commits synchronously only before it releases partitions, and otherwise keeps polling until the response
+arrives. If the session expires during a synchronous commit while the broker is down, librdkafka waits for
+the application to poll that event and never rediscovers the coordinator.
 """
 
 import os
@@ -12,22 +12,22 @@ import sys
 import threading
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
-from member_lines import Uncommitted, on_order, say, say_partitions
+from member_lines import Uncommitted, on_leave_command, emit, emit_partitions
 
 POLL_SECONDS = 0.1
 
 bootstrap, group, topic, mode = sys.argv[1:]
 uncommitted = Uncommitted()
 
-# The offsets whose commit is not answered yet.
-underway = None
+# The offsets of the in-flight asynchronous commit.
+in_flight = None
 
 
 def send_commit(asynchronous):
-    """Returns the offsets, of which there may be none, and what the client returned."""
+    """Returns the offsets, which may be empty, and the client's result."""
     offsets = uncommitted.begin()
-    named = [TopicPartition(topic, each, offset) for each, offset in offsets.items()]
-    return offsets, consumer.commit(offsets=named, asynchronous=asynchronous) if named else []
+    partitions = [TopicPartition(topic, each, offset) for each, offset in offsets.items()]
+    return offsets, consumer.commit(offsets=partitions, asynchronous=asynchronous) if partitions else []
 
 
 def failure(error, partitions):
@@ -35,8 +35,8 @@ def failure(error, partitions):
 
 
 def commit():
-    global underway
-    underway = None  # What is under way is committed with the rest.
+    global in_flight
+    in_flight = None  # This commit includes the in-flight offsets.
     try:
         offsets, results = send_commit(asynchronous=False)
         error = failure(None, results)
@@ -49,44 +49,44 @@ def commit():
 
 
 def begin_commit():
-    global underway
+    global in_flight
     try:
         offsets, _ = send_commit(asynchronous=True)
-        underway = offsets or None
+        in_flight = offsets or None
     except KafkaException as error:
         uncommitted.failed(error)
 
 
-def answered(error, partitions):
-    global underway
-    if underway != {each.partition: each.offset for each in partitions}:
-        return  # It was given up since.
+def on_commit(error, partitions):
+    global in_flight
+    if in_flight != {each.partition: each.offset for each in partitions}:
+        return  # That commit has been abandoned.
     error = failure(error, partitions)
     if error is None:
-        uncommitted.committed(underway)
+        uncommitted.committed(in_flight)
     else:
         uncommitted.failed(error)
-    underway = None
+    in_flight = None
 
 
 def assigned(_consumer, partitions):
-    say_partitions("assigned", [each.partition for each in partitions])
+    emit_partitions("assigned", [each.partition for each in partitions])
 
 
 def revoked(_consumer, partitions):
     commit()
-    uncommitted.give_up("revoked", [each.partition for each in partitions])
+    uncommitted.release("revoked", [each.partition for each in partitions])
 
 
 def lost(_consumer, partitions):
-    global underway
-    underway = None
-    uncommitted.give_up("lost", [each.partition for each in partitions])
+    global in_flight
+    in_flight = None
+    uncommitted.release("lost", [each.partition for each in partitions])
 
 
-say("started", os.getpid())
+emit("started", os.getpid())
 leaving = threading.Event()
-on_order(leaving.set)
+on_leave_command(leaving.set)
 protocol = {"group.protocol": "consumer"} if mode == "consumer" else {
     "session.timeout.ms": 6000,
     "heartbeat.interval.ms": 500,
@@ -97,7 +97,7 @@ consumer = Consumer({
     "group.id": group,
     "auto.offset.reset": "earliest",
     "enable.auto.commit": False,
-    "on_commit": answered,
+    "on_commit": on_commit,
     "reconnect.backoff.max.ms": 500,
     "socket.timeout.ms": 10_000,
     **protocol,
@@ -113,8 +113,8 @@ while not leaving.is_set():
             uncommitted.failed(error)
         else:
             raise KafkaException(error)
-    if underway is None and uncommitted.is_due():
+    if in_flight is None and uncommitted.is_due():
         begin_commit()
 commit()
 consumer.close()
-say("left")
+emit("left")

@@ -1,22 +1,18 @@
 /**
- * What a member of a group tells, whatever client it is made of. It writes a line for each event to
- * its standard output,
+ * The events that a group member reports, regardless of its client library. It prints one line per
+ * event to standard output: `TIME EVENT DATA`, where TIME is Unix time in microseconds.
  *
- *     TIME EVENT DATA
+ * - `started PID`: the process to kill
+ * - `assigned PARTITION,...`: added to its assignment
+ * - `revoked PARTITION,...`: released after committing the consumed offsets
+ * - `lost PARTITION,...`: lost without a chance to commit
+ * - `record PARTITION OFFSET ID`: consumed a record
+ * - `committed PARTITION:OFFSET,...`: the broker acknowledged a commit
+ * - `failed TEXT`: a transient failure
+ * - `left`: left the group gracefully
  *
- * with the time in microseconds since 1970, and these events:
- *
- *     started PID                          the process that is to be killed
- *     assigned PARTITION,...               came in addition to what it owns
- *     revoked PARTITION,...                given up; what was consumed of them is committed
- *     lost PARTITION,...                   taken away; nothing could be committed
- *     record PARTITION OFFSET ID           consumed
- *     committed PARTITION:OFFSET,...       acknowledged by the broker
- *     failed TEXT                          what could not be done for now
- *     left                                 out of the group, in order
- *
- * It commits after a few hundred records or a quarter of a second, and before it gives up
- * partitions. A line on its standard input, or the end of it, makes it leave.
+ * A member commits every few hundred records or 250 ms, and before it releases partitions. It
+ * leaves the group when it reads a line or EOF on standard input.
  */
 
 export type MemberEvent =
@@ -35,19 +31,21 @@ export type MemberEvent =
     | { readonly what: "left" }
   );
 
-/** By partition. */
+/** Offsets by partition. */
 export type Offsets = ReadonlyMap<number, number>;
 
-/** A line that is no event. */
+/** A line is not a valid event. */
 export class EventError extends Error {
   override name = "EventError";
 }
 
-/** Reads a line. Throws `EventError`. */
+/** Throws `EventError` if the line is invalid. */
 export function parseEvent(line: string): MemberEvent {
   const [time, what, ...data] = line.split(" ");
   const at = Number(time);
-  if (!Number.isSafeInteger(at)) throw new EventError(`no time in ${JSON.stringify(line)}`);
+  if (!Number.isSafeInteger(at)) {
+    throw new EventError(`invalid timestamp in ${JSON.stringify(line)}`);
+  }
   switch (what) {
     case "record": {
       const [partition, offset, id] = data.map(Number);
@@ -66,7 +64,7 @@ export function parseEvent(line: string): MemberEvent {
     case "left":
       return { at, what };
     default:
-      throw new EventError(`no event in ${JSON.stringify(line)}`);
+      throw new EventError(`unknown event in ${JSON.stringify(line)}`);
   }
 }
 

@@ -1,7 +1,7 @@
 import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { EventError, parseEvent } from "./events.ts";
 
-Deno.test("lines of members are read as events", () => {
+Deno.test("parseEvent: parses each type of event", () => {
   const at = 1_700_000_000_000_000;
   assertEquals(parseEvent(`${at} record 3 17 40`), {
     at,
@@ -21,7 +21,11 @@ Deno.test("lines of members are read as events", () => {
   assertEquals(parseEvent(`${at} left `), { at, what: "left" });
 });
 
-Deno.test("a line that is no event is an error", () => {
-  assertThrows(() => parseEvent("Traceback (most recent call last):"), EventError, "no time");
-  assertThrows(() => parseEvent("17 sings"), EventError, "no event");
+Deno.test("parseEvent: rejects an invalid timestamp or an unknown event", () => {
+  assertThrows(
+    () => parseEvent("Traceback (most recent call last):"),
+    EventError,
+    "invalid timestamp",
+  );
+  assertThrows(() => parseEvent("17 sings"), EventError, "unknown event");
 });

@@ -1,24 +1,24 @@
 /**
- * Records for a group to consume, by kcat's idempotent producer: at a pace that outlasts what is done
- * to the group, and the rest at once in the end. The n-th record's value is n.
+ * Produces records for a group with kcat's idempotent producer. The rate is limited so that records
+ * keep arriving for the whole scenario; `finish` sends the remainder. Record n has the value n.
  */
 import { every, systemClock, type Timer } from "../../../lib/async/clock.ts";
 import { PROJECT } from "../paths.ts";
 import { messageOf, ProgramError } from "../processes.ts";
 
-/** How many records are produced per second, until only a reserve is left, and then. */
-const PACE = 3000;
-const PACE_OF_RESERVE = 500;
+/** The normal rate, and the lower rate once only `RESERVE_RECORDS` remain. */
+const RECORDS_PER_SECOND = 3000;
+const RESERVE_RECORDS_PER_SECOND = 500;
 const RESERVE_RECORDS = 40_000;
 
-/** How often records are handed over, in milliseconds. */
+/** Interval between writes to kcat. */
 const PERIOD_MS = 50;
 
-/** How many records are handed over at once where pace does not matter. */
+/** Records per write in `finish`. */
 const CHUNK_RECORDS = 10_000;
 
-/** How long the producer goes on trying to bring a record to the broker, in milliseconds. */
-const MESSAGE_MS_MAX = 120_000;
+/** The producer's `message.timeout.ms`. */
+const DELIVERY_TIMEOUT_MS = 120_000;
 
 export class Feed implements AsyncDisposable {
   private readonly input: WritableStreamDefaultWriter<Uint8Array>;
@@ -38,7 +38,8 @@ export class Feed implements AsyncDisposable {
     this.timer = every(systemClock, PERIOD_MS, () => {
       const now = systemClock.monotonic();
       const isReserve = this.records - this.produced <= RESERVE_RECORDS;
-      this.fraction += (now - last) / 1000 * (isReserve ? PACE_OF_RESERVE : PACE);
+      this.fraction += (now - last) / 1000 *
+        (isReserve ? RESERVE_RECORDS_PER_SECOND : RECORDS_PER_SECOND);
       last = now;
       if (this.isPaused) return;
       const count = Math.floor(this.fraction);
@@ -53,7 +54,7 @@ export class Feed implements AsyncDisposable {
       "acks=all",
       "linger.ms=5",
       "reconnect.backoff.max.ms=500",
-      `message.timeout.ms=${MESSAGE_MS_MAX}`,
+      `message.timeout.ms=${DELIVERY_TIMEOUT_MS}`,
     ];
     const args = ["-P", "-E", "-b", bootstrap, "-t", topic, "-K", "\t"];
     const child = new Deno.Command("kcat", {
@@ -66,7 +67,7 @@ export class Feed implements AsyncDisposable {
     return new Feed(child, records);
   }
 
-  /** Hands over the next records, after those that are on their way. */
+  /** Queues the next records behind any pending writes. */
   private handOver(count: number): void {
     let lines = "";
     const end = Math.min(this.produced + count, this.records);
@@ -74,17 +75,17 @@ export class Feed implements AsyncDisposable {
     this.handing = this.handing
       .then(() => this.input.write(this.encoder.encode(lines)))
       .catch((error) => {
-        this.failure ??= new ProgramError(`kcat takes no records: ${messageOf(error)}`);
+        this.failure ??= new ProgramError(`failed to write records to kcat: ${messageOf(error)}`);
       });
   }
 
-  /** Has no more records handed over for a while. */
+  /** Pauses or resumes producing. */
   pause(isPaused: boolean): void {
     this.isPaused = isPaused;
     this.fraction = 0;
   }
 
-  /** Produces the rest. Fulfils when the broker has acknowledged every record. */
+  /** Produces the remaining records. Resolves when the broker has acknowledged all of them. */
   async finish(): Promise<void> {
     this.timer.cancel();
     while (this.produced < this.records) {
@@ -94,7 +95,7 @@ export class Feed implements AsyncDisposable {
     if (this.failure !== null) throw this.failure;
     await this.input.close();
     const { code } = await this.child.status;
-    if (code !== 0) throw new ProgramError(`kcat ended with ${code}: ${await this.said}`);
+    if (code !== 0) throw new ProgramError(`kcat exited with ${code}: ${await this.said}`);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -102,7 +103,7 @@ export class Feed implements AsyncDisposable {
     try {
       this.child.kill("SIGKILL");
     } catch (error) {
-      if (!(error instanceof TypeError)) throw error; // It has ended by itself.
+      if (!(error instanceof TypeError)) throw error; // It has already exited.
     }
     await this.child.status;
     await this.said;

@@ -1,4 +1,7 @@
-/** A group that runs: its members, everything they told, and waiting until they are where they should be. */
+/**
+ * A running consumer group: manages the member processes, records their events, and waits for
+ * conditions.
+ */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { requireTrue } from "../report.ts";
 import type { MemberEvent } from "./events.ts";
@@ -6,7 +9,7 @@ import { type GroupEvent, inOrder, justAfter } from "./history.ts";
 import type { ClientKind } from "./kinds.ts";
 import { Member } from "./member.ts";
 
-/** How long anything that is waited for may take, in milliseconds. */
+/** Timeout for any one condition. */
 const WAIT_MS_MAX = 90_000;
 
 export interface GroupOptions {
@@ -15,17 +18,17 @@ export interface GroupOptions {
   readonly group: string;
   readonly topic: string;
   readonly partitions: number;
-  /** Where the members' standard errors go. */
+  /** The directory for the members' standard error logs. */
   readonly folder: string;
 }
 
-/** An event in words, with a map as a list. */
+/** Formats an event as JSON, with maps as lists. */
 const lineOf = (event: GroupEvent) =>
   JSON.stringify(event, (_, value) => value instanceof Map ? [...value].join(" ") : value);
 
 export class Group implements AsyncDisposable {
   readonly events: GroupEvent[] = [];
-  /** By partition, up to where records are consumed, and up to where members said to have committed. */
+  /** By partition, the consumed position and the offset that members reported as committed. */
   readonly consumed = new Map<number, number>();
   readonly committed = new Map<number, number>();
   private readonly present = new Set<Member>();
@@ -36,12 +39,12 @@ export class Group implements AsyncDisposable {
 
   /** Starts a member. */
   join(): Member {
-    const { kind, bootstrap, group, topic, folder } = this.options;
+    const { kind, bootstrap, group, topic, folder: directory } = this.options;
     const number = ++this.started;
     const member = Member.start(
       number,
       kind.command(bootstrap, group, topic),
-      joinPath(folder, `member-${number}.log`),
+      joinPath(directory, `member-${number}.log`),
       (member, events) => {
         for (const event of events) {
           this.events.push({ ...event, member: member.number });
@@ -64,7 +67,7 @@ export class Group implements AsyncDisposable {
     }
   }
 
-  /** Has a member leave in order. */
+  /** Makes a member leave gracefully. */
   async leave(member: Member): Promise<void> {
     this.present.delete(member);
     await member.leave();
@@ -81,46 +84,54 @@ export class Group implements AsyncDisposable {
     this.events.push({ what: "ended", at: justAfter(), member: number, isKilled });
   }
 
-  /** All who are there leave at once. */
+  /** Makes all members leave concurrently. */
   async dissolve(): Promise<void> {
     await Promise.all([...this.present].map((member) => this.leave(member)));
   }
 
   /**
-   * Waits until the members share all partitions evenly, and each has consumed and said to have
-   * committed since that came about and since a time, in microseconds since 1970.
+   * Waits until the partitions are evenly assigned and every member has consumed and committed both
+   * since the last assignment change and since `since` (Unix time in microseconds).
    */
   async settle(since: number): Promise<void> {
-    await this.until("the members share the partitions and consume", () => {
+    await this.until("the partitions are evenly assigned and all members consume", () => {
       const members = [...this.present];
       const { partitions, kind: { commitsByItself } } = this.options;
-      const shares = members.map(({ owned }) => owned.size);
+      const assignmentSizes = members.map(({ owned }) => owned.size);
       const all = new Set(members.flatMap(({ owned }) => [...owned]));
-      if (all.size !== partitions || shares.reduce((sum, share) => sum + share) !== partitions) {
+      if (
+        all.size !== partitions ||
+        assignmentSizes.reduce((sum, share) => sum + share) !== partitions
+      ) {
         return false;
       }
-      if (Math.max(...shares) - Math.min(...shares) > 1) return false;
-      const begin = Math.max(since, ...members.map(({ changedAt }) => changedAt));
+      if (Math.max(...assignmentSizes) - Math.min(...assignmentSizes) > 1) return false;
+      const start = Math.max(since, ...members.map(({ changedAt }) => changedAt));
       return members.every(({ consumedAt, committedAt }) =>
-        consumedAt > begin && (committedAt > begin || commitsByItself)
+        consumedAt > start && (committedAt > start || commitsByItself)
       );
     });
   }
 
-  /** Waits for something that members tell. Throws `CheckError` that says how they stand. */
-  async until(what: string, holds: () => boolean): Promise<void> {
-    let isLate = false;
-    const late = Promise.withResolvers<void>();
+  /**
+   * Waits for a condition on the members' events. On timeout, throws `CheckError` with their state.
+   */
+  async until(what: string, condition: () => boolean): Promise<void> {
+    let hasTimedOut = false;
+    const timeout = Promise.withResolvers<void>();
     const timer = setTimeout(() => {
-      isLate = true;
-      late.resolve();
+      hasTimedOut = true;
+      timeout.resolve();
     }, WAIT_MS_MAX);
     try {
       for (;;) {
         for (const member of this.present) member.requireAlive();
-        if (holds()) return;
-        requireTrue(!isLate, `${what}: not within ${WAIT_MS_MAX} ms; ${this.describe()}`);
-        await Promise.race([this.changed.promise, late.promise]);
+        if (condition()) return;
+        requireTrue(
+          !hasTimedOut,
+          `timed out after ${WAIT_MS_MAX} ms waiting until ${what}; ${this.describe()}`,
+        );
+        await Promise.race([this.changed.promise, timeout.promise]);
       }
     } finally {
       clearTimeout(timer);
@@ -134,16 +145,16 @@ export class Group implements AsyncDisposable {
     });
     const failed = this.events.findLast(({ what }) => what === "failed");
     if (failed?.what === "failed") {
-      members.push(`the last failure was told by member ${failed.member}: ${failed.text}`);
+      members.push(`member ${failed.member} reported the last failure: ${failed.text}`);
     }
     return members.join("; ");
   }
 
-  /** Ends all who are still there, and leaves what was told, but for the records, in a file. */
+  /** Kills the remaining members and writes all events except `record` to a file. */
   async [Symbol.asyncDispose](): Promise<void> {
     for (const member of this.present) await member.kill();
-    const told = inOrder(this.events).filter(({ what }) => what !== "record");
+    const logged = inOrder(this.events).filter(({ what }) => what !== "record");
     const path = joinPath(this.options.folder, "events.log");
-    await Deno.writeTextFile(path, `${told.map(lineOf).join("\n")}\n`);
+    await Deno.writeTextFile(path, `${logged.map(lineOf).join("\n")}\n`);
   }
 }

@@ -1,53 +1,53 @@
-/** All that happened to a group, as its members and whoever drove it told. */
+/** The history of a group, as reported by its members and by the test driver. */
 import type { MemberEvent, Offsets } from "./events.ts";
 
 export type GroupEvent =
   | MemberEvent & { readonly member: number }
-  /** A member's process is gone: killed, or having left. */
+  /** A member's process exited, after leaving or being killed. */
   | {
     readonly what: "ended";
     readonly at: number;
     readonly member: number;
     readonly isKilled: boolean;
   }
-  /** What the broker answered to an OffsetFetch; `at` is before it was asked. */
+  /** An OffsetFetch response. `at` is a time before the request was sent. */
   | { readonly what: "fetched"; readonly at: number; readonly offsets: Offsets };
 
-/** A time in which one thing was done to the group. */
+/** The interval of one scenario step. */
 export interface Phase {
   readonly name: string;
-  /** In microseconds since 1970. */
+  /** Unix time in microseconds. */
   readonly from: number;
   readonly to: number;
-  /** What was hurt. */
+  /** The target of the injected fault. */
   readonly fault: "none" | "member" | "broker";
 }
 
 export interface History {
   readonly partitions: number;
-  /** How many records were produced; their ids count from 0. */
+  /** The number of records produced. Their IDs start at 0. */
   readonly records: number;
-  /** In the order in which they were heard. */
+  /** In the order received. */
   readonly events: readonly GroupEvent[];
-  /** One after the other. */
+  /** In chronological order. */
   readonly phases: readonly Phase[];
-  /** Where the partitions ended when all was produced. */
+  /** The log end offsets after all records were produced. */
   readonly endOffsets: Offsets;
 }
 
-/** The events in the order in which they happened. */
+/** Returns the events sorted by time. */
 export function inOrder(events: readonly GroupEvent[]): GroupEvent[] {
   return events.toSorted((a, b) => a.at - b.at);
 }
 
 /**
- * Times as events have them, in microseconds since 1970, of a clock that counts milliseconds: one
- * that is surely past, and one that is not before anything that has been heard of.
+ * Bounds for the current Unix time in microseconds, from a clock with millisecond resolution: one
+ * is certainly in the past, and the other is no earlier than any event received so far.
  */
 export const justBefore = () => (Date.now() - 1) * 1000;
 export const justAfter = () => (Date.now() + 1) * 1000;
 
-/** Fulfils when a time of that clock is past: what is done then comes after it for everybody. */
+/** Resolves once `time` has passed, so that every process gives later actions a later timestamp. */
 export async function passed(time: number): Promise<void> {
   while (Date.now() * 1000 <= time) await new Promise((resolve) => setTimeout(resolve, 1));
 }

@@ -1,52 +1,56 @@
 /**
- * Holds a group's history against the rules of consuming in a group:
+ * Checks a group's history against the guarantees of consumer groups:
  *
- * - every record is consumed;
- * - none is consumed twice, but for what lay past the last commit of its partition when a member was
- *   killed that owned it, or when the broker stopped;
- * - a partition has one owner at a time, and only its owner consumes and commits it;
- * - a commit that was acknowledged stays.
+ * - Every record is consumed.
+ * - No record is consumed twice, unless it was after its partition's committed offset when the
+ *   owner was killed or the broker stopped.
+ * - A partition has one owner at a time, and only the owner consumes from it and commits its
+ *   offsets.
+ * - An acknowledged commit is never lost.
  *
- * Members that the broker gave up while it could not be reached cannot know it before they reach it
- * again; until then they may still consume what they have, but not commit it.
+ * A member that was evicted while the broker was unreachable finds out only when it reconnects.
+ * Until then it may consume the records that it has already fetched, but must not commit them.
  */
 import type { Offsets } from "./events.ts";
 import { type GroupEvent, type History, inOrder, type Phase } from "./history.ts";
 
-/** What was broken, in words that name partition and offset; nothing where a rule held. */
+/**
+ * The violations of each guarantee, with partition and offset. A list is empty if the guarantee
+ * held.
+ */
 export interface Verdict {
   readonly missed: string[];
   readonly twice: string[];
   readonly owners: string[];
   readonly commits: string[];
-  /** How many records came again as they may: for each phase, because of what happened in it. */
+  /** The number of permitted redeliveries, by the phase that caused them. */
   readonly again: number[];
 }
 
-/** How a record stands. */
+/** The states of a record. */
 const CONSUMED = 1;
-const MAY_COME_AGAIN = 2;
+const REDELIVERABLE = 2;
 
 interface PartitionState {
   owner: number | null;
-  /** Its owner was killed, and nobody has it since. */
+  /** Whether the owner was killed and the partition has not been reassigned yet. */
   isOrphan: boolean;
-  /** The phase because of which records may come again. */
+  /** The phase whose fault permits redeliveries. */
   hurtIn: number;
-  /** The last offset that is known to have been committed. */
+  /** The highest offset known to be committed. */
   committed: number;
-  /** By offset. */
-  readonly records: (typeof CONSUMED | typeof MAY_COME_AGAIN)[];
+  /** Indexed by offset. */
+  readonly records: (typeof CONSUMED | typeof REDELIVERABLE)[];
   readonly ids: number[];
 }
 
 export function judge(history: History): Verdict {
-  const court = new Court(history);
-  for (const event of inOrder(history.events)) court.hear(event);
-  return court.close();
+  const checker = new HistoryChecker(history);
+  for (const event of inOrder(history.events)) checker.hear(event);
+  return checker.close();
 }
 
-class Court {
+class HistoryChecker {
   private readonly states: PartitionState[];
   private readonly verdict: Verdict;
   private phase = 0;
@@ -104,7 +108,7 @@ class Court {
     if (state.isOrphan || this.current.fault === "broker") {
       state.hurtIn = this.phase;
       for (let offset = state.committed; offset < state.records.length; offset++) {
-        if (state.records[offset] === CONSUMED) state.records[offset] = MAY_COME_AGAIN;
+        if (state.records[offset] === CONSUMED) state.records[offset] = REDELIVERABLE;
       }
     }
     state.owner = member;
@@ -132,8 +136,8 @@ class Court {
     }
     if (known === CONSUMED && state.owner === member) {
       this.verdict.twice.push(
-        `${where}, where ${state.committed} was committed, to member ${member} ` +
-          `(${this.current.name})`,
+        `${where} was redelivered to member ${member} with committed offset ` +
+          `${state.committed} (${this.current.name})`,
       );
     } else if (known !== undefined) this.verdict.again[state.hurtIn]++;
     if (state.owner !== member && this.current.fault !== "broker") {
@@ -143,7 +147,7 @@ class Court {
     }
     state.ids[offset] = id;
     if (state.owner === member) state.records[offset] = CONSUMED;
-    else state.records[offset] ??= MAY_COME_AGAIN; // Its owner will consume it.
+    else state.records[offset] ??= REDELIVERABLE; // The owner will still consume it.
   }
 
   private commit(offsets: Offsets, member: number): void {
@@ -158,7 +162,7 @@ class Court {
     }
   }
 
-  /** All that was acknowledged before the question must be in the answer. */
+  /** The response must include every commit that was acknowledged before the request. */
   private compareCommits(offsets: Offsets): void {
     for (const [partition, state] of this.states.entries()) {
       const found = offsets.get(partition) ?? 0;
@@ -176,18 +180,21 @@ class Court {
     const { endOffsets, records } = this.history;
     const { missed } = this.verdict;
     const ids = new Set<number>();
-    let held = 0;
+    let logRecords = 0;
     for (const [partition, state] of this.states.entries()) {
       const end = endOffsets.get(partition) ?? 0;
-      held += end;
+      logRecords += end;
       for (let offset = 0; offset < end; offset++) {
         if (state.records[offset] === undefined) {
           missed.push(`partition ${partition} offset ${offset}`);
         } else ids.add(state.ids[offset]);
       }
     }
-    if (held !== records) missed.push(`the log holds ${held} records instead of ${records}`);
-    else if (ids.size !== records) missed.push(`${records - ids.size} ids of ${records}`);
+    if (logRecords !== records) {
+      missed.push(`the log has ${logRecords} records instead of ${records}`);
+    } else if (ids.size !== records) {
+      missed.push(`${records - ids.size} of ${records} IDs are missing`);
+    }
     return this.verdict;
   }
 }

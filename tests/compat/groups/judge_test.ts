@@ -5,10 +5,10 @@ import { judge, type Verdict } from "./judge.ts";
 import { movesOf } from "./moves.ts";
 
 /**
- * Member 1 consumes both partitions, gives one up to member 2, is killed, and its partition comes to
- * member 2; at last the broker restarts, and member 2 gets both anew.
+ * Member 1 consumes both partitions, releases one to member 2, and is killed, so member 2 gets the
+ * other as well. Then the broker restarts and member 2 is assigned both again.
  */
-const STORY = [
+const VALID_HISTORY = [
   "1 100 assigned 0,1",
   "1 110 record 0 0 0",
   "1 111 record 1 0 1",
@@ -56,22 +56,28 @@ function historyOf(lines: readonly string[]): History {
   return { partitions: 2, records: 6, events: lines.map(eventOf), phases: PHASES, endOffsets };
 }
 
-/** The story with a line taken out, and others added. */
-function judgeWith(added: readonly string[], without?: string): Verdict {
-  return judge(historyOf([...STORY.filter((line) => line !== without), ...added]));
+/** Checks the valid history with lines added and one line removed. */
+function checkModified(added: readonly string[], without?: string): Verdict {
+  return judge(historyOf([...VALID_HISTORY.filter((line) => line !== without), ...added]));
 }
 
-const GOOD: Verdict = { missed: [], twice: [], owners: [], commits: [], again: [0, 0, 1, 1] };
+const NO_VIOLATIONS: Verdict = {
+  missed: [],
+  twice: [],
+  owners: [],
+  commits: [],
+  again: [0, 0, 1, 1],
+};
 
-Deno.test("a history in which only uncommitted records come again after a fault breaks no rule", () => {
-  assertEquals(judge(historyOf(STORY)), GOOD);
+Deno.test("checkHistory: accepts redelivery of uncommitted records after a fault", () => {
+  assertEquals(judge(historyOf(VALID_HISTORY)), NO_VIOLATIONS);
 });
 
-Deno.test("the order in which members are heard does not matter", () => {
-  assertEquals(judge(historyOf(STORY.toReversed())), GOOD);
+Deno.test("checkHistory: the result does not depend on the order in which events were received", () => {
+  assertEquals(judge(historyOf(VALID_HISTORY.toReversed())), NO_VIOLATIONS);
 });
 
-const PLANTED: {
+const VIOLATION_CASES: {
   fault: string;
   rule: Exclude<keyof Verdict, "again">;
   says: string;
@@ -79,115 +85,115 @@ const PLANTED: {
   without?: string;
 }[] = [
   {
-    fault: "a record that nobody consumes",
+    fault: "a record that is never consumed",
     rule: "missed",
     says: "partition 0 offset 1",
     added: [],
     without: "1 231 record 0 1 3",
   },
   {
-    fault: "two contents of one record",
+    fault: "two values at one offset",
     rule: "missed",
     says: "partition 0 offset 2 was record 4 and is record 9",
     added: ["2 350 record 0 2 9"],
     without: "2 350 record 0 2 4",
   },
   {
-    fault: "a record that comes again though nothing happened",
+    fault: "a redelivery without a fault",
     rule: "twice",
-    says: "partition 1 offset 0, where 1 was committed, to member 2 (2 joins)",
+    says: "partition 1 offset 0 was redelivered to member 2 with committed offset 1 (2 joins)",
     added: ["2 235 record 1 0 1"],
   },
   {
-    fault: "a committed record that comes again after a kill",
+    fault: "redelivery of a committed record after a kill",
     rule: "twice",
-    says: "partition 0 offset 1, where 2 was committed, to member 2 (1 is killed)",
+    says: "partition 0 offset 1 was redelivered to member 2 with committed offset 2 (1 is killed)",
     added: ["2 345 record 0 1 3"],
   },
   {
-    fault: "an uncommitted record that comes a third time",
+    fault: "a second redelivery of an uncommitted record",
     rule: "twice",
     says: "partition 0 offset 2",
     added: ["2 355 record 0 2 4"],
   },
   {
-    fault: "a kill that brings again what another member had consumed",
+    fault: "redelivery of a surviving member's record after a kill",
     rule: "twice",
     says: "partition 1 offset 1",
     added: ["2 351 record 1 1 2"],
   },
   {
-    fault: "a committed record that comes again after the broker's restart",
+    fault: "redelivery of a committed record after a broker restart",
     rule: "twice",
-    says: "partition 0 offset 2, where 3 was committed",
+    says: "partition 0 offset 2 was redelivered to member 2 with committed offset 3",
     added: ["2 445 record 0 2 4"],
   },
   {
-    fault: "two owners at a time",
+    fault: "two concurrent owners",
     rule: "owners",
     says: "partition 1 is assigned to member 2 at offset 1 while member 1 owns it",
     added: [],
     without: "1 210 revoked 1",
   },
   {
-    fault: "a consumer that owns nothing",
+    fault: "a member that consumes an unassigned partition",
     rule: "owners",
     says: "member 1 consumes partition 1 offset 2, whose owner is 2",
     added: ["1 232 record 1 2 5"],
   },
   {
-    fault: "a commit by a member that owns nothing",
+    fault: "a commit for an unassigned partition",
     rule: "owners",
     says: "member 1 commits partition 1 offset 3, whose owner is 2",
     added: ["1 465 committed 1:3"],
   },
   {
-    fault: "an acknowledged commit that is gone",
+    fault: "a lost acknowledged commit",
     rule: "commits",
     says: "partition 1 is committed up to offset 1 instead of 2 (the broker restarts)",
     added: ["broker 421 fetched 0:3,1:1"],
   },
 ];
 
-for (const { fault, rule, says, added, without } of PLANTED) {
-  Deno.test(`judged as ${rule}: ${fault}`, () => {
-    const found = judgeWith(added, without)[rule];
+for (const { fault, rule, says, added, without } of VIOLATION_CASES) {
+  Deno.test(`checkHistory: reports ${fault} under "${rule}"`, () => {
+    const found = checkModified(added, without)[rule];
     assertStringIncludes(found.join("\n"), says);
   });
 }
 
-Deno.test("a log that holds more records than were produced is told of", () => {
-  const history = historyOf(STORY);
+Deno.test("checkHistory: reports a log with more records than were produced", () => {
+  const history = historyOf(VALID_HISTORY);
   const { missed } = judge({ ...history, records: 5 });
-  assertEquals(missed, ["the log holds 6 records instead of 5"]);
+  assertEquals(missed, ["the log has 6 records instead of 5"]);
 });
 
-Deno.test("a member that the broker gave up may consume what it has until it knows, not commit it", () => {
+Deno.test("checkHistory: an evicted member may consume fetched records but must not commit them", () => {
   const zombie = ["3 441 assigned 1", "2 442 record 1 2 5", "3 443 record 1 2 5"];
-  const story = STORY.filter((line) => !/ 4[4-7]\d /.test(line) && !line.includes("lost"));
+  const lines = VALID_HISTORY.filter((line) => !/ 4[4-7]\d /.test(line) && !line.includes("lost"));
   const rest = ["2 444 lost 0,1", "3 446 committed 1:3"];
-  const { twice, owners } = judge(historyOf([...story, ...zombie, ...rest]));
+  const { twice, owners } = judge(historyOf([...lines, ...zombie, ...rest]));
   assertEquals([twice, owners], [[], []]);
-  const committing = judge(historyOf([...story, ...zombie, ...rest, "2 445 committed 1:3"]));
+  const committing = judge(historyOf([...lines, ...zombie, ...rest, "2 445 committed 1:3"]));
   assertStringIncludes(committing.owners.join(), "member 2 commits partition 1 offset 3");
 });
 
-Deno.test("moves are partitions with another owner; what is given up and taken back is none", () => {
-  const moves = movesOf(historyOf(STORY));
+Deno.test("movesOf: a partition that returns to the same owner does not count as moved", () => {
+  const moves = movesOf(historyOf(VALID_HISTORY));
   assertEquals(moves.map(({ moved }) => moved), [0, 1, 1, 0]);
   assertEquals(moves.map(({ returned }) => returned), [
     [],
     [],
     [],
     [
-      "member 2 gives up partition 0 (the broker restarts)",
-      "member 2 gives up partition 1 (the broker restarts)",
+      "member 2 releases partition 0 (the broker restarts)",
+      "member 2 releases partition 1 (the broker restarts)",
     ],
   ]);
 });
 
-Deno.test("records of kept partitions are counted between the first change and the last", () => {
+Deno.test("movesOf: counts records of retained partitions between the first and last assignment change", () => {
   const eager = ["1 205 record 0 1 3", "1 215 record 0 1 3", "1 225 record 0 1 3"];
-  const [, second] = movesOf(historyOf([...STORY, ...eager]));
+  const [, second] = movesOf(historyOf([...VALID_HISTORY, ...eager]));
   assertEquals(second.consumedMeanwhile, 1);
 });

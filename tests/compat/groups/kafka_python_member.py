@@ -1,4 +1,4 @@
-"""A member of a group with kafka-python.
+"""A group member that uses kafka-python.
 
 kafka_python_member.py HOST:PORT GROUP TOPIC range
 """
@@ -12,7 +12,7 @@ from kafka.consumer.subscription_state import AsyncConsumerRebalanceListener
 from kafka.coordinator.assignors.range import RangePartitionAssignor
 from kafka.errors import KafkaError
 from kafka.structs import OffsetAndMetadata
-from member_lines import Uncommitted, on_order, say, say_partitions
+from member_lines import Uncommitted, on_leave_command, emit, emit_partitions
 
 POLL_MS = 100
 
@@ -20,7 +20,7 @@ bootstrap, group, topic, mode = sys.argv[1:]
 uncommitted = Uncommitted()
 
 
-def named(offsets):
+def to_commit(offsets):
     return {
         TopicPartition(topic, each): OffsetAndMetadata(offset, "", -1)
         for each, offset in offsets.items()
@@ -32,7 +32,7 @@ def commit():
     if not offsets:
         return
     try:
-        consumer.commit(named(offsets))
+        consumer.commit(to_commit(offsets))
     except KafkaError as error:
         uncommitted.failed(error)
     else:
@@ -40,29 +40,29 @@ def commit():
 
 
 class Listener(AsyncConsumerRebalanceListener):
-    """Its methods run on the client's own thread, where nothing may wait without `await`."""
+    """The callbacks run on the client's event loop, so they must not block."""
 
     async def on_partitions_assigned(self, assigned):
-        say_partitions("assigned", [each.partition for each in assigned])
+        emit_partitions("assigned", [each.partition for each in assigned])
 
     async def on_partitions_revoked(self, revoked):
         offsets = uncommitted.begin()
         if offsets:
             try:
-                await consumer.commit_async(named(offsets))
+                await consumer.commit_async(to_commit(offsets))
             except KafkaError as error:
                 uncommitted.failed(error)
             else:
                 uncommitted.committed(offsets)
-        uncommitted.give_up("revoked", [each.partition for each in revoked])
+        uncommitted.release("revoked", [each.partition for each in revoked])
 
     async def on_partitions_lost(self, lost):
-        uncommitted.give_up("lost", [each.partition for each in lost])
+        uncommitted.release("lost", [each.partition for each in lost])
 
 
-say("started", os.getpid())
+emit("started", os.getpid())
 leaving = threading.Event()
-on_order(leaving.set)
+on_leave_command(leaving.set)
 consumer = KafkaConsumer(
     bootstrap_servers=bootstrap,
     group_id=group,
@@ -83,4 +83,4 @@ while not leaving.is_set():
         commit()
 commit()
 consumer.close()
-say("left")
+emit("left")

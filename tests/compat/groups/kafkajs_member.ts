@@ -1,21 +1,21 @@
 /**
- * A member of a group with kafkajs. What it prints and obeys is described in events.ts.
+ * A group member that uses kafkajs. events.ts describes its input and output.
  *
- *     kafkajs_member.ts HOST:PORT GROUP TOPIC
+ * Usage: `kafkajs_member.ts HOST:PORT GROUP TOPIC`
  *
- * kafkajs tells of assignments by events. It works through all that it has fetched before it joins
- * again, and what is worked through is committed by then.
+ * kafkajs reports assignments through events. It processes all fetched records before it rejoins,
+ * so they are committed by then.
  */
 import { type EachBatchPayload, Kafka, logLevel } from "kafkajs";
 
-/** A commit follows so many records. */
+/** Records per commit. */
 const COMMIT_RECORDS = 200;
 
 const [broker, groupId, topic] = Deno.args;
 const encoder = new TextEncoder();
 let lines = "";
 
-function say(what: string, data: string | number = ""): void {
+function emit(what: string, data: string | number = ""): void {
   lines += `${Date.now() * 1000} ${what} ${data}\n`;
 }
 
@@ -39,53 +39,53 @@ const consumer = kafka.consumer({
   maxWaitTimeInMs: 100,
 });
 
-/** By partition the offset of the next record. */
+/** The offset of the next record, by partition. */
 const uncommitted = new Map<number, number>();
 let assignment: readonly number[] = [];
-/** It has told that the assignment is its own. */
+/** Whether the current assignment has been reported. */
 let isOwner = false;
 let leaving = false;
-/** The batch that is worked on. */
-let working: Promise<void> = Promise.resolve();
+/** The batch in progress. */
+let inProgress: Promise<void> = Promise.resolve();
 
-function own(): void {
-  if (!isOwner && assignment.length > 0) say("assigned", assignment.join(","));
+function reportAssignment(): void {
+  if (!isOwner && assignment.length > 0) emit("assigned", assignment.join(","));
   isOwner = true;
 }
 
-function giveUp(how: "revoked" | "lost"): void {
-  if (isOwner && assignment.length > 0) say(how, assignment.join(","));
+function release(how: "revoked" | "lost"): void {
+  if (isOwner && assignment.length > 0) emit(how, assignment.join(","));
   isOwner = false;
   flush();
 }
 
-consumer.on(consumer.events.REBALANCING, () => giveUp("revoked"));
+consumer.on(consumer.events.REBALANCING, () => release("revoked"));
 consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => {
   if (leaving) return;
-  giveUp("lost"); // What is still there was not revoked.
+  release("lost"); // Any partition that is still owned was not revoked.
   uncommitted.clear();
   assignment = payload.memberAssignment[topic] ?? [];
-  own();
+  reportAssignment();
   flush();
 });
 
-/** Commits what is not yet. What cannot be committed is tried again with what follows. */
+/** Commits the pending offsets. If that fails, they are retried with the next commit. */
 async function commit({ commitOffsetsIfNecessary }: EachBatchPayload): Promise<void> {
   flush();
   const offsets = [...uncommitted];
   const partitions = offsets.map(([partition, offset]) => ({ partition, offset: String(offset) }));
   await commitOffsetsIfNecessary({ topics: [{ topic, partitions }] });
-  say("committed", offsets.map((each) => each.join(":")).join(","));
+  emit("committed", offsets.map((each) => each.join(":")).join(","));
   uncommitted.clear();
   flush();
 }
 
 async function consume(payload: EachBatchPayload): Promise<void> {
   const { batch: { partition, messages }, resolveOffset, heartbeat } = payload;
-  if (!leaving) own(); // Where it fails to join again it goes on with what it had.
+  if (!leaving) reportAssignment(); // If rejoining fails, kafkajs continues with the previous assignment.
   for (let at = 0; at < messages.length && !leaving; at += COMMIT_RECORDS) {
     for (const { offset, value } of messages.slice(at, at + COMMIT_RECORDS)) {
-      say("record", `${partition} ${offset} ${value}`);
+      emit("record", `${partition} ${offset} ${value}`);
       uncommitted.set(partition, Number(offset) + 1);
       resolveOffset(offset);
     }
@@ -94,20 +94,20 @@ async function consume(payload: EachBatchPayload): Promise<void> {
   }
 }
 
-say("started", Deno.pid);
+emit("started", Deno.pid);
 flush();
 await consumer.connect();
 await consumer.subscribe({ topic, fromBeginning: true });
 await consumer.run({
   autoCommit: false,
   eachBatchAutoResolve: false,
-  eachBatch: (payload) => working = consume(payload),
+  eachBatch: (payload) => inProgress = consume(payload),
 });
-await Deno.stdin.read(new Uint8Array(64)); // A line or, where nobody is left to give one, the end.
+await Deno.stdin.read(new Uint8Array(64)); // Wait for a line, or for EOF if the parent has exited.
 leaving = true;
-await working.catch(() => {}); // The library has been told.
-giveUp("revoked");
+await inProgress.catch(() => {}); // kafkajs has already received the error.
+release("revoked");
 await consumer.disconnect();
-say("left");
+emit("left");
 flush();
 Deno.exit(0);

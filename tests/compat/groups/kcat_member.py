@@ -1,10 +1,10 @@
-"""A member of a group with kcat's balanced consumer, put into the form that the others have.
+"""A group member that runs kcat's balanced consumer and translates its output into events.
 
 kcat_member.py HOST:PORT GROUP TOPIC range
 
-kcat commits by itself, every five seconds, and does not tell when. Told to end, it drops the record
-that it is just given, and commits it; so it is to be told when there is none. Its two outputs go
-through one pipe, so that records and assignments stay in order.
+kcat auto-commits every five seconds without reporting it. On SIGTERM it drops the record that it has just
+received but still commits it, so stop it only while it is idle. Its stdout and stderr share one pipe, so
+that records and assignments stay in order.
 """
 
 import re
@@ -12,7 +12,7 @@ import signal
 import subprocess
 import sys
 
-from member_lines import on_order, say, say_partitions
+from member_lines import on_leave_command, emit, emit_partitions
 
 RECORD = re.compile(rb"^(\d+) (\d+) (\d+)$")
 REBALANCED = re.compile(rb"^% Group \S+ rebalanced .*: (assigned|revoked): (.*)$")
@@ -26,7 +26,7 @@ settings = {
     "auto.offset.reset": "earliest",
     "reconnect.backoff.max.ms": 500,
     "socket.timeout.ms": 10_000,
-    "log_level": 0,  # What the library's threads say would come between the words of a line.
+    "log_level": 0,  # Log output from librdkafka's threads would interleave with lines.
 }
 kcat = subprocess.Popen(
     ["kcat", "-b", bootstrap, "-G", group, "-u", "-E", "-f", "%p %o %s\n"]
@@ -36,22 +36,22 @@ kcat = subprocess.Popen(
     stdout=subprocess.PIPE,
     stderr=subprocess.STDOUT,
 )
-say("started", kcat.pid)
+emit("started", kcat.pid)
 sys.stdout.flush()
-on_order(lambda: kcat.send_signal(signal.SIGTERM))
+on_leave_command(lambda: kcat.send_signal(signal.SIGTERM))
 for raw in kcat.stdout:
     line = raw.rstrip(b"\n")
     record = RECORD.match(line)
     rebalanced = REBALANCED.match(line)
     if record:
-        say("record", b" ".join(record.groups()).decode())
+        emit("record", b" ".join(record.groups()).decode())
         sys.stdout.flush()
     elif rebalanced:
-        what, partitions = rebalanced.groups()
-        say_partitions(what.decode(), [int(each) for each in PARTITION.findall(partitions)])
+        event, partitions = rebalanced.groups()
+        emit_partitions(event.decode(), [int(each) for each in PARTITION.findall(partitions)])
     elif not line.startswith(b"% Reached end"):
-        say("failed", line.decode(errors="replace"))
+        emit("failed", line.decode(errors="replace"))
 code = kcat.wait()
 if code == 0:
-    say("left")
+    emit("left")
 sys.exit(0 if code == 0 else 1)

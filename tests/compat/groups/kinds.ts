@@ -1,20 +1,20 @@
-/** The clients whose groups are tried, each with what it can do. */
+/** The clients that the group scenario runs, and their capabilities. */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { javaCommand } from "../nodes.ts";
 import { ownFile, PYTHON } from "../paths.ts";
 
 export interface ClientKind {
   readonly name: string;
-  /** The protocol by which it forms groups (KIP-848). */
+  /** The group protocol (KIP-848). */
   readonly protocol: "classic" | "consumer";
-  /** Members keep what is not moved while the group rebalances (KIP-429, KIP-848). */
+  /** Whether members retain unmoved partitions during a rebalance (KIP-429, KIP-848). */
   readonly isIncremental: boolean;
   /**
-   * It commits by itself: it does not tell when, and when it leaves it commits a record that it was
-   * just given and that nobody has seen.
+   * Whether the client auto-commits. Such a member does not report commits, and when it leaves it
+   * may commit a record that it has received but not printed.
    */
   readonly commitsByItself: boolean;
-  /** The program of a member; the broker's address, the group and the topic come in between. */
+  /** Returns the command line of a member. */
   command(bootstrap: string, group: string, topic: string): string[];
 }
 
@@ -26,13 +26,13 @@ function kind(
   name: string,
   command: readonly string[],
   mode: string,
-  commitsByItself = false,
+  autoCommits = false,
 ): ClientKind {
   return {
     name: `${name} ${mode}`,
     protocol: mode === "consumer" ? "consumer" : "classic",
     isIncremental: mode === "consumer" || mode === "cooperative-sticky",
-    commitsByItself,
+    commitsByItself: autoCommits,
     command: (...target) => [...command, ...target, mode],
   };
 }
@@ -49,7 +49,7 @@ const kafkajs = [
   program("kafkajs_member.ts"),
 ];
 
-/** In the order in which they begin: what takes long comes first. */
+/** In start order, slowest first. */
 export const CLIENT_KINDS: readonly ClientKind[] = [
   kind("java", java, "range"),
   kind("confluent-kafka", confluent, "range"),

@@ -1,20 +1,19 @@
-/** A member of a group as a process: what it tells, what it owns, and how it is ended. */
+/** A group member's process: parses its events, tracks its assignment, and stops it. */
 import { PROJECT } from "../paths.ts";
 import { ProgramError } from "../processes.ts";
 import { type MemberEvent, parseEvent } from "./events.ts";
 
-/** How long a member may take to leave, in milliseconds. */
 const LEAVE_MS_MAX = 60_000;
 
-/** Gets what a member told, a piece of its output at a time. */
+/** Receives a member's events, one chunk of output at a time. */
 export type EventsListener = (member: Member, events: readonly MemberEvent[]) => void;
 
 export class Member {
-  /** The partitions that it owns by what it told. */
+  /** The partitions that it owns according to its events. */
   readonly owned = new Set<number>();
-  /** When its share last changed, in microseconds since 1970. */
+  /** When its assignment last changed, as Unix time in microseconds. */
   changedAt = 0;
-  /** When it last consumed, and committed, in microseconds since 1970. */
+  /** When it last consumed and last committed, as Unix time in microseconds. */
   consumedAt = 0;
   committedAt = 0;
 
@@ -26,7 +25,7 @@ export class Member {
   private readonly ended: Promise<Deno.CommandStatus>;
 
   private constructor(
-    /** Members are numbered in the order in which they joined, from 1. */
+    /** Members are numbered in join order, starting at 1. */
     readonly number: number,
     private readonly child: Deno.ChildProcess,
     private readonly logPath: string,
@@ -35,7 +34,7 @@ export class Member {
     this.ended = this.follow();
   }
 
-  /** Starts a member. What it writes to its standard error goes to a file. */
+  /** Starts a member and redirects its standard error to a file. */
   static start(
     number: number,
     [program, ...args]: readonly string[],
@@ -52,7 +51,7 @@ export class Member {
     return new Member(number, child, logPath, listener);
   }
 
-  /** Throws where it ended without being asked to, or told what nobody understands. */
+  /** Throws if the member exited unexpectedly or printed an invalid event. */
   requireAlive(): void {
     if (this.failure !== null) throw this.failure;
   }
@@ -66,9 +65,9 @@ export class Member {
     ]);
     this.hasEnded = true;
     if (!this.isEnding) {
-      const how = status.signal ?? status.code;
+      const exitStatus = status.signal ?? status.code;
       this.failure ??= new ProgramError(
-        `member ${this.number} ended with ${how}; see ${this.logPath}`,
+        `member ${this.number} exited with ${exitStatus}; see ${this.logPath}`,
       );
       this.listener(this, []);
     }
@@ -111,7 +110,10 @@ export class Member {
     }
   }
 
-  /** Tells it to leave, and waits. Throws `ProgramError` where it does not do so in order. */
+  /**
+   * Makes the member leave and waits for it to exit. Throws `ProgramError` if it does not leave
+   * gracefully.
+   */
   async leave(): Promise<void> {
     this.isEnding = true;
     const input = this.child.stdin.getWriter();
@@ -123,18 +125,19 @@ export class Member {
     if (this.failure !== null) throw this.failure;
     if (code === 0 && this.hasLeft) return;
     throw new ProgramError(
-      `member ${this.number} left with ${signal ?? code}; see ${this.logPath}`,
+      `member ${this.number} failed to leave (exit status ${signal ?? code}); see ` +
+        `${this.logPath}`,
     );
   }
 
-  /** `kill -9`. All that it told until then has been heard when this fulfils. */
+  /** Sends SIGKILL. Resolves after all of the member's output has been processed. */
   async kill(): Promise<void> {
     this.isEnding = true;
     try {
       if (this.pid === null) this.child.kill("SIGKILL");
       else if (!this.hasEnded) Deno.kill(this.pid, "SIGKILL");
     } catch {
-      // It has ended by itself.
+      // It has already exited.
     }
     await this.ended;
   }

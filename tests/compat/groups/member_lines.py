@@ -1,39 +1,39 @@
-"""What the members in Python print and obey; described in events.ts."""
+"""The input and output of the Python group members, as described in events.ts."""
 
 import sys
 import threading
 import time
 
-# A commit follows so many records or so long after the one before.
+# Commit after this many records or this much time, whichever comes first.
 COMMIT_RECORDS = 200
 COMMIT_SECONDS = 0.25
 
-# So many records are told of at once.
+# Output is flushed after this many records.
 FLUSH_RECORDS = 50
 
 
-def say(what, data=""):
-    sys.stdout.write(f"{time.time_ns() // 1000} {what} {data}\n")
+def emit(event, data=""):
+    sys.stdout.write(f"{time.time_ns() // 1000} {event} {data}\n")
 
 
-def say_partitions(what, partitions):
+def emit_partitions(event, partitions):
     if partitions:
-        say(what, ",".join(str(each) for each in sorted(partitions)))
+        emit(event, ",".join(str(each) for each in sorted(partitions)))
         sys.stdout.flush()
 
 
-def on_order(leave):
-    """Calls `leave` at the first line of the standard input, or when nobody is there to give one."""
+def on_leave_command(leave):
+    """Calls `leave` at the first line of standard input, or at EOF."""
 
-    def obey():
+    def wait_for_command():
         sys.stdin.readline()
         leave()
 
-    threading.Thread(target=obey, daemon=True).start()
+    threading.Thread(target=wait_for_command, daemon=True).start()
 
 
 class Uncommitted:
-    """What was consumed and is not committed: by partition the offset of the next record."""
+    """Tracks the consumed but uncommitted position of each partition."""
 
     def __init__(self):
         self.offsets = {}
@@ -41,7 +41,7 @@ class Uncommitted:
         self._committed_at = time.monotonic()
 
     def consumed(self, partition, offset, value):
-        say("record", f"{partition} {offset} {value.decode()}")
+        emit("record", f"{partition} {offset} {value.decode()}")
         self.offsets[partition] = offset + 1
         self._records += 1
         if self._records % FLUSH_RECORDS == 0:
@@ -52,23 +52,23 @@ class Uncommitted:
         return self._records >= COMMIT_RECORDS or late
 
     def begin(self):
-        """What was printed is on its way before it is committed. Returns what there is to commit."""
+        """Flushes the output, so that records are reported before their commit. Returns the offsets."""
         sys.stdout.flush()
         self._committed_at = time.monotonic()
         return dict(self.offsets)
 
     def committed(self, offsets):
-        say("committed", ",".join(f"{each}:{offset}" for each, offset in sorted(offsets.items())))
+        emit("committed", ",".join(f"{each}:{offset}" for each, offset in sorted(offsets.items())))
         for each, offset in offsets.items():
             if self.offsets.get(each) == offset:
                 del self.offsets[each]
         self._records = 0
 
     def failed(self, error):
-        """It is tried again with what follows."""
-        say("failed", str(error).replace("\n", " "))
+        """Reports a failure. The offsets are retried with the next commit."""
+        emit("failed", str(error).replace("\n", " "))
 
-    def give_up(self, how, partitions):
+    def release(self, event, partitions):
         for each in partitions:
             self.offsets.pop(each, None)
-        say_partitions(how, partitions)
+        emit_partitions(event, partitions)

@@ -1,28 +1,31 @@
-/** How partitions moved in each phase of a group's history, and what members did meanwhile. */
+/**
+ * Computes how partitions moved in each phase of a group's history, and what members consumed
+ * meanwhile.
+ */
 import { type GroupEvent, type History, inOrder, type Phase } from "./history.ts";
 
 export interface PhaseMoves {
   readonly phase: Phase;
-  /** Partitions that have one owner before it and another after it. */
+  /** The number of partitions whose owner changed in this phase. */
   readonly moved: number;
-  /** Partitions that members gave up and have again at its end. */
+  /** Partitions that a member released and owned again at the end of the phase. */
   readonly returned: readonly string[];
   /**
-   * Records that members consumed, between the first change of assignments and the last, of
-   * partitions that they kept all the time.
+   * The number of records consumed from retained partitions between the first and last assignment
+   * change.
    */
   readonly consumedMeanwhile: number;
 }
 
-/** By partition; -1 for nobody. */
+/** The owner of each partition, or `NO_OWNER`. */
 type Owners = readonly number[];
 
-const NOBODY = -1;
+const NO_OWNER = -1;
 
-/** The moves of each phase, in order. */
+/** Returns the moves of each phase, in order. */
 export function movesOf({ events, phases, partitions }: History): PhaseMoves[] {
   const all = inOrder(events);
-  let owners: Owners = new Array(partitions).fill(NOBODY);
+  let owners: Owners = new Array(partitions).fill(NO_OWNER);
   return phases.map((phase) => {
     const within = all.filter(({ at }) => at >= phase.from && at < phase.to);
     const before = owners;
@@ -38,7 +41,7 @@ function ownersAfter(before: Owners, events: readonly GroupEvent[]): Owners {
       for (const partition of event.partitions) owners[partition] = event.member;
     } else if (event.what === "revoked" || event.what === "lost") {
       for (const partition of event.partitions) {
-        if (owners[partition] === event.member) owners[partition] = NOBODY;
+        if (owners[partition] === event.member) owners[partition] = NO_OWNER;
       }
     }
   }
@@ -59,20 +62,20 @@ function movesWithin(
     if (change.what !== "revoked" && change.what !== "lost") continue;
     for (const partition of change.partitions) {
       if (after[partition] === change.member) {
-        returned.push(`member ${change.member} gives up partition ${partition} (${phase.name})`);
+        returned.push(`member ${change.member} releases partition ${partition} (${phase.name})`);
       }
     }
   }
   const isBetween = (at: number) => at > changes[0].at && at < changes.at(-1)!.at;
-  const isKept = (partition: number, member: number) =>
+  const isRetained = (partition: number, member: number) =>
     before[partition] === member && after[partition] === member;
   const meanwhile = changes.length === 0
     ? []
     : events.filter((event) =>
-      event.what === "record" && isBetween(event.at) && isKept(event.partition, event.member)
+      event.what === "record" && isBetween(event.at) && isRetained(event.partition, event.member)
     );
   const moved = before.filter((owner, i) =>
-    owner !== NOBODY && after[i] !== NOBODY && after[i] !== owner
+    owner !== NO_OWNER && after[i] !== NO_OWNER && after[i] !== owner
   );
   return { phase, moved: moved.length, returned, consumedMeanwhile: meanwhile.length };
 }

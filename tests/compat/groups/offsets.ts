@@ -1,4 +1,4 @@
-/** What a broker knows of a group's offsets: asked directly, and by Kafka's tools. */
+/** Reads a group's offsets from the broker, directly and with Kafka's tools. */
 import { ClusterClient } from "../../../client/cluster.ts";
 import { committedOffsets } from "../../../client/admin/group_offsets.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
@@ -6,14 +6,14 @@ import { CheckError, requireTrue } from "../report.ts";
 import type { Subject } from "../subject.ts";
 import type { Offsets } from "./events.ts";
 
-/** The committed offsets; partitions that have none are left out. Throws `KafkaError`. */
+/** Returns the committed offsets, omitting partitions without one. Throws `KafkaError`. */
 export async function fetchCommitted({ bootstrap }: Subject, groupId: string): Promise<Offsets> {
   using client = new ClusterClient({ bootstrapServers: bootstrap, clientId: "compat" });
   const committed = await committedOffsets(client, groupId);
   return new Map(Array.from(committed.values(), ({ partition, offset }) => [partition, offset]));
 }
 
-/** Where a topic's partitions end, by kafka-get-offsets. */
+/** Returns a topic's log end offsets, using kafka-get-offsets. */
 export async function endOffsets(
   { bootstrap }: Subject,
   tools: KafkaTools,
@@ -30,8 +30,8 @@ export async function endOffsets(
 }
 
 /**
- * Every partition's committed offset is where the partition ends, by kafka-consumer-groups.
- * Throws `CheckError` that names the first one for which it is not so.
+ * Checks with kafka-consumer-groups that no partition has lag. Throws `CheckError` for the first
+ * that does.
  */
 export async function requireAllCommitted(
   { bootstrap }: Subject,
@@ -49,8 +49,8 @@ export async function requireAllCommitted(
     const [, committed, logEnd, lag] = found.get(partition) ?? [];
     if (committed !== String(end) || logEnd !== String(end) || lag !== "0") {
       throw new CheckError(
-        `partition ${partition} is committed up to offset ${committed} of ${logEnd} ` +
-          `with a lag of ${lag}; it ends at ${end}`,
+        `partition ${partition} has committed offset ${committed}, log end offset ${logEnd} ` +
+          `and lag ${lag}; expected both offsets to be ${end}`,
       );
     }
   }

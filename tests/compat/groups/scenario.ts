@@ -1,7 +1,7 @@
 /**
- * What happens to a group: three members join one after the other, one leaves and another joins, one
- * is killed and replaced, the broker is restarted in order and is killed, all while records come in;
- * then everything is consumed and committed.
+ * The group scenario. While records are being produced, three members join in sequence, one leaves
+ * and another joins, one is killed and replaced, and the broker is restarted gracefully and then
+ * killed. Finally the group consumes and commits all records.
  */
 import type { KafkaTools } from "../kafka_tools.ts";
 import { messageOf } from "../processes.ts";
@@ -20,9 +20,9 @@ const PARTITIONS = 12;
 const RECORDS = 200_000;
 
 /**
- * In the new protocol the broker decides how soon members are missed and how often they are heard
- * of; here it is as soon as the members of the classic protocol ask for. A broker that was killed
- * may come back as soon as the controller misses it, which is to be sooner than members are missed.
+ * With the consumer protocol (KIP-848), the broker sets the session timeout and heartbeat interval;
+ * these match the values that the classic members request. A killed broker can register again only
+ * after its session expires, which must happen before the members' sessions do.
  */
 const CONFIG = {
   "broker.session.timeout.ms": "2000",
@@ -33,36 +33,45 @@ const CONFIG = {
   "group.consumer.heartbeat.interval.ms": "500",
 };
 
-/** How long the broker is asked for what members do not tell, and how often, in milliseconds. */
-const ASK_MS_MAX = 60_000;
-const ASK_MS = 100;
+/** The timeout and interval for polling the committed offsets of members that auto-commit. */
+const COMMIT_TIMEOUT_MS = 60_000;
+const POLL_INTERVAL_MS = 100;
 
 export interface ScenarioOptions {
   readonly kind: ClientKind;
-  /** How many nodes the cluster has. */
+  /** The number of nodes in the cluster. */
   readonly nodes: number;
-  /** An empty folder for the broker's data and the logs of all. */
+  /** An empty directory for the broker's data and all log files. */
   readonly folder: string;
   readonly tools: KafkaTools;
 }
 
 export interface Outcome {
   readonly history: History;
-  /** What kafka-consumer-groups says in the end. */
+  /** A summary of the final kafka-consumer-groups output. */
   readonly committed: string;
 }
 
-/** Runs it. Throws `CheckError` or `ProgramError` that names the phase in which something failed. */
+/**
+ * Runs the scenario. Throws `CheckError` or `ProgramError` with the name of the phase that failed.
+ */
 export async function runScenario(
-  { kind, nodes, folder, tools }: ScenarioOptions,
+  { kind, nodes, folder: directory, tools }: ScenarioOptions,
 ): Promise<Outcome> {
   await using started = new AsyncDisposableStack();
-  const broker = started.use(await Subject.start(folder, CONFIG, nodes));
+  const broker = started.use(await Subject.start(directory, CONFIG, nodes));
   const { bootstrap } = broker;
   const groupId = `group-of-${kind.name.replaceAll(" ", "-")}`;
   await createTopic(broker, tools);
   const group = started.use(
-    new Group({ kind, bootstrap, group: groupId, topic: TOPIC, partitions: PARTITIONS, folder }),
+    new Group({
+      kind,
+      bootstrap,
+      group: groupId,
+      topic: TOPIC,
+      partitions: PARTITIONS,
+      folder: directory,
+    }),
   );
   const feed = started.use(Feed.start(bootstrap, TOPIC, RECORDS));
 
@@ -97,7 +106,7 @@ export async function runScenario(
   await phase("1 leaves", "none", async (from) => {
     if (kind.commitsByItself) {
       feed.pause(true);
-      await runDry(group, () => endOffsets(broker, tools, TOPIC));
+      await drain(group, () => endOffsets(broker, tools, TOPIC));
     }
     await group.leave(members[1]);
     feed.pause(false);
@@ -105,7 +114,7 @@ export async function runScenario(
   });
   await joins(4);
   await phase("2 is killed, 5 joins", "member", async (from) => {
-    // It dies with something that is consumed and not committed.
+    // Kill the member while it has consumed but uncommitted records.
     const { [2]: victim } = members;
     await group.until("member 2 consumes", () => victim.consumedAt > victim.committedAt);
     await group.kill(victim);
@@ -118,18 +127,22 @@ export async function runScenario(
       await fetch();
       await restart();
       await group.settle(justAfter());
-      if (kind.commitsByItself) await answered(broker, groupId, new Map(group.consumed));
+      if (kind.commitsByItself) {
+        await waitForCommittedOffsets(broker, groupId, new Map(group.consumed));
+      }
       await fetch();
     });
   await restarts("the broker is restarted", () => broker.restart());
   await restarts("the broker is killed", () => broker.killAndStart());
 
   let ends: Offsets = new Map();
-  // A member that the broker could not hear in time may find out only now.
-  await phase("the rest is consumed", "broker", async () => {
+  // A member whose session expired during the outage may find out only now.
+  await phase("the remaining records are consumed", "broker", async () => {
     await feed.finish();
     ends = await endOffsets(broker, tools, TOPIC);
-    await (kind.commitsByItself ? answered(broker, groupId, ends) : told(group, ends));
+    await (kind.commitsByItself
+      ? waitForCommittedOffsets(broker, groupId, ends)
+      : waitForReportedCommits(group, ends));
     await group.dissolve();
   });
   const committed = await requireAllCommitted(broker, tools, groupId, ends);
@@ -142,40 +155,44 @@ export async function runScenario(
 }
 
 async function createTopic({ bootstrap }: Subject, tools: KafkaTools): Promise<void> {
-  const shape = ["--topic", TOPIC, "--partitions", String(PARTITIONS)];
-  await tools.mustRun("kafka-topics", ["--bootstrap-server", bootstrap, "--create", ...shape]);
+  const topicArgs = ["--topic", TOPIC, "--partitions", String(PARTITIONS)];
+  await tools.mustRun("kafka-topics", ["--bootstrap-server", bootstrap, "--create", ...topicArgs]);
 }
 
 const isReached = (offsets: Offsets, ends: Offsets) =>
   [...ends].every(([partition, end]) => (offsets.get(partition) ?? 0) >= end);
 
-function told(group: Group, ends: Offsets): Promise<void> {
-  return group.until("everything is committed", () => isReached(group.committed, ends));
+function waitForReportedCommits(group: Group, ends: Offsets): Promise<void> {
+  return group.until("all offsets are committed", () => isReached(group.committed, ends));
 }
 
-/** Waits until a group has consumed all that there is, and no more comes. */
-async function runDry(group: Group, ask: () => Promise<Offsets>): Promise<void> {
-  let ends = await ask();
-  for (let isDry = false; !isDry;) {
-    await group.until("everything is consumed", () => isReached(group.consumed, ends));
+/** Waits until the group has consumed all records and no more arrive. */
+async function drain(group: Group, fetchEndOffsets: () => Promise<Offsets>): Promise<void> {
+  let ends = await fetchEndOffsets();
+  for (let isDrained = false; !isDrained;) {
+    await group.until("all records are consumed", () => isReached(group.consumed, ends));
     const known = ends;
-    ends = await ask();
-    isDry = isReached(known, ends);
+    ends = await fetchEndOffsets();
+    isDrained = isReached(known, ends);
   }
 }
 
-/** For members that do not tell what they commit: the broker is asked. */
-async function answered(broker: Subject, group: string, ends: Offsets): Promise<void> {
-  for (let waited = 0;; waited += ASK_MS) {
+/** Polls the broker for committed offsets, for members that do not report their commits. */
+async function waitForCommittedOffsets(
+  broker: Subject,
+  group: string,
+  ends: Offsets,
+): Promise<void> {
+  for (let waited = 0;; waited += POLL_INTERVAL_MS) {
     const offsets = await fetchCommitted(broker, group);
     const missing = [...ends].find(([partition, end]) => (offsets.get(partition) ?? 0) < end);
     if (missing === undefined) return;
     const [partition, end] = missing;
     requireTrue(
-      waited < ASK_MS_MAX,
+      waited < COMMIT_TIMEOUT_MS,
       `partition ${partition} is committed up to offset ${offsets.get(partition)} and not ${end} ` +
-        `after ${ASK_MS_MAX} ms`,
+        `after ${COMMIT_TIMEOUT_MS} ms`,
     );
-    await new Promise((resolve) => setTimeout(resolve, ASK_MS));
+    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Installs what the parts need: system programs by apt, Apache Kafka and its clients by Maven,
- * Python's clients by pip, franz-go where there is Go. kafkajs is a dependency of the project itself. What is installed stays
- * under `.cache/compat` until its list of versions changes.
+ * Installs the parts' dependencies: system programs with apt, Apache Kafka and its clients with
+ * Maven, Python clients with pip, and franz-go if Go is installed. kafkajs is a dependency of the
+ * project itself. Installations are cached in `.cache/compat` until their version lists change.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { cached, emptyFolder, filesBelow, KAFKA_CLASS_PATH, ownFile, PYTHON } from "../paths.ts";
@@ -9,50 +9,51 @@ import { mustDownload, mustRun, succeeds } from "../processes.ts";
 import { makeClassArchive } from "./class_archive.ts";
 import { installSystemPrograms } from "./system.ts";
 
-/** Installs what is missing. Throws `ProgramError` where something cannot be had. */
-export async function install(say: (line: string) => void): Promise<void> {
-  await installSystemPrograms(say);
+/** Installs missing dependencies. Throws `ProgramError` if an installation fails. */
+export async function install(log: (line: string) => void): Promise<void> {
+  await installSystemPrograms(log);
   await Deno.mkdir(cached("stamps"), { recursive: true });
   await Promise.all([
-    installJava(say),
-    once("python", [ownFile("install/requirements.txt")], say, installPython),
-    installFranzGo(say),
+    installJava(log),
+    buildIfChanged("python", [ownFile("install/requirements.txt")], log, installPython),
+    installFranzGo(log),
   ]);
 }
 
-/** Where there is no Go, the part that needs it says so. */
-async function installFranzGo(say: (line: string) => void): Promise<void> {
-  if (!await succeeds(["go", "version"])) return say("there is no Go: franz-go is left out");
+/** Without Go, the parts that use franz-go report that they skip it. */
+async function installFranzGo(log: (line: string) => void): Promise<void> {
+  if (!await succeeds(["go", "version"])) return log("skipping franz-go: Go is not installed");
   const sources = (await filesBelow(ownFile("clients/franz_go"))).sort();
-  await once("franz-go", sources, say, async (folder) => {
-    const output = joinPath(folder, "client");
+  await buildIfChanged("franz-go", sources, log, async (directory) => {
+    const output = joinPath(directory, "client");
     await mustDownload(["go", "build", "-C", ownFile("clients/franz_go"), "-o", output, "."]);
   });
 }
 
-async function installJava(say: (line: string) => void): Promise<void> {
-  await once("kafka", [ownFile("install/pom.xml")], say, installKafka);
+async function installJava(log: (line: string) => void): Promise<void> {
+  await buildIfChanged("kafka", [ownFile("install/pom.xml")], log, installKafka);
   const sources = (await filesBelow(ownFile("."))).filter((path) => path.endsWith(".java"));
-  // How they are made is in this file.
-  const ofClasses = ["install/pom.xml", "install/mod.ts"].map(ownFile).concat(sources);
-  await once("classes", ofClasses, say, (folder) => compileJava(folder, sources));
-  await once("archive", ofClasses, say, makeClassArchive);
+  // This file is an input too, because it has the build options.
+  const inputs = ["install/pom.xml", "install/mod.ts"].map(ownFile).concat(sources);
+  await buildIfChanged("classes", inputs, log, (directory) => compileJava(directory, sources));
+  await buildIfChanged("archive", inputs, log, makeClassArchive);
 }
 
-/** Makes a folder of the cache anew where one of the files that it comes from has changed. */
-async function once(
+/** Rebuilds a cache directory if any of its source files has changed. */
+async function buildIfChanged(
   name: string,
   sources: readonly string[],
-  say: (line: string) => void,
-  make: (folder: string) => Promise<void>,
+  log: (line: string) => void,
+  build: (directory: string) => Promise<void>,
 ): Promise<void> {
   const stamp = cached(`stamps/${name}`);
-  const wanted = await digestOf(sources);
-  const found = await Deno.readTextFile(stamp).catch(() => ""); // None yet: it is made.
-  if (found === wanted) return;
-  say(`installing ${name}`);
-  await make(await emptyFolder(cached(name)));
-  await Deno.writeTextFile(stamp, wanted);
+  const digest = await digestOf(sources);
+  // There is no stamp before the first build.
+  const found = await Deno.readTextFile(stamp).catch(() => "");
+  if (found === digest) return;
+  log(`installing ${name}`);
+  await build(await emptyFolder(cached(name)));
+  await Deno.writeTextFile(stamp, digest);
 }
 
 async function digestOf(paths: readonly string[]): Promise<string> {
@@ -61,7 +62,7 @@ async function digestOf(paths: readonly string[]): Promise<string> {
   return new Uint8Array(await crypto.subtle.digest("SHA-256", bytes)).toHex();
 }
 
-async function installKafka(folder: string): Promise<void> {
+async function installKafka(directory: string): Promise<void> {
   await mustDownload([
     "mvn",
     "--batch-mode",
@@ -69,12 +70,12 @@ async function installKafka(folder: string): Promise<void> {
     `--file=${ownFile("install/pom.xml")}`,
     "dependency:copy-dependencies",
     "-DincludeScope=runtime",
-    `-DoutputDirectory=${folder}`,
+    `-DoutputDirectory=${directory}`,
   ]);
 }
 
-async function installPython(folder: string): Promise<void> {
-  await mustRun(["python3", "-m", "venv", folder]);
+async function installPython(directory: string): Promise<void> {
+  await mustRun(["python3", "-m", "venv", directory]);
   await mustDownload([
     PYTHON,
     "-m",
@@ -86,19 +87,19 @@ async function installPython(folder: string): Promise<void> {
   ]);
 }
 
-/** Returns the folder that Python is to look in. Throws `ProgramError` where it cannot be built. */
-export async function installPythonGssapi(say: (line: string) => void): Promise<string> {
+/** Returns the directory to add to PYTHONPATH. Throws `ProgramError` if the build fails. */
+export async function installPythonGssapi(log: (line: string) => void): Promise<string> {
   const requirements = ownFile("install/gssapi.txt");
-  await once("python-gssapi", [requirements], say, async (folder) => {
+  await buildIfChanged("python-gssapi", [requirements], log, async (directory) => {
     const pip = [PYTHON, "-m", "pip", "install", "--quiet"];
-    await mustRun([...pip, "--target", folder, "--requirement", requirements]);
+    await mustRun([...pip, "--target", directory, "--requirement", requirements]);
   });
   return cached("python-gssapi");
 }
 
-/** Into a JAR: no other form of them can be in an archive of classes. */
-async function compileJava(folder: string, sources: readonly string[]): Promise<void> {
-  const compiled = await emptyFolder(joinPath(folder, "compiled"));
+/** Compiles into a JAR, because a class data sharing archive supports only classes from JARs. */
+async function compileJava(directory: string, sources: readonly string[]): Promise<void> {
+  const compiled = await emptyFolder(joinPath(directory, "compiled"));
   await mustRun([
     "javac",
     "-Xlint:all,-processing",
@@ -109,5 +110,5 @@ async function compileJava(folder: string, sources: readonly string[]): Promise<
     KAFKA_CLASS_PATH,
     ...sources,
   ]);
-  await mustRun(["jar", "--create", "--file", joinPath(folder, "own.jar"), "-C", compiled, "."]);
+  await mustRun(["jar", "--create", "--file", joinPath(directory, "own.jar"), "-C", compiled, "."]);
 }

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Apache Kafka's broker, clients, command-line tools, Streams and Connect, with a log output for them. -->
+<!-- Apache Kafka's broker, clients, command-line tools, Streams and Connect, plus a logging backend. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>takhin</groupId>

@@ -1,21 +1,23 @@
-/** Programs that come with the system, or by apt where they are missing. */
+/** Checks for system programs and installs missing ones with apt. */
 import { mustDownload, ProgramError, run, succeeds } from "../processes.ts";
 
 interface SystemProgram {
   readonly name: string;
-  /** Succeeds where the program is there and complete. */
+  /** A command that succeeds if the program is fully installed. */
   readonly probe: readonly string[];
-  /** Debian's packages that bring it. */
+  /** The Debian packages that provide it. */
   readonly packages: readonly string[];
-  /** Finds the version in what the probe writes. */
+  /** Extracts the version from the probe's output. */
   readonly version: RegExp;
-  /** The lowest major version that will do. */
+  /** The minimum major version. */
   readonly majorMin: number;
-  /** Only a part needs it, which says so where it is missing. */
+  /** Only some parts need it, and they are skipped if it is missing. */
   readonly isOptional?: true;
 }
 
-/** A realm's own programs, GSSAPI for kcat, and the headers that Python's is built with. */
+/**
+ * The KDC and admin tools, GSSAPI for kcat, and the headers for building Python's gssapi package.
+ */
 const KERBEROS = ["krb5-kdc", "krb5-admin-server", "libsasl2-modules-gssapi-mit", "libkrb5-dev"];
 const KERBEROS_PROBE = ["dpkg", "--status", ...KERBEROS];
 
@@ -83,30 +85,32 @@ const PROGRAMS: readonly SystemProgram[] = [
   },
 ];
 
-/** Makes sure of all system programs. Throws `ProgramError` that names the remedy. */
-export async function installSystemPrograms(say: (line: string) => void): Promise<void> {
+/** Installs missing system programs. Throws `ProgramError` with instructions if that fails. */
+export async function installSystemPrograms(log: (line: string) => void): Promise<void> {
   const versions = await versionsOf(PROGRAMS);
   const missing = PROGRAMS.filter((program) => versions.get(program) === null);
-  const [optional, needed] = [true, false].map((is) =>
+  const [optional, required] = [true, false].map((is) =>
     missing.filter(({ isOptional = false }) => isOptional === is)
   );
-  if (needed.length > 0) await aptInstall(packagesOf(needed), say);
+  if (required.length > 0) await aptInstall(packagesOf(required), log);
   try {
-    if (optional.length > 0) await aptInstall(packagesOf(optional), say);
+    if (optional.length > 0) await aptInstall(packagesOf(optional), log);
   } catch (error) {
     if (!(error instanceof ProgramError)) throw error;
-    say(error.message);
+    log(error.message);
   }
   for (const [program, version] of await versionsOf(missing)) versions.set(program, version);
   for (const [{ name, majorMin, packages, isOptional }, version] of versions) {
     if (version === null) {
       if (isOptional) continue;
-      throw new ProgramError(`${name} does not run, though ${packages.join(" ")} is installed`);
+      throw new ProgramError(`${name} fails to run although ${packages.join(" ")} is installed`);
     }
     if (Number.parseInt(version) < majorMin) {
-      throw new ProgramError(`${name} is ${version}; version ${majorMin} or later is needed`);
+      throw new ProgramError(
+        `${name} ${version} is too old: version ${majorMin} or later is required`,
+      );
     }
-    say(`${name} ${version}`);
+    log(`${name} ${version}`);
   }
 }
 
@@ -133,12 +137,12 @@ async function versionOf({ probe, version }: SystemProgram): Promise<string | nu
   }
 }
 
-/** Somebody else may be installing: apt waits for its lock so long, in seconds. */
+/** How long apt waits for its lock if another installation is running. */
 const APT_LOCK_TIMEOUT_S = 600;
 
-async function aptInstall(packages: string[], say: (line: string) => void): Promise<void> {
+async function aptInstall(packages: string[], log: (line: string) => void): Promise<void> {
   const remedy = `install these packages: ${packages.join(" ")}`;
-  say(`installing ${packages.join(" ")} by apt`);
+  log(`installing ${packages.join(" ")} with apt`);
   const asRoot = Deno.uid() === 0 ? [] : ["sudo", "-n"];
   const options = { env: { DEBIAN_FRONTEND: "noninteractive" } };
   const apt = [...asRoot, "apt-get", "-q", "-o", `DPkg::Lock::Timeout=${APT_LOCK_TIMEOUT_S}`];
@@ -147,6 +151,6 @@ async function aptInstall(packages: string[], say: (line: string) => void): Prom
     await mustDownload([...apt, "install", "-y", "--no-install-recommends", ...packages], options);
   } catch (error) {
     if (!(error instanceof ProgramError)) throw error;
-    throw new ProgramError(`${error.message}\n${remedy}, as root, and run this task again`);
+    throw new ProgramError(`${error.message}\nAs root, ${remedy}. Then run this task again.`);
   }
 }

@@ -1,6 +1,7 @@
 /**
- * `alerts`: the alert rules in `deploy/`, each on made-up series where it must fire and where it must not, and the
- * queries of the dashboard on what a node tells. Prometheus' own modules parse and evaluate them.
+ * `alerts`: tests each alert rule in `deploy/` on synthetic series for which it must and must not
+ * fire, and the dashboard's queries on a real node's metrics. Prometheus' Go modules parse and
+ * evaluate them.
  */
 import { batchOf, fetchPartitions, produceBatch } from "../../support/wire_records.ts";
 import { createTopic, TestBroker } from "../../support/test_broker.ts";
@@ -11,21 +12,21 @@ import { dataFolder, emptyFolder, PROJECT } from "../paths.ts";
 import { mustDownload, mustRun, ProgramError, run } from "../processes.ts";
 import type { Report } from "../report.ts";
 
-const FOLDER = joinPath(PROJECT, "tests/compat/alerts");
+const SOURCE_DIRECTORY = joinPath(PROJECT, "tests/compat/alerts");
 const DASHBOARD = joinPath(PROJECT, "deploy/grafana/takhin.json");
 
 const FILES = [
   joinPath(PROJECT, "deploy/prometheus/takhin.rules.yml"),
-  joinPath(FOLDER, "series.yaml"),
+  joinPath(SOURCE_DIRECTORY, "series.yaml"),
   DASHBOARD,
 ];
 
-/** What `deploy/prometheus/prometheus.yml` adds to a node's series. */
+/** The labels that `deploy/prometheus/prometheus.yml` adds to a node's series. */
 const LABELS = '{job="takhin",instance="kafka-1.example.org:8080",kafka_cluster="main",' +
   'strimzi_io_cluster="main",strimzi_io_name="main-kafka",namespace="kafka",container="kafka",' +
   'kubernetes_pod_name="main-kafka-1"}';
 
-/** A node tells the same for so long, in milliseconds. */
+/** Longer than a node caches its metrics. */
 const SCRAPE_MS = 1_100;
 const SCRAPES = 3;
 
@@ -38,8 +39,11 @@ async function hasGo(): Promise<boolean> {
   }
 }
 
-/** Has clients write, read, commit and be refused. Returns the files with what the node told meanwhile. */
-async function scrapeBusyNode(folder: string): Promise<string[]> {
+/**
+ * Generates produce, fetch, commit and failing requests. Returns the files with the scraped
+ * metrics.
+ */
+async function scrapeBusyNode(directory: string): Promise<string[]> {
   await using node = await TestBroker.start({ "takhin.http.address": "127.0.0.1:0" });
   const client = await node.connect();
   using cluster = node.broker.surface.ownClient("compat");
@@ -51,7 +55,7 @@ async function scrapeBusyNode(folder: string): Promise<string[]> {
     await fetchPartitions(client, [{ topic: "orders" }]);
     await commitOffsets(cluster, "billing", [{ topic: "orders", partition: 0, offset: i }]);
     await pause(SCRAPE_MS);
-    const path = joinPath(folder, `${i}.prom`);
+    const path = joinPath(directory, `${i}.prom`);
     const { body } = await fetch(`${node.broker.httpUrl}/metrics`);
     await Deno.writeFile(path, body!);
     files.push(path);
@@ -60,17 +64,17 @@ async function scrapeBusyNode(folder: string): Promise<string[]> {
 }
 
 export async function alerts(report: Report): Promise<void> {
-  if (!await hasGo()) return report.skip("the alerts are tried", "there is no Go here");
-  const folder = await emptyFolder(dataFolder("alerts"));
-  const program = joinPath(folder, "alerts");
-  const say = async (...args: string[]) =>
+  if (!await hasGo()) return report.skip("alert rules", "Go is not installed");
+  const directory = await emptyFolder(dataFolder("alerts"));
+  const program = joinPath(directory, "alerts");
+  const runProgram = async (...args: string[]) =>
     new TextDecoder().decode(await mustRun([program, ...args])).trim();
   await report.checkInOrder({
-    "each alert fires where it should, and only there": async () => {
-      await mustDownload(["go", "build", "-C", FOLDER, "-o", program, "."]);
-      return await say(...FILES);
+    "each alert fires only when expected": async () => {
+      await mustDownload(["go", "build", "-C", SOURCE_DIRECTORY, "-o", program, "."]);
+      return await runProgram(...FILES);
     },
-    "each query of the dashboard finds numbers": async () =>
-      await say("panels", LABELS, ...await scrapeBusyNode(folder), DASHBOARD),
+    "each dashboard query returns data": async () =>
+      await runProgram("panels", LABELS, ...await scrapeBusyNode(directory), DASHBOARD),
   });
 }

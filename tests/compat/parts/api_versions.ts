@@ -1,6 +1,6 @@
 /**
- * `api_versions`: what both brokers tell of the APIs that Takhin serves, on the listener for clients
- * and on the controller's, and of the features.
+ * `api_versions`: compares both brokers' ApiVersions responses (the APIs that Takhin serves, and
+ * the features) on the client and controller listeners.
  */
 import { API_TABLE } from "../../../broker/dispatch/api_table.ts";
 import { ClientConnection } from "../../../peers/connection.ts";
@@ -10,10 +10,10 @@ import { HOST, type RunningNode } from "../nodes.ts";
 import { withPair } from "../pair.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 
-/** Before version 4, features that may have level 0 are left out (KAFKA-17492). */
+/** Versions before 4 omit features whose minimum level is 0 (KAFKA-17492). */
 const VERSIONS = [0, 3, 4];
 
-type Answer = Decoded<typeof ApiVersions.response>;
+type ApiVersionsResponse = Decoded<typeof ApiVersions.response>;
 
 const names = new Map(API_TABLE.map(({ api }) => [api.key, api.name]));
 
@@ -25,19 +25,19 @@ export async function apiVersions(report: Report): Promise<void> {
     };
     for (const [listener, portOf] of Object.entries(listeners)) {
       for (const version of VERSIONS) {
-        const theirs = await ask(portOf(kafka), version);
-        const ours = await ask(portOf(takhin), version);
+        const theirs = await requestApiVersions(portOf(kafka), version);
+        const ours = await requestApiVersions(portOf(takhin), version);
         const name = `on the ${listener} listener, version ${version}`;
         await report.check(`APIs ${name}`, () => {
           requireSame(apisOf(ours), apisOf(theirs), "APIs");
-          const others = theirs.apiKeys.filter(({ apiKey }) => !names.has(apiKey)).length;
-          return `${ours.apiKeys.length} the same, ${others} that Takhin does not serve`;
+          const unserved = theirs.apiKeys.filter(({ apiKey }) => !names.has(apiKey)).length;
+          return `${ours.apiKeys.length} match, ${unserved} are not served by Takhin`;
         });
         await report.check(`features ${name}`, () => {
           requireSame(featuresOf(ours), featuresOf(theirs), "features");
           requireTrue(
             version < 3 || featuresOf(ours).includes("metadata.version"),
-            "there are none",
+            "metadata.version is missing",
           );
         });
       }
@@ -45,7 +45,7 @@ export async function apiVersions(report: Report): Promise<void> {
   });
 }
 
-async function ask(port: number, version: number): Promise<Answer> {
+async function requestApiVersions(port: number, version: number): Promise<ApiVersionsResponse> {
   const connection = await ClientConnection.connect({ host: HOST, port, clientId: "compat" });
   try {
     const software = { clientSoftwareName: "compat", clientSoftwareVersion: "1" };
@@ -55,21 +55,21 @@ async function ask(port: number, version: number): Promise<Answer> {
   }
 }
 
-/** A line for each API that Takhin serves. */
-function apisOf({ apiKeys }: Answer): string {
+/** Returns one line for each API that Takhin serves. */
+function apisOf({ apiKeys }: ApiVersionsResponse): string {
   return apiKeys.filter(({ apiKey }) => names.has(apiKey))
     .sort((a, b) => a.apiKey - b.apiKey)
     .map((api) => `${api.apiKey} ${names.get(api.apiKey)} ${api.minVersion}-${api.maxVersion}`)
     .join("\n");
 }
 
-function featuresOf(answer: Answer): string {
+function featuresOf(answer: ApiVersionsResponse): string {
   return [
     ...answer.supportedFeatures.map(({ name, minVersion, maxVersion }) =>
       `${name} supported ${minVersion}-${maxVersion}`
     ),
     ...answer.finalizedFeatures.map(({ name, minVersionLevel, maxVersionLevel }) =>
-      `${name} finalised ${minVersionLevel}-${maxVersionLevel}`
+      `${name} finalized ${minVersionLevel}-${maxVersionLevel}`
     ),
   ].sort().join("\n");
 }

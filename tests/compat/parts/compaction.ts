@@ -1,7 +1,7 @@
 /**
- * `compaction`: a folder of Apache Kafka's, with every codec, transactions and aborted ones, is
- * compacted by Kafka and, a copy of it, by this broker; batch by batch the same must be left. Then
- * each opens what the other has compacted.
+ * `compaction`: both brokers compact copies of a log directory written by Apache Kafka, with every
+ * codec and with committed and aborted transactions. The results must match batch by batch. Then
+ * each broker opens the logs that the other compacted.
  */
 import { ClusterClient } from "../../../client/cluster.ts";
 import { Producer } from "../../../client/producer/producer.ts";
@@ -19,7 +19,7 @@ import { type Report, requireSame } from "../report.ts";
 
 const ARCHIVE = "kafka_4_3_1/logs.tar.gz";
 
-/** Topics and how many partitions they have. */
+/** The partition count of each topic. */
 const TOPICS = {
   none: 3,
   gzip: 1,
@@ -34,21 +34,23 @@ const PARTITIONS = Object.entries(TOPICS).flatMap(([topic, count]) =>
   Array.from({ length: count }, (_, partition) => ({ topic, partition }))
 );
 
-/** Everything is dirty enough, every record rolls, and tombstones go with the second pass. */
+/**
+ * Every log is eligible for cleaning, every record rolls a segment, and the second pass removes
+ * tombstones.
+ */
 const TOPIC_CONFIG = "min.cleanable.dirty.ratio=0,segment.ms=1,delete.retention.ms=1";
-/** Comes last, so that all that is there is compacted in one go. */
+/** Applied last, so that a single pass compacts all existing records. */
 const POLICY = "cleanup.policy=compact";
 const NODE_CONFIG = { "log.cleaner.backoff.ms": "200", "log.segment.delete.delay.ms": "0" };
 
-/** So often all that is there is compacted. */
 const PASSES = 2;
 
-/** The key of the records that begin new segments. */
+/** The key of the records that roll a segment. */
 const ROLL_KEY = new TextEncoder().encode("roll");
 
-/** How long a node may take to compact all topics, and how often it is looked, in milliseconds. */
+/** The timeout and poll interval for compacting all topics. */
 const TIMEOUT_MS = 120_000;
-const LOOK_MS = 100;
+const POLL_INTERVAL_MS = 100;
 
 type Start = (site: NodeSite) => Promise<RunningNode>;
 
@@ -69,7 +71,7 @@ export async function compaction(report: Report, tools: KafkaTools): Promise<voi
   const takhin = await site("takhin");
   for (const { data } of [kafka, takhin]) await unpack(data);
   for (let pass = 1; pass <= (report.isSmall ? 1 : PASSES); pass++) {
-    const done = await report.check(`both compact all topics, time ${pass}`, async () => {
+    const done = await report.check(`both brokers compact all topics, pass ${pass}`, async () => {
       const nowMs = Date.now();
       await compact(startKafka, kafka, tools, pass, nowMs);
       await compact(startTakhin, takhin, tools, pass, nowMs);
@@ -77,7 +79,7 @@ export async function compaction(report: Report, tools: KafkaTools): Promise<voi
     if (!done) return;
     for (const { topic, partition } of PARTITIONS) {
       const name = `${topic}-${partition}`;
-      await report.check(`the same is left of ${name}, time ${pass}`, async () => {
+      await report.check(`${name} is identical after pass ${pass}`, async () => {
         const theirs = await linesOf(joinPath(kafka.data, name));
         const ours = await linesOf(joinPath(takhin.data, name));
         requireSame(ours.join("\n"), theirs.join("\n"), name);
@@ -86,7 +88,7 @@ export async function compaction(report: Report, tools: KafkaTools): Promise<voi
     }
   }
   await exchange("Apache Kafka", startKafka, takhin, "Takhin", startTakhin, report);
-  if (report.isSmall) return report.notRun("what Kafka has compacted is read; the second pass");
+  if (report.isSmall) return report.notRun("reading Kafka's compacted logs; the second pass");
   await exchange("Takhin", startTakhin, kafka, "Apache Kafka", startKafka, report);
 }
 
@@ -114,8 +116,10 @@ async function compact(
     const lines = (await Deno.readTextFile(checkpoint)).split("\n");
     const isDone = [...ends].every(([name, end]) => lines.includes(`${name} ${end}`));
     if (isDone) break;
-    if (Date.now() > deadline) throw new ProgramError(`${node.name} compacted: ${lines}`);
-    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+    if (Date.now() > deadline) {
+      throw new ProgramError(`${node.name} timed out compacting; cleaner checkpoint: ${lines}`);
+    }
+    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
   }
   await node.stop();
 }
@@ -148,7 +152,7 @@ async function configure(node: RunningNode, tools: KafkaTools, config: string): 
   }
 }
 
-/** Writes a record, with which a new segment begins. */
+/** Produces a record that rolls the active segment. */
 async function roll(
   client: ClusterClient,
   topic: string,
@@ -166,7 +170,7 @@ function isRoll(batch: BatchView): boolean {
   return record?.key?.toHex() === ROLL_KEY.toHex();
 }
 
-/** What the closed segments of a partition hold, and which of them there are. */
+/** Describes a partition's closed segments and their contents. */
 async function linesOf(folder: string): Promise<string[]> {
   const names = [...Deno.readDirSync(folder)].map(({ name }) => name).sort();
   const logs = names.filter((name) => name.endsWith(".log"));
@@ -176,7 +180,7 @@ async function linesOf(folder: string): Promise<string[]> {
     lines.push(base);
     const bytes = await Deno.readFile(joinPath(folder, log));
     for (const batch of batchesOf(bytes)) {
-      // What was written in between may have the broker's own time.
+      // These records may have the broker's log append time.
       if (isRoll(batch)) lines.push(`the record that rolled the segment, at ${batch.baseOffset}`);
       else lines.push(headerLine(batch), ...batch.isControl ? [] : recordLines(batch));
     }
@@ -186,7 +190,10 @@ async function linesOf(folder: string): Promise<string[]> {
   return lines;
 }
 
-/** The times from which tombstones may go are different, and so is what depends on them. */
+/**
+ * Omits the delete horizon and the fields that depend on it, because they differ between the
+ * brokers.
+ */
 function headerLine(batch: BatchView): string {
   const { baseOffset, lastOffset, leaderEpoch, recordCount, attributes, maxTimestamp } = batch;
   const { producerId, producerEpoch, baseSequence } = batch;
@@ -216,19 +223,19 @@ function recordLines(batch: BatchView): string[] {
   );
 }
 
-/** Opens what the one has compacted with the other: both must read the same. */
+/** Opens compacted logs with both brokers, which must return the same records. */
 async function exchange(
   otherName: string,
   other: Start,
   { data }: NodeSite,
-  ownName: string,
-  own: Start,
+  ownerName: string,
+  owner: Start,
   report: Report,
 ): Promise<void> {
-  const copy = await site(`${ownName.toLowerCase().replace(" ", "-")}-opened`);
-  await report.check(`${otherName} reads what ${ownName} has compacted`, async () => {
+  const copy = await site(`${ownerName.toLowerCase().replace(" ", "-")}-opened`);
+  await report.check(`${otherName} reads the logs that ${ownerName} compacted`, async () => {
     await copyFolder(data, copy.data);
-    const expected = await readAll(own, copy);
+    const expected = await readAll(owner, copy);
     requireSame(await readAll(other, copy), expected, "all records");
     return `${expected.split("\n").length} records`;
   });

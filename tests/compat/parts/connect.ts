@@ -1,9 +1,8 @@
 /**
- * `connect`: a distributed worker of Kafka Connect carries the lines of a file through a topic into
- * another file. Worker and broker are stopped in order in the middle of the work and started again.
- * The second file must have the lines of the first in their order, none lost. None may be there twice,
- * but for those that were under way when the broker stopped: a worker that misses its coordinator
- * stops its tasks, and they begin again at the offsets that they had committed.
+ * `connect`: a distributed Kafka Connect worker copies the lines of a file through a topic into
+ * another file, while the worker and the broker are gracefully restarted. The sink file must have
+ * all lines in order. Only lines that were in flight when the broker stopped may be duplicated: a
+ * worker that loses its coordinator stops its tasks, and they restart from their committed offsets.
  */
 import { formatProperties } from "../../../lib/text/properties.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
@@ -16,15 +15,15 @@ import { type Report, requireSame, requireTrue } from "../report.ts";
 import { RunningProgram } from "../running_program.ts";
 import { Subject } from "../subject.ts";
 
-/** How many lines are added at a time. */
-const PIECE_LINES = 20_000;
+/** Lines per append to the source file. */
+const CHUNK_LINES = 20_000;
 
 const TOPIC = "lines";
 
-/** Connect's topics, with the number of partitions that they must have. */
+/** Connect's internal topics and their expected partition counts. */
 const INTERNAL_TOPICS = { "connect-configs": 1, "connect-offsets": 5, "connect-status": 2 };
 
-/** How long REST calls may take, in milliseconds. */
+/** Timeout for a REST request. */
 const CALL_TIMEOUT_MS = 30_000;
 
 const HEAP_MIB = 256;
@@ -43,7 +42,8 @@ const WORKER_SETTINGS = {
   "value.converter": "org.apache.kafka.connect.json.JsonConverter",
   "offset.flush.interval.ms": "500",
   "plugin.discovery": "service_load",
-  // Or else a request that the broker had served when it stopped, unanswered, doubles its lines.
+  // Otherwise the retry of a request whose response was lost in the broker shutdown duplicates its
+  // lines.
   "producer.enable.idempotence": "true",
 };
 
@@ -64,18 +64,18 @@ export async function connect(report: Report, tools: KafkaTools): Promise<void> 
   const topicIds = new Map<string, string>();
 
   await report.checkInOrder({
-    "a worker makes its three topics, compacted": async () => {
+    "the worker creates its three compacted topics": async () => {
       await worker.start();
       for (const [topic, partitions] of Object.entries(INTERNAL_TOPICS)) {
         const output = await describe(topic);
-        const isRight = output.includes(`PartitionCount: ${partitions}\t`) &&
+        const isValid = output.includes(`PartitionCount: ${partitions}\t`) &&
           /Configs: .*\bcleanup\.policy=compact(,|\n)/.test(output);
-        requireTrue(isRight, output);
+        requireTrue(isValid, output);
         topicIds.set(topic, topicIdOf(output));
       }
       return Object.keys(INTERNAL_TOPICS).join(", ");
     },
-    "a file goes through a topic into a file": async () => {
+    "a file is copied through a topic to another file": async () => {
       await files.write();
       await worker.create("source", {
         "connector.class": "org.apache.kafka.connect.file.FileStreamSourceConnector",
@@ -90,7 +90,7 @@ export async function connect(report: Report, tools: KafkaTools): Promise<void> 
       await worker.allRun();
       return await files.requireArrived();
     },
-    "none is lost or repeated when the worker restarts": async () => {
+    "a worker restart loses and duplicates no lines": async () => {
       const detail = await files.writeAndLeaveUndone();
       await worker.stop();
       await files.write();
@@ -98,14 +98,14 @@ export async function connect(report: Report, tools: KafkaTools): Promise<void> 
       await worker.allRun();
       return `${await files.requireArrived()}, stopped ${detail}`;
     },
-    "none is lost when the broker restarts": async () => {
+    "a broker restart loses no lines": async () => {
       const detail = await files.writeAndLeaveUndone();
       await broker.restart(() => files.write());
       const arrived = await files.requireArrived(true);
       await worker.allRun();
       return `${arrived}, stopped ${detail}`;
     },
-    "none is lost or repeated when broker and worker restart with nothing under way": async () => {
+    "restarting the idle broker and worker loses and duplicates no lines": async () => {
       await worker.stop();
       await broker.restart();
       await files.write();
@@ -113,40 +113,40 @@ export async function connect(report: Report, tools: KafkaTools): Promise<void> 
       await worker.allRun();
       return await files.requireArrived();
     },
-    "Connect's offsets are those of the files": async () => {
+    "Connect's offsets match the files": async () => {
       await worker.requireOffset("source", "position", (await Deno.stat(files.source)).size);
       const args = ["--bootstrap-server", broker.bootstrap, "--topic", TOPIC];
       const end = Number((await tools.mustRun("kafka-get-offsets", args)).trim().split(":")[2]);
       await worker.requireOffset("sink", "kafka_offset", end);
     },
-    "the worker has kept its topics": async () => {
+    "the worker did not recreate its topics": async () => {
       for (const [topic, id] of topicIds) {
-        requireSame(topicIdOf(await describe(topic)), id, `topic id of ${topic}`);
+        requireSame(topicIdOf(await describe(topic)), id, `topic ID of ${topic}`);
       }
     },
-    "the worker stops in order": () => worker.stop(),
-    "the broker stops in order": () => broker.stop(),
+    "the worker shuts down gracefully": () => worker.stop(),
+    "the broker shuts down gracefully": () => broker.stop(),
   });
 }
 
 function topicIdOf(description: string): string {
-  return /TopicId: (\S+)/.exec(description)?.[1] ?? `none in ${description}`;
+  return /TopicId: (\S+)/.exec(description)?.[1] ?? `no topic ID in ${description}`;
 }
 
-/** What has arrived in the second file. */
+/** The contents of the sink file. */
 interface Arrived {
-  /** How many lines of the source are there. */
+  /** The number of distinct source lines. */
   readonly lines: number;
-  /** How many stand there once more. */
+  /** The number of duplicates. */
   readonly repeated: number;
 }
 
-/** The file that is read, and the one that is written. */
+/** The source and sink files. */
 class Files {
   readonly source: string;
   readonly sink: string;
   private lines = 0;
-  /** How many lines may have been repeated so far. */
+  /** The number of duplicates accepted so far. */
   private repeated = 0;
 
   constructor(folder: string) {
@@ -154,13 +154,13 @@ class Files {
     this.sink = joinPath(folder, "sink.txt");
   }
 
-  /** Adds lines to the source. */
+  /** Appends lines to the source file. */
   async write(): Promise<void> {
-    const lines = Array.from({ length: PIECE_LINES }, () => `line ${++this.lines}\n`);
+    const lines = Array.from({ length: CHUNK_LINES }, () => `line ${++this.lines}\n`);
     await Deno.writeTextFile(this.source, lines.join(""), { append: true });
   }
 
-  /** Adds lines to the source, and returns as soon as some of them are in the sink. */
+  /** Appends lines to the source file and returns as soon as some of them reach the sink. */
   async writeAndLeaveUndone(): Promise<string> {
     const before = this.lines;
     await this.write();
@@ -168,7 +168,7 @@ class Files {
     return `when ${lines - before} of ${this.lines - before} lines had arrived`;
   }
 
-  /** Waits for all lines of the source. `mayRepeat` allows for lines that arrive once more. */
+  /** Waits for all source lines. New duplicates are an error unless `mayRepeat` is set. */
   async requireArrived(mayRepeat = false): Promise<string> {
     const { repeated } = await this.arrival(this.lines);
     const more = repeated - this.repeated;
@@ -179,7 +179,8 @@ class Files {
 
   private arrival(count: number): Promise<Arrived> {
     return eventually(`${count} lines arrive`, async (say) => {
-      const text = await Deno.readTextFile(this.sink).catch(() => ""); // Connect makes it.
+      // Connect may not have created it yet.
+      const text = await Deno.readTextFile(this.sink).catch(() => "");
       const arrived = arrivedIn(text.split("\n").slice(0, -1));
       say(`${arrived.lines}`);
       return arrived.lines >= count ? arrived : undefined;
@@ -187,7 +188,7 @@ class Files {
   }
 }
 
-/** Follows the lines of the sink: each is the next one of the source, or one that was there before. */
+/** Checks that each sink line is either the next source line or a duplicate of an earlier one. */
 function arrivedIn(sink: readonly string[]): Arrived {
   let lines = 0;
   for (const line of sink) {
@@ -198,7 +199,7 @@ function arrivedIn(sink: readonly string[]): Arrived {
   return { lines, repeated: sink.length - lines };
 }
 
-/** A worker, with its REST interface. */
+/** A Connect worker and its REST API. */
 class Worker implements AsyncDisposable {
   private program: RunningProgram | undefined;
 
@@ -212,7 +213,9 @@ class Worker implements AsyncDisposable {
     return new Worker(config, url);
   }
 
-  /** Starts it, and waits until it has its topics and its group (KIP-1017). */
+  /**
+   * Starts the worker and waits until it has created its topics and joined its group (KIP-1017).
+   */
   async start(): Promise<void> {
     this.program = await RunningProgram.start(
       "Kafka Connect",
@@ -225,8 +228,8 @@ class Worker implements AsyncDisposable {
       /^the worker has started$/,
     );
     await eventually("the worker is healthy", async (say) => {
-      const { status, answer } = await this.call("GET", "health");
-      say(`${status} ${answer}`);
+      const { status, answer: text } = await this.call("GET", "health");
+      say(`${status} ${text}`);
       return status === 200 ? true : undefined;
     });
   }
@@ -239,7 +242,7 @@ class Worker implements AsyncDisposable {
     await this.program?.kill();
   }
 
-  /** Calls the REST interface. Returns the status and the answer. */
+  /** Sends a REST request and returns the response status and body. */
   private async call(
     method: string,
     path: string,
@@ -257,34 +260,35 @@ class Worker implements AsyncDisposable {
   /** Creates a connector with one task. */
   create(name: string, config: Readonly<Record<string, string>>): Promise<true> {
     return eventually(`${name} is created`, async (say) => {
-      const whole = { "tasks.max": "1", ...config };
-      const { status, answer } = await this.call("POST", "connectors", { name, config: whole });
+      const fullConfig = { "tasks.max": "1", ...config };
+      const { status, answer: text } = await this.call("POST", "connectors", {
+        name,
+        config: fullConfig,
+      });
       if (status === 201) return true;
-      // A rebalance is in progress: the caller is to ask again.
-      if (status !== 409) throw new ProgramError(`Kafka Connect answers ${status}: ${answer}`);
-      say(answer);
+      // 409 means that a rebalance is in progress and the request should be retried.
+      if (status !== 409) throw new ProgramError(`Kafka Connect returned ${status}: ${text}`);
+      say(text);
     });
   }
 
-  /** Waits until both connectors run, with one task each. */
+  /** Waits until both connectors and their tasks are running. */
   allRun(): Promise<string> {
-    return eventually("source and sink run", async (say) => {
-      const { answer } = await this.call("GET", "connectors?expand=status");
-      say(answer);
-      const states = [...answer.matchAll(/"state":"(\w+)"/g)].map(([, state]) => state);
-      if (states.includes("FAILED")) throw new ProgramError(`a task failed: ${answer}`);
-      return states.length === 4 && states.every((state) => state === "RUNNING")
-        ? answer
-        : undefined;
+    return eventually("the source and sink connectors are running", async (say) => {
+      const { answer: text } = await this.call("GET", "connectors?expand=status");
+      say(text);
+      const states = [...text.matchAll(/"state":"(\w+)"/g)].map(([, state]) => state);
+      if (states.includes("FAILED")) throw new ProgramError(`a task failed: ${text}`);
+      return states.length === 4 && states.every((state) => state === "RUNNING") ? text : undefined;
     });
   }
 
-  /** Waits until a connector's one offset has been committed. */
+  /** Waits until a connector has committed the given offset. */
   async requireOffset(name: string, field: string, value: number): Promise<void> {
     await eventually(`the offset of ${name} is ${value}`, async (say) => {
-      const { answer } = await this.call("GET", `connectors/${name}/offsets`);
-      say(answer);
-      return answer.includes(`"offset":{"${field}":${value}}`) ? true : undefined;
+      const { answer: text } = await this.call("GET", `connectors/${name}/offsets`);
+      say(text);
+      return text.includes(`"offset":{"${field}":${value}}`) ? true : undefined;
     });
   }
 }

@@ -1,4 +1,4 @@
-/** `console`: the web console in Chromium, as people use it, before a real node. */
+/** `console`: end-to-end tests of the web console in Chromium against a real node. */
 import type { Outcome } from "../../web/main.ts";
 import type { SuiteName } from "../../web/scenarios.ts";
 import { run, succeeds } from "../processes.ts";
@@ -16,14 +16,14 @@ const SUITES: readonly SuiteName[] = [
   "keys",
 ];
 
-/** So many have their turn in the small size. */
-const SMALL = 3;
+/** The number of suites that run at small size. */
+const SUITES_SMALL = 3;
 
 export async function console(report: Report): Promise<void> {
   if (!await succeeds([Deno.env.get("CHROMIUM") ?? "chromium", "--version"])) {
-    return report.skip("the console's pages", "there is no Chromium here; CHROMIUM may name one");
+    return report.skip("console pages", "Chromium is not installed; set CHROMIUM to its path");
   }
-  const suites = report.some(SUITES, SMALL);
+  const suites = report.some(SUITES, SUITES_SMALL);
   const { code, stdout, stderr } = await run([
     ...[Deno.execPath(), "run", "--allow-all", "--no-check", "tests/web/main.ts"],
     ...suites,
@@ -36,7 +36,7 @@ export async function console(report: Report): Promise<void> {
       return `${seconds} s`;
     });
   }
-  await report.check("the browser's tests run to their end", () => {
+  await report.check("the browser tests complete", () => {
     if (code !== 0) throw new CheckError(stderr.slice(-2_000));
   });
 }

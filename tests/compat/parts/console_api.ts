@@ -1,6 +1,6 @@
 /**
- * `console_api`: schemathesis makes requests of the console's OpenAPI document, right ones and wrong ones, and
- * holds the answers against it.
+ * `console_api`: schemathesis generates valid and invalid requests from the console's OpenAPI
+ * document and validates the responses against it.
  */
 import { TestBroker } from "../../support/test_broker.ts";
 import { commitOffsets } from "../../../client/admin/group_offsets.ts";
@@ -11,11 +11,11 @@ import { dataFolder, emptyFolder, PYTHON } from "../paths.ts";
 import { run } from "../processes.ts";
 import { CheckError, type Report } from "../report.ts";
 
-/** How long it goes on, in seconds. */
+/** The duration of the run. */
 const SECONDS = { small: 25, full: 120 };
 
-/** Something that requests may find. */
-async function fill({ broker: { surface } }: TestBroker): Promise<void> {
+/** Creates a topic, records and a group for the requests to find. */
+async function populate({ broker: { surface } }: TestBroker): Promise<void> {
   using client = surface.ownClient("compat");
   await client.ask(CreateTopics, {
     topics: [{ name: "orders", numPartitions: 2, replicationFactor: 1 }],
@@ -35,10 +35,10 @@ export async function consoleApi(report: Report): Promise<void> {
     httpAddress: "127.0.0.1:0",
     mounts: [CONSOLE],
   });
-  await fill(node);
+  await populate(node);
   await report.checkInOrder({
-    "the API answers as its document says": async () => {
-      // It leaves files where it is run.
+    "responses conform to the OpenAPI document": async () => {
+      // schemathesis writes files to its working directory.
       const { code, stdout } = await run([
         "env",
         `--chdir=${folder}`,

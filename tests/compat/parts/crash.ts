@@ -1,11 +1,11 @@
 /**
- * `crash`: 300 MB, in the small size 100, go in through kcat while the broker is killed again and again.
- * kcat's producer is idempotent and has one partition, so what is in the log afterwards must be its
- * input: nothing that was acknowledged is lost, nothing is there twice, and the order is the same.
+ * `crash`: kcat produces 300 MB (100 MB at small size) while the broker is repeatedly killed. The
+ * producer is idempotent and writes to one partition, so the log must equal the input: no
+ * acknowledged record is lost, duplicated or reordered.
  *
- * Then another one is killed again and again under the load of `tests/system/storage/crash_test.ts`, so often as
- * `COMPAT_CRASH_KILLS` says. All that it ever kept is read after each kill, so that fifty take four
- * minutes, and twenty one.
+ * Then a second broker is killed `COMPAT_CRASH_KILLS` times under the load of
+ * `tests/system/storage/crash_test.ts`. All records are read after each kill, so 20 kills take one
+ * minute and 50 take four.
  */
 import { createHash } from "node:crypto";
 import { systemRandom } from "../../../lib/random.ts";
@@ -22,14 +22,14 @@ const LINE_BYTES = 1024;
 const SEED = 1;
 
 const KILLS = Number(Deno.env.get("COMPAT_CRASH_KILLS") ?? 20);
-/** So many seeds there are; the one that was taken is named where something fails. */
+/** The number of possible seeds. A failure reports the seed that was used. */
 const SEEDS = 1_000_000;
 
 interface Load {
   readonly lines: number;
-  /** When the broker is killed: as soon as the log holds so many bytes. */
+  /** The log sizes at which the broker is killed. */
   readonly killAtBytes: readonly number[];
-  /** How often another one is killed under load afterwards. */
+  /** How many times the second broker is killed under load. */
   readonly kills: number;
 }
 
@@ -40,15 +40,14 @@ const FULL: Load = {
 };
 const SMALL: Load = { lines: 100_000, killAtBytes: [40e6], kills: 2 };
 
-/** How often the log's size is looked at, in milliseconds. */
-const LOOK_MS = 10;
+/** Interval for polling the log size. */
+const POLL_INTERVAL_MS = 10;
 
-/** How long all of it may take, in milliseconds. */
 const WRITE_TIMEOUT_MS = 400_000;
 
 /**
- * Several segments, so that a restart finds finished ones as well as the one that it must check; the
- * first kill finds a preallocated one, too.
+ * Creates several segments, so that a restart finds closed segments as well as the one that it must
+ * recover. The first kill also leaves a preallocated segment.
  */
 const CONFIG = { "log.segment.bytes": "33554432" };
 
@@ -60,38 +59,41 @@ export async function crash(report: Report, tools: KafkaTools): Promise<void> {
   const amount = `${lines * LINE_BYTES / 1_024_000} MB`;
   const input = joinPath(folder, "input");
   const digest = await writeInput(input, lines);
-  await using broker = new KilledBroker(await startTakhin(site));
+  await using broker = new RestartableBroker(await startTakhin(site));
   for (const [topic, ...config] of [["steady", "--config", "preallocate=true"], ["killed"]]) {
     const shape = ["--bootstrap-server", broker.bootstrap, "--topic", topic, "--partitions", "1"];
     await tools.mustRun("kafka-topics", ["--create", ...shape, ...config]);
   }
-  await report.check(`${amount} arrive as they were`, async () => {
+  await report.check(`${amount} are stored intact`, async () => {
     await write(broker, "steady", input);
     return await requireLog(broker, "steady", digest, lines);
   });
   const times = killAtBytes.length;
-  await report.check(`${amount} arrive as they were, with ${times} kills meanwhile`, async () => {
+  await report.check(`${amount} are stored intact despite ${times} kills`, async () => {
     const sizes = await writeWhileKilling(broker, input, killAtBytes);
-    const held = sizes.map((bytes) => Math.round(bytes / 1e6)).join(", ");
-    return `${await requireLog(broker, "killed", digest, lines)}, killed when it held ${held} MB`;
+    const megabytes = sizes.map((bytes) => Math.round(bytes / 1e6)).join(", ");
+    return `${await requireLog(broker, "killed", digest, lines)}, killed at ${megabytes} MB`;
   });
-  await report.check("they are there after one more kill, with nobody writing", async () => {
+  await report.check("the records survive a kill of the idle broker", async () => {
     await broker.kill();
     await broker.start();
     await requireLog(broker, "steady", digest, lines);
     return await requireLog(broker, "killed", digest, lines);
   });
-  await report.check("the broker stops in order", () => broker.stop());
+  await report.check("the broker shuts down gracefully", () => broker.stop());
   await Deno.remove(input);
   const seed = Math.floor(systemRandom.fraction() * SEEDS);
-  await report.check(`all is there once and in order after ${kills} kills`, async () => {
-    const killed = joinPath(folder, "kills/logs");
-    return JSON.stringify(await killUnderLoad({ dataFolder: killed, kills, seed }));
-  });
+  await report.check(
+    `no record is lost, duplicated or reordered after ${kills} kills`,
+    async () => {
+      const killed = joinPath(folder, "kills/logs");
+      return JSON.stringify(await killUnderLoad({ dataFolder: killed, kills, seed }));
+    },
+  );
 }
 
-/** A broker that is killed and started again in the same place. */
-class KilledBroker implements AsyncDisposable {
+/** A broker that can be killed and restarted with the same directories and ports. */
+class RestartableBroker implements AsyncDisposable {
   constructor(private node: RunningNode) {}
 
   get site(): NodeSite {
@@ -119,7 +121,7 @@ class KilledBroker implements AsyncDisposable {
   }
 }
 
-/** Writes numbered lines of text that compresses badly. Returns their digest. */
+/** Writes numbered lines of poorly compressible text and returns their digest. */
 async function writeInput(path: string, lines: number): Promise<string> {
   const random = new SeededRandom(SEED);
   const hash = createHash("sha256");
@@ -137,8 +139,8 @@ async function writeInput(path: string, lines: number): Promise<string> {
   return hash.digest("hex");
 }
 
-/** kcat writes the file; it ends well only once every line is acknowledged. */
-async function write(broker: KilledBroker, topic: string, input: string): Promise<void> {
+/** Produces the file with kcat, which succeeds only if every line is acknowledged. */
+async function write(broker: RestartableBroker, topic: string, input: string): Promise<void> {
   const target = ["-b", broker.bootstrap, "-t", topic, "-p", "0", "-E", "-l", input];
   const settings = [
     "enable.idempotence=true",
@@ -154,21 +156,20 @@ async function write(broker: KilledBroker, topic: string, input: string): Promis
 }
 
 /**
- * Writes while the broker is killed and started again.
- * Returns how many bytes the log held at each kill.
+ * Produces while the broker is killed and restarted. Returns the log size in bytes at each kill.
  */
 async function writeWhileKilling(
-  broker: KilledBroker,
+  broker: RestartableBroker,
   input: string,
   killAtBytes: readonly number[],
 ): Promise<number[]> {
   const kills: number[] = [];
   let isWriting = true;
   const writing = write(broker, "killed", input).finally(() => isWriting = false);
-  writing.catch(() => {}); // It is waited for below.
+  writing.catch(() => {}); // It is awaited below.
   for (const bytes of killAtBytes) {
     while (isWriting && await logSize(broker.site, "killed") < bytes) {
-      await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+      await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
     }
     if (!isWriting) break;
     await broker.kill();
@@ -178,7 +179,7 @@ async function writeWhileKilling(
   await writing;
   requireTrue(
     kills.length === killAtBytes.length,
-    `kcat was done after ${kills.length} of ${killAtBytes.length} kills`,
+    `kcat finished after ${kills.length} of ${killAtBytes.length} kills`,
   );
   return kills;
 }
@@ -192,9 +193,9 @@ async function logSize(site: NodeSite, topic: string): Promise<number> {
   return size;
 }
 
-/** What kcat reads back is the input, and the log ends with it. */
+/** Checks that the consumed records equal the input and that the log end offset matches. */
 async function requireLog(
-  broker: KilledBroker,
+  broker: RestartableBroker,
   topic: string,
   expected: string,
   lines: number,
@@ -204,11 +205,14 @@ async function requireLog(
   const { code, stderr } = await run(["kcat", "-C", "-q", "-e", ...from], {
     output: (chunk) => hash.update(chunk),
   });
-  if (code !== 0) throw new ProgramError(`kcat ended with ${code}: ${stderr}`);
+  if (code !== 0) throw new ProgramError(`kcat exited with ${code}: ${stderr}`);
   const found = hash.digest("hex");
   if (found !== expected) throw new CheckError(`${topic}: sha256 ${found} instead of ${expected}`);
   const query = await mustRun(["kcat", "-Q", "-b", broker.bootstrap, "-t", `${topic}:0:-1`]);
   const end = new TextDecoder().decode(query);
-  requireTrue(end.includes(`offset ${lines}`), `the log of ${topic} ends elsewhere: ${end.trim()}`);
+  requireTrue(
+    end.includes(`offset ${lines}`),
+    `unexpected log end offset of ${topic}: ${end.trim()}`,
+  );
   return `sha256 ${found.slice(0, 16)}…`;
 }

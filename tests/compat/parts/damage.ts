@@ -1,8 +1,10 @@
 /**
- * `damage`: files beside the records are missing, cut, or garbage. Apache Kafka and Takhin start on copies
- * of the same damaged partitions, after an orderly stop and after a kill. Of damage to a whole directory
- * it is stated here what Kafka comes to, and where Takhin comes to something else; Takhin is held against
- * it each time, Kafka with `COMPAT_AGAINST=kafka`.
+ * `corruption`: indexes, snapshots and checkpoints are missing, truncated or garbage. Apache Kafka
+ * and Takhin start on copies of the same corrupt partitions, after a graceful shutdown and after a
+ * kill.
+ *
+ * For corruption that affects a whole log directory, a table lists Kafka's outcome, and Takhin's if
+ * it differs. Every run checks Takhin against the table; `COMPAT_AGAINST=kafka` checks Kafka.
  */
 import { ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { Producer } from "../../../client/producer/producer.ts";
@@ -22,10 +24,10 @@ import { isKafka, startSubject, subjectName } from "../subject.ts";
 const CONFIG = { "log.initial.task.delay.ms": "1000" };
 
 const RECORDS = 500;
-/** Apart from each other, in milliseconds; a segment takes a hundred of them. */
+/** The interval between record timestamps. A segment holds 100 records. */
 const STEP_MS = 100;
 const FIRST_MS = 1_700_000_000_000;
-/** ListOffsets: the record with the largest time (KIP-734). */
+/** The ListOffsets timestamp that selects the record with the largest timestamp (KIP-734). */
 const MAX_TIMESTAMP = -3;
 const TOPIC_CONFIG = { "segment.ms": "10000", "index.interval.bytes": "200" };
 
@@ -37,46 +39,53 @@ const remove: FileChange = (path) => Deno.remove(path);
 const empty: FileChange = (path) => Deno.writeFile(path, new Uint8Array());
 const zero: FileChange = async (path) =>
   Deno.writeFile(path, new Uint8Array((await Deno.stat(path)).size));
-const spoil: FileChange = async (path) =>
+const overwriteWithGarbage: FileChange = async (path) =>
   Deno.writeFile(path, garbage((await Deno.stat(path)).size));
-const lengthen: FileChange = (path) => Deno.writeFile(path, garbage(3), { append: true });
+const appendGarbage: FileChange = (path) => Deno.writeFile(path, garbage(3), { append: true });
 const write = (text: string): FileChange => (path) => Deno.writeTextFile(path, text);
 
-type FolderChange = (folder: string) => Promise<void>;
+type DirectoryChange = (folder: string) => Promise<void>;
 
-/** Changes the files with this ending, all of them or by their place. */
+/**
+ * Changes the files with this suffix: all of them, or those at the given positions in sorted order.
+ */
 const each =
-  (suffix: string, change: FileChange, ...places: number[]): FolderChange => async (folder) => {
+  (suffix: string, change: FileChange, ...positions: number[]): DirectoryChange =>
+  async (
+    folder,
+  ) => {
     const names = systemFiles.list(folder).map(({ name }) => name)
       .filter((name) => name.endsWith(suffix)).sort();
-    const chosen = places.length === 0 ? names : places.map((place) => names.at(place)!);
+    const chosen = positions.length === 0
+      ? names
+      : positions.map((position) => names.at(position)!);
     for (const name of chosen) await change(joinPath(folder, name));
   };
-const add = (name: string, bytes: Uint8Array): FolderChange => (folder) =>
+const add = (name: string, bytes: Uint8Array): DirectoryChange => (folder) =>
   Deno.writeFile(joinPath(folder, name), bytes);
 
-/** A topic of which a segment is gone, but for its indexes. */
+/** A topic in which a segment's log file is deleted but its indexes remain. */
 const RECORDS_LOST = "orphaned-index";
 
-/** Damage to one partition, named by its topic. */
-const PARTITIONS: Readonly<Record<string, FolderChange>> = {
+/** Corruption of a single partition, by topic name. */
+const PARTITIONS: Readonly<Record<string, DirectoryChange>> = {
   "none": () => Promise.resolve(),
   "index-missing": each(".index", remove, 1),
   "index-missing-active": each(".index", remove, -1),
-  "index-longer": each(".index", lengthen, 1),
-  "index-garbage": each(".index", spoil, 1),
+  "index-longer": each(".index", appendGarbage, 1),
+  "index-garbage": each(".index", overwriteWithGarbage, 1),
   "index-zeros": each(".index", zero, 1),
   "index-empty": each(".index", empty, 1),
-  "index-all-garbage": each(".index", spoil),
+  "index-all-garbage": each(".index", overwriteWithGarbage),
   "timeindex-missing": each(".timeindex", remove, 1),
   "timeindex-missing-active": each(".timeindex", remove, -1),
-  "timeindex-longer": each(".timeindex", lengthen, 1),
-  "timeindex-garbage": each(".timeindex", spoil, 1),
+  "timeindex-longer": each(".timeindex", appendGarbage, 1),
+  "timeindex-garbage": each(".timeindex", overwriteWithGarbage, 1),
   "timeindex-zeros": each(".timeindex", zero, 1),
   "timeindex-empty": each(".timeindex", empty, 1),
   "indexes-missing": (folder) => each("index", remove)(folder),
   "snapshots-missing": each(".snapshot", remove),
-  "snapshots-garbage": each(".snapshot", spoil),
+  "snapshots-garbage": each(".snapshot", overwriteWithGarbage),
   "snapshots-empty": each(".snapshot", empty),
   "snapshots-cut": each(".snapshot", (path) => Deno.truncate(path, 20)),
   "txnindex-garbage": add(`${"0".repeat(20)}.txnindex`, garbage(34)),
@@ -93,24 +102,24 @@ const PARTITIONS: Readonly<Record<string, FolderChange>> = {
   "foreign-file": add("readme.txt", garbage(10)),
 };
 
-/** What becomes of a node: it serves all partitions, or not all of them, or does not start. */
+/** Whether the node serves all partitions, serves only some, or fails to start. */
 type Outcome = "serves" | "partly" | "refuses";
 
-interface DirectoryDamage {
+interface DirectoryCorruption {
   readonly change: (logDir: string) => Promise<void>;
   readonly kafka: Outcome;
-  /** Where it is another; each of these is a gap that is written down. */
+  /** Set if Takhin's outcome differs. Each such difference is documented. */
   readonly takhin?: Outcome;
 }
 
 const inFile = (name: string, change: FileChange) => (logDir: string) =>
   change(joinPath(logDir, name));
 
-/** Changes a file of the first partition that lies in the directory. */
+/** Changes a file of the first test partition in the log directory. */
 const inPartition = (name: string, change: FileChange) => (logDir: string) => {
-  const isOwn = (folder: string) =>
+  const isTestPartition = (folder: string) =>
     Object.keys(PARTITIONS).some((topic) => folder === `${topic}-0`);
-  const folder = systemFiles.list(logDir).map(({ name }) => name).find(isOwn)!;
+  const folder = systemFiles.list(logDir).map(({ name }) => name).find(isTestPartition)!;
   return change(joinPath(joinPath(logDir, folder), name));
 };
 
@@ -125,16 +134,16 @@ const CHECKPOINTS = [
   "cleaner-offset-checkpoint",
 ];
 
-/** Damage to the second directory, while the first stays as it is. */
-const DIRECTORIES: Readonly<Record<string, DirectoryDamage>> = {
-  ...Object.fromEntries(CHECKPOINTS.flatMap((name): [string, DirectoryDamage][] => [
+/** Corruption of the second log directory. The first stays intact. */
+const DIRECTORIES: Readonly<Record<string, DirectoryCorruption>> = {
+  ...Object.fromEntries(CHECKPOINTS.flatMap((name): [string, DirectoryCorruption][] => [
     [
       `${name} half written`,
       { change: inFile(name, write(HALF_WRITTEN)), kafka: "partly", takhin: "serves" },
     ],
     [`${name} missing`, { change: inFile(name, remove), kafka: "serves" }],
   ])),
-  "all checkpoints empty, and begun anew beside": {
+  "all checkpoints empty, with half-written temporary files": {
     kafka: "serves",
     change: async (logDir) => {
       for (const name of CHECKPOINTS) {
@@ -144,59 +153,67 @@ const DIRECTORIES: Readonly<Record<string, DirectoryDamage>> = {
       await Deno.writeTextFile(joinPath(logDir, "meta.properties.tmp"), "version=");
     },
   },
-  "the clean-shutdown mark garbage": {
-    change: inFile(".kafka_cleanshutdown", spoil),
+  "clean shutdown file garbage": {
+    change: inFile(".kafka_cleanshutdown", overwriteWithGarbage),
     kafka: "serves",
   },
-  "the clean-shutdown mark empty": {
+  "clean shutdown file empty": {
     change: inFile(".kafka_cleanshutdown", empty),
     kafka: "serves",
   },
-  "meta.properties garbage": { change: inFile("meta.properties", spoil), kafka: "refuses" },
+  "meta.properties garbage": {
+    change: inFile("meta.properties", overwriteWithGarbage),
+    kafka: "refuses",
+  },
   "meta.properties missing": { change: inFile("meta.properties", remove), kafka: "refuses" },
   "meta.properties without cluster.id": {
     change: inFile("meta.properties", without(/^cluster\.id=.*$/m)),
     kafka: "partly",
     takhin: "refuses",
   },
-  "a partition.metadata garbage": {
-    change: inPartition("partition.metadata", spoil),
+  "partition.metadata garbage": {
+    change: inPartition("partition.metadata", overwriteWithGarbage),
     kafka: "partly",
   },
-  "a leader-epoch-checkpoint half written": {
+  "leader-epoch-checkpoint half written": {
     change: inPartition("leader-epoch-checkpoint", write(HALF_WRITTEN)),
     kafka: "partly",
   },
 };
 
-/** How much damage to a directory has its turn in the small size. */
+/** The number of directory cases that run at small size. */
 const DIRECTORIES_SMALL = 4;
 
 export async function damage(report: Report): Promise<void> {
   const folder = await emptyFolder(dataFolder("damage"));
-  const whole = joinPath(folder, "whole");
-  const made = await report.check("a folder with some topics", () => makeFolder(whole));
-  if (!made) return;
+  const intact = joinPath(folder, "whole");
+  const created = await report.check(
+    "log directories with test topics are created",
+    () => createTestData(intact),
+  );
+  if (!created) return;
   const open = <T>(
     start: Start,
     change: (copy: Copy) => Promise<unknown>,
-    look: (client: ClusterClient) => Promise<T>,
+    inspect: (client: ClusterClient) => Promise<T>,
   ) =>
     openChanged({
       start,
       config: CONFIG,
-      from: whole,
+      from: intact,
       to: joinPath(folder, start.name),
       change,
-      look,
+      look: inspect,
     });
   for (const isClean of report.some([true, false], 1, (isClean) => isClean ? "stop" : "kill")) {
-    const name = `damaged partitions are read ${isClean ? "after a stop" : "after a kill"}`;
+    const name = `corrupt partitions are readable ${
+      isClean ? "after a graceful shutdown" : "after a kill"
+    }`;
     await report.check(name, async () => {
-      const change = (copy: Copy) => damagePartitions(copy, isClean);
+      const change = (copy: Copy) => corruptPartitions(copy, isClean);
       return requireRead(
-        await open(startKafka, change, look),
-        await open(startTakhin, change, look),
+        await open(startKafka, change, inspect),
+        await open(startTakhin, change, inspect),
       );
     });
   }
@@ -207,34 +224,34 @@ export async function damage(report: Report): Promise<void> {
     await report.check(`${name}: ${subjectName} ${expected}`, async () => {
       const outcome = await open(startSubject, ({ logDirs }) => change(logDirs[1]), outcomeOf)
         .catch((error) => {
-          if (messageOf(error).includes("ended with")) return "refuses";
+          if (messageOf(error).includes("exited with")) return "refuses";
           throw error;
         });
-      requireSame(outcome, expected, "what it does");
+      requireSame(outcome, expected, "outcome");
     });
   }
 }
 
-async function damagePartitions({ logDirs, find }: Copy, isClean: boolean): Promise<void> {
+async function corruptPartitions({ logDirs, find }: Copy, isClean: boolean): Promise<void> {
   for (const [topic, change] of Object.entries(PARTITIONS)) await change(find(`${topic}-0`));
   if (isClean) return;
   for (const logDir of logDirs) await Deno.remove(joinPath(logDir, ".kafka_cleanshutdown"));
 }
 
 /**
- * Of each topic Takhin reads what there is without damage, which Kafka does not always; where records
- * themselves are gone, both read the same.
+ * Takhin must return the same results as for the intact topic, which Kafka does not always do. If
+ * records were deleted, both brokers must return the same results.
  */
-function requireRead(theirs: Seen, ours: Seen): string {
-  const whole = ours.get("none")!;
-  requireSame(whole, theirs.get("none")!, "a topic without damage");
-  const better: string[] = [];
-  for (const [topic, seen] of ours) {
-    const expected = topic === RECORDS_LOST ? theirs.get(topic)! : whole;
-    requireSame(seen, expected, topic);
-    if (theirs.get(topic) !== expected) better.push(topic);
+function requireRead(theirs: QueryResults, ours: QueryResults): string {
+  const intact = ours.get("none")!;
+  requireSame(intact, theirs.get("none")!, "the intact topic");
+  const kafkaErrors: string[] = [];
+  for (const [topic, results] of ours) {
+    const expected = topic === RECORDS_LOST ? theirs.get(topic)! : intact;
+    requireSame(results, expected, topic);
+    if (theirs.get(topic) !== expected) kafkaErrors.push(topic);
   }
-  return `Kafka errs in ${better.join(", ")}`;
+  return `Kafka returns incorrect results for ${kafkaErrors.join(", ")}`;
 }
 
 async function outcomeOf(client: ClusterClient): Promise<Outcome> {
@@ -251,7 +268,7 @@ async function outcomeOf(client: ClusterClient): Promise<Outcome> {
   return "serves";
 }
 
-async function makeFolder(folder: string): Promise<void> {
+async function createTestData(folder: string): Promise<void> {
   await using node = await startTakhin(await siteOf(folder, CONFIG));
   const client = new ClusterClient({ bootstrapServers: node.bootstrap, clientId: "damage" });
   const { topics } = await client.ask(CreateTopics, {
@@ -278,33 +295,36 @@ async function makeFolder(folder: string): Promise<void> {
   await node.stop();
 }
 
-/** By topic, what is found in it. */
-type Seen = ReadonlyMap<string, string>;
+/** The query results, by topic. */
+type QueryResults = ReadonlyMap<string, string>;
 
-async function look(client: ClusterClient): Promise<Seen> {
-  const seen = new Map<string, string>();
-  for (const topic of Object.keys(PARTITIONS)) seen.set(topic, await lookAt(client, topic));
-  return seen;
+async function inspect(client: ClusterClient): Promise<QueryResults> {
+  const results = new Map<string, string>();
+  for (const topic of Object.keys(PARTITIONS)) results.set(topic, await queryTopic(client, topic));
+  return results;
 }
 
-/** What is found from all kinds of offsets and times on. */
-async function lookAt(client: ClusterClient, topic: string): Promise<string> {
+/** Fetches from a range of offsets and looks up a range of timestamps. */
+async function queryTopic(client: ClusterClient, topic: string): Promise<string> {
   const start = await listOffset(client, topic, 0, EARLIEST);
   const end = await listOffset(client, topic, 0, LATEST);
   const found: string[] = [`from ${start} to ${end}`];
   for (let offset = start; offset < end; offset += 61) {
     const records = await readPartition(client, topic, 0, offset);
-    found.push(`${records.length} records from ${records[0]?.offset} on`);
+    found.push(`${records.length} records from offset ${records[0]?.offset}`);
   }
   const byTime = (time: number) => offsetAt(client, topic, time);
   for (let i = -1; i <= RECORDS; i += 37) {
     found.push(`time ${i} at ${await byTime(FIRST_MS + i * STEP_MS)}`);
   }
-  found.push(`the latest at ${await byTime(MAX_TIMESTAMP)}`);
+  found.push(`max timestamp at ${await byTime(MAX_TIMESTAMP)}`);
   return found.join("\n");
 }
 
-/** The offset of a time, or the error; asked once, since the client would ask again and again. */
+/**
+ * Returns the offset for a timestamp, or the error name. Sends a single request to avoid the
+ * client's retries.
+ */
 async function offsetAt(client: ClusterClient, topic: string, timestamp: number): Promise<string> {
   const { topics } = await client.askLeader(topic, 0, ListOffsets, {
     replicaId: -1,

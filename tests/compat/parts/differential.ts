@@ -1,11 +1,11 @@
 /**
- * `differential`: both brokers are asked the same questions, whose answers must be the same.
+ * `differential`: sends the same requests to both brokers and compares the responses.
  *
- * Two environment variables are for whoever works on the questions:
- * - `COMPAT_AGAINST=kafka` asks Apache Kafka twice, to see that the questions themselves always get
- *   the same answers; differences are then counted as failures like any other.
- * - `COMPAT_SETS=classicGroups,groupOffsets` asks these sets of questions only, whether or not their
- *   APIs are served.
+ * Two environment variables help with developing test cases:
+ * - `COMPAT_AGAINST=kafka` compares Apache Kafka with itself, to check that the cases are
+ *   deterministic. Differences count as failures.
+ * - `COMPAT_SETS=classicGroups,groupOffsets` runs only these sets, even if their APIs are not
+ *   served.
  */
 import { NODE_CONFIGS } from "../differential/groups/node_configs.ts";
 import { STATIC_CONFIGS } from "../differential/static_configs.ts";
@@ -16,8 +16,8 @@ import { type Pair, withPair } from "../pair.ts";
 import type { Report } from "../report.ts";
 import { isKafka } from "../subject.ts";
 
-/** Sets that are asked of a pair of brokers of their own, beside the others. */
-const OWN_PAIRS: Readonly<Record<string, readonly string[]>> = {
+/** Sets that run on a dedicated pair of brokers, concurrently with the other sets. */
+const DEDICATED_PAIRS: Readonly<Record<string, readonly string[]>> = {
   differential_configs: [
     "configs",
     "configValues",
@@ -33,43 +33,48 @@ const OWN_PAIRS: Readonly<Record<string, readonly string[]>> = {
   differential_logins: ["logins", "tokens", "usersAndAcls"],
 };
 
-/** Of what the answers of all other sets would tell. */
+/**
+ * The number of log directories, by pair. More than one would change the responses in the other
+ * sets.
+ */
 const DIRECTORIES: Readonly<Record<string, number>> = { differential_log_dirs: 2 };
 
-/** What their brokers are configured with besides. */
+/** Additional broker configs, by pair. */
 const CONFIGS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   differential_security: SECURITY_CONFIGS,
   differential_open: { ...SECURITY_CONFIGS, "allow.everyone.if.no.acl.found": "true" },
   differential_logins: SECURITY_CONFIGS,
 };
 
-/** How many sets of questions have their turn in the small size. */
+/** The number of sets that run at small size. */
 const SETS_SMALL = 8;
 
 export async function differential(report: Report): Promise<void> {
-  const wanted = Deno.env.get("COMPAT_SETS");
-  const all = setsOf(wanted?.split(","), isKafka, report.skip.bind(report));
-  const sets = wanted === undefined ? report.some(all, SETS_SMALL) : all;
+  const selected = Deno.env.get("COMPAT_SETS");
+  const all = setsOf(selected?.split(","), isKafka, report.skip.bind(report));
+  const sets = selected === undefined ? report.some(all, SETS_SMALL) : all;
   const pairs = Map.groupBy(
     sets,
-    (set) => Object.keys(OWN_PAIRS).find((name) => OWN_PAIRS[name].includes(set)) ?? "differential",
+    (set) =>
+      Object.keys(DEDICATED_PAIRS).find((name) => DEDICATED_PAIRS[name].includes(set)) ??
+        "differential",
   );
   await Promise.all(Array.from(pairs, async ([name, sets]) => {
     try {
-      await askSets(report, sets, name, DIRECTORIES[name] ?? 1);
+      await runSets(report, sets, name, DIRECTORIES[name] ?? 1);
     } catch (error) {
-      await report.check(`${sets.join(", ")} are asked`, () => Promise.reject(error));
+      await report.check(`${sets.join(", ")} complete`, () => Promise.reject(error));
     }
   }));
 }
 
-async function askSets(
+async function runSets(
   report: Report,
   sets: readonly string[],
   name: string,
   directories: number,
 ): Promise<void> {
-  const ask = async ({ kafka, takhin }: Pair) => {
+  const compare = async ({ kafka, takhin }: Pair) => {
     const [theirs, ours] = [kafka, takhin].map(({ host, port, site }) => ({
       host,
       port,
@@ -79,5 +84,5 @@ async function askSets(
     report.add(passed, failures);
   };
   const configs = { ...NODE_CONFIGS, ...STATIC_CONFIGS, ...TRANSACTION_CONFIGS, ...CONFIGS[name] };
-  await withPair(name, ask, configs, directories);
+  await withPair(name, compare, configs, directories);
 }

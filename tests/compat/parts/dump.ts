@@ -1,9 +1,10 @@
 /**
- * `dump`: every file that the parts before it left, looked at by Kafka's DumpLogSegments and by this
- * program's `dump-log`; then damaged copies, which both must report.
+ * `dump_log`: checks every file that the earlier parts left with Kafka's DumpLogSegments and with
+ * `takhin dump-log`. Both tools must also report corruption in modified copies.
  *
- * The tool ends well whatever it finds; what is wrong it says in its output. Checkpoint files without a
- * suffix are none of its business; Kafka reads them when it opens a folder, in `tools` and `folders`.
+ * DumpLogSegments always exits with 0 and reports problems in its output. It does not read the
+ * offset checkpoint files; Kafka reads those when it opens the log directories in `tools` and
+ * `directories`.
  */
 import { ConfigResourceType, configsOf } from "../../../cluster/image/metadata_image.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
@@ -15,33 +16,33 @@ import { dataFolder, emptyFolder, filesBelow } from "../paths.ts";
 import { ProgramError, run } from "../processes.ts";
 import { CheckError, type Report, requireTrue } from "../report.ts";
 
-/** Folders, named by the part that left them. */
-const FOLDERS = {
+/** The directories to check, keyed by the part that wrote them. */
+const DIRECTORIES = {
   matrix: "matrix/logs",
-  "crash, killed by and by": "crash/logs",
-  "crash, killed again and again": "crash/kills/logs",
+  "crash, killed under kcat": "crash/logs",
+  "crash, killed under load": "crash/kills/logs",
   groups: "groups",
   tools: "tools/takhin/logs",
   compaction: "compaction/takhin/logs",
   "compaction, opened by Kafka": "compaction/takhin-opened/logs",
-  "snapshots, opened by both": "snapshots/logs",
-  "snapshots of topics, restored": "topic_snapshots/takhin/logs",
+  "metadata_snapshots, opened by both brokers": "snapshots/logs",
+  "topic_snapshots, restored": "topic_snapshots/takhin/logs",
   "tools, opened by Kafka in between": "tools/takhin-opened/logs",
-  "tools, begun by Kafka": "tools/apache-kafka-opened/logs",
-  "folders, stopped": "folders/stopped",
-  "folders, killed, started and stopped": "folders/killed",
-  "folders, stopped after Kafka": "folders/after-kafka",
-  "folders, of an older release": "folders/old-features",
+  "tools, created by Kafka": "tools/apache-kafka-opened/logs",
+  "directories, stopped": "folders/stopped",
+  "directories, killed, started and stopped": "folders/killed",
+  "directories, stopped after Kafka": "folders/after-kafka",
+  "directories, formatted for an older release": "folders/old-features",
   streams: "streams/logs",
   connect: "connect/logs",
 };
 
-/** How many of them have their turn in the small size. */
-const FOLDERS_SMALL = 8;
+/** The number of directories that are checked at small size. */
+const DIRECTORIES_SMALL = 8;
 
 const METADATA_LOG = `/${METADATA_LOG_NAME}/`;
 
-/** Kafka's decoders of records, by the topics that they are for. */
+/** The DumpLogSegments decoder option for each internal topic. */
 const DECODERS: Readonly<Record<string, string>> = {
   "__consumer_offsets": "--offsets-decoder",
   "__transaction_state": "--transaction-log-decoder",
@@ -49,41 +50,46 @@ const DECODERS: Readonly<Record<string, string>> = {
   [CLUSTER_METADATA_TOPIC]: "--cluster-metadata-decoder",
 };
 
-/** Folders on their way to deletion have the room in their indexes that Kafka had set aside. */
-const DOOMED = /-delete\//;
+/** Directories that are pending deletion still have the index space that Kafka preallocated. */
+const PENDING_DELETION = /-delete\//;
 const DUMPED = /\/(\d{20}\.(log|index|timeindex|txnindex|snapshot)|[^/]*\.checkpoint)$/;
-/** What both read: Takhin does not show the transaction index. */
-const OWN_DUMPED = /\.(log|index|timeindex|snapshot|checkpoint)$/;
+/** The files that `takhin dump-log` supports, which exclude the transaction index. */
+const TAKHIN_DUMPED = /\.(log|index|timeindex|snapshot|checkpoint)$/;
 const BATCH_FILE = /\.(log|checkpoint)$/;
 const INDEX = /\.(index|timeindex)$/;
 
 export async function dump(report: Report, tools: KafkaTools): Promise<void> {
   for (
-    const [part, folder] of report.some(Object.entries(FOLDERS), FOLDERS_SMALL, ([part]) => part)
+    const [part, folder] of report.some(
+      Object.entries(DIRECTORIES),
+      DIRECTORIES_SMALL,
+      ([part]) => part,
+    )
   ) {
-    const files = await filesBelow(dataFolder(folder)).catch(() => []); // None: it is said below.
-    const dumped = files.filter((path) => DUMPED.test(path) && !DOOMED.test(path));
+    // A missing directory is reported below.
+    const files = await filesBelow(dataFolder(folder)).catch(() => []);
+    const dumped = files.filter((path) => DUMPED.test(path) && !PENDING_DELETION.test(path));
     if (report.hasLeftOut && dumped.length === 0) {
       report.notRun(part);
       continue;
     }
-    const there = await report.check(`${part} left files`, () => {
-      requireTrue(dumped.length > 0, `there are none; run the part before`);
+    const hasFiles = await report.check(`${part} left files`, () => {
+      requireTrue(dumped.length > 0, "no files found; run that part first");
       return countsOf(dumped);
     });
-    if (there) await new FolderDump(part, dumped, report, tools).check();
+    if (hasFiles) await new DirectoryDump(part, dumped, report, tools).check();
   }
-  await checkDamage(report, tools);
+  await checkCorruption(report, tools);
 }
 
-/** How many files there are of each kind. */
+/** Summarizes the number of files of each type. */
 function countsOf(files: readonly string[]): string {
   const kinds = Map.groupBy(files, (path) => path.slice(path.lastIndexOf(".")));
   return [...kinds].map(([kind, all]) => `${all.length} ${kind}`).sort().join(", ");
 }
 
-/** All files of one part. */
-class FolderDump {
+/** Checks all files of one part. */
+class DirectoryDump {
   constructor(
     private readonly part: string,
     private readonly files: readonly string[],
@@ -98,7 +104,7 @@ class FolderDump {
     return { stdout, stderr };
   }
 
-  /** The same, where it must have nothing to complain of. */
+  /** Like `dumpLog`, but fails if the tool reports any problem. */
   private async dumpQuietly(files: readonly string[], ...options: string[]): Promise<string> {
     const { stdout, stderr } = await this.dumpLog(files, ...options);
     const torn = /^Found .*/m.exec(stdout);
@@ -125,7 +131,9 @@ class FolderDump {
     });
     for (const [topic, decoder] of Object.entries(DECODERS)) await this.decode(topic, decoder);
     await report.check(`takhin dump-log --check passes ${part}`, async () => {
-      const { code, stderr } = await takhinDumpLog(files.filter((path) => OWN_DUMPED.test(path)));
+      const { code, stderr } = await takhinDumpLog(
+        files.filter((path) => TAKHIN_DUMPED.test(path)),
+      );
       requireTrue(code === 0 && stderr === "", stderr);
     });
   }
@@ -136,7 +144,7 @@ class FolderDump {
     return `${batchFiles.length} files`;
   }
 
-  /** Records must follow each other without holes, unless their topic is compacted. */
+  /** Offsets must be consecutive unless the topic is compacted. */
   private async dumpRecords(files: readonly string[], ...options: string[]): Promise<string> {
     const { stdout, stderr } = await this.dumpLog(files, ...options);
     const compacted = this.compactedTopics();
@@ -148,9 +156,9 @@ class FolderDump {
       requireTrue(named !== null || pair !== null || line === "", line);
       if (pair === null) continue;
       const [from, to] = [Number(pair[1]), Number(pair[2])];
-      // The tool takes every log to begin at 0.
-      const isBegin = from === -1 && to >= baseOffsetOf(file);
-      requireTrue(isBegin || (to > from && compacted.has(topicOf(file))), `${file}: ${line}`);
+      // The tool assumes that every log starts at offset 0.
+      const isLogStart = from === -1 && to >= baseOffsetOf(file);
+      requireTrue(isLogStart || (to > from && compacted.has(topicOf(file))), `${file}: ${line}`);
     }
     return stdout;
   }
@@ -179,28 +187,27 @@ class FolderDump {
       const failed = /^.*(Error at |Unknown record type).*$/m.exec(output);
       if (failed !== null) throw new CheckError(failed[0]);
       const records = output.match(/^\| offset: .* (key|payload): (\{"type"|<DELETE>)/gm) ?? [];
-      requireTrue(records.length > 0 || topic !== CLUSTER_METADATA_TOPIC, "it finds none");
+      requireTrue(records.length > 0 || topic !== CLUSTER_METADATA_TOPIC, "no records found");
       return `${records.length} records`;
     });
   }
 }
 
-/** Every batch has the checksum that it says. Returns how many there are. */
+/** Checks that every batch has a valid checksum. Returns the number of batches. */
 function requireValid(output: string): number {
   const batches = output.split("\n").filter((line) => line.startsWith("baseOffset: "));
-  const wrong = batches.find((line) => !line.endsWith("isvalid: true"));
-  if (wrong !== undefined) throw new CheckError(wrong);
-  requireTrue(batches.length > 0, "it finds no batches");
+  const invalid = batches.find((line) => !line.endsWith("isvalid: true"));
+  if (invalid !== undefined) throw new CheckError(invalid);
+  requireTrue(batches.length > 0, "no batches found");
   return batches.length;
 }
 
-/** Where a file begins; a snapshot of metadata begins at 0 whatever its name says. */
+/** Returns a file's base offset. A metadata snapshot starts at 0 regardless of its name. */
 function baseOffsetOf(path: string): number {
   const name = path.slice(path.lastIndexOf("/") + 1);
   return name.endsWith(".log") ? Number(name.slice(0, 20)) : 0;
 }
 
-/** The topic that a file belongs to. */
 function topicOf(path: string): string {
   const folder = path.split("/").at(-2) ?? "";
   return folder.slice(0, folder.lastIndexOf("-"));
@@ -210,35 +217,35 @@ async function takhinDumpLog(files: readonly string[]): Promise<{ code: number; 
   return await run([...await takhinCommand(), "dump-log", "--check", ...files]);
 }
 
-interface Damage {
+interface Corruption {
   readonly what: string;
-  /** Ending of the file that is damaged. */
+  /** The suffix of the file to corrupt. */
   readonly suffix: string;
-  /** The byte of which a bit is turned over. */
+  /** The position of the byte in which a bit is flipped. */
   readonly at: number;
-  /** What Kafka's tool says of it. */
+  /** The expected output of kafka-dump-log. */
   readonly kafka: RegExp;
-  /** What this program says of it. */
+  /** The expected output of `takhin dump-log`. */
   readonly takhin: RegExp;
 }
 
-const DAMAGES: readonly Damage[] = [
+const CORRUPTIONS: readonly Corruption[] = [
   {
-    what: "a byte in a batch",
+    what: "a corrupt byte in a batch",
     suffix: ".log",
     at: 1000,
     kafka: /isvalid: false/,
-    takhin: /the batch at byte \d+ has a wrong checksum/,
+    takhin: /the batch at byte \d+ has an invalid checksum/,
   },
   {
-    what: "an offset in the offset index",
+    what: "a corrupt offset in the offset index",
     suffix: ".index",
     at: 3,
     kafka: /Mismatches in :[\s\S]*Index offset: \d+, log offset: \d+/,
-    takhin: /offset \d+ points to byte \d+, where none ends with it/,
+    takhin: /offset \d+ points to byte \d+, but no batch there ends with that offset/,
   },
   {
-    what: "a time in the time index",
+    what: "a corrupt timestamp in the time index",
     suffix: ".timeindex",
     at: 7,
     kafka: /Found timestamp mismatch in :[\s\S]*Index timestamp: \d+, log timestamp: \d+/,
@@ -246,10 +253,10 @@ const DAMAGES: readonly Damage[] = [
   },
 ];
 
-/** One bit is turned over in a copy of a partition's files. */
-async function checkDamage(report: Report, tools: KafkaTools): Promise<void> {
+/** Flips one bit in a copy of a partition's files and checks that both tools report it. */
+async function checkCorruption(report: Report, tools: KafkaTools): Promise<void> {
   const source = dataFolder("matrix/logs/java-gzip-0");
-  for (const { what, suffix, at, kafka, takhin } of DAMAGES) {
+  for (const { what, suffix, at, kafka, takhin } of CORRUPTIONS) {
     const folder = await emptyFolder(dataFolder(`dump${suffix}`));
     const name = `${"0".repeat(20)}${suffix}`;
     const path = joinPath(folder, name);
@@ -263,11 +270,13 @@ async function checkDamage(report: Report, tools: KafkaTools): Promise<void> {
       const theirs = await tools.run("kafka-dump-log", ["--files", path]);
       requireTrue(
         kafka.test(theirs.stdout + theirs.stderr),
-        `Kafka says ${theirs.stderr || "nothing"}`,
+        `kafka-dump-log printed ${theirs.stderr || "nothing"}`,
       );
       const ours = await takhinDumpLog([path]);
-      if (ours.code !== 1) throw new ProgramError(`takhin ended with ${ours.code}: ${ours.stderr}`);
-      requireTrue(takhin.test(ours.stderr), `takhin says ${ours.stderr}`);
+      if (ours.code !== 1) {
+        throw new ProgramError(`takhin exited with ${ours.code}: ${ours.stderr}`);
+      }
+      requireTrue(takhin.test(ours.stderr), `takhin printed ${ours.stderr}`);
     });
   }
 }

@@ -1,4 +1,6 @@
-/** Stopped folders of both brokers, each opened by the other and by its own again. */
+/**
+ * Starts each broker on the other's log directories, then starts the original broker on them again.
+ */
 import { type Codec, CODECS, READERS, WRITERS } from "../clients/mod.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { makeSite, type NodeSite, type RunningNode, startKafka } from "../nodes.ts";
@@ -14,16 +16,16 @@ const java = (clients: readonly { name: string }[]) => clients.find(({ name }) =
 const writer = java(WRITERS) as typeof WRITERS[number];
 const reader = java(READERS) as typeof READERS[number];
 
-/** Topics by what they are compressed with. */
+/** Returns a topic for each codec. */
 const topicsOf = (prefix: string) =>
   new Map(CODECS.map((codec): [string, Codec] => [`${prefix}-${codec}`, codec]));
 
 const inputLines = () => Array.from(generateRecords(INPUT), lineOf);
 
-/** Files for the clients of a node: several parts may exchange folders at a time. */
-const ownFile = ({ site }: RunningNode, name: string) => `${site.config}.${name}`;
+/** Client files are per node, because several parts may use this module concurrently. */
+const nodeFile = ({ site }: RunningNode, name: string) => `${site.config}.${name}`;
 
-/** Makes a topic for each compression and writes the same records to all of them. */
+/** Creates a topic for each codec and produces the same records to all of them. */
 export async function writeRecords(
   node: RunningNode,
   tools: KafkaTools,
@@ -41,28 +43,28 @@ export async function writeRecords(
   await writeMore(node, prefix);
 }
 
-/** Writes the records to these topics, be it once more. */
+/** Produces the records to the existing topics, even if they already contain them. */
 export async function writeMore(node: RunningNode, prefix: string): Promise<void> {
-  const input = ownFile(node, "input");
+  const input = nodeFile(node, "input");
   await Deno.writeTextFile(input, `${inputLines().join("\n")}\n`);
   await writer.write(node.bootstrap, input, topicsOf(prefix));
 }
 
-/** Reads these topics, which must hold the records once. */
+/** Checks that the topics contain the records exactly once. */
 export async function requireWritten(node: RunningNode, prefix: string): Promise<void> {
   const expected = byPartition(inputLines());
-  const folder = await emptyFolder(ownFile(node, "read"));
+  const folder = await emptyFolder(nodeFile(node, "read"));
   const topics = [...topicsOf(prefix).keys()];
   for await (const [, lines] of reader.read(node.bootstrap, topics, folder)) {
     requireRecords(byPartition(lines), expected);
   }
 }
 
-/** What the tools show of a broker's topics and groups, ids included. */
-async function show(node: RunningNode, tools: KafkaTools): Promise<string> {
+/** Returns the tools' description of a broker's topics and groups, including IDs. */
+async function describeWithTools(node: RunningNode, tools: KafkaTools): Promise<string> {
   const address = ["--bootstrap-server", node.bootstrap];
   const records = ["--topic", "orders", "--partition", "0", "--offset", "earliest"];
-  const form = ["key", "timestamp", "offset", "headers"]
+  const formatArgs = ["key", "timestamp", "offset", "headers"]
     .flatMap((what) => ["--formatter-property", `print.${what}=true`]);
   const groups = [...address, "--describe", "--all-groups"];
   const outputs = [
@@ -80,7 +82,7 @@ async function show(node: RunningNode, tools: KafkaTools): Promise<string> {
     await tools.mustRun("kafka-console-consumer", [
       ...address,
       ...records,
-      ...form,
+      ...formatArgs,
       "--max-messages",
       "2",
       "--timeout-ms",
@@ -101,7 +103,10 @@ export interface Starter {
 export const takhin: Starter = { name: "Takhin", start: startSubject };
 export const kafka: Starter = { name: "Apache Kafka", start: startKafka };
 
-/** Opens copies of both folders: by its own, by the other, and by its own again. */
+/**
+ * Opens a copy of each log directory with its original broker, the other broker, and the original
+ * again.
+ */
 export async function exchangeFolders(
   kafkaSite: NodeSite,
   takhinSite: NodeSite,
@@ -122,26 +127,26 @@ async function exchange(
   const name = `${owner.name.toLowerCase().replace(" ", "-")}-opened`;
   const site = await makeSite(await emptyFolder(dataFolder(`tools/${name}`)));
   await copyFolder(data, site.data);
-  const opened = async ({ start }: Starter, look: (node: RunningNode) => Promise<void>) => {
+  const withNode = async ({ start }: Starter, inspect: (node: RunningNode) => Promise<void>) => {
     await using node = await start(site);
-    await look(node);
+    await inspect(node);
     await node.stop();
   };
-  let shown = "";
+  let description = "";
   const ready = await report.check(
-    `${owner.name} opens its own folder again`,
+    `${owner.name} reopens its log directory`,
     () =>
-      opened(owner, async (node) => {
-        shown = await show(node, tools);
+      withNode(owner, async (node) => {
+        description = await describeWithTools(node, tools);
         await requireWritten(node, "exchanged");
       }),
   );
   if (!ready) return;
   await report.check(
-    `${other.name} opens the folder of ${owner.name} and goes on in it`,
+    `${other.name} opens ${owner.name}'s log directory and appends to it`,
     () =>
-      opened(other, async (node) => {
-        requireSame(await show(node, tools), shown, "what the tools show");
+      withNode(other, async (node) => {
+        requireSame(await describeWithTools(node, tools), description, "tool output");
         await requireWritten(node, "exchanged");
         await writeRecords(node, tools, "added");
       }),
@@ -149,7 +154,7 @@ async function exchange(
   await report.check(
     `${owner.name} opens it after ${other.name}`,
     () =>
-      opened(owner, async (node) => {
+      withNode(owner, async (node) => {
         await requireWritten(node, "exchanged");
         await requireWritten(node, "added");
       }),

@@ -1,9 +1,9 @@
 /**
- * `failover`: what `transactions` and `groups` ask, of a cluster of three nodes. Each time the broker is to
- * be killed it is another node, with the partitions, groups and transactions that it has at the time; and
- * where it is restarted, all are in turn.
+ * `failover`: runs the `transactions` and `groups` scenarios on a three-node cluster. Each kill
+ * hits a different node, with the partitions, groups and transactions that it leads at the time.
+ * Each restart is a rolling restart.
  *
- * `COMPAT_FAILOVER_KINDS` names the clients whose groups are tried. The variables of `transactions` apply.
+ * `COMPAT_FAILOVER_KINDS` selects the group clients. The variables of `transactions` also apply.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { CLIENT_KINDS } from "../groups/kinds.ts";
@@ -15,7 +15,7 @@ import { moveRecords } from "./transactions.ts";
 
 const NODES = 3;
 
-/** A group of each protocol, by each of the large clients. */
+/** Covers both group protocols and the major clients. */
 const KINDS = Deno.env.get("COMPAT_FAILOVER_KINDS")?.split(",") ??
   ["kafkajs round-robin", "confluent-kafka consumer", "java cooperative-sticky", "java consumer"];
 

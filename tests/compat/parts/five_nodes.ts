@@ -1,6 +1,7 @@
 /**
- * `five_nodes`: the faults of `tests/cluster/` on five real processes, where two voters may fail and
- * not every broker has a replica. The full size injects every fault once, the small size two in turn.
+ * `five_nodes`: the faults of `tests/cluster/` on five real processes, where two voters may fail
+ * and not every broker has a replica. The full size injects every fault once; the small size
+ * injects two, which rotate with the commit.
  */
 import { hurtCluster, type HurtName } from "../../cluster/history.ts";
 import { networkRefusal } from "../../cluster/network.ts";
@@ -17,9 +18,9 @@ const SMALL_FAULT_COUNT = 2;
 const NETWORK_CHECK = "no acknowledged record is lost in network partitions or on a full disk";
 
 export async function fiveNodes(report: Report): Promise<void> {
-  const refusal = await networkRefusal();
-  if (refusal !== null) report.skip(NETWORK_CHECK, refusal);
-  const available = Object.keys(refusal === null ? { ...HURTS, ...CUTS } : HURTS) as HurtName[];
+  const skipReason = await networkRefusal();
+  if (skipReason !== null) report.skip(NETWORK_CHECK, skipReason);
+  const available = Object.keys(skipReason === null ? { ...HURTS, ...CUTS } : HURTS) as HurtName[];
   const faults = report.some(available, SMALL_FAULT_COUNT);
 
   const processFaults = faults.filter((fault) => fault in HURTS);

@@ -1,7 +1,8 @@
 /**
- * `folders`: one node's folders, in two `log.dirs`, go to and fro between Takhin and Apache Kafka, after
- * an orderly stop and after `kill -9` of either. Whoever opens them shows what the other had shown, and
- * goes on; in between they hold what Kafka has in them and nothing else.
+ * `directories`: Takhin and Apache Kafka alternate on one node's two log directories, after a
+ * graceful shutdown or `kill -9` of either. Each broker must show the same state as the previous
+ * one, and then writes more. Between rounds, the directories must contain only files that Kafka
+ * would create.
  */
 import { ClusterClient } from "../../../client/cluster.ts";
 import { EARLIEST, listOffset } from "../../../client/consumer/reader.ts";
@@ -23,15 +24,15 @@ interface Round {
   readonly by: "Takhin" | "Kafka";
   readonly start: Start;
   readonly end: "stop" | "kill";
-  /** The folder is copied under this name, for `dump`. */
+  /** The name under which the directories are copied for `dump_log`. */
   readonly keptAs?: string;
 }
 
-const takhin = (end: Round["end"], keptAs?: string): Round => ({
+const takhin = (end: Round["end"], saveAs?: string): Round => ({
   by: "Takhin",
   start: startTakhin,
   end,
-  keptAs,
+  keptAs: saveAs,
 });
 const kafka = (end: Round["end"], ...formatOptions: string[]): Round => ({
   by: "Kafka",
@@ -39,8 +40,8 @@ const kafka = (end: Round["end"], ...formatOptions: string[]): Round => ({
   end,
 });
 
-/** Folders by what they are called, with who opens them one after the other. */
-const FOLDERS: Readonly<Record<string, readonly Round[]>> = {
+/** The rounds of each sequence, by name. */
+const SEQUENCES: Readonly<Record<string, readonly Round[]>> = {
   "begun-by-takhin": [
     takhin("stop", "stopped"),
     kafka("kill"),
@@ -65,31 +66,36 @@ const FOLDERS: Readonly<Record<string, readonly Round[]>> = {
   ],
 };
 
-/** How many rounds one folder has in the small size: each broker opens what the other has left. */
+/**
+ * The rounds per sequence at small size: enough for each broker to open the other's directories.
+ */
 const ROUNDS_SMALL = 3;
 
 export async function folders(report: Report, tools: KafkaTools): Promise<void> {
   const folder = await emptyFolder(dataFolder("folders"));
   const features = await Promise.all(
-    report.some(Object.keys(FOLDERS), 1).map(async (name) => {
-      const rounds = report.isSmall ? FOLDERS[name].slice(0, ROUNDS_SMALL) : FOLDERS[name];
-      if (report.isSmall) report.notRun(`${name}, from round ${ROUNDS_SMALL + 1} on`);
-      const shown = await new HandOver(name, folder, report, tools).run(rounds);
-      return /^features .*$/m.exec(shown)?.[0] ?? "none";
+    report.some(Object.keys(SEQUENCES), 1).map(async (name) => {
+      const rounds = report.isSmall ? SEQUENCES[name].slice(0, ROUNDS_SMALL) : SEQUENCES[name];
+      if (report.isSmall) report.notRun(`${name}, rounds ${ROUNDS_SMALL + 1} and later`);
+      const state = await new Handover(name, folder, report, tools).run(rounds);
+      return /^features .*$/m.exec(state)?.[0] ?? "none";
     }),
   );
   if (report.isSmall) return;
-  await report.check("both begin a cluster with the same feature levels", () => {
+  await report.check("both brokers format a cluster with the same feature levels", () => {
     const [ours, theirs, old] = features;
     requireSame(ours, theirs, "features");
-    requireTrue(old !== theirs, "an older release has the same");
+    requireTrue(old !== theirs, "the older release has the same feature levels");
     return ours;
   });
 }
 
-/** A node's folders on their way from one to the other. */
-class HandOver {
-  /** What was shown before the last end, by whom, and what only Kafka shows. */
+/** Passes a node's log directories back and forth between the brokers. */
+class Handover {
+  /**
+   * The state before the last shutdown, the state that only Kafka reports, and a label for the last
+   * round.
+   */
   private shown = "";
   private kafkaOnly = "";
   private before = "";
@@ -105,20 +111,19 @@ class HandOver {
     return ["logs", "logs-2"].map((each) => joinPath(joinPath(this.folder, this.name), each));
   }
 
-  /** Runs all rounds, or up to the first that fails. Returns what was shown last. */
+  /** Runs the rounds until one fails. Returns the last described state. */
   async run(rounds: readonly Round[]): Promise<string> {
     const { folder, name, logDirs } = this;
     const settings = { ...KINDS_CONFIG, "log.dirs": logDirs.join(",") };
     const site = await makeSite(joinPath(folder, name), settings);
     for (const [i, round] of rounds.entries()) {
       const label = `${name}, round ${i + 1}`;
-      const goesOn = await this.report.check(
-        `${label}: ${round.by} ${
-          i === 0 ? "begins" : `shows what ${this.before} did, and goes on`
-        }`,
+      const passed = await this.report.check(
+        `${label}: ${round.by} ` +
+          `${i === 0 ? "creates the state" : `has the state of ${this.before} and adds to it`}`,
         () => this.open(site, round, i),
       );
-      if (!goesOn) break;
+      if (!passed) break;
       this.before = `${round.by} before its ${round.end}`;
       await this.checkFiles(label, round.end);
       if (round.keptAs !== undefined) await this.keep(round.keptAs);
@@ -130,19 +135,19 @@ class HandOver {
     const { tools } = this;
     await using node = await start(site);
     const client = new ClusterClient({ bootstrapServers: node.bootstrap, clientId: "folders" });
-    if (round > 0) requireSame(await showFolder(client), this.shown, "what is shown");
+    if (round > 0) requireSame(await showFolder(client), this.shown, "client-visible state");
     if (by === "Kafka" && this.kafkaOnly !== "") {
       requireSame(
         await showKafkaOnly(node, client, tools),
         this.kafkaOnly,
-        "what only Kafka shows",
+        "Kafka-only state",
       );
     }
     await writeKinds(node, client, tools, round);
     if (by === "Kafka") await writeKafkaOnly(node, client, tools);
     this.shown = await showFolder(client);
     if (by === "Kafka") this.kafkaOnly = await showKafkaOnly(node, client, tools);
-    if (end === "kill") await untilStartsAreKept(client, this.logDirs);
+    if (end === "kill") await waitForLogStartCheckpoint(client, this.logDirs);
     client.close();
     if (end === "stop") await node.stop();
     else await node.kill();
@@ -152,11 +157,11 @@ class HandOver {
   private async checkFiles(label: string, end: Round["end"]): Promise<void> {
     const { report, logDirs } = this;
     await report.check(
-      `${label}: only Kafka's files are there`,
+      `${label}: the directories contain only Kafka's files`,
       () => requireKafkasFiles(logDirs, end),
     );
     await report.check(
-      `${label}: the metadata says where each partition lies`,
+      `${label}: the metadata has each partition's log directory`,
       () => requireDirectories(logDirs),
     );
   }
@@ -169,14 +174,17 @@ class HandOver {
   }
 }
 
-/** A kill may lose where logs begin (KIP-107), until the next checkpoint says so. */
-async function untilStartsAreKept(
+/**
+ * Waits for the log start offsets to be checkpointed, because a kill may lose them until then
+ * (KIP-107).
+ */
+async function waitForLogStartCheckpoint(
   client: ClusterClient,
   logDirs: readonly string[],
 ): Promise<void> {
   for (const topic of ["deleted-records", "wholly-deleted"]) {
     const start = await listOffset(client, topic, 0, EARLIEST);
-    await eventually(`the start of ${topic} is kept`, async () => {
+    await eventually(`the log start offset of ${topic} is persisted`, async () => {
       for (const logDir of logDirs) {
         const path = joinPath(logDir, "log-start-offset-checkpoint");
         const lines = (await Deno.readTextFile(path)).split("\n");

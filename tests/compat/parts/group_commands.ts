@@ -1,17 +1,17 @@
 /**
- * Commands about groups that nobody is a member of: before there is any, with offsets that were
- * committed by hand, and after consumers came and went.
+ * Tool commands for groups without members: before any group exists, with manually committed
+ * offsets, and after consumers have joined and left.
  */
 import { hashOf } from "../../../lib/crypto/java_hash.ts";
 import { ALL_RECORDS, TRADES_RECORDS } from "./group_topics.ts";
 import { sorted, type ToolCommand } from "./tool_pair.ts";
 
-/** `offsets.topic.num.partitions` as both have it. */
+/** `offsets.topic.num.partitions` on both brokers. */
 export const OFFSETS_PARTITIONS = 50;
 
 const TRADES_READ = new RegExp(`a total of ${TRADES_RECORDS} messages`);
 
-/** Files that commands name. */
+/** Files that the commands refer to. */
 export const GROUP_FILES: Readonly<Record<string, string>> = {
   "one-group.csv": "trades,0,7\ntrades,2,1\n",
   "two-groups.csv": "audit,trades,1,2\nledger,quotes,0,4\n",
@@ -23,10 +23,10 @@ const groups = "kafka-consumer-groups";
 const reset = `${groups} --reset-offsets`;
 const audit = `${reset} --group audit`;
 
-/** The partition of `__consumer_offsets` that a group belongs to. */
+/** Returns the `__consumer_offsets` partition of a group. */
 export const offsetsPartition = (group: string) => hashOf(group) % OFFSETS_PARTITIONS;
 
-const FIRST: readonly ToolCommand[] = [
+const WITHOUT_GROUPS: readonly ToolCommand[] = [
   { line: `${groups} --list`, says: /^$/ },
   { line: `${groups} --list --state`, says: /^GROUP +STATE +\n$/ },
   { line: `${groups} --list --type --state`, says: /^GROUP +TYPE +STATE +\n$/ },
@@ -43,7 +43,7 @@ const FIRST: readonly ToolCommand[] = [
   { line: `${groups} --list`, says: /^$/ },
 ];
 
-/** Resets of a group that has no members; the first makes it. */
+/** Offset resets for a group without members. The first one creates the group. */
 const RESETS: readonly ToolCommand[] = [
   `--to-offset 4 --topic trades --execute`,
   `--to-earliest --topic trades`,
@@ -75,7 +75,7 @@ const RESETS: readonly ToolCommand[] = [
   normalise: sorted,
 }));
 
-const RESETS_OF_SEVERAL: readonly ToolCommand[] = [
+const MULTI_GROUP_RESETS: readonly ToolCommand[] = [
   {
     line: `${audit} --group ledger --from-file FILES/two-groups.csv --execute`,
     says: /ledger +quotes +0 +4/,
@@ -98,7 +98,7 @@ const RESETS_OF_SEVERAL: readonly ToolCommand[] = [
   },
 ];
 
-const WRONG_RESETS: readonly ToolCommand[] = [
+const INVALID_RESETS: readonly ToolCommand[] = [
   { line: `${audit} --to-earliest --topic missing`, says: /UnknownTopicOrPartitionException/ },
   { line: `${audit} --to-earliest --topic trades:7`, says: /trades-7/ },
   { line: `${audit} --to-earliest --topic trades:x`, says: /Invalid partition/ },
@@ -119,7 +119,7 @@ const WRONG_RESETS: readonly ToolCommand[] = [
   { line: `${reset} --to-earliest --topic trades`, says: /takes one of these options/ },
 ];
 
-const LOOKS: readonly ToolCommand[] = [
+const QUERIES: readonly ToolCommand[] = [
   { line: `${groups} --list`, says: /^audit\n/m, normalise: sorted },
   { line: `${groups} --list --state`, says: /^audit +Empty/m, normalise: sorted },
   { line: `${groups} --list --state Empty`, says: /^ledger +Empty/m, normalise: sorted },
@@ -180,7 +180,7 @@ export const KAFKA_GROUPS: readonly ToolCommand[] = [
 const consume =
   `kafka-console-consumer --topic trades --max-messages ${TRADES_RECORDS} --timeout-ms 20000`;
 
-/** Of the figures only what was consumed, in MB and in records. */
+/** Keeps only the consumed MB and record count from the performance figures. */
 const onlyConsumed = (output: string) =>
   output.split("\n").map((line) => line.split(", ")).map((words) =>
     words.length > 5 ? `${words[2]}, ${words[4]}` : words.join(", ")
@@ -242,13 +242,13 @@ const DELETIONS: readonly ToolCommand[] = [
   { line: `${groups} --list`, says: /^ledger$/m, normalise: sorted },
 ];
 
-/** In order. */
+/** The order matters. */
 export const GROUP_COMMANDS: readonly ToolCommand[] = [
-  ...FIRST,
+  ...WITHOUT_GROUPS,
   ...RESETS,
-  ...RESETS_OF_SEVERAL,
-  ...WRONG_RESETS,
-  ...LOOKS,
+  ...MULTI_GROUP_RESETS,
+  ...INVALID_RESETS,
+  ...QUERIES,
   ...KAFKA_GROUPS,
   ...CONSUMERS,
   ...DELETIONS,

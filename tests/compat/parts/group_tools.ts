@@ -1,4 +1,4 @@
-/** The tools about groups, given to both brokers after the same history. */
+/** Runs the group tools against both brokers after creating the same group state on each. */
 import { javaCommand } from "../nodes.ts";
 import type { Pair } from "../pair.ts";
 import type { Report } from "../report.ts";
@@ -15,20 +15,20 @@ import {
 import { commandFile, type ToolPair } from "./tool_pair.ts";
 
 export const GROUP_PAIR_CONFIG = {
-  // Members of the new protocol hear of changes only when they send their next heartbeat.
+  // With the consumer protocol, members learn of changes only in heartbeat responses.
   "group.consumer.heartbeat.interval.ms": "500",
   "group.consumer.min.heartbeat.interval.ms": "500",
-  // Some members send none while commands look at them.
+  // Some members do not send heartbeats while the commands run.
   "group.consumer.session.timeout.ms": String(HELD_MS),
   "group.consumer.max.session.timeout.ms": String(HELD_MS),
-  // Whoever joins is assigned partitions at once, but for one group that has a config of its own.
+  // Assign partitions immediately on join, except in one group that overrides this config.
   "group.consumer.assignment.interval.ms": "0",
   "group.consumer.max.assignment.interval.ms": String(HELD_MS),
 };
 
 const HEAP_MIB = 512;
 
-/** How long all members may take to join, one after the other, in milliseconds; each may take less. */
+/** Timeout for all members to join in sequence. Each member has a shorter timeout. */
 const JOINING_TIMEOUT_MS = 180_000;
 
 export async function groupTools(
@@ -40,11 +40,11 @@ export async function groupTools(
     await Deno.writeTextFile(commandFile(name), content);
   }
   await report.checkInOrder({
-    "both have records for groups": async () => {
+    "both brokers have topics for the groups": async () => {
       for (const { bootstrap } of [pair.kafka, pair.takhin]) await writeGroupTopics(bootstrap);
       await both.compareAll([...GROUP_COMMANDS, ...MEMBER_CONFIGS]);
     },
-    "members hold their partitions of both, and leave": async () => {
+    "members join on both brokers, hold their partitions, and leave": async () => {
       await using members = await Members.on(pair);
       await both.compareAll(MEMBER_COMMANDS);
       await members.leave();
@@ -53,7 +53,9 @@ export async function groupTools(
   });
 }
 
-/** Members of Kafka's own client, which do all that members should, and others, which do not. */
+/**
+ * Well-behaved members that use Kafka's Java client, and scripted members that stall their groups.
+ */
 class Members implements AsyncDisposable {
   private constructor(
     private readonly java: RunningProgram,
@@ -84,7 +86,6 @@ class Members implements AsyncDisposable {
     }
   }
 
-  /** All leave. */
   async leave(): Promise<void> {
     for (const each of this.held) await each.leave();
     await this.java.stop();

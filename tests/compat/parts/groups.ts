@@ -1,9 +1,9 @@
 /**
- * `groups`: the clients that form groups, each with a group of three over twelve partitions and
- * 200,000 records, while members join, leave and are killed and the broker restarts.
+ * `groups`: each client runs a group of three members on 12 partitions with 200,000 records, while
+ * members join, leave and are killed, and the broker restarts.
  *
- * `COMPAT_AGAINST=kafka` asks the same of Apache Kafka; `COMPAT_GROUPS_KINDS` names some of the
- * clients, separated by commas.
+ * `COMPAT_AGAINST=kafka` runs the checks against Apache Kafka. `COMPAT_GROUPS_KINDS` is a
+ * comma-separated list of the clients to run.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { judge } from "../groups/judge.ts";
@@ -15,30 +15,30 @@ import { dataFolder, emptyFolder } from "../paths.ts";
 import { CheckError, type Report, requireTrue } from "../report.ts";
 import { isKafka } from "../subject.ts";
 
-/** How many groups run at a time: most of what a group does is waiting. */
-const GROUPS_AT_ONCE = 2;
+/** Groups spend most of their time waiting, so several run concurrently. */
+const CONCURRENT_GROUPS = 2;
 
-/** How many clients have their turn in the small size. */
+/** The number of clients that run at small size. */
 const KINDS_SMALL = 2;
 
-/** How many broken rules a message shows. */
+/** The maximum number of violations in an error message. */
 const SHOWN_MAX = 3;
 
 export async function groups(report: Report, tools: KafkaTools): Promise<void> {
   const folder = await emptyFolder(dataFolder("groups"));
   const chosen = Deno.env.get("COMPAT_GROUPS_KINDS")?.split(",");
-  const left = chosen === undefined
+  const pending = chosen === undefined
     ? report.some(CLIENT_KINDS, KINDS_SMALL, ({ name }) => name)
     : CLIENT_KINDS.filter(({ name }) => chosen.includes(name));
-  requireTrue(left.length > 0, `none of the clients is called ${chosen}`);
+  requireTrue(pending.length > 0, `no client is named ${chosen}`);
   if (isKafka) report.note("the broker is Apache Kafka");
   const runSome = async () => {
-    for (let kind = left.shift(); kind !== undefined; kind = left.shift()) {
-      const own = await emptyFolder(joinPath(folder, kind.name.replaceAll(" ", "-")));
-      await tryKind(kind, 1, own, report, tools);
+    for (let kind = pending.shift(); kind !== undefined; kind = pending.shift()) {
+      const clientDirectory = await emptyFolder(joinPath(folder, kind.name.replaceAll(" ", "-")));
+      await tryKind(kind, 1, clientDirectory, report, tools);
     }
   };
-  await Promise.all(Array.from({ length: GROUPS_AT_ONCE }, runSome));
+  await Promise.all(Array.from({ length: CONCURRENT_GROUPS }, runSome));
 }
 
 export async function tryKind(
@@ -49,56 +49,62 @@ export async function tryKind(
   tools: KafkaTools,
 ): Promise<void> {
   const { name } = kind;
-  const begin = performance.now();
+  const startMs = performance.now();
   let outcome: Outcome | undefined;
-  await report.check(`${name}: a group lives through it all`, async () => {
+  await report.check(`${name}: the group completes the scenario`, async () => {
     outcome = await runScenario({ kind, nodes, folder, tools });
-    return `${Math.round((performance.now() - begin) / 1000)} s`;
+    return `${Math.round((performance.now() - startMs) / 1000)} s`;
   });
   if (outcome === undefined) return;
   const { history, committed } = outcome;
   const { missed, twice, owners, commits, again } = judge(history);
   const moves = movesOf(history);
-  const check = (what: string, broken: readonly string[], detail: string) =>
-    report.check(`${name}: ${what}`, () => requireNone(broken, detail));
-  await check("nothing is missed", missed, `${history.records} records`);
+  const check = (what: string, violations: readonly string[], detail: string) =>
+    report.check(`${name}: ${what}`, () => requireNone(violations, detail));
+  await check("no record is missed", missed, `${history.records} records`);
   const repeated = again.reduce((sum, count) => sum + count, 0);
   await check(
-    "nothing comes twice but what lay past the last commit",
+    "only uncommitted records are redelivered",
     twice,
-    `${repeated} came again`,
+    `${repeated} redelivered`,
   );
-  await check("a partition has one owner at a time, who alone consumes it", owners, "");
-  await check("a commit that was acknowledged stays", commits, "");
-  await report.check(`${name}: the end is committed`, () => committed);
-  if (kind.isIncremental) await checkKeeping(name, moves, report);
+  await check("each partition has one owner at a time, and only the owner consumes it", owners, "");
+  await check("no acknowledged commit is lost", commits, "");
+  await report.check(`${name}: the final lag is zero`, () => committed);
+  if (kind.isIncremental) await checkIncrementalRebalances(name, moves, report);
   for (const [i, each] of moves.entries()) {
     report.note(`${name}: ${lineOf(each, again[i], kind.isIncremental)}`);
   }
 }
 
-/** Rebalances of a group that was not hurt leave members what they keep, and let them consume it. */
-async function checkKeeping(
+/**
+ * Checks that members retain and keep consuming their unmoved partitions in rebalances without a
+ * broker fault.
+ */
+async function checkIncrementalRebalances(
   name: string,
   moves: readonly PhaseMoves[],
   report: Report,
 ): Promise<void> {
   const rebalances = moves.filter(({ phase }) => phase.fault !== "broker");
   await report.check(
-    `${name}: members go on consuming what they keep`,
+    `${name}: members keep consuming retained partitions`,
     () => {
       requireNone(rebalances.flatMap(({ returned }) => returned), "");
       const meanwhile = rebalances.reduce((sum, each) => sum + each.consumedMeanwhile, 0);
-      requireTrue(meanwhile > 0, "no record of a kept partition came during any rebalance");
+      requireTrue(
+        meanwhile > 0,
+        "no record of a retained partition was consumed during any rebalance",
+      );
       return `${meanwhile} records during rebalances`;
     },
   );
 }
 
-function requireNone(broken: readonly string[], detail: string): string {
-  if (broken.length === 0) return detail;
-  const shown = broken.slice(0, SHOWN_MAX).join("; ");
-  throw new CheckError(`${broken.length} times: ${shown}`);
+function requireNone(violations: readonly string[], detail: string): string {
+  if (violations.length === 0) return detail;
+  const shown = violations.slice(0, SHOWN_MAX).join("; ");
+  throw new CheckError(`${violations.length} violations: ${shown}`);
 }
 
 function lineOf(
@@ -106,9 +112,11 @@ function lineOf(
   again: number,
   isIncremental: boolean,
 ): string {
-  const said = [`${moved} partitions moved`];
-  if (returned.length > 0) said.push(`${returned.length} given up and taken back`);
-  if (again > 0) said.push(`${again} records came again`);
-  if (isIncremental) said.push(`${consumedMeanwhile} records of kept partitions meanwhile`);
-  return `${phase.name} (${((phase.to - phase.from) / 1e6).toFixed(1)} s): ${said.join(", ")}`;
+  const details = [`${moved} partitions moved`];
+  if (returned.length > 0) {
+    details.push(`${returned.length} released and reassigned to the same member`);
+  }
+  if (again > 0) details.push(`${again} records redelivered`);
+  if (isIncremental) details.push(`${consumedMeanwhile} records consumed from retained partitions`);
+  return `${phase.name} (${((phase.to - phase.from) / 1e6).toFixed(1)} s): ${details.join(", ")}`;
 }

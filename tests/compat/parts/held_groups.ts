@@ -1,13 +1,12 @@
 /**
- * Groups in states that no client stays in: their members answer only as much as keeps them there.
+ * Holds groups in states that are transient with real clients. Members send only the requests
+ * needed to reach each state.
  *
- * | group         | state               | because                                                 |
- * | ------------- | ------------------- | ------------------------------------------------------- |
- * | `rebalancing` | PreparingRebalance  | its first member does not join again for the second     |
- * | `completing`  | CompletingRebalance | its leader does not send the assignment                 |
- * | `assigning`   | Assigning           | it waits long between assignments (KIP-848)             |
- * | `reconciling` | Reconciling         | its first member does not give partitions up (KIP-848)  |
- * | `workers`     | Stable              | it is one of Kafka Connect's, not of consumers          |
+ * - `rebalancing` (PreparingRebalance): the first member does not rejoin after the second joins.
+ * - `completing` (CompletingRebalance): the leader does not send the assignment.
+ * - `assigning` (Assigning): the group has a long assignment interval (KIP-848).
+ * - `reconciling` (Reconciling): the first member does not revoke its partitions (KIP-848).
+ * - `workers` (Stable): a Kafka Connect group instead of a consumer group.
  */
 import { ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { encodeBytes } from "../../../protocol/codec/codec.ts";
@@ -19,16 +18,19 @@ import { LeaveGroup } from "../../../protocol/messages/13_leave_group.ts";
 import { SyncGroup } from "../../../protocol/messages/14_sync_group.ts";
 import { ConsumerGroupHeartbeat } from "../../../protocol/messages/68_consumer_group_heartbeat.ts";
 
-/** How long the groups stay as they are, in milliseconds: longer than all commands take. */
+/** How long the groups stay in their states. This must exceed the duration of all commands. */
 export const HELD_MS = 600_000;
 
 const TOPIC = "trades";
 
-/** ConsumerGroupHeartbeat's epochs of one who joins and of one who leaves. */
-const JOINS = 0;
-const LEAVES = -1;
+/** The ConsumerGroupHeartbeat member epochs for joining and leaving. */
+const JOIN_EPOCH = 0;
+const LEAVE_EPOCH = -1;
 
-/** What a consumer sends its assignor, and what that sends back: a version (int16) before the data. */
+/**
+ * Prefixes a subscription or assignment with its version (int16), as the consumer protocol
+ * requires.
+ */
 const embedded = (data: Uint8Array) => new Uint8Array([0, 0, ...data]);
 const SUBSCRIPTION = embedded(encodeBytes(ConsumerProtocolSubscription, 0, { topics: [TOPIC] }));
 const ASSIGNMENT = embedded(encodeBytes(ConsumerProtocolAssignment, 0, {
@@ -49,7 +51,7 @@ export class HeldGroups {
 
   private constructor(private readonly bootstrapServers: string) {}
 
-  /** Brings the groups into their states. Throws `KafkaError` where the broker refuses. */
+  /** Puts the groups into their states. Throws `KafkaError` if the broker rejects a request. */
   static async on(bootstrapServers: string): Promise<HeldGroups> {
     const groups = new HeldGroups(bootstrapServers);
     const first = await groups.join("rebalancing", CONSUMER);
@@ -64,7 +66,7 @@ export class HeldGroups {
     return groups;
   }
 
-  /** All leave, the last first. */
+  /** Makes all members leave, in reverse order. */
   async leave(): Promise<void> {
     for (const leave of this.leaving.reverse()) await leave();
   }
@@ -74,10 +76,13 @@ export class HeldGroups {
     return new ClusterClient({ bootstrapServers, clientId, requestTimeoutMs: HELD_MS });
   }
 
-  /** Asks for a member id, and joins with it. The answer to the latter may be long in coming. */
+  /**
+   * Requests a member ID and joins with it. The second JoinGroup response may be delayed for a long
+   * time.
+   */
   private async begin(groupId: string, { type, name, metadata }: Protocol) {
     const client = this.client(`held-${groupId}`);
-    const ask = (memberId: string) =>
+    const sendJoin = (memberId: string) =>
       client.retrying(() =>
         client.askCoordinator(groupId, JoinGroup, {
           groupId,
@@ -88,7 +93,7 @@ export class HeldGroups {
           protocols: [{ name, metadata }],
         })
       );
-    const { errorCode, memberId } = await ask("");
+    const { errorCode, memberId } = await sendJoin("");
     if (errorCode !== ErrorCode.MEMBER_ID_REQUIRED) requireNoError(errorCode);
     this.leaving.push(async () => {
       const other = this.client("held");
@@ -96,7 +101,7 @@ export class HeldGroups {
       other.close();
       client.close();
     });
-    return { client, memberId, joined: ask(memberId) };
+    return { client, memberId, joined: sendJoin(memberId) };
   }
 
   private async join(groupId: string, protocol: Protocol) {
@@ -117,10 +122,10 @@ export class HeldGroups {
     return { sync };
   }
 
-  /** Joins without waiting for the others, who will not come. */
+  /** Joins without waiting for the response, because the other members never rejoin. */
   private async joinInVain(groupId: string, protocol: Protocol): Promise<void> {
     const { joined } = await this.begin(groupId, protocol);
-    joined.catch(() => {}); // It ends with the connection.
+    joined.catch(() => {}); // The request fails when the connection closes.
   }
 
   private async heartbeat(groupId: string, memberId: string): Promise<void> {
@@ -140,9 +145,9 @@ export class HeldGroups {
       );
       requireNoError(errorCode, errorMessage);
     };
-    await client.retrying(() => send(JOINS));
+    await client.retrying(() => send(JOIN_EPOCH));
     this.leaving.push(async () => {
-      await send(LEAVES);
+      await send(LEAVE_EPOCH);
       client.close();
     });
   }

@@ -1,4 +1,7 @@
-/** `kerberos`: nodes, commands and the clients that have GSSAPI get in with the tickets of a real realm. */
+/**
+ * `kerberos`: nodes, the CLI and the clients that support GSSAPI authenticate with tickets from a
+ * real KDC.
+ */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { testdataPath } from "../../../lib/testing/testdata.ts";
@@ -14,40 +17,45 @@ import { run } from "../processes.ts";
 import { renewCertificate } from "../renewal.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 
-/** A ticket is for a host by its name. */
-const NAME = "localhost";
-const NODE = `kafka/${NAME}`;
-/** May do everything. */
+/** Service tickets are issued for a host name. */
+const HOST_NAME = "localhost";
+const NODE_PRINCIPAL = `kafka/${HOST_NAME}`;
+/** A super user. */
 const ALICE = "alice";
-/** May do nothing. */
+/** A user without permissions. */
 const BOB = "bob";
 
-/** kafkajs has no GSSAPI, nor has the librdkafka in confluent-kafka's wheels. */
+/** Neither kafkajs nor the librdkafka in confluent-kafka's wheels supports GSSAPI. */
 const CLIENTS = ["java", "kcat", "franz-go", "kafka-python"];
 
 const newPorts = () => ({ SASL_PLAINTEXT: freePort(), SASL_SSL: freePort() });
-/** Of the first node, which clients begin with. */
+/** The ports of the first node, which is the bootstrap server. */
 const PORTS = newPorts();
 const CLUSTER_ID = randomUuid(systemRandom);
 const CONTROLLER_PORT = freePort();
 type Protocol = keyof typeof PORTS;
 
-/** Node 1 is the controller, too. Node 2 logs in there, and each at the other to copy its records. */
+/**
+ * Node 1 is also the controller. Node 2 authenticates to it, and both authenticate to each other to
+ * replicate.
+ */
 function configs(id: number, realm: KerberosRealm, certificate: string): Record<string, string> {
   const ports = Object.entries(id === 1 ? PORTS : newPorts());
   const listeners = (host: string) => ports.map(([name, port]) => `${name}://${host}:${port}`);
   const controller = id === 1 ? [`CONTROLLER://${HOST}:${CONTROLLER_PORT}`] : [];
   const login = "com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true " +
-    `storeKey=true keyTab="${realm.keytabOf(NODE)}" principal="${NODE}@${REALM}";`;
+    `storeKey=true keyTab="${
+      realm.keytabOf(NODE_PRINCIPAL)
+    }" principal="${NODE_PRINCIPAL}@${REALM}";`;
   return {
     "cluster.id": CLUSTER_ID,
     "node.id": String(id),
     "process.roles": id === 1 ? "broker,controller" : "broker",
     "listeners": [...listeners(HOST), ...controller].join(),
-    "advertised.listeners": listeners(NAME).join(),
+    "advertised.listeners": listeners(HOST_NAME).join(),
     "listener.security.protocol.map":
       "SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:SASL_PLAINTEXT",
-    "controller.quorum.voters": `1@${NAME}:${CONTROLLER_PORT}`,
+    "controller.quorum.voters": `1@${HOST_NAME}:${CONTROLLER_PORT}`,
     "inter.broker.listener.name": "SASL_PLAINTEXT",
     "ssl.keystore.type": "PEM",
     "ssl.keystore.location": certificate,
@@ -66,11 +74,14 @@ function configs(id: number, realm: KerberosRealm, certificate: string): Record<
 
 export async function kerberos(report: Report): Promise<void> {
   if (!await hasKerberos()) {
-    return report.skip("logins by Kerberos", "Debian's packages for a realm are not installed");
+    return report.skip(
+      "Kerberos authentication",
+      "the Debian packages for the KDC are not installed",
+    );
   }
   const folder = await emptyFolder(dataFolder("kerberos"));
-  const realmFolder = await emptyFolder(joinPath(folder, "realm"));
-  await using realm = await KerberosRealm.start(realmFolder, [NODE, ALICE, BOB]);
+  const realmDirectory = await emptyFolder(joinPath(folder, "realm"));
+  await using realm = await KerberosRealm.start(realmDirectory, [NODE_PRINCIPAL, ALICE, BOB]);
   const certificate = joinPath(folder, "server.pem");
   await Deno.copyFile(testdataPath("tls/server.pem"), certificate);
   const start = async (id: number) => {
@@ -90,7 +101,7 @@ export async function kerberos(report: Report): Promise<void> {
   });
   const checkAll = (protocol: Protocol, label: string) => {
     const security = securityOf(ALICE, protocol);
-    const trip = { bootstrap: `${NAME}:${PORTS[protocol]}`, security, label, folder };
+    const trip = { bootstrap: `${HOST_NAME}:${PORTS[protocol]}`, security, label, folder };
     return Promise.all(
       writers.map((writer) =>
         report.check(`${writer.name} ${label}`, () => roundTrip(writer, trip))
@@ -101,27 +112,29 @@ export async function kerberos(report: Report): Promise<void> {
     runCommand(securityOf(user, "SASL_PLAINTEXT"), folder, args);
 
   await checkAll("SASL_PLAINTEXT", "without TLS");
-  await report.check("rights are those of the principal", async () => {
-    const made = await command(ALICE, "topic", "create", "hers");
-    requireSame(String(made.code), "0", made.stderr);
+  await report.check("requests are authorized as the Kerberos principal", async () => {
+    const created = await command(ALICE, "topic", "create", "hers");
+    requireSame(String(created.code), "0", created.stderr);
     const { stderr } = await command(BOB, "topic", "create", "his");
     requireTrue(stderr.includes("TOPIC_AUTHORIZATION_FAILED"), stderr);
   });
   if (!report.isSmall) {
     await checkAll("SASL_SSL", "over TLS");
     await report.check(
-      "a new certificate is in use after SIGHUP",
+      "SIGHUP reloads the certificate",
       () => renewCertificate(certificate, PORTS.SASL_SSL, () => Deno.kill(node.pid, "SIGHUP")),
     );
-    await checkAll("SASL_SSL", "over TLS after that");
+    await checkAll("SASL_SSL", "over TLS after the reload");
   }
-  await report.check("the nodes stop in order", async () => {
+  await report.check("the nodes shut down gracefully", async () => {
     await other.stop();
     await node.stop();
   });
 }
 
-/** In which kafka-python finds the system's Kerberos; null where it is left out. */
+/**
+ * Returns the environment in which kafka-python finds the gssapi package, or null if it is skipped.
+ */
 async function pythonEnvironment(report: Report): Promise<Record<string, string> | null> {
   if (report.isSmall) {
     report.notRun("kafka-python, TLS");
@@ -130,15 +143,15 @@ async function pythonEnvironment(report: Report): Promise<Record<string, string>
   try {
     return { PYTHONPATH: await installPythonGssapi(report.note.bind(report)) };
   } catch (error) {
-    report.skip("kafka-python", `its package gssapi cannot be built here: ${error}`);
+    report.skip("kafka-python", `failed to build the gssapi package: ${error}`);
     return null;
   }
 }
 
-/** Runs one of Takhin's own commands. */
+/** Runs a Takhin CLI command. */
 async function runCommand(security: ClientSecurity, folder: string, args: readonly string[]) {
   const file = joinPath(folder, "client.properties");
   await Deno.writeTextFile(file, javaProperties(security));
-  const options = ["-b", `${NAME}:${PORTS.SASL_PLAINTEXT}`, "--command-config", file];
+  const options = ["-b", `${HOST_NAME}:${PORTS.SASL_PLAINTEXT}`, "--command-config", file];
   return await run([...await takhinCommand(), ...args, ...options], { env: security.environment });
 }

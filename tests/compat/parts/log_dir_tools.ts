@@ -1,4 +1,7 @@
-/** The tools that move replicas between log directories, given to both brokers, which have three. */
+/**
+ * Runs the tools that move replicas between log directories against both brokers, each with three
+ * directories.
+ */
 import type { KafkaTools } from "../kafka_tools.ts";
 import { eventually } from "../eventually.ts";
 import { type NodeSite, type RunningNode, startKafka } from "../nodes.ts";
@@ -10,33 +13,36 @@ import { ownCommandFile, type ToolCommand, ToolPair } from "./tool_pair.ts";
 const TOPIC = "moved";
 const DIRECTORIES = 3;
 
-/** More than a broker copies before it looks at the throttle. */
+/** More data than a broker copies before it checks the throttle. */
 const LINES = Array.from({ length: 6 }, (_, i) => String(i).repeat(900_000)).join("\n") + "\n";
 
 const reassign = "kafka-reassign-partitions --reassignment-json-file";
 const logDirs = `kafka-log-dirs --describe --topic-list ${TOPIC}`;
 const brokerConfigs = "kafka-configs --entity-type brokers --entity-name 1 --describe";
 
-/** The first folders are chosen by each broker. */
+/** Each broker chooses the initial log directory. */
 const withoutCurrent = (output: string) => output.replace(/^\{"version":1.*$/m, "(current)");
 
-interface DescribedFolder {
+interface DescribedLogDir {
   readonly logDir: string;
   readonly error: string | null;
   readonly partitions: { partition: string; size: number; offsetLag: number; isFuture: boolean }[];
 }
 
-/** What `kafka-log-dirs` tells, without the room of the disk; folders come in a hash map's order. */
-const folders = (output: string) =>
+/**
+ * Normalizes `kafka-log-dirs` output: drops disk capacity and sorts the directories, which are in
+ * hash map order.
+ */
+const normalizeLogDirs = (output: string) =>
   output.replace(/^\{"brokers".*$/m, (json) => {
-    const { brokers } = JSON.parse(json) as { brokers: { logDirs: DescribedFolder[] }[] };
-    const told = brokers.flatMap(({ logDirs }) => logDirs).flatMap((
+    const { brokers } = JSON.parse(json) as { brokers: { logDirs: DescribedLogDir[] }[] };
+    const output = brokers.flatMap(({ logDirs }) => logDirs).flatMap((
       { logDir, error, partitions },
     ) => [
       `${logDir} ${error}`,
       ...partitions.map((partition) => `${logDir} ${JSON.stringify(partition)}`),
     ]);
-    return told.sort().join("\n");
+    return output.sort().join("\n");
   });
 
 const COMMANDS: readonly ToolCommand[] = [
@@ -52,7 +58,7 @@ const COMMANDS: readonly ToolCommand[] = [
     normalise: withoutCurrent,
   },
   { line: `${reassign} OWN/to-0.json --verify`, says: /completed successfully/, settles: true },
-  { line: logDirs, says: /moved-0/, normalise: folders },
+  { line: logDirs, says: /moved-0/, normalise: normalizeLogDirs },
   { line: `${reassign} OWN/to-0.json --execute`, says: /Successfully started moving/ },
   {
     line: `${reassign} OWN/to-1.json --execute --replica-alter-log-dirs-throttle 1`,
@@ -70,7 +76,8 @@ const COMMANDS: readonly ToolCommand[] = [
   {
     line: logDirs,
     says: /"isFuture":true/,
-    normalise: (output) => folders(output).replaceAll(/"(size|offsetLag)":\d+/g, "(progress)"),
+    normalise: (output) =>
+      normalizeLogDirs(output).replaceAll(/"(size|offsetLag)":\d+/g, "(progress)"),
   },
   {
     line: `${reassign} OWN/to-1.json --cancel --preserve-throttles`,
@@ -80,7 +87,7 @@ const COMMANDS: readonly ToolCommand[] = [
     line: `${reassign} OWN/to-1.json --verify --preserve-throttles`,
     says: /is not being moved from log dir DATA\/0 to DATA\/1/,
   },
-  { line: logDirs, says: /"isFuture":false/, normalise: folders },
+  { line: logDirs, says: /"isFuture":false/, normalise: normalizeLogDirs },
   { line: `${reassign} OWN/to-1.json --execute`, says: /Successfully started moving/ },
   {
     line: `${reassign} OWN/to-2.json --execute --replica-alter-log-dirs-throttle 1000000000`,
@@ -92,7 +99,7 @@ const COMMANDS: readonly ToolCommand[] = [
     settles: true,
   },
   { line: brokerConfigs, says: /^Dynamic configs for broker 1 are:\n$/ },
-  { line: logDirs, says: /moved-0/, normalise: folders },
+  { line: logDirs, says: /moved-0/, normalise: normalizeLogDirs },
   { line: `${reassign} OWN/to-3.json --execute`, says: /LogDirNotFoundException/ },
   { line: `kafka-get-offsets --topic ${TOPIC}`, says: /^moved:0:6\n/ },
   {
@@ -100,7 +107,7 @@ const COMMANDS: readonly ToolCommand[] = [
       "--max-messages 6 --timeout-ms 20000",
     says: /^0{900000}\n1[\s\S]*\n5{900000}\n/,
   },
-  // A move that is under way when the brokers stop.
+  // This move is still in progress when the brokers stop.
   {
     line: `${reassign} OWN/to-0.json --execute --replica-alter-log-dirs-throttle 1`,
     says: /Successfully started moving/,
@@ -111,24 +118,28 @@ const COMMANDS: readonly ToolCommand[] = [
   },
 ];
 
-/** What a broker leaves that is killed between the two renames at the end of a move. */
+/**
+ * The directory that remains if a broker is killed between the two renames that complete a move.
+ */
 const FUTURE = "moved-0.00112233445566778899aabbccddeeff-future";
 
-/** Lets a broker go on with the move that the other one had begun. */
-async function moveOn(node: RunningNode, tools: KafkaTools): Promise<void> {
+/**
+ * Removes the throttle and waits for the broker to complete the move that the other broker started.
+ */
+async function completeMove(node: RunningNode, tools: KafkaTools): Promise<void> {
   const address = ["--bootstrap-server", node.bootstrap];
   const throttle = ["--delete-config", "replica.alter.log.dirs.io.max.bytes.per.second"];
   const broker = ["--alter", "--entity-type", "brokers", "--entity-name", "1"];
   await tools.mustRun("kafka-configs", [...address, ...broker, ...throttle]);
   const file = ["--reassignment-json-file", ownCommandFile(node.site, "to-0.json")];
-  await eventually("the move ends", async (say) => {
-    const told = await tools.mustRun("kafka-reassign-partitions", [
+  await eventually("the move completes", async (say) => {
+    const output = await tools.mustRun("kafka-reassign-partitions", [
       ...address,
       ...file,
       "--verify",
     ]);
-    say(told);
-    return told.includes("completed successfully") ? true : undefined;
+    say(output);
+    return output.includes("completed successfully") ? true : undefined;
   });
 }
 
@@ -137,10 +148,13 @@ async function requireLines(node: RunningNode, tools: KafkaTools): Promise<void>
   const until = ["--max-messages", "6", "--timeout-ms", "20000"];
   const address = ["--bootstrap-server", node.bootstrap];
   const read = await tools.mustRun("kafka-console-consumer", [...address, ...from, ...until]);
-  requireTrue(read === LINES, "not the lines that were written");
+  requireTrue(read === LINES, "the consumed lines differ from the produced lines");
 }
 
-/** Moves that one broker has begun are ended by the other, whose folder that is now. */
+/**
+ * Starts a broker on the other broker's log directories and checks that it completes the pending
+ * moves.
+ */
 async function exchangeMoves(
   site: NodeSite,
   start: (site: NodeSite) => Promise<RunningNode>,
@@ -148,7 +162,7 @@ async function exchangeMoves(
 ): Promise<void> {
   {
     await using node = await start(site);
-    await moveOn(node, tools);
+    await completeMove(node, tools);
     await requireLines(node, tools);
     await node.stop();
   }
@@ -183,11 +197,11 @@ export async function logDirTools(report: Report, tools: KafkaTools): Promise<vo
     DIRECTORIES,
   );
   await report.check(
-    "a move that the broker has begun is ended by Apache Kafka",
+    "Apache Kafka completes a move that the broker under test started",
     () => exchangeMoves(takhin.site, startKafka, tools),
   );
   await report.check(
-    "a move that Apache Kafka has begun is ended by the broker",
+    "the broker under test completes a move that Apache Kafka started",
     () => exchangeMoves(kafka.site, startSubject, tools),
   );
 }

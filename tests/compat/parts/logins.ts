@@ -1,6 +1,6 @@
 /**
- * `logins`: each client gets in by each way there is, writes records and reads them back; and again once the
- * node has a new certificate, without a restart.
+ * `authentication`: each client authenticates with each method, produces records and consumes them.
+ * The TLS methods run again after the node reloads its certificate without a restart.
  */
 import { systemClock } from "../../../lib/async/clock.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
@@ -24,8 +24,8 @@ const TOKEN = unsecuredToken({ sub: USER.user, exp: Date.now() / 1000 + DAY_S },
 
 const MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"] as const;
 
-const WAYS: Readonly<Record<string, ClientSecurity>> = Object.fromEntries([
-  ["a certificate", { protocol: "SSL" }],
+const METHODS: Readonly<Record<string, ClientSecurity>> = Object.fromEntries([
+  ["a client certificate", { protocol: "SSL" }],
   ...MECHANISMS.flatMap((mechanism) => {
     const login = { mechanism, ...USER, ...mechanism === "OAUTHBEARER" ? { password: TOKEN } : {} };
     return [
@@ -35,10 +35,10 @@ const WAYS: Readonly<Record<string, ClientSecurity>> = Object.fromEntries([
   }),
 ]);
 
-const WAYS_SMALL = 1;
+const METHODS_SMALL = 1;
 
-/** The type of resource that a node's configs have. */
-const BROKER = 4;
+/** The config resource type of a broker. */
+const BROKER_RESOURCE = 4;
 
 const PORTS = { SSL: freePort(), SASL_PLAINTEXT: freePort(), SASL_SSL: freePort() };
 const PROTOCOLS = Object.entries(PORTS);
@@ -54,7 +54,7 @@ function loginModules(listener: string): Record<string, string> {
   };
 }
 
-/** A node with a listener for each protocol. */
+/** Configures a listener for each security protocol. */
 function configs(certificate: string): Record<string, string> {
   const controller = `${HOST}:${freePort()}`;
   const listeners = PROTOCOLS.map(([name, port]) => `${name}://${HOST}:${port}`);
@@ -84,9 +84,9 @@ export async function logins(report: Report): Promise<void> {
   await Deno.copyFile(testdataPath("tls/server.pem"), certificate);
   const writers = installedWriters(report);
   await using node = await startTakhin(await makeSite(folder, configs(certificate)));
-  const checkAll = (way: string, when = "") => {
-    const security = WAYS[way];
-    const label = `by ${way}${when}`;
+  const checkAll = (method: string, when = "") => {
+    const security = METHODS[method];
+    const label = `with ${method}${when}`;
     const trip = { bootstrap: `${HOST}:${PORTS[security.protocol]}`, security, label, folder };
     return Promise.all(
       writers.map((writer) =>
@@ -94,15 +94,15 @@ export async function logins(report: Report): Promise<void> {
       ),
     );
   };
-  for (const way of report.some(Object.keys(WAYS), WAYS_SMALL)) await checkAll(way);
+  for (const method of report.some(Object.keys(METHODS), METHODS_SMALL)) await checkAll(method);
   await report.check(
-    "a new certificate is in use at once",
+    "a config change reloads the certificate",
     () => renewCertificate(certificate, PORTS.SASL_SSL, alterConfig),
   );
-  for (const [way, { protocol }] of report.isSmall ? [] : Object.entries(WAYS)) {
-    if (protocol !== "SASL_PLAINTEXT") await checkAll(way, " after that");
+  for (const [method, { protocol }] of report.isSmall ? [] : Object.entries(METHODS)) {
+    if (protocol !== "SASL_PLAINTEXT") await checkAll(method, " after the reload");
   }
-  await report.check("the broker stops in order", () => node.stop());
+  await report.check("the broker shuts down gracefully", () => node.stop());
 }
 
 async function alterConfig(): Promise<void> {
@@ -117,7 +117,7 @@ async function alterConfig(): Promise<void> {
     connect: secureConnect(Deno.connect, security, systemRandom),
   });
   const configs = [{ name: "message.max.bytes", configOperation: 0, value: "2000000" }];
-  const resources = [{ resourceType: BROKER, resourceName: "1", configs }];
+  const resources = [{ resourceType: BROKER_RESOURCE, resourceName: "1", configs }];
   await connection.request(IncrementalAlterConfigs, 1, { resources });
   connection.close();
 }

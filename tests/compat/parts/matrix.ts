@@ -1,6 +1,6 @@
 /**
- * `matrix`: five clients write the same records in every compression, and clients that did not
- * write them read them back.
+ * `matrix`: five clients produce the same records with every codec, and every consuming client
+ * reads them all.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { type Codec, CODECS, READERS, type Writer, WRITERS } from "../clients/mod.ts";
@@ -25,8 +25,8 @@ const RECORDS_SMALL = 10_000;
 const countOf = (report: Report) => report.isSmall ? RECORDS_SMALL : RECORDS;
 
 /**
- * librdkafka sends a batch as it is where compression does not make it smaller, which happens to
- * batches of a few small records. From so many records on it always does.
+ * librdkafka sends a batch uncompressed if compression does not shrink it, which happens with a few
+ * small records. Batches with at least this many records always shrink.
  */
 const COMPRESSIBLE_RECORDS_MIN = 10;
 
@@ -41,11 +41,11 @@ export async function matrix(report: Report, tools: KafkaTools): Promise<void> {
   for (const writer of written) {
     await readTopics(node, folder, writer, inputs.get(writer.name)!, report);
   }
-  await report.check("the broker stops in order", () => node.stop());
+  await report.check("the broker shuts down gracefully", () => node.stop());
   await checkCompression(site.data, tools, report);
 }
 
-/** Writes the file of each writer. Returns them by the writer's name. */
+/** Writes each writer's input file. Returns the paths by writer name. */
 async function writeInputs(folder: string, report: Report): Promise<Map<string, string>> {
   const lines = Array.from(generateRecords({ ...INPUT, count: countOf(report) }), lineOf);
   const common = joinPath(folder, "input");
@@ -55,10 +55,10 @@ async function writeInputs(folder: string, report: Report): Promise<Map<string, 
     inputs.set(name, common);
     if (limits === undefined) continue;
     report.note(`${name}: ${limits.because}`);
-    const own = joinPath(folder, `input-${name}`);
+    const clientPath = joinPath(folder, `input-${name}`);
     const adapted = lines.map((line) => lineOf(limits.adapt(recordOf(line))));
-    await Deno.writeTextFile(own, `${adapted.join("\n")}\n`);
-    inputs.set(name, own);
+    await Deno.writeTextFile(clientPath, `${adapted.join("\n")}\n`);
+    inputs.set(name, clientPath);
   }
   return inputs;
 }
@@ -90,7 +90,7 @@ async function writeTopics(
   return written;
 }
 
-/** Every reader reads every topic of a writer, all of them at once. */
+/** All readers concurrently consume every topic of a writer. */
 async function readTopics(
   node: RunningNode,
   folder: string,
@@ -100,7 +100,8 @@ async function readTopics(
 ): Promise<void> {
   const topics = CODECS.map((codec) => topicOf(writer, codec));
   const written = byPartition(linesOf(await Deno.readTextFile(input)));
-  // What the first reader saw of each topic, where the input does not say the timestamps.
+  // The first reader's records for each topic, to compare timestamps if the input does not specify
+  // them.
   const seen = new Map<string, string[]>();
   const compare = (topic: string, lines: string[]): string => {
     const found = byPartition(lines);
@@ -111,9 +112,9 @@ async function readTopics(
   };
   await Promise.all(READERS.map(async (reader) => {
     const unread = new Set(topics);
-    const own = await emptyFolder(joinPath(folder, reader.name));
+    const clientPath = await emptyFolder(joinPath(folder, reader.name));
     const readAll = async () => {
-      for await (const [topic, lines] of reader.read(node.bootstrap, topics, own)) {
+      for await (const [topic, lines] of reader.read(node.bootstrap, topics, clientPath)) {
         unread.delete(topic);
         await report.check(`${reader.name} reads ${topic}`, () => compare(topic, lines));
       }
@@ -122,11 +123,11 @@ async function readTopics(
     for (const topic of unread) {
       await report.check(`${reader.name} reads ${topic}`, () => Promise.reject(failure));
     }
-    await removeFolder(own);
+    await removeFolder(clientPath);
   }));
 }
 
-/** The codec that Kafka's DumpLogSegments finds in each batch is the one that was asked for. */
+/** Checks with DumpLogSegments that each batch uses the requested codec. */
 async function checkCompression(data: string, tools: KafkaTools, report: Report): Promise<void> {
   const logs = (await filesBelow(data)).filter((path) => path.endsWith(".log"));
   for (const writer of WRITERS) {
@@ -144,17 +145,19 @@ async function checkCompression(data: string, tools: KafkaTools, report: Report)
 function compressionOf(output: string, codec: Codec, expected: number): string {
   let records = 0;
   let batches = 0;
-  let plain = 0;
+  let uncompressed = 0;
   for (const [, count, found] of output.matchAll(/ count: (\d+) .* compresscodec: (\S+) /g)) {
     batches++;
     records += Number(count);
     if (found === codec) continue;
     requireTrue(
       found === "none" && Number(count) < COMPRESSIBLE_RECORDS_MIN,
-      `a batch has ${found}`,
+      `a batch has the codec ${found}`,
     );
-    plain++;
+    uncompressed++;
   }
   requireTrue(records === expected, `${records} records instead of ${expected}`);
-  return `${batches} batches${plain === 0 ? "" : `, ${plain} small ones as they came`}`;
+  return `${batches} batches${
+    uncompressed === 0 ? "" : `, ${uncompressed} small ones uncompressed`
+  }`;
 }

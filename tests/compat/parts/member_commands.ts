@@ -1,6 +1,6 @@
 /**
- * Commands about groups with members: while these hold their partitions, in all protocols and
- * states, and after they have left. Then what the coordinators have written of it all.
+ * Tool commands for groups with members: in every protocol and state while the members hold their
+ * partitions, and after they have left. Also compares the records that the coordinators wrote.
  */
 import { HELD_MS } from "./held_groups.ts";
 import { KAFKA_GROUPS, offsetsPartition } from "./group_commands.ts";
@@ -10,9 +10,9 @@ const classic = (strategy: string) =>
   `group.protocol=classic heartbeat.interval.ms=300 partition.assignment.strategy=org.apache.kafka.clients.consumer.${strategy}`;
 const modern = "group.protocol=consumer";
 
-/** Members as HoldingMembers.java takes them, by their groups. */
+/** The member arguments for HoldingMembers.java, by group. */
 const HOLDING: Readonly<Record<string, readonly string[]>> = {
-  // Classic, static: each member's share is known beforehand.
+  // Classic protocol with static members, so the assignment is deterministic.
   range: ["one", "two"].map((name) =>
     `trades,quotes 6 client.id=${name} group.instance.id=${name} ${classic("RangeAssignor")}`
   ),
@@ -25,7 +25,7 @@ const HOLDING: Readonly<Record<string, readonly string[]>> = {
     "group.remote.assignor=range"
   ),
   pattern: [`~trad.* 4 client.id=one ${modern}`],
-  // One that has been upgraded to the new protocol beside one that has not (KIP-848).
+  // One member has been upgraded to the consumer protocol and one has not (KIP-848).
   upgrading: [
     `trades 4 client.id=one ${classic("CooperativeStickyAssignor")}`,
     `trades 4 client.id=two ${modern}`,
@@ -40,10 +40,10 @@ const groups = "kafka-consumer-groups";
 const describe = `${groups} --describe --group`;
 const reset = `${groups} --reset-offsets --group`;
 
-/** All there is to see of a group. */
-function looksAt(group: string, state: string): ToolCommand[] {
+/** Returns every variant of `--describe` for a group. */
+function describeCommands(group: string, state: string): ToolCommand[] {
   const row = new RegExp(`^${group} `, "m");
-  const looks = ["", " --offsets --verbose", " --members", " --members --verbose"];
+  const variants = ["", " --offsets --verbose", " --members", " --members --verbose"];
   return [
     {
       line: `${describe} ${group} --state`,
@@ -51,7 +51,7 @@ function looksAt(group: string, state: string): ToolCommand[] {
       settles: true,
     },
     { line: `${describe} ${group} --state --verbose`, says: row },
-    ...looks.map((options) => ({
+    ...variants.map((options) => ({
       line: `${describe} ${group}${options}`,
       says: state === "Stable" ? row : /is rebalancing/,
       normalise: sorted,
@@ -83,7 +83,7 @@ const LISTS: readonly ToolCommand[] = [
   { line: `${groups} --delete --group workers`, says: /GroupNotEmptyException/ },
 ];
 
-const REFUSALS: readonly ToolCommand[] = ["range", "uniform"].flatMap((group) => [
+const REJECTED_COMMANDS: readonly ToolCommand[] = ["range", "uniform"].flatMap((group) => [
   {
     line: `${reset} ${group} --to-earliest --topic trades --execute`,
     says: /can only be reset if .* but the current state is Stable/,
@@ -105,45 +105,45 @@ const REFUSALS: readonly ToolCommand[] = ["range", "uniform"].flatMap((group) =>
   },
 ]);
 
-/** A line for each record of the offsets topic that DumpLogSegments prints. */
+/** Returns one line for each `__consumer_offsets` record in the output of DumpLogSegments. */
 function recordLines(output: string): string[] {
-  const form = /^\| .* keySize: (\d+) valueSize: (-?\d+) .* key: (\{.*\}) payload: (.*)$/gm;
-  return [...output.matchAll(form)].map(([, keySize, valueSize, key, value]) =>
+  const pattern = /^\| .* keySize: (\d+) valueSize: (-?\d+) .* key: (\{.*\}) payload: (.*)$/gm;
+  return [...output.matchAll(pattern)].map(([, keySize, valueSize, key, value]) =>
     `{"key":${key},"value":${
       value === "<DELETE>" ? null : value
     },"sizes":[${keySize},${valueSize}]}`
   );
 }
 
-/** The last record of each key: what compaction would leave. */
+/** Keeps the last record of each key, as compaction would. */
 function lastRecordLines(output: string): string {
   const keyOf = (line: string) => line.slice(0, line.indexOf(`,"value":`));
   return [...new Map(recordLines(output).map((line) => [keyOf(line), line])).values()].join("\n");
 }
 
-/** Members and topics come in the order of hash maps, by ids that are random. */
-const inOrder = (_: string, value: unknown) =>
+/** Sorts members and topics, which are in the hash map order of random IDs. */
+const sortArrays = (_: string, value: unknown) =>
   Array.isArray(value) && value.every((each) => typeof each === "object")
-    ? value.map((each) => JSON.stringify(each, inOrder)).sort()
+    ? value.map((each) => JSON.stringify(each, sortArrays)).sort()
     : value;
 
-/** Replaces times, hashes of what has random ids, and offsets in the metadata log. */
-const recordForm = (output: string) =>
+/** Masks timestamps, hashes of random IDs, and metadata log offsets. */
+const normalizeRecords = (output: string) =>
   output.split("\n").map((line) => {
     if (!line.startsWith("{")) return line;
-    const ownReplaced = line.replace(/("version":)\d+(?=,"timestamp":)/g, '$1"(offset)"')
+    const masked = line.replace(/("version":)\d+(?=,"timestamp":)/g, '$1"(offset)"')
       .replace(/("\w*[tT]imestamp":)\d{13}/g, '$1"(time)"')
       .replace(/("metadataHash":)-?\d+/g, '$1"(hash)"');
-    return JSON.stringify(JSON.parse(ownReplaced), inOrder);
+    return JSON.stringify(JSON.parse(masked), sortArrays);
   }).join("\n");
 
-const sortedRecordForm = (output: string) => sorted(recordForm(output));
+const normalizeAndSortRecords = (output: string) => sorted(normalizeRecords(output));
 
 const offsetsFile = (partition: number | "*") =>
   `DATA/__consumer_offsets-${partition}/00000000000000000000.log`;
 const dump = "kafka-dump-log --offsets-decoder --files";
 
-/** A line for each of the objects that a formatter prints one behind the other. */
+/** Puts each object on a separate line, because the formatters print no delimiter. */
 const objects = (output: string) => output.replaceAll("}{", "}\n{");
 
 function formatted(formatter: string, group: string): ToolCommand {
@@ -153,7 +153,7 @@ function formatted(formatter: string, group: string): ToolCommand {
     } --offset earliest --timeout-ms 2000 --formatter org.apache.kafka.tools.consumer.${formatter}`,
     says: new RegExp(`"group":"${group}"`),
     select: objects,
-    normalise: recordForm,
+    normalise: normalizeRecords,
   };
 }
 
@@ -162,19 +162,19 @@ const WRITTEN: readonly ToolCommand[] = [
     line: `${dump} ${offsetsFile(offsetsPartition("audit"))}`,
     says: /"group":"audit"/,
     select: (output) => recordLines(output).join("\n"),
-    normalise: recordForm,
+    normalise: normalizeRecords,
   },
   {
     line: `${dump} ${offsetsFile("*")}`,
     says: /"groupId":"uniform"/,
     select: lastRecordLines,
-    normalise: sortedRecordForm,
+    normalise: normalizeAndSortRecords,
   },
   formatted("OffsetsMessageFormatter", "range"),
   formatted("GroupMetadataMessageFormatter", "range"),
 ];
 
-/** Before members come. */
+/** Runs before the members join. */
 export const MEMBER_CONFIGS: readonly ToolCommand[] = [
   {
     line: "kafka-configs --entity-type groups --entity-name assigning --alter " +
@@ -187,20 +187,20 @@ export const MEMBER_CONFIGS: readonly ToolCommand[] = [
   },
 ];
 
-/** While the members hold their partitions. */
+/** Runs while the members hold their partitions. */
 export const MEMBER_COMMANDS: readonly ToolCommand[] = [
-  ...looksAt("assigning", "Assigning"),
-  ...looksAt("reconciling", "Reconciling"),
-  ...looksAt("rebalancing", "PreparingRebalance"),
-  ...looksAt("completing", "CompletingRebalance"),
+  ...describeCommands("assigning", "Assigning"),
+  ...describeCommands("reconciling", "Reconciling"),
+  ...describeCommands("rebalancing", "PreparingRebalance"),
+  ...describeCommands("completing", "CompletingRebalance"),
   ...LISTS,
-  ...Object.keys(HOLDING).flatMap((group) => looksAt(group, "Stable")),
+  ...Object.keys(HOLDING).flatMap((group) => describeCommands(group, "Stable")),
   ...KAFKA_GROUPS,
-  ...REFUSALS,
+  ...REJECTED_COMMANDS,
   ...WRITTEN,
 ];
 
-/** After the members have left. */
+/** Runs after the members have left. */
 export const EMPTIED_COMMANDS: readonly ToolCommand[] = [
   { line: `${groups} --list --state --type`, says: /^range +\w+ +Empty/m, normalise: sorted },
   { line: `${groups} --describe --all-groups`, says: /^uniform +trades/m, normalise: sorted },
@@ -219,6 +219,6 @@ export const EMPTIED_COMMANDS: readonly ToolCommand[] = [
     line: `${dump} ${offsetsFile("*")}`,
     says: /"groupId":"uniform"/,
     select: lastRecordLines,
-    normalise: sortedRecordForm,
+    normalise: normalizeAndSortRecords,
   },
 ];

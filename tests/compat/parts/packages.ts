@@ -1,16 +1,16 @@
 /**
- * `packages`: Takhin as the npm package and as one file, in an empty folder of a user with an empty home.
- * What the documentation shows is run, and the whole-system tests on each form.
+ * `packages`: tests the npm package and the single-file bundle in an empty directory with an empty
+ * home directory. Runs the documentation's examples, and the system tests on each distribution.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { dataFolder, emptyFolder, PROJECT } from "../paths.ts";
 import { mustDownload, mustRun } from "../processes.ts";
 import type { Report } from "../report.ts";
 
-/** They restart nodes and need the workers, which are modules of their own in a bundle. */
+/** These tests restart nodes and use the workers, which are separate modules in a bundle. */
 export const SYSTEM_TESTS = ["stop", "crash", "compaction", "cli", "damage", "kafkajs", "nodes"];
 
-/** The JavaScript examples of a page that are tests, as its readers copy them, by the names of their files. */
+/** Returns the JavaScript examples on a page that are test files, with their file names. */
 async function testsOf(page: string): Promise<[file: string, source: string][]> {
   const text = await Deno.readTextFile(joinPath(PROJECT, page));
   const examples = text.split("```js\n").slice(1).map((part) => part.split("```")[0]);
@@ -20,7 +20,7 @@ async function testsOf(page: string): Promise<[file: string, source: string][]> 
   });
 }
 
-/** Runs a command in a folder, as a user with a home of its own. */
+/** Builds a command that runs in a directory with a separate home directory. */
 function asUser(home: string, folder: string, command: string) {
   const env = {
     HOME: home,
@@ -33,7 +33,7 @@ function asUser(home: string, folder: string, command: string) {
 export async function packages(report: Report): Promise<void> {
   const home = await emptyFolder(dataFolder("packages-home"));
   const project = await emptyFolder(dataFolder("packages-project"));
-  const oneFile = joinPath(home, "takhin");
+  const bundle = joinPath(home, "takhin");
   const install = (what: string) => {
     const { command, options } = asUser(home, project, `npm install --no-audit --no-fund ${what}`);
     return mustDownload(command, options);
@@ -49,25 +49,24 @@ export async function packages(report: Report): Promise<void> {
     ) => /(\d+ passed)/.exec(output)?.[1]);
   };
   await report.checkInOrder({
-    "the package is installed from a git URL": async () => {
+    "the package installs from a git URL": async () => {
       await Deno.writeTextFile(joinPath(project, "package.json"), '{"type":"module"}');
       await install(`kafkajs@2 'git+file://${PROJECT}'`);
     },
-    "npx runs it": async () => (await runIn(project, "npx takhin version")).trim(),
-    "tests in Node have a broker or a cluster of their own, as the documentation shows":
-      async () => {
-        for (const [file, source] of await testsOf("docs/start/testing.md")) {
-          await Deno.writeTextFile(joinPath(project, file), source);
-        }
-        await runIn(project, "node --test");
-      },
-    "the whole-system tests pass with the package": systemTests(
+    "npx runs the package": async () => (await runIn(project, "npx takhin version")).trim(),
+    "the documented Node.js tests start a broker and a cluster": async () => {
+      for (const [file, source] of await testsOf("docs/start/testing.md")) {
+        await Deno.writeTextFile(joinPath(project, file), source);
+      }
+      await runIn(project, "node --test");
+    },
+    "the system tests pass with the package": systemTests(
       joinPath(project, "node_modules/.bin/takhin"),
     ),
-    "one file is made": async () => {
-      const output = await runIn(PROJECT, `deno task bundle --output '${oneFile}'`);
+    "the single-file bundle is built": async () => {
+      const output = await runIn(PROJECT, `deno task bundle --output '${bundle}'`);
       return output.trim();
     },
-    "the whole-system tests pass with the one file": systemTests(oneFile),
+    "the system tests pass with the bundle": systemTests(bundle),
   });
 }

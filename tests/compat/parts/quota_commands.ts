@@ -1,4 +1,4 @@
-/** Quotas, as `tools` has Kafka's own tool set, show and remove them. */
+/** The kafka-configs commands with which `tools` sets, describes and removes quotas. */
 import { sorted, type ToolCommand } from "./tool_pair.ts";
 
 const users = "kafka-configs --entity-type users";
@@ -6,7 +6,7 @@ const clients = "kafka-configs --entity-type clients";
 const ips = "kafka-configs --entity-type ips";
 const both = `${users} --entity-name alice --entity-type clients --entity-name billing`;
 
-/** A quota is told with its values in the order of a hash map. */
+/** A quota's values are printed in hash map order. */
 const sortedValues = (output: string) =>
   sorted(output.split("\n").map((line) => sorted(line.replaceAll(/ are |, /g, "\n"))).join("\n"));
 

@@ -1,4 +1,7 @@
-/** `registry`: serializers of several clients share schemas by a node's registry, and read each other's data. */
+/**
+ * `registry`: several clients' serializers share schemas through a node's registry and read each
+ * other's data.
+ */
 import { produceBatch, RECORD_TIME_MS } from "../../support/wire_records.ts";
 import { createTopic, TestBroker } from "../../support/test_broker.ts";
 import { errorName } from "../../../protocol/errors.ts";
@@ -17,7 +20,7 @@ type Type = typeof TYPES[number];
 
 const KAFKAJS = [Deno.execPath(), "run", "--no-config", "--no-lock", "--allow-all"];
 
-/** Data of one schema type, as a client wrote it. */
+/** A client's hex-encoded payload for each schema type. */
 type Payloads = ReadonlyMap<Type, string>;
 
 export async function registry(report: Report): Promise<void> {
@@ -34,7 +37,7 @@ export async function registry(report: Report): Promise<void> {
     ]);
   const python = [PYTHON, ownFile("clients/registry_client.py")];
   const kafkajs = [...KAFKAJS, ownFile("clients/registry_client.ts")];
-  /** What a client writes of all types. */
+  /** Returns the client's payloads for all schema types. */
   const written = async (program: readonly string[]): Promise<Payloads> => {
     const lines = new TextDecoder().decode(await run(program, "encode", new Map())).trim();
     return new Map(lines.split("\n").map((line) => line.split("=") as [Type, string]));
@@ -57,7 +60,7 @@ export async function registry(report: Report): Promise<void> {
     });
   }
   await report.check(
-    "topics that ask for schemas take what was written for them only",
+    "topics with schema validation accept only records with their own schemas",
     async () => {
       const client = await node.connect();
       const configs = { "confluent.value.schema.validation": "true" };
@@ -79,7 +82,7 @@ export async function registry(report: Report): Promise<void> {
   );
   await report.check("@kafkajs/confluent-schema-registry reads what Python wrote", async () => {
     const payloads = new Map(payloadsBy.get("Python")!);
-    // It takes Protobuf's data for a message without its place, which Python writes.
+    // This client does not expect the Protobuf message indexes that Python writes.
     payloads.delete("PROTOBUF");
     await run(kafkajs, "decode", payloads);
   });

@@ -1,7 +1,7 @@
 /**
- * `snapshots`: the metadata of one cluster goes back and forth between both brokers, each of which
- * takes snapshots and deletes the log before them. What only Kafka knows, such as ACLs, SCRAM
- * credentials and quotas, must come back to it through snapshots of this broker.
+ * `metadata_snapshots`: both brokers alternate on one cluster's metadata log, and each takes
+ * snapshots and deletes the log before them. The ACLs, SCRAM credentials and quotas that Kafka
+ * wrote must survive Takhin's snapshots.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { eventually } from "../eventually.ts";
@@ -18,7 +18,7 @@ import { dataFolder, emptyFolder, filesBelow } from "../paths.ts";
 import { mustRun } from "../processes.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 
-/** Some changes are enough for a snapshot, and two of these for the older one to go. */
+/** A few changes trigger a snapshot, and a second snapshot lets the first be deleted. */
 const CONFIG = {
   "metadata.log.max.record.bytes.between.snapshots": "2000",
   "metadata.max.retention.bytes": "2000",
@@ -26,22 +26,22 @@ const CONFIG = {
   "internal.metadata.delete.delay.millis": "0",
 };
 
-/** Takhin has no authorizer yet. */
+/** Only Kafka runs with an authorizer, which it needs to create and list the ACLs. */
 const KAFKA_CONFIG = [
   "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
   "super.users=User:ANONYMOUS",
   "",
 ].join("\n");
 
-/** Kafka looks each minute for what it may delete, this broker also after a snapshot. */
+/** Kafka checks for deletable files once a minute. Takhin also checks after each snapshot. */
 const CLEANED_TIMEOUT_MS = 150_000;
 
-/** How often it is looked whether it has, in milliseconds. */
-const CLEANER_LOOK_MS = 500;
+/** Interval for polling whether the old files have been deleted. */
+const CLEANER_POLL_MS = 500;
 
 const USER = ["--entity-type", "users", "--entity-name", "alice"];
 
-/** What Kafka is told that Takhin only keeps. */
+/** Metadata that is created through Kafka and that Takhin must preserve. */
 const ACCESS_COMMANDS = [
   ["kafka-acls", "--add", "--allow-principal", "User:alice", "--operation", "read", "--topic", "*"],
   [
@@ -72,7 +72,7 @@ const ACCESS_COMMANDS = [
   ],
 ] as const;
 
-/** The types of the records that these come to. */
+/** The record types that these commands produce. */
 const ACCESS_RECORDS = [
   "ACCESS_CONTROL_ENTRY_RECORD",
   "USER_SCRAM_CREDENTIAL_RECORD",
@@ -94,7 +94,10 @@ class Cluster {
     return new Cluster(site, { ...site, config }, tools);
   }
 
-  /** Runs something with one of the brokers on the cluster's folder, and stops it in order. */
+  /**
+   * Calls `run` with a broker that runs on the cluster's log directory, then shuts it down
+   * gracefully.
+   */
   private async with(
     node: RunningNode,
     run: (node: RunningNode) => Promise<void>,
@@ -120,7 +123,7 @@ class Cluster {
     ]);
   }
 
-  /** Makes topics, deletes every other of them, and gives the others a config. */
+  /** Creates topics, deletes every second one, and sets a config on the rest. */
   async changeTopics(node: RunningNode, prefix: string): Promise<void> {
     const names = Array.from({ length: 4 }, (_, i) => `${prefix}-${i}`);
     for (const topic of names) {
@@ -142,20 +145,20 @@ class Cluster {
     }
   }
 
-  /** What both brokers tell of the topics. */
+  /** Describes the topics. Works with both brokers. */
   async showTopics(node: RunningNode): Promise<string> {
     const topics = await this.tool(node, ["kafka-topics", "--describe"]);
     return topics.split("\n").sort().join("\n");
   }
 
-  /** What Kafka tells of the rest. */
+  /** Describes the ACLs, credentials and quotas. Works only with Kafka. */
   async showAccess(node: RunningNode): Promise<string> {
     const outputs = [
       await this.tool(node, ["kafka-acls", "--list"]),
       await this.tool(node, ["kafka-configs", "--describe", "--entity-type", "users"]),
       await this.tool(node, ["kafka-configs", "--describe", "--entity-type", "clients"]),
     ];
-    // Both lines and the credentials within one come in the order of a hash map.
+    // The lines, and the credentials within a line, are in hash map order.
     return outputs.join("").split(/\n|, | are /).sort().join("\n");
   }
 
@@ -165,8 +168,8 @@ class Cluster {
   }
 
   /**
-   * Changes topics until there is a new snapshot and, unless the old ones may stay, nothing is left
-   * of what was there before.
+   * Changes topics until there is a new snapshot and, unless `mayStay` is set, the earlier
+   * snapshots and the first segment are deleted.
    */
   async replaceAll(node: RunningNode, prefix: string, mayStay = false): Promise<void> {
     const before = await this.metadataFiles(".checkpoint");
@@ -183,12 +186,13 @@ class Cluster {
       const isReplaced = isTaken && !found.some((path) => before.includes(path)) &&
         !first.endsWith(`/${"0".repeat(20)}.log`);
       if (isReplaced || (isTaken && mayStay)) return true;
-      // Then only Kafka's cleaner is waited for; it needs a second snapshot to delete the first.
-      if (isTaken) await new Promise((resolve) => setTimeout(resolve, CLEANER_LOOK_MS));
+      // Only the deletion is still pending. Kafka needs a second snapshot before it deletes the
+      // first.
+      if (isTaken) await new Promise((resolve) => setTimeout(resolve, CLEANER_POLL_MS));
     }, CLEANED_TIMEOUT_MS);
   }
 
-  /** The types of the records in the newest snapshot, as Kafka's tool decodes them. */
+  /** Returns the record types in the newest snapshot, as decoded by kafka-dump-log. */
   async snapshotTypes(): Promise<string[]> {
     const newest = (await this.metadataFiles(".checkpoint")).at(-1)!;
     const output = await this.tools.mustRun("kafka-dump-log", [
@@ -207,19 +211,21 @@ class Cluster {
       ...await this.metadataFiles(".checkpoint"),
     ];
     const command = [...await takhinCommand(), "dump-log", "--records", ...files];
-    const shown = new TextDecoder().decode(await mustRun(command));
-    requireTrue(shown.includes("control: SNAPSHOT_HEADER"), "no snapshot is shown");
+    const output = new TextDecoder().decode(await mustRun(command));
+    requireTrue(output.includes("control: SNAPSHOT_HEADER"), "the output has no snapshot header");
     return `${files.length} files`;
   }
 }
 
 export async function snapshots(report: Report, tools: KafkaTools): Promise<void> {
   const cluster = await Cluster.make(tools);
-  if (report.isSmall) report.notRun("Apache Kafka deletes what lies before its snapshots");
+  if (report.isSmall) {
+    report.notRun("waiting for Apache Kafka to delete the log before its snapshots");
+  }
   let topics = "";
   let access = "";
   await report.checkInOrder({
-    "Apache Kafka writes all kinds of metadata, and goes on from its own snapshots": () =>
+    "Apache Kafka writes all kinds of metadata and takes snapshots": () =>
       cluster.withKafka(async (node) => {
         for (const command of ACCESS_COMMANDS) await cluster.tool(node, command);
         await cluster.replaceAll(node, "kafka", report.isSmall);
@@ -227,23 +233,25 @@ export async function snapshots(report: Report, tools: KafkaTools): Promise<void
         access = await cluster.showAccess(node);
         requireTrue(access.includes("SCRAM-SHA-512") && access.includes("User:bob"), access);
       }),
-    "Takhin begins from them, and puts its own in their place": () =>
+    "Takhin starts from Kafka's snapshots and replaces them": () =>
       cluster.withTakhin(async (node) => {
         requireSame(await cluster.showTopics(node), topics, "topics");
         await cluster.replaceAll(node, "takhin");
         topics = await cluster.showTopics(node);
       }),
-    "Kafka's tool reads its snapshots, and all that it only keeps is in them": async () => {
+    "kafka-dump-log finds the ACLs, credentials and quotas in Takhin's snapshot": async () => {
       const types = await cluster.snapshotTypes();
-      for (const type of ACCESS_RECORDS) requireTrue(types.includes(type), `no ${type} in it`);
+      for (const type of ACCESS_RECORDS) {
+        requireTrue(types.includes(type), `the snapshot has no ${type}`);
+      }
       return `${types.length} records`;
     },
-    "takhin dump-log reads them": () => cluster.requireDumped(),
-    "Takhin begins from its own": () =>
+    "takhin dump-log reads the snapshots": () => cluster.requireDumped(),
+    "Takhin starts from its own snapshots": () =>
       cluster.withTakhin(async (node) => {
         requireSame(await cluster.showTopics(node), topics, "topics");
       }),
-    "Apache Kafka begins from them, and knows everything as before": () =>
+    "Apache Kafka starts from Takhin's snapshots with all metadata intact": () =>
       cluster.withKafka(async (node) => {
         requireSame(await cluster.showTopics(node), topics, "topics");
         requireSame(await cluster.showAccess(node), access, "ACLs, credentials and quotas");

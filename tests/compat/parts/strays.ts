@@ -1,7 +1,7 @@
 /**
- * `strays`: folders that lie in `log.dirs` and belong to no partition of the node, or to one that has
- * another folder as well. Apache Kafka and Takhin start on copies of the same folders, and must do the same
- * with them.
+ * `stray_logs`: directories in `log.dirs` that belong to none of the node's partitions, or that
+ * duplicate a partition's directory. Apache Kafka and Takhin start on copies and must handle them
+ * the same way.
  */
 import { ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { Producer } from "../../../client/producer/producer.ts";
@@ -15,7 +15,7 @@ import { copyFolder, dataFolder, emptyFolder } from "../paths.ts";
 import { messageOf } from "../processes.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 
-/** How long folders `-delete` stay after the start, in milliseconds. */
+/** How long `-delete` directories remain after startup. */
 const DELETE_DELAY_MS = 500;
 
 const CONFIG = {
@@ -25,65 +25,81 @@ const CONFIG = {
 
 const TOPICS = ["whole", "nameless", "foreign"];
 const ID = "0123456789abcdef0123456789abcdef";
-const FOREIGN = "version: 0\ntopic_id: 5L6g3nShT-eMCtK--X86sw";
+const UNKNOWN_TOPIC_METADATA = "version: 0\ntopic_id: 5L6g3nShT-eMCtK--X86sw";
 
-const copyPartition = async (on: Copy, to: string, directory = 0) => {
-  const target = joinPath(on.logDirs[directory], to);
-  await copyFolder(on.find("whole-0"), target);
+const copyPartition = async (copy: Copy, to: string, logDirIndex = 0) => {
+  const target = joinPath(copy.logDirs[logDirIndex], to);
+  await copyFolder(copy.find("whole-0"), target);
   return target;
 };
 
-/** The directory that `whole-0` does not lie in. */
-const otherDirectory = (on: Copy) => on.find("whole-0").startsWith(`${on.logDirs[0]}/`) ? 1 : 0;
+/** Returns the index of the log directory that does not contain `whole-0`. */
+const otherDirectory = (copy: Copy) =>
+  copy.find("whole-0").startsWith(`${copy.logDirs[0]}/`) ? 1 : 0;
 
-/** By name, what is done to the folders before the start. */
-const MANY: Readonly<Record<string, (on: Copy) => Promise<unknown>>> = {
-  "a topic that there is not": async (on) => {
-    const folder = await copyPartition(on, "nobody-0");
-    await Deno.writeTextFile(joinPath(folder, "partition.metadata"), FOREIGN);
+/** The changes to apply before startup, by description. */
+const CHANGES: Readonly<Record<string, (copy: Copy) => Promise<unknown>>> = {
+  "an unknown topic": async (copy) => {
+    const folder = await copyPartition(copy, "nobody-0");
+    await Deno.writeTextFile(joinPath(folder, "partition.metadata"), UNKNOWN_TOPIC_METADATA);
   },
-  "a partition that there is not": (on) => copyPartition(on, "whole-7"),
-  "no partition.metadata": (on) =>
-    Deno.remove(joinPath(on.find("nameless-0"), "partition.metadata")),
-  "another topic's id": (on) =>
-    Deno.writeTextFile(joinPath(on.find("foreign-0"), "partition.metadata"), FOREIGN),
-  "one more of the same name, of another topic": async (on) => {
-    const folder = await copyPartition(on, "whole-0", otherDirectory(on));
-    await Deno.writeTextFile(joinPath(folder, "partition.metadata"), FOREIGN);
+  "an unknown partition": (copy) => copyPartition(copy, "whole-7"),
+  "no partition.metadata": (copy) =>
+    Deno.remove(joinPath(copy.find("nameless-0"), "partition.metadata")),
+  "a mismatched topic ID": (copy) =>
+    Deno.writeTextFile(
+      joinPath(copy.find("foreign-0"), "partition.metadata"),
+      UNKNOWN_TOPIC_METADATA,
+    ),
+  "a duplicate name with another topic ID": async (copy) => {
+    const folder = await copyPartition(copy, "whole-0", otherDirectory(copy));
+    await Deno.writeTextFile(joinPath(folder, "partition.metadata"), UNKNOWN_TOPIC_METADATA);
   },
-  "on the way to deletion": (on) => copyPartition(on, `gone-0.${ID}-delete`),
-  "put aside before": (on) => copyPartition(on, `old-0.${ID}-stray`),
+  "a directory pending deletion": (copy) => copyPartition(copy, `gone-0.${ID}-delete`),
+  "an existing stray directory": (copy) => copyPartition(copy, `old-0.${ID}-stray`),
 };
 
 export async function strays(report: Report): Promise<void> {
   const folder = await emptyFolder(dataFolder("strays"));
-  const whole = joinPath(folder, "whole");
-  const made = await report.check("a folder with some topics", () => makeFolder(whole));
-  if (!made) return;
-  await report.check(`both do the same with ${Object.keys(MANY).join(", with ")}`, async () => {
-    const change = async (on: Copy) => {
-      for (const change of Object.values(MANY)) await change(on);
+  const intact = joinPath(folder, "whole");
+  const created = await report.check(
+    "log directories with test topics are created",
+    () => createTestData(intact),
+  );
+  if (!created) return;
+  await report.check(`both brokers agree on ${Object.keys(CHANGES).join(", ")}`, async () => {
+    const change = async (copy: Copy) => {
+      for (const change of Object.values(CHANGES)) await change(copy);
     };
-    const from = { config: CONFIG, from: whole, change, look };
+    const from = { config: CONFIG, from: intact, change, look: inspect };
     const theirs = await openChanged({ start: startKafka, to: joinPath(folder, "kafka"), ...from });
     const ours = await openChanged({ start: startTakhin, to: joinPath(folder, "takhin"), ...from });
-    requireSame(ours, theirs, "folders and topics");
-    const kept = theirs.match(/-stray /g) ?? [];
-    requireTrue(kept.length === 6 && !theirs.includes("-delete"), theirs);
-    return `${kept.length} put aside`;
+    requireSame(ours, theirs, "directories and topics");
+    const strayDirectories = theirs.match(/-stray /g) ?? [];
+    requireTrue(strayDirectories.length === 6 && !theirs.includes("-delete"), theirs);
+    return `${strayDirectories.length} stray directories`;
   });
-  await report.check("of a partition in two directories Kafka refuses both", async () => {
-    const change = (on: Copy) => copyPartition(on, "whole-0", otherDirectory(on));
-    const from = { config: CONFIG, from: whole, to: joinPath(folder, "twice"), change, look };
+  await report.check("Kafka fails to start if a partition is in two log directories", async () => {
+    const change = (copy: Copy) => copyPartition(copy, "whole-0", otherDirectory(copy));
+    const from = {
+      config: CONFIG,
+      from: intact,
+      to: joinPath(folder, "twice"),
+      change,
+      look: inspect,
+    };
     const failure = await openChanged({ start: startKafka, ...from }).then(() => null, messageOf);
-    requireTrue(failure?.includes("ended with") === true, `it starts: ${failure}`);
+    requireTrue(
+      failure?.includes("exited with") === true,
+      `expected Kafka to exit, got: ${failure}`,
+    );
     const ours = await openChanged({ start: startTakhin, ...from });
     requireTrue(ours.match(/-stray /g)?.length === 1, ours);
-    return "Takhin keeps one aside";
+    return "Takhin renames one copy as a stray log";
   });
 }
 
-async function makeFolder(folder: string): Promise<void> {
+async function createTestData(folder: string): Promise<void> {
   await using node = await startTakhin(await siteOf(folder, CONFIG));
   const client = new ClusterClient({ bootstrapServers: node.bootstrap, clientId: "strays" });
   const { topics } = await client.ask(CreateTopics, {
@@ -102,18 +118,18 @@ async function makeFolder(folder: string): Promise<void> {
   await node.stop();
 }
 
-/** What the folders hold once nothing is on its way to deletion, and what clients see. */
-async function look(client: ClusterClient, { logDirs }: Copy): Promise<string> {
-  await eventually("folders on their way to deletion are gone", () => {
-    const isGone = !listing(logDirs).some((line) => line.includes("-delete"));
-    return Promise.resolve(isGone ? true : undefined);
+/** Waits for pending deletions, then describes the directories and the client-visible state. */
+async function inspect(client: ClusterClient, { logDirs }: Copy): Promise<string> {
+  await eventually("the -delete directories are removed", () => {
+    const isDeleted = !listing(logDirs).some((line) => line.includes("-delete"));
+    return Promise.resolve(isDeleted ? true : undefined);
   });
-  // A partition that begins anew may do so in either directory.
-  const shown = (await showFolder(client)).replace(/ lies in .*/g, "");
-  return [...listing(logDirs), shown].join("\n");
+  // A recreated partition may be placed in either log directory.
+  const state = (await showFolder(client)).replace(/ is stored in .*/g, "");
+  return [...listing(logDirs), state].join("\n");
 }
 
-/** The folders in all directories with what their logs hold, random ids left out. */
+/** Lists the partition directories with their segment sizes, masking random IDs. */
 function listing(logDirs: readonly string[]): string[] {
   const names = logDirs.flatMap((logDir) =>
     systemFiles.list(logDir).filter(({ isDirectory }) => isDirectory).map(({ name }) => {

@@ -1,8 +1,8 @@
 /**
- * `streams`: a stateful word count with Kafka Streams and the classic group protocol. The application
- * and the broker are stopped in order in the middle of the work and started again; a second instance
- * joins and leaves. What is counted in the end is what the input holds, and no word was ever counted
- * twice or forgotten in between: the counts of each only grow.
+ * `streams`: a stateful word count with Kafka Streams and the classic group protocol. The
+ * application and the broker are gracefully restarted during processing, and a second instance
+ * joins and leaves. The final counts must match the input, and each word's count must strictly
+ * increase, so no update is duplicated or lost.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
@@ -23,17 +23,17 @@ const SETTINGS = {
   "commit.interval.ms": "100",
   "heartbeat.interval.ms": "500",
   "repartition.purge.interval.ms": "1000",
-  // A new instance gets tasks at once, not only when it has restored them as standby.
+  // Assign tasks to a new instance immediately, without warming them up as standbys.
   "acceptable.recovery.lag": "1000000",
 };
 
-/** Tasks of both halves of the topology, on either side of the repartition topic. */
+/** The tasks of both subtopologies, before and after the repartition topic. */
 const ALL_TASKS = new RegExp(`^RUNNING with tasks( [01]_\\d){${2 * PARTITIONS}}$`);
 const SOME_TASKS = new RegExp(`^RUNNING with tasks( [01]_\\d){1,${2 * PARTITIONS - 1}}$`);
 
 export async function streams(report: Report, tools: KafkaTools): Promise<void> {
-  const halves = { "at least once": streamsAtLeastOnce, "exactly once": streamsExactlyOnce };
-  for (const [, run] of report.some(Object.entries(halves), 1, ([name]) => name)) {
+  const guarantees = { "at least once": streamsAtLeastOnce, "exactly once": streamsExactlyOnce };
+  for (const [, run] of report.some(Object.entries(guarantees), 1, ([name]) => name)) {
     await run(report, tools);
   }
 }
@@ -51,14 +51,14 @@ async function streamsAtLeastOnce(report: Report, tools: KafkaTools): Promise<vo
   await using second = new Instance("second", folder, broker, SETTINGS);
 
   await report.checkInOrder({
-    "an instance counts words over its own topics": async () => {
+    "an instance creates its internal topics and counts words": async () => {
       await first.start("remain");
       await first.says(ALL_TASKS);
       await input.write();
       await input.counted();
       return await requireTopics(broker, tools);
     },
-    "it counts on after a restart, its member remaining in the group": async () => {
+    "counting resumes after a restart without leaving the group": async () => {
       const detail = await input.writeAndLeaveUndone();
       await first.stop();
       await first.start("leave");
@@ -66,7 +66,7 @@ async function streamsAtLeastOnce(report: Report, tools: KafkaTools): Promise<vo
       await input.counted();
       return `stopped ${detail}`;
     },
-    "it counts on with the store restored from its changelog": async () => {
+    "counting resumes after the store is restored from its changelog": async () => {
       await first.stop();
       await first.forget();
       await input.write();
@@ -74,7 +74,7 @@ async function streamsAtLeastOnce(report: Report, tools: KafkaTools): Promise<vo
       await first.says(ALL_TASKS);
       await input.counted();
     },
-    "a second instance takes tasks, and gives them back when it leaves": async () => {
+    "a second instance takes over tasks and returns them when it leaves": async () => {
       await second.start("leave");
       await Promise.all([first.says(SOME_TASKS), second.says(SOME_TASKS)]);
       await input.write();
@@ -85,37 +85,37 @@ async function streamsAtLeastOnce(report: Report, tools: KafkaTools): Promise<vo
       await input.counted();
       return `left ${detail}`;
     },
-    "it counts on after a restart of the broker": async () => {
+    "counting resumes after a broker restart": async () => {
       const detail = await input.writeAndLeaveUndone();
       await broker.restart();
       await input.write();
       await input.counted();
       return `stopped ${detail}`;
     },
-    "after a stop in order all counts are right": async () => {
+    "all counts are correct after a graceful shutdown": async () => {
       await first.stop();
       return await input.requireCounts();
     },
-    "what was read of the repartition topic is deleted": () => requirePurged(broker),
-    "the broker stops in order": () => broker.stop(),
+    "consumed records are purged from the repartition topic": () => requirePurged(broker),
+    "the broker shuts down gracefully": () => broker.stop(),
   });
 }
 
-/** The application has made its topics as it needs them. */
+/** Checks the partition count and cleanup policy of the application's internal topics. */
 async function requireTopics({ bootstrap }: Subject, tools: KafkaTools): Promise<string> {
   const policies = { [REPARTITION]: "delete", [CHANGELOG]: "compact" };
   for (const [topic, policy] of Object.entries(policies)) {
     const args = ["--bootstrap-server", bootstrap, "--describe", "--topic", topic];
     const output = await tools.mustRun("kafka-topics", args);
-    const isThere = new RegExp(
+    const expected = new RegExp(
       `PartitionCount: ${PARTITIONS}\\b.*\\bConfigs: .*\\bcleanup\\.policy=${policy}(,|\n)`,
     );
-    requireTrue(isThere.test(output), `${topic} is ${output}`);
+    requireTrue(expected.test(output), `unexpected description of ${topic}: ${output}`);
   }
   return `${Object.keys(policies).join(", ")}`;
 }
 
-/** Streams has deleted records that it needs no more, of each partition. */
+/** Checks that Streams has purged records from every partition of the repartition topic. */
 async function requirePurged({ bootstrap }: Subject): Promise<string> {
   let deleted = 0;
   for (let partition = 0; partition < PARTITIONS; partition++) {
@@ -124,7 +124,7 @@ async function requirePurged({ bootstrap }: Subject): Promise<string> {
       await mustRun(["kcat", "-Q", "-b", bootstrap, ...query]),
     );
     const offset = Number(/offset (\d+)/.exec(output)?.[1]);
-    requireTrue(offset > 0, `partition ${partition} begins as it began: ${output.trim()}`);
+    requireTrue(offset > 0, `partition ${partition} was not purged: ${output.trim()}`);
     deleted += offset;
   }
   return `${deleted} records`;

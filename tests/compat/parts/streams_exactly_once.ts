@@ -1,9 +1,9 @@
 /**
- * `streams`, the second half: the word count with `processing.guarantee=exactly_once_v2`. The broker is
- * killed in the middle of the work again and again, and so are instances. What is counted in the end
- * is what the input holds, for readers of what is committed, in the output and in the changelog.
+ * The second half of `streams`: the word count with `processing.guarantee=exactly_once_v2`. The
+ * broker and the instances are repeatedly killed during processing. With read_committed, the final
+ * counts in the output topic and the changelog must match the input.
  *
- * `COMPAT_STREAMS_KILLS` is how often the broker is killed.
+ * `COMPAT_STREAMS_KILLS` sets how many times the broker is killed.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
@@ -26,7 +26,7 @@ const SETTINGS = {
 
 const CONFIG = { "transaction.abort.timed.out.transaction.cleanup.interval.ms": "500" };
 
-/** Tasks of both halves of the topology, on either side of the repartition topic. */
+/** The tasks of both subtopologies, before and after the repartition topic. */
 const ALL_TASKS = new RegExp(`^RUNNING with tasks( [01]_\\d){${2 * PARTITIONS}}$`);
 const SOME_TASKS = new RegExp(`^RUNNING with tasks( [01]_\\d){1,${2 * PARTITIONS - 1}}$`);
 
@@ -44,13 +44,13 @@ export async function streamsExactlyOnce(report: Report, tools: KafkaTools): Pro
   await using second = new Instance("second", folder, broker, SETTINGS);
 
   await report.checkInOrder({
-    "an instance counts in transactions": async () => {
+    "an instance counts words in transactions": async () => {
       await first.start("remain");
       await first.says(ALL_TASKS);
       await input.write();
       await input.counted();
     },
-    "it counts on after the broker was killed": async () => {
+    "counting resumes after the broker is killed": async () => {
       const details: string[] = [];
       for (let i = 0; i < KILLS; i++) {
         details.push(await input.writeAndLeaveUndone());
@@ -59,14 +59,14 @@ export async function streamsExactlyOnce(report: Report, tools: KafkaTools): Pro
       }
       return `${KILLS} times, ${details.join(", ")}`;
     },
-    "another one counts on after it was killed": async () => {
+    "counting resumes after the instance is killed": async () => {
       const detail = await input.writeAndLeaveUndone();
       await first.kill();
       await first.start("leave");
       await input.counted();
       return `killed ${detail}`;
     },
-    "one of two counts on alone after the other was killed, and the broker with it": async () => {
+    "one instance continues after the other instance and the broker are killed": async () => {
       await second.start("remain");
       await second.says(SOME_TASKS);
       await input.write();
@@ -76,10 +76,10 @@ export async function streamsExactlyOnce(report: Report, tools: KafkaTools): Pro
       await input.counted();
       return `killed ${detail}`;
     },
-    "after all this every count is exact": async () => {
+    "every final count is exact": async () => {
       await first.stop();
       return await input.requireCounts();
     },
-    "the broker stops in order, with exact counts": () => broker.stop(),
+    "the broker shuts down gracefully after exactly-once processing": () => broker.stop(),
   });
 }

@@ -1,13 +1,13 @@
 /**
- * The commands that `tools` gives to both brokers, in order: as a user would type them, but for the
- * option that names the broker. Each sees what those before it did.
+ * The commands that `tools` runs against both brokers, as a user would type them but without the
+ * bootstrap option. They run in order, and each depends on the earlier ones.
  */
 import { ONE_NODE_DEFAULTS } from "../../../config/broker/one_node_defaults.ts";
 import { apiEntry } from "../../../broker/dispatch/api_table.ts";
 import { QUOTA_COMMANDS } from "./quota_commands.ts";
 import { sorted, type ToolCommand } from "./tool_pair.ts";
 
-/** Files that commands name. */
+/** Files that the commands refer to. */
 export const COMMAND_FILES: Readonly<Record<string, unknown>> = {
   "delete.json": { version: 1, partitions: [{ topic: "orders", partition: 0, offset: 2 }] },
   "delete-too-far.json": {
@@ -18,26 +18,26 @@ export const COMMAND_FILES: Readonly<Record<string, unknown>> = {
   "topics.json": { version: 1, topics: [{ topic: "plain" }] },
 };
 
-/** Numbers differ: both write their own metadata. */
+/** Masks numbers, which differ because each broker writes its own metadata log. */
 const withoutNumbers = (output: string) => output.replace(/\d+ */g, "N ");
 
-/** Replicas come in the order of a hash map, too, on one line. */
+/** Also sorts the replicas, which are printed on one line in hash map order. */
 const sortedReplicas = (output: string) =>
   withoutNumbers(output).split(/(?=\{"partition")|(?<=\}),?/).sort().join("\n");
 
-/** Defaults that suit one node are Takhin's own. */
+/** Drops the configs whose defaults Takhin adjusts for a single node. */
 const withoutOneNodeDefaults = (output: string) =>
   output.split("\n").filter((line) => {
     const [name] = line.trim().split("=");
     return !(name in ONE_NODE_DEFAULTS) && name !== "log.dirs";
   }).join("\n");
 
-/** Takhin has one logger, Kafka one for each class. */
+/** Takhin has one logger, whereas Kafka has one per class. */
 const onlyRootLogger = (output: string) =>
   output.split("\n").filter((line) => !line.startsWith("  ") || line.startsWith("  root="))
     .join("\n");
 
-/** APIs that are not served yet are left out. */
+/** Drops the APIs that Takhin does not serve. */
 const onlyServedApis = (output: string) =>
   output.split("\n").filter((line) => {
     const key = /\((\d+)\): /.exec(line)?.[1];

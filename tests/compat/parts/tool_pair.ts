@@ -1,4 +1,4 @@
-/** Kafka's command-line tools, each command given to both brokers, whose answers must be the same. */
+/** Runs each Kafka tool command against both brokers and compares the output. */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { eventually } from "../eventually.ts";
 import type { KafkaTool, KafkaTools, ToolResult } from "../kafka_tools.ts";
@@ -9,45 +9,45 @@ import { CheckError, type Report, requireSame, requireTrue } from "../report.ts"
 
 export interface ToolCommand {
   /**
-   * Tool and arguments; a word that begins with `FILES/` names a file for commands, with `OWN/` one
-   * that the broker has for itself, with `DATA/` files below the broker's `log.dirs`.
+   * The tool and its arguments. An argument that starts with `FILES/` refers to a shared input
+   * file, `OWN/` to a per-broker input file, and `DATA/` to files under the broker's `log.dirs`.
    */
   readonly line: string;
   readonly input?: string;
-  /** What both must say, so that they do not agree by failing alike. */
+  /** Both outputs must match this, so that the check cannot pass because both commands failed. */
   readonly says: RegExp;
-  /** It takes a while until they say it: they are asked until they do. */
+  /** Repeats the command until its output matches. */
   readonly settles?: true;
-  /** It goes to the controller's listener. */
+  /** Sends the command to the controller listener. */
   readonly toController?: true;
-  /** Picks what is compared, where ids must still be told apart. */
+  /** Selects the output to compare. Runs before IDs are masked. */
   readonly select?: (output: string) => string;
-  /** Brings into one form what may differ. */
+  /** Normalizes permitted differences. */
   readonly normalise?: (output: string) => string;
 }
 
-/** Where the files lie that commands name. */
+/** Returns the path of a shared input file. */
 export const commandFile = (name: string) => `${dataFolder("tools")}/${name}`;
 
-/** The same for a file that is not the same for both brokers. */
+/** Returns the path of a per-broker input file. */
 export const ownCommandFile = ({ config }: NodeSite, name: string) => `${config}.${name}`;
 
-/** Rows come in the order of a hash map. */
+/** Sorts rows that are printed in hash map order. */
 export const sorted = (output: string) => output.split("\n").sort().join("\n");
 
-/** 16 bytes in base64, of which the last character holds two bits: ids of topics and members. */
+/** Topic and member IDs: 16 bytes in base64, where the last character holds two bits. */
 const UUID = /(?<![\w-])[\w-]{21}[AQgw](?![\w-])/g;
 
-/** What the coordinator, and a classic member itself, adds to names to make ids of members. */
+/** The UUID suffix of classic member IDs. */
 const HEX_UUID = /[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g;
 
-/** What Kafka's classes log stands behind the time. */
+/** The timestamp prefix of Kafka's log lines. */
 const LOG_TIME = /^\[[^\]]*\] (?=[A-Z]+ )/gm;
 
-/** Names in a set: each virtual machine has an order of its own for them. */
+/** A set of names, whose order differs between JVMs. */
 const NAMES = /(?<=\()'[^')]*'(?:, '[^')]*')+(?=\))/g;
 
-/** Where in the client an error was made depends on when the answer came. */
+/** Stack traces, which depend on when the response arrived. */
 const STACK = /^\s+(at |\.\.\. \d+ more).*\n/gm;
 
 export class ToolPair {
@@ -57,7 +57,7 @@ export class ToolPair {
     private readonly report: Report,
   ) {}
 
-  /** Gives commands to both, in order. */
+  /** Runs the commands in order against both brokers. */
   async compareAll(commands: readonly ToolCommand[]): Promise<void> {
     for (const command of commands) {
       const { line, toController } = command;
@@ -68,7 +68,8 @@ export class ToolPair {
 
   private async compare(command: ToolCommand): Promise<void> {
     let [theirs, ours] = await this.askBoth(command);
-    // A tool that fails has been seen to end without the error that it logs; it has changed nothing.
+    // A failing tool sometimes exits before it logs its error. It has changed nothing, so a retry
+    // is safe.
     const isFailure = theirs.code !== 0 && theirs.code === ours.code;
     if (isFailure && failureOf(theirs.stderr) !== failureOf(ours.stderr)) {
       [theirs, ours] = await this.askBoth(command);
@@ -77,16 +78,16 @@ export class ToolPair {
       const output = stdout + stderr;
       requireTrue(
         command.says.test(output),
-        `${JSON.stringify(output)} does not say ${command.says}`,
+        `${JSON.stringify(output)} does not match ${command.says}`,
       );
     }
     if (ours.code !== theirs.code) {
       throw new CheckError(`exit code ${ours.code} instead of ${theirs.code}: ${ours.stderr}`);
     }
     const { normalise = (output: string) => output } = command;
-    const sameForm = theirs.code === 0 ? normalise : failureOf;
-    requireSame(sameForm(ours.stdout), sameForm(theirs.stdout), "standard output");
-    requireSame(sameForm(ours.stderr), sameForm(theirs.stderr), "standard error");
+    const comparable = theirs.code === 0 ? normalise : failureOf;
+    requireSame(comparable(ours.stdout), comparable(theirs.stdout), "standard output");
+    requireSame(comparable(ours.stderr), comparable(theirs.stderr), "standard error");
   }
 
   private askBoth(command: ToolCommand): Promise<[theirs: ToolResult, ours: ToolResult]> {
@@ -98,7 +99,7 @@ export class ToolPair {
 
   private settled(command: ToolCommand, node: RunningNode): Promise<ToolResult> {
     if (!command.settles) return this.give(command, node);
-    return eventually(`${node.name} says ${command.says}`, async (say) => {
+    return eventually(`the output for ${node.name} matches ${command.says}`, async (say) => {
       const result = await this.give(command, node);
       const output = result.stdout + result.stderr;
       say(output);
@@ -106,7 +107,7 @@ export class ToolPair {
     });
   }
 
-  /** Runs a command against one of the brokers. What is bound to be its own is replaced. */
+  /** Runs a command against one broker and masks the broker-specific values in the output. */
   private async give(
     { line, input, toController, select = (output) => output }: ToolCommand,
     { bootstrap, site }: RunningNode,
@@ -121,7 +122,7 @@ export class ToolPair {
       withAddress(tool, args, address),
       input,
     );
-    const ownForm = (text: string) =>
+    const mask = (text: string) =>
       text.replaceAll(String(site.port), "PORT")
         .replaceAll(String(site.controllerPort), "CONTROLLER-PORT")
         .replaceAll(site.data, "DATA")
@@ -130,20 +131,20 @@ export class ToolPair {
         .replace(NAMES, (names) => names.split(", ").sort().join(", "))
         .replace(LOG_TIME, "")
         .replace(STACK, "");
-    return { code, stdout: ownForm(select(stdout)), stderr: ownForm(stderr) };
+    return { code, stdout: mask(select(stdout)), stderr: mask(stderr) };
   }
 }
 
-/** Puts paths in the place of what stands for them; those that a `*` stands for are joined by commas. */
+/** Expands a path placeholder. Paths that match a `*` are joined with commas. */
 async function pathsOf(word: string, site: NodeSite): Promise<string> {
   const { data } = site;
   if (word.startsWith("OWN/")) return ownCommandFile(site, word.slice("OWN/".length));
   if (word.startsWith("FILES/")) return commandFile(word.slice("FILES/".length));
   if (!word.startsWith("DATA/")) return word;
-  const [begin, end] = joinPath(data, word.slice("DATA/".length)).split("*");
-  if (end === undefined) return begin;
+  const [prefix, suffix] = joinPath(data, word.slice("DATA/".length)).split("*");
+  if (suffix === undefined) return prefix;
   const files = (await filesBelow(data)).filter((path) =>
-    path.startsWith(begin) && path.endsWith(end)
+    path.startsWith(prefix) && path.endsWith(suffix)
   );
   return files.join(",");
 }
@@ -152,7 +153,7 @@ function withAddress(tool: string, args: string[], address: string[]): string[] 
   switch (tool) {
     case "kafka-dump-log":
       return args;
-    // The tools that have subcommands take the address before or after theirs, but not alike.
+    // Tools with subcommands differ in whether the address goes before or after the subcommand.
     case "kafka-cluster":
       return [...args, ...address];
     default:
@@ -160,7 +161,7 @@ function withAddress(tool: string, args: string[], address: string[]): string[] 
   }
 }
 
-/** Of a failure its kind matters, not its wording. */
+/** Reduces a failure to its exception classes, because the messages may differ. */
 function failureOf(output: string): string {
   const kinds = output.match(/\b\w+(?:\.\w+)+(?:Exception|Error)\b/g) ?? [];
   return [...new Set(kinds)].join("\n");

@@ -1,6 +1,6 @@
 /**
- * `tools`: Kafka's command-line tools against both brokers, whose answers must be the same; then the
- * folders of both, opened by the other.
+ * `tools`: runs Kafka's command-line tools against both brokers and compares the output. Then each
+ * broker opens the other's log directory.
  */
 import type { KafkaTools } from "../kafka_tools.ts";
 import { withPair } from "../pair.ts";
@@ -12,24 +12,24 @@ import { COMMAND_FILES, TOOL_COMMANDS } from "./tool_commands.ts";
 import { transactionTools } from "./transaction_tools.ts";
 import { commandFile, ToolPair } from "./tool_pair.ts";
 
-/** What follows the commands about topics; in the small size one of them has its turn. */
-const MORE = ["groups", "transactions", "log directories", "folders"] as const;
+/** The sections after the basic commands. One of them runs at small size. */
+const SECTIONS = ["groups", "transactions", "replica moves", "folders"] as const;
 
 export async function tools(report: Report, tools: KafkaTools): Promise<void> {
-  const more = new Set(report.some(MORE, 1));
+  const sections = new Set(report.some(SECTIONS, 1));
   const { kafka, takhin } = await withPair("tools", async (pair) => {
     for (const [name, content] of Object.entries(COMMAND_FILES)) {
       await Deno.writeTextFile(commandFile(name), JSON.stringify(content));
     }
     const both = new ToolPair(pair, tools, report);
     await both.compareAll(TOOL_COMMANDS);
-    if (more.has("groups")) await groupTools(pair, both, report);
-    if (more.has("transactions")) await transactionTools(pair, both, report);
-    if (!more.has("folders")) return;
-    await report.check("a Java client writes to both", async () => {
+    if (sections.has("groups")) await groupTools(pair, both, report);
+    if (sections.has("transactions")) await transactionTools(pair, both, report);
+    if (!sections.has("folders")) return;
+    await report.check("the Java client produces to both brokers", async () => {
       for (const node of [pair.kafka, pair.takhin]) await writeRecords(node, tools, "exchanged");
     });
   }, GROUP_PAIR_CONFIG);
-  if (more.has("log directories")) await logDirTools(report, tools);
-  if (more.has("folders")) await exchangeFolders(kafka.site, takhin.site, report, tools);
+  if (sections.has("replica moves")) await logDirTools(report, tools);
+  if (sections.has("folders")) await exchangeFolders(kafka.site, takhin.site, report, tools);
 }

@@ -1,6 +1,6 @@
 /**
- * `topic_snapshots`: a snapshot of either broker, taken while it serves, and restored; both brokers start
- * on what comes of it and have what there was at the time, and nothing that came later.
+ * `topic_snapshots`: takes a snapshot of either running broker and restores it. Both brokers must
+ * start on the restored directory with exactly the data from the time of the snapshot.
  */
 import type { KafkaTools } from "../kafka_tools.ts";
 import { makeSite, type NodeSite, type RunningNode, takhinCommand } from "../nodes.ts";
@@ -20,16 +20,20 @@ const PREFIX = "kept";
 const GROUP = "kept";
 
 export async function topicSnapshots(report: Report, tools: KafkaTools): Promise<void> {
-  const ways = [{ owner: takhin, other: kafka }, { owner: kafka, other: takhin }];
+  const directions = [{ owner: takhin, other: kafka }, { owner: kafka, other: takhin }];
   for (
-    const { owner, other } of report.some(ways, 1, ({ owner }) => `snapshots of ${owner.name}`)
+    const { owner, other } of report.some(
+      directions,
+      1,
+      ({ owner }) => `snapshots of ${owner.name}`,
+    )
   ) {
     await restoreOn(owner, other, report, tools);
   }
 }
 
-/** What the tools show of topics, configs, ends and groups. */
-async function show(node: RunningNode, tools: KafkaTools): Promise<string> {
+/** Returns the tools' description of topics, configs, offsets and groups. */
+async function describeWithTools(node: RunningNode, tools: KafkaTools): Promise<string> {
   const address = ["--bootstrap-server", node.bootstrap];
   const outputs = [
     await tools.mustRun("kafka-topics", [...address, "--describe"]),
@@ -62,37 +66,40 @@ async function restoreOn(
   const snapshot = `${folder}/snapshot`;
   const command = async (...args: string[]) =>
     void await mustRun([...await takhinCommand(), "snapshot", ...args]);
-  let shown = "";
-  const taken = await report.check(`${owner.name}'s topics are taken while it serves`, async () => {
-    await using node = await owner.start(site);
-    await writeRecords(node, tools, PREFIX);
-    await commit(node, tools);
-    shown = await show(node, tools);
-    const from = ["--bootstrap-server", node.bootstrap, "--config", site.config];
-    await command("create", "--all-topics", "--to", snapshot, ...from);
-    await writeMore(node, PREFIX);
-    await node.stop();
-    await command("verify", snapshot);
-  });
+  let description = "";
+  const taken = await report.check(
+    `a snapshot is taken while ${owner.name} is running`,
+    async () => {
+      await using node = await owner.start(site);
+      await writeRecords(node, tools, PREFIX);
+      await commit(node, tools);
+      description = await describeWithTools(node, tools);
+      const from = ["--bootstrap-server", node.bootstrap, "--config", site.config];
+      await command("create", "--all-topics", "--to", snapshot, ...from);
+      await writeMore(node, PREFIX);
+      await node.stop();
+      await command("verify", snapshot);
+    },
+  );
   if (!taken) return;
   await Deno.remove(site.data, { recursive: true });
   await command("restore", snapshot, "--to", site.data);
   for (const { name, start } of [other, owner]) {
     await report.check(
       `${name} starts on the snapshot of ${owner.name}`,
-      () => requireAsTaken(start, site, shown, tools),
+      () => requireSnapshotState(start, site, description, tools),
     );
   }
 }
 
-async function requireAsTaken(
+async function requireSnapshotState(
   start: Starter["start"],
   site: NodeSite,
-  shown: string,
+  description: string,
   tools: KafkaTools,
 ): Promise<void> {
   await using node = await start(site);
-  requireSame(await show(node, tools), shown, "what the tools show");
+  requireSame(await describeWithTools(node, tools), description, "tool output");
   await requireWritten(node, PREFIX);
   await node.stop();
 }

@@ -1,17 +1,17 @@
-/** Commands about transactions (KIP-664) and feature levels (KIP-584), given to both brokers. */
+/** Tool commands for transactions (KIP-664) and feature levels (KIP-584). */
 import { sorted, type ToolCommand } from "./tool_pair.ts";
 import { LEDGER } from "./transaction_history.ts";
 
-/** Files that commands name. */
+/** Files that the commands refer to. */
 export const TRANSACTION_FILES: Readonly<Record<string, string>> = {
-  // What there is not is asked for again and again.
+  // The admin client retries an unknown partition until it times out.
   "impatient.properties": "default.api.timeout.ms=2000\nrequest.timeout.ms=1000\n",
 };
 
 const verification = "kafka-configs --entity-type brokers --entity-default --alter";
 const key = "transaction.partition.verification.enable";
 
-/** Lets records be written to partitions that their transaction does not know of. */
+/** Allows producing to partitions that were not added to the transaction. */
 export const WITHOUT_VERIFICATION: readonly ToolCommand[] = [
   {
     line: `kafka-topics --create --topic ${LEDGER} --partitions 3`,
@@ -20,10 +20,10 @@ export const WITHOUT_VERIFICATION: readonly ToolCommand[] = [
   { line: `${verification} --add-config ${key}=false`, says: /Completed updating default config/ },
 ];
 
-/** Milliseconds since 1970 of this very run; those of records are older. */
+/** Whether a Unix time in milliseconds is from this run. The records' timestamps are older. */
 const isNow = (text: string) => Number(text) > Date.now() - 86_400_000;
 
-/** Rows in one order, columns one blank apart; times of this run, and how long ago that was, go. */
+/** Sorts rows, collapses whitespace, and masks ages and timestamps from this run. */
 const tidy = (output: string) =>
   sorted(
     output.replace(/[ \t]+/g, " ")
@@ -64,7 +64,7 @@ const LISTS: readonly ToolCommand[] = [
   { line: `${tool} describe-producers --topic ${LEDGER}`, says: /partition is required/ },
 ];
 
-/** Partitions come in the order of a hash set. */
+/** Sorts partitions that are printed in hash set order. */
 function partitionsInOrder(partitions: string): string {
   return partitions.split(",").sort().join(",");
 }
@@ -125,7 +125,7 @@ export const TRANSACTION_COMMANDS: readonly ToolCommand[] = [
 ].map((command) => ({ normalise: tidy, ...command }));
 
 const features = "kafka-features";
-/** The offset in the metadata log at which levels were read. */
+/** Masks the metadata log offset at which the levels were read. */
 const withoutEpoch = (output: string) => output.replace(/Epoch: \d+/g, "Epoch: N");
 
 const FEATURES: readonly ToolCommand[] = [

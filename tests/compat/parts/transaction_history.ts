@@ -1,17 +1,17 @@
 /**
- * Transactions in every state that lasts, the same in both brokers, for the tools to look at:
+ * Creates the same transactions on both brokers, one in every stable state, for the tools to
+ * inspect:
  *
- * | transactional id | state          | in                                                          |
- * | ---------------- | -------------- | ----------------------------------------------------------- |
- * | `fresh`          | Empty          |                                                             |
- * | `settled`        | CompleteCommit | `ledger`-0                                                  |
- * | `refused`        | CompleteAbort  | `ledger`-0                                                  |
- * | `transfers`      | Ongoing        | `ledger`-0 and -1, and a group's offsets                    |
- * | `stuck`          | Ongoing        | `ledger`-2                                                  |
- * | `lost`           | Empty          | but it has records in `ledger`-1: nobody would end them     |
+ * - `fresh`: Empty.
+ * - `settled`: CompleteCommit, in `ledger-0`.
+ * - `refused`: CompleteAbort, in `ledger-0`.
+ * - `transfers`: Ongoing, in `ledger-0`, `ledger-1` and a group's offsets.
+ * - `stuck`: Ongoing, in `ledger-2`.
+ * - `lost`: Empty, but with a hanging transaction in `ledger-1`.
  *
- * So it is with a producer of `ledger`-2 that no transactional id belongs to. Both were written while
- * `transaction.partition.verification.enable` was false, by a client of an old version.
+ * `ledger-2` also has a hanging transaction from a producer without a transactional ID. Both
+ * hanging transactions are written with old request versions while
+ * `transaction.partition.verification.enable` is false.
  */
 import { ClientConnection } from "../../../peers/connection.ts";
 import { requireNoError } from "../../../client/cluster.ts";
@@ -28,16 +28,16 @@ import type { RunningNode } from "../nodes.ts";
 
 export const LEDGER = "ledger";
 
-/** When the records were written, as they say themselves: long ago. */
+/** The records' timestamp, far in the past. */
 export const WRITTEN_AT = Date.parse("2023-11-14T22:13:20Z");
 
-/** So that no transaction ends of itself while tools look: as long as brokers allow. */
+/** The maximum that brokers allow, so that no transaction times out while the tools run. */
 const TIMEOUT_MS = 900_000;
 
-/** A producer that nobody knows. */
-const NOBODYS_PRODUCER = { producerId: 424_242, producerEpoch: 0 };
+/** A producer that no coordinator knows. */
+const UNKNOWN_PRODUCER = { producerId: 424_242, producerEpoch: 0 };
 
-/** The last versions in which clients add partitions themselves. */
+/** The last versions in which clients add partitions explicitly. */
 const VERSIONS = { produce: 9, addPartitions: 3, others: 3, initProducer: 4, coordinator: 4 };
 
 interface Identity {
@@ -58,7 +58,7 @@ class History {
       say(`error ${errorCode}`);
       return errorCode === ErrorCode.NONE ? true : undefined;
     });
-    return await eventually(`${transactionalId} has a producer id`, async (say) => {
+    return await eventually(`${transactionalId} has a producer ID`, async (say) => {
       const { errorCode, producerId, producerEpoch } = await this.connection.request(
         InitProducerId,
         VERSIONS.initProducer,
@@ -69,7 +69,7 @@ class History {
     });
   }
 
-  /** Again and again while the transaction before it is being completed. */
+  /** Retries while the previous transaction is completing. */
   async add(transactionalId: string, producer: Identity, partitions: number[]): Promise<void> {
     await eventually(`${transactionalId} has its partitions`, async (say) => {
       const { resultsByTopicV3AndBelow: [topic] } = await this.connection.request(
@@ -97,7 +97,9 @@ class History {
     requireNoError(errorCode);
   }
 
-  /** Writes a record; until it may, where the broker is still to hear that nothing is verified. */
+  /**
+   * Produces a record, retrying until the broker has applied the config that disables verification.
+   */
   async write(transactionalId: string, producer: Identity, index: number): Promise<void> {
     const value = new TextEncoder().encode(`${transactionalId} in ${index}`);
     const records = buildBatch([{ value, timestamp: WRITTEN_AT }], {
@@ -128,7 +130,7 @@ class History {
   }
 }
 
-/** Makes the transactions; the topic is there, and nothing is verified. */
+/** Creates the transactions. The topic must exist and verification must be disabled. */
 export async function makeTransactions({ host, port }: RunningNode): Promise<void> {
   const connection = await ClientConnection.connect({ host, port, clientId: "history" });
   try {
@@ -148,7 +150,7 @@ export async function makeTransactions({ host, port }: RunningNode): Promise<voi
     await history.add("stuck", stuck, [2]);
     await history.write("stuck", stuck, 2);
     await history.write("lost", await history.begin("lost"), 1);
-    await history.write("nobody", NOBODYS_PRODUCER, 2);
+    await history.write("nobody", UNKNOWN_PRODUCER, 2);
   } finally {
     connection.close();
   }

@@ -1,4 +1,7 @@
-/** The tools about transactions and feature levels, given to both brokers after the same history. */
+/**
+ * Runs the transaction and feature tools against both brokers after creating the same state on
+ * each.
+ */
 import type { Pair } from "../pair.ts";
 import type { Report } from "../report.ts";
 import { commandFile, type ToolPair } from "./tool_pair.ts";
@@ -19,9 +22,9 @@ export async function transactionTools(
     await Deno.writeTextFile(commandFile(name), content);
   }
   await both.compareAll(WITHOUT_VERIFICATION);
-  const isMade = await report.check("both have transactions in all states", async () => {
+  const created = await report.check("both brokers have transactions in all states", async () => {
     for (const node of [kafka, takhin]) await makeTransactions(node);
   });
-  if (isMade) await both.compareAll(TRANSACTION_COMMANDS);
+  if (created) await both.compareAll(TRANSACTION_COMMANDS);
   await both.compareAll(FEATURE_COMMANDS);
 }

@@ -1,14 +1,15 @@
 /**
- * `transactions`: consume-transform-produce over three partitions, with the clients that can, at both
- * transaction versions. Meanwhile movers are killed, fenced by a twin and left behind by the time-out
- * of their transactions, and the broker is killed (`kill -9`), as far as can be seen in each state of
- * its coordinator. What readers of what is committed see in the end is the input exactly once, in
- * order, with no transaction in part; and the committed offsets are where the input ends.
+ * `transactions`: consume-transform-produce on three partitions, with every client that supports
+ * it, at both transaction versions. Movers are killed, fenced by a duplicate, and stalled past
+ * their transaction timeout. The broker is killed (`kill -9`), if possible in each transaction
+ * state. In the end, read_committed consumers must see the input exactly once, in order and without
+ * partial transactions, and the committed offsets must equal the input's end offsets.
  *
- * `COMPAT_TRANSACTIONS_RECORDS` and `COMPAT_TRANSACTIONS_KILLS` are how many records are moved and how
- * often the broker is killed at each transaction version; the issue's full form is 500000 and 20.
- * `COMPAT_TRANSACTIONS_KINDS` names some of the clients and `COMPAT_TRANSACTIONS_VERSIONS` one of the
- * transaction versions. `COMPAT_AGAINST=kafka` asks the same of Apache Kafka.
+ * - `COMPAT_TRANSACTIONS_RECORDS` and `COMPAT_TRANSACTIONS_KILLS` set the number of records and
+ *   broker kills per transaction version. Use 500000 and 20 for a long run.
+ * - `COMPAT_TRANSACTIONS_KINDS` selects clients, and `COMPAT_TRANSACTIONS_VERSIONS` transaction
+ *   versions.
+ * - `COMPAT_AGAINST=kafka` runs the checks against Apache Kafka.
  */
 import { ClusterClient } from "../../../client/cluster.ts";
 import { ListTransactions } from "../../../protocol/messages/66_list_transactions.ts";
@@ -20,10 +21,10 @@ import { Subject } from "../subject.ts";
 import { Chain, PARTITIONS } from "../transactions/chain.ts";
 import { MOVER_KINDS } from "../transactions/kinds.ts";
 
-const WANTED = Deno.env.get("COMPAT_TRANSACTIONS_KINDS")?.split(",");
+const SELECTED_KINDS = Deno.env.get("COMPAT_TRANSACTIONS_KINDS")?.split(",");
 const VERSIONS = (Deno.env.get("COMPAT_TRANSACTIONS_VERSIONS") ?? "2,1").split(",").map(Number);
 
-const numberFrom = (name: string, otherwise: number) => Number(Deno.env.get(name) ?? otherwise);
+const numberFrom = (name: string, fallback: number) => Number(Deno.env.get(name) ?? fallback);
 
 const RECORDS = numberFrom("COMPAT_TRANSACTIONS_RECORDS", 15_000);
 const RECORDS_SMALL = 6_000;
@@ -32,7 +33,7 @@ const KILLS = numberFrom("COMPAT_TRANSACTIONS_KILLS", 2);
 const CONFIG = {
   "offsets.topic.num.partitions": "6",
   "transaction.state.log.num.partitions": "6",
-  // Members that are killed are soon given up, and so are their transactions.
+  // Expire the sessions and transactions of killed members quickly.
   "group.min.session.timeout.ms": "1000",
   "group.consumer.min.session.timeout.ms": "1000",
   "group.consumer.session.timeout.ms": "3000",
@@ -41,24 +42,24 @@ const CONFIG = {
   "transaction.abort.timed.out.transaction.cleanup.interval.ms": "500",
 };
 
-/** States that a transaction passes through, in the order in which the broker is killed in them. */
+/** The transaction states in which the broker is killed, in order. */
 const STATES = ["Ongoing", "PrepareCommit", "CompleteCommit", "PrepareAbort", "CompleteAbort"];
-/** How long such a state is looked for before the broker is killed all the same, in milliseconds. */
-const LOOK_FOR_STATE_MS = 2_000;
+/** How long to wait for such a state before killing the broker anyway. */
+const STATE_WAIT_MS = 2_000;
 
-/** How often it is asked how far the movers are, in milliseconds. */
-const ASK_AGAIN_MS = 100;
-/** How long the next event may be in coming, in milliseconds. */
+/** Interval for polling the movers' progress. */
+const POLL_INTERVAL_MS = 100;
+/** Timeout for reaching the progress at which the next fault is injected. */
 const EVENT_TIMEOUT_MS = 180_000;
 
-/** The states of transactional ids that were seen right before a kill, with how often they were. */
-type Seen = Map<string, number>;
+/** How often each transaction state was observed immediately before a kill. */
+type StateCounts = Map<string, number>;
 
 export async function transactions(report: Report, tools: KafkaTools): Promise<void> {
   await moveRecords("transactions", 1, report, tools);
 }
 
-/** The same on a cluster of so many nodes. */
+/** Runs the scenario on a cluster with the given number of nodes. */
 export async function moveRecords(
   part: string,
   nodes: number,
@@ -69,7 +70,7 @@ export async function moveRecords(
   await using broker = await Subject.start(folder, CONFIG, nodes);
   const versions = report.some(VERSIONS, 1, (version) => `transaction.version ${version}`);
   for (const version of versions) await phase(version, folder, broker, report, tools);
-  await report.check("the broker stops in order", () => broker.stop());
+  await report.check("the broker shuts down gracefully", () => broker.stop());
 }
 
 async function phase(
@@ -79,7 +80,7 @@ async function phase(
   report: Report,
   tools: KafkaTools,
 ): Promise<void> {
-  const kinds = MOVER_KINDS[version].filter(({ name }) => WANTED?.includes(name) ?? true);
+  const kinds = MOVER_KINDS[version].filter(({ name }) => SELECTED_KINDS?.includes(name) ?? true);
   const records = Math.ceil((report.isSmall ? RECORDS_SMALL : RECORDS) / kinds.length);
   const chains = kinds.map((kind) =>
     new Chain(kind, version, records, () => broker.bootstrap, folder)
@@ -87,7 +88,7 @@ async function phase(
   const at = `at transaction.version ${version}`;
   try {
     await report.checkInOrder({
-      [`records lie ready ${at}`]: async () => {
+      [`the input is produced ${at}`]: async () => {
         const address = ["--bootstrap-server", broker.bootstrap];
         const feature = ["--feature", `transaction.version=${version}`];
         if (version < 2) {
@@ -103,22 +104,22 @@ async function phase(
       },
       [`movers and the broker are killed ${at}`]: async () => {
         for (const chain of chains) chain.start();
-        const seen: Seen = new Map();
-        await happenings(chains, broker, seen);
+        const stateCounts: StateCounts = new Map();
+        await injectFaults(chains, broker, stateCounts);
         for (const chain of chains) await chain.finish();
-        const states = [...seen].map(([state, count]) => `${state} ${count}`).join(", ");
-        return `${KILLS} kills of the broker; transactional ids then were ${states}`;
+        const states = [...stateCounts].map(([state, count]) => `${state} ${count}`).join(", ");
+        return `${KILLS} broker kills; transaction states at the kills: ${states}`;
       },
     });
     for (const chain of chains) {
-      await report.check(`${chain.name} moves every record once ${at}`, async () => {
+      await report.check(`${chain.name} moves every record exactly once ${at}`, async () => {
         const { aborted, failedTransactions, stalls, failures } = chain.counts;
-        return `${await chain.requireMoved()}; of movers, ${failures} failed and ${stalls} ` +
-          `stalled; of transactions, ${aborted} were aborted and ${failedTransactions} failed`;
+        return `${await chain.requireMoved()}; movers: ${failures} failed, ${stalls} stalled; ` +
+          `transactions: ${aborted} aborted, ${failedTransactions} failed`;
       });
     }
     await report.check(`no transaction stays open ${at}`, () => requireAllEnded(broker.bootstrap));
-    await report.check(`it is the same after one more kill ${at}`, async () => {
+    await report.check(`the output is unchanged after another kill ${at}`, async () => {
       await broker.killAndStart();
       for (const chain of chains) await chain.requireMoved();
     });
@@ -127,36 +128,45 @@ async function phase(
   }
 }
 
-/** What happens to movers: one is killed, gets a twin, is left behind by its transaction's time-out. */
-const MOVER_EVENTS: readonly ((chain: Chain, slot: number) => Promise<void> | void)[] = [
+/**
+ * The faults for a mover: kill it, fence it with a duplicate, or stall it past its transaction
+ * timeout.
+ */
+const MOVER_FAULTS: readonly ((chain: Chain, slot: number) => Promise<void> | void)[] = [
   (chain, slot) => chain.killOne(slot),
   (chain, slot) => chain.startTwin(slot),
   (chain, slot) => chain.stall(slot),
 ];
 
-/** Lets everything happen that is to, as the work goes on: to movers by what those of their kind did. */
-async function happenings(chains: readonly Chain[], broker: Subject, seen: Seen): Promise<void> {
-  const toMovers = async (chain: Chain) => {
-    const count = Math.max(KILLS, MOVER_EVENTS.length);
+/**
+ * Injects all faults as processing advances. Mover faults follow the progress of their own chain.
+ */
+async function injectFaults(
+  chains: readonly Chain[],
+  broker: Subject,
+  stateCounts: StateCounts,
+): Promise<void> {
+  const injectMoverFaults = async (chain: Chain) => {
+    const count = Math.max(KILLS, MOVER_FAULTS.length);
     for (let i = 0; i < count; i++) {
       await untilMoved([chain], (i + 0.5) / (count + 1));
-      await MOVER_EVENTS[i % MOVER_EVENTS.length](chain, i);
+      await MOVER_FAULTS[i % MOVER_FAULTS.length](chain, i);
     }
   };
-  const toBroker = async () => {
+  const injectBrokerFaults = async () => {
     for (let i = 0; i < KILLS; i++) {
       await untilMoved(chains, (i + 1) / (KILLS + 1));
-      await untilSeen(STATES[i % STATES.length], broker.bootstrap, seen);
+      await waitForState(STATES[i % STATES.length], broker.bootstrap, stateCounts);
       await broker.killAndStart();
     }
   };
-  await Promise.all([...chains.map(toMovers), toBroker()]);
+  await Promise.all([...chains.map(injectMoverFaults), injectBrokerFaults()]);
 }
 
-/** Waits until these chains have moved a share of their records. */
-async function untilMoved(chains: readonly Chain[], share: number): Promise<void> {
+/** Waits until the chains have moved the given fraction of their records. */
+async function untilMoved(chains: readonly Chain[], fraction: number): Promise<void> {
   const total = chains.reduce((sum, chain) => sum + chain.total, 0);
-  const due = Math.floor(total * share);
+  const due = Math.floor(total * fraction);
   const names = chains.map(({ name }) => name).join(", ");
   await eventually(`${due} of ${total} records are moved by ${names}`, async (say) => {
     for (const chain of chains) chain.requireSound();
@@ -164,37 +174,44 @@ async function untilMoved(chains: readonly Chain[], share: number): Promise<void
     const sum = moved.reduce<number>((all, each) => all + (each ?? 0), 0);
     say(String(sum));
     if (sum >= due) return true;
-    await new Promise((resolve) => setTimeout(resolve, ASK_AGAIN_MS));
+    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
   }, EVENT_TIMEOUT_MS);
 }
 
-/** The states of all transactional ids, each as its coordinator tells it. */
+/** Returns the state of every transactional ID, as reported by its coordinator. */
 async function statesOf(client: ClusterClient): Promise<string[]> {
   const nodes = await client.nodes();
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     nodes.map((node) => client.askNode(node, ListTransactions, {})),
   );
-  return answers.flatMap(({ transactionStates }) =>
+  return responses.flatMap(({ transactionStates }) =>
     transactionStates.map(({ transactionState }) => transactionState)
   );
 }
 
-/** Looks at transactions until one is in a state, for a while; counts what was seen last. */
-async function untilSeen(state: string, bootstrapServers: string, seen: Seen): Promise<void> {
-  const end = performance.now() + LOOK_FOR_STATE_MS;
+/**
+ * Polls until a transaction is in the given state or the wait times out, and counts the last
+ * observed states.
+ */
+async function waitForState(
+  state: string,
+  bootstrapServers: string,
+  stateCounts: StateCounts,
+): Promise<void> {
+  const end = performance.now() + STATE_WAIT_MS;
   let states: string[] = [];
   using client = new ClusterClient({ bootstrapServers, clientId: "states" });
   while (!states.includes(state) && performance.now() < end) states = await statesOf(client);
-  for (const each of states) seen.set(each, (seen.get(each) ?? 0) + 1);
+  for (const each of states) stateCounts.set(each, (stateCounts.get(each) ?? 0) + 1);
 }
 
 async function requireAllEnded(bootstrapServers: string): Promise<string> {
   using client = new ClusterClient({ bootstrapServers, clientId: "states" });
-  return await eventually("all transactions are ended", async (say) => {
+  return await eventually("all transactions are complete", async (say) => {
     const states = await statesOf(client);
     say(states.join(", "));
-    requireTrue(states.length > 0, "there are no transactions at all");
+    requireTrue(states.length > 0, "no transactions found");
     const isOpen = states.some((state) => /Ongoing|Prepare/.test(state));
-    return isOpen ? undefined : `${states.length} transactional ids`;
+    return isOpen ? undefined : `${states.length} transactional IDs`;
   });
 }

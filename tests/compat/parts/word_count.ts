@@ -1,6 +1,5 @@
 /**
- * The word count with Kafka Streams, as a program whose instances come and go: what it is given to
- * count, and what it has counted.
+ * Runs instances of the Kafka Streams word count, generates their input, and checks their counts.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
@@ -12,23 +11,23 @@ import { CheckError, requireTrue } from "../report.ts";
 import { RunningProgram } from "../running_program.ts";
 import type { Subject } from "../subject.ts";
 
-/** One piece of input: written at once, between two events. */
-const PIECE = { lines: 10_000, wordsPerLine: 8 };
+/** The input that is produced at a time, between two scenario steps. */
+const CHUNK = { lines: 10_000, wordsPerLine: 8 };
 const VOCABULARY = 3000;
 const SEED = 848;
 
 const HEAP_MIB = 256;
 
 /**
- * What becomes of an instance's member when it is stopped: it remains in the group, as is Streams'
- * default, or it leaves. One that remains is waited for, so its session is as short as brokers allow.
+ * Whether a stopped instance remains in the group (the Streams default) or leaves it. The group
+ * waits for a member that remains, so that member uses the minimum session timeout.
  */
 const MEMBERSHIPS = {
   remain: { "session.timeout.ms": "6000" },
   leave: { "session.timeout.ms": "45000" },
 };
 
-/** An instance of the application, with a folder for its stores. */
+/** An instance of the application, with its own state directory. */
 export class Instance implements AsyncDisposable {
   private program: RunningProgram | undefined;
 
@@ -64,7 +63,7 @@ export class Instance implements AsyncDisposable {
     await this.program!.says(line);
   }
 
-  /** Ends it as `kill -9` does. */
+  /** Sends SIGKILL. */
   async kill(): Promise<void> {
     await this.program!.kill();
   }
@@ -74,7 +73,6 @@ export class Instance implements AsyncDisposable {
     await this.program!.says(/^closed$/);
   }
 
-  /** Removes its stores. */
   forget(): Promise<void> {
     return removeFolder(this.stateFolder);
   }
@@ -84,7 +82,7 @@ export class Instance implements AsyncDisposable {
   }
 }
 
-/** What is written, and what is to be counted of it. */
+/** Produces the input and tracks the expected counts. */
 export class Input {
   private readonly random = new SeededRandom(SEED);
   private readonly expected = new Map<string, number>();
@@ -96,14 +94,14 @@ export class Input {
     private readonly changelog: string,
   ) {}
 
-  /** Writes a piece. */
+  /** Produces one chunk. */
   async write(): Promise<void> {
-    const lines = Array.from({ length: PIECE.lines }, () => this.line());
+    const lines = Array.from({ length: CHUNK.lines }, () => this.line());
     await Deno.writeTextFile(this.path, lines.join(""));
     await mustRun(["kcat", "-P", "-b", this.broker.bootstrap, "-t", "lines", "-l", this.path]);
   }
 
-  /** Writes a piece, and returns as soon as some words of it are counted. */
+  /** Produces one chunk and returns as soon as some of its words are counted. */
   async writeAndLeaveUndone(): Promise<string> {
     const before = this.words;
     await this.write();
@@ -112,7 +110,7 @@ export class Input {
   }
 
   private line(): string {
-    const words = Array.from({ length: PIECE.wordsPerLine }, () => {
+    const words = Array.from({ length: CHUNK.wordsPerLine }, () => {
       // Some words are frequent, most are rare.
       const word = `word${Math.floor(VOCABULARY * this.random.fraction() ** 3)}`;
       this.expected.set(word, (this.expected.get(word) ?? 0) + 1);
@@ -122,7 +120,7 @@ export class Input {
     return `${words.join(" ")}\n`;
   }
 
-  /** Waits until so many words are counted. Returns how many are. */
+  /** Waits until at least this many words are counted, and returns the total. */
   counted(words = this.words): Promise<number> {
     return eventually(`${words} words are counted`, async (say) => {
       const counts = await readCounts(this.broker, "counts", "%s");
@@ -132,32 +130,35 @@ export class Input {
     });
   }
 
-  /** Both the output and the changelog end with the counts of the input. */
+  /** Checks that the final counts in the output topic and the changelog match the input. */
   async requireCounts(): Promise<string> {
-    for (const [topic, form] of [["counts", "%s"], [this.changelog, "q"]]) {
-      const found = await readCounts(this.broker, topic, form);
+    for (const [topic, format] of [["counts", "%s"], [this.changelog, "q"]]) {
+      const found = await readCounts(this.broker, topic, format);
       for (const [word, count] of this.expected) {
         requireTrue(
           found.get(word) === count,
-          `${topic} has ${found.get(word)} for ${word}, which the input has ${count} times`,
+          `${topic} has count ${found.get(word)} for ${word}, expected ${count}`,
         );
       }
-      requireTrue(found.size === this.expected.size, `${topic} has words that the input has not`);
+      requireTrue(
+        found.size === this.expected.size,
+        `${topic} has words that are not in the input`,
+      );
     }
-    return `${this.words} words, ${this.expected.size} distinct ones`;
+    return `${this.words} words, ${this.expected.size} distinct`;
   }
 }
 
 /**
- * The last count of each word in a topic.
- * Throws `CheckError` where a later count of a word is not higher: it went back, or was made twice.
+ * Returns the last count of each word in a topic. Throws `CheckError` if a word's count does not
+ * increase, which indicates a lost or duplicate update.
  */
 async function readCounts(
   { bootstrap }: Subject,
   topic: string,
-  form: string,
+  format: string,
 ): Promise<Map<string, number>> {
-  const unpack = form === "%s" ? [] : ["-s", `value=${form}`];
+  const unpack = format === "%s" ? [] : ["-s", `value=${format}`];
   const args = ["-b", bootstrap, "-t", topic, "-o", "beginning", "-f", "%k %s\n"];
   const output = await mustRun(["kcat", "-C", "-q", "-e", ...unpack, ...args]);
   const counts = new Map<string, number>();

@@ -1,4 +1,7 @@
-/** The records that every writer writes: the same from the same seed, of every kind that matters. */
+/**
+ * Generates the records that every writer produces. They are deterministic for a seed and cover all
+ * edge cases.
+ */
 import type { Random } from "../../../lib/random.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import type { Bytes, CompatRecord } from "./lines.ts";
@@ -9,10 +12,10 @@ export interface GeneratorOptions {
   readonly partitions: number;
 }
 
-/** 14 November 2023: long enough ago to differ from any time that a broker would put in. */
+/** November 14, 2023: old enough to differ from any timestamp that a broker would assign. */
 const FIRST_TIMESTAMP = 1_700_000_000_000;
 
-/** Of so many records one is large. */
+/** One in this many records is large. */
 const LARGE_EVERY = 20_000;
 const LARGE_REPEATS = 15_000;
 
@@ -20,11 +23,11 @@ const WORDS = ["paid", "sent", "überfällig", "注文", "🚲", "returned", "lo
 
 const utf8 = (text: string) => new TextEncoder().encode(text);
 
-/** Numbers and choices from a random source. */
-class Dice {
+/** Draws random numbers, words and bytes. */
+class RandomValues {
   constructor(private readonly random: Random) {}
 
-  /** A whole number from `low` to `high`. */
+  /** Returns an integer from `low` to `high`, inclusive. */
   whole(low: number, high: number): number {
     return low + Math.floor(this.random.fraction() * (high - low + 1));
   }
@@ -42,50 +45,59 @@ class Dice {
   }
 }
 
-/** Makes records with null, empty, binary, textual and large parts, and times that go back at times. */
+/**
+ * Generates records with null, empty, binary, text and large fields, and with non-monotonic
+ * timestamps.
+ */
 export function* generateRecords(
   { seed, count, partitions }: GeneratorOptions,
 ): Generator<CompatRecord> {
-  const dice = new Dice(new SeededRandom(seed));
+  const values = new RandomValues(new SeededRandom(seed));
   const offsets = new Array<number>(partitions).fill(0);
   for (let i = 0; i < count; i++) {
-    const partition = Math.min(dice.whole(0, partitions), partitions - 1); // The last gets more.
-    const timestamp = FIRST_TIMESTAMP + i * 10 + dice.whole(-500, 500);
-    const key = keyOf(dice);
+    const partition = Math.min(values.whole(0, partitions), partitions - 1); // Skewed to the last.
+    const timestamp = FIRST_TIMESTAMP + i * 10 + values.whole(-500, 500);
+    const key = keyOf(values);
     yield {
       partition,
       offset: offsets[partition]++,
       timestamp,
       key,
-      value: valueOf(dice, i, key),
-      headers: headersOf(dice),
+      value: valueOf(values, i, key),
+      headers: headersOf(values),
     };
   }
 }
 
-function keyOf(dice: Dice): Bytes {
-  if (dice.chance(0.1)) return null;
-  if (dice.chance(0.02)) return utf8("");
-  if (dice.chance(0.3)) return dice.bytes(1, 16);
-  return utf8(`customer-${dice.whole(0, 4999)}`);
+function keyOf(values: RandomValues): Bytes {
+  if (values.chance(0.1)) return null;
+  if (values.chance(0.02)) return utf8("");
+  if (values.chance(0.3)) return values.bytes(1, 16);
+  return utf8(`customer-${values.whole(0, 4999)}`);
 }
 
-function valueOf(dice: Dice, i: number, key: Bytes): Bytes {
+function valueOf(values: RandomValues, i: number, key: Bytes): Bytes {
   if (i % LARGE_EVERY === LARGE_EVERY / 2) {
-    return utf8(`${dice.word()} ${i}; `.repeat(LARGE_REPEATS));
+    return utf8(`${values.word()} ${i}; `.repeat(LARGE_REPEATS));
   }
-  if (dice.chance(0.02)) return key === null ? utf8("") : null; // kafka-python wants one of both.
-  if (dice.chance(0.01)) return utf8("");
-  if (dice.chance(0.1)) return dice.bytes(1, 60);
-  const order = { order: i, state: dice.word(), amount: dice.whole(1, 99_999), note: dice.word() };
+  // kafka-python requires a key or a value.
+  if (values.chance(0.02)) return key === null ? utf8("") : null;
+  if (values.chance(0.01)) return utf8("");
+  if (values.chance(0.1)) return values.bytes(1, 60);
+  const order = {
+    order: i,
+    state: values.word(),
+    amount: values.whole(1, 99_999),
+    note: values.word(),
+  };
   return utf8(JSON.stringify(order));
 }
 
-function headersOf(dice: Dice): [Uint8Array, Bytes][] {
-  if (dice.chance(0.5)) return [];
-  const headers: [Uint8Array, Bytes][] = [[utf8("trace"), utf8(`span ${dice.whole(0, 1e6)}`)]];
-  if (dice.chance(0.3)) headers.push([utf8("trace"), utf8(dice.word())]);
-  if (dice.chance(0.2)) headers.push([utf8("größe"), null]);
-  if (dice.chance(0.2)) headers.push([utf8("flag"), utf8("")]);
+function headersOf(values: RandomValues): [Uint8Array, Bytes][] {
+  if (values.chance(0.5)) return [];
+  const headers: [Uint8Array, Bytes][] = [[utf8("trace"), utf8(`span ${values.whole(0, 1e6)}`)]];
+  if (values.chance(0.3)) headers.push([utf8("trace"), utf8(values.word())]);
+  if (values.chance(0.2)) headers.push([utf8("größe"), null]);
+  if (values.chance(0.2)) headers.push([utf8("flag"), utf8("")]);
   return headers;
 }

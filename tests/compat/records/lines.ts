@@ -1,11 +1,11 @@
 /**
- * How records are written down so that every program can read and print them: a line each,
+ * The text format in which all client programs read and print records, one per line:
  *
- *     PARTITION <tab> OFFSET <tab> TIMESTAMP <tab> KEY <tab> VALUE <tab> HEADERS
+ * `PARTITION <tab> OFFSET <tab> TIMESTAMP <tab> KEY <tab> VALUE <tab> HEADERS`
  *
- * with bytes in hex and `-` for null; headers are `NAME=VALUE` joined by commas. A writer writes the
- * lines of a file in order, so each partition's n-th line has offset n; what a reader prints of a
- * partition must be those very lines.
+ * Bytes are in hex, `-` is null, and headers are comma-separated `NAME=VALUE` pairs. A writer
+ * produces the lines of a file in order, so a partition's line n has offset n. A reader must print
+ * exactly the same lines.
  */
 import { CheckError } from "../report.ts";
 
@@ -14,7 +14,7 @@ export type Bytes = Uint8Array | null;
 export interface CompatRecord {
   readonly partition: number;
   readonly offset: number;
-  /** In milliseconds since 1970. */
+  /** Unix time in milliseconds. */
   readonly timestamp: number;
   readonly key: Bytes;
   readonly value: Bytes;
@@ -24,14 +24,14 @@ export interface CompatRecord {
 const hexOf = (bytes: Bytes) => bytes === null ? "-" : bytes.toHex();
 const bytesOf = (hex: string): Bytes => hex === "-" ? null : Uint8Array.fromHex(hex);
 
-/** Writes a record down. */
+/** Formats a record as a line. */
 export function lineOf(record: CompatRecord): string {
   const { partition, offset, timestamp, key, value } = record;
   const headers = record.headers.map(([name, value]) => `${hexOf(name)}=${hexOf(value)}`).join(",");
   return `${partition}\t${offset}\t${timestamp}\t${hexOf(key)}\t${hexOf(value)}\t${headers}`;
 }
 
-/** Reads a line. */
+/** Parses a line. */
 export function recordOf(line: string): CompatRecord {
   const [partition, offset, timestamp, key, value, headers] = line.split("\t");
   return {
@@ -47,20 +47,20 @@ export function recordOf(line: string): CompatRecord {
   };
 }
 
-/** The lines of a text, which ends with a line's end. */
+/** Splits newline-terminated text into lines. */
 export function linesOf(text: string): string[] {
   const lines = text.split("\n");
   lines.pop();
   return lines;
 }
 
-/** The lines of each partition, one partition after the other. */
+/** Sorts lines by partition, preserving their order within each partition. */
 export function byPartition(lines: readonly string[]): string[] {
   const partitions = Map.groupBy(lines, (line) => Number(line.slice(0, line.indexOf("\t"))));
   return [...partitions.keys()].sort((a, b) => a - b).flatMap((key) => partitions.get(key)!);
 }
 
-/** The same without timestamps: for what cannot be told which one to give a record. */
+/** Removes the timestamps, for clients that cannot set them. */
 export function withoutTimestamps(lines: readonly string[]): string[] {
   return lines.map((line) => {
     const columns = line.split("\t");
@@ -69,7 +69,9 @@ export function withoutTimestamps(lines: readonly string[]): string[] {
   });
 }
 
-/** Returns how many records there are; throws `CheckError` that shows the first that differs. */
+/**
+ * Returns a summary with the record count. Throws `CheckError` with the first record that differs.
+ */
 export function requireRecords(found: readonly string[], expected: readonly string[]): string {
   const at = expected.findIndex((line, i) => line !== found[i]);
   if (at < 0 && found.length === expected.length) return `${found.length} records`;

@@ -3,7 +3,7 @@
 usage: confluent_serializers.py produce|consume BOOTSTRAP REGISTRY_URL CASES_JSON
 
 `consume` prints a line for each record: its topic, its offset, and for key and value either the location of the
-schema ID or what is wrong.
+schema ID or an error.
 """
 import json
 import sys

@@ -10,8 +10,8 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
 /**
- * Writes to a file what is committed in a topic, up to where nothing is open: a line for each record,
- * its partition before its value.
+ * Writes a topic's committed records to a file, up to the last stable offset. Each line has a record's
+ * partition and value.
  *
  * <pre>
  * CommittedReader HOST:PORT TOPIC PARTITIONS FILE

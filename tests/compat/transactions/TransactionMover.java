@@ -26,8 +26,8 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
- * Moves records from one topic to another, exactly once, with Apache Kafka's own client. What it does,
- * prints and obeys is described in mover.ts.
+ * Moves records from one topic to another, exactly once, with Apache Kafka's Java client. mover.ts
+ * describes its behavior, input and output.
  *
  * <pre>
  * TransactionMover HOST:PORT GROUP INPUT OUTPUT TRANSACTIONAL_ID INSTANCE_ID|- TIMEOUT_MS classic|consumer
@@ -37,10 +37,10 @@ public final class TransactionMover {
     private static final Duration POLL = Duration.ofMillis(100);
     private static final int PARTITIONS = 3;
     private static final int RECORDS_MAX = 25;
-    /** Of so many transactions one is aborted on purpose. */
+    /** One in this many transactions is aborted deliberately. */
     private static final int ABORT_EVERY = 7;
-    /** It rests after each, so that what is to happen to it finds it at work. */
-    private static final long PAUSE_MS = 40;
+    /** A delay after each transaction, so that the mover is still running when faults are injected. */
+    private static final long DELAY_MS = 40;
 
     private static final PrintStream OUT =
         new PrintStream(new FileOutputStream(FileDescriptor.out), true, StandardCharsets.US_ASCII);
@@ -58,8 +58,8 @@ public final class TransactionMover {
         input = args[2];
         output = args[3];
         name = args[4] + "." + ProcessHandle.current().pid();
-        Properties consuming = new Properties();
-        consuming.putAll(Map.of(
+        Properties consumerConfig = new Properties();
+        consumerConfig.putAll(Map.of(
             "bootstrap.servers", args[0],
             "group.id", args[1],
             "key.deserializer", StringDeserializer.class.getName(),
@@ -70,42 +70,42 @@ public final class TransactionMover {
             "reconnect.backoff.max.ms", "500",
             "max.poll.records", Integer.toString(RECORDS_MAX)));
         if (!args[5].equals("-")) {
-            consuming.put("group.instance.id", args[5]);
+            consumerConfig.put("group.instance.id", args[5]);
         }
-        consuming.put("group.protocol", args[7]);
+        consumerConfig.put("group.protocol", args[7]);
         if (args[7].equals("classic")) {
-            consuming.put("session.timeout.ms", "3000");
-            consuming.put("heartbeat.interval.ms", "300");
+            consumerConfig.put("session.timeout.ms", "3000");
+            consumerConfig.put("heartbeat.interval.ms", "300");
         }
-        Properties producing = new Properties();
-        producing.putAll(Map.of(
+        Properties producerConfig = new Properties();
+        producerConfig.putAll(Map.of(
             "bootstrap.servers", args[0],
             "transactional.id", args[4],
             "transaction.timeout.ms", args[6],
             "reconnect.backoff.max.ms", "500",
             "key.serializer", StringSerializer.class.getName(),
             "value.serializer", StringSerializer.class.getName()));
-        producer = new KafkaProducer<>(producing);
-        consumer = new KafkaConsumer<>(consuming);
+        producer = new KafkaProducer<>(producerConfig);
+        consumer = new KafkaConsumer<>(consumerConfig);
     }
 
     public static void main(String[] args) {
         OUT.println("started " + ProcessHandle.current().pid());
         TransactionMover mover = new TransactionMover(args);
-        Thread orders = new Thread(mover::obey);
-        orders.setDaemon(true);
-        orders.start();
+        Thread commandReader = new Thread(mover::readCommands);
+        commandReader.setDaemon(true);
+        commandReader.start();
         try {
             mover.run();
             OUT.println("left");
         } catch (KafkaException failure) {
-            // Fenced, or not known what became of it: another one goes on where it was.
+            // The producer was fenced or the transaction's outcome is unknown. A new mover takes over.
             OUT.println("failed " + failure.toString().replace('\n', ' '));
         }
         System.exit(0);
     }
 
-    private void obey() {
+    private void readCommands() {
         try (BufferedReader lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.US_ASCII))) {
             for (String line = lines.readLine(); line != null; line = lines.readLine()) {
                 if (!line.startsWith("stall ")) {
@@ -129,14 +129,14 @@ public final class TransactionMover {
             }
             try {
                 move(records);
-                pause(PAUSE_MS);
+                sleep(DELAY_MS);
             } catch (ApplicationRecoverableException fatal) {
                 throw fatal;
             } catch (TimeoutException unknown) {
                 throw unknown;
             } catch (KafkaException failure) {
                 System.err.println(failure);
-                // Throws where nothing but a new producer helps.
+                // Throws if the producer is in a fatal state.
                 producer.abortTransaction();
                 rewind();
                 OUT.println("aborted " + failure.getClass().getSimpleName());
@@ -171,7 +171,7 @@ public final class TransactionMover {
         producer.send(new ProducerRecord<>(output, partition, null, value));
     }
 
-    /** Leaves the transaction open for longer than it may be, once it was told to. */
+    /** Leaves the transaction open past its timeout, if a stall was requested. */
     private void stall() {
         long ms = stallMs.getAndSet(0);
         if (ms == 0) {
@@ -179,10 +179,10 @@ public final class TransactionMover {
         }
         producer.flush();
         OUT.println("stalls");
-        pause(ms);
+        sleep(ms);
     }
 
-    private static void pause(long ms) {
+    private static void sleep(long ms) {
         try {
             Thread.sleep(ms);
         } catch (InterruptedException e) {
@@ -190,7 +190,7 @@ public final class TransactionMover {
         }
     }
 
-    /** What was consumed since the last commit is consumed again. */
+    /** Seeks back to the committed offsets. */
     private void rewind() {
         Set<TopicPartition> assignment = consumer.assignment();
         Map<TopicPartition, OffsetAndMetadata> committed = new HashMap<>(consumer.committed(assignment));
@@ -198,9 +198,9 @@ public final class TransactionMover {
             OffsetAndMetadata offset = committed.get(partition);
             try {
                 consumer.seek(partition, offset == null ? 0 : offset.offset());
-            } catch (IllegalStateException taken) {
-                // It was given to another one meanwhile, who begins at what is committed.
-                System.err.println(taken.getMessage());
+            } catch (IllegalStateException unassigned) {
+                // The partition was reassigned, and its new owner starts at the committed offset.
+                System.err.println(unassigned.getMessage());
             }
         }
     }

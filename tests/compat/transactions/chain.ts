@@ -1,4 +1,7 @@
-/** Movers of one kind between their two topics: kept at work until everything is moved. */
+/**
+ * The movers of one client between an input and an output topic. Restarts them until all records
+ * are moved.
+ */
 import { ClusterClient } from "../../../client/cluster.ts";
 import { committedOffsets, partitionName } from "../../../client/admin/group_offsets.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
@@ -12,15 +15,15 @@ import { Mover, type MoverCounts, noCounts } from "./mover.ts";
 
 export const PARTITIONS = 3;
 
-/** How long a transaction may take, and how long movers stall that are to be too late. */
+/** The transaction timeout, and how long a mover stalls in order to exceed it. */
 export const TRANSACTION_TIMEOUT_MS = 4_000;
 const STALL_MS = 6_000;
 
-/** How long everything may take since something was moved, in milliseconds. */
-const STANDSTILL_MS = 120_000;
+/** Timeout for moving the remaining records. */
+const FINISH_TIMEOUT_MS = 120_000;
 
-/** How often the same mover may end by itself in a row, having moved nothing, before that is an error. */
-const VAIN_STARTS_MAX = 12;
+/** The maximum number of consecutive times that a mover may exit without making progress. */
+const FAILED_STARTS_MAX = 12;
 
 const HEAP_MIB = 256;
 
@@ -29,9 +32,9 @@ export class Chain implements AsyncDisposable {
   readonly output: string;
   readonly group: string;
   readonly counts: MoverCounts = noCounts();
-  /** How many records each partition of the input has. */
+  /** The record count of each input partition. */
   readonly sizes: readonly number[];
-  /** By slot, those that may be alive, the newest last. */
+  /** The movers that may be running, by slot, newest last. */
   private readonly movers: Mover[][];
   private readonly vainStarts: number[];
   private movedAtStart = 0;
@@ -66,7 +69,7 @@ export class Chain implements AsyncDisposable {
     return this.kind.name;
   }
 
-  /** Writes the numbers that are to be moved. */
+  /** Produces the input: consecutive numbers in each partition. */
   async fill(): Promise<void> {
     const path = joinPath(this.folder, `${this.input}.txt`);
     for (const [partition, size] of this.sizes.entries()) {
@@ -94,7 +97,7 @@ export class Chain implements AsyncDisposable {
     this.movers[slot].push(mover);
   }
 
-  /** One that was fenced or lost its way is followed by another, unless its twin is still there. */
+  /** Replaces a mover that was fenced or failed, unless its duplicate is still running. */
   private onEnd(slot: number): void {
     try {
       for (const mover of this.movers[slot]) mover.requireSound();
@@ -102,8 +105,8 @@ export class Chain implements AsyncDisposable {
       if (this.finishing || this.failure !== null || this.movers[slot].length > 0) return;
       this.vainStarts[slot] = this.counts.moved > this.movedAtStart ? 0 : this.vainStarts[slot] + 1;
       this.movedAtStart = this.counts.moved;
-      if (this.vainStarts[slot] > VAIN_STARTS_MAX) {
-        throw new CheckError(`movers of ${this.group} fail again and again; see ${this.folder}`);
+      if (this.vainStarts[slot] > FAILED_STARTS_MAX) {
+        throw new CheckError(`the movers of ${this.group} fail repeatedly; see ${this.folder}`);
       }
       this.startIn(slot);
     } catch (error) {
@@ -111,7 +114,7 @@ export class Chain implements AsyncDisposable {
     }
   }
 
-  /** Throws what went wrong meanwhile. */
+  /** Throws the first failure, if any. */
   requireSound(): void {
     if (this.failure !== null) throw this.failure;
   }
@@ -120,22 +123,25 @@ export class Chain implements AsyncDisposable {
     return this.movers[slot % this.movers.length].at(-1);
   }
 
-  /** Kills a mover, and starts the next one in its place. */
+  /** Kills a mover. `onExit` starts its replacement. */
   async killOne(slot: number): Promise<void> {
     await this.newest(slot)?.kill();
   }
 
-  /** Starts a second mover with the same transactional id beside a first one. */
+  /** Starts a second mover with the same transactional ID, which fences the first. */
   startTwin(slot: number): void {
     this.startIn(slot % this.movers.length);
   }
 
-  /** Has a mover leave its transaction open until the coordinator ends it. */
+  /** Makes a mover leave its transaction open until the coordinator aborts it. */
   async stall(slot: number): Promise<void> {
     await this.newest(slot)?.stall(STALL_MS);
   }
 
-  /** How many records of the input are moved, as the group's offsets say; null while nobody can say. */
+  /**
+   * Returns the number of moved records according to the committed offsets, or null if they are
+   * unavailable.
+   */
   async progress(): Promise<number | null> {
     using client = new ClusterClient({ bootstrapServers: this.bootstrap(), clientId: "progress" });
     try {
@@ -146,7 +152,7 @@ export class Chain implements AsyncDisposable {
     }
   }
 
-  /** Waits until everything is moved, and ends all movers. */
+  /** Waits until all records are moved, then stops the movers. */
   async finish(): Promise<void> {
     let moved = -1;
     await eventually(`${this.group} have moved ${this.total} records`, async (say) => {
@@ -154,13 +160,13 @@ export class Chain implements AsyncDisposable {
       moved = await this.progress() ?? moved;
       say(String(moved));
       return moved >= this.total ? true : undefined;
-    }, STANDSTILL_MS);
+    }, FINISH_TIMEOUT_MS);
     this.finishing = true;
     for (const mover of this.movers.flat()) await mover.leave();
     this.requireSound();
   }
 
-  /** What is committed is the input, for every reader. Returns what there is to say of it. */
+  /** Checks with each reader that the committed output equals the input. Returns a summary. */
   async requireMoved(): Promise<string> {
     const path = joinPath(this.folder, `${this.output}.txt`);
     const reader = [...javaCommand(HEAP_MIB, "error"), "CommittedReader"];
@@ -172,23 +178,26 @@ export class Chain implements AsyncDisposable {
     const all = (await this.readWithKcat("read_uncommitted")).length;
     await this.requireOffsets();
     await Deno.remove(path);
-    return `${records} records in ${transactions} transactions, ${all - records} of aborted ones`;
+    return `${records} records in ${transactions} transactions, ${all - records} aborted records`;
   }
 
   private async readWithKcat(isolation: string): Promise<string[]> {
     const from = ["-b", this.bootstrap(), "-t", this.output, "-o", "beginning"];
-    const how = ["-X", `isolation.level=${isolation}`, "-f", "%p %s\n"];
-    const output = await mustRun(["kcat", "-C", "-q", "-e", ...from, ...how]);
+    const options = ["-X", `isolation.level=${isolation}`, "-f", "%p %s\n"];
+    const output = await mustRun(["kcat", "-C", "-q", "-e", ...from, ...options]);
     return new TextDecoder().decode(output).split("\n").slice(0, -1);
   }
 
-  /** The group has committed all of the input, and nothing beyond. */
+  /** Checks that the committed offsets equal the input's end offsets. */
   private async requireOffsets(): Promise<void> {
     using client = new ClusterClient({ bootstrapServers: this.bootstrap(), clientId: "judge" });
     const committed = await committedOffsets(client, this.group);
     for (const [partition, size] of this.sizes.entries()) {
       const found = committed.get(partitionName(this.input, partition))?.offset;
-      requireTrue(found === size, `${found} is committed in partition ${partition}, not ${size}`);
+      requireTrue(
+        found === size,
+        `partition ${partition} has committed offset ${found}, expected ${size}`,
+      );
     }
   }
 

@@ -1,9 +1,9 @@
-"""Moves records exactly once with confluent-kafka, which binds librdkafka. See mover.ts.
+"""Moves records exactly once with confluent-kafka (librdkafka). See mover.ts.
 
 confluent_mover.py HOST:PORT GROUP INPUT OUTPUT TRANSACTIONAL_ID INSTANCE_ID|- TIMEOUT_MS classic
 
-librdkafka may rebalance whenever it is called. Who the member is, is therefore asked before it
-consumes: what was consumed before a rebalance cannot be committed after it.
+librdkafka may rebalance during any call. The group metadata is therefore read before consuming, so that
+records consumed before a rebalance cannot be committed after it.
 """
 
 import os
@@ -15,11 +15,11 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
 PARTITIONS = 3
 RECORDS_MAX = 25
-# librdkafka may wait for ever for an answer to what it sent when the broker was killed, whatever time
-# it was given, and no longer takes part in its group then.
+# If the broker is killed during a request, librdkafka may wait forever despite the timeout, and then
+# stops participating in its group. The watchdog exits after this long.
 HANGING_SECONDS = 20
 
-# Of so many transactions one is aborted on purpose.
+# One in this many transactions is aborted deliberately.
 ABORT_EVERY = 7
 
 bootstrap, group, source, target, transactional_id, instance_id, timeout_ms = sys.argv[1:8]
@@ -28,12 +28,12 @@ stall_ms = 0
 busy_since = None
 
 
-def say(line):
+def emit(line):
     sys.stdout.write(f"{line}\n")
     sys.stdout.flush()
 
 
-def obey():
+def read_commands():
     global stall_ms
     for line in sys.stdin:
         if not line.startswith("stall "):
@@ -42,17 +42,17 @@ def obey():
     leaving.set()
 
 
-def watch():
+def watchdog():
     while True:
         time.sleep(1)
         since = busy_since
         if since is not None and time.monotonic() - since > HANGING_SECONDS:
-            say("failed librdkafka does not return")
+            emit("failed librdkafka is hanging")
             os._exit(0)
 
 
-def persist(call):
-    """Calls until it is not an error that passes."""
+def with_retries(call):
+    """Retries the call while it fails with a retriable error."""
     while True:
         try:
             return call()
@@ -62,7 +62,7 @@ def persist(call):
             sys.stderr.write(f"{error}\n")
 
 
-def consumed():
+def poll_records():
     messages = []
     for message in consumer.consume(RECORDS_MAX, 0.1):
         error = message.error()
@@ -75,7 +75,7 @@ def consumed():
 
 def rewind():
     assignment = consumer.assignment()
-    for each in persist(lambda: consumer.committed(assignment, timeout=30)):
+    for each in with_retries(lambda: consumer.committed(assignment, timeout=30)):
         offset = each.offset if each.offset >= 0 else 0
         consumer.seek(TopicPartition(each.topic, each.partition, offset))
 
@@ -85,7 +85,7 @@ def stall():
     if stall_ms:
         ms, stall_ms = stall_ms, 0
         producer.flush()
-        say("stalls")
+        emit("stalls")
         time.sleep(ms / 1000)
 
 
@@ -109,18 +109,18 @@ def move(messages, metadata, number):
     stall()
     offsets = {each.partition(): each.offset() + 1 for each in messages}
     positions = [TopicPartition(source, each, offset) for each, offset in offsets.items()]
-    persist(lambda: producer.send_offsets_to_transaction(positions, metadata, 30))
+    with_retries(lambda: producer.send_offsets_to_transaction(positions, metadata, 30))
     if number % ABORT_EVERY == ABORT_EVERY - 1:
-        persist(lambda: producer.abort_transaction(30))
+        with_retries(lambda: producer.abort_transaction(30))
         rewind()
-        say("aborted")
+        emit("aborted")
         return
-    persist(lambda: producer.commit_transaction(30))
-    say(f"moved {len(messages)}")
+    with_retries(lambda: producer.commit_transaction(30))
+    emit(f"moved {len(messages)}")
 
 
-say(f"started {os.getpid()}")
-threading.Thread(target=obey, daemon=True).start()
+emit(f"started {os.getpid()}")
+threading.Thread(target=read_commands, daemon=True).start()
 consumer = Consumer({
     "bootstrap.servers": bootstrap,
     "group.id": group,
@@ -138,13 +138,13 @@ producer = Producer({
     "reconnect.backoff.max.ms": 500,
 })
 try:
-    persist(lambda: producer.init_transactions(30))
+    with_retries(lambda: producer.init_transactions(30))
     consumer.subscribe([source])
     count = 0
-    threading.Thread(target=watch, daemon=True).start()
+    threading.Thread(target=watchdog, daemon=True).start()
     while not leaving.is_set():
         metadata = consumer.consumer_group_metadata()
-        messages = consumed()
+        messages = poll_records()
         if not messages:
             continue
         count += 1
@@ -155,15 +155,15 @@ try:
             if not error.args[0].txn_requires_abort():
                 raise
             sys.stderr.write(f"{error}\n")
-            persist(lambda: producer.abort_transaction(30))
+            with_retries(lambda: producer.abort_transaction(30))
             rewind()
-            say(f"aborted {error.args[0].name()}")
+            emit(f"aborted {error.args[0].name()}")
         finally:
             busy_since = None
     consumer.close()
-    say("left")
+    emit("left")
 except KafkaException as error:
-    # Fenced, or not known what became of it: another one goes on where it was.
-    say(f"failed {error}")
+    # The producer was fenced or the transaction's outcome is unknown. A new mover takes over.
+    emit(f"failed {error}")
     sys.stdout.flush()
     os._exit(0)

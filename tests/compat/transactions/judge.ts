@@ -1,4 +1,6 @@
-/** Says whether what is committed in an output topic is its input, moved exactly once (see mover.ts). */
+/**
+ * Checks that an output topic's committed records are its input, moved exactly once (see mover.ts).
+ */
 import { CheckError } from "../report.ts";
 
 export interface Verdict {
@@ -7,23 +9,25 @@ export interface Verdict {
 }
 
 /**
- * Judges the lines `PARTITION VALUE` of an output topic whose input has in each partition the numbers
- * from 0 up to `counts`. Throws `CheckError`.
+ * Checks the `PARTITION VALUE` lines of an output topic. Input partition i has the numbers from 0
+ * to `counts[i] - 1`. Throws `CheckError` on the first violation.
  */
 export function judgeOutput(lines: Iterable<string>, counts: readonly number[]): Verdict {
-  /** By kind and origin, the number that comes next. */
+  /** The next expected number, by kind and origin. */
   const next = new Map<string, number>();
   const transactions = new Map<string, { size: number; found: number }>();
   let records = 0;
   for (const line of lines) {
     const [partition, kind, origin, value, transaction, size] = line.split(" ");
-    const belongs = kind === "o" ? Number(origin) : (Number(origin) + 1) % counts.length;
-    if (Number(partition) !== belongs) throw new CheckError(`"${line}" is in another partition`);
+    const expectedPartition = kind === "o" ? Number(origin) : (Number(origin) + 1) % counts.length;
+    if (Number(partition) !== expectedPartition) {
+      throw new CheckError(`"${line}" is in the wrong partition`);
+    }
     const key = `${kind} of ${origin}`;
     const expected = next.get(key) ?? 0;
     if (Number(value) !== expected) {
-      const how = Number(value) < expected ? "is there twice, or late" : "comes too early";
-      throw new CheckError(`"${line}" ${how}: ${expected} is due of ${key}`);
+      const problem = Number(value) < expected ? "is duplicated or late" : "is too early";
+      throw new CheckError(`"${line}" ${problem}: expected ${expected} for ${key}`);
     }
     next.set(key, expected + 1);
     const known = transactions.get(transaction);

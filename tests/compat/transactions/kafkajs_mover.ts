@@ -1,17 +1,17 @@
 /**
  * Moves records exactly once with kafkajs. See mover.ts.
  *
- *     kafkajs_mover.ts HOST:PORT GROUP INPUT OUTPUT TRANSACTIONAL_ID - TIMEOUT_MS classic
+ * Usage: `kafkajs_mover.ts HOST:PORT GROUP INPUT OUTPUT TRANSACTIONAL_ID - TIMEOUT_MS classic`
  *
- * kafkajs does not tell brokers which member commits offsets (KIP-447), and does not wait for offsets
- * of open transactions: the producer takes over its transactional id, and so ends what was open,
- * before the consumer joins.
+ * kafkajs does not send group metadata with offset commits (KIP-447) and does not wait for pending
+ * transactional offsets. The producer therefore initializes its transactional ID, which completes
+ * any open transaction, before the consumer joins.
  */
 import { type EachBatchPayload, Kafka, logLevel } from "kafkajs";
 
 const PARTITIONS = 3;
 const RECORDS_MAX = 25;
-/** Of so many transactions one is aborted on purpose. */
+/** One in this many transactions is aborted deliberately. */
 const ABORT_EVERY = 7;
 
 const [broker, groupId, input, output, transactionalId, , timeoutMs] = Deno.args;
@@ -19,18 +19,18 @@ const encoder = new TextEncoder();
 let stallMs = 0;
 let leaving = false;
 let count = 0;
-/** The transaction that is worked on. */
-let working: Promise<void> = Promise.resolve();
+/** The transaction in progress. */
+let inProgress: Promise<void> = Promise.resolve();
 
-function say(line: string): void {
+function emit(line: string): void {
   const bytes = encoder.encode(`${line}\n`);
   for (let written = 0; written < bytes.length;) {
     written += Deno.stdout.writeSync(bytes.subarray(written));
   }
 }
 
-function give(up: unknown): never {
-  say(`failed ${String(up).replaceAll("\n", " ")}`);
+function fail(error: unknown): never {
+  emit(`failed ${String(error).replaceAll("\n", " ")}`);
   Deno.exit(0);
 }
 
@@ -55,22 +55,22 @@ const consumer = kafka.consumer({
 
 type Messages = EachBatchPayload["batch"]["messages"];
 
-/** Fulfils with whether the records are moved; they are to be consumed again where they are not. */
+/** Resolves to false if the transaction was aborted and the records must be processed again. */
 async function move(origin: number, messages: Messages): Promise<boolean> {
   count++;
   const tag = `${transactionalId}.${Deno.pid}.${count} ${2 * messages.length}`;
   const valuesOf = (kind: string, partition: number) =>
     messages.map(({ value }) => ({ partition, value: `${kind} ${origin} ${value} ${tag}` }));
   const transaction = await producer.transaction();
-  // One by one: where a leader is lost, kafkajs drops what moves to a broker that has answered for other
-  // partitions of the same call (its issue 1303).
+  // Send to one partition at a time. After a leader change, kafkajs drops records that move to a
+  // broker that has already responded for other partitions of the same call (kafkajs issue 1303).
   for (const messages of [valuesOf("o", origin), valuesOf("c", (origin + 1) % PARTITIONS)]) {
     await transaction.send({ topic: output, messages });
   }
   if (stallMs > 0) {
     const ms = stallMs;
     stallMs = 0;
-    say("stalls");
+    emit("stalls");
     await new Promise((resolve) => setTimeout(resolve, ms));
   }
   const offset = String(Number(messages.at(-1)!.offset) + 1);
@@ -80,41 +80,41 @@ async function move(origin: number, messages: Messages): Promise<boolean> {
   });
   if (count % ABORT_EVERY === ABORT_EVERY - 1) {
     await transaction.abort();
-    say("aborted");
+    emit("aborted");
     return false;
   }
   await transaction.commit();
-  say(`moved ${messages.length}`);
+  emit(`moved ${messages.length}`);
   return true;
 }
 
 async function consume(payload: EachBatchPayload): Promise<void> {
   const { batch: { partition, messages }, resolveOffset, heartbeat, isStale } = payload;
   for (let at = 0; at < messages.length && !leaving && !isStale();) {
-    const some = messages.slice(at, at + RECORDS_MAX);
-    if (!await move(partition, some)) continue;
-    resolveOffset(some.at(-1)!.offset);
-    at += some.length;
+    const chunk = messages.slice(at, at + RECORDS_MAX);
+    if (!await move(partition, chunk)) continue;
+    resolveOffset(chunk.at(-1)!.offset);
+    at += chunk.length;
     await heartbeat();
   }
 }
 
-async function obey(): Promise<void> {
+async function readCommands(): Promise<void> {
   const lines = Deno.stdin.readable.pipeThrough(new TextDecoderStream());
   for await (const line of lines) {
     if (!line.startsWith("stall ")) break;
     stallMs = Number(line.trim().split(" ")[1]);
   }
   leaving = true;
-  await working.catch(() => {}); // It has been told.
+  await inProgress.catch(() => {}); // The error has already been reported.
   await consumer.disconnect();
   await producer.disconnect();
-  say("left");
+  emit("left");
   Deno.exit(0);
 }
 
-say(`started ${Deno.pid}`);
-obey().catch(give);
+emit(`started ${Deno.pid}`);
+readCommands().catch(fail);
 try {
   await producer.connect();
   await consumer.connect();
@@ -122,9 +122,9 @@ try {
   await consumer.run({
     autoCommit: false,
     eachBatchAutoResolve: false,
-    // Fenced, or not known what became of it: another one goes on where it was.
-    eachBatch: (payload) => working = consume(payload).catch(give),
+    // The producer was fenced or the transaction's outcome is unknown. A new mover takes over.
+    eachBatch: (payload) => inProgress = consume(payload).catch(fail),
   });
 } catch (error) {
-  give(error);
+  fail(error);
 }

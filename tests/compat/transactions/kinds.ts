@@ -1,15 +1,15 @@
-/** The clients that move records, and in which way. */
+/** The clients that move records, and their settings. */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { javaCommand } from "../nodes.ts";
 import { ownFile, PYTHON } from "../paths.ts";
 
 export interface MoverKind {
   readonly name: string;
-  /** How many movers share the partitions. */
+  /** The number of movers in the group. */
   readonly count: number;
-  /** The protocol by which they form a group (KIP-848). */
+  /** The group protocol (KIP-848). */
   readonly protocol: "classic" | "consumer";
-  /** Whether the first of them has an instance id (KIP-345). */
+  /** Whether the first mover is a static member (KIP-345). */
   readonly hasStatic: boolean;
   readonly command: readonly string[];
 }
@@ -30,7 +30,7 @@ const kafkajs = [
   program("kafkajs_mover.ts"),
 ];
 
-/** Those that work at the same time, by transaction version. */
+/** The clients that run concurrently, by transaction version. */
 export const MOVER_KINDS: Readonly<Record<number, readonly MoverKind[]>> = {
   2: [
     { name: "java", count: 2, protocol: "consumer", hasStatic: true, command: java },

@@ -1,37 +1,31 @@
 /**
- * A mover as a process. Movers consume an input topic as members of a group and, in transactions of up
- * to 25 records, write each to the output topic twice: to the partition that it comes from, and to the
- * next one. The consumed offsets are committed in the same transaction. A value of the output is
+ * A mover process. Movers consume an input topic in a group and produce each record to the output
+ * topic twice, in transactions of up to 25 input records that also commit the consumed offsets. An
+ * output value is `o|c ORIGIN VALUE TRANSACTION SIZE`: `o` in the record's original partition and
+ * `c` in the next one, followed by the input partition, the input value, a unique transaction name,
+ * and the transaction's record count.
  *
- *     o|c ORIGIN VALUE TRANSACTION SIZE
+ * A mover deliberately aborts every seventh transaction and then consumes the same records again.
+ * It prints one line per event:
  *
- * with `o` in the partition that it comes from and `c` in the next one, the partition of the input, the
- * value there, a name of the transaction that nobody else has, and how many records it has.
+ * - `started PID`
+ * - `moved COUNT`: committed a transaction with this many input records
+ * - `aborted REASON`: aborted a transaction; a deliberate abort has no reason
+ * - `stalls`: is leaving its transaction open for the requested time
+ * - `failed REASON`: was fenced or does not know a transaction's outcome, and exits
+ * - `left`: left the group on request
  *
- * A mover aborts every seventh transaction on purpose, and then consumes the same records again. It
- * prints a line for what happens:
- *
- * | line           |                                                                           |
- * | -------------- | ------------------------------------------------------------------------- |
- * | `started PID`  |                                                                           |
- * | `moved COUNT`  | a transaction is committed that moved so many records of the input        |
- * | `aborted WHY`  | a transaction is aborted; why, where it was not on purpose                |
- * | `stalls`       | it leaves its transaction open for as long as it was told to              |
- * | `failed WHY`   | it was fenced, or does not know what became of a transaction; it ends     |
- * | `left`         | it was told to leave, and has                                             |
- *
- * A line `stall MS` on its input has it stall in its next transaction; any other one makes it leave.
+ * The input line `stall MS` makes it stall in its next transaction. Any other line makes it leave.
  */
 import { PROJECT } from "../paths.ts";
 import { ProgramError } from "../processes.ts";
 
-/** How long a mover may take to leave, in milliseconds. */
 const LEAVE_MS_MAX = 60_000;
 
 export interface MoverCounts {
   moved: number;
   aborted: number;
-  /** Not on purpose. */
+  /** Aborts that were not deliberate. */
   failedTransactions: number;
   stalls: number;
   failures: number;
@@ -65,7 +59,7 @@ export class Mover {
     this.ended = this.follow();
   }
 
-  /** Starts one. What it writes is added to a file. */
+  /** Starts a mover and appends its output to a log file. */
   static start(
     name: string,
     [program, ...args]: readonly string[],
@@ -90,7 +84,7 @@ export class Mover {
     this.hasEnded = true;
     if (!this.isEnding && !this.hasFailed) {
       this.problem = new ProgramError(
-        `${this.name} ended with ${signal ?? code}; see ${this.logPath}`,
+        `${this.name} exited with ${signal ?? code}; see ${this.logPath}`,
       );
     }
     this.onChange();
@@ -109,23 +103,23 @@ export class Mover {
   private hear(line: string, log: Deno.FsFile): void {
     const { counts } = this;
     log.writeSync(new TextEncoder().encode(`${new Date().toISOString()} ${this.name}: ${line}\n`));
-    const [what, detail = ""] = line.split(" ", 2);
-    if (what === "moved") counts.moved += Number(detail);
-    else if (what === "aborted") counts[detail === "" ? "aborted" : "failedTransactions"]++;
-    else if (what === "stalls") counts.stalls++;
-    else if (what === "left") this.hasLeft = true;
-    else if (what === "failed") {
+    const [event, detail = ""] = line.split(" ", 2);
+    if (event === "moved") counts.moved += Number(detail);
+    else if (event === "aborted") counts[detail === "" ? "aborted" : "failedTransactions"]++;
+    else if (event === "stalls") counts.stalls++;
+    else if (event === "left") this.hasLeft = true;
+    else if (event === "failed") {
       counts.failures++;
       this.hasFailed = true;
     }
   }
 
-  /** Throws where it ended without saying why. */
+  /** Throws if the mover exited without reporting a reason. */
   requireSound(): void {
     if (this.problem !== null) throw this.problem;
   }
 
-  /** Has it stall; one that has just ended does not hear it. */
+  /** Makes the mover stall. Has no effect if it has just exited. */
   async stall(ms: number): Promise<void> {
     await this.write(`stall ${ms}\n`);
   }
@@ -138,7 +132,10 @@ export class Mover {
     }
   }
 
-  /** Tells it to leave, and waits. Throws `ProgramError` where it does not do so in order. */
+  /**
+   * Makes the mover leave and waits for it to exit. Throws `ProgramError` if it does not leave
+   * gracefully.
+   */
   async leave(): Promise<void> {
     if (this.hasEnded) return;
     this.isEnding = true;
@@ -147,17 +144,17 @@ export class Mover {
     await this.ended;
     clearTimeout(timer);
     if (!this.hasLeft && !this.hasFailed) {
-      throw new ProgramError(`${this.name} does not leave; see ${this.logPath}`);
+      throw new ProgramError(`${this.name} failed to leave; see ${this.logPath}`);
     }
   }
 
-  /** `kill -9`. */
+  /** Sends SIGKILL. */
   async kill(): Promise<void> {
     this.isEnding = true;
     try {
       this.child.kill("SIGKILL");
     } catch {
-      // It has ended by itself.
+      // It has already exited.
     }
     await this.ended;
   }

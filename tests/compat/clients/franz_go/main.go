@@ -1,4 +1,4 @@
-// franz-go, a client in Go alone. Arguments and lines are those of ../lines.py.
+// Produces and consumes with franz-go. The arguments and line format are those of ../lines.py.
 package main
 
 import (
@@ -46,9 +46,9 @@ func check(err error) {
 }
 
 func tlsOf(settings security) *tls.Config {
-	authorities := x509.NewCertPool()
-	authorities.AppendCertsFromPEM(must(os.ReadFile(settings.Authority)))
-	config := &tls.Config{RootCAs: authorities}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(must(os.ReadFile(settings.Authority)))
+	config := &tls.Config{RootCAs: roots}
 	if settings.Keys != "" {
 		pair := must(tls.LoadX509KeyPair(settings.Keys, settings.Keys))
 		config.Certificates = []tls.Certificate{pair}
@@ -67,15 +67,15 @@ func options(bootstrap string) []kgo.Opt {
 	if settings.Authority != "" {
 		all = append(all, kgo.DialTLSConfig(tlsOf(settings)))
 	}
-	hashed := scram.Auth{User: settings.User, Pass: settings.Password}
+	scramAuth := scram.Auth{User: settings.User, Pass: settings.Password}
 	switch settings.Mechanism {
 	case "PLAIN":
-		login := plain.Auth{User: settings.User, Pass: settings.Password}
-		all = append(all, kgo.SASL(login.AsMechanism()))
+		auth := plain.Auth{User: settings.User, Pass: settings.Password}
+		all = append(all, kgo.SASL(auth.AsMechanism()))
 	case "SCRAM-SHA-256":
-		all = append(all, kgo.SASL(hashed.AsSha256Mechanism()))
+		all = append(all, kgo.SASL(scramAuth.AsSha256Mechanism()))
 	case "SCRAM-SHA-512":
-		all = append(all, kgo.SASL(hashed.AsSha512Mechanism()))
+		all = append(all, kgo.SASL(scramAuth.AsSha512Mechanism()))
 	case "OAUTHBEARER":
 		all = append(all, kgo.SASL(oauth.Auth{Token: settings.Password}.AsMechanism()))
 	case "GSSAPI":
@@ -155,38 +155,38 @@ func write(bootstrap, path, topic, codec string) {
 	check(client.Flush(context.Background()))
 }
 
-func read(bootstrap, folder, topic string) {
+func read(bootstrap, directory, topic string) {
 	client := must(kgo.NewClient(append(options(bootstrap),
 		kgo.ConsumeTopics(topic),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 	)...))
 	defer client.Close()
-	left := map[int32]int64{}
+	remaining := map[int32]int64{}
 	ends := must(kadm.NewClient(client).ListEndOffsets(context.Background(), topic))
 	ends.Each(func(end kadm.ListedOffset) {
 		check(end.Err)
 		if end.Offset > 0 {
-			left[end.Partition] = end.Offset
+			remaining[end.Partition] = end.Offset
 		}
 	})
-	output := must(os.Create(filepath.Join(folder, topic)))
+	output := must(os.Create(filepath.Join(directory, topic)))
 	defer output.Close()
-	for len(left) > 0 {
+	for len(remaining) > 0 {
 		fetches := client.PollFetches(context.Background())
 		check(fetches.Err())
 		fetches.EachRecord(func(record *kgo.Record) {
 			must(output.WriteString(lineOf(record)))
-			if record.Offset+1 >= left[record.Partition] {
-				delete(left, record.Partition)
+			if record.Offset+1 >= remaining[record.Partition] {
+				delete(remaining, record.Partition)
 			}
 		})
 	}
 }
 
 func main() {
-	what, bootstrap, path := os.Args[1], os.Args[2], os.Args[3]
+	command, bootstrap, path := os.Args[1], os.Args[2], os.Args[3]
 	for _, each := range os.Args[4:] {
-		if topic, codec, found := strings.Cut(each, "="); what == "write" && found {
+		if topic, codec, found := strings.Cut(each, "="); command == "write" && found {
 			write(bootstrap, path, topic, codec)
 		} else {
 			read(bootstrap, path, each)
