@@ -1,8 +1,13 @@
 /**
- * Clusters of real processes under load, whose nodes are killed, held and wiped, whose links are cut and disks
- * fill up. `CLUSTER_ROUNDS=20` does all that there is so many times, `CLUSTER_SEED=7` other things,
- * `CLUSTER_HURTS="kill a leader"` only some. `CLUSTER_LOGS=FOLDER` keeps what the nodes log.
- * The five-node tests need `CLUSTER_ROUNDS`; CI runs five nodes in the `five_nodes` part of `compat`.
+ * Fault injection on clusters of real processes under load: nodes are killed, paused and wiped, the
+ * network is partitioned, and disks fill up.
+ * - `CLUSTER_ROUNDS=20` injects every fault 20 times.
+ * - `CLUSTER_SEED=7` changes the random choices.
+ * - `CLUSTER_FAULT_NAMES="kill a leader"` selects faults (comma-separated).
+ * - `CLUSTER_LOGS=DIR` saves the nodes' logs.
+ *
+ * The five-node tests need `CLUSTER_ROUNDS`; CI runs five nodes in the `five_nodes` part of
+ * `compat`.
  */
 import { TemporaryFolder } from "../support/temporary_directory.ts";
 import { CUTS } from "./network_faults.ts";
@@ -13,61 +18,64 @@ import { runInOwnNetwork } from "./own_network.ts";
 
 const rounds = Number(Deno.env.get("CLUSTER_ROUNDS") ?? 0);
 const seed = Number(Deno.env.get("CLUSTER_SEED") ?? 1);
-const chosen = Deno.env.get("CLUSTER_HURTS")?.split(",").filter(Boolean);
+const chosen = Deno.env.get("CLUSTER_FAULT_NAMES")?.split(",").filter(Boolean);
 
-/** What every run does, in about a minute. */
-const SHORT: readonly HurtName[] = [
+/** The default faults, which take about a minute. */
+const DEFAULT_NODE_FAULTS: readonly HurtName[] = [
   "kill a leader",
-  // A node that is ready after it has its vote again, or the next one would be one too many.
+  // The wiped node must be a voter again when it is ready, or the next kill loses the quorum.
   "wipe a follower",
   "kill the controller",
-  "a leader stands still",
-  "kill all at once",
+  "pause a leader",
+  "kill all nodes",
 ];
-const SHORT_CUTS: readonly HurtName[] = [
-  "cut off a leader",
-  "the link of leader and follower flaps",
-  "a leader's disk is full",
+const DEFAULT_NETWORK_FAULTS: readonly HurtName[] = [
+  "isolate a leader",
+  "flap a leader-follower link",
+  "fill a leader's disk",
 ];
 
-/** What is done in a run: of all that there is, what was chosen, or what `short` says. */
-function hurtsOf(all: object, short: readonly HurtName[]): HurtName[] {
+/** Returns the faults of this run: the selected ones, or `short` by default. */
+function selectFaults(all: object, short: readonly HurtName[]): HurtName[] {
   const names = Object.keys(all).filter((name) => chosen?.includes(name) ?? true) as HurtName[];
   if (rounds === 0) return chosen === undefined ? [...short] : names;
   return Array.from({ length: rounds }, () => names).flat();
 }
 
-const [hurts, cuts] = [hurtsOf(HURTS, SHORT), hurtsOf(CUTS, SHORT_CUTS)];
+const [nodeFaults, networkFaults] = [
+  selectFaults(HURTS, DEFAULT_NODE_FAULTS),
+  selectFaults(CUTS, DEFAULT_NETWORK_FAULTS),
+];
 
 Deno.test({
-  name: "three nodes lose nothing, whichever is killed",
-  ignore: hurts.length === 0,
+  name: "three nodes: no acknowledged record is lost under node faults",
+  ignore: nodeFaults.length === 0,
   async fn() {
-    await using folder = await TemporaryFolder.make();
-    await hurtCluster({ folder: folder.path, nodes: 3, seed, hurts });
+    await using directory = await TemporaryFolder.make();
+    await hurtCluster({ folder: directory.path, nodes: 3, seed, hurts: nodeFaults });
   },
 });
 
 Deno.test({
-  name: "five nodes lose nothing, whichever is killed",
-  ignore: rounds === 0 || hurts.length === 0,
+  name: "five nodes: no acknowledged record is lost under node faults",
+  ignore: rounds === 0 || nodeFaults.length === 0,
   async fn() {
-    await using folder = await TemporaryFolder.make();
-    await hurtCluster({ folder: folder.path, nodes: 5, seed, hurts });
+    await using directory = await TemporaryFolder.make();
+    await hurtCluster({ folder: directory.path, nodes: 5, seed, hurts: nodeFaults });
   },
 });
 
-const refusal = await networkRefusal();
-if (refusal !== null) console.log(`cluster: links cannot be cut here: ${refusal}`);
+const skipReason = await networkRefusal();
+if (skipReason !== null) console.log(`cluster: skipping network faults: ${skipReason}`);
 
 Deno.test({
-  name: "three nodes lose nothing, whichever link is cut",
-  ignore: refusal !== null || cuts.length === 0,
-  fn: () => runInOwnNetwork({ nodes: 3, seed, hurts: cuts }),
+  name: "three nodes: no acknowledged record is lost under network and disk faults",
+  ignore: skipReason !== null || networkFaults.length === 0,
+  fn: () => runInOwnNetwork({ nodes: 3, seed, hurts: networkFaults }),
 });
 
 Deno.test({
-  name: "five nodes lose nothing, whichever link is cut",
-  ignore: refusal !== null || rounds === 0 || cuts.length === 0,
-  fn: () => runInOwnNetwork({ nodes: 5, seed, hurts: cuts }),
+  name: "five nodes: no acknowledged record is lost under network and disk faults",
+  ignore: skipReason !== null || rounds === 0 || networkFaults.length === 0,
+  fn: () => runInOwnNetwork({ nodes: 5, seed, hurts: networkFaults }),
 });

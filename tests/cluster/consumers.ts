@@ -1,4 +1,4 @@
-/** Those who read while a cluster is hurt: a consumer group, and a transactional copy of the topic. */
+/** The consumers that run during fault injection: a consumer group and a transactional copier. */
 import type { ClusterClient } from "../../client/cluster.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import type { Random } from "../../lib/random.ts";
@@ -9,11 +9,11 @@ import { GroupMember } from "./group_member.ts";
 
 const MEMBERS = 2;
 
-/** How long they may take to come to the end once nobody writes any more, in milliseconds. */
-const PATIENCE_MS = 60_000;
+/** How long they may take to catch up after the producers stop, in milliseconds. */
+const TIMEOUT_MS = 60_000;
 
 export interface ConsumersOptions {
-  /** Makes a client, for each of them one. */
+  /** Creates a client. Each consumer has its own. */
   readonly client: () => ClusterClient;
   readonly topic: string;
   readonly copy: string;
@@ -25,12 +25,12 @@ export class Consumers {
   private readonly clients: ClusterClient[] = [];
   private readonly copier: Copier;
   private readonly members: GroupMember[];
-  /** By partition, the offsets that the group has read. */
+  /** The offsets that the group has consumed, by partition. */
   private readonly read: Set<number>[];
   private work: Promise<unknown> = Promise.resolve();
-  /** What must not happen, if it has. */
+  /** The first unexpected error, or null. */
   failure: unknown = null;
-  /** Where the partitions end, once nobody writes any more. */
+  /** The end offsets, which are set after the producers stop. */
   private ends: ReadonlyMap<number, number> | null = null;
 
   constructor(private readonly options: ConsumersOptions) {
@@ -61,26 +61,30 @@ export class Consumers {
   }
 
   /**
-   * Waits until they have come to the end of what was written. Throws where they cannot, or where the copy
-   * is another one.
+   * Waits until the consumers reach the end offsets. Throws on timeout, or if the copy differs from
+   * the source.
    */
   async check(written: readonly (readonly ReadRecord[])[]): Promise<void> {
     this.ends = new Map(written.map((records, i) => [i, records.length]));
     const limit = Promise.withResolvers<void>();
     const timer = setTimeout(() => {
       const read = this.read.map(({ size }) => size);
-      const what = `read ${read}, copied ${this.copier.copied}, of ${[...this.ends!.values()]}`;
-      limit.reject(new Error(`readers do not come to the end: ${what}`));
-    }, PATIENCE_MS);
+      const progress = `read ${read}, copied ${this.copier.copied}, of ${[...this.ends!.values()]}`;
+      limit.reject(new Error(`the consumers did not catch up: ${progress}`));
+    }, TIMEOUT_MS);
     await Promise.race([this.work, limit.promise]).finally(() => clearTimeout(timer));
     const { copy } = this.options;
     const contents = (records: readonly ReadRecord[]) =>
       records.map(({ key, value, headers }) => JSON.stringify([key, value, headers]));
     for (const [partition, records] of written.entries()) {
       const copied = (await readCommitted(this.clients[0], copy, partition, 0)).records;
-      const [is, was] = [contents(copied), contents(records)];
-      const at = was.findIndex((each, i) => each !== is[i]);
-      assertEquals([is.length, at], [was.length, -1], `${copy}-${partition}: length, difference`);
+      const [actual, expected] = [contents(copied), contents(records)];
+      const at = expected.findIndex((each, i) => each !== actual[i]);
+      assertEquals(
+        [actual.length, at],
+        [expected.length, -1],
+        `${copy}-${partition}: length and index of the first difference`,
+      );
     }
     const { committed, aborted } = this.copier;
     console.log(`${committed} transactions were committed, ${aborted} aborted`);

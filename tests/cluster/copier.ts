@@ -1,7 +1,6 @@
 /**
- * Copies a topic by transactions: what it reads, what it writes and how far it is belong together, so that
- * the copy has every record once (KIP-98, KIP-447, KIP-890). After whatever error, it begins again where the
- * last committed transaction ended.
+ * Copies a topic exactly once with a transactional consume-transform-produce loop (KIP-98, KIP-447,
+ * KIP-890). After a recoverable error, it resumes from the last committed transaction.
  */
 import { type ClusterClient, mayPass, type Node, requireNoError } from "../../client/cluster.ts";
 import { fetchPartitions } from "../../client/consumer/reader.ts";
@@ -24,16 +23,16 @@ const TRANSACTION_MS_MAX = 10_000;
 
 const [GROUP_KEY, TRANSACTION_KEY] = [0, 1];
 
-/** Of so many transactions one is aborted on purpose. */
+/** One in this many transactions is aborted on purpose. */
 const ABORT_EVERY = 8;
 
-/** A transaction copies no more than this of a partition: a batch must not be too large. */
+/** The maximum number of records per partition and transaction, which bounds the batch size. */
 const RECORDS_MAX = 500;
 
 const RETRY_MS = 50;
 
-/** What the cluster may answer to a producer that it has taken for dead, or whose transaction it has ended. */
-const BEGIN_AGAIN: readonly number[] = [
+/** Errors that a producer gets after the coordinator has fenced it or aborted its transaction. */
+const REINITIALIZE_ERRORS: readonly number[] = [
   ErrorCode.INVALID_PRODUCER_EPOCH,
   ErrorCode.PRODUCER_FENCED,
   ErrorCode.INVALID_TXN_STATE,
@@ -52,17 +51,23 @@ export class Copier {
   committed = 0;
   aborted = 0;
   private producer = { producerId: -1, producerEpoch: -1 };
-  /** By partition, up to where it has copied; null: to be asked for. */
+  /**
+   * The next offset to copy, by partition. Null if the offsets must be fetched from the
+   * coordinator.
+   */
   private positions: Map<number, number> | null = null;
 
   constructor(private readonly options: CopierOptions) {}
 
-  /** How far it is in each partition, as far as it knows. */
+  /** The last known position in each partition. */
   get copied(): number[] {
     return [...this.positions?.values() ?? []];
   }
 
-  /** Copies until it has come to these ends, which may be told later. Throws what must not happen. */
+  /**
+   * Copies until it reaches `ends`, which is null while the producers run. Throws on an unexpected
+   * error.
+   */
   async run(ends: () => ReadonlyMap<number, number> | null): Promise<void> {
     for (;;) {
       try {
@@ -72,16 +77,19 @@ export class Copier {
         if (goal !== null && [...goal].every(([each, end]) => positions.get(each)! >= end)) return;
         await this.copySome(positions);
       } catch (error) {
-        const mayGoOn = mayPass(error) ||
-          (error instanceof KafkaError && BEGIN_AGAIN.includes(error.code));
-        if (!mayGoOn) throw error;
+        const isRecoverable = mayPass(error) ||
+          (error instanceof KafkaError && REINITIALIZE_ERRORS.includes(error.code));
+        if (!isRecoverable) throw error;
         this.positions = null;
         await pause(RETRY_MS);
       }
     }
   }
 
-  /** Asks the coordinator of the group or the transaction, found anew each time: it may have moved. */
+  /**
+   * Sends a request to the group or transaction coordinator. Looks it up each time, because it may
+   * have moved.
+   */
   private async ask<Q extends Fields, S extends Fields>(
     keyType: number,
     api: Api<Q, S>,
@@ -100,12 +108,12 @@ export class Copier {
     const { client, from, partitions } = this.options;
     client.forget(from);
     client.forget(this.options.to);
-    const answer = await this.ask(TRANSACTION_KEY, InitProducerId, {
+    const response = await this.ask(TRANSACTION_KEY, InitProducerId, {
       transactionalId: TRANSACTIONAL_ID,
       transactionTimeoutMs: TRANSACTION_MS_MAX,
     });
-    requireNoError(answer.errorCode);
-    this.producer = answer;
+    requireNoError(response.errorCode);
+    this.producer = response;
     const { topicId } = await client.topic(from);
     const partitionIndexes = Array.from({ length: partitions }, (_, i) => i);
     const { groups: [{ errorCode, topics }] } = await this.ask(GROUP_KEY, OffsetFetch, {
@@ -147,10 +155,10 @@ export class Copier {
     });
     for (const { errorCode } of topics[0].partitions) requireNoError(errorCode);
     const committed = random.fraction() * ABORT_EVERY >= 1;
-    const answer = await this.ask(TRANSACTION_KEY, EndTxn, { ...ids, committed });
-    requireNoError(answer.errorCode);
-    // The next transaction has an epoch of its own.
-    this.producer = answer;
+    const response = await this.ask(TRANSACTION_KEY, EndTxn, { ...ids, committed });
+    requireNoError(response.errorCode);
+    // Each transaction has a new producer epoch.
+    this.producer = response;
     if (committed) {
       this.committed++;
       this.positions = next;
@@ -165,13 +173,13 @@ export class Copier {
       transactional: true,
     });
     const { topicId } = await client.topic(topic);
-    const answer = await client.askLeader(topic, partition, Produce, {
+    const response = await client.askLeader(topic, partition, Produce, {
       transactionalId: TRANSACTIONAL_ID,
       acks: -1,
       timeoutMs: TRANSACTION_MS_MAX,
       topicData: [{ name: topic, topicId, partitionData: [{ index: partition, records: batch }] }],
     });
-    const [{ errorCode, errorMessage }] = answer.responses[0].partitionResponses;
+    const [{ errorCode, errorMessage }] = response.responses[0].partitionResponses;
     requireNoError(errorCode, errorMessage);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * A member of a consumer group (KIP-848) that notes what it reads before it commits it. So the group has
- * seen every record, whoever was assigned a partition at which time.
+ * A consumer group member (KIP-848) that reports records before it commits their offsets. The group
+ * as a whole must therefore see every record, regardless of rebalances.
  */
 import { type ClusterClient, mayPass, requireNoError } from "../../client/cluster.ts";
 import { committedOffsets, partitionName } from "../../client/admin/group_offsets.ts";
@@ -14,11 +14,11 @@ const GROUP = "readers";
 const REBALANCE_MS_MAX = 10_000;
 const RETRY_MS = 50;
 
-/** With newer versions it would have to name topics by their ids. */
+/** Later versions require topic IDs. */
 const COMMIT_VERSION_MAX = 9;
 
-/** The coordinator has taken the member for dead, or assigned its partitions anew: it joins again. */
-const JOIN_AGAIN: readonly number[] = [
+/** Errors after which the member must rejoin, because it was removed or its epoch is stale. */
+const REJOIN_ERRORS: readonly number[] = [
   ErrorCode.UNKNOWN_MEMBER_ID,
   ErrorCode.FENCED_MEMBER_EPOCH,
   ErrorCode.STALE_MEMBER_EPOCH,
@@ -28,18 +28,18 @@ export interface GroupMemberOptions {
   readonly client: ClusterClient;
   readonly memberId: string;
   readonly topic: string;
-  /** Gets the offsets of what was read. */
+  /** Called with the offsets of the consumed records. */
   readonly onRead: (partition: number, offsets: readonly number[]) => void;
 }
 
 export class GroupMember {
   private epoch = 0;
-  /** By assigned partition, the next offset. */
+  /** The next offset of each assigned partition. */
   private positions = new Map<number, number>();
 
   constructor(private readonly options: GroupMemberOptions) {}
 
-  /** Reads until it is told to stop. Throws what must not happen. */
+  /** Consumes until it is stopped. Throws on an unexpected error. */
   async run(isStopped: () => boolean): Promise<void> {
     while (!isStopped()) {
       try {
@@ -47,7 +47,7 @@ export class GroupMember {
         await this.readSome();
       } catch (error) {
         const code = error instanceof KafkaError ? error.code : ErrorCode.NONE;
-        if (JOIN_AGAIN.includes(code)) {
+        if (REJOIN_ERRORS.includes(code)) {
           this.epoch = 0;
           this.positions.clear();
         } else if (!mayPass(error)) throw error;
@@ -60,8 +60,8 @@ export class GroupMember {
     const { client, memberId, topic } = this.options;
     const { topicId } = await client.topic(topic);
     const owned = [...this.positions.keys()];
-    const answer = await client.retrying(async () => {
-      const answer = await client.askCoordinator(GROUP, ConsumerGroupHeartbeat, {
+    const response = await client.retrying(async () => {
+      const response = await client.askCoordinator(GROUP, ConsumerGroupHeartbeat, {
         groupId: GROUP,
         memberId,
         memberEpoch: this.epoch,
@@ -69,19 +69,19 @@ export class GroupMember {
         subscribedTopicNames: [topic],
         topicPartitions: owned.length === 0 ? [] : [{ topicId, partitions: owned }],
       });
-      requireNoError(answer.errorCode, answer.errorMessage);
-      return answer;
+      requireNoError(response.errorCode, response.errorMessage);
+      return response;
     });
-    this.epoch = answer.memberEpoch;
-    if (answer.assignment === null) return;
-    const assigned = answer.assignment.topicPartitions.flatMap(({ partitions }) => partitions);
-    const kept = [...this.positions].filter(([partition]) => assigned.includes(partition));
+    this.epoch = response.memberEpoch;
+    if (response.assignment === null) return;
+    const assigned = response.assignment.topicPartitions.flatMap(({ partitions }) => partitions);
+    const retained = [...this.positions].filter(([partition]) => assigned.includes(partition));
     const added = assigned.filter((partition) => !this.positions.has(partition));
     const committed = added.length === 0 ? null : await committedOffsets(client, GROUP);
     const positionOf = (partition: number) =>
       committed!.get(partitionName(topic, partition))?.offset ?? 0;
     this.positions = new Map([
-      ...kept,
+      ...retained,
       ...added.map((partition) => [partition, positionOf(partition)] as const),
     ]);
   }
@@ -94,7 +94,7 @@ export class GroupMember {
       onRead(partition, records.map(({ offset }) => offset));
       this.positions.set(partition, nextOffset);
     }
-    const answer = await client.askCoordinator(GROUP, OffsetCommit, {
+    const response = await client.askCoordinator(GROUP, OffsetCommit, {
       groupId: GROUP,
       memberId,
       generationIdOrMemberEpoch: this.epoch,
@@ -105,6 +105,6 @@ export class GroupMember {
         }),
       }],
     }, COMMIT_VERSION_MAX);
-    for (const { errorCode } of answer.topics[0].partitions) requireNoError(errorCode);
+    for (const { errorCode } of response.topics[0].partitions) requireNoError(errorCode);
   }
 }

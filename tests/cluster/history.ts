@@ -1,6 +1,6 @@
 /**
- * A cluster of real processes that are hurt while it is written to. In the end nothing that was
- * acknowledged is lost, doubled or out of order, and all replicas are the same, byte for byte.
+ * Injects faults into a cluster of real processes under load. Afterward, no acknowledged record may
+ * be lost, duplicated or reordered, and all replicas must be identical byte for byte.
  */
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
 import { EARLIEST, LATEST, listOffset } from "../../client/consumer/reader.ts";
@@ -25,45 +25,45 @@ const TOPIC = "ledger";
 const COPY = "copy";
 const PARTITIONS = 3;
 
-/** Between two batches of a writer, in milliseconds. */
+/** The delay between a writer's batches, in milliseconds. */
 const PACE_MS = 10;
 
-/** What has not happened by then never does, in milliseconds. */
-const PATIENCE_MS = 60_000;
+/** The timeout of every wait, in milliseconds. */
+const TIMEOUT_MS = 60_000;
 
-const ALL_HURTS = { ...HURTS, ...CUTS };
+const ALL_FAULTS = { ...HURTS, ...CUTS };
 
-export type HurtName = keyof typeof ALL_HURTS;
+export type HurtName = keyof typeof ALL_FAULTS;
 
 export interface HistoryOptions {
   readonly folder: string;
   readonly nodes: number;
   readonly seed: number;
   readonly hurts: readonly HurtName[];
-  /** Needed where links are cut. */
+  /** Required for network faults. */
   readonly network?: ClusterNetwork;
 }
 
-/** What something that was done to the cluster came to. */
+/** The effect of one fault. */
 export interface Gap {
   readonly hurt: HurtName;
-  /** How long a partition took no writes, in milliseconds. */
+  /** The longest time during which a partition accepted no writes, in milliseconds. */
   readonly longestMs: number;
-  /** After a cut, how long it took from then on until all replicas were in sync, in milliseconds. */
+  /** The time from healing a network fault until all replicas were in the ISR, in milliseconds. */
   readonly syncMs?: number;
 }
 
-/** Runs it all. Throws, with the seed and what was done, where something is not as it was acknowledged. */
+/** Runs the history. Throws an error with the seed and the injected faults if a check fails. */
 export async function hurtCluster(options: HistoryOptions): Promise<Gap[]> {
-  const { folder, nodes: count, seed, network } = options;
-  await using cluster = await ClusterProcesses.start({ folder, count, network });
+  const { folder: directory, nodes: count, seed, network } = options;
+  await using cluster = await ClusterProcesses.start({ folder: directory, count, network });
   const history = new History(cluster, options);
   try {
     return await history.run();
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
-    const done = history.gaps.map(({ hurt }) => hurt).join(", ");
-    throw new Error(`With seed ${seed}, after [${done}]: ${why}`, { cause: error });
+    const reason = error instanceof Error ? error.message : String(error);
+    const done = history.gaps.map(({ hurt: fault }) => fault).join(", ");
+    throw new Error(`With seed ${seed}, after [${done}]: ${reason}`, { cause: error });
   } finally {
     history.close();
   }
@@ -105,7 +105,7 @@ class History {
     for (let partition = 0; partition < PARTITIONS; partition++) await this.startWriter(partition);
     this.consumers.start();
     await this.progress();
-    for (const hurt of this.options.hurts) await this.hurt(hurt);
+    for (const fault of this.options.hurts) await this.injectFault(fault);
     for (const writer of this.writers) await writer.stop();
     await this.checkRecords();
     await this.inSync();
@@ -118,7 +118,7 @@ class History {
     await this.client.retrying(async () => {
       const { topics } = await this.client.ask(CreateTopics, {
         topics: [{ name, numPartitions: PARTITIONS, replicationFactor: 3 }],
-        timeoutMs: PATIENCE_MS,
+        timeoutMs: TIMEOUT_MS,
       });
       requireNoError(topics[0].errorCode, topics[0].errorMessage);
     });
@@ -127,23 +127,23 @@ class History {
   private async startWriter(partition: number): Promise<void> {
     const { client, leaders, cluster, random } = this;
     const producer = await client.retrying(async () => {
-      const answer = await client.ask(InitProducerId, {
+      const response = await client.ask(InitProducerId, {
         transactionalId: null,
-        transactionTimeoutMs: PATIENCE_MS,
+        transactionTimeoutMs: TIMEOUT_MS,
       });
-      requireNoError(answer.errorCode);
-      return answer;
+      requireNoError(response.errorCode);
+      return response;
     });
-    const kept = new KeptRecords(`${TOPIC}-${partition}`, "everything");
-    this.kept.push(kept);
-    const makeWriter = (onAcknowledged: () => void) =>
+    const ledger = new KeptRecords(`${TOPIC}-${partition}`, "all");
+    this.kept.push(ledger);
+    const createWriter = (onAcknowledged: () => void) =>
       new LoadWriter({
         id: partition,
         topic: TOPIC,
         partition,
         producer,
         random: new SeededRandom(Math.floor(random.fraction() * 1e9)),
-        kept,
+        kept: ledger,
         onAcknowledged,
         pace: () => pause(PACE_MS),
       });
@@ -153,19 +153,21 @@ class History {
         partition,
         leaders,
         addressOf: (id) => cluster.addressOf(id),
-        makeWriter,
+        makeWriter: createWriter,
       }),
     );
   }
 
-  /** Waits until something is so. Throws where it never is. */
-  private async until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-    const endMs = performance.now() + PATIENCE_MS;
-    while (!await holds()) {
+  /** Waits until the condition is true. Throws on timeout, or if a client fails. */
+  private async until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
+    const endMs = performance.now() + TIMEOUT_MS;
+    while (!await condition()) {
       for (const { failure } of [this.consumers, ...this.writers]) {
         if (failure !== null) throw failure;
       }
-      if (performance.now() > endMs) throw new Error(`after ${PATIENCE_MS} ms not yet: ${what}`);
+      if (performance.now() > endMs) {
+        throw new Error(`timed out after ${TIMEOUT_MS} ms waiting until ${what}`);
+      }
       await pause(20);
     }
   }
@@ -188,11 +190,11 @@ class History {
     let leader = -1;
     await this.until("the metadata quorum has a leader", async () => {
       const { topics } = await this.client.retrying(async () => {
-        const answer = await this.client.ask(DescribeQuorum, {
+        const response = await this.client.ask(DescribeQuorum, {
           topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }],
         });
-        requireNoError(answer.errorCode);
-        return answer;
+        requireNoError(response.errorCode);
+        return response;
       });
       leader = topics[0].partitions[0].leaderId;
       return leader >= 0;
@@ -200,7 +202,7 @@ class History {
     return leader;
   }
 
-  private async hurt(hurt: HurtName): Promise<void> {
+  private async injectFault(fault: HurtName): Promise<void> {
     const { cluster, random } = this;
     const index = Math.floor(random.fraction() * PARTITIONS);
     let partition: PartitionState | undefined;
@@ -210,7 +212,7 @@ class History {
     });
     const { leader, replicas } = partition!;
     for (const writer of this.writers) writer.longestGapMs = 0;
-    await ALL_HURTS[hurt]({
+    await ALL_FAULTS[fault]({
       cluster,
       random,
       leader: leader!,
@@ -221,10 +223,10 @@ class History {
     });
     await this.progress();
     const longestMs = Math.max(...this.writers.map(({ longestGapMs }) => longestGapMs));
-    const syncMs = hurt in CUTS ? await this.timeToSync() : undefined;
-    this.gaps.push({ hurt, longestMs, syncMs });
+    const syncMs = fault in CUTS ? await this.timeToSync() : undefined;
+    this.gaps.push({ hurt: fault, longestMs, syncMs });
     const inSync = syncMs === undefined ? "" : `, all in sync after ${Math.round(syncMs)} ms`;
-    console.log(`${hurt}: ${Math.round(longestMs)} ms without writes at most${inSync}`);
+    console.log(`${fault}: longest write outage ${Math.round(longestMs)} ms${inSync}`);
   }
 
   private async timeToSync(): Promise<number> {
@@ -233,20 +235,23 @@ class History {
     return performance.now() - healedMs;
   }
 
-  /** What was acknowledged is there, once and in order; so is the copy, and all was read. */
+  /**
+   * Checks that the topic and its copy have every acknowledged record once and in order, and that
+   * the group consumed them all.
+   */
   private async checkRecords(): Promise<void> {
     const written: ReadRecord[][] = [];
-    for (const [partition, kept] of this.kept.entries()) {
+    for (const [partition, ledger] of this.kept.entries()) {
       const start = await listOffset(this.client, TOPIC, partition, EARLIEST);
       const end = await listOffset(this.client, TOPIC, partition, LATEST);
       const records = await readPartition(this.client, TOPIC, partition, start);
-      kept.check(records, start, end);
+      ledger.check(records, start, end);
       written.push(records);
     }
     await this.consumers.check(written);
   }
 
-  /** Each replica's log as it lies in the folders. */
+  /** Compares the segment files of all replicas. */
   private async compareReplicas(): Promise<void> {
     const names = [TOPIC, COPY].flatMap((topic) =>
       Array.from({ length: PARTITIONS }, (_, partition) => `${topic}-${partition}`)
@@ -254,7 +259,7 @@ class History {
     for (const name of names) {
       const logs = new Map<string, number[]>();
       for (const id of this.cluster.ids) {
-        const log = await logOf(`${this.cluster.folderOf(id)}/${name}`);
+        const log = await logDigest(`${this.cluster.folderOf(id)}/${name}`);
         if (log !== null) logs.set(log, [...logs.get(log) ?? [], id]);
       }
       const groups = [...logs].map(([log, ids]) => `${log} on ${ids}`);
@@ -263,12 +268,12 @@ class History {
   }
 }
 
-/** All segments of a log one after the other, as a digest; null where the folder does not exist. */
-async function logOf(folder: string): Promise<string | null> {
+/** Returns a digest of a log's concatenated segments, or null if the directory does not exist. */
+async function logDigest(directory: string): Promise<string | null> {
   try {
-    const names = [...Deno.readDirSync(folder)].map(({ name }) => name);
+    const names = [...Deno.readDirSync(directory)].map(({ name }) => name);
     const segments = names.filter((name) => name.endsWith(".log")).sort();
-    const bytes = await Promise.all(segments.map((name) => Deno.readFile(`${folder}/${name}`)));
+    const bytes = await Promise.all(segments.map((name) => Deno.readFile(`${directory}/${name}`)));
     const all = await new Blob(bytes).bytes();
     return `${all.length} bytes ${
       new Uint8Array(await crypto.subtle.digest("SHA-256", all)).toHex()

@@ -1,6 +1,6 @@
 /**
- * Who leads a partition, asked of every node at the same time: one that hangs or has old metadata holds
- * nobody up. So what is measured is how long the cluster takes, and not a client's time-outs.
+ * Finds partition leaders by querying all nodes concurrently, so that a hung node or stale metadata
+ * causes no delay. The tests therefore measure the cluster's failover time, not client timeouts.
  */
 import { ClientConnection } from "../../peers/connection.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
@@ -8,10 +8,12 @@ import { pause } from "../support/pause.ts";
 import type { Address } from "./processes.ts";
 
 const METADATA_VERSION = 12;
-const ANSWER_MS_MAX = 1_000;
+const RESPONSE_MS_MAX = 1_000;
 
-/** Once a node has answered, the others have so long to know better, in milliseconds. */
-const LATER_MS_MAX = 50;
+/**
+ * How long to wait for newer metadata from other nodes after the first response, in milliseconds.
+ */
+const GRACE_MS_MAX = 50;
 
 export interface PartitionState {
   readonly leader: number | null;
@@ -30,14 +32,14 @@ export class Leaders {
     if (known?.isClosed === false) return known;
     const opening = ClientConnection.connect({
       ...node,
-      requestTimeoutMs: ANSWER_MS_MAX,
-      connectTimeoutMs: ANSWER_MS_MAX,
+      requestTimeoutMs: RESPONSE_MS_MAX,
+      connectTimeoutMs: RESPONSE_MS_MAX,
     });
     this.connections.set(node, opening);
     return await opening;
   }
 
-  /** The partitions of a topic as a node knows them; none where it does not answer. */
+  /** Returns one node's view of a topic's partitions, or an empty array if it does not respond. */
   private async ask(node: Address, topic: string): Promise<PartitionState[]> {
     try {
       const connection = await this.connection(node);
@@ -53,30 +55,35 @@ export class Leaders {
           inSync: isrNodes,
         }));
     } catch {
-      return []; // Somebody else answers.
+      return []; // Another node may respond.
     }
   }
 
-  /** The partitions of a topic as those who answer know them best; none where nobody does. */
+  /**
+   * Returns the state with the highest leader epoch for each partition, or an empty array if no
+   * node responds.
+   */
   async partitions(topic: string): Promise<PartitionState[]> {
-    const answers: PartitionState[][] = [];
-    const asked = this.nodes.map(async (node) => {
-      const answer = await this.ask(node, topic);
-      if (answer.length > 0) answers.push(answer);
+    const responses: PartitionState[][] = [];
+    const requests = this.nodes.map(async (node) => {
+      const response = await this.ask(node, topic);
+      if (response.length > 0) responses.push(response);
       else return await new Promise<never>(() => {});
     });
-    const all = Promise.allSettled(asked);
-    const soon = Promise.race(asked).then(() => pause(LATER_MS_MAX));
-    await Promise.race([all, soon, pause(ANSWER_MS_MAX)]);
-    return (answers[0] ?? []).map((_, i) =>
-      answers.map((each) => each[i]).reduce((best, each) => each.epoch > best.epoch ? each : best)
+    const all = Promise.allSettled(requests);
+    const soon = Promise.race(requests).then(() => pause(GRACE_MS_MAX));
+    await Promise.race([all, soon, pause(RESPONSE_MS_MAX)]);
+    return (responses[0] ?? []).map((_, i) =>
+      responses.map((each) => each[i]).reduce((best, each) => each.epoch > best.epoch ? each : best)
     );
   }
 
-  /** Whether all nodes know all replicas of a topic to be in sync. */
+  /**
+   * Returns whether every node reports a leader and a full ISR for every partition of the topic.
+   */
   async areInSync(topic: string): Promise<boolean> {
-    const answers = await Promise.all(this.nodes.map((node) => this.ask(node, topic)));
-    return answers.every((partitions) =>
+    const responses = await Promise.all(this.nodes.map((node) => this.ask(node, topic)));
+    return responses.every((partitions) =>
       partitions.length > 0 &&
       partitions.every(({ leader, replicas, inSync }) =>
         leader !== null && inSync.length === replicas.length

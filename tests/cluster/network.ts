@@ -1,25 +1,26 @@
 /**
- * A network for a cluster whose links can be cut: each node has a network namespace of its own, and so have those
- * who test it, where the bridge between all of them is. Linux only; `inOwnNetwork` runs a program there.
+ * A cluster network that can be partitioned. Each node has its own network namespace, and the
+ * test's namespace has the bridge that connects them. Linux only; run the test process with
+ * `inOwnNetwork`.
  */
 import { mustRun } from "../compat/processes.ts";
 
-/** Stands for those who test: clients. */
+/** The pseudo node ID of the test's clients. */
 export const CLIENTS = 254;
 
 const SUBNET = "10.77.0";
 const BRIDGE = "nodes";
 
-/** What is dropped on its way in, by the sender's address. */
-const TABLE = `table ip cuts {
+/** Drops incoming packets by source address. */
+const TABLE = `table ip faults {
   set senders { type ipv4_addr; }
   chain in { type filter hook input priority 0; ip saddr @senders drop; }
 }`;
 
-/** A program that runs with a network and mounts of its own; the first words of its command line. */
+/** The command prefix that runs a process in new network and mount namespaces. */
 export const inOwnNetwork = ["unshare", "--map-root-user", "--net", "--mount"] as const;
 
-/** Why no such network can be had here, or null. */
+/** Returns the reason why network namespaces are unavailable, or null if they work. */
 export async function networkRefusal(): Promise<string | null> {
   try {
     await mustRun([
@@ -35,10 +36,10 @@ export async function networkRefusal(): Promise<string | null> {
 }
 
 export class ClusterNetwork implements AsyncDisposable {
-  /** Processes that do nothing but keep the nodes' namespaces, by node. */
+  /** Idle processes that keep the nodes' namespaces alive, by node ID. */
   private readonly keepers = new Map<number, Deno.ChildProcess>();
 
-  /** Call it in a program that has a network of its own. */
+  /** The process must have its own network namespace. */
   static async make(ids: readonly number[]): Promise<ClusterNetwork> {
     const network = new ClusterNetwork();
     try {
@@ -59,8 +60,9 @@ export class ClusterNetwork implements AsyncDisposable {
     const args = ["--net", "sh", "-c", "echo; exec sleep infinity"];
     const keeper = new Deno.Command("unshare", { args, stdout: "piped" }).spawn();
     this.keepers.set(id, keeper);
-    const { done } = await keeper.stdout.getReader().read(); // It has its namespace by then.
-    if (done) throw new Error(`node ${id} gets no network of its own`);
+    // The namespace exists after the first output.
+    const { done } = await keeper.stdout.getReader().read();
+    if (done) throw new Error(`failed to create a network namespace for node ${id}`);
     const [outside, inside] = [`node${id}`, "eth0"];
     const peer = ["peer", "name", inside, "netns", String(keeper.pid)];
     await mustRun(["ip", "link", "add", outside, "type", "veth", ...peer]);
@@ -75,7 +77,7 @@ export class ClusterNetwork implements AsyncDisposable {
     return `${SUBNET}.${id}`;
   }
 
-  /** What runs a command where a node is. */
+  /** Returns the command prefix that runs a process in a node's namespace. */
   through(id: number): string[] {
     const keeper = this.keepers.get(id);
     return keeper === undefined ? [] : ["nsenter", `--net=/proc/${keeper.pid}/ns/net`];
@@ -85,15 +87,15 @@ export class ClusterNetwork implements AsyncDisposable {
     await mustRun([...this.through(id), ...command]);
   }
 
-  /** From here on, nothing that one sends reaches the other, and nobody is told. */
+  /** Silently drops all packets from one node to another. */
   async lose(from: number, to: number): Promise<void> {
-    await this.run(to, "nft", `add element ip cuts senders { ${this.hostOf(from)} }`);
+    await this.run(to, "nft", `add element ip faults senders { ${this.hostOf(from)} }`);
   }
 
-  /** Nothing is lost any more. */
+  /** Stops dropping packets. */
   async mend(): Promise<void> {
     const all = [...this.keepers.keys(), CLIENTS];
-    await Promise.all(all.map((id) => this.run(id, "nft", "flush set ip cuts senders")));
+    await Promise.all(all.map((id) => this.run(id, "nft", "flush set ip faults senders")));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,6 +1,6 @@
 /**
- * Runs a history of a cluster whose links are cut and whose disks fill up. It needs a network and mounts of its own;
- * its argument is the options.
+ * Runs a history of network and disk faults. The process needs its own network and mount
+ * namespaces, and takes the options as a JSON argument.
  */
 import { nodeFolder } from "../../server/local_cluster/node_configs.ts";
 import { mountDisk } from "./disks.ts";

@@ -1,21 +1,24 @@
-/** What happens to the links and disks of a cluster. Each leaves all of them whole. */
+/** Network and disk faults. Each one restores the cluster before it returns. */
 import { pause } from "../support/pause.ts";
 import { between, type Hurt, type Scene } from "./node_faults.ts";
 import { fillDisk, makeRoom } from "./disks.ts";
 import { CLIENTS } from "./network.ts";
 
-/** How long a cut takes, in milliseconds: up to the time of a session and beyond. */
-const CUT_MS = [1_000, 12_000] as const;
+/**
+ * The range of a network partition's duration, in milliseconds. It can exceed the broker session
+ * timeout.
+ */
+const PARTITION_MS = [1_000, 12_000] as const;
 
-/** A link that flaps is down and up for so long, in milliseconds, and so often. */
+/** The ranges of a flapping link's down and up times in milliseconds, and the number of flaps. */
 const DOWN_MS = [100, 2_000] as const;
 const UP_MS = [50, 1_000] as const;
 const FLAPS = 8;
 
 type Direction = "to" | "from" | "both";
 
-/** Cuts a node off from others, one way or both. */
-async function cut(
+/** Isolates a node from other nodes in one or both directions. */
+async function isolate(
   { cluster: { network } }: Scene,
   id: number,
   others: readonly number[],
@@ -27,59 +30,61 @@ async function cut(
   }
 }
 
-async function cutForAWhile(
-  scene: Scene,
+async function isolateTemporarily(
+  context: Scene,
   id: number,
   others: readonly number[],
   direction: Direction = "both",
 ): Promise<void> {
-  await cut(scene, id, others, direction);
-  await pause(between(scene.random, ...CUT_MS));
-  await scene.cluster.network.mend();
+  await isolate(context, id, others, direction);
+  await pause(between(context.random, ...PARTITION_MS));
+  await context.cluster.network.mend();
 }
 
-async function flap(scene: Scene, id: number, others: readonly number[]): Promise<void> {
+async function flap(context: Scene, id: number, others: readonly number[]): Promise<void> {
   for (let i = 0; i < FLAPS; i++) {
-    await cut(scene, id, others, "both");
-    await pause(between(scene.random, ...DOWN_MS));
-    await scene.cluster.network.mend();
-    await pause(between(scene.random, ...UP_MS));
+    await isolate(context, id, others, "both");
+    await pause(between(context.random, ...DOWN_MS));
+    await context.cluster.network.mend();
+    await pause(between(context.random, ...UP_MS));
   }
 }
 
-/** The node ends, and is started again once there is room. */
-async function runOutOfRoom({ cluster, progress }: Scene, id: number): Promise<void> {
-  const folder = cluster.folderOf(id);
-  await fillDisk(folder);
+/** Fills a node's disk until the node exits, then adds space and restarts it. */
+async function runOutOfSpace({ cluster, progress }: Scene, id: number): Promise<void> {
+  const directory = cluster.folderOf(id);
+  await fillDisk(directory);
   await cluster.ended(id);
   await progress();
-  await makeRoom(folder);
+  await makeRoom(directory);
   await cluster.start(id);
 }
 
 const peersOf = ({ cluster }: Scene, id: number) => cluster.ids.filter((each) => each !== id);
-const allBut = (scene: Scene, id: number) => [...peersOf(scene, id), CLIENTS];
+const allBut = (context: Scene, id: number) => [...peersOf(context, id), CLIENTS];
 
 export const CUTS = {
-  "cut off a leader": (scene) => cutForAWhile(scene, scene.leader, allBut(scene, scene.leader)),
-  "cut off a follower": (scene) =>
-    cutForAWhile(scene, scene.follower, allBut(scene, scene.follower)),
-  "cut off the controller": (scene) =>
-    cutForAWhile(scene, scene.controller, allBut(scene, scene.controller)),
-  "cut off a leader from its peers": (scene) =>
-    cutForAWhile(scene, scene.leader, peersOf(scene, scene.leader)),
-  "cut the link of leader and follower": (scene) =>
-    cutForAWhile(scene, scene.leader, [scene.follower]),
-  "a leader hears no peer": (scene) =>
-    cutForAWhile(scene, scene.leader, peersOf(scene, scene.leader), "to"),
-  "no peer hears a leader": (scene) =>
-    cutForAWhile(scene, scene.leader, peersOf(scene, scene.leader), "from"),
-  "no peer hears the controller": (scene) =>
-    cutForAWhile(scene, scene.controller, peersOf(scene, scene.controller), "from"),
-  "a leader's links flap": (scene) => flap(scene, scene.leader, allBut(scene, scene.leader)),
-  "the link of leader and follower flaps": (scene) => flap(scene, scene.leader, [scene.follower]),
-  "the controller's links flap": (scene) =>
-    flap(scene, scene.controller, peersOf(scene, scene.controller)),
-  "a leader's disk is full": (scene) => runOutOfRoom(scene, scene.leader),
-  "the controller's disk is full": (scene) => runOutOfRoom(scene, scene.controller),
+  "isolate a leader": (context) =>
+    isolateTemporarily(context, context.leader, allBut(context, context.leader)),
+  "isolate a follower": (context) =>
+    isolateTemporarily(context, context.follower, allBut(context, context.follower)),
+  "isolate the controller": (context) =>
+    isolateTemporarily(context, context.controller, allBut(context, context.controller)),
+  "isolate a leader from its peers": (context) =>
+    isolateTemporarily(context, context.leader, peersOf(context, context.leader)),
+  "partition a leader from a follower": (context) =>
+    isolateTemporarily(context, context.leader, [context.follower]),
+  "drop packets from peers to a leader": (context) =>
+    isolateTemporarily(context, context.leader, peersOf(context, context.leader), "to"),
+  "drop packets from a leader to peers": (context) =>
+    isolateTemporarily(context, context.leader, peersOf(context, context.leader), "from"),
+  "drop packets from the controller to peers": (context) =>
+    isolateTemporarily(context, context.controller, peersOf(context, context.controller), "from"),
+  "flap a leader's links": (context) =>
+    flap(context, context.leader, allBut(context, context.leader)),
+  "flap a leader-follower link": (context) => flap(context, context.leader, [context.follower]),
+  "flap the controller's links": (context) =>
+    flap(context, context.controller, peersOf(context, context.controller)),
+  "fill a leader's disk": (context) => runOutOfSpace(context, context.leader),
+  "fill the controller's disk": (context) => runOutOfSpace(context, context.controller),
 } as const satisfies Record<string, Hurt>;

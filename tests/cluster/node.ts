@@ -1,6 +1,6 @@
 /**
- * A node of the cluster that is tested: Takhin's, or Apache Kafka's where `CLUSTER_AGAINST=kafka` is set.
- * What Apache Kafka fails is wrong with the test. It needs `deno task compat --install`.
+ * A node of the cluster under test: Takhin, or Apache Kafka if `CLUSTER_AGAINST=kafka` is set. A
+ * failure against Kafka indicates a bug in the test. Kafka requires `deno task compat --install`.
  */
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { formatProperties } from "../../lib/text/properties.ts";
@@ -12,27 +12,27 @@ import { NodeProcess } from "../support/node_process.ts";
 
 export interface ClusterNode {
   readonly pid: number;
-  /** Ends it at once. */
+  /** Kills the node with SIGKILL. */
   kill(): Promise<void>;
-  /** Stops it in order; throws where it does not end so. */
+  /** Shuts the node down gracefully. Throws if that fails. */
   stop(): Promise<void>;
 }
 
 const HEAP_MIB = 384;
 
-/** Starts a node, and fulfils once it serves clients. `through` is a command that runs it. */
+/** Starts a node and resolves once it serves clients. `through` is an optional wrapper command. */
 export function startNode(configs: Configs, through?: readonly string[]): Promise<ClusterNode> {
   const start = Deno.env.get("CLUSTER_AGAINST") === "kafka" ? startKafka : startTakhin;
   return start(configs, through);
 }
 
-/** Where nodes keep what they log, in every detail, if somebody wants to read it. */
+/** The variable that names a directory for the nodes' debug logs. */
 const LOGS_VARIABLE = "CLUSTER_LOGS";
 
 function logSettings(nodeId: string): Configs {
-  const folder = Deno.env.get(LOGS_VARIABLE);
-  if (folder === undefined) return {};
-  return { "takhin.log.file": `${folder}/node-${nodeId}.log`, "takhin.log.level": "debug" };
+  const directory = Deno.env.get(LOGS_VARIABLE);
+  if (directory === undefined) return {};
+  return { "takhin.log.file": `${directory}/node-${nodeId}.log`, "takhin.log.level": "debug" };
 }
 
 async function startTakhin(configs: Configs, through?: readonly string[]): Promise<ClusterNode> {

@@ -1,4 +1,4 @@
-/** What happens to the nodes of a cluster. Each leaves all of them running. */
+/** Process faults. All nodes are running again when a fault returns. */
 import type { Random } from "../../lib/random.ts";
 import { pause } from "../support/pause.ts";
 import type { ClusterProcesses } from "./processes.ts";
@@ -6,24 +6,24 @@ import type { ClusterProcesses } from "./processes.ts";
 export interface Scene {
   readonly cluster: ClusterProcesses;
   readonly random: Random;
-  /** Who leads one of the partitions, and who follows there. */
+  /** The leader and a follower of one partition. */
   readonly leader: number;
   readonly follower: number;
   readonly controller: number;
-  /** Fulfils once something more is acknowledged in every partition. */
+  /** Resolves once every partition has acknowledged another write. */
   readonly progress: () => Promise<void>;
-  /** Fulfils once every replica is in sync. */
+  /** Resolves once every replica is in the ISR. */
   readonly inSync: () => Promise<void>;
 }
 
-export type Hurt = (scene: Scene) => Promise<void>;
+export type Hurt = (context: Scene) => Promise<void>;
 
-/** A time in milliseconds between two bounds. */
-export const between = (random: Random, least: number, most: number) =>
-  least + Math.floor(random.fraction() * (most - least));
+/** Returns a random integer from `min` up to, but not including, `max`. */
+export const between = (random: Random, min: number, max: number) =>
+  min + Math.floor(random.fraction() * (max - min));
 
-/** How long a process stands still, in milliseconds: up to the time of a session and beyond. */
-const STILL_MS = [1_000, 15_000] as const;
+/** The range of a pause's duration, in milliseconds. It can exceed the broker session timeout. */
+const PAUSE_MS = [1_000, 15_000] as const;
 
 async function killAndStart({ cluster, progress }: Scene, id: number): Promise<void> {
   await cluster.kill(id);
@@ -31,32 +31,32 @@ async function killAndStart({ cluster, progress }: Scene, id: number): Promise<v
   await cluster.start(id);
 }
 
-async function standStill(scene: Scene, id: number): Promise<void> {
-  const { cluster, random, progress } = scene;
+async function pauseNode(context: Scene, id: number): Promise<void> {
+  const { cluster, random, progress } = context;
   cluster.signal(id, "SIGSTOP");
-  await pause(between(random, ...STILL_MS));
+  await pause(between(random, ...PAUSE_MS));
   cluster.signal(id, "SIGCONT");
   await progress();
 }
 
 export const HURTS = {
-  "kill a leader": (scene) => killAndStart(scene, scene.leader),
-  "kill the controller": (scene) => killAndStart(scene, scene.controller),
-  "kill a follower": (scene) => killAndStart(scene, scene.follower),
-  "kill two at once": async ({ cluster, random, leader, follower }) => {
+  "kill a leader": (context) => killAndStart(context, context.leader),
+  "kill the controller": (context) => killAndStart(context, context.controller),
+  "kill a follower": (context) => killAndStart(context, context.follower),
+  "kill two nodes": async ({ cluster, random, leader, follower }) => {
     await cluster.kill(leader, follower);
-    // What has most of its replicas there takes no writes until one is back.
+    // A partition that lost two replicas accepts no writes until one is back.
     await pause(between(random, 0, 3_000));
     await cluster.start(leader, follower);
   },
-  "kill all at once": async ({ cluster }) => {
+  "kill all nodes": async ({ cluster }) => {
     await cluster.kill(...cluster.ids);
     await cluster.start(...cluster.ids);
   },
-  "a leader stands still": (scene) => standStill(scene, scene.leader),
-  "a follower stands still": (scene) => standStill(scene, scene.follower),
-  "the controller stands still": (scene) => standStill(scene, scene.controller),
-  "restart in turn": async ({ cluster, progress, inSync }) => {
+  "pause a leader": (context) => pauseNode(context, context.leader),
+  "pause a follower": (context) => pauseNode(context, context.follower),
+  "pause the controller": (context) => pauseNode(context, context.controller),
+  "rolling restart": async ({ cluster, progress, inSync }) => {
     for (const id of cluster.ids) {
       await inSync();
       await cluster.stop(id);
@@ -65,7 +65,7 @@ export const HURTS = {
     }
   },
   "wipe a follower": async ({ cluster, follower, progress, inSync }) => {
-    await inSync(); // Else the copy that is lost may be needed.
+    await inSync(); // Otherwise, the wiped replica may be needed.
     await cluster.kill(follower);
     await Deno.remove(cluster.folderOf(follower), { recursive: true });
     await progress();

@@ -1,4 +1,7 @@
-/** The nodes of a cluster as processes of their own, to be killed, stopped and started one by one. */
+/**
+ * A cluster whose nodes are separate processes that can be killed, stopped and started
+ * individually.
+ */
 import { ClusterClient } from "../../client/cluster.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
@@ -10,10 +13,9 @@ import { waitUntil } from "../../lib/testing/wait.ts";
 
 const LOCAL = "127.0.0.1";
 
-/** How often it is looked whether a process has ended, in milliseconds. */
-const LOOK_MS = 50;
+/** The poll interval while waiting for a process to exit, in milliseconds. */
+const POLL_MS = 50;
 
-/** Where a node is reached. */
 export interface Address {
   readonly host: string;
   readonly port: number;
@@ -22,9 +24,9 @@ export interface Address {
 export interface ClusterProcessesOptions {
   readonly folder: string;
   readonly count: number;
-  /** Broker configs of all nodes. */
+  /** Broker configs for all nodes. */
   readonly settings?: Configs;
-  /** Where links can be cut; absent: that of this machine. */
+  /** A network that can be partitioned (default: loopback). */
   readonly network?: ClusterNetwork;
 }
 
@@ -35,13 +37,17 @@ function exists(path: string): Promise<boolean> {
   });
 }
 
-/** The same configs where each node has an address of its own. */
-function spread(configs: Configs, id: number, { hostOf }: Pick<ClusterNetwork, "hostOf">): Configs {
-  const spreadValue = (value: string) =>
+/** Replaces the loopback addresses in the configs with each node's own address. */
+function withNodeAddresses(
+  configs: Configs,
+  id: number,
+  { hostOf }: Pick<ClusterNetwork, "hostOf">,
+): Configs {
+  const replaceHosts = (value: string) =>
     value.replaceAll(/(\d+)@127\.0\.0\.1/g, (_, voter) => `${voter}@${hostOf(Number(voter))}`)
       .replaceAll(LOCAL, hostOf(id));
   return Object.fromEntries(
-    Object.entries(configs).map(([key, value]) => [key, spreadValue(value)]),
+    Object.entries(configs).map(([key, value]) => [key, replaceHosts(value)]),
   );
 }
 
@@ -55,8 +61,8 @@ export class ClusterProcesses implements AsyncDisposable {
   private readonly ports: readonly number[];
 
   private constructor(private readonly options: ClusterProcessesOptions) {
-    const { folder, count, settings, network } = options;
-    const common = { "listeners": `PLAINTEXT://${LOCAL}:0`, "log.dirs": folder, ...settings };
+    const { folder: directory, count, settings, network } = options;
+    const common = { "listeners": `PLAINTEXT://${LOCAL}:0`, "log.dirs": directory, ...settings };
     const plan = planCluster(common, count, { files: systemFiles, random: systemRandom });
     const { nodes, bootstrapServers, reserved } = plan;
     this.reserved = reserved;
@@ -64,7 +70,7 @@ export class ClusterProcesses implements AsyncDisposable {
     this.ports = bootstrapServers.split(",").map((address) => Number(address.split(":")[1]));
     this.configs = new Map(nodes.map(({ id, configs }) => [
       id,
-      network === undefined ? configs : spread(configs, id, network),
+      network === undefined ? configs : withNodeAddresses(configs, id, network),
     ]));
     this.bootstrapServers = this.ids.map((id) => Object.values(this.addressOf(id)).join(":"))
       .join();
@@ -81,7 +87,7 @@ export class ClusterProcesses implements AsyncDisposable {
     }
   }
 
-  /** Starts nodes that do not run, all at once; fulfils when they serve clients. */
+  /** Starts stopped nodes concurrently, and resolves when they serve clients. */
   async start(...ids: number[]): Promise<void> {
     const started = await Promise.allSettled(ids.map(async (id) => {
       const through = this.options.network?.through(id);
@@ -96,25 +102,25 @@ export class ClusterProcesses implements AsyncDisposable {
     return node;
   }
 
-  /** Ends nodes at once, as a power cut ends their processes. */
+  /** Kills the nodes with SIGKILL. */
   async kill(...ids: number[]): Promise<void> {
     await Promise.all(ids.map((id) => this.take(id).kill()));
   }
 
-  /** Fulfils once a node has ended by itself. */
+  /** Resolves once a node has exited on its own. */
   async ended(id: number): Promise<void> {
     const node = this.nodes.get(id)!;
     const hasExited = async () => !await exists(`/proc/${node.pid}`);
-    await waitUntil(hasExited, `node ${id} to exit`, { intervalMs: LOOK_MS });
+    await waitUntil(hasExited, `node ${id} to exit`, { intervalMs: POLL_MS });
     await this.kill(id);
   }
 
-  /** Stops a node in order. Throws where it does not end so. */
+  /** Shuts a node down gracefully. Throws if that fails. */
   stop(id: number): Promise<void> {
     return this.take(id).stop();
   }
 
-  /** Has a process stand still, or go on. */
+  /** Pauses or resumes a node's process. */
   signal(id: number, signal: "SIGSTOP" | "SIGCONT"): void {
     Deno.kill(this.nodes.get(id)!.pid, signal);
   }
@@ -123,25 +129,25 @@ export class ClusterProcesses implements AsyncDisposable {
     return this.configs.get(id)!["log.dirs"];
   }
 
-  /** Where clients reach a node. */
+  /** Returns a node's client address. */
   addressOf(id: number): Address {
     return { host: this.options.network?.hostOf(id) ?? LOCAL, port: this.ports[id - 1] };
   }
 
-  /** The network whose links can be cut. Throws where the cluster was not given one. */
+  /** The partitionable network. Throws if the cluster was started without one. */
   get network(): ClusterNetwork {
     const { network } = this.options;
-    if (network === undefined) throw new Error("links can only be cut in a network of its own");
+    if (network === undefined) throw new Error("network faults require a ClusterNetwork");
     return network;
   }
 
-  /** A client that knows all nodes, to be closed. */
+  /** Returns a new client for the whole cluster, which the caller must close. */
   client(): ClusterClient {
     return new ClusterClient({ bootstrapServers: this.bootstrapServers, clientId: "takhin-test" });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    // A process that stands still ends by this signal, too.
+    // SIGKILL also kills a paused process.
     await this.kill(...this.nodes.keys());
     this.reserved[Symbol.dispose]();
   }

@@ -1,4 +1,6 @@
-/** A producer that goes on whatever happens to the nodes, and notes for how long it could not. */
+/**
+ * A producer that keeps retrying through all faults, and measures how long writes were unavailable.
+ */
 import { mayPass } from "../../client/cluster.ts";
 import { ClientConnection } from "../../peers/connection.ts";
 import type { LoadWriter } from "../support/load/load_writer.ts";
@@ -6,9 +8,9 @@ import { pause } from "../support/pause.ts";
 import type { Leaders } from "./leaders.ts";
 import type { Address } from "./processes.ts";
 
-/** Without an answer for so long, the writer looks whether somebody else leads, in milliseconds. */
-const DOUBT_MS = 200;
-/** Between two attempts, in milliseconds. */
+/** After this many milliseconds without a response, the writer checks for a new leader. */
+const LEADER_CHECK_MS = 200;
+/** The retry backoff, in milliseconds. */
 const RETRY_MS = 20;
 
 export interface SteadyWriterOptions {
@@ -20,11 +22,11 @@ export interface SteadyWriterOptions {
 }
 
 export class SteadyWriter {
-  /** When something was acknowledged last. */
+  /** The time of the last acknowledgment. */
   lastMs = performance.now();
-  /** The longest time without since this was last set to 0. */
+  /** The longest time without an acknowledgment since this was last reset to 0. */
   longestGapMs = 0;
-  /** What no producer may be told, if it was. */
+  /** The first non-retriable error, or null. */
   failure: unknown = null;
   private readonly writer: LoadWriter;
   private isStopped = false;
@@ -42,7 +44,7 @@ export class SteadyWriter {
     this.lastMs = nowMs;
   }
 
-  /** Fulfils once all is acknowledged. Throws what no producer may be told. */
+  /** Resolves once all batches are acknowledged. Throws on a non-retriable error. */
   async stop(): Promise<void> {
     this.isStopped = true;
     await this.work;
@@ -62,36 +64,39 @@ export class SteadyWriter {
     return partitions[partition] ?? { leader: null, epoch: -1 };
   }
 
-  /** Writes to a leader until it leads no more. Returns whether everything is written. */
+  /**
+   * Produces to a leader until it fails or the writer is stopped. Returns whether the writer has
+   * finished.
+   */
   private async writeTo(leader: number, epoch: number): Promise<boolean> {
     let connection: ClientConnection | null = null;
-    let isOver = false;
+    let isFinished = false;
     try {
       connection = await ClientConnection.connect({
         ...this.options.addressOf(leader),
         connectTimeoutMs: 500,
       });
-      void this.watch(connection, epoch, () => isOver);
+      void this.watch(connection, epoch, () => isFinished);
       await this.writer.write(connection, () => !this.isStopped);
       return true;
     } catch (error) {
       if (!mayPass(error)) throw error;
       return false;
     } finally {
-      isOver = true;
+      isFinished = true;
       connection?.close();
     }
   }
 
-  /** Ends the connection to a leader that has not answered for a while once there is another. */
+  /** Closes the connection to an unresponsive leader once a newer leader exists. */
   private async watch(
     connection: ClientConnection,
     epoch: number,
-    isOver: () => boolean,
+    isFinished: () => boolean,
   ): Promise<void> {
-    while (!isOver()) {
-      await pause(DOUBT_MS);
-      if (performance.now() - this.lastMs < DOUBT_MS) continue;
+    while (!isFinished()) {
+      await pause(LEADER_CHECK_MS);
+      if (performance.now() - this.lastMs < LEADER_CHECK_MS) continue;
       if ((await this.findLeader()).epoch > epoch) connection.close();
     }
   }

@@ -1,4 +1,4 @@
-/** A client of all nodes of a cluster in the test's own process: it finds leaders and coordinators. */
+/** A client for an in-process test cluster that finds leaders and coordinators. */
 import { OneAtATime } from "../../lib/async/serial_queue.ts";
 import { ErrorCode, errorName, isRetriable } from "../../protocol/errors.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
@@ -7,7 +7,7 @@ import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema
 import { NotListeningError, type TestCluster } from "./test_cluster.ts";
 import { NoAnswerError, type WireClient } from "./wire_client.ts";
 
-/** How long a client goes on asking where the answer is "later". */
+/** Limits the retries after retriable errors. */
 const RETRIES_MAX = 200;
 const RETRY_MS = 20;
 
@@ -16,12 +16,12 @@ export const TRANSACTION = 1;
 
 export class ClusterClient {
   private readonly clients = new Map<number, WireClient>();
-  /** A connection answers one request after the other. */
+  /** Each connection has one request in flight at a time. */
   private readonly turns = new WeakMap<WireClient, OneAtATime>();
 
   constructor(private readonly cluster: TestCluster) {}
 
-  /** A connection to a node. Throws where it does not listen. */
+  /** Returns a connection to a node. Throws if the node is not listening. */
   node(id: number): WireClient {
     const known = this.clients.get(id);
     if (known !== undefined) return known;
@@ -30,12 +30,12 @@ export class ClusterClient {
     return client;
   }
 
-  /** Any node that runs. */
+  /** Returns a connection to any running node. */
   private anyNode(): WireClient {
     return this.node(this.cluster.nodes.find(({ broker }) => broker !== null)!.id);
   }
 
-  /** Ends a node as `kill -9` does. */
+  /** Kills a node as `kill -9` would. */
   kill(id: number): void {
     const node = this.cluster.nodes.find((node) => node.id === id)!;
     node.broker!.abandon();
@@ -43,49 +43,51 @@ export class ClusterClient {
     this.clients.delete(id);
   }
 
-  /** Lets the nodes go on, before they are asked again. */
+  /** Waits for the retry backoff. */
   pause(): Promise<void> {
     return new Promise((resolve) => setTimeout(resolve, RETRY_MS));
   }
 
-  /** Asks until there is an answer, and `codeOf` finds no error in it that would pass. */
+  /** Retries a request until it gets a response for which `codeOf` returns no retriable error. */
   async ask<Q extends Fields, S extends Fields>(
-    where: () => WireClient | Promise<WireClient>,
+    connect: () => WireClient | Promise<WireClient>,
     api: Api<Q, S>,
     version: number,
     body: Draft<Message<Q>>,
-    codeOf: (answer: Decoded<Message<S>>) => number,
+    codeOf: (response: Decoded<Message<S>>) => number,
   ): Promise<Decoded<Message<S>>> {
     for (let retries = 0;; retries++) {
-      const answer = await this.tryToAsk(where, api, version, body);
-      const code = answer === null ? ErrorCode.NETWORK_EXCEPTION : codeOf(answer);
-      if (answer !== null && !isRetriable(code)) return answer;
-      if (retries === RETRIES_MAX) throw new Error(`${api.name}: ${errorName(code)} for ever`);
+      const response = await this.tryToAsk(connect, api, version, body);
+      const code = response === null ? ErrorCode.NETWORK_EXCEPTION : codeOf(response);
+      if (response !== null && !isRetriable(code)) return response;
+      if (retries === RETRIES_MAX) {
+        throw new Error(`${api.name}: retries exhausted with ${errorName(code)}`);
+      }
       await this.pause();
     }
   }
 
-  /** Null where the node has gone. */
+  /** Returns null if the node is unreachable. */
   private async tryToAsk<Q extends Fields, S extends Fields>(
-    where: () => WireClient | Promise<WireClient>,
+    connect: () => WireClient | Promise<WireClient>,
     api: Api<Q, S>,
     version: number,
     body: Draft<Message<Q>>,
   ): Promise<Decoded<Message<S>> | null> {
     try {
-      const client = await where();
-      const turns = this.turns.get(client) ?? new OneAtATime();
-      this.turns.set(client, turns);
-      return await turns.run(() => client.request(api, version, body));
+      const client = await connect();
+      const queues = this.turns.get(client) ?? new OneAtATime();
+      this.turns.set(client, queues);
+      return await queues.run(() => client.request(api, version, body));
     } catch (error) {
-      const isGone = error instanceof NoAnswerError || error instanceof NotListeningError ||
+      const isUnreachable = error instanceof NoAnswerError || error instanceof NotListeningError ||
         error instanceof Deno.errors.BrokenPipe;
-      if (!isGone) throw error;
+      if (!isUnreachable) throw error;
       return null;
     }
   }
 
-  /** The node that leads a partition, as any node knows it. */
+  /** Returns a connection to the partition's leader. */
   async leader(topic: string, partition: number): Promise<WireClient> {
     const { topics: [{ partitions }] } = await this.ask(
       () => this.anyNode(),
@@ -97,10 +99,12 @@ export class ClusterClient {
     return this.node(partitions.find((each) => each.partitionIndex === partition)!.leaderId);
   }
 
-  /** The node that coordinates a group or a transactional id, as `asked` knows it, or any. */
-  async coordinator(keyType: number, key: string, asked?: number): Promise<number> {
+  /**
+   * Returns the coordinator of a group or transactional ID, according to node `via` or any node.
+   */
+  async coordinator(keyType: number, key: string, via?: number): Promise<number> {
     const { coordinators } = await this.ask(
-      () => asked === undefined ? this.anyNode() : this.node(asked),
+      () => via === undefined ? this.anyNode() : this.node(via),
       FindCoordinator,
       4,
       { keyType, coordinatorKeys: [key] },
@@ -109,20 +113,20 @@ export class ClusterClient {
     const [{ errorCode, nodeId, port }] = coordinators;
     if (errorCode !== ErrorCode.NONE) throw new Error(errorName(errorCode));
     if (port !== this.cluster.clientPort(nodeId)) {
-      throw new Error(`node ${nodeId} is not at ${port}`);
+      throw new Error(`wrong port ${port} for node ${nodeId}`);
     }
     return nodeId;
   }
 
-  /** Asks whoever coordinates a group or a transactional id. */
+  /** Sends a request to the coordinator of a group or transactional ID. */
   atCoordinator<Q extends Fields, S extends Fields>(
     [keyType, key]: readonly [number, string],
     api: Api<Q, S>,
     version: number,
     body: Draft<Message<Q>>,
-    codeOf: (answer: Decoded<Message<S>>) => number,
+    codeOf: (response: Decoded<Message<S>>) => number,
   ): Promise<Decoded<Message<S>>> {
-    const where = async () => this.node(await this.coordinator(keyType, key));
-    return this.ask(where, api, version, body, codeOf);
+    const connect = async () => this.node(await this.coordinator(keyType, key));
+    return this.ask(connect, api, version, body, codeOf);
   }
 }

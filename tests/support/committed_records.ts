@@ -1,6 +1,6 @@
 /**
- * Reading as consumers with `isolation.level=read_committed` do (KIP-98): the broker names the
- * transactions that were aborted in what it sends, and the reader leaves their records out.
+ * Reads like a consumer with `isolation.level=read_committed` (KIP-98): each fetch response lists
+ * its aborted transactions, and the consumer skips their records.
  */
 import type { ClusterClient } from "../../client/cluster.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
@@ -12,17 +12,17 @@ import { type ReadRecord, readRecord } from "./records.ts";
 export const READ_UNCOMMITTED = 0;
 export const READ_COMMITTED = 1;
 
-/** Small, so that a partition takes many requests and transactions lie across their borders. */
+/** Small, so that a partition takes many fetches and transactions span several of them. */
 const FETCH_BYTES = 10_000;
 
 export interface CommittedRead {
   readonly records: ReadRecord[];
-  /** How many transactions the broker said were aborted, over all answers. */
+  /** The total number of aborted transactions in all responses. */
   readonly abortedCount: number;
   readonly requestCount: number;
 }
 
-/** The offset for a timestamp as a reader with an isolation level is told it. */
+/** Returns the offset for a timestamp at an isolation level. */
 export async function listOffsetAt(
   client: ClusterClient,
   topic: string,
@@ -40,7 +40,7 @@ export async function listOffsetAt(
   return offset;
 }
 
-/** Everything that is committed in a partition, from an offset up to the last stable offset. */
+/** Returns the committed records from an offset up to the last stable offset. */
 export async function readCommitted(
   client: ClusterClient,
   topic: string,
@@ -52,7 +52,7 @@ export async function readCommitted(
   let abortedCount = 0;
   let requestCount = 0;
   for (let offset = fromOffset;;) {
-    const answer = await client.askLeader(topic, partition, Fetch, {
+    const response = await client.askLeader(topic, partition, Fetch, {
       maxWaitMs: 0,
       minBytes: 0,
       maxBytes: FETCH_BYTES,
@@ -63,7 +63,7 @@ export async function readCommitted(
         partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: FETCH_BYTES }],
       }],
     });
-    const [result] = answer.responses[0].partitions;
+    const [result] = response.responses[0].partitions;
     requireNoError(result.errorCode);
     const aborted = result.abortedTransactions ?? [];
     requestCount++;
@@ -73,7 +73,7 @@ export async function readCommitted(
   }
 }
 
-/** Adds what is committed of an answer's batches to `into`; returns the offset after them. */
+/** Appends the committed records of the batches to `into`. Returns the next offset. */
 function readBatches(
   bytes: Uint8Array,
   aborted: readonly { readonly producerId: number; readonly firstOffset: number }[],

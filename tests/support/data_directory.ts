@@ -1,6 +1,7 @@
 /**
- * Data folders that tests carry, and what Kafka's own consumer read from them: `records.jsonl.gz` has
- * the offsets of each partition and isolation level on a line, and then its records.
+ * Archived data directories, and the records that Kafka's consumer read from them. For each
+ * partition and isolation level, `records.jsonl.gz` has one line with the offsets, followed by the
+ * records.
  */
 import type { ClusterClient } from "../../client/cluster.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
@@ -26,16 +27,16 @@ export interface Expected {
   readonly records: ReadRecord[];
 }
 
-/** Unpacks an archive of the test data. */
-export async function unpackArchive(archive: string, folder: TemporaryFolder): Promise<void> {
+/** Unpacks an archive from the test data. */
+export async function unpackArchive(archive: string, directory: TemporaryFolder): Promise<void> {
   for (const [path, bytes] of await readTestArchive(archive)) {
-    const target = folder.join(path);
+    const target = directory.join(path);
     await Deno.mkdir(target.slice(0, target.lastIndexOf("/")), { recursive: true });
     await Deno.writeFile(target, bytes);
   }
 }
 
-/** What was read with an isolation level, by partition. */
+/** Returns the expected contents of each partition at an isolation level. */
 export async function readExpected(testdata: string, wanted: Isolation): Promise<Expected[]> {
   const partitions = new Map<string, Expected>();
   for (const line of (await readTestText(`${testdata}/records.jsonl.gz`)).trim().split("\n")) {
@@ -48,13 +49,13 @@ export async function readExpected(testdata: string, wanted: Isolation): Promise
   return [...partitions.values()];
 }
 
-/** Starts a node on the folder, in which nothing is cleaned behind the test's back. */
-export function startOn(dataFolder: string): Promise<NodeProcess> {
+/** Starts a node on the directory with compaction and retention disabled. */
+export function startOn(dataDirectory: string): Promise<NodeProcess> {
   const settings = { "log.cleaner.enable": "false", "log.retention.ms": "-1" };
-  return NodeProcess.start({ dataFolder, settings });
+  return NodeProcess.start({ dataFolder: dataDirectory, settings });
 }
 
-/** Reads all partitions and compares. Returns how many records there are. */
+/** Compares every partition with its expected contents. Returns the number of records. */
 export async function compareAll(
   client: ClusterClient,
   partitions: readonly Expected[],
@@ -65,7 +66,11 @@ export async function compareAll(
   for (const { topic, partition, beginning, end, records } of partitions) {
     const name = `${topic}-${partition}, ${isolation}`;
     const at = (time: number) => listOffsetAt(client, topic, partition, time, level);
-    assertEquals([await at(-2), await at(-1)], [beginning, end], `${name} begins and ends`);
+    assertEquals(
+      [await at(-2), await at(-1)],
+      [beginning, end],
+      `start and end offsets of ${name}`,
+    );
     const read = level === READ_UNCOMMITTED
       ? await readPartition(client, topic, partition, beginning)
       : (await readCommitted(client, topic, partition, beginning)).records;

@@ -1,6 +1,6 @@
 /**
- * KafkaJS as tests use it: quiet, without retries that would hide a failure, with all codecs, and
- * reading partitions without a consumer group.
+ * KafkaJS for tests: no logging, no retries that would hide a failure, all codecs, and reads
+ * without a consumer group.
  */
 import {
   type Broker,
@@ -21,12 +21,12 @@ import {
 } from "../../protocol/records/compression/compression.ts";
 import { MAX_DECOMPRESSED_BATCH_BYTES } from "../../protocol/records/read.ts";
 
-/** What KafkaJS encodes into. */
+/** The buffer wrapper that KafkaJS passes to a codec. */
 interface Encoder {
   readonly buffer: Uint8Array;
 }
 
-/** Compresses as the usual add-ons for KafkaJS do, which for snappy is the raw format. */
+/** Compresses like the common KafkaJS codec packages, which use the raw format for Snappy. */
 function codec(id: CompressionId, compress: (bytes: Uint8Array) => Uint8Array) {
   return () => ({
     compress: ({ buffer }: Encoder) => Promise.resolve(asBuffer(compress(buffer))),
@@ -42,7 +42,7 @@ CompressionCodecs[CompressionTypes.ZSTD] = codec(
   (bytes) => zstdCompress(bytes, 3),
 );
 
-/** A client of the node at `host:port`, which tries again only as often as it is told. */
+/** Returns a client for the node at `host:port`. It does not retry by default. */
 export function kafkaJs(address: string, retries = 0): Kafka {
   return new Kafka({
     clientId: "kafkajs",
@@ -59,7 +59,7 @@ interface Cluster {
   findControllerBroker(): Promise<Broker>;
 }
 
-/** The part of a client that its consumers share, which it keeps under a symbol of its own. */
+/** Returns KafkaJS's internal cluster object, which is only accessible through a private symbol. */
 function clusterOf(kafka: Kafka): Cluster {
   const symbol = Object.getOwnPropertySymbols(kafka)
     .find(({ description }) => description === "private:Kafka:createCluster")!;
@@ -67,7 +67,7 @@ function clusterOf(kafka: Kafka): Cluster {
   return create({ allowAutoTopicCreation: false });
 }
 
-/** Reads a partition of a cluster with one node from an offset to the end, with KafkaJS's decoder. */
+/** Reads a partition of a single-node cluster from an offset to its end, with KafkaJS's decoder. */
 export async function kafkaJsRead(
   kafka: Kafka,
   topic: string,

@@ -1,4 +1,6 @@
-/** A network in memory: what is sent arrives at once and in order, until somebody closes or cuts it. */
+/**
+ * An in-memory network that delivers bytes immediately and in order until a connection is closed.
+ */
 import type { Connect, ListeningSocket, Socket } from "../../lib/net/sockets.ts";
 
 const ADDRESS = { transport: "tcp", hostname: "10.0.0.1" } as const;
@@ -10,7 +12,7 @@ class Stream {
   private onChange: (() => void) | null = null;
 
   write(bytes: Uint8Array): void {
-    if (this.isClosed) throw new Deno.errors.BrokenPipe("the other end has gone");
+    if (this.isClosed) throw new Deno.errors.BrokenPipe("connection closed");
     this.chunks.push(bytes.slice());
     this.onChange?.();
   }
@@ -33,7 +35,12 @@ class Stream {
   }
 }
 
-function end(incoming: Stream, outgoing: Stream, localPort: number, remotePort: number): Socket {
+function createSocket(
+  incoming: Stream,
+  outgoing: Stream,
+  localPort: number,
+  remotePort: number,
+): Socket {
   return {
     localAddr: { ...ADDRESS, port: localPort },
     remoteAddr: { ...ADDRESS, port: remotePort },
@@ -102,19 +109,22 @@ export class MemoryNetwork {
       : Promise.resolve(socket);
   };
 
-  /** The client's end of a new connection, or null where nobody listens. */
+  /** Returns the client side of a new connection, or null if no listener has the port. */
   connect(port: number): Socket | null {
     const listener = this.listeners.get(port);
     if (listener === undefined || listener.isClosed) return null;
     const [up, down] = [new Stream(), new Stream()];
     const localPort = ++this.lastPort;
-    const client = end(down, up, localPort, port);
+    const client = createSocket(down, up, localPort, port);
     this.sockets.add(client);
-    listener.arrive(end(up, down, port, localPort));
+    listener.arrive(createSocket(up, down, port, localPort));
     return client;
   }
 
-  /** The node is no more. What it has sent still arrives, nothing else. */
+  /**
+   * Closes all listeners and connections, as a crash would. Bytes that were already sent are still
+   * delivered.
+   */
   cut(): void {
     for (const listener of this.listeners.values()) listener.close();
     for (const socket of this.sockets) socket.close();

@@ -1,4 +1,4 @@
-/** A node with a log directory on each of several disks in memory, which a test can break. */
+/** A node with one log directory on each of several in-memory disks, which a test can make fail. */
 import { FileSystemError, MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { errorName } from "../../protocol/errors.ts";
 import { DescribeLogDirs } from "../../protocol/messages/35_describe_log_dirs.ts";
@@ -7,11 +7,11 @@ import { type Configs, describeTopics, TestBroker } from "./test_broker.ts";
 import type { WireClient } from "./wire_client.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
 
-interface MachineOptions {
+interface MultiDiskNodeOptions {
   readonly disks?: number;
-  /** The disks whose folders are `log.dirs` at first; all of them unless given. */
+  /** The disks in the initial `log.dirs` (default: all). */
   readonly logDirs?: readonly number[];
-  /** The disk of the metadata log; the first of `log.dirs` unless given. */
+  /** The disk of the metadata log (default: the first of `log.dirs`). */
   readonly metadata?: number;
 }
 
@@ -21,25 +21,31 @@ export class Machine implements AsyncDisposable {
   private running: { node: TestBroker; client: WireClient } | null = null;
 
   private constructor(
-    /** The folder of each disk. (The locks on them are the system's, so they exist.) */
+    /**
+     * The directory of each disk. They exist on the real file system, because the locks are real.
+     */
     readonly paths: readonly string[],
   ) {
     this.files.failure = (operation, path) => {
       const isBroken = [...this.broken].some((each) => path.startsWith(each));
-      // Opening counts as well where something is made, which writing then tells.
+      // Opening succeeds; a file that is being created fails at its first write.
       return isBroken && operation !== "open" ? new FileSystemError("EIO", path) : null;
     };
   }
 
-  static async start({ disks = 3, logDirs, metadata }: MachineOptions = {}): Promise<Machine> {
+  static async start(
+    { disks = 3, logDirs, metadata }: MultiDiskNodeOptions = {},
+  ): Promise<Machine> {
     const paths = await Promise.all(
       Array.from({ length: disks }, () => Deno.makeTempDir({ prefix: "takhin_" })),
     );
     const machine = new Machine(paths);
-    const apart: Configs = metadata === undefined ? {} : { "metadata.log.dir": paths[metadata] };
+    const metadataConfig: Configs = metadata === undefined
+      ? {}
+      : { "metadata.log.dir": paths[metadata] };
     const node = await TestBroker.start({
       ...machine.logDirs(...(logDirs ?? paths.keys())),
-      ...apart,
+      ...metadataConfig,
       "offsets.topic.num.partitions": "3",
     }, { files: machine.files });
     machine.running = { node, client: await node.connect() };
@@ -69,43 +75,46 @@ export class Machine implements AsyncDisposable {
     this.running = { node, client: await node.connect() };
   }
 
-  /** `log.dirs` with the folders of these disks. */
+  /** Returns a `log.dirs` config with the directories of these disks. */
   logDirs(...disks: number[]): Configs {
     return { "log.dirs": disks.map((disk) => this.paths[disk]).join(",") };
   }
 
-  /** Writes to a partition. Returns the error's name. */
+  /** Produces to a partition. Returns the error name. */
   async produce(topic: string, partition: number, value = "x"): Promise<string> {
-    const answer = await produceBatch(this.client, topic, batchOf([value]), { partition });
-    return errorName(answer.errorCode);
+    const response = await produceBatch(this.client, topic, batchOf([value]), { partition });
+    return errorName(response.errorCode);
   }
 
   private async describe() {
     return (await this.client.request(DescribeLogDirs, 4, { topics: null })).results;
   }
 
-  /** The disk that each partition of a topic lies on; -1 for none. */
+  /** Returns the disk of each partition of a topic, or -1 if it has none. */
   async placesOf(topic: string, partitions: number): Promise<number[]> {
-    const places = Array<number>(partitions).fill(-1);
+    const disks = Array<number>(partitions).fill(-1);
     for (const { logDir, topics } of await this.describe()) {
       const found = topics.find(({ name }) => name === topic)?.partitions ?? [];
-      for (const each of found) places[each.partitionIndex] = this.paths.indexOf(logDir);
+      for (const each of found) disks[each.partitionIndex] = this.paths.indexOf(logDir);
     }
-    return places;
+    return disks;
   }
 
-  /** The error that each directory is described with, in the order of the answer. */
+  /** Returns the error name of each directory in the DescribeLogDirs response. */
   async directoryErrors(): Promise<string[]> {
     return (await this.describe()).map(({ errorCode }) => errorName(errorCode));
   }
 
-  /** The leaders of a topic's partitions, in order. */
+  /** Returns the leader of each partition of a topic. */
   async leaders(topic: string): Promise<number[]> {
     const [{ partitions }] = await describeTopics(this.client, topic);
     return partitions.map(({ leaderId }) => leaderId);
   }
 
-  /** Waits until a partition has no leader: the controller has heard that its directory failed. */
+  /**
+   * Waits until a partition has no leader, which means that the controller knows of the directory
+   * failure.
+   */
   noLeader(topic: string, partition: number): Promise<void> {
     return waitUntil(async () => (await this.leaders(topic))[partition] === -1);
   }

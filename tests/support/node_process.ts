@@ -1,4 +1,4 @@
-/** A running node: `takhin start` as a process of its own, on a free port. */
+/** Runs `takhin start` as a separate process on an ephemeral port. */
 import { ClusterClient, parseAddress } from "../../client/cluster.ts";
 import { isOtherProgram, type ProgramOptions, startProgram } from "./program.ts";
 
@@ -11,13 +11,13 @@ export interface LogLine {
 
 export interface NodeOptions extends ProgramOptions {
   readonly dataFolder: string;
-  /** Broker configs besides `log.dirs` and `listeners`, or instead of them; null leaves one out. */
+  /** Broker configs that extend or override the defaults of `launch`. Null omits a key. */
   readonly settings?: Readonly<Record<string, string | null>>;
-  /** Further arguments of `start`. */
+  /** Additional arguments of `start`. */
   readonly arguments?: readonly string[];
 }
 
-/** What is not logged by then never is, in milliseconds. */
+/** The timeout for an expected log line, in milliseconds. */
 const LOG_MS_MAX = 60_000;
 
 interface Waiter {
@@ -26,22 +26,22 @@ interface Waiter {
   readonly reject: (error: Error) => void;
 }
 
-/** The processes that another one has started; none where the system does not tell. */
+/** Returns the PIDs of a process's children. Returns none on systems other than Linux. */
 async function childrenOf(pid: number): Promise<number[]> {
   if (Deno.build.os !== "linux") return [];
-  const args = [`/proc/${pid}/task/${pid}/children`]; // Deno opens it only with all permissions.
+  const args = [`/proc/${pid}/task/${pid}/children`]; // Deno needs --allow-all to read /proc.
   const { stdout } = await new Deno.Command("cat", { args, stderr: "null" }).output();
   return new TextDecoder().decode(stdout).split(" ").filter(Boolean).map(Number);
 }
 
 export class NodeProcess implements AsyncDisposable {
-  /** What the node has logged so far. */
+  /** The lines that the node has logged so far. */
   readonly log: LogLine[] = [];
   private readonly waiters = new Set<Waiter>();
   private readonly output: Promise<void>;
   private readonly errors: Promise<string>;
   private isRunning = true;
-  /** Set once the log has ended. */
+  /** Set once standard output is closed. */
   private failure: Error | null = null;
 
   private constructor(private readonly process: Deno.ChildProcess) {
@@ -50,7 +50,10 @@ export class NodeProcess implements AsyncDisposable {
     process.status.then(() => this.isRunning = false);
   }
 
-  /** Starts a node and fulfils once it answers. Throws with its last words where it ends before. */
+  /**
+   * Starts a node and resolves once it serves requests. Throws with its error output if it exits
+   * first.
+   */
   static async start(options: NodeOptions): Promise<NodeProcess> {
     const node = await NodeProcess.launch(options);
     try {
@@ -63,12 +66,12 @@ export class NodeProcess implements AsyncDisposable {
     }
   }
 
-  /** Starts a node that may never come to answer. */
+  /** Starts a node without waiting for it to become ready. */
   static async launch(options: NodeOptions): Promise<NodeProcess> {
-    const { dataFolder, settings = {}, arguments: more = [] } = options;
+    const { dataFolder: dataDirectory, settings = {}, arguments: more = [] } = options;
     const configs = {
       "listeners": "PLAINTEXT://127.0.0.1:0",
-      "log.dirs": dataFolder,
+      "log.dirs": dataDirectory,
       "takhin.http.address": "",
       "takhin.registry.address": "",
       "takhin.proxy.address": "",
@@ -86,7 +89,7 @@ export class NodeProcess implements AsyncDisposable {
       rest = lines.pop()!;
       for (const line of lines) this.take(JSON.parse(line));
     }
-    this.failure = new Error(`the node ended: ${await this.errors}`);
+    this.failure = new Error(`the node exited: ${await this.errors}`);
     for (const { reject } of this.waiters) reject(this.failure);
   }
 
@@ -98,8 +101,8 @@ export class NodeProcess implements AsyncDisposable {
   }
 
   /**
-   * The first log line with this message that has these fields, as soon as it is there. Throws
-   * where the node ends without.
+   * Waits for the first log line with this message and these fields. Throws on timeout, or if the
+   * node exits first.
    */
   logged(message: string, fields: Readonly<Record<string, unknown>> = {}): Promise<LogLine> {
     return this.loggedWhere((line) =>
@@ -108,14 +111,15 @@ export class NodeProcess implements AsyncDisposable {
     );
   }
 
-  /** The same for any condition. */
+  /** Like `logged`, for any predicate. */
   loggedWhere(matches: (line: LogLine) => boolean): Promise<LogLine> {
     const found = this.log.find(matches);
     if (found !== undefined) return Promise.resolve(found);
     if (this.failure !== null) return Promise.reject(this.failure);
     return new Promise((resolve, reject) => {
-      const late = () => waiter.reject(new Error(`not logged within ${LOG_MS_MAX} ms: ${matches}`));
-      const limit = setTimeout(late, LOG_MS_MAX);
+      const onTimeout = () =>
+        waiter.reject(new Error(`not logged within ${LOG_MS_MAX} ms: ${matches}`));
+      const limit = setTimeout(onTimeout, LOG_MS_MAX);
       const settle = <T>(how: (value: T) => void) => (value: T) => {
         clearTimeout(limit);
         this.waiters.delete(waiter);
@@ -126,7 +130,7 @@ export class NodeProcess implements AsyncDisposable {
     });
   }
 
-  /** The node's own process, whoever has started it. */
+  /** The PID of the node itself, even if a wrapper started it. */
   get pid(): number {
     const ready = this.log.find(({ message }) => message === "takhin is ready");
     return ready?.pid as number ?? this.process.pid;
@@ -146,12 +150,12 @@ export class NodeProcess implements AsyncDisposable {
     return parseAddress(this.address).port;
   }
 
-  /** A client of the node, to be closed. */
+  /** Returns a new client, which the caller must close. */
   client(): ClusterClient {
     return new ClusterClient({ bootstrapServers: this.address, clientId: "takhin-test" });
   }
 
-  /** Runs something with a client that is closed afterwards. */
+  /** Calls `run` with a new client, and closes the client afterward. */
   async withClient<T>(run: (client: ClusterClient) => Promise<T>): Promise<T> {
     const client = this.client();
     try {
@@ -161,9 +165,9 @@ export class NodeProcess implements AsyncDisposable {
     }
   }
 
-  /** The memory that the process holds at present, in bytes. */
+  /** Returns the process's resident set size, in bytes. */
   async residentBytes(): Promise<number> {
-    // Deno itself opens /proc only with all permissions; `ps` is not there on every Linux.
+    // Deno needs --allow-all to read /proc, and not every Linux system has `ps`.
     const [program, ...args] = Deno.build.os === "linux"
       ? ["cat", `/proc/${this.pid}/status`]
       : ["ps", "-o", "rss=", "-p", String(this.pid)];
@@ -172,21 +176,21 @@ export class NodeProcess implements AsyncDisposable {
     return Number(/^(?:VmRSS:)?\s*(\d+)(?: kB)?$/m.exec(text)![1]) * 1024;
   }
 
-  /** The node's exit code, once it has ended by itself. */
+  /** Resolves with the exit code once the node exits on its own. */
   get exitCode(): Promise<number> {
     return this.ended();
   }
 
-  /** Asks the node to stop and fulfils with its exit code. */
+  /** Sends the signal, and resolves with the exit code. */
   async stop(signal: "SIGTERM" | "SIGINT" = "SIGTERM"): Promise<number> {
     if (this.isRunning) this.process.kill(signal);
     return await this.ended();
   }
 
-  /** Ends the node at once, as a crash would. */
+  /** Kills the node with SIGKILL. */
   async kill(): Promise<void> {
     if (this.isRunning) {
-      // A package's command has started the node, which would stop in peace otherwise.
+      // A package's launcher runs the node as a child, which would otherwise shut down gracefully.
       const children = isOtherProgram ? await childrenOf(this.process.pid) : [];
       for (const pid of children) Deno.kill(pid, "SIGKILL");
       this.killStarter();
@@ -194,12 +198,12 @@ export class NodeProcess implements AsyncDisposable {
     await this.ended();
   }
 
-  /** Ends the process that was started, which is another one than the node's where `through` says so. */
+  /** Kills only the spawned process, which is not the node if it was started through a wrapper. */
   killStarter(): void {
     try {
       this.process.kill("SIGKILL");
     } catch (error) {
-      // The runtime throws this for a process that has ended, perhaps only just.
+      // Deno throws a TypeError if the process has already exited.
       if (!(error instanceof TypeError)) throw error;
     }
   }
@@ -211,7 +215,7 @@ export class NodeProcess implements AsyncDisposable {
     return code;
   }
 
-  /** What the node wrote to standard error, once it has ended. */
+  /** Resolves with the node's standard error output once it exits. */
   get stderr(): Promise<string> {
     return this.errors;
   }

@@ -1,4 +1,7 @@
-/** Fulfils `ms` milliseconds from now. Unlike the system clock's, the timer keeps the test alive. */
+/**
+ * Resolves after `ms` milliseconds. Unlike the system clock's timers, this one keeps the process
+ * alive.
+ */
 export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }

@@ -1,21 +1,23 @@
 /**
- * The program as users start it: a process of its own, with the permissions that `deno.json` gives
- * it, and an environment without anybody's `TAKHIN_` variables.
+ * Runs Takhin as users do: as a separate process with the permissions from `deno.json`. `TAKHIN_`
+ * variables are removed from its environment.
  *
- * `TEST_PROGRAM=PATH` has the tests run another form of it: the command of the npm package, or the one file
- * of `deno task bundle` or `deno task compile`.
+ * Set `TEST_PROGRAM=PATH` to test a packaged build instead: the npm package's command, or the
+ * output of `deno task bundle` or `deno task compile`.
  */
 
 const ROOT = decodeURIComponent(new URL("../../", import.meta.url).pathname);
 
-const otherProgram = Deno.env.get("TEST_PROGRAM");
+const packagedProgram = Deno.env.get("TEST_PROGRAM");
 
-/** Whether it is not the source that is tested. */
-export const isOtherProgram = otherProgram !== undefined;
+/** Whether a packaged build is tested instead of the source. */
+export const isOtherProgram = packagedProgram !== undefined;
 
-/** The program's command line: unless told otherwise `deno run`, the permissions, the main module. */
+/**
+ * Returns the command line that starts Takhin. By default, that is `deno run` with the main module.
+ */
 export async function programCommand(): Promise<string[]> {
-  if (otherProgram !== undefined) return [otherProgram];
+  if (packagedProgram !== undefined) return [packagedProgram];
   const { tasks } = JSON.parse(await Deno.readTextFile(`${ROOT}deno.json`));
   const [, ...args] = (tasks.takhin as string).split(" ");
   return [
@@ -24,13 +26,13 @@ export async function programCommand(): Promise<string[]> {
   ];
 }
 
-/** Where Deno leaves what was covered; every program would write hundreds of files there. */
+/** Deno's coverage directory. Each process writes hundreds of files to it. */
 const COVERAGE_VARIABLE = "DENO_COVERAGE_DIR";
 
-/** Commands of which this test file has had the coverage kept: once is enough. */
+/** Commands whose coverage this test file has already collected. Once is enough. */
 const coveredCommands = new Set<string>();
 
-/** The variables of this process that the program may see. */
+/** Returns the environment variables that the child process inherits. */
 function inheritedEnvironment(command: string): Record<string, string> {
   const isCovered = coveredCommands.has(command);
   coveredCommands.add(command);
@@ -41,24 +43,24 @@ function inheritedEnvironment(command: string): Record<string, string> {
 }
 
 export interface ProgramOptions {
-  /** Variables besides those of this process. */
+  /** Additional environment variables. */
   readonly environment?: Readonly<Record<string, string>>;
-  /** Where the program runs; relative paths begin there. Absent: the project's root. */
+  /** The working directory (default: the project root). */
   readonly folder?: string;
-  /** A command that runs the program, whose command line follows. */
+  /** A wrapper command, to which Takhin's command line is appended. */
   readonly through?: readonly string[];
 }
 
-/** Starts the program; its output and errors are piped. */
+/** Starts Takhin with piped standard output and standard error. */
 export async function startProgram(
   args: readonly string[],
-  { environment, folder, through = [] }: ProgramOptions,
+  { environment, folder: cwd, through = [] }: ProgramOptions,
   stdin: "null" | "piped",
 ): Promise<Deno.ChildProcess> {
   const command = [...through, ...await programCommand(), ...args];
   return new Deno.Command(command[0], {
     args: command.slice(1),
-    cwd: folder ?? ROOT,
+    cwd: cwd ?? ROOT,
     env: { ...inheritedEnvironment(args[0] ?? ""), NO_COLOR: "1", ...environment },
     clearEnv: true,
     stdin,
@@ -67,17 +69,16 @@ export async function startProgram(
   }).spawn();
 }
 
-/** A run that takes longer than this is ended, in milliseconds: it would hold the test up for ever. */
+/** A run is killed after this many milliseconds, so that it cannot block the test forever. */
 const RUN_MS_MAX = 60_000;
 
-/** What a run of the program came to. */
 export interface ProgramResult {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-/** Runs the program to its end. `input` is what it reads from standard input. */
+/** Runs Takhin until it exits. `input` is written to its standard input. */
 export async function runProgram(
   args: readonly string[],
   { input, ...options }: ProgramOptions & { readonly input?: string } = {},

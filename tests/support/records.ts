@@ -1,10 +1,10 @@
-/** Records in a form in which tests compare them: what whoever reads a partition can see. */
+/** Records as a consumer sees them, in a form that tests can compare. */
 import type { ClusterClient } from "../../client/cluster.ts";
 import { fetchRecords } from "../../client/consumer/reader.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import type { Record } from "../../protocol/records/read.ts";
 
-/** A record with bytes as base64. */
+/** A record whose bytes are Base64-encoded. */
 export interface ReadRecord {
   readonly partition: number;
   readonly offset: number;
@@ -18,7 +18,7 @@ const decoder = new TextDecoder();
 
 const base64 = (bytes: Uint8Array | null) => bytes === null ? null : bytes.toBase64();
 
-/** The comparable form of a record. */
+/** Converts a record to its comparable form. */
 export function readRecord(partition: number, record: Record): ReadRecord {
   return {
     partition,
@@ -30,7 +30,7 @@ export function readRecord(partition: number, record: Record): ReadRecord {
   };
 }
 
-/** Everything that a partition holds from an offset up to its present end. */
+/** Reads a partition from an offset up to its high watermark. */
 export async function readPartition(
   client: ClusterClient,
   topic: string,
@@ -51,7 +51,7 @@ export async function readPartition(
   }
 }
 
-/** Compares two runs of records; tells of the first that differs. */
+/** Compares two lists of records, and reports the first difference. */
 export function assertSameRecords(
   actual: readonly ReadRecord[],
   expected: readonly ReadRecord[],

@@ -1,4 +1,4 @@
-/** What `/metrics` answers, by the text before each number; checks that the text is in order. */
+/** Parses and validates a `/metrics` response. Values are keyed by series name and labels. */
 
 const HELP = /^# HELP ([a-zA-Z_:][\w:]*) .+$/;
 const TYPE = /^# TYPE ([a-zA-Z_:][\w:]*) (counter|gauge|summary|histogram)$/;
@@ -8,7 +8,7 @@ const SERIES =
 export class Scraped {
   private constructor(readonly values: ReadonlyMap<string, number>) {}
 
-  /** Throws where a family comes twice, or a series is not in its own. */
+  /** Throws if a family or series is duplicated, or a series is outside its family. */
   static parse(text: string): Scraped {
     const values = new Map<string, number>();
     const families = new Set<string>();
@@ -17,24 +17,24 @@ export class Scraped {
       const help = HELP.exec(line);
       if (help !== null) {
         family = help[1];
-        if (families.has(family)) throw new Error(`family ${family} comes twice`);
+        if (families.has(family)) throw new Error(`duplicate family ${family}`);
         families.add(family);
         continue;
       }
       if (TYPE.exec(line)?.[1] === family || line === "# EOF") continue;
       const series = SERIES.exec(line);
-      if (series === null) throw new Error(`not in the format: ${line}`);
+      if (series === null) throw new Error(`invalid metrics line: ${line}`);
       const [, name, labels, value] = series;
       if (!/^(?:_total|_bucket|_sum|_count)?$/.test(name.slice(family.length))) {
-        throw new Error(`${name} stands in family ${family}`);
+        throw new Error(`${name} does not belong to family ${family}`);
       }
-      if (values.has(name + labels)) throw new Error(`${name}${labels} comes twice`);
+      if (values.has(name + labels)) throw new Error(`duplicate series ${name}${labels}`);
       values.set(name + labels, Number(value.replace("Inf", "Infinity")));
     }
     return new Scraped(values);
   }
 
-  /** `query` is what follows `/metrics`. */
+  /** `query` is appended to `/metrics`. */
   static async from(url: string, query = ""): Promise<Scraped> {
     const response = await fetch(`${url}/metrics${query}`);
     const text = await response.text();
@@ -42,16 +42,18 @@ export class Scraped {
     return Scraped.parse(text);
   }
 
-  /** The number after `name{label="value"}`. Throws where there is none. */
+  /** Returns the value of a series such as `name{label="value"}`. Throws if it is missing. */
   value(series: string): number {
     const value = this.values.get(series);
-    if (value === undefined) throw new Error(`there is no ${series}`);
+    if (value === undefined) throw new Error(`series not found: ${series}`);
     return value;
   }
 
-  /** The series of a family, without its name. */
+  /** Returns the values of a family's series, keyed by their labels. */
   family(name: string): Record<string, number> {
-    const own = [...this.values].filter(([series]) => /^[^{]*/.exec(series)![0] === name);
-    return Object.fromEntries(own.map(([series, value]) => [series.slice(name.length), value]));
+    const matching = [...this.values].filter(([series]) => /^[^{]*/.exec(series)![0] === name);
+    return Object.fromEntries(
+      matching.map(([series, value]) => [series.slice(name.length), value]),
+    );
   }
 }

@@ -1,4 +1,4 @@
-/** A node where clients log in by PLAIN and rights count: `admin` may do everything. */
+/** A node with SASL/PLAIN authentication and ACLs. `admin` is a super user. */
 import { systemRandom } from "../../lib/random.ts";
 import { CreateAcls } from "../../protocol/messages/30_create_acls.ts";
 import type { AclDraft } from "../../security/testing/acls.ts";
@@ -31,7 +31,7 @@ export class SecuredBroker implements AsyncDisposable {
     return new SecuredBroker(node, await connectAs(node, "admin"));
   }
 
-  /** A connection on which a user has logged in. */
+  /** Returns a connection that is authenticated as the user. */
   as(user: string): Promise<WireClient> {
     return connectAs(this.node, user);
   }
@@ -53,7 +53,7 @@ export class SecuredBroker implements AsyncDisposable {
 
 async function connectAs(node: TestBroker, user: string): Promise<WireClient> {
   const client = await node.connect();
-  const login = { mechanism: "PLAIN", user, password: `${user}-secret` };
-  await logInAt(client, login, systemRandom);
+  const credentials = { mechanism: "PLAIN", user, password: `${user}-secret` };
+  await logInAt(client, credentials, systemRandom);
   return client;
 }

@@ -1,25 +1,24 @@
 /**
- * Disks that fill up. An ordinary user has none of them, but files that may not grow beyond a limit:
- * what writes beyond it gets an error of the file system all the same (EFBIG). Who may mount has a file
- * system in memory that really is full (ENOSPC).
+ * Disks that fill up. With permission to mount, a small tmpfs returns a real ENOSPC. Without it, a
+ * file size limit causes a similar write error (EFBIG).
  */
 
-/** A disk for one directory, and how the node is started that has it. */
+/** A small disk for one log directory. */
 export interface SmallDisk extends AsyncDisposable {
-  /** The command that runs the node while the disk is small. */
+  /** The wrapper command that runs the node while the disk is small. */
   readonly through: readonly string[];
-  /** Gives the disk room; the node must not be running. */
+  /** Adds disk space. The node must be stopped. */
   mend(): Promise<void>;
 }
 
-/** What a file may hold, in blocks of 512 bytes, or 1024 in some shells. */
+/** The maximum file size, in blocks of 512 bytes (1024 in some shells). */
 const FILE_BLOCKS_MAX = 2048;
 const DISK_BYTES = 4 * 1024 * 1024;
 
-/** Where the limit is passed the system would end the process, which the trap prevents. */
+/** Ignores SIGXFSZ, which would kill the process when a file exceeds the limit. */
 const LIMITED = ["sh", "-c", `trap "" XFSZ; ulimit -f ${FILE_BLOCKS_MAX}; exec "$0" "$@"`];
 
-/** Files of limited size. The program that is started without the command has no limit. */
+/** A file size limit. It applies only to a node that is started with the wrapper command. */
 export const LIMITED_FILES: SmallDisk = {
   through: LIMITED,
   mend: () => Promise.resolve(),
@@ -35,26 +34,26 @@ async function run(...command: string[]): Promise<void> {
   }
 }
 
-/** Mounts a small file system in memory on a folder. Throws where that is not allowed. */
-export async function mountSmallDisk(folder: string): Promise<SmallDisk> {
-  await run("mount", "-t", "tmpfs", "-o", `size=${DISK_BYTES}`, "tmpfs", folder);
+/** Mounts a small tmpfs on a directory. Throws if mounting is not permitted. */
+export async function mountSmallDisk(directory: string): Promise<SmallDisk> {
+  await run("mount", "-t", "tmpfs", "-o", `size=${DISK_BYTES}`, "tmpfs", directory);
   return {
     through: [],
-    mend: () => run("mount", "-o", `remount,size=${16 * DISK_BYTES}`, folder),
-    [Symbol.asyncDispose]: () => run("umount", folder),
+    mend: () => run("mount", "-o", `remount,size=${16 * DISK_BYTES}`, directory),
+    [Symbol.asyncDispose]: () => run("umount", directory),
   };
 }
 
-/** Why no file system can be mounted here, or null. */
+/** Returns the reason why a tmpfs cannot be mounted, or null if it can. */
 export async function mountRefusal(): Promise<string | null> {
-  const folder = await Deno.makeTempDir({ prefix: "takhin_" });
+  const directory = await Deno.makeTempDir({ prefix: "takhin_" });
   try {
-    const disk = await mountSmallDisk(folder);
+    const disk = await mountSmallDisk(directory);
     await disk[Symbol.asyncDispose]();
     return null;
   } catch (error) {
     return (error as Error).message;
   } finally {
-    await Deno.remove(folder);
+    await Deno.remove(directory);
   }
 }

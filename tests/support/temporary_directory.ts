@@ -1,4 +1,7 @@
-/** A folder that goes with the test that uses it: `await using folder = await TemporaryFolder.make()`. */
+/**
+ * A directory that is deleted on disposal: `await using directory = await
+ * TemporaryDirectory.create()`.
+ */
 export class TemporaryFolder implements AsyncDisposable {
   private constructor(readonly path: string) {}
 
@@ -6,7 +9,7 @@ export class TemporaryFolder implements AsyncDisposable {
     return new TemporaryFolder(await Deno.makeTempDir({ prefix: "takhin_" }));
   }
 
-  /** A path below the folder. */
+  /** Returns a path inside the directory. */
   join(...names: string[]): string {
     return [this.path, ...names].join("/");
   }

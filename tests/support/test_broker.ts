@@ -1,4 +1,4 @@
-/** A node in the test's own process: on a free port, with a data folder that goes with it. */
+/** An in-process node with an ephemeral port and a temporary data directory. */
 import type { Broker } from "../../server/broker.ts";
 import { startBroker, type StartOptions } from "../../server/start_broker.ts";
 import { ErrorCode, errorName } from "../../protocol/errors.ts";
@@ -24,14 +24,14 @@ export class TestBroker implements AsyncDisposable {
     configs: Configs = {},
     options: Omit<StartOptions, "config" | "logger"> = {},
   ): Promise<TestBroker> {
-    const folder = await Deno.makeTempDir({ prefix: "takhin_" });
+    const directory = await Deno.makeTempDir({ prefix: "takhin_" });
     const logger = new LogRecorder();
-    const all = { "listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": folder, ...configs };
+    const all = { "listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": directory, ...configs };
     try {
       const broker = await startBroker({ ...options, config: all, logger });
-      return new TestBroker(folder, logger, all, options, broker);
+      return new TestBroker(directory, logger, all, options, broker);
     } catch (error) {
-      await Deno.remove(folder, { recursive: true });
+      await Deno.remove(directory, { recursive: true });
       throw error;
     }
   }
@@ -44,7 +44,7 @@ export class TestBroker implements AsyncDisposable {
     return this.running.listeners[0].port;
   }
 
-  /** Stops the node, in order or as a crash would, and starts it again in the same folder. */
+  /** Stops the node gracefully or crashes it, and restarts it on the same directory. */
   async restart({ crash = false, configs = {} as Configs } = {}): Promise<void> {
     if (crash) this.running.abandon();
     else await this.running.close();
@@ -53,7 +53,7 @@ export class TestBroker implements AsyncDisposable {
     this.running = await startBroker({ ...options, config, logger });
   }
 
-  /** A new connection; it is closed with the node. */
+  /** Opens a connection, which is closed when the node is disposed. */
   async connect(clientId?: string | null): Promise<WireClient> {
     const client = await WireClient.connect(this.port, clientId);
     this.clients.push(client);
@@ -67,7 +67,7 @@ export class TestBroker implements AsyncDisposable {
   }
 }
 
-/** Makes a topic. Returns its id. */
+/** Creates a topic and returns its ID. */
 export async function createTopic(
   client: WireClient,
   name: string,
@@ -87,7 +87,7 @@ export async function createTopic(
   return topicId;
 }
 
-/** The topics as Metadata tells them. */
+/** Returns the topics from a Metadata response. */
 export async function describeTopics(client: WireClient, ...names: string[]) {
   const { topics } = await client.request(Metadata, 12, {
     topics: names.map((name) => ({ name })),

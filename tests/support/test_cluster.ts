@@ -1,4 +1,4 @@
-/** Several nodes in the test's own process, with disks and a network in memory. */
+/** An in-process cluster with in-memory disks and an in-memory network. */
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
 import type { Broker } from "../../server/broker.ts";
@@ -9,7 +9,7 @@ import { MemoryNetwork } from "./memory_network.ts";
 import type { Configs } from "./test_broker.ts";
 import { WireClient } from "./wire_client.ts";
 
-/** The listeners for controllers have the ports after this one. */
+/** A node's controller listener has this port plus the node ID. */
 const CONTROLLER_PORT = 9100;
 
 const CLUSTER_ID = "SBPLDKBhRv-bnLLGkySCcg";
@@ -28,13 +28,18 @@ export interface TestNode {
 export class TestCluster implements AsyncDisposable {
   private readonly network = new MemoryNetwork();
   private readonly clients: WireClient[] = [];
-  /** The timers of nodes keep no process alive, and there are no sockets that would. */
+  /**
+   * Keeps the process alive, because the nodes' timers are unref'd and there are no real sockets.
+   */
   private readonly alive = setInterval(() => {}, 1000);
 
-  /** @param folder An existing one, for the locks: they are the system's. */
+  /** @param directory A real directory for the lock files. */
   private constructor(private readonly folder: string, readonly nodes: readonly TestNode[]) {}
 
-  /** Starts a new cluster, all of its nodes side by side; `configsOf` has what is special of each. */
+  /**
+   * Starts all nodes of a new cluster concurrently. `configsOf` returns each node's config
+   * overrides.
+   */
   static async start(
     size = 3,
     configsOf: (id: number) => Configs = () => ({}),
@@ -54,7 +59,7 @@ export class TestCluster implements AsyncDisposable {
     return 9000 + id;
   }
 
-  /** Where the listener of a controller is. */
+  /** Returns the address of a node's controller listener. */
   static controllerAddress(id: number): string {
     return `10.0.0.1:${CONTROLLER_PORT + id}`;
   }
@@ -62,8 +67,8 @@ export class TestCluster implements AsyncDisposable {
   async startNode(node: TestNode, configs: Configs = {}): Promise<Broker> {
     const { id, logger, files } = node;
     const { listen, dial: connect } = this.network;
-    const folder = `${this.folder}/${id}`;
-    await Deno.mkdir(folder, { recursive: true });
+    const directory = `${this.folder}/${id}`;
+    await Deno.mkdir(directory, { recursive: true });
     const roles = configs["process.roles"] ?? "broker,controller";
     const listeners = [
       `PLAINTEXT://10.0.0.1:${this.clientPort(id)}`,
@@ -74,7 +79,7 @@ export class TestCluster implements AsyncDisposable {
       config: {
         "node.id": `${id}`,
         "cluster.id": CLUSTER_ID,
-        "log.dirs": folder,
+        "log.dirs": directory,
         "listeners": listeners.filter((_, i) => roles.includes(["broker", "controller"][i])).join(),
         "controller.listener.names": "CONTROLLER",
         "controller.quorum.voters": this.nodes
@@ -84,25 +89,25 @@ export class TestCluster implements AsyncDisposable {
     });
   }
 
-  /** A new connection to a node; it is closed with the cluster. */
+  /** Opens a connection to a node, which is closed when the cluster is disposed. */
   connect({ id }: TestNode): WireClient {
     return this.connectTo(id, this.clientPort(id));
   }
 
-  /** The same to its listener for controllers. */
+  /** Like `connect`, for the controller listener. */
   connectController({ id }: TestNode): WireClient {
     return this.connectTo(id, CONTROLLER_PORT + id);
   }
 
   private connectTo(id: number, port: number): WireClient {
     const socket = this.network.connect(port);
-    if (socket === null) throw new NotListeningError(`node ${id} does not listen`);
+    if (socket === null) throw new NotListeningError(`node ${id} is not listening`);
     const client = WireClient.over(socket);
     this.clients.push(client);
     return client;
   }
 
-  /** The node that leads the metadata log, and one that does not. */
+  /** Returns the active controller and another running node. */
   async controllers(): Promise<{ active: TestNode; other: TestNode }> {
     const topics = [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }];
     const running = this.nodes.find(({ broker }) => broker !== null)!;

@@ -1,4 +1,4 @@
-/** A client at the level of the wire, for tests of the broker itself: requests and frames as they are. */
+/** A low-level client for broker tests that sends requests and frames exactly as given. */
 import { decode, encode } from "../../protocol/codec/codec.ts";
 import { Reader } from "../../protocol/codec/reader.ts";
 import { isFlexible } from "../../protocol/codec/shape.ts";
@@ -8,13 +8,12 @@ import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
 import type { Socket } from "../../lib/net/sockets.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 
-/** The node closed the connection instead of answering. */
+/** The node closed the connection without a response. */
 export class NoAnswerError extends Error {
   override name = "NoAnswerError";
-  override message = "the node closed the connection instead of answering";
+  override message = "the node closed the connection without a response";
 }
 
-/** What of a connection is needed. */
 type WireSocket = Pick<Socket, "read" | "write" | "close" | "localAddr">;
 
 export class WireClient implements Disposable {
@@ -30,12 +29,12 @@ export class WireClient implements Disposable {
     return new WireClient(await Deno.connect({ hostname: "127.0.0.1", port }), clientId);
   }
 
-  /** A client at its end of a connection that there is. */
+  /** Wraps an existing connection. */
   static over(socket: WireSocket, clientId: string | null = "test"): WireClient {
     return new WireClient(socket, clientId);
   }
 
-  /** The port at this end, by which the node names the connection in its log. */
+  /** The local port, which identifies the connection in the node's log. */
   get localPort(): number {
     return this.socket.localAddr.port;
   }
@@ -44,7 +43,7 @@ export class WireClient implements Disposable {
     for (let sent = 0; sent < bytes.length;) sent += await this.socket.write(bytes.subarray(sent));
   }
 
-  /** Sends bytes as a request, whatever they are. */
+  /** Sends arbitrary bytes with a length prefix. */
   async sendFrame(content: Uint8Array): Promise<void> {
     const bytes = new Uint8Array(4 + content.length);
     new DataView(bytes.buffer).setInt32(0, content.length);
@@ -52,7 +51,7 @@ export class WireClient implements Disposable {
     await this.sendBytes(bytes);
   }
 
-  /** A request's bytes, without the length before them. */
+  /** Encodes a request without its length prefix. */
   encode<Q extends Fields>(api: Api<Q>, version: number, body: Draft<Message<Q>>): Uint8Array {
     const writer = new Writer();
     const headerVersion = isFlexible(api.request, version) ? 2 : 1;
@@ -66,7 +65,7 @@ export class WireClient implements Disposable {
     return writer.copy();
   }
 
-  /** Sends a request without waiting for its answer. Returns its correlation id. */
+  /** Sends a request without waiting for the response. Returns its correlation ID. */
   async send<Q extends Fields>(
     api: Api<Q>,
     version: number,
@@ -78,7 +77,9 @@ export class WireClient implements Disposable {
     return correlationId;
   }
 
-  /** The next answer's bytes, without their length; null where the node ended the connection. */
+  /**
+   * Returns the next response without its length prefix, or null if the node closed the connection.
+   */
   async receiveFrame(): Promise<Uint8Array | null> {
     const length = await this.receiveBytes(4);
     if (length === null) return null;
@@ -95,7 +96,7 @@ export class WireClient implements Disposable {
     return bytes;
   }
 
-  /** The next answer, which must be one to the given API and version. */
+  /** Returns the next response, which must be for the given API and version. */
   async receive<Q extends Fields, S extends Fields>(
     api: Api<Q, S>,
     version: number,
@@ -111,24 +112,26 @@ export class WireClient implements Disposable {
     return { correlationId, body };
   }
 
-  /** Sends a request and waits for its answer. */
+  /** Sends a request and waits for its response. */
   async request<Q extends Fields, S extends Fields>(
     api: Api<Q, S>,
     version: number,
     body: Draft<Message<Q>>,
   ): Promise<Decoded<Message<S>>> {
     const sent = await this.send(api, version, body);
-    const { correlationId, body: answer } = await this.receive(api, version);
-    if (correlationId !== sent) throw new Error(`answer ${correlationId} to request ${sent}`);
-    return answer;
+    const { correlationId, body: response } = await this.receive(api, version);
+    if (correlationId !== sent) {
+      throw new Error(`expected correlation ID ${sent}, got ${correlationId}`);
+    }
+    return response;
   }
 
-  /** Whether the node has ended the connection; it must not send anything. */
+  /** Returns true if the node closes the connection before it sends another response. */
   async isClosed(): Promise<boolean> {
     return await this.receiveFrame() === null;
   }
 
-  /** Leaves; a second call does nothing. */
+  /** Closes the connection. Idempotent. */
   close(): void {
     if (this.closed) return;
     this.closed = true;

@@ -1,4 +1,4 @@
-/** Writing and reading records over the wire, for tests. */
+/** Test helpers that produce and fetch records with a `WireClient`. */
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
@@ -9,10 +9,10 @@ import type { WireClient } from "./wire_client.ts";
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** When the records of tests were made, in milliseconds since 1970. */
+/** The timestamp of test records, as Unix time in milliseconds. */
 export const RECORD_TIME_MS = 1_700_000_000_000;
 
-/** A batch of records without keys. */
+/** Builds a batch of records without keys. */
 export function batchOf(values: readonly string[], options: BatchOptions = {}): Uint8Array {
   return buildBatch(
     values.map((value) => ({ timestamp: RECORD_TIME_MS, value: encoder.encode(value) })),
@@ -20,16 +20,16 @@ export function batchOf(values: readonly string[], options: BatchOptions = {}): 
   );
 }
 
-/** A batch of one record, of exactly so many bytes. */
+/** Builds a single-record batch of exactly this size. */
 export function batchOfSize(bytes: number): Uint8Array {
   for (let length = bytes; length > 0; length--) {
     const batch = batchOf(["x".repeat(length)]);
     if (batch.length === bytes) return batch;
   }
-  throw new RangeError(`no batch has ${bytes} bytes`);
+  throw new RangeError(`cannot build a batch of ${bytes} bytes`);
 }
 
-/** The last version that names topics instead of giving their ids. */
+/** The last version that identifies topics by name instead of by ID. */
 export const NAMED_VERSION = 12;
 
 interface ProduceOptions {
@@ -39,7 +39,7 @@ interface ProduceOptions {
   readonly timeoutMs?: number;
 }
 
-/** Writes a batch. Returns the partition's answer. */
+/** Produces a batch. Returns the partition's response. */
 export async function produceBatch(
   client: WireClient,
   topic: string,
@@ -69,10 +69,10 @@ export interface FetchLimits {
 
 const BYTES_MAX = 50 * 1024 * 1024;
 
-/** Reads partitions by name. Returns the answers of the partitions, in order. */
+/** Fetches partitions by topic name. Returns their responses in order. */
 export async function fetchPartitions(
   client: WireClient,
-  wanted: readonly Wanted[],
+  targets: readonly Wanted[],
   { maxWaitMs = 0, minBytes = 1, maxBytes = BYTES_MAX }: FetchLimits = {},
 ) {
   const { responses } = await client.request(Fetch, NAMED_VERSION, {
@@ -80,7 +80,7 @@ export async function fetchPartitions(
     minBytes,
     maxBytes,
     sessionEpoch: -1,
-    topics: wanted.map(({ topic, partition = 0, offset = 0, bytesMax = BYTES_MAX }) => ({
+    topics: targets.map(({ topic, partition = 0, offset = 0, bytesMax = BYTES_MAX }) => ({
       topic,
       partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: bytesMax }],
     })),
@@ -88,14 +88,14 @@ export async function fetchPartitions(
   return responses.flatMap(({ partitions }) => partitions);
 }
 
-/** The values in batches, the last of which may be cut off. */
+/** Returns the record values in the batches. The last batch may be truncated. */
 export function valuesIn(bytes: Uint8Array | null): string[] {
   return [...batchesOf(bytes ?? new Uint8Array(0))].flatMap((batch) =>
     readRecords(new BatchView(batch.bytes, batch.at)).map(({ value }) => decoder.decode(value!))
   );
 }
 
-/** All values of a partition. */
+/** Returns all record values of a partition. */
 export async function readValues(client: WireClient, topic: string, partition = 0) {
   const [{ records }] = await fetchPartitions(client, [{ topic, partition }]);
   return valuesIn(records);

@@ -1,14 +1,19 @@
-/** What was sent to a partition and where it was acknowledged, held against what is read from it. */
+/**
+ * Tracks the records sent to a partition and their acknowledged offsets, to check the partition's
+ * contents.
+ */
 import { assert, assertEquals, assertGreater } from "../../../lib/testing/assert.ts";
 import type { ReadRecord } from "../records.ts";
 
-/** What a partition has to keep of what was acknowledged. */
-export type Keeping = "everything" | "the end" | "the last of each key";
+/** Which acknowledged records a partition must retain. */
+export type Keeping = "all" | "tail" | "latestPerKey";
 
-/** A record as it was sent. `writer` and `number` name it; it carries them in its header `id`. */
+/**
+ * A record as it was sent. `writer` and `number` identify it, and are stored in its `id` header.
+ */
 export interface SentRecord {
   readonly writer: number;
-  /** Counts up from 0, for each writer. */
+  /** A sequence number per writer, starting at 0. */
   readonly number: number;
   readonly key: string | null;
   readonly value: string | null;
@@ -18,33 +23,36 @@ export const idOf = ({ writer, number }: SentRecord) => `${writer}/${number}`;
 
 export class KeptRecords {
   private readonly sent = new Map<string, SentRecord>();
-  /** Of records that were acknowledged, or seen in the log; they may not be anywhere else later. */
+  /** The offsets of records that were acknowledged or read. They must never change. */
   private readonly offsets = new Map<string, number>();
   private readonly ids = new Map<number, string>();
   private start = 0;
 
   constructor(readonly name: string, private readonly keeping: Keeping) {}
 
-  /** How many records are known to be in the log, or were. */
+  /** The number of records that are known to have been appended. */
   get count(): number {
     return this.offsets.size;
   }
 
-  /** Notes a record that is about to be sent. */
+  /** Registers a record before it is sent. */
   note(record: SentRecord): void {
     this.sent.set(idOf(record), record);
   }
 
-  /** Notes where a record is. Throws where it is known to be elsewhere, or another to be there. */
+  /**
+   * Stores a record's offset. Throws if the record has another offset, or the offset another
+   * record.
+   */
   place(id: string, offset: number): void {
     const what = `${this.name}: record ${id}`;
-    assertEquals(offset, this.offsets.get(id) ?? offset, `${what} is there once`);
-    assertEquals(id, this.ids.get(offset) ?? id, `${what} is where no other was`);
+    assertEquals(offset, this.offsets.get(id) ?? offset, `${what} is duplicated`);
+    assertEquals(id, this.ids.get(offset) ?? id, `${what} has the offset of another record`);
     this.offsets.set(id, offset);
     this.ids.set(offset, id);
   }
 
-  /** Checks all that the partition holds, between its start and its end. */
+  /** Checks the partition's complete contents between its start and end offsets. */
   check(read: readonly ReadRecord[], start: number, end: number): void {
     this.checkBounds(read, start, end);
     const lastNumbers = new Map<number, number>();
@@ -54,11 +62,15 @@ export class KeptRecords {
       const sent = this.sent.get(id);
       assert(sent !== undefined, `${this.name}: record ${id} was never sent`);
       assertEquals([record.key, record.value], [sent.key, sent.value], `${this.name}: ${id}`);
-      assertGreater(record.offset, lastOffset, `${this.name}: ${id} follows`);
+      assertGreater(
+        record.offset,
+        lastOffset,
+        `${this.name}: the offset of ${id} does not increase`,
+      );
       assertGreater(
         sent.number,
         lastNumbers.get(sent.writer) ?? -1,
-        `${this.name}: ${id} in order`,
+        `${this.name}: ${id} is out of order`,
       );
       lastOffset = record.offset;
       lastNumbers.set(sent.writer, sent.number);
@@ -68,21 +80,26 @@ export class KeptRecords {
   }
 
   private checkBounds(read: readonly ReadRecord[], start: number, end: number): void {
-    assert(start >= this.start, `${this.name} begins at ${start}, and began at ${this.start}`);
+    assert(
+      start >= this.start,
+      `the start offset of ${this.name} went back from ${this.start} to ${start}`,
+    );
     this.start = start;
-    if (this.keeping === "everything") assertEquals(start, 0, `${this.name} begins`);
-    if (this.keeping === "the last of each key") return;
-    assertEquals(read.length, end - start, `${this.name} has no holes`);
+    if (this.keeping === "all") assertEquals(start, 0, `start offset of ${this.name}`);
+    if (this.keeping === "latestPerKey") return;
+    assertEquals(read.length, end - start, `${this.name} has gaps`);
   }
 
-  /** What is not there any more must be before the start, or have a later record of its key. */
+  /**
+   * A missing record must be below the start offset, or superseded by a later record with its key.
+   */
   private checkMissing(read: readonly ReadRecord[]): void {
-    const left = new Set(read.map(({ offset }) => offset));
+    const present = new Set(read.map(({ offset }) => offset));
     const last = new Map(read.map(({ key, offset }) => [key, offset]));
     for (const [offset, id] of this.ids) {
-      if (offset < this.start || left.has(offset)) continue;
+      if (offset < this.start || present.has(offset)) continue;
       const later = last.get(this.sent.get(id)!.key) ?? -1;
-      const isSuperseded = this.keeping === "the last of each key" && later > offset;
+      const isSuperseded = this.keeping === "latestPerKey" && later > offset;
       assert(isSuperseded, `${this.name}: record ${id} is missing from offset ${offset}`);
     }
   }

@@ -1,7 +1,8 @@
 /**
- * The program killed again and again under load: idempotent producers write topics of every cleanup
- * policy, offsets are committed and topics come and go, until the node dies at some moment, be it while
- * it compacts, deletes or recovers. After each start all that was acknowledged must be there.
+ * Kills a node process repeatedly under load. Idempotent producers write to topics with every
+ * cleanup policy, offsets are committed, and topics are created and deleted. The kill comes at a
+ * random time, including during compaction, retention and recovery. After each restart, all
+ * acknowledged data must be intact.
  */
 import { ClientConnection, ConnectionError } from "../../../peers/connection.ts";
 import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
@@ -18,7 +19,7 @@ import { LoadWriter } from "./load_writer.ts";
 import { NodeProcess } from "../node_process.ts";
 import { readPartition } from "../records.ts";
 
-/** So that segments are rolled many times in a second: by their time, and by full indexes. */
+/** Rolls segments many times per second, both by time and by index size. */
 const ROLLING = {
   "segment.ms": "100",
   "segment.index.bytes": "400",
@@ -39,14 +40,14 @@ const TOPICS: readonly LoadedTopic[] = [
     name: "kept",
     partitions: 3,
     writersPerPartition: 3,
-    keeping: "everything",
+    keeping: "all",
     configs: ROLLING,
   },
   {
     name: "compacted",
     partitions: 1,
     writersPerPartition: 2,
-    keeping: "the last of each key",
+    keeping: "latestPerKey",
     configs: {
       ...ROLLING,
       ...DELETING,
@@ -58,7 +59,7 @@ const TOPICS: readonly LoadedTopic[] = [
     name: "retained",
     partitions: 1,
     writersPerPartition: 1,
-    keeping: "the end",
+    keeping: "tail",
     configs: { ...ROLLING, ...DELETING, "retention.bytes": "100000" },
   },
 ];
@@ -76,14 +77,14 @@ const SETTINGS = {
 const GROUP = "reader";
 const COMMIT_VERSION = 8;
 
-/** After how many records that were acknowledged the node is killed, at least and at most. */
-const RECORDS_PER_LIFE = [500, 8000] as const;
-/** How long after what decides the moment the node is killed, at most, in milliseconds. */
+/** The minimum and maximum number of acknowledged records before a kill. */
+const RECORDS_PER_RUN = [500, 8000] as const;
+/** The maximum delay between a trigger and the kill, in milliseconds. */
 const DELAY_MS_MAX = 30;
 
-/** The moments at which a node is killed, by what decides them. */
-const MOMENTS = ["records", "records", "log compacted", "old segments deleted", "start"] as const;
-type Moment = typeof MOMENTS[number];
+/** The events that trigger a kill. */
+const TRIGGERS = ["records", "records", "log compacted", "old segments deleted", "start"] as const;
+type Trigger = typeof TRIGGERS[number];
 
 export interface KillOptions {
   readonly dataFolder: string;
@@ -91,25 +92,25 @@ export interface KillOptions {
   readonly seed: number;
 }
 
-/** What happened, for those who want to see that something did. */
+/** Counts that show whether the run exercised each activity. */
 export interface KillCounts {
-  readonly kills: Readonly<Record<Moment, number>>;
-  /** Records that were found where they had been acknowledged, or are gone as they should. */
+  readonly kills: Readonly<Record<Trigger, number>>;
+  /** Records that were found at their acknowledged offsets, or were deleted as expected. */
   readonly records: number;
   readonly commits: number;
   readonly compactions: number;
   readonly deletions: number;
 }
 
-/** Runs it all. Throws, naming the seed, where something is not as it was acknowledged. */
+/** Runs all rounds. Throws an error with the seed if acknowledged data is lost or changed. */
 export async function killUnderLoad(options: KillOptions): Promise<KillCounts> {
   const rounds = new KillRounds(options);
   try {
     return await rounds.run();
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
-    const what = `With seed ${options.seed}, after the kills [${rounds.history}]: ${why}`;
-    throw new Error(what, { cause: error });
+    const reason = error instanceof Error ? error.message : String(error);
+    const message = `With seed ${options.seed}, after the kills [${rounds.history}]: ${reason}`;
+    throw new Error(message, { cause: error });
   }
 }
 
@@ -117,7 +118,7 @@ class KillRounds {
   private readonly random: SeededRandom;
   private readonly writers: LoadWriter[] = [];
   private readonly kept: { topic: string; partition: number; records: KeptRecords }[] = [];
-  private readonly moments: Moment[] = [];
+  private readonly moments: Trigger[] = [];
   private readonly made = new Set<string>();
   private committed = 0;
   private compactions = 0;
@@ -149,8 +150,8 @@ class KillRounds {
     while (this.moments.length < this.options.kills) await this.live();
     await this.end();
     const kills = Object.fromEntries(
-      MOMENTS.map((each) => [each, this.moments.filter((moment) => moment === each).length]),
-    ) as Record<Moment, number>;
+      TRIGGERS.map((each) => [each, this.moments.filter((trigger) => trigger === each).length]),
+    ) as Record<Trigger, number>;
     const { committed: commits, compactions, deletions } = this;
     const records = this.kept.reduce((sum, { records }) => sum + records.count, 0);
     return { kills, records, commits, compactions, deletions };
@@ -158,10 +159,10 @@ class KillRounds {
 
   private async setUp(client: ClusterClient): Promise<void> {
     for (const topic of TOPICS) {
-      const { name, partitions, writersPerPartition, keeping, configs } = topic;
+      const { name, partitions, writersPerPartition, keeping: retention, configs } = topic;
       await createTopic(client, name, partitions, configs);
       for (let partition = 0; partition < partitions; partition++) {
-        const records = new KeptRecords(`${name}-${partition}`, keeping);
+        const records = new KeptRecords(`${name}-${partition}`, retention);
         this.kept.push({ topic: name, partition, records });
         for (let id = 0; id < writersPerPartition; id++) {
           const producer = await client.ask(InitProducerId, {
@@ -185,38 +186,38 @@ class KillRounds {
     await commitOffsets(client, GROUP, [{ topic: "kept", partition: 0, offset: 0 }]);
   }
 
-  /** One life of the node: checks what is there, is written to, and is killed. */
+  /** Starts the node, checks its data, puts it under load, and kills it. */
   private async live(): Promise<void> {
-    const moment = MOMENTS[this.whole(0, MOMENTS.length - 1)];
-    if (moment === "start") return await this.dieStarting();
+    const trigger = TRIGGERS[this.whole(0, TRIGGERS.length - 1)];
+    if (trigger === "start") return await this.dieStarting();
     await using node = await this.start();
     await node.withClient(async (client) => {
       await this.check(client);
       await this.changeTopics(client);
     });
     const records = Promise.withResolvers<void>();
-    let left = this.whole(...RECORDS_PER_LIFE);
+    let remaining = this.whole(...RECORDS_PER_RUN);
     this.onAcknowledged = (count) => {
-      left -= count;
-      if (left <= 0) records.resolve();
+      remaining -= count;
+      if (remaining <= 0) records.resolve();
     };
     let isKilled = false;
     const load = this.load(node, () => isKilled);
-    load.catch(() => {}); // It is waited for below.
-    await Promise.race([load, moment === "records" ? records.promise : node.logged(moment)]);
+    load.catch(() => {}); // Awaited below.
+    await Promise.race([load, trigger === "records" ? records.promise : node.logged(trigger)]);
     await this.delay();
     isKilled = true;
-    this.moments.push(moment);
+    this.moments.push(trigger);
     await node.kill();
     await load;
     this.count(node);
   }
 
-  /** A node that is killed while it recovers what the last one left. */
+  /** Kills the node while it recovers from the previous kill. */
   private async dieStarting(): Promise<void> {
-    const { dataFolder } = this.options;
-    await using node = await NodeProcess.launch({ dataFolder, settings: SETTINGS });
-    await node.logged("recovering logs after an unclean stop");
+    const { dataFolder: dataDirectory } = this.options;
+    await using node = await NodeProcess.launch({ dataFolder: dataDirectory, settings: SETTINGS });
+    await node.logged("recovering logs after an unclean shutdown");
     await this.delay();
     this.moments.push("start");
   }
@@ -232,7 +233,7 @@ class KillRounds {
     for (const line of log) assert(line.level !== "error", JSON.stringify(line));
   }
 
-  /** All writers at work until they lose the node, which must be because it was killed. */
+  /** Runs all writers until their connections fail. Only the kill may cause that. */
   private async load(node: NodeProcess, isKilled: () => boolean): Promise<void> {
     const work = [
       (connection: ClientConnection) => this.commit(connection),
@@ -254,21 +255,21 @@ class KillRounds {
 
   private async commit(connection: ClientConnection): Promise<void> {
     for (;;) {
-      const answer = await connection.request(OffsetCommit, COMMIT_VERSION, {
+      const response = await connection.request(OffsetCommit, COMMIT_VERSION, {
         groupId: GROUP,
         topics: [{
           name: "kept",
           partitions: [{ partitionIndex: 0, committedOffset: this.committed + 1 }],
         }],
       });
-      requireNoError(answer.topics[0].partitions[0].errorCode);
+      requireNoError(response.topics[0].partitions[0].errorCode);
       this.committed++;
     }
   }
 
-  /** A topic comes, and an earlier one goes. */
+  /** Creates a topic and deletes an older one. */
   private async changeTopics(client: ClusterClient): Promise<void> {
-    const name = `made-${this.moments.length}`;
+    const name = `temp-${this.moments.length}`;
     await createTopic(client, name, 1, {});
     this.made.add(name);
     if (this.made.size <= 2) return;
@@ -281,7 +282,7 @@ class KillRounds {
     this.made.delete(oldest);
   }
 
-  /** What was acknowledged is there, once and in order. */
+  /** Checks that all acknowledged data exists exactly once and in order. */
   private async check(client: ClusterClient): Promise<void> {
     const { topics } = await client.metadata(null);
     const expected = ["__consumer_offsets", ...TOPICS.map(({ name }) => name), ...this.made];
@@ -292,14 +293,17 @@ class KillRounds {
     for (const { topic, partition, records } of this.kept) {
       const start = await listOffset(client, topic, partition, EARLIEST);
       const read = await readPartition(client, topic, partition, start);
-      // Asked anew: retention may have gone on while it was read.
+      // Retention may have advanced the start offset during the read.
       const startNow = await listOffset(client, topic, partition, EARLIEST);
-      const end = await listOffset(client, topic, partition, LATEST);
-      records.check(read.filter(({ offset }) => offset >= startNow), startNow, end);
+      const finish = await listOffset(client, topic, partition, LATEST);
+      records.check(read.filter(({ offset }) => offset >= startNow), startNow, finish);
     }
   }
 
-  /** What was under way at the last kill is sent again, and all is there after a stop in order. */
+  /**
+   * Retries the batches that were in flight at the last kill, and checks the data after a graceful
+   * shutdown.
+   */
   private async end(): Promise<void> {
     this.onAcknowledged = () => {};
     {

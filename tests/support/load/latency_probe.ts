@@ -1,19 +1,17 @@
 /**
- * How long a running node lets its clients wait: asks it for Metadata 20 times a second, on a connection
- * of its own, from a worker, so that whatever else the asking program does distorts nothing.
+ * Measures a node's response latency by sending it 20 Metadata requests per second. The probe uses
+ * a dedicated connection in a worker, so that the caller's own work does not distort the result.
  *
- *     await using probe = await AnswerProbe.start(node.address);
- *     await somethingLong();
- *     const { count, medianMs, longestMs } = await probe.answers();
+ * Start it, run the workload, and then call `stats()`.
  */
 import type { FromProbe, ToProbe } from "./latency_probe_worker.ts";
 
 export interface Answers {
-  /** So many answers have come. A node that stands still gives one in all that time. */
+  /** The number of responses. A node that stalls for the whole period returns only one. */
   readonly count: number;
   /**
-   * In milliseconds, of a client that comes at any time: while an answer is awaited, every 20th of a
-   * second counts as one more question.
+   * In milliseconds, corrected for coordinated omission: every 50 ms spent waiting for a response
+   * counts as one more request.
    */
   readonly medianMs: number;
   readonly longestMs: number;
@@ -30,10 +28,13 @@ export class AnswerProbe implements AsyncDisposable {
     };
   }
 
-  /** Fulfils once the node at `host:port`, Takhin or Kafka, has given its first answer. Throws without. */
+  /**
+   * Resolves after the first response from the node at `host:port` (Takhin or Kafka). Throws if
+   * there is none.
+   */
   static async start(address: string): Promise<AnswerProbe> {
     const module = new URL("./latency_probe_worker.ts", import.meta.url);
-    const probe = new AnswerProbe(new Worker(module, { type: "module", name: "answer probe" }));
+    const probe = new AnswerProbe(new Worker(module, { type: "module", name: "latency probe" }));
     try {
       await probe.ask({ address });
       return probe;
@@ -43,20 +44,20 @@ export class AnswerProbe implements AsyncDisposable {
     }
   }
 
-  private async ask(question: ToProbe): Promise<Answers> {
-    this.worker.postMessage(question);
+  private async ask(command: ToProbe): Promise<Answers> {
+    this.worker.postMessage(command);
     while (this.messages.length === 0) await new Promise<void>((resolve) => this.arrived = resolve);
     const message = this.messages.shift()!;
-    if ("failure" in message) throw new Error(`the probe got no answer: ${message.failure}`);
+    if ("failure" in message) throw new Error(`the probe got no response: ${message.failure}`);
     return message;
   }
 
   /**
-   * The answers since the start, or since this was last asked; a question that is still open is waited
-   * for. One call at a time. Throws where the node has ended the connection.
+   * Returns the statistics since the start or the previous call, after waiting for the in-flight
+   * request. Calls must not overlap. Throws if the node has closed the connection.
    */
   answers(): Promise<Answers> {
-    return this.ask("answers");
+    return this.ask("stats");
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,18 +1,21 @@
-/** The worker of `latency_probe.ts`: asks, and notes how long each answer took. */
+/** The worker of `latency_probe.ts`: sends requests and records their latencies. */
 import { parseAddress } from "../../../client/cluster.ts";
 import { ClientConnection } from "../../../peers/connection.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import type { Answers } from "./latency_probe.ts";
 
-/** First the address, which is answered once the node answers, then any number of questions. */
-export type ToProbe = { readonly address: string } | "answers";
+/**
+ * The first message is the address, which is acknowledged after the node's first response. Later
+ * messages request statistics.
+ */
+export type ToProbe = { readonly address: string } | "stats";
 export type FromProbe = Answers | { readonly failure: string };
 
 const PERIOD_MS = 50;
-/** Kafka and Takhin both have it. */
+/** Both Kafka and Takhin support this version. */
 const METADATA_VERSION = 12;
-/** The longest that anybody waits for an answer, in milliseconds. */
-const ANSWER_MS_MAX = 120_000;
+/** The request timeout, in milliseconds. */
+const RESPONSE_MS_MAX = 120_000;
 
 const scope = globalThis as unknown as {
   onmessage: ((event: MessageEvent<ToProbe>) => void) | null;
@@ -23,10 +26,10 @@ const sleep = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve,
 
 let count = 0;
 let durationsMs: number[] = [];
-let isWanted = false;
+let isReportRequested = false;
 
-function tell(): void {
-  isWanted = false;
+function report(): void {
+  isReportRequested = false;
   const sorted = durationsMs.sort((a, b) => a - b);
   scope.postMessage({
     count,
@@ -37,26 +40,32 @@ function tell(): void {
   durationsMs = [];
 }
 
-async function ask(connection: ClientConnection): Promise<void> {
-  const askedMs = performance.now();
-  // No topics: the answer is as short on a node that has many.
+async function measure(connection: ClientConnection): Promise<void> {
+  const sentMs = performance.now();
+  // Without topics, the response size does not depend on the number of topics.
   await connection.request(Metadata, METADATA_VERSION, { topics: [] });
-  const tookMs = performance.now() - askedMs;
+  const latencyMs = performance.now() - sentMs;
   count++;
-  for (let laterMs = 0; laterMs < tookMs; laterMs += PERIOD_MS) durationsMs.push(tookMs - laterMs);
+  for (let laterMs = 0; laterMs < latencyMs; laterMs += PERIOD_MS) {
+    durationsMs.push(latencyMs - laterMs);
+  }
 }
 
 async function probe(address: string): Promise<never> {
-  const options = { ...parseAddress(address), clientId: "probe", requestTimeoutMs: ANSWER_MS_MAX };
+  const options = {
+    ...parseAddress(address),
+    clientId: "probe",
+    requestTimeoutMs: RESPONSE_MS_MAX,
+  };
   const connection = await ClientConnection.connect(options);
-  await ask(connection);
-  tell();
+  await measure(connection);
+  report();
   for (let dueMs = performance.now() + PERIOD_MS;; dueMs += PERIOD_MS) {
-    const restMs = dueMs - performance.now();
-    if (restMs > 0) await sleep(restMs);
-    else dueMs -= restMs;
-    await ask(connection);
-    if (isWanted) tell();
+    const delayMs = dueMs - performance.now();
+    if (delayMs > 0) await sleep(delayMs);
+    else dueMs -= delayMs;
+    await measure(connection);
+    if (isReportRequested) report();
   }
 }
 
@@ -64,6 +73,6 @@ const fail = (error: unknown) =>
   scope.postMessage({ failure: error instanceof Error ? error.message : String(error) });
 
 scope.onmessage = ({ data }) => {
-  if (data === "answers") isWanted = true;
+  if (data === "stats") isReportRequested = true;
   else probe(data.address).catch(fail);
 };

@@ -1,4 +1,4 @@
-/** An idempotent producer that writes one partition for as long as its connection lasts. */
+/** An idempotent producer that writes to one partition until its connection fails. */
 import { ClientConnection } from "../../../peers/connection.ts";
 import { requireNoError } from "../../../client/cluster.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
@@ -9,13 +9,13 @@ import { buildBatch } from "../../../protocol/records/builder.ts";
 import { Compression } from "../../../protocol/records/compression/compression.ts";
 import { idOf, type KeptRecords, type SentRecord } from "./acknowledged_records.ts";
 
-/** As many as an idempotent producer may have under way. */
+/** The limit for an idempotent producer. */
 const IN_FLIGHT_MAX = 5;
 const RECORDS_PER_BATCH_MAX = 12;
 const RECORD_BYTES_MAX = 300;
-/** So few that most records of a compacted topic are superseded soon. */
+/** Few keys, so that most records of a compacted topic are soon superseded. */
 const KEYS = 40;
-/** Of so many records one is a tombstone. */
+/** One in this many records is a tombstone. */
 const TOMBSTONE_EVERY = 25;
 
 const PRODUCE_VERSION = 12;
@@ -29,7 +29,7 @@ interface Batch {
 }
 
 export interface LoadWriterOptions {
-  /** Names the writer among those of its partition. */
+  /** Identifies the writer within its partition. */
   readonly id: number;
   readonly topic: string;
   readonly partition: number;
@@ -37,33 +37,34 @@ export interface LoadWriterOptions {
   readonly random: Random;
   readonly kept: KeptRecords;
   readonly onAcknowledged: (records: number) => void;
-  /** Waited for before each new batch: who writes as fast as it can leaves others no processor. */
+  /** Awaited before each new batch, so that the writer does not starve other work of CPU. */
   readonly pace?: () => Promise<void>;
 }
 
 export class LoadWriter {
   private nextNumber = 0;
-  /** Batches that are not acknowledged, in order. */
+  /** Unacknowledged batches, in order. */
   private readonly pending: Batch[] = [];
-  /** How many of them have failed on the present connection. */
+  /** The number of pending batches that have failed on the current connection. */
   private failed = 0;
   /**
-   * Whether anything was ever taken. Until then a log takes whatever comes first, as Kafka's does: if that is the
-   * second batch, since the first one was refused, it never takes the first.
+   * Whether any batch was acknowledged. Until then, only one batch is in flight: as in Kafka, a log
+   * accepts any first sequence number, so if it rejects the first batch and accepts the second, the
+   * first can never be retried.
    */
   private hasWritten = false;
 
   constructor(private readonly options: LoadWriterOptions) {}
 
   private nextRecord(): SentRecord {
-    const { id, random, kept } = this.options;
-    const whole = (below: number) => Math.floor(random.fraction() * below);
+    const { id, random, kept: ledger } = this.options;
+    const randomInteger = (below: number) => Math.floor(random.fraction() * below);
     const number = this.nextNumber++;
-    const key = new TextEncoder().encode(`key-${whole(KEYS)}`).toBase64();
-    const isTombstone = whole(TOMBSTONE_EVERY) === 0;
-    const value = isTombstone ? null : random.bytes(whole(RECORD_BYTES_MAX)).toBase64();
+    const key = new TextEncoder().encode(`key-${randomInteger(KEYS)}`).toBase64();
+    const isTombstone = randomInteger(TOMBSTONE_EVERY) === 0;
+    const value = isTombstone ? null : random.bytes(randomInteger(RECORD_BYTES_MAX)).toBase64();
     const record = { writer: id, number, key, value };
-    kept.note(record);
+    ledger.note(record);
     return record;
   }
 
@@ -89,40 +90,43 @@ export class LoadWriter {
   }
 
   /**
-   * Sends what is pending again, then more for as long as it may. Throws `ConnectionError`, and `KafkaError`
-   * where a batch is refused; those after it may have been taken.
+   * Retries the pending batches, then sends new ones while `shouldContinue` returns true. Throws
+   * `ConnectionError`, or `KafkaError` if a batch is rejected; later batches may still have been
+   * appended.
    */
-  async write(connection: ClientConnection, mayGoOn: () => boolean): Promise<void> {
-    const again = [...this.pending];
-    const underWay: Promise<void>[] = [];
+  async write(connection: ClientConnection, shouldContinue: () => boolean): Promise<void> {
+    const retries = [...this.pending];
+    const inFlight: Promise<void>[] = [];
     this.failed = 0;
-    while (again.length > 0 || mayGoOn()) {
-      if (again.length === 0) await this.options.pace?.();
-      const delivery = this.deliver(connection, again.shift() ?? this.nextBatch());
-      delivery.catch(() => {}); // With the connection all of them fail; the first one is thrown.
-      underWay.push(delivery);
-      if (!this.hasWritten || underWay.length === IN_FLIGHT_MAX) await underWay.shift();
+    while (retries.length > 0 || shouldContinue()) {
+      if (retries.length === 0) await this.options.pace?.();
+      const delivery = this.deliver(connection, retries.shift() ?? this.nextBatch());
+      // If the connection fails, all deliveries fail. Only the first error is thrown.
+      delivery.catch(() => {});
+      inFlight.push(delivery);
+      if (!this.hasWritten || inFlight.length === IN_FLIGHT_MAX) await inFlight.shift();
     }
-    await Promise.all(underWay);
+    await Promise.all(inFlight);
   }
 
   private async deliver(connection: ClientConnection, batch: Batch): Promise<void> {
-    const { topic, partition, kept, onAcknowledged } = this.options;
+    const { topic, partition, kept: ledger, onAcknowledged } = this.options;
     const { records, sent } = batch;
-    const answer = await connection.request(Produce, PRODUCE_VERSION, {
+    const response = await connection.request(Produce, PRODUCE_VERSION, {
       acks: -1,
       timeoutMs: 30_000,
       topicData: [{ name: topic, partitionData: [{ index: partition, records }] }],
     });
-    const [{ errorCode, errorMessage, baseOffset }] = answer.responses[0].partitionResponses;
-    // Of a batch that is older than the last five, the broker only knows that it has it.
-    const isKnown = errorCode === ErrorCode.DUPLICATE_SEQUENCE_NUMBER;
-    if (errorCode !== ErrorCode.NONE && !isKnown) this.failed++;
-    if (!isKnown) requireNoError(errorCode, errorMessage);
-    assertEquals(this.pending.indexOf(batch), this.failed, "acknowledged in order");
+    const [{ errorCode, errorMessage, baseOffset }] = response.responses[0].partitionResponses;
+    // The broker caches the offsets of only the last five batches. It reports older ones as
+    // duplicates.
+    const isDuplicate = errorCode === ErrorCode.DUPLICATE_SEQUENCE_NUMBER;
+    if (errorCode !== ErrorCode.NONE && !isDuplicate) this.failed++;
+    if (!isDuplicate) requireNoError(errorCode, errorMessage);
+    assertEquals(this.pending.indexOf(batch), this.failed, "batches are acknowledged in order");
     this.pending.splice(this.failed, 1);
     this.hasWritten = true;
-    if (!isKnown) sent.forEach((record, i) => kept.place(idOf(record), baseOffset + i));
+    if (!isDuplicate) sent.forEach((record, i) => ledger.place(idOf(record), baseOffset + i));
     onAcknowledged(sent.length);
   }
 }

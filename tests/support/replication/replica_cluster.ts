@@ -19,16 +19,16 @@ import { settle } from "../../../storage/testing/settle.ts";
 import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
 import { type NodeLinks, ReplicaNode } from "./replica_node.ts";
 
-/** How long a request may take before its connection is given up, in milliseconds. */
+/** The request timeout, in milliseconds. */
 const REQUEST_MS_MAX = 30_000;
 
-/** How many turns of the event loop follow from one event, at most. */
-const TURNS_MAX = 1000;
+/** The maximum number of event loop iterations that one event may cause. */
+const ITERATIONS_MAX = 1000;
 
 export interface ReplicaClusterOptions {
   readonly nodes?: readonly number[];
   readonly configs?: Readonly<Record<string, string>>;
-  /** The rack of each node, where tests say which. */
+  /** The rack of each node, if it has one. */
   readonly racks?: Readonly<Record<number, string>>;
 }
 
@@ -37,11 +37,11 @@ export class ReplicaCluster {
   readonly controller: TestCluster;
   readonly nodes = new Map<number, ReplicaNode>();
   readonly logger = new LogRecorder();
-  /** Has an answer wait on its way; null where it need not. */
-  holdAnswer: (from: number, to: number, answer: unknown) => Promise<void> | null = () => null;
-  /** Nodes that the controller has not heard for long. */
+  /** Returns a promise that delays a response in transit, or null to deliver it immediately. */
+  holdAnswer: (from: number, to: number, response: unknown) => Promise<void> | null = () => null;
+  /** Nodes whose broker session has expired. */
   readonly silent = new Set<number>();
-  /** Links that carry nothing, as `FROM-TO`; what is sent waits until they do. */
+  /** Partitioned links, as `FROM-TO`. Messages on them are delayed until `heal`. */
   private readonly cuts = new Map<string, PromiseWithResolvers<void>>();
   private readonly disks = new Map<number, MemoryFiles>();
 
@@ -54,7 +54,7 @@ export class ReplicaCluster {
     return this;
   }
 
-  /** Starts a node on its disk, or another one, and lets it in. */
+  /** Starts a node on its previous disk or the given one, and unfences it. */
   async start(id: number, files = this.disks.get(id)!): Promise<void> {
     this.disks.set(id, files);
     const { clock, logger, options: { configs, racks } } = this;
@@ -67,7 +67,7 @@ export class ReplicaCluster {
     this.inform();
   }
 
-  /** Kills a node's process. Its connections end at once; the controller has yet to notice. */
+  /** Kills a node. Its connections close immediately, but the controller does not fence it yet. */
   kill(id: number): MemoryFiles {
     this.nodes.get(id)!.kill();
     this.nodes.delete(id);
@@ -77,20 +77,19 @@ export class ReplicaCluster {
     return files;
   }
 
-  /** The controller takes a broker for gone. */
   fence(id: number): void {
     this.controller.fence(id);
     this.inform();
   }
 
-  /** Has the controller decide something, and tells the nodes. */
-  decide<R>(decision: Decide<R>): R {
-    const response = this.controller.decide(decision);
+  /** Runs a controller operation, and publishes the new metadata to the nodes. */
+  decide<R>(operation: Decide<R>): R {
+    const response = this.controller.decide(operation);
     this.inform();
     return response;
   }
 
-  /** Brings the metadata to all nodes that hear of it. */
+  /** Publishes the controller's metadata to all running nodes. */
   inform(): void {
     for (const node of this.nodes.values()) node.follow(this.controller.records);
   }
@@ -100,7 +99,7 @@ export class ReplicaCluster {
     this.inform();
   }
 
-  /** Nothing gets from one node to the other, until it is healed. */
+  /** Blocks messages from one node to another until `heal`. */
   cut(from: number, to: number): void {
     if (!this.cuts.has(`${from}-${to}`)) this.cuts.set(`${from}-${to}`, Promise.withResolvers());
   }
@@ -125,11 +124,11 @@ export class ReplicaCluster {
       alterPartition: async (request) => {
         const node = this.nodes.get(from);
         await this.travel(from, 0);
-        if (this.nodes.get(from) !== node) throw new PeerGoneError("the asker is gone");
+        if (this.nodes.get(from) !== node) throw new PeerGoneError("the sender was killed");
         const version = parseVersions(AlterPartitionRequest.versions).max;
         try {
-          const asked = requestOf(AlterPartitionRequest, request);
-          const response = this.decide((context) => alterPartition(asked, version, context));
+          const decoded = requestOf(AlterPartitionRequest, request);
+          const response = this.decide((context) => alterPartition(decoded, version, context));
           return requestOf(AlterPartitionResponse, response);
         } catch (error) {
           if (!(error instanceof KafkaError)) throw error;
@@ -147,23 +146,25 @@ export class ReplicaCluster {
   ): Promise<Decoded<Message<S>>> {
     const { max: version } = parseVersions(api.request.versions);
     const request = requestOf(api.request, body, version) as Decoded<Message<Q>>;
-    const asker = this.nodes.get(from);
+    const sender = this.nodes.get(from);
     const target = this.nodes.get(to);
-    if (asker === undefined || target === undefined) throw new PeerGoneError(`${to} is not there`);
-    const answered = (async () => {
+    if (sender === undefined || target === undefined) {
+      throw new PeerGoneError(`node ${to} is not running`);
+    }
+    const delivery = (async () => {
       await this.travel(from, to);
       const response = withBytes(await target.answer(from, api, version, request));
       await this.travel(to, from);
       await this.holdAnswer(to, from, response);
       return requestOf(api.response, response, version) as Decoded<Message<S>>;
     })();
-    answered.catch(() => {}); // Whoever asks may have given it up.
-    const late = Promise.withResolvers<never>();
+    delivery.catch(() => {}); // The caller may have timed out.
+    const timeout = Promise.withResolvers<never>();
     const timer = this.clock.schedule(REQUEST_MS_MAX, () => {
-      late.reject(new PeerGoneError(`${to} does not answer`));
+      timeout.reject(new PeerGoneError(`request to node ${to} timed out`));
     });
     try {
-      return await Promise.race([answered, target.gone, asker.gone, late.promise]);
+      return await Promise.race([delivery, target.gone, sender.gone, timeout.promise]);
     } finally {
       timer.cancel();
     }
@@ -173,10 +174,10 @@ export class ReplicaCluster {
     await this.cuts.get(`${from}-${to}`)?.promise;
   }
 
-  /** Lets everything come to its end that needs no time. */
+  /** Runs all work that can finish without advancing the clock. */
   async settle(): Promise<void> {
-    for (let quiet = 0, turns = 0; quiet < 2; turns++) {
-      if (turns === TURNS_MAX) throw new Error("the nodes do not come to rest");
+    for (let quiet = 0, iterations = 0; quiet < 2; iterations++) {
+      if (iterations === ITERATIONS_MAX) throw new Error("the nodes never became idle");
       const before = this.progress;
       this.clock.advance(0);
       for (const node of [...this.nodes.values()]) node.endTurn();
@@ -185,7 +186,7 @@ export class ReplicaCluster {
     }
   }
 
-  /** Something that changes whenever a log or what is known of it does. */
+  /** A fingerprint that changes with the metadata, any log end offset or any high watermark. */
   private get progress(): string {
     const parts: unknown[] = [this.controller.records.length];
     for (const { id, logs } of this.nodes.values()) {
@@ -194,7 +195,7 @@ export class ReplicaCluster {
     return parts.join();
   }
 
-  /** Lets time go by. */
+  /** Advances the clock by `ms` in steps, and settles after each step. */
   async run(ms: number, stepMs = 10): Promise<void> {
     await this.settle();
     for (let passed = 0; passed < ms; passed += stepMs) {
@@ -204,7 +205,7 @@ export class ReplicaCluster {
   }
 }
 
-/** The same answer with records as bytes, as they would arrive. */
+/** Returns a copy of a response whose record slices are bytes, as after a network transfer. */
 function withBytes<T>(value: T): T {
   if (value === null || typeof value !== "object" || ArrayBuffer.isView(value)) return value;
   if (Array.isArray(value)) return value.map(withBytes) as T;

@@ -1,6 +1,6 @@
 /**
- * A node of a test's cluster as far as replication goes: its disk, logs and replicas, and what answers the
- * fetches of others. It follows the metadata as far as the test lets it.
+ * The replication layer of one broker in a `ReplicaCluster`: its disk, logs, replicas and fetch
+ * handlers. The test controls when it applies metadata.
  */
 import { applyRecords } from "../../../cluster/image/apply.ts";
 import { EMPTY_IMAGE } from "../../../cluster/image/metadata_image.ts";
@@ -31,7 +31,7 @@ const HANDLERS: readonly ApiHandler[] = [fetch, listOffsets, offsetForLeaderEpoc
 
 export const LISTENER = "PLAINTEXT";
 
-/** What a node asks of the others. */
+/** A node's connections to the other brokers and the controller. */
 export interface NodeLinks {
   readonly ask: <Q extends Fields, S extends Fields>(
     to: number,
@@ -58,7 +58,7 @@ export class ReplicaNode {
   readonly logs: TestManager;
   readonly replicas: ReplicaManager;
   image = EMPTY_IMAGE;
-  /** Fulfils when the process has ended. */
+  /** Rejects when the node is killed. */
   readonly gone: Promise<never>;
   private readonly end = Promise.withResolvers<never>();
   private readonly services: Services;
@@ -115,7 +115,7 @@ export class ReplicaNode {
     } as Partial<Services> as Services;
   }
 
-  /** Opens its logs on the metadata of these records, which it has seen already. */
+  /** Replays the metadata records and opens the logs. */
   async start(records: readonly MetadataRecord[]): Promise<void> {
     this.image = applyRecords(EMPTY_IMAGE, records, records.length - 1, 1).image;
     await this.replicas.recover(this.image);
@@ -123,11 +123,11 @@ export class ReplicaNode {
     this.isStarted = true;
   }
 
-  /** Follows the metadata up to the end of these records, which are all that there ever were. */
+  /** Applies the records that the node has not seen yet. `records` is the complete metadata log. */
   follow(records: readonly MetadataRecord[]): void {
     if (!this.isStarted || records.length - 1 <= this.image.offset) return;
-    const news = records.slice(this.image.offset + 1);
-    const { image, changes } = applyRecords(this.image, news, records.length - 1, 1);
+    const newRecords = records.slice(this.image.offset + 1);
+    const { image, changes } = applyRecords(this.image, newRecords, records.length - 1, 1);
     this.image = image;
     this.replicas.applyImage(image, changes);
   }
@@ -136,7 +136,7 @@ export class ReplicaNode {
     return this.isOver ? undefined : this.replicas.find(topic, index);
   }
 
-  /** Ends the turn of the event loop. */
+  /** Runs the work that was deferred to the end of the event loop iteration. */
   endTurn(): void {
     this.logs.endTurn();
     const { later } = this;
@@ -145,7 +145,7 @@ export class ReplicaNode {
     this.logs.endTurn();
   }
 
-  /** Answers a request as a broker does: those of one other node one after the other. */
+  /** Handles a request. As in a broker, requests from the same node are handled one at a time. */
   async answer<Q extends Fields, S extends Fields>(
     from: number,
     api: Api<Q, S>,
@@ -163,7 +163,7 @@ export class ReplicaNode {
     client.asksNext();
     const { services } = this;
     const context: RequestContext = { services, client, clientId: null, version, throttle: null };
-    const answered = last.then(async () => {
+    const response = last.then(async () => {
       if (this.isOver) throw new PeerGoneError("the node was killed");
       try {
         return await handler.handle(request, context);
@@ -171,17 +171,17 @@ export class ReplicaNode {
         return handler.failed({ code: codeOf(error), message: String(error) }, request, context);
       }
     });
-    connection.last = answered.catch(() => {});
-    return await answered as Draft<Message<S>>;
+    connection.last = response.catch(() => {});
+    return await response as Draft<Message<S>>;
   }
 
-  /** Another node's process has ended its connections. */
+  /** Closes the connection from a node that was killed. */
   disconnected(from: number): void {
     this.clients.get(from)?.client.left();
     this.clients.delete(from);
   }
 
-  /** Kills the process; what it has written stays. */
+  /** Kills the node. Its written files are preserved. */
   kill(): void {
     this.isOver = true;
     this.end.reject(new PeerGoneError("the node was killed"));

@@ -14,32 +14,32 @@ import { Deadline } from "../../../lib/testing/wait.ts";
 
 const encode = (text: string) => new TextEncoder().encode(text);
 
-/** How long a poll waits that is to bring something, in milliseconds. */
+/** Timeout of a poll that is expected to return records, in milliseconds. */
 const LONG_MS = 20_000;
 
-/** A node with a topic of two partitions, and members of a group that read it. */
-class Site implements AsyncDisposable {
+/** A node with a two-partition topic, and the group members that consume it. */
+class Fixture implements AsyncDisposable {
   private readonly members: { member: Consumer; cluster: ClusterClient }[] = [];
 
   private constructor(readonly node: TestBroker, private readonly cluster: ClusterClient) {}
 
-  static async start(configs: Record<string, string> = {}): Promise<Site> {
+  static async start(configs: Record<string, string> = {}): Promise<Fixture> {
     const node = await TestBroker.start(configs);
     await createTopic(await node.connect(), "t", { partitions: 2 });
-    return new Site(node, Site.client(node));
+    return new Fixture(node, Fixture.client(node));
   }
 
   private static client({ port }: TestBroker): ClusterClient {
     return new ClusterClient({ bootstrapServers: `127.0.0.1:${port}` });
   }
 
-  member(onRevoked?: (member: Consumer, kept: Assigned) => Promise<void>): Consumer {
-    const cluster = Site.client(this.node);
+  member(onRevoked?: (member: Consumer, retained: Assigned) => Promise<void>): Consumer {
+    const cluster = Fixture.client(this.node);
     const member: Consumer = new Consumer({
       cluster,
       groupId: "g",
       initial: () => "beginning",
-      onRevoked: (kept) => onRevoked?.(member, kept) ?? Promise.resolve(),
+      onRevoked: (retained) => onRevoked?.(member, retained) ?? Promise.resolve(),
     });
     this.members.push({ member, cluster });
     return member;
@@ -66,18 +66,18 @@ class Site implements AsyncDisposable {
   }
 }
 
-/** Polls until so many records have come. */
+/** Polls until `count` records have arrived. */
 async function read(member: Consumer, count: number): Promise<string[]> {
   const values: string[] = [];
   while (values.length < count) {
     const polled = await member.poll(LONG_MS);
-    assert(polled.length > 0, `only ${values.join()} came`);
+    assert(polled.length > 0, `received only ${values.join()}`);
     values.push(...polled.map(({ record }) => new TextDecoder().decode(record.value!)));
   }
   return values.sort();
 }
 
-/** Polls both until each has a partition. */
+/** Polls both members until each is assigned one partition. */
 async function untilShared(a: Consumer, b: Consumer): Promise<void> {
   const deadline = new Deadline("each member to have one partition");
   while (a.assignment.get("t")?.length !== 1 || b.assignment.get("t")?.length !== 1) {
@@ -96,34 +96,34 @@ for (const protocol of ["consumer", "classic"]) {
     "group.consumer.min.heartbeat.interval.ms": "50",
   };
 
-  Deno.test(`members share partitions by the ${protocol} protocol`, async () => {
-    await using site = await Site.start(configs);
-    await site.produce({ 0: ["a", "b"], 1: ["c"] });
+  Deno.test(`consumer: members share partitions with the ${protocol} protocol`, async () => {
+    await using fixture = await Fixture.start(configs);
+    await fixture.produce({ 0: ["a", "b"], 1: ["c"] });
     const commitAll = (member: Consumer) =>
       member.commit([{ topic: "t", partition: 0, offset: 2 }, {
         topic: "t",
         partition: 1,
         offset: 1,
       }]);
-    const first = site.member(commitAll);
+    const first = fixture.member(commitAll);
     first.subscribe(["t"]);
     assertEquals(await read(first, 3), ["a", "b", "c"]);
-    const second = site.member();
+    const second = fixture.member();
     second.subscribe(["t"]);
     await untilShared(first, second);
-    await site.produce({ 0: ["d"], 1: ["e"] });
+    await fixture.produce({ 0: ["d"], 1: ["e"] });
     assertEquals((await Promise.all([read(first, 1), read(second, 1)])).flat().sort(), ["d", "e"]);
-    // What was committed before the partition went is not read again.
+    // Records that were committed before the revocation are not consumed again.
     await second.unsubscribe();
     const deadline = new Deadline("the remaining member to have both partitions");
     for (; first.assignment.get("t")?.length !== 2; deadline.check()) await first.poll(50);
   });
 }
 
-Deno.test("a member reads partitions of its own choice, from where it is told", async () => {
-  await using site = await Site.start();
-  await site.produce({ 0: ["a", "b"], 1: ["c"] });
-  const member = site.member();
+Deno.test("consumer: manually assigned partitions are read from the seek position", async () => {
+  await using fixture = await Fixture.start();
+  await fixture.produce({ 0: ["a", "b"], 1: ["c"] });
+  const member = fixture.member();
   member.assign(new Map([["t", [0]]]));
   assertThrows(() => member.subscribe(["t"]), SubscriptionError);
   await assertRejects(() => member.seek("t", 1, "end"), SubscriptionError);
@@ -137,20 +137,20 @@ Deno.test("a member reads partitions of its own choice, from where it is told", 
   assertEquals(await member.poll(1), []);
 });
 
-Deno.test("a member subscribes to all topics that a pattern fits", async () => {
-  await using site = await Site.start();
-  await createTopic(await site.node.connect(), "u");
-  await site.produce({ 0: ["a"] });
-  await site.produce({ 0: ["b"] }, "u");
-  const member = site.member();
+Deno.test("consumer: a pattern subscription includes every matching topic", async () => {
+  await using fixture = await Fixture.start();
+  await createTopic(await fixture.node.connect(), "u");
+  await fixture.produce({ 0: ["a"] });
+  await fixture.produce({ 0: ["b"] }, "u");
+  const member = fixture.member();
   member.subscribePattern(compilePattern("[tu]|x.*"));
   assertEquals(await read(member, 2), ["a", "b"]);
   assertEquals(member.subscription, ["t", "u"]);
 });
 
-Deno.test("a member that may not begin anywhere says so", async () => {
-  await using site = await Site.start();
-  using cluster = new ClusterClient({ bootstrapServers: `127.0.0.1:${site.node.port}` });
+Deno.test("consumer: poll() fails without a committed offset or a reset policy", async () => {
+  await using fixture = await Fixture.start();
+  using cluster = new ClusterClient({ bootstrapServers: `127.0.0.1:${fixture.node.port}` });
   const member = new Consumer({ cluster, groupId: "g", initial: () => null });
   member.assign(new Map([["t", [0]]]));
   await assertRejects(() => member.poll(LONG_MS), KafkaError, "no reset policy");
@@ -188,16 +188,16 @@ async function beginTransaction(cluster: ClusterClient, transactionalId: string,
 }
 
 Deno.test("consumer: read_committed omits aborted records and stops at an open transaction", async () => {
-  await using site = await Site.start();
-  const connect = () => new ClusterClient({ bootstrapServers: `127.0.0.1:${site.node.port}` });
+  await using fixture = await Fixture.start();
+  const connect = () => new ClusterClient({ bootstrapServers: `127.0.0.1:${fixture.node.port}` });
   using producerClient = connect();
-  await site.produce({ 0: ["first"] });
+  await fixture.produce({ 0: ["first"] });
   await (await beginTransaction(producerClient, "a", "aborted"))(false);
   await (await beginTransaction(producerClient, "b", "committed"))(true);
   const endOpen = await beginTransaction(producerClient, "c", "open");
-  await site.produce({ 0: ["last"] });
+  await fixture.produce({ 0: ["last"] });
 
-  const byDefault = site.member();
+  const byDefault = fixture.member();
   byDefault.assign(new Map([["t", [0]]]));
   assertEquals(await read(byDefault, 5), ["aborted", "committed", "first", "last", "open"]);
 

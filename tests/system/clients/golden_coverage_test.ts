@@ -1,6 +1,6 @@
 /**
- * What is served has been checked against Kafka's own bytes: each version of each API that clients
- * are told of and that is handled has a request and a response among the golden data.
+ * Every supported version of every API has a request and a response in the golden data, so its
+ * encoding is checked against Kafka's.
  */
 import { advertisedApis, API_TABLE } from "../../../broker/dispatch/api_table.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
@@ -15,7 +15,7 @@ const golden = new Set(
     .map(({ name, version }) => `${name} ${version}`),
 );
 
-Deno.test("every version that is handled has a golden request and a golden response", () => {
+Deno.test("every supported API version has a golden request and a golden response", () => {
   const missing: string[] = [];
   for (const { api, min, max } of API_TABLE) {
     assert(max >= min, api.name);
@@ -28,7 +28,7 @@ Deno.test("every version that is handled has a golden request and a golden respo
   assertEquals(missing, []);
 });
 
-Deno.test("every version that is advertised is handled, those of Produce before 3 excepted", () => {
+Deno.test("every advertised API version is supported, except Produce v0 to v2", () => {
   const unhandled: string[] = [];
   for (const role of ["broker", "controller"] as const) {
     for (const { apiKey, minVersion, maxVersion } of advertisedApis(role)) {
@@ -41,7 +41,7 @@ Deno.test("every version that is advertised is handled, those of Produce before 
   assertEquals(unhandled, ["Produce 0", "Produce 1", "Produce 2"]);
 });
 
-Deno.test("every version that is handled is one of Kafka 4.3.1's, and none of those is left out", () => {
+Deno.test("the supported API versions are exactly those of Kafka 4.3.1", () => {
   for (const { api, min, max } of API_TABLE) {
     const declared = APIS.find(({ key }) => key === api.key);
     assert(declared === api, `${api.name} is declared twice`);

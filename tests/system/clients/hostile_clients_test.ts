@@ -1,6 +1,6 @@
 /**
- * Clients that mean harm, or behave as if they did: a node closes their connections and says why,
- * its memory stays within bounds, and everybody else is served meanwhile.
+ * Misbehaving clients: the node closes their connections and logs the reason, its memory stays
+ * bounded, and it keeps serving other clients.
  */
 import { WireClient } from "../../support/wire_client.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
@@ -17,7 +17,7 @@ import { TemporaryFolder } from "../../support/temporary_directory.ts";
 
 const MIB = 1024 * 1024;
 
-/** By how much the node's memory may grow over what it was after warming up. */
+/** Maximum growth of the node's memory after the warm-up. */
 const GROWTH_BYTES_MAX = 64 * MIB;
 
 const IDLE_CONNECTIONS = 5_000;
@@ -25,12 +25,14 @@ const RANDOM_STRINGS = 10_000;
 const RANDOM_STRING_BYTES_MAX = 2_000;
 const HALF_OPEN_CONNECTIONS = 200;
 const HUGE_LENGTHS = 100;
-const DEAF_READERS = 8;
-/** A node that is at work has had connections, good ones and bad ones. */
+const STALLED_CONSUMERS = 8;
+/**
+ * The baseline is measured on a node that has already handled both valid and invalid connections.
+ */
 const WARM_UP_CONNECTIONS = 2_000;
 
-/** How many connections are opened, or attacks made, at a time. */
-const AT_ONCE = 50;
+/** Maximum number of connections that are opened concurrently. */
+const CONCURRENCY_MAX = 50;
 
 const TOPIC = "large";
 const LARGE_BYTES = 48 * MIB;
@@ -44,7 +46,7 @@ async function createTopic(client: ClusterClient): Promise<void> {
   });
 }
 
-/** Partition 0 holds what large answers are made of. */
+/** Fills partition 0, so that fetches return large responses. */
 async function fill(client: ClusterClient, bytes: number): Promise<void> {
   const producer = new Producer(client, { topic: TOPIC });
   await producer.start();
@@ -63,7 +65,7 @@ async function readAll(client: ClusterClient): Promise<void> {
   }
 }
 
-/** Somebody who means well: writes a record to partition 1 and reads it back. */
+/** A well-behaved client that produces a record to partition 1 and fetches it. */
 class GoodClient {
   private count = 0;
 
@@ -81,24 +83,24 @@ class GoodClient {
   }
 }
 
-/** Runs something so many times, a bounded number at once. */
+/** Calls `run` the given number of times, with bounded concurrency. */
 async function repeat<T>(times: number, run: (i: number) => Promise<T>): Promise<T[]> {
   const results: T[] = [];
-  for (let i = 0; i < times; i += AT_ONCE) {
-    const count = Math.min(AT_ONCE, times - i);
+  for (let i = 0; i < times; i += CONCURRENCY_MAX) {
+    const count = Math.min(CONCURRENCY_MAX, times - i);
     results.push(...await Promise.all(Array.from({ length: count }, (_, k) => run(i + k))));
   }
   return results;
 }
 
-/** A connection that has been served once and then says no more. */
+/** Opens a connection that sends one request and then stays idle. */
 async function openIdle(port: number): Promise<WireClient> {
   const client = await WireClient.connect(port);
   await client.request(ApiVersions, 0, {});
   return client;
 }
 
-/** Sends bytes and nothing after them; fulfils once the node has ended the connection. */
+/** Sends the bytes and half-closes the socket. Resolves when the node closes the connection. */
 async function attack(port: number, bytes: Uint8Array): Promise<void> {
   const socket = await Deno.connect({ hostname: "127.0.0.1", port });
   try {
@@ -115,7 +117,7 @@ async function attack(port: number, bytes: Uint8Array): Promise<void> {
   }
 }
 
-/** Bytes at random; every other string is a request as far as its length goes. */
+/** Returns random bytes. Every second string has a valid length prefix. */
 function randomString(random: SeededRandom, i: number): Uint8Array {
   const bytes = random.bytes(1 + Math.floor(random.fraction() * RANDOM_STRING_BYTES_MAX));
   if (i % 2 === 0) return bytes;
@@ -125,13 +127,14 @@ function randomString(random: SeededRandom, i: number): Uint8Array {
   return framed;
 }
 
-/** Announces a request of 2 GiB and begins to send it. */
+/** The start of a request whose length prefix is 2 GiB. */
 const HUGE_LENGTH = new Uint8Array([0x7f, 0xff, 0xff, 0xff, 0, 0, 0, 12]);
 
-const HUGE_LENGTH_REASON = "request of 2147483647 bytes announced, at most 104857600 are " +
-  "accepted (socket.request.max.bytes)";
+const HUGE_LENGTH_REASON =
+  "invalid receive: request size of 2147483647 bytes is not between 0 and 104857600 " +
+  "(socket.request.max.bytes)";
 
-/** The first half of a request's length, header or body, by turns. */
+/** Returns a request that is truncated in its length prefix, header or body, depending on `i`. */
 function halfRequest(client: WireClient, i: number): Uint8Array {
   const request = client.encode(Metadata, 12, { topics: [{ name: TOPIC }] });
   const frame = new Uint8Array(4 + request.length);
@@ -140,8 +143,8 @@ function halfRequest(client: WireClient, i: number): Uint8Array {
   return frame.subarray(0, [2, 9, frame.length - 1][i % 3]);
 }
 
-/** Asks for everything, over and over, and never reads an answer. */
-async function openDeaf(port: number): Promise<WireClient> {
+/** Opens a connection that fetches the whole partition repeatedly and never reads a response. */
+async function openStalled(port: number): Promise<WireClient> {
   const client = await WireClient.connect(port);
   for (let i = 0; i < 4; i++) {
     await client.send(Fetch, FETCH_VERSION, {
@@ -155,30 +158,39 @@ async function openDeaf(port: number): Promise<WireClient> {
   return client;
 }
 
-/** Why the node closed connections so far. */
-const closed = (node: NodeProcess) =>
+/** The logged reasons for all connections that the node has closed. */
+const closeReasons = (node: NodeProcess) =>
   node.log.filter(({ message }) => message === "connection closed")
     .map(({ reason }) => reason as string);
 
-Deno.test("hostile connections are closed with a reason and cost little memory", async (t) => {
-  await using folder = await TemporaryFolder.make();
-  await using node = await NodeProcess.start({ dataFolder: folder.path });
-  using client = node.client();
-  const good = new GoodClient(client);
-  const random = new SeededRandom(20);
-  const open: WireClient[] = [];
-
+/** Exercises every code path once, so that later memory growth is caused by the attacks. */
+async function warmUp(
+  node: NodeProcess,
+  client: ClusterClient,
+  random: SeededRandom,
+): Promise<void> {
   await createTopic(client);
   await fill(client, LARGE_BYTES);
   await readAll(client);
   await repeat(WARM_UP_CONNECTIONS, (i) => attack(node.port, randomString(random, i)));
   for (const each of await repeat(WARM_UP_CONNECTIONS, () => openIdle(node.port))) each.close();
+}
+
+Deno.test("hostile connections are closed with a logged reason and use bounded memory", async (t) => {
+  await using directory = await TemporaryFolder.make();
+  await using node = await NodeProcess.start({ dataFolder: directory.path });
+  using client = node.client();
+  const good = new GoodClient(client);
+  const random = new SeededRandom(20);
+  const open: WireClient[] = [];
+
+  await warmUp(node, client, random);
   await good.isServed();
   const warmBytes = await node.residentBytes();
   let expectedClosed = WARM_UP_CONNECTIONS;
   const growth: string[] = [];
 
-  /** One kind of attack: served throughout, and within the bound. */
+  /** Runs one attack, and checks that the good client is served and that memory stays bounded. */
   const step = (name: string, run: () => Promise<void>) =>
     t.step(name, async () => {
       const running = run();
@@ -193,10 +205,10 @@ Deno.test("hostile connections are closed with a reason and cost little memory",
   await step(`${IDLE_CONNECTIONS} idle connections`, async () => {
     open.push(...await repeat(IDLE_CONNECTIONS, () => openIdle(node.port)));
   });
-  await step(`${DEAF_READERS} readers that never read their answers`, async () => {
-    open.push(...await repeat(DEAF_READERS, () => openDeaf(node.port)));
+  await step(`${STALLED_CONSUMERS} consumers that never read their responses`, async () => {
+    open.push(...await repeat(STALLED_CONSUMERS, () => openStalled(node.port)));
   });
-  await step(`${HALF_OPEN_CONNECTIONS} requests that end half-way`, async () => {
+  await step(`${HALF_OPEN_CONNECTIONS} truncated requests`, async () => {
     const half = await repeat(HALF_OPEN_CONNECTIONS, async (i) => {
       const client = await WireClient.connect(node.port);
       await client.sendBytes(halfRequest(client, i));
@@ -204,7 +216,7 @@ Deno.test("hostile connections are closed with a reason and cost little memory",
     });
     open.push(...half);
   });
-  await step(`${HUGE_LENGTHS} requests of 2 GiB announced`, async () => {
+  await step(`${HUGE_LENGTHS} requests with a length prefix of 2 GiB`, async () => {
     await repeat(HUGE_LENGTHS, () => attack(node.port, HUGE_LENGTH));
     expectedClosed += HUGE_LENGTHS;
   });
@@ -213,30 +225,30 @@ Deno.test("hostile connections are closed with a reason and cost little memory",
     expectedClosed += RANDOM_STRINGS;
   });
 
-  console.log(`MiB more than after warming up, ${growth.join(", ")}`);
+  console.log(`memory growth since the warm-up in MiB: ${growth.join(", ")}`);
 
-  // Whoever said nothing for all that time is served as before.
+  // The connections that were idle throughout still work.
   for (const idle of open.slice(0, IDLE_CONNECTIONS)) await idle.send(ApiVersions, 0, {});
   for (const idle of open.slice(0, IDLE_CONNECTIONS)) await idle.receive(ApiVersions, 0);
 
   for (const each of open) each.close();
-  expectedClosed += DEAF_READERS + HALF_OPEN_CONNECTIONS;
+  expectedClosed += STALLED_CONSUMERS + HALF_OPEN_CONNECTIONS;
   let count = 0;
   await node.loggedWhere(({ message }) =>
     message === "connection closed" && ++count === expectedClosed
   );
   await good.isServed();
   assertEquals(await node.stop(), 0);
-  const reasons = closed(node);
+  const reasons = closeReasons(node);
   assertEquals(reasons.length, expectedClosed);
   assertEquals(reasons.filter((reason) => reason === HUGE_LENGTH_REASON).length, HUGE_LENGTHS);
   assertEquals(node.log.filter(({ level }) => level !== "info"), []);
 });
 
-Deno.test("whoever neither reads nor writes for connections.max.idle.ms is closed, with that reason", async () => {
-  await using folder = await TemporaryFolder.make();
+Deno.test("a connection that is idle for connections.max.idle.ms is closed with that reason", async () => {
+  await using directory = await TemporaryFolder.make();
   await using node = await NodeProcess.start({
-    dataFolder: folder.path,
+    dataFolder: directory.path,
     settings: { "connections.max.idle.ms": "500" },
   });
   await node.withClient(async (client) => {
@@ -244,10 +256,10 @@ Deno.test("whoever neither reads nor writes for connections.max.idle.ms is close
     await fill(client, LARGE_BYTES);
   });
   using idle = await openIdle(node.port);
-  using deaf = await openDeaf(node.port);
+  using stalled = await openStalled(node.port);
   using half = await WireClient.connect(node.port);
   await half.sendBytes(halfRequest(half, 1));
-  for (const each of [idle, deaf, half]) {
+  for (const each of [idle, stalled, half]) {
     const line = await node.loggedWhere(({ message, client }) =>
       message === "connection closed" && client === `${node.host}:${each.localPort}`
     );

@@ -1,4 +1,4 @@
-/** KafkaJS's balanced consumers against the program: shared work, leaving, commits, restarts. */
+/** KafkaJS consumer groups against a node process: rebalances, offset commits and restarts. */
 import { type Consumer, type Kafka, Partitioners } from "kafkajs";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { kafkaJs } from "../../support/kafkajs.ts";
@@ -8,12 +8,12 @@ import { TemporaryFolder } from "../../support/temporary_directory.ts";
 const TOPIC = "work";
 const GROUP = "workers";
 const PARTITIONS = 6;
-/** Coordinators are not there at once. */
+/** The coordinator is not available immediately. */
 const RETRIES = 20;
 
 const SETTINGS = { "group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "3" };
 
-/** One member, and what it saw. */
+/** A group member and the records that it has consumed. */
 class Worker {
   readonly seen: string[] = [];
   partitions: number[] = [];
@@ -48,7 +48,7 @@ class Worker {
     return this;
   }
 
-  /** Leaves the group; what it has processed is committed. */
+  /** Commits the processed offsets and leaves the group. */
   async stop(): Promise<void> {
     await this.consumer.stop();
     await this.consumer.disconnect();
@@ -56,8 +56,8 @@ class Worker {
   }
 }
 
-/** Waits, without asking again and again, until something that members do makes it true. */
-class Until {
+/** Waits for a condition without polling: members call `notify` after each change. */
+class ConditionWaiter {
   private readonly waiting = new Set<() => void>();
   readonly notify = () => this.waiting.forEach((check) => check());
 
@@ -68,7 +68,10 @@ class Until {
         this.waiting.delete(check);
         settle();
       };
-      const timer = setTimeout(() => end(() => reject(new Error(`${what} never came`))), 60_000);
+      const timer = setTimeout(
+        () => end(() => reject(new Error(`timed out waiting for ${what}`))),
+        60_000,
+      );
       const check = () => condition() && end(resolve);
       this.waiting.add(check);
       check();
@@ -90,40 +93,44 @@ async function produce(kafka: Kafka, from: number, count: number): Promise<strin
 
 const sorted = (values: Iterable<string>) => [...values].sort((a, b) => Number(a) - Number(b));
 
-Deno.test("kafkajs: a group shares its partitions, and goes on where it was after joins, leaves and restarts", async () => {
-  await using folder = await TemporaryFolder.make();
-  const until = new Until();
+Deno.test("kafkajs: a group rebalances and resumes from its offsets after joins, leaves and restarts", async () => {
+  await using directory = await TemporaryFolder.make();
+  const waiter = new ConditionWaiter();
   const all: string[] = [];
   const workers: Worker[] = [];
   const seen = () => workers.flatMap((worker) => worker.seen);
-  const everything = (what: string) => until.holds(what, () => new Set(seen()).size === all.length);
+  const awaitAllConsumed = (what: string) =>
+    waiter.holds(what, () => new Set(seen()).size === all.length);
   const shares = () => workers.map(({ partitions }) => partitions.length).filter((n) => n > 0);
   const add = async (kafka: Kafka) => {
-    const worker = new Worker(kafka, until.notify);
+    const worker = new Worker(kafka, waiter.notify);
     workers.push(worker);
     await worker.start();
     return worker;
   };
 
   {
-    await using node = await NodeProcess.start({ dataFolder: folder.path, settings: SETTINGS });
+    await using node = await NodeProcess.start({ dataFolder: directory.path, settings: SETTINGS });
     const kafka = kafkaJs(node.address, RETRIES);
     const admin = kafka.admin();
     await admin.connect();
     await admin.createTopics({ topics: [{ topic: TOPIC, numPartitions: PARTITIONS }] });
     all.push(...await produce(kafka, 0, 60));
     const first = await add(kafka);
-    await everything("the first records");
+    await awaitAllConsumed("the first records");
     const second = await add(kafka);
     await add(kafka);
-    await until.holds("an equal share for each of three", () => shares().join() === "2,2,2");
+    await waiter.holds(
+      "an even assignment across three members",
+      () => shares().join() === "2,2,2",
+    );
     all.push(...await produce(kafka, 60, 60));
-    await everything("records after two more had joined");
+    await awaitAllConsumed("records after two more members joined");
     await second.stop();
-    await until.holds("an equal share for each of two", () => shares().join() === "3,3");
+    await waiter.holds("an even assignment across two members", () => shares().join() === "3,3");
     all.push(...await produce(kafka, 120, 60));
-    await everything("records after one had left");
-    assertEquals(sorted(seen()), all, "nothing twice where all left cleanly");
+    await awaitAllConsumed("records after a member left");
+    assertEquals(sorted(seen()), all, "no duplicates if members leave gracefully");
 
     const { groups } = await admin.describeGroups([GROUP]);
     assertEquals([groups[0].state, groups[0].members.length], ["Stable", 2]);
@@ -134,12 +141,12 @@ Deno.test("kafkajs: a group shares its partitions, and goes on where it was afte
     assertEquals(await node.stop(), 0);
   }
 
-  await using node = await NodeProcess.start({ dataFolder: folder.path, settings: SETTINGS });
+  await using node = await NodeProcess.start({ dataFolder: directory.path, settings: SETTINGS });
   const kafka = kafkaJs(node.address, RETRIES);
   all.push(...await produce(kafka, 180, 60));
   await add(kafka);
-  await everything("records after the restart");
-  assertEquals(sorted(seen()), all, "it goes on from the committed offsets");
+  await awaitAllConsumed("records after the restart");
+  assertEquals(sorted(seen()), all, "the group resumes from the committed offsets");
   await workers.at(-1)!.stop();
 
   const admin = kafka.admin();

@@ -1,4 +1,4 @@
-/** KafkaJS against the program: administration, and producing in every way that it knows. */
+/** The KafkaJS admin client and producer against a node process. */
 import {
   CompressionTypes,
   ConfigResourceTypes,
@@ -14,12 +14,12 @@ import { TemporaryFolder } from "../../support/temporary_directory.ts";
 
 const BASE_TIME_MS = 1_700_000_000_000;
 
-/** Runs something with a node and a KafkaJS client. */
+/** Calls `run` with a new node and a KafkaJS client. */
 async function withNode(
   run: (node: NodeProcess, kafka: ReturnType<typeof kafkaJs>) => Promise<void>,
 ): Promise<void> {
-  await using folder = await TemporaryFolder.make();
-  await using node = await NodeProcess.start({ dataFolder: folder.path });
+  await using directory = await TemporaryFolder.make();
+  await using node = await NodeProcess.start({ dataFolder: directory.path });
   await run(node, kafkaJs(node.address));
   assertEquals(await node.stop(), 0);
   assertEquals(node.log.filter(({ level }) => level !== "info"), []);
@@ -58,7 +58,7 @@ async function withProducer<T>(
   }
 }
 
-/** Messages of all kinds: with and without key, value and headers, ordinary bytes and others. */
+/** Returns messages with and without a key, value and headers, with ASCII and non-ASCII bytes. */
 function messagesFor(partition: number, count: number): Message[] {
   return Array.from({ length: count }, (_, i): Message => ({
     partition,
@@ -74,7 +74,7 @@ const base64 = (value: unknown): string | null =>
     ? null
     : Buffer.from(value as string | Buffer).toString("base64");
 
-/** The records that messages become, the first of them at `baseOffset`. */
+/** Returns the records that are expected for the messages, starting at `baseOffset`. */
 function asRecords(messages: readonly Message[], baseOffset: number): ReadRecord[] {
   return messages.map(({ partition, timestamp, key, value, headers }, i) => ({
     partition: partition!,
@@ -86,7 +86,7 @@ function asRecords(messages: readonly Message[], baseOffset: number): ReadRecord
   }));
 }
 
-/** What KafkaJS's own decoder reads, in the same form. */
+/** Reads a partition with KafkaJS's decoder, in the same form as `asRecords`. */
 async function readByKafkaJs(
   kafka: ReturnType<typeof kafkaJs>,
   topic: string,
@@ -97,7 +97,7 @@ async function readByKafkaJs(
     .map((record, i) => ({ ...record, offset: Number(messages[i].offset) }));
 }
 
-Deno.test("kafkajs creates, lists, describes, extends, alters and deletes topics", () =>
+Deno.test("kafkajs: creates, lists, describes, expands, alters and deletes topics", () =>
   withNode((node, kafka) =>
     withAdmin(kafka, async (admin) => {
       const topics = [
@@ -109,7 +109,7 @@ Deno.test("kafkajs creates, lists, describes, extends, alters and deletes topics
         { topic: "audit", numPartitions: 1 },
       ];
       assertEquals(await admin.createTopics({ topics }), true);
-      assertEquals(await admin.createTopics({ topics }), false, "they exist");
+      assertEquals(await admin.createTopics({ topics }), false, "the topics already exist");
       assertEquals((await admin.listTopics()).sort(), ["audit", "orders"]);
 
       const cluster = await admin.describeCluster();
@@ -149,7 +149,7 @@ Deno.test("kafkajs creates, lists, describes, extends, alters and deletes topics
       );
       assertEquals(Object.fromEntries(values), {
         "cleanup.policy": "compact",
-        "retention.ms": "604800000", // What is not named in an AlterConfigs is reset.
+        "retention.ms": "604800000", // AlterConfigs resets omitted keys.
         "max.message.bytes": "1048588",
       });
 
@@ -163,7 +163,7 @@ Deno.test("kafkajs creates, lists, describes, extends, alters and deletes topics
     })
   ));
 
-Deno.test("kafkajs's records are read back as they were, in every compression", async (t) => {
+Deno.test("kafkajs: records round-trip with every compression type", async (t) => {
   await withNode(async (node, kafka) => {
     const codecs = ["None", "GZIP", "Snappy", "LZ4", "ZSTD"] as const;
     await withAdmin(kafka, (admin) =>
@@ -204,7 +204,7 @@ Deno.test("kafkajs's records are read back as they were, in every compression", 
   });
 });
 
-Deno.test("kafkajs produces with each kind of acknowledgement, and idempotently", () =>
+Deno.test("kafkajs: produces with each acks setting, and idempotently", () =>
   withNode(async (node, kafka) => {
     const messages = messagesFor(0, 10);
     await withAdmin(
@@ -213,7 +213,7 @@ Deno.test("kafkajs produces with each kind of acknowledgement, and idempotently"
     );
     await withProducer(kafka, async (producer) => {
       assertEquals(await producer.send({ topic: "acks", messages, acks: 0 }), []);
-      // The same connection: what follows is answered after what came before.
+      // Requests on one connection are handled in order.
       const [leader] = await producer.send({ topic: "acks", messages, acks: 1 });
       assertEquals(leader.baseOffset, "10");
       const [all] = await producer.send({ topic: "acks", messages, acks: -1 });
@@ -229,7 +229,7 @@ Deno.test("kafkajs produces with each kind of acknowledgement, and idempotently"
     assertEquals(await readByKafkaJs(kafka, "acks", 0), expected);
   }));
 
-Deno.test("kafkajs finds offsets by end and by time, and deletes records", () =>
+Deno.test("kafkajs: lists offsets by position and by timestamp, and deletes records", () =>
   withNode(async (node, kafka) => {
     const topic = "offsets";
     await withAdmin(kafka, async (admin) => {
@@ -245,8 +245,8 @@ Deno.test("kafkajs finds offsets by end and by time, and deletes records", () =>
         (await admin.fetchTopicOffsetsByTimestamp(topic, timeMs))
           .find(({ partition }) => partition === 0)!.offset;
       assertEquals(await at(BASE_TIME_MS), "0");
-      assertEquals(await at(BASE_TIME_MS + 41_001), "42", "the first that is not earlier");
-      assertEquals(await at(BASE_TIME_MS + 100_000), "100", "later than all: the end");
+      assertEquals(await at(BASE_TIME_MS + 41_001), "42", "first offset at or after the timestamp");
+      assertEquals(await at(BASE_TIME_MS + 100_000), "100", "end offset if all records are older");
 
       await admin.deleteTopicRecords({ topic, partitions: [{ partition: 0, offset: "60" }] });
       assertEquals(await ends(), [["60", "100"], ["0", "0"]]);
@@ -257,7 +257,7 @@ Deno.test("kafkajs finds offsets by end and by time, and deletes records", () =>
     });
   }));
 
-Deno.test("kafkajs writes to a topic that comes into being thereby, if its name is possible", () =>
+Deno.test("kafkajs: producing auto-creates a topic if its name is valid", () =>
   withNode((node, kafka) =>
     withProducer(kafka, async (producer) => {
       const messages = messagesFor(0, 3);

@@ -1,4 +1,4 @@
-/** What a node takes from one client: sizes of requests and batches, connections, requests at once. */
+/** Limits on clients: request size, batch size, connections and pipelined requests. */
 import { WireClient } from "../../support/wire_client.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { assert, assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
@@ -26,8 +26,8 @@ async function withNode(
   settings: Readonly<Record<string, string>>,
   run: (node: NodeProcess) => Promise<void>,
 ): Promise<void> {
-  await using folder = await TemporaryFolder.make();
-  await using node = await NodeProcess.start({ dataFolder: folder.path, settings });
+  await using directory = await TemporaryFolder.make();
+  await using node = await NodeProcess.start({ dataFolder: directory.path, settings });
   await run(node);
   assertEquals(await node.stop(), 0);
 }
@@ -57,16 +57,16 @@ function produceRequest(value: Uint8Array, compression: CompressionId = Compress
   };
 }
 
-/** Writes one record of so many random bytes. Returns the answer's error code. */
+/** Produces one record with `bytes` random bytes. Returns the error code. */
 async function produceBytes(client: WireClient, bytes: number): Promise<number> {
   const request = produceRequest(new SeededRandom(1).bytes(bytes));
   const { responses } = await client.request(Produce, PRODUCE_VERSION, request);
   return responses[0].partitionResponses[0].errorCode;
 }
 
-Deno.test("a request of socket.request.max.bytes is answered, one byte more ends the connection", () =>
+Deno.test("a request of socket.request.max.bytes is accepted, and one more byte closes the connection", () =>
   withNode({ "socket.request.max.bytes": "10000" }, async (node) => {
-    /** A Metadata request of exactly so many bytes. */
+    /** Returns a Metadata request of exactly this size. */
     const requestOf = (client: WireClient, bytes: number) => {
       const empty = client.encode(Metadata, 1, { topics: [{ name: "" }] }).length;
       return client.encode(Metadata, 1, { topics: [{ name: "x".repeat(bytes - empty) }] });
@@ -81,7 +81,7 @@ Deno.test("a request of socket.request.max.bytes is answered, one byte more ends
     assertMatch(reason as string, /10001 bytes .* 10000 .*socket\.request\.max\.bytes/);
   }));
 
-Deno.test("a batch beyond message.max.bytes or the topic's max.message.bytes is refused, its size as sent", () =>
+Deno.test("message.max.bytes and max.message.bytes limit the compressed size of a batch", () =>
   withNode({ "message.max.bytes": String(2 * MIB) }, async (node) => {
     await node.withClient(async (cluster) => {
       await createTopic(cluster);
@@ -104,7 +104,7 @@ Deno.test("a batch beyond message.max.bytes or the topic's max.message.bytes is 
     });
   }));
 
-Deno.test("a batch that no segment can hold is refused", () =>
+Deno.test("a batch that is larger than a segment is rejected", () =>
   withNode({}, async (node) => {
     await node.withClient((cluster) =>
       createTopic(cluster, {
@@ -117,10 +117,10 @@ Deno.test("a batch that no segment can hold is refused", () =>
     assertEquals(await produceBytes(client, MIB - 1000), ErrorCode.NONE);
   }));
 
-Deno.test("max.connections.per.ip counts those that are open, and can be raised while running", () =>
+Deno.test("max.connections.per.ip counts open connections and can be raised at runtime", () =>
   withNode({ "max.connections.per.ip": "3" }, async (node) => {
     const open: WireClient[] = [];
-    /** Whether a new connection is served; it stays open then. */
+    /** Returns whether a new connection is served. If so, it stays open. */
     const isServed = async () => {
       const client = await WireClient.connect(node.port);
       await client.send(ApiVersions, 0, {});
@@ -129,15 +129,18 @@ Deno.test("max.connections.per.ip counts those that are open, and can be raised 
       else client.close();
       return served;
     };
-    /** A client that has left is counted until the node has noticed. */
+    /** A closed connection counts until the node notices that it is closed. */
     const becomesServed = async () => {
       for (let tries = 0; tries < 1000; tries++) if (await isServed()) return true;
       return false;
     };
     for (let i = 0; i < 3; i++) assert(await becomesServed());
     assertEquals(await isServed(), false);
-    const { reason } = await node.logged("connection refused");
-    assertMatch(reason as string, /3 connections from this address \(max\.connections\.per\.ip\)/);
+    const { reason } = await node.logged("connection rejected");
+    assertMatch(
+      reason as string,
+      /too many connections from this address: 3 \(max\.connections\.per\.ip\)/,
+    );
 
     open.pop()!.close();
     assert(await becomesServed());
@@ -153,17 +156,17 @@ Deno.test("max.connections.per.ip counts those that are open, and can be raised 
     for (const client of open) client.close();
   }));
 
-/** The limit of open files, and more clients than it has room for. */
+/** The open file limit, and a number of clients that exceeds it. */
 const DESCRIPTORS = 150;
 const TOO_MANY_CLIENTS = 220;
 
 Deno.test({
-  name: "with more clients than open files, those that came first are served, others in their turn",
-  ignore: Deno.build.os === "windows", // It has no such limit.
+  name: "at the open file limit, existing clients are served and new clients wait",
+  ignore: Deno.build.os === "windows", // Windows has no such limit.
   async fn() {
-    await using folder = await TemporaryFolder.make();
+    await using directory = await TemporaryFolder.make();
     await using node = await NodeProcess.start({
-      dataFolder: folder.path,
+      dataFolder: directory.path,
       through: ["sh", "-c", `ulimit -n ${DESCRIPTORS} && exec "$0" "$@"`],
     });
     using first = await WireClient.connect(node.port);
@@ -173,9 +176,9 @@ Deno.test({
       others.push(await WireClient.connect(node.port));
       await others[i].send(ApiVersions, 0, {});
     }
-    const { remedy } = await node.logged("new clients wait until others leave");
+    const { remedy } = await node.logged("connection limit reached; new clients must wait");
     assertMatch(remedy as string, /ulimit -n/);
-    // New files are opened for each partition.
+    // Each partition needs new file descriptors.
     const { topics } = await first.request(CreateTopics, 7, {
       topics: [{ name: TOPIC, numPartitions: 40, replicationFactor: 1 }],
       timeoutMs: 30_000,
@@ -191,7 +194,7 @@ Deno.test({
   },
 });
 
-Deno.test("a thousand requests in one write are answered in their order", () =>
+Deno.test("1000 pipelined requests get their responses in order", () =>
   withNode({}, async (node) => {
     await node.withClient((cluster) => createTopic(cluster));
     using client = await WireClient.connect(node.port);
@@ -214,12 +217,12 @@ Deno.test("a thousand requests in one write are answered in their order", () =>
     });
     const bytes = new Uint8Array(await new Blob(frames as BlobPart[]).arrayBuffer());
     const sent = client.sendBytes(bytes);
-    const answered: number[] = [];
-    while (answered.length < requests.length) {
+    const correlationIds: number[] = [];
+    while (correlationIds.length < requests.length) {
       const frame = await client.receiveFrame();
       if (frame === null) break;
-      answered.push(new DataView(frame.buffer).getInt32(0));
+      correlationIds.push(new DataView(frame.buffer).getInt32(0));
     }
     await sent;
-    assertEquals(answered, requests.map((_, i) => i + 1));
+    assertEquals(correlationIds, requests.map((_, i) => i + 1));
   }));

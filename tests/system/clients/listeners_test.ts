@@ -1,6 +1,6 @@
 /**
- * A node with several listeners: each client is told the address that belongs to the listener it
- * came to, and the controller's listener serves what is the controller's.
+ * A node with several listeners: each client gets the advertised address of the listener that it
+ * connected to, and the controller listener serves only controller APIs.
  */
 import { WireClient } from "../../support/wire_client.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
@@ -20,8 +20,8 @@ const SETTINGS = {
   "controller.listener.names": "CONTROLLER",
 };
 
-async function start(folder: TemporaryFolder) {
-  const node = await NodeProcess.start({ dataFolder: folder.path, settings: SETTINGS });
+async function start(directory: TemporaryFolder) {
+  const node = await NodeProcess.start({ dataFolder: directory.path, settings: SETTINGS });
   const { listeners } = await node.logged("takhin is ready");
   const ports = new Map(
     (listeners as string[]).map((text) => {
@@ -32,9 +32,9 @@ async function start(folder: TemporaryFolder) {
   return { node, ports };
 }
 
-Deno.test("each listener tells of its own address, free ports included", async () => {
-  await using folder = await TemporaryFolder.make();
-  const { node, ports } = await start(folder);
+Deno.test("each listener advertises its own address, including an ephemeral port", async () => {
+  await using directory = await TemporaryFolder.make();
+  const { node, ports } = await start(directory);
   await using _ = node;
   assertEquals([...ports.keys()], ["INSIDE", "OUTSIDE", "CONTROLLER"]);
   assertEquals(new Set(ports.values()).size, 3);
@@ -53,9 +53,9 @@ Deno.test("each listener tells of its own address, free ports included", async (
   assertEquals(await node.stop(), 0);
 });
 
-Deno.test("the controller's listener serves the controller's APIs and no others", async () => {
-  await using folder = await TemporaryFolder.make();
-  const { node, ports } = await start(folder);
+Deno.test("the controller listener serves only controller APIs", async () => {
+  await using directory = await TemporaryFolder.make();
+  const { node, ports } = await start(directory);
   await using _ = node;
   const keysOn = async (listener: string) => {
     using client = await WireClient.connect(ports.get(listener)!);

@@ -1,4 +1,4 @@
-/** What clients notice of long work in the program as users start it: others are answered meanwhile. */
+/** A node process keeps responding to clients during long-running work. */
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { requireNoError } from "../../../client/cluster.ts";
 import { assert } from "../../../lib/testing/assert.ts";
@@ -10,9 +10,9 @@ import { TemporaryFolder } from "../../support/temporary_directory.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const TOPICS = 1000;
-/** How often the probe asks, unless it still waits for an answer. */
-const QUESTIONS_PER_SECOND = 20;
-/** What part of its questions it must get to ask. */
+/** The probe's request rate while it is not waiting for a response. */
+const REQUESTS_PER_SECOND = 20;
+/** The minimum fraction of those requests that must complete. */
 const SHARE_MIN = 0.3;
 
 async function createTopics(client: ClusterClient): Promise<void> {
@@ -31,17 +31,20 @@ async function countLogs(client: ClusterClient): Promise<number> {
   return results.flatMap(({ topics }) => topics).length;
 }
 
-Deno.test("clients are answered while a thousand topics are made with their logs", async () => {
-  await using folder = await TemporaryFolder.make();
-  await using node = await NodeProcess.start({ dataFolder: folder.path });
+Deno.test("clients get responses while 1000 topics and their logs are created", async () => {
+  await using directory = await TemporaryFolder.make();
+  await using node = await NodeProcess.start({ dataFolder: directory.path });
   await using probe = await AnswerProbe.start(node.address);
-  const beganMs = performance.now();
+  const startMs = performance.now();
   await node.withClient(async (client) => {
     await createTopics(client);
     await waitUntil(async () => await countLogs(client) >= TOPICS);
   });
-  const tookMs = performance.now() - beganMs;
+  const elapsedMs = performance.now() - startMs;
   const { count } = await probe.answers();
-  const questions = tookMs / 1000 * QUESTIONS_PER_SECOND;
-  assert(count > questions * SHARE_MIN, `${count} answers of ${questions.toFixed()}`);
+  const requests = elapsedMs / 1000 * REQUESTS_PER_SECOND;
+  assert(
+    count > requests * SHARE_MIN,
+    `${count} responses for ${requests.toFixed()} expected requests`,
+  );
 });

@@ -1,4 +1,4 @@
-/** What dashboards and alerts ask for must be there, by these names. */
+/** Every metric that the dashboards and alerts query exists under that name. */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { parseYaml } from "../../../lib/text/yaml.ts";
 import { Scraped } from "../../support/scraped_metrics.ts";
@@ -11,7 +11,7 @@ import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const ROOT = new URL("../../../", import.meta.url);
 
-/** The numbers of a broker that Strimzi's dashboards for Kafka, KRaft and kafka_exporter show. */
+/** The broker metrics in Strimzi's dashboards for Kafka, KRaft and kafka_exporter. */
 const STRIMZI = `
 kafka_cluster_partition_atminisr kafka_cluster_partition_underminisr
 kafka_consumergroup_current_offset kafka_consumergroup_lag
@@ -42,12 +42,12 @@ kafka_topic_partition_replicas kafka_topic_partition_under_replicated_partition
 kafka_topic_partitions process_open_fds
 `.trim().split(/\s+/);
 
-/** The names of metrics in a text with queries. */
+/** Returns the metric names in a file of queries. */
 function metricsIn(text: string): string[] {
   return [...new Set(text.match(/\b(?:kafka|takhin|process)_[a-z_]+\b/g))];
 }
 
-/** A node with a topic that is written to, read and committed. */
+/** Starts a node, then produces, fetches and commits an offset. */
 async function busyNode(): Promise<TestBroker> {
   const node = await TestBroker.start({ "takhin.http.address": "127.0.0.1:0" });
   const client = await node.connect();
@@ -67,7 +67,7 @@ async function busyNode(): Promise<TestBroker> {
   return node;
 }
 
-Deno.test("dashboards and alerts find all the metrics that they ask for", async () => {
+Deno.test("every metric that the dashboards and alerts query is exported", async () => {
   await using node = await busyNode();
   const { values } = await Scraped.from(node.broker.httpUrl!);
   const names = new Set([...values.keys()].map((series) => /^\w+/.exec(series)![0]));
@@ -82,14 +82,14 @@ Deno.test("dashboards and alerts find all the metrics that they ask for", async 
   }
 });
 
-Deno.test("the scrape configuration names the rules that lie beside it", async () => {
-  const folder = new URL("deploy/prometheus/", ROOT);
-  const config = parseYaml(await Deno.readTextFile(new URL("prometheus.yml", folder))) as {
+Deno.test("the Prometheus configuration references existing rule files with the same job name", async () => {
+  const directory = new URL("deploy/prometheus/", ROOT);
+  const config = parseYaml(await Deno.readTextFile(new URL("prometheus.yml", directory))) as {
     rule_files: string[];
     scrape_configs: { job_name: string }[];
   };
-  for (const file of config.rule_files) await Deno.stat(new URL(file, folder));
-  const rules = await Deno.readTextFile(new URL("takhin.rules.yml", folder));
+  for (const file of config.rule_files) await Deno.stat(new URL(file, directory));
+  const rules = await Deno.readTextFile(new URL("takhin.rules.yml", directory));
   assertEquals([...new Set(rules.match(/job="\w+"/g))], [
     `job="${config.scrape_configs[0].job_name}"`,
   ]);

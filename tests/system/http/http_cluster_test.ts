@@ -1,4 +1,4 @@
-/** What three nodes tell by HTTP: each of them the same about the cluster, and all together every record. */
+/** The HTTP APIs of three nodes: each reports the same cluster state, and their metrics add up. */
 import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
 import { batchOf } from "../../support/wire_records.ts";
 import { Scraped } from "../../support/scraped_metrics.ts";
@@ -16,11 +16,11 @@ import { waitFor, waitUntil } from "../../../lib/testing/wait.ts";
 
 const HTTP = {
   "takhin.http.address": "127.0.0.1:0",
-  // A busy machine is not to have nodes believe that they are cut off from each other.
+  // Prevents session timeouts on a busy machine.
   "broker.session.timeout.ms": "60000",
 };
 
-/** Where a node serves HTTP since it was started last. */
+/** Returns the HTTP address from the node's latest start. */
 async function httpUrl(logger: LogRecorder, node: number): Promise<string> {
   return await waitFor(
     () => {
@@ -32,20 +32,26 @@ async function httpUrl(logger: LogRecorder, node: number): Promise<string> {
   );
 }
 
-class Site implements AsyncDisposable {
+class Fixture implements AsyncDisposable {
   readonly client: ClusterClient;
 
   private constructor(readonly cluster: Cluster, readonly urls: readonly string[]) {
     this.client = new ClusterClient({ bootstrapServers: cluster.bootstrapServers });
   }
 
-  static async start(): Promise<Site> {
+  static async start(): Promise<Fixture> {
     const logger = new LogRecorder();
     const cluster = await startCluster({ config: HTTP, logger });
-    return new Site(cluster, await Promise.all(cluster.nodeIds.map((id) => httpUrl(logger, id))));
+    return new Fixture(
+      cluster,
+      await Promise.all(cluster.nodeIds.map((id) => httpUrl(logger, id))),
+    );
   }
 
-  /** Makes a topic whose partitions are led by the nodes that come first in each list. */
+  /**
+   * Creates a topic with these replica assignments. The first replica of each partition is its
+   * leader.
+   */
   async createTopic(name: string, replicas: readonly (readonly number[])[]): Promise<void> {
     const assignments = replicas.map((brokerIds, partitionIndex) => ({
       partitionIndex,
@@ -56,7 +62,7 @@ class Site implements AsyncDisposable {
     requireNoError(topics[0].errorCode, topics[0].errorMessage);
   }
 
-  /** Writes a batch in one request. */
+  /** Produces a batch in one request. */
   async produce(topic: string, index: number, records: Uint8Array): Promise<void> {
     await this.client.retrying(async () => {
       const partitionData = [{ index, records }];
@@ -85,34 +91,34 @@ async function json(url: string, path: string, body?: unknown) {
   const headers = { "content-type": "application/json" };
   const init = body === undefined ? {} : { method: "POST", headers, body: JSON.stringify(body) };
   const response = await fetch(`${url}/api/v1${path}`, init);
-  const answer = await response.json();
-  if (!response.ok) throw new Error(`${path}: ${JSON.stringify(answer)}`);
-  return answer;
+  const result = await response.json();
+  if (!response.ok) throw new Error(`${path}: ${JSON.stringify(result)}`);
+  return result;
 }
 
-Deno.test("three nodes: their metrics add up to what clients wrote and read, to the last byte", async () => {
-  await using site = await Site.start();
-  await site.createTopic("t", [[1, 2, 3], [2, 3, 1], [3, 1, 2]]);
+Deno.test("three nodes: the metrics add up to exactly the bytes that clients produced and fetched", async () => {
+  await using fixture = await Fixture.start();
+  await fixture.createTopic("t", [[1, 2, 3], [2, 3, 1], [3, 1, 2]]);
   const sent = { records: 0, bytes: 0, requests: 0 };
   for (let i = 1; i <= 12; i++) {
     const batch = batchOf(Array.from({ length: i }, (_, n) => "x".repeat(n)));
-    await site.produce("t", i % 3, batch);
+    await fixture.produce("t", i % 3, batch);
     sent.records += i;
     sent.bytes += batch.length;
     sent.requests++;
   }
   let read = 0;
   for (const partition of [0, 1, 2]) {
-    read += (await fetchRecords(site.client, "t", partition, 0)).records.length;
+    read += (await fetchRecords(fixture.client, "t", partition, 0)).records.length;
   }
   assertEquals(read, sent.records);
-  const scraped = await Promise.all(site.urls.map((url) => Scraped.from(url)));
+  const scraped = await Promise.all(fixture.urls.map((url) => Scraped.from(url)));
   const sum = (series: string) =>
     scraped.reduce((total, { values }) => total + (values.get(series) ?? 0), 0);
   const traffic = (name: string) => sum(`kafka_server_brokertopicmetrics_${name}_total{topic="t"}`);
-  assertEquals(traffic("messagesin"), sent.records, "followers do not count");
+  assertEquals(traffic("messagesin"), sent.records, "replicated records are not counted");
   assertEquals(traffic("bytesin"), sent.bytes);
-  assertEquals(traffic("bytesout"), sent.bytes, "what goes to followers does not count");
+  assertEquals(traffic("bytesout"), sent.bytes, "replication traffic is not counted");
   assertEquals(traffic("totalproducerequests"), sent.requests);
   assertEquals(
     sum('kafka_network_requestmetrics_errors_total{request="Produce",error="NONE"}'),
@@ -121,20 +127,24 @@ Deno.test("three nodes: their metrics add up to what clients wrote and read, to 
   const ends = [0, 1, 2].map((partition) =>
     sum(`kafka_topic_partition_current_offset{topic="t",partition="${partition}"}`)
   );
-  assertEquals(ends.reduce((total, end) => total + end, 0), sent.records, "leaders alone tell it");
+  assertEquals(
+    ends.reduce((total, end) => total + end, 0),
+    sent.records,
+    "only leaders report offsets",
+  );
 });
 
-Deno.test("three nodes: one that leads nothing tells as much as the others", async () => {
-  await using site = await Site.start();
-  await site.createTopic("t", [[1, 2], [2, 1]]);
-  await site.createTopic("live", [[1, 2]]);
-  for (const partition of [0, 1]) await site.produce("t", partition, batchOf(["a", "b", "c"]));
-  await site.client.retrying(async () => {
+Deno.test("three nodes: a node that leads no partition serves the same data as the others", async () => {
+  await using fixture = await Fixture.start();
+  await fixture.createTopic("t", [[1, 2], [2, 1]]);
+  await fixture.createTopic("live", [[1, 2]]);
+  for (const partition of [0, 1]) await fixture.produce("t", partition, batchOf(["a", "b", "c"]));
+  await fixture.client.retrying(async () => {
     const committed = [{ topic: "t", partition: 0, offset: 1 }];
-    const [failed] = await commitOffsets(site.client, "g", committed);
+    const [failed] = await commitOffsets(fixture.client, "g", committed);
     if (failed !== undefined) requireNoError(failed.errorCode);
   });
-  for (const [i, url] of site.urls.entries()) {
+  for (const [i, url] of fixture.urls.entries()) {
     const [topic] = (await json(url, "/topics?q=t")).items;
     assertEquals([topic.name, topic.records, topic.groups], ["t", 6, 1]);
     const [group] = (await json(url, "/groups")).items;
@@ -153,38 +163,38 @@ Deno.test("three nodes: one that leads nothing tells as much as the others", asy
     await using live = await LiveClient.connect(url);
     live.send({ subscribe: "records:live" });
     await live.next("records");
-    await site.produce("live", 0, batchOf([`live ${i}`]));
+    await fixture.produce("live", 0, batchOf([`live ${i}`]));
     const [{ items: [record] }] = await live.records(1);
     assertEquals(record.value?.data, `live ${i}`);
   }
 });
 
-Deno.test("three nodes: each tells who is connected to any, and what is wrong with the others", async () => {
-  await using site = await Site.start();
-  await site.createTopic("t", [[1, 2, 3], [2, 3, 1]]);
+Deno.test("three nodes: a node reports the clients and problems of the whole cluster", async () => {
+  await using fixture = await Fixture.start();
+  await fixture.createTopic("t", [[1, 2, 3], [2, 3, 1]]);
   const batch = batchOf(["a"]);
-  for (const partition of [0, 1]) await site.produce("t", partition, batch);
-  const [url] = site.urls.slice(-1);
-  const { items: [writer], missingNodes } = await json(url, "/clients?sort=produced");
-  assertEquals([writer.produced, missingNodes], [{ bytes: 2 * batch.length, topics: ["t"] }, []]);
-  assertEquals(writer.nodeIds.slice(0, 2), [1, 2]);
+  for (const partition of [0, 1]) await fixture.produce("t", partition, batch);
+  const [url] = fixture.urls.slice(-1);
+  const { items: [producer], missingNodes } = await json(url, "/clients?sort=produced");
+  assertEquals([producer.produced, missingNodes], [{ bytes: 2 * batch.length, topics: ["t"] }, []]);
+  assertEquals(producer.nodeIds.slice(0, 2), [1, 2]);
   const nodesIn = async (query: string) => (await json(url, `/clients?q=node-1${query}`)).total;
   assertEquals([await nodesIn(""), await nodesIn("&internal=true") > 0], [0, true]);
   assertEquals((await json(url, "/history")).missingNodes, []);
-  await site.cluster.kill(2);
+  await fixture.cluster.kill(2);
   const wanted = ["nodeAway 2", "underReplicated 1"];
   await waitUntil(
     async () => {
       const { problems }: Pick<Overview, "problems"> = await json(url, "/cluster");
-      const told = problems.map(({ code, nodeId }) => `${code} ${nodeId}`);
-      return wanted.every((each) => told.includes(each));
+      const reported = problems.map(({ code, nodeId }) => `${code} ${nodeId}`);
+      return wanted.every((each) => reported.includes(each));
     },
     `the problems ${wanted}`,
     { intervalMs: 20 },
   );
 });
 
-Deno.test("three nodes: one that does not find the others knows API keys, and tells how it is", async () => {
+Deno.test("three nodes: a node without a quorum accepts API keys and reports its health", async () => {
   const logger = new LogRecorder();
   const config = {
     ...HTTP,
@@ -200,21 +210,21 @@ Deno.test("three nodes: one that does not find the others knows API keys, and te
   const revoked = await takhin("api-key", "create", "old", "--role", "view");
   const key = await takhin("api-key", "create", "monitor", "--role", "view");
   await takhin("api-key", "revoke", "old");
-  // Node 1 can only remember what it has replicated.
+  // Node 1 can only store the keys that it has replicated.
   await takhin("cluster", "wait", "1");
   await Promise.all([2, 3].map((id) => cluster.kill(id)));
   await cluster.kill(1);
   logger.lines.length = 0;
   const started = cluster.start(1);
   const url = await httpUrl(logger, 1);
-  const ask = async (shown: string, path: string) => {
-    const response = await fetch(url + path, { headers: { authorization: `Bearer ${shown}` } });
+  const get = async (apiKey: string, path: string) => {
+    const response = await fetch(url + path, { headers: { authorization: `Bearer ${apiKey}` } });
     return [response.status, await response.text()] as const;
   };
-  const [status, text] = await ask(key, "/health");
+  const [status, text] = await get(key, "/health");
   assertEquals([status, JSON.parse(text).state], [200, "starting"]);
-  assertEquals((await ask(key, "/metrics"))[0], 200);
-  assertEquals((await ask(revoked, "/health"))[0], 401);
+  assertEquals((await get(key, "/metrics"))[0], 200);
+  assertEquals((await get(revoked, "/health"))[0], 401);
   await cluster.start(2);
   await started;
 });

@@ -1,100 +1,105 @@
-/** `kill -9` while schemas are registered: what was answered is there, and no id stands for two schemas. */
+/**
+ * `kill -9` during schema registration: acknowledged schemas survive, and no ID is assigned twice.
+ */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { NodeProcess } from "../../support/node_process.ts";
 import { TemporaryFolder } from "../../support/temporary_directory.ts";
 
-/** So many kills are to come while a registration is under way; they need no more lives than that. */
+/**
+ * The number of kills that must hit an in-flight registration, and the maximum number of restarts.
+ */
 const KILLS = 5;
-const LIVES_MAX = 30;
+const RUNS_MAX = 30;
 const CLIENTS = 4;
-/** How many schemas are sent before a node is killed, at most, and how much later it is killed, in milliseconds. */
+/** Upper bounds on the schemas sent before a kill, and on the delay of the kill in milliseconds. */
 const SENT_MAX = 40;
 const KILL_DELAY_MS_MAX = 2;
 
-/** By their names; each is in a subject of its own, or in one with others. */
+/** Schema IDs by schema name. */
 type Ids = Map<string, number>;
 
 const subjectOf = (name: string) => `subject-${name.split("_")[1]}`;
 
-async function startRegistry(dataFolder: string) {
+async function startRegistry(dataDirectory: string) {
   const node = await NodeProcess.start({
-    dataFolder,
+    dataFolder: dataDirectory,
     settings: { "takhin.registry.address": "127.0.0.1:0" },
   });
   const { address } = await node.logged("listening for HTTP");
-  const ask = async (path: string, body?: unknown) => {
+  const request = async (path: string, body?: unknown) => {
     const response = await fetch(`${address}${path}`, {
       method: body === undefined ? "GET" : "POST",
       headers: { "content-type": "application/json" },
       body: JSON.stringify(body),
     });
-    const answer = await response.json();
-    assertEquals(response.status, 200, `${path}: ${JSON.stringify(answer)}`);
-    return answer;
+    const result = await response.json();
+    assertEquals(response.status, 200, `${path}: ${JSON.stringify(result)}`);
+    return result;
   };
   const register = async (name: string): Promise<number> => {
     const schema = JSON.stringify({ type: "enum", name, symbols: ["A"] });
-    return (await ask(`/subjects/${subjectOf(name)}/versions?force=true`, { schema })).id;
+    return (await request(`/subjects/${subjectOf(name)}/versions?force=true`, { schema })).id;
   };
-  return { node, ask, register };
+  return { node, request, register };
 }
 
 async function check(
-  { ask }: Awaited<ReturnType<typeof startRegistry>>,
-  answered: Ids,
+  { request }: Awaited<ReturnType<typeof startRegistry>>,
+  acknowledged: Ids,
 ): Promise<void> {
-  const listed: { id: number; subject: string; version: number; schema: string }[] = await ask(
+  const listed: { id: number; subject: string; version: number; schema: string }[] = await request(
     "/schemas",
   );
   const names = new Map(listed.map(({ id, schema }) => [id, JSON.parse(schema).name]));
-  assertEquals(names.size, listed.length, "an id stands for two schemas");
-  assertEquals(new Set(names.values()).size, listed.length, "a schema has two ids");
-  const places = new Set(listed.map(({ subject, version }) => `${subject} ${version}`));
-  assertEquals(places.size, listed.length);
-  for (const [name, id] of answered) assertEquals(names.get(id), name);
+  assertEquals(names.size, listed.length, "an ID is assigned to two schemas");
+  assertEquals(new Set(names.values()).size, listed.length, "a schema has two IDs");
+  const versions = new Set(listed.map(({ subject, version }) => `${subject} ${version}`));
+  assertEquals(versions.size, listed.length);
+  for (const [name, id] of acknowledged) assertEquals(names.get(id), name);
 }
 
-Deno.test("after kill -9 all schemas that were answered are there, and no id was given twice", async () => {
-  await using folder = await TemporaryFolder.make();
+Deno.test("schema registry: acknowledged schemas survive kill -9, and no ID is reused", async () => {
+  await using directory = await TemporaryFolder.make();
   const random = new SeededRandom(7);
-  const answered: Ids = new Map();
+  const acknowledged: Ids = new Map();
   const sent: string[] = [];
-  for (let life = 0, kills = 0; kills < KILLS; life++) {
-    assert(life < LIVES_MAX, "too seldom is a registration under way at a kill");
-    const registry = await startRegistry(folder.path);
+  for (let run = 0, kills = 0; kills < KILLS; run++) {
+    assert(run < RUNS_MAX, "too few kills hit an in-flight registration");
+    const registry = await startRegistry(directory.path);
     await using node = registry.node;
-    await check(registry, answered);
-    // What was under way at the last kill is sent again, whether it was written or not.
-    for (const name of sent.filter((name) => !answered.has(name))) {
-      answered.set(name, await registry.register(name));
+    await check(registry, acknowledged);
+    // Retry the registrations that were in flight at the last kill, whether or not they were
+    // written.
+    for (const name of sent.filter((name) => !acknowledged.has(name))) {
+      acknowledged.set(name, await registry.register(name));
     }
-    let left = 1 + Math.floor(random.fraction() * SENT_MAX);
+    let remaining = 1 + Math.floor(random.fraction() * SENT_MAX);
     let isKilled = false;
     const work = async (client: number) => {
       for (let i = 0; !isKilled; i++) {
-        const name = `N${life}_${client}_${i}`;
+        const name = `N${run}_${client}_${i}`;
         sent.push(name);
-        const answer = registry.register(name);
-        answer.catch(() => {}); // Looked at below.
-        if (--left === 0) {
+        const result = registry.register(name);
+        result.catch(() => {}); // Awaited below.
+        if (--remaining === 0) {
           isKilled = true;
           const delayMs = Math.floor(random.fraction() * (KILL_DELAY_MS_MAX + 1));
           if (delayMs > 0) await new Promise((resolve) => setTimeout(resolve, delayMs));
           await node.kill();
         }
         try {
-          answered.set(name, await answer);
+          acknowledged.set(name, await result);
         } catch (error) {
-          if (isKilled && error instanceof TypeError) return; // The connection is gone.
+          if (isKilled && error instanceof TypeError) return; // The connection was closed.
           throw error;
         }
       }
     };
     await Promise.all(Array.from({ length: CLIENTS }, (_, client) => work(client)));
-    if (answered.size < sent.length) kills++;
+    if (acknowledged.size < sent.length) kills++;
   }
-  const last = await startRegistry(folder.path);
+  const last = await startRegistry(directory.path);
   await using _ = last.node;
-  await check(last, answered);
+  await check(last, acknowledged);
 });

@@ -16,40 +16,45 @@ const PERSON = {
   }).map(([name, type]) => ({ name, type })),
 };
 
-async function write(site: HttpNode, topic: string, schema: unknown, json: string): Promise<void> {
-  await site.createTopics(topic);
-  const serdes = registryOf(site.node.broker.surface);
+async function write(
+  fixture: HttpNode,
+  topic: string,
+  schema: unknown,
+  json: string,
+): Promise<void> {
+  await fixture.createTopics(topic);
+  const serdes = registryOf(fixture.node.broker.surface);
   const text = JSON.stringify(schema);
   const registered = await serdes.resolve({ subject: `${topic}-value`, type: "AVRO", text });
   const value = serdes.encode(registered, json, { logicalTypes: true });
-  await site.produce(topic, { value, timestamp: 1 });
+  await fixture.produce(topic, { value, timestamp: 1 });
 }
 
 /** The values that the search worker exports for these filters. */
-async function found(site: HttpNode, topic: string, ...fields: string[]): Promise<string[]> {
-  const { text } = await site.call("POST", `/api/v1/topics/${topic}/export`, { fields });
+async function found(fixture: HttpNode, topic: string, ...fields: string[]): Promise<string[]> {
+  const { text } = await fixture.call("POST", `/api/v1/topics/${topic}/export`, { fields });
   return text.split("\n").filter((line) => line !== "").map((line) => JSON.parse(line).value.data);
 }
 
 Deno.test("masking: Avro logical types are masked and searched in their readable form", async () => {
-  await using site = await HttpNode.start({
+  await using fixture = await HttpNode.start({
     "takhin.mask.fields": "masked:$.salary,masked:born,masked:$.leave.days",
   });
   const json = '{"salary":{"bytes":1234.50},"born":"1990-01-31",' +
     '"leave":{"Leave":{"months":1,"days":2,"milliseconds":3}},"fee":30.90}';
-  for (const topic of ["masked", "open"]) await write(site, topic, PERSON, json);
-  assertEquals(await found(site, "open", '$.born == "1990-01-31"', "$.fee > 30.5"), [json]);
-  assertEquals(await found(site, "masked", '$.born == "1990-01-31"'), []);
-  assertEquals(await found(site, "masked", "$.fee > 30.5"), [
+  for (const topic of ["masked", "open"]) await write(fixture, topic, PERSON, json);
+  assertEquals(await found(fixture, "open", '$.born == "1990-01-31"', "$.fee > 30.5"), [json]);
+  assertEquals(await found(fixture, "masked", '$.born == "1990-01-31"'), []);
+  assertEquals(await found(fixture, "masked", "$.fee > 30.5"), [
     '{"salary":"***","born":"***","leave":{"Leave":{"months":1,"days":"***","milliseconds":3}},"fee":30.90}',
   ]);
 });
 
 Deno.test("masking: a top-level Avro bytes value is masked as a whole", async () => {
-  await using site = await HttpNode.start({ "takhin.mask.fields": "masked:pan" });
+  await using fixture = await HttpNode.start({ "takhin.mask.fields": "masked:pan" });
   const json = JSON.stringify(`\x04${SECRET}`);
-  for (const topic of ["masked", "open"]) await write(site, topic, "bytes", json);
-  assertEquals(await found(site, "open"), [json]);
-  assertEquals(await found(site, "masked"), ["***"]);
-  assertNoSecret((await site.call("GET", "/api/v1/topics/masked/records")).text, "the list");
+  for (const topic of ["masked", "open"]) await write(fixture, topic, "bytes", json);
+  assertEquals(await found(fixture, "open"), [json]);
+  assertEquals(await found(fixture, "masked"), ["***"]);
+  assertNoSecret((await fixture.call("GET", "/api/v1/topics/masked/records")).text, "the list");
 });

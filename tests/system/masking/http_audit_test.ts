@@ -9,21 +9,21 @@ import { requireNoError } from "../../../client/cluster.ts";
 import { HttpNode } from "./http_node.ts";
 
 async function start(): Promise<HttpNode> {
-  const site = await HttpNode.start({
+  const fixture = await HttpNode.start({
     "authorizer.class.name": SECURED["authorizer.class.name"],
     "super.users": "User:ANONYMOUS;ApiKey:write;ApiKey:admin",
     "takhin.mask.fields": "orders:pan",
     "takhin.export.role": "read",
     "transaction.state.log.num.partitions": "1",
   });
-  await site.createTopics("orders", "hidden");
-  site.node.logger.lines.length = 0;
-  return site;
+  await fixture.createTopics("orders", "hidden");
+  fixture.node.logger.lines.length = 0;
+  return fixture;
 }
 
 Deno.test("audit: HTTP requests that a role, an ACL or a mask denies are logged", async () => {
-  await using site = await start();
-  const admin = await site.node.connect();
+  await using fixture = await start();
+  const admin = await fixture.node.connect();
   await admin.request(CreateAcls, 3, {
     creations: [{
       resourceType: 2,
@@ -35,12 +35,12 @@ Deno.test("audit: HTTP requests that a role, an ACL or a mask denies are logged"
       permissionType: 3,
     }],
   });
-  assertEquals((await site.call("DELETE", "/api/v1/topics/orders")).status, 403);
-  assertEquals((await site.consume({ topics: ["orders"] })).status, 403);
-  site.role = "read";
-  assertEquals((await site.call("GET", "/api/v1/topics/hidden/records")).status, 404);
-  assertEquals((await site.call("POST", "/api/v1/topics/orders/export", {})).status, 403);
-  const denials = site.node.logger.of("access refused").map(({ fields }) =>
+  assertEquals((await fixture.call("DELETE", "/api/v1/topics/orders")).status, 403);
+  assertEquals((await fixture.consume({ topics: ["orders"] })).status, 403);
+  fixture.role = "read";
+  assertEquals((await fixture.call("GET", "/api/v1/topics/hidden/records")).status, 404);
+  assertEquals((await fixture.call("POST", "/api/v1/topics/orders/export", {})).status, 403);
+  const denials = fixture.node.logger.of("access refused").map(({ fields }) =>
     [fields.principal, fields.request, fields.resource, fields.rule].filter(Boolean).join(" ")
   );
   assertEquals(denials, [
@@ -52,20 +52,20 @@ Deno.test("audit: HTTP requests that a role, an ACL or a mask denies are logged"
 });
 
 Deno.test("audit: a raw download that a mask denies is logged, and a masked download is not", async () => {
-  await using site = await start();
+  await using fixture = await start();
   const path = "/api/v1/topics/orders/records";
-  await site.call("POST", path, { records: [{ value: { data: '{"pan":"4111"}' } }] });
-  assertEquals((await site.call("GET", `${path}/0/0/value?decoded=true`)).text, '{"pan":"***"}');
-  assertEquals((await site.call("GET", `${path}/0/0/value`)).status, 403);
-  const denials = site.node.logger.of("access refused")
+  await fixture.call("POST", path, { records: [{ value: { data: '{"pan":"4111"}' } }] });
+  assertEquals((await fixture.call("GET", `${path}/0/0/value?decoded=true`)).text, '{"pan":"***"}');
+  assertEquals((await fixture.call("GET", `${path}/0/0/value`)).status, 403);
+  const denials = fixture.node.logger.of("access refused")
     .map(({ fields }) => [fields.principal, fields.request, fields.resource, fields.rule]);
   assertEquals(denials, [["ApiKey:write", "Fetch", "Topic:orders", "takhin.mask.fields"]]);
 });
 
 Deno.test("audit: offset resets and transaction aborts over HTTP are recorded, but not dry runs", async () => {
-  await using site = await start();
-  site.role = "admin";
-  using client = site.node.broker.surface.ownClient("test");
+  await using fixture = await start();
+  fixture.role = "admin";
+  using client = fixture.node.broker.surface.ownClient("test");
   const producer = await client.retrying(async () => {
     const [node] = await client.nodes();
     await client.ask(FindCoordinator, { keyType: 1, coordinatorKeys: ["tx"] });
@@ -74,7 +74,7 @@ Deno.test("audit: offset resets and transaction aborts over HTTP are recorded, b
     requireNoError(response.errorCode);
     return response;
   });
-  await (await site.node.connect()).request(AddPartitionsToTxn, 3, {
+  await (await fixture.node.connect()).request(AddPartitionsToTxn, 3, {
     v3AndBelowTransactionalId: "tx",
     v3AndBelowProducerId: producer.producerId,
     v3AndBelowProducerEpoch: producer.producerEpoch,
@@ -82,11 +82,11 @@ Deno.test("audit: offset resets and transaction aborts over HTTP are recorded, b
   });
   for (const dryRun of [true, false]) {
     const targets = [{ to: "earliest", topic: "orders" }];
-    await site.call("POST", `/api/v1/groups/g/offsets?dryRun=${dryRun}`, { targets });
-    await site.call("DELETE", `/api/v1/transactions/tx?dryRun=${dryRun}`);
+    await fixture.call("POST", `/api/v1/groups/g/offsets?dryRun=${dryRun}`, { targets });
+    await fixture.call("DELETE", `/api/v1/transactions/tx?dryRun=${dryRun}`);
   }
   const origin = { principal: "ApiKey:admin", host: "127.0.0.1", listener: "HTTP" };
-  assertEquals(site.node.logger.of("change").map(({ fields }) => fields), [
+  assertEquals(fixture.node.logger.of("change").map(({ fields }) => fields), [
     {
       ...origin,
       request: "ResetOffsets",

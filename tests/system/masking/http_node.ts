@@ -29,16 +29,16 @@ export class HttpNode implements AsyncDisposable {
 
   static async start(configs: Configs): Promise<HttpNode> {
     const options = { httpAddress: "127.0.0.1:0", mounts: [CONSOLE, REGISTRY, PROXY] };
-    const own = { "group.initial.rebalance.delay.ms": "0", ...configs };
-    const site = new HttpNode(await TestBroker.start(own, options));
+    const allConfigs = { "group.initial.rebalance.delay.ms": "0", ...configs };
+    const fixture = new HttpNode(await TestBroker.start(allConfigs, options));
     const random = new SeededRandom(1);
     for (const role of ROLES) {
       const grant = { role, principal: null, expiresMs: null };
       const { key, value } = makeApiKey(role, grant, Date.now(), random);
-      await site.setConfig(4, "", apiKeyConfig(role), JSON.stringify(value));
-      site.keys.set(role, key);
+      await fixture.setConfig(4, "", apiKeyConfig(role), JSON.stringify(value));
+      fixture.keys.set(role, key);
     }
-    return site;
+    return fixture;
   }
 
   get url(): string {

@@ -12,29 +12,29 @@ const TOPIC = "/api/v1/topics/t";
 const keyOf = (id: string, byte: number) => `${id}=${new Uint8Array(32).fill(byte).toBase64()}`;
 
 async function assertReadsFail(
-  site: HttpNode,
+  fixture: HttpNode,
   cause: RegExp,
   others: readonly Reply[],
 ): Promise<void> {
   const replies = [
     ...others,
-    await site.call("GET", `${TOPIC}/records`),
-    await site.call("GET", `${TOPIC}/records?time=1`),
-    await site.call("GET", `${TOPIC}/records/0/0`),
-    await site.call("POST", `${TOPIC}/export`, {}),
-    await site.call("POST", `${TOPIC}/export?format=csv`, { from: 1 }),
-    await site.call("POST", `${TOPIC}/resend`, { to: "t" }),
+    await fixture.call("GET", `${TOPIC}/records`),
+    await fixture.call("GET", `${TOPIC}/records?time=1`),
+    await fixture.call("GET", `${TOPIC}/records/0/0`),
+    await fixture.call("POST", `${TOPIC}/export`, {}),
+    await fixture.call("POST", `${TOPIC}/export?format=csv`, { from: 1 }),
+    await fixture.call("POST", `${TOPIC}/resend`, { to: "t" }),
   ];
   for (const { status, text } of replies) {
     assertEquals(status, 403, text);
     assertMatch(text, cause);
   }
-  assertMatch(await site.subscribe({ subscribe: "records:t", from: "oldest" }), cause);
+  assertMatch(await fixture.subscribe({ subscribe: "records:t", from: "oldest" }), cause);
 }
 
 Deno.test("reads without the READ ACL get 403, also for an empty topic", async () => {
-  await using site = await HttpNode.start(SECURED);
-  using client = site.node.broker.surface.ownClient("test");
+  await using fixture = await HttpNode.start(SECURED);
+  using client = fixture.node.broker.surface.ownClient("test");
   await client.ask(CreateTopics, {
     topics: [{ name: "t", numPartitions: 1, replicationFactor: 1 }],
   });
@@ -50,27 +50,32 @@ Deno.test("reads without the READ ACL get 403, also for an empty topic", async (
       permissionType: allow,
     }],
   });
-  const empty = await site.call("POST", `${TOPIC}/export?format=csv`, {});
-  await site.produce("t", { value: encode("1"), timestamp: 1 });
-  await assertReadsFail(site, /ACL/, [empty, await site.call("POST", `${TOPIC}/searches`, {})]);
+  const empty = await fixture.call("POST", `${TOPIC}/export?format=csv`, {});
+  await fixture.produce("t", { value: encode("1"), timestamp: 1 });
+  await assertReadsFail(fixture, /ACL/, [
+    empty,
+    await fixture.call("POST", `${TOPIC}/searches`, {}),
+  ]);
 });
 
 Deno.test("a missing or wrong encryption key is reported as such", async () => {
-  await using site = await HttpNode.start({ "takhin.encryption.keys": keyOf("a", 1) });
-  await site.createTopics("t");
-  await site.setConfig(2, "t", "takhin.encryption", "true");
-  await site.produce("t", { value: encode("1"), timestamp: 1 });
+  await using fixture = await HttpNode.start({ "takhin.encryption.keys": keyOf("a", 1) });
+  await fixture.createTopics("t");
+  await fixture.setConfig(2, "t", "takhin.encryption", "true");
+  await fixture.produce("t", { value: encode("1"), timestamp: 1 });
   const cases = [[keyOf("b", 1), /encryption key is missing/], [
     keyOf("a", 2),
     /wrong encryption key/,
   ]] as const;
   for (const [keys, cause] of cases) {
-    await site.node.restart({ configs: { "takhin.encryption.keys": keys } });
-    const polled = await site.consume({ partitions: [{ topic: "t", partition: 0 }] });
-    await assertReadsFail(site, cause, [polled]);
-    const { text } = await site.call("GET", `${TOPIC}/records`);
+    await fixture.node.restart({ configs: { "takhin.encryption.keys": keys } });
+    const polled = await fixture.consume({ partitions: [{ topic: "t", partition: 0 }] });
+    await assertReadsFail(fixture, cause, [polled]);
+    const { text } = await fixture.call("GET", `${TOPIC}/records`);
     assertEquals(/ACL|Try again/.test(text), false, text);
   }
-  const logged = site.node.logger.lines.find(({ message }) => /wrong encryption key/.test(message));
+  const logged = fixture.node.logger.lines.find(({ message }) =>
+    /wrong encryption key/.test(message)
+  );
   assertEquals(logged?.fields.key, "a");
 });

@@ -24,7 +24,7 @@ const TOPIC = "/api/v1/topics/orders";
 const FORMATS = [undefined, "json", "text", "hex", "base64", "schema"] as const;
 
 /** Returns everything that a caller can get out of the topic `orders` through one route. */
-type Probe = (site: HttpNode) => Promise<string>;
+type Probe = (fixture: HttpNode) => Promise<string>;
 
 async function each<T>(
   inputs: readonly T[],
@@ -42,18 +42,18 @@ const query = (format?: string) => format === undefined ? "" : `keyAs=${format}&
 const shownAs = (format?: string) => ({ keyAs: format, valueAs: format });
 
 /** Runs a search to its end, then probes it with the given request. */
-const afterSearch = (method: string, ...suffixes: string[]): Probe => (site) =>
+const afterSearch = (method: string, ...suffixes: string[]): Probe => (fixture) =>
   each(FORMATS, async (format) => {
-    const started = await site.call("POST", `${TOPIC}/searches`, shownAs(format));
+    const started = await fixture.call("POST", `${TOPIC}/searches`, shownAs(format));
     const path = `/api/v1/searches/${JSON.parse(started.text).id}`;
     let last = started;
     const deadline = new Deadline("the search to end");
     while (/^(?:waiting|running)$/.test(JSON.parse(last.text).state)) {
       deadline.check();
-      last = await site.call("GET", path);
+      last = await fixture.call("GET", path);
     }
     return started.text + last.text +
-      await each(suffixes, (suffix) => site.call(method, path + suffix));
+      await each(suffixes, (suffix) => fixture.call(method, path + suffix));
   });
 
 function loggedAddresses({ node }: HttpNode, message: string): string[] {
@@ -72,17 +72,17 @@ const byRpc = (
     format?: string,
   ) => Promise<unknown>,
 ): Probe =>
-(site) => {
-  const http1 = { baseUrl: site.url, httpVersion: "1.1" } as const;
+(fixture) => {
+  const http1 = { baseUrl: fixture.url, httpVersion: "1.1" } as const;
   const transports = [
-    createGrpcTransport({ baseUrl: `http://${loggedAddresses(site, "gRPC is served")[0]}` }),
+    createGrpcTransport({ baseUrl: `http://${loggedAddresses(fixture, "listening for gRPC")[0]}` }),
     createGrpcWebTransport(http1),
     createConnectTransport(http1),
   ];
   return each(transports, (transport) =>
     each([undefined, "hex"], async (format) => {
       const abort = new AbortController();
-      const options = { headers: { authorization: site.authorization }, signal: abort.signal };
+      const options = { headers: { authorization: fixture.authorization }, signal: abort.signal };
       const response = await call(createClient(RecordService, transport), options, format);
       abort.abort();
       return JSON.stringify(response, (_, value) =>
@@ -91,22 +91,22 @@ const byRpc = (
 };
 
 const PROBES: Readonly<Record<string, Probe>> = {
-  "GET /api/v1/topics/:topic/records": (site) =>
-    each(FORMATS, (format) => site.call("GET", `${TOPIC}/records?${query(format)}`)),
-  "GET /api/v1/topics/:topic/records/:partition/:offset": (site) =>
+  "GET /api/v1/topics/:topic/records": (fixture) =>
+    each(FORMATS, (format) => fixture.call("GET", `${TOPIC}/records?${query(format)}`)),
+  "GET /api/v1/topics/:topic/records/:partition/:offset": (fixture) =>
     each(
       FORMATS,
       (format) =>
         each([0, 1, 2], (offset) =>
-          site.call("GET", `${TOPIC}/records/0/${offset}?${query(format)}`)),
+          fixture.call("GET", `${TOPIC}/records/0/${offset}?${query(format)}`)),
     ),
-  "GET /api/v1/topics/:topic/records/:partition/:offset/:part": (site) =>
+  "GET /api/v1/topics/:topic/records/:partition/:offset/:part": (fixture) =>
     each(
       ["key", "value", "key?decoded=true", "value?decoded=true"],
       (part) =>
-        each([0, 1, 2], (offset) => site.call("GET", `${TOPIC}/records/0/${offset}/${part}`)),
+        each([0, 1, 2], (offset) => fixture.call("GET", `${TOPIC}/records/0/${offset}/${part}`)),
     ),
-  "POST /api/v1/topics/:topic/records": async (site) => {
+  "POST /api/v1/topics/:topic/records": async (fixture) => {
     const source = { partition: 0, offset: "0" };
     const edits = [{}, { headers: [{ sourceIndex: 0, name: "renamed" }] }];
     return await each(
@@ -115,54 +115,54 @@ const PROBES: Readonly<Record<string, Probe>> = {
         each(
           edits,
           (edit) =>
-            site.call("POST", `${TOPIC}/records${query}`, { records: [{ source, ...edit }] }),
+            fixture.call("POST", `${TOPIC}/records${query}`, { records: [{ source, ...edit }] }),
         ),
-    ) + (await site.call("GET", `${TOPIC}/records`)).text;
+    ) + (await fixture.call("GET", `${TOPIC}/records`)).text;
   },
   "POST /api/v1/topics/:topic/searches": afterSearch("GET"),
   "GET /api/v1/searches/:id": afterSearch("GET", ""),
   "DELETE /api/v1/searches/:id": afterSearch("DELETE", ""),
   "POST /api/v1/searches/:id/continue": afterSearch("POST", "/continue"),
   "GET /api/v1/searches/:id/export": afterSearch("GET", "/export", "/export?format=csv"),
-  "POST /api/v1/topics/:topic/export": (site) =>
+  "POST /api/v1/topics/:topic/export": (fixture) =>
     each(
       FORMATS,
       (format) =>
         each(["jsonl", "csv"], (type) =>
-          site.call("POST", `${TOPIC}/export?format=${type}`, shownAs(format))),
+          fixture.call("POST", `${TOPIC}/export?format=${type}`, shownAs(format))),
     ),
-  "POST /api/v1/topics/:topic/resend": async (site) =>
+  "POST /api/v1/topics/:topic/resend": async (fixture) =>
     await each(
       [{ to: "scratch" }, {}, { header: "pan" }],
-      (body) => site.call("POST", `${TOPIC}/resend`, body),
+      (body) => fixture.call("POST", `${TOPIC}/resend`, body),
     ) +
-    (await site.call("GET", "/api/v1/topics/scratch/records")).text,
-  "POST /api/v1/batch": async (site) => {
+    (await fixture.call("GET", "/api/v1/topics/scratch/records")).text,
+  "POST /api/v1/batch": async (fixture) => {
     const operations = [
       { method: "GET", path: "/topics/orders/records?valueAs=hex" },
       { method: "POST", path: "/topics/orders/export", body: {} },
       { method: "POST", path: "/topics/orders/resend", body: { to: "scratch" } },
       { method: "GET", path: "/topics/scratch/records" },
     ];
-    return (await site.call("POST", "/api/v1/batch", { operations })).text;
+    return (await fixture.call("POST", "/api/v1/batch", { operations })).text;
   },
-  "GET /api/v1/live": (site) =>
+  "GET /api/v1/live": (fixture) =>
     each(
       FORMATS,
       (format) =>
-        site.subscribe({ subscribe: "records:orders", from: "oldest", ...shownAs(format) }),
+        fixture.subscribe({ subscribe: "records:orders", from: "oldest", ...shownAs(format) }),
     ),
-  "GET /proxy/consumers/:group/instances/:instance/records": async (site) => {
+  "GET /proxy/consumers/:group/instances/:instance/records": async (fixture) => {
     const subscriptions = [{ topics: ["orders"] }, { topic_pattern: "ord.*" }, {
       partitions: [{ topic: "orders", partition: 0 }],
     }];
-    const ownPort = loggedAddresses(site, "listening for HTTP").at(-1)!;
-    const replies = [await site.consume(subscriptions[0], "binary", ownPort)];
-    for (const subscription of subscriptions) replies.push(await site.consume(subscription));
+    const proxyUrl = loggedAddresses(fixture, "listening for HTTP").at(-1)!;
+    const replies = [await fixture.consume(subscriptions[0], "binary", proxyUrl)];
+    for (const subscription of subscriptions) replies.push(await fixture.consume(subscription));
     for (const format of ["json", "avro", "jsonschema", "protobuf"]) {
-      replies.push(await site.consume(subscriptions[2], format));
+      replies.push(await fixture.consume(subscriptions[2], format));
     }
-    for (const { status, text } of site.role === "admin" ? [] : replies) {
+    for (const { status, text } of fixture.role === "admin" ? [] : replies) {
       assertEquals(status, 403, text);
       assertMatch(text, /takhin\.mask\.fields/);
     }
@@ -195,13 +195,13 @@ const WITHOUT_RECORDS = Deno.readTextFileSync(
   });
 
 async function start(): Promise<HttpNode> {
-  const site = await HttpNode.start({
+  const fixture = await HttpNode.start({
     "takhin.mask.fields": "orders*:$.card.number,orders*:pan",
     "takhin.mask.exempt.role": "admin",
     "takhin.grpc.address": "127.0.0.1:0",
     "takhin.proxy.address": "127.0.0.1:0",
   });
-  await site.createTopics("orders", "scratch");
+  await fixture.createTopics("orders", "scratch");
   const json = encode(JSON.stringify({ id: 1, card: { number: SECRET } }));
   const headers = [
     [encode("pan"), encode(SECRET)],
@@ -209,18 +209,18 @@ async function start(): Promise<HttpNode> {
     [encode("__connect.errors.topic"), encode("scratch")],
     [encode("__connect.errors.exception.message"), encode(`Invalid card ${SECRET}`)],
   ] as const;
-  await site.produce(
+  await fixture.produce(
     "orders",
     { key: json, value: json, headers, timestamp: 1 },
     { value: json.subarray(0, -1), timestamp: 2 },
     { value: encode(`\x00${SECRET}`), timestamp: 3 },
   );
-  return site;
+  return fixture;
 }
 
 Deno.test("masking: every route is classified, and routes without records do not leak", async () => {
-  await using site = await start();
-  const { surface } = site.node.broker;
+  await using fixture = await start();
+  const { surface } = fixture.node.broker;
   const router = createConnectRouter();
   addServices(router, surface, OPERATIONS);
   const proxy = new RestProxy(surface);
@@ -229,7 +229,9 @@ Deno.test("masking: every route is classified, and routes without records do not
     ...openConsole(surface).routes.filter(({ method, path }) =>
       method !== "ALL" ||
       !(path.startsWith("/:service") ||
-        OPERATIONS.some((own) => `/api/v1${own.path.replace(/\{(\w+)\}/g, ":$1")}` === path))
+        OPERATIONS.some((operation) =>
+          `/api/v1${operation.path.replace(/\{(\w+)\}/g, ":$1")}` === path
+        ))
     ).map(({ method, path }) => `${method} ${path}`),
     ...proxy.operations.map((each) => `${each.method.toUpperCase()} /proxy${routePath(each)}`),
     ...openRegistryApp(surface).routes.map(({ method, path }) =>
@@ -255,20 +257,25 @@ Deno.test("masking: every route is classified, and routes without records do not
     const [method, pattern] = route.split(" ");
     const path = pattern.replace(/\/:(\w+)/g, (_, name) => `/${params[name] ?? "1"}`);
     const body = method === "GET" ? undefined : method === "RPC" ? { topic: "orders" } : {};
-    assertNoSecret((await site.call(method === "RPC" ? "POST" : method, path, body)).text, route);
+    assertNoSecret(
+      (await fixture.call(method === "RPC" ? "POST" : method, path, body)).text,
+      route,
+    );
   }
 });
 
 Deno.test("masking: no route returns a masked value, except to an exempt role", async () => {
-  await using site = await start();
-  for (const [route, probe] of Object.entries(PROBES)) assertNoSecret(await probe(site), route);
+  await using fixture = await start();
+  for (const [route, probe] of Object.entries(PROBES)) assertNoSecret(await probe(fixture), route);
   // This proves that each probe reaches the records.
-  site.role = "admin";
-  for (const [route, probe] of Object.entries(PROBES)) assert(hasSecret(await probe(site)), route);
+  fixture.role = "admin";
+  for (const [route, probe] of Object.entries(PROBES)) {
+    assert(hasSecret(await probe(fixture)), route);
+  }
 });
 
 Deno.test("masking: filters do not find records by a masked value", async () => {
-  await using site = await start();
+  await using fixture = await start();
   const filters = [
     { text: SECRET },
     { text: SECRET.toUpperCase(), ignoreCase: true },
@@ -280,10 +287,10 @@ Deno.test("masking: filters do not find records by a masked value", async () => 
     { headers: [{ name: "__connect.errors.exception.message", value: `Invalid card ${SECRET}` }] },
   ];
   for (const role of ["write", "admin"] as const) {
-    site.role = role;
+    fixture.role = role;
     for (const filter of filters) {
-      const exported = await site.call("POST", `${TOPIC}/export`, filter);
-      const resent = await site.call("POST", `${TOPIC}/resend?dryRun=true`, {
+      const exported = await fixture.call("POST", `${TOPIC}/export`, filter);
+      const resent = await fixture.call("POST", `${TOPIC}/resend?dryRun=true`, {
         to: "orders",
         filter,
       });
@@ -298,52 +305,52 @@ Deno.test("masking: filters do not find records by a masked value", async () => 
 });
 
 Deno.test("masking: a dead letter keeps the masks of its origin, and can be replayed there", async () => {
-  await using site = await start();
-  await site.createTopics("dead", "orders-retry");
+  await using fixture = await start();
+  await fixture.createTopics("dead", "orders-retry");
   const headers = [[encode("kafka_dlt-original-topic"), encode("orders-retry")]] as const;
-  await site.produce("dead", { value: encode(`{"pan":"${SECRET}"}`), headers, timestamp: 1 });
+  await fixture.produce("dead", { value: encode(`{"pan":"${SECRET}"}`), headers, timestamp: 1 });
   const dead = "/api/v1/topics/dead";
-  assertMatch((await site.call("GET", `${dead}/records`)).text, /\*\*\*/);
-  assertEquals((await site.call("POST", `${dead}/export`, { text: SECRET })).text, "");
-  assertEquals((await site.consume({ topics: ["dead"] })).status, 403);
-  const copied = JSON.parse((await site.call("POST", `${dead}/resend`, { to: "scratch" })).text);
+  assertMatch((await fixture.call("GET", `${dead}/records`)).text, /\*\*\*/);
+  assertEquals((await fixture.call("POST", `${dead}/export`, { text: SECRET })).text, "");
+  assertEquals((await fixture.consume({ topics: ["dead"] })).status, 403);
+  const copied = JSON.parse((await fixture.call("POST", `${dead}/resend`, { to: "scratch" })).text);
   assertEquals([copied.topics, copied.refused], [[], 1]);
-  assertEquals((await site.call("POST", `${TOPIC}/resend`, { to: "scratch" })).status, 403);
-  const replayed = JSON.parse((await site.call("POST", `${dead}/resend`, {})).text);
+  assertEquals((await fixture.call("POST", `${TOPIC}/resend`, { to: "scratch" })).status, 403);
+  const replayed = JSON.parse((await fixture.call("POST", `${dead}/resend`, {})).text);
   assertEquals(replayed.topics, [{ topic: "orders-retry", records: 1 }]);
   // Topics without masks stay readable through the proxy.
-  await site.produce("scratch", { value: encode("100"), timestamp: 1 });
+  await fixture.produce("scratch", { value: encode("100"), timestamp: 1 });
   assertEquals(
-    JSON.parse((await site.consume({ topics: ["scratch"] }, "json")).text)[0].value,
+    JSON.parse((await fixture.consume({ topics: ["scratch"] }, "json")).text)[0].value,
     100,
   );
 });
 
 Deno.test("masking: a caller cannot rename a masked field by writing to _schemas", async () => {
-  await using site = await start();
-  const registered = await site.call("POST", "/registry/subjects/s/versions", {
+  await using fixture = await start();
+  const registered = await fixture.call("POST", "/registry/subjects/s/versions", {
     schema: '"string"',
   });
   assertEquals(registered.status, 200, registered.text);
   const records = [{ key: { data: "x" }, value: null }];
-  const denied = await site.call("POST", "/api/v1/topics/_schemas/records", { records });
+  const denied = await fixture.call("POST", "/api/v1/topics/_schemas/records", { records });
   assertEquals(denied.status, 403, denied.text);
   assertMatch(denied.text, /takhin\.mask\.fields/);
-  site.role = "admin";
+  fixture.role = "admin";
   assertEquals(
-    (await site.call("POST", "/api/v1/topics/_schemas/records", { records })).status,
+    (await fixture.call("POST", "/api/v1/topics/_schemas/records", { records })).status,
     201,
   );
 });
 
 Deno.test("masking: the rules cannot be changed at runtime", async () => {
-  await using site = await start();
-  site.role = "admin";
-  const { clusterId, nodeId } = site.node.broker.surface;
+  await using fixture = await start();
+  fixture.role = "admin";
+  const { clusterId, nodeId } = fixture.node.broker.surface;
   const cluster = `/proxy/v3/clusters/${clusterId}`;
   for (const [name, value] of [["takhin.mask.fields", "x"], ["takhin.mask.exempt.role", "read"]]) {
     for (const scope of ["broker-configs", `brokers/${nodeId}/configs`]) {
-      const { status, text } = await site.call("POST", `${cluster}/${scope}:alter`, {
+      const { status, text } = await fixture.call("POST", `${cluster}/${scope}:alter`, {
         data: [{ name, value }],
       });
       assert(status >= 400 && text.includes(name), `${scope} ${name}: ${status} ${text}`);
@@ -352,14 +359,14 @@ Deno.test("masking: the rules cannot be changed at runtime", async () => {
 });
 
 Deno.test("masking: a page of large records yields to the event loop between records", async () => {
-  await using site = await start();
+  await using fixture = await start();
   const RECORDS = 4;
   const value = encode(JSON.stringify(Array.from({ length: 50_000 }, (_, id) => ({ id }))));
-  for (let i = 0; i < RECORDS; i++) await site.produce("orders", { value, timestamp: 9 });
-  const { pacer } = site.node.broker.surface;
+  for (let i = 0; i < RECORDS; i++) await fixture.produce("orders", { value, timestamp: 9 });
+  const { pacer } = fixture.node.broker.surface;
   const rest = pacer.rest.bind(pacer);
   let yields = 0;
   pacer.rest = () => (yields++, rest());
-  assertEquals((await site.call("GET", `${TOPIC}/records`)).status, 200);
+  assertEquals((await fixture.call("GET", `${TOPIC}/records`)).status, 200);
   assert(yields >= RECORDS - 1, `${yields} yields`);
 });

@@ -102,52 +102,55 @@ const CASES: readonly Case[] = [
 ];
 
 /** Everything that the REST API shows of a topic, on the event loop and in the search worker. */
-async function shown(site: HttpNode, topic: string): Promise<string[]> {
+async function shown(fixture: HttpNode, topic: string): Promise<string[]> {
   const path = `/api/v1/topics/${topic}`;
   return [
-    (await site.call("GET", `${path}/records`)).text,
-    (await site.call("GET", `${path}/records?valueAs=hex`)).text,
-    (await site.call("POST", `${path}/export`, { valueAs: "base64" })).text,
+    (await fixture.call("GET", `${path}/records`)).text,
+    (await fixture.call("GET", `${path}/records?valueAs=hex`)).text,
+    (await fixture.call("POST", `${path}/export`, { valueAs: "base64" })).text,
   ];
 }
 
 async function written(
-  site: HttpNode,
+  fixture: HttpNode,
   subject: string,
   [, type, schema, data]: Case,
 ): Promise<Uint8Array> {
-  const serdes = registryOf(site.node.broker.surface);
+  const serdes = registryOf(fixture.node.broker.surface);
   const text = typeof schema === "string" ? schema : JSON.stringify(schema);
   return serdes.encode(await serdes.resolve({ subject, type, text }), JSON.stringify(data));
 }
 
 Deno.test("masking: rules match through unions, aliases, JSON names, oneofs and Any", async () => {
   const rules = CASES.map(([rule], i) => `t${i}:${rule}`).join(",");
-  await using site = await HttpNode.start({ "takhin.mask.fields": rules });
-  for (const [i, own] of CASES.entries()) {
+  await using fixture = await HttpNode.start({ "takhin.mask.fields": rules });
+  for (const [i, testCase] of CASES.entries()) {
     const topic = `t${i}`;
-    await site.createTopics(topic);
-    await site.produce(topic, { value: await written(site, `${topic}-value`, own), timestamp: 1 });
-    for (const text of await shown(site, topic)) {
-      assertNoSecret(text, `case ${i}, ${own[0]}`);
-      assertEquals(text.includes("visible"), true, `case ${i}, ${own[0]}: ${text}`);
+    await fixture.createTopics(topic);
+    await fixture.produce(topic, {
+      value: await written(fixture, `${topic}-value`, testCase),
+      timestamp: 1,
+    });
+    for (const text of await shown(fixture, topic)) {
+      assertNoSecret(text, `case ${i}, ${testCase[0]}`);
+      assertEquals(text.includes("visible"), true, `case ${i}, ${testCase[0]}: ${text}`);
     }
     const probe = { fields: ["$.*.*.*.* contains 4111"] };
-    assertEquals((await site.call("POST", `/api/v1/topics/${topic}/export`, probe)).text, "");
+    assertEquals((await fixture.call("POST", `/api/v1/topics/${topic}/export`, probe)).text, "");
   }
 });
 
 Deno.test("masking: bytes that the schema does not account for are never shown", async () => {
-  await using site = await HttpNode.start({ "takhin.mask.fields": "card_number" });
-  await site.createTopics("t");
-  const known = await written(site, "t-value", ["", "PROTOBUF", proto("string brand = 1;"), {
+  await using fixture = await HttpNode.start({ "takhin.mask.fields": "card_number" });
+  await fixture.createTopics("t");
+  const known = await written(fixture, "t-value", ["", "PROTOBUF", proto("string brand = 1;"), {
     brand: "visible",
   }]);
   const unknownField = concatenate([Uint8Array.of(0x12, SECRET.length), encode(SECRET)]);
   // This Protobuf message has only printable bytes, and its schema ID is in a header.
   const printable = encode(`\n ${SECRET.padEnd(32)}`);
   const unknownSchema = [[encode("__value_schema_id"), Uint8Array.of(0, 0, 0, 0, 99)]] as const;
-  await site.produce(
+  await fixture.produce(
     "t",
     { value: concatenate([known, unknownField]), timestamp: 1 },
     {
@@ -156,30 +159,30 @@ Deno.test("masking: bytes that the schema does not account for are never shown",
     },
     { value: printable, headers: unknownSchema, timestamp: 1 },
   );
-  for (const text of await shown(site, "t")) assertNoSecret(text, "an undecodable record");
-  assertEquals((await site.call("POST", "/api/v1/topics/t/export", { text: SECRET })).text, "");
+  for (const text of await shown(fixture, "t")) assertNoSecret(text, "an undecodable record");
+  assertEquals((await fixture.call("POST", "/api/v1/topics/t/export", { text: SECRET })).text, "");
 });
 
 Deno.test("masking: a schema with the same ID in another context cannot rename a masked field", async () => {
-  await using site = await HttpNode.start({ "takhin.mask.fields": "t:pan" });
-  await site.createTopics("t", "unmasked");
+  await using fixture = await HttpNode.start({ "takhin.mask.fields": "t:pan" });
+  await fixture.createTopics("t", "unmasked");
   const withField = (name: string) => ({
     type: "record",
     name: "Card",
     fields: [{ name, type: "string" }, { name: "brand", type: "string" }],
   });
   const data = { pan: SECRET, brand: "visible" };
-  const value = await written(site, "shop.Card", ["", "AVRO", withField("pan"), data]);
-  for (const topic of ["t", "unmasked"]) await site.produce(topic, { value, timestamp: 1 });
+  const value = await written(fixture, "shop.Card", ["", "AVRO", withField("pan"), data]);
+  for (const topic of ["t", "unmasked"]) await fixture.produce(topic, { value, timestamp: 1 });
   const register = async (subject: string, field: string) => {
     const body = { schema: JSON.stringify(withField(field)) };
-    const { text } = await site.call("POST", `/registry/subjects/${subject}/versions`, body);
+    const { text } = await fixture.call("POST", `/registry/subjects/${subject}/versions`, body);
     assertEquals(JSON.parse(text).id, 1);
   };
   await register(":.other:unmasked-value", "renamed");
-  assertMatch((await shown(site, "unmasked"))[0], /renamed/);
-  for (const text of await shown(site, "t")) assertMatch(text, /visible/);
+  assertMatch((await shown(fixture, "unmasked"))[0], /renamed/);
+  for (const text of await shown(fixture, "t")) assertMatch(text, /visible/);
   await register(":.other:t-value", "renamed");
-  for (const text of await shown(site, "t")) assertNoSecret(text, "a shadowed schema");
-  assertEquals((await site.call("POST", "/api/v1/topics/t/export", { text: SECRET })).text, "");
+  for (const text of await shown(fixture, "t")) assertNoSecret(text, "a shadowed schema");
+  assertEquals((await fixture.call("POST", "/api/v1/topics/t/export", { text: SECRET })).text, "");
 });

@@ -86,12 +86,12 @@ export class OutageCluster implements AsyncDisposable {
     for (const [name, leaders] of Object.entries(TOPICS)) {
       for (const index of leaders.keys()) await produce(client, name, index, RECORDS_PER_PARTITION);
     }
-    const readers = [["billing", 1, "orders"], ["stranded", 1, "lost"], [
+    const consumers = [["billing", 1, "orders"], ["stranded", 1, "lost"], [
       "remote",
       3,
       "healthy",
     ]] as const;
-    for (const [name, nodeId, topic] of readers) {
+    for (const [name, nodeId, topic] of consumers) {
       const groupId = this.groups[name] = await keyCoordinatedBy(client, name, 0, nodeId);
       const offsets = TOPICS[topic].map((_, partition) => ({
         topic,

@@ -27,7 +27,7 @@ function selected(actual: unknown, expected: unknown): unknown {
   );
 }
 
-async function checkSurfaces(cluster: OutageCluster, down: readonly number[]): Promise<void> {
+async function runProbes(cluster: OutageCluster, down: readonly number[]): Promise<void> {
   const mismatches: string[] = [];
   const check = async ([name, read, expected]: Surface) => {
     const result = await read().catch(String);
@@ -40,7 +40,7 @@ async function checkSurfaces(cluster: OutageCluster, down: readonly number[]): P
   };
   const overHttp = [...consoleSurfaces(cluster, down), ...proxyAndMetricSurfaces(cluster)]
     .map(check);
-  for (const surface of commandSurfaces(cluster, down)) await check(surface);
+  for (const probe of commandSurfaces(cluster, down)) await check(probe);
   await Promise.all(overHttp);
   assertEquals(mismatches, []);
   using client = cluster.nodes.get(1)!.client();
@@ -60,7 +60,7 @@ async function nextWith(tail: LiveClient, unavailable: readonly number[]): Promi
   );
 }
 
-Deno.test("outage: no surface reports an unavailable partition or coordinator as empty", async (t) => {
+Deno.test("outage: no API or command reports an unavailable partition or coordinator as empty", async (t) => {
   await using directory = await TemporaryFolder.make();
   await using cluster = await OutageCluster.start(directory.path);
   const api = `${cluster.url}/api/v1`;
@@ -73,7 +73,7 @@ Deno.test("outage: no surface reports an unavailable partition or coordinator as
 
   Deno.kill(third.pid, "SIGSTOP");
   const firstPages = Promise.all(["from=newest", "from=oldest", "offset=0", "time=0"].map(pageOf));
-  await t.step("a leader hangs", () => checkSurfaces(cluster, [3]));
+  await t.step("a leader hangs", () => runProbes(cluster, [3]));
   await nextWith(tail, [2]);
   const cursors = (await firstPages).map(({ next }) => next);
   Deno.kill(third.pid, "SIGCONT");
@@ -97,12 +97,12 @@ Deno.test("outage: no surface reports an unavailable partition or coordinator as
   await until(async () => (await request(`${api}/availability`)).hasController);
   await third.stop();
   await until(async () => (await request(`${api}/topics/lost`)).withoutLeader === 1);
-  await t.step("a broker is fenced", () => checkSurfaces(cluster, [3]));
+  await t.step("a broker is fenced", () => runProbes(cluster, [3]));
 
   await cluster.nodes.get(2)!.kill();
   await until(async () => !(await request(`${api}/availability`)).hasController);
   await t.step(
     "a second broker is killed, and the quorum is lost",
-    () => checkSurfaces(cluster, [2, 3]),
+    () => runProbes(cluster, [2, 3]),
   );
 });

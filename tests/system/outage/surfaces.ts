@@ -1,4 +1,7 @@
-/** Every surface that derives something from offsets, sizes or records, and what it reports during an outage. */
+/**
+ * Every API and command that depends on offsets, sizes or records, and what it reports during an
+ * outage.
+ */
 import { Scraped } from "../../support/scraped_metrics.ts";
 import { run } from "../../../cli/testing/run.ts";
 import { LiveClient } from "../../../services/console/live/testing/live_client.ts";
@@ -27,7 +30,10 @@ const NO_LEADER = failure("LEADER_NOT_AVAILABLE");
 const NO_COORDINATOR = failure("COORDINATOR_NOT_AVAILABLE");
 const PROXY_RETRIABLE = { status: 500, error_code: 50003 };
 
-/** What is known while the brokers `down` are unavailable. Broker N leads partition N - 1 of `orders`. */
+/**
+ * The values that are still known while the brokers `down` are unavailable. Broker N leads
+ * partition N - 1 of `orders`.
+ */
 function knownWithout(down: readonly number[]) {
   const available = 3 - down.length;
   const unavailablePartitions = down.map((id) => id - 1);
@@ -39,9 +45,8 @@ function knownWithout(down: readonly number[]) {
   };
 }
 
-export function consoleSurfaces(cluster: OutageCluster, down: readonly number[]): Surface[] {
-  const { url, groups: { billing, stranded, remote }, transactionalId } = cluster;
-  const { unavailablePartitions, records, lag, ofGroup } = knownWithout(down);
+/** Builders for the probes of the console's REST, gRPC and WebSocket APIs. */
+function probeBuilders(url: string) {
   const api = (method: string, path: string, expected: unknown, body?: unknown): Surface => [
     `${method} ${path} ${JSON.stringify(body) ?? ""}`,
     () => request(`${url}/api/v1${path}`, method, body),
@@ -67,6 +72,13 @@ export function consoleSurfaces(cluster: OutageCluster, down: readonly number[])
     },
     expected,
   ];
+  return { api, missesThird, grpc, live };
+}
+
+function topicProbes(cluster: OutageCluster, down: readonly number[]): Surface[] {
+  const { api, grpc, live } = probeBuilders(cluster.url);
+  const { billing } = cluster.groups;
+  const { unavailablePartitions, records, lag } = knownWithout(down);
   const orders = {
     name: "orders",
     records,
@@ -82,21 +94,8 @@ export function consoleSurfaces(cluster: OutageCluster, down: readonly number[])
     groups: null,
     unavailableCoordinators: down,
   };
-  const billingRow = { groupId: billing, lag, trend: null, unavailablePartitions: ofGroup };
-  const strandedRow = { groupId: stranded, lag: null, lagSeconds: null };
-  const groups = { items: [billingRow, strandedRow], unavailableCoordinators: down };
   const page = { isAtEnd: false, unavailablePartitions };
-  const targets = [{ to: "earliest" }, { to: "latest" }, { to: "time", timestamp: 0 }, {
-    to: "shift",
-    by: "1",
-  }, { to: "offset", offset: "1" }];
   return [
-    api("GET", "/availability", {
-      unavailableBrokers: down,
-      unavailablePartitionCount: 1 + 3 * down.length,
-    }),
-    api("GET", "/cluster", { groups: 2, unavailableCoordinators: down, missingNodes: down }),
-    ...["/history", "/clients"].map(missesThird),
     api("GET", "/topics", { items: [healthy, lost, orders] }),
     api("GET", "/topics?sort=records&order=asc", { items: [healthy, orders, lost] }),
     api("GET", "/topics/orders", { ...orders, slowestGroup: { groupId: billing, lag } }),
@@ -117,6 +116,28 @@ export function consoleSurfaces(cluster: OutageCluster, down: readonly number[])
       usedBy: { groupCount: null, unavailableCoordinators: down },
     }),
     api("DELETE", "/topics/orders/records", NO_LEADER),
+    grpc("TopicService/GetTopic", { topic: "lost" }, {
+      records: undefined,
+      unavailablePartitions: [0],
+    }),
+    grpc("RecordService/ListRecords", { topic: "orders" }, { unavailablePartitions }),
+    live("topic:lost", "changes", { changes: lost }),
+    live("records:lost", "error", { error: NO_LEADER.error }),
+  ];
+}
+
+function coordinatorProbes(cluster: OutageCluster, down: readonly number[]): Surface[] {
+  const { api, grpc, live } = probeBuilders(cluster.url);
+  const { groups: { billing, stranded, remote }, transactionalId } = cluster;
+  const { lag, ofGroup } = knownWithout(down);
+  const billingRow = { groupId: billing, lag, trend: null, unavailablePartitions: ofGroup };
+  const strandedRow = { groupId: stranded, lag: null, lagSeconds: null };
+  const groups = { items: [billingRow, strandedRow], unavailableCoordinators: down };
+  const targets = [{ to: "earliest" }, { to: "latest" }, { to: "time", timestamp: 0 }, {
+    to: "shift",
+    by: "1",
+  }, { to: "offset", offset: "1" }];
+  return [
     api("GET", "/groups?sort=lag&order=asc", groups),
     api("GET", "/topics/healthy/groups", { items: [], unavailableCoordinators: down }),
     api("GET", `/groups/${billing}`, billingRow),
@@ -129,19 +150,26 @@ export function consoleSurfaces(cluster: OutageCluster, down: readonly number[])
     ),
     api("GET", "/transactions", { items: [], unavailableCoordinators: down }),
     api("DELETE", `/transactions/${transactionalId}`, NO_COORDINATOR),
-    grpc("TopicService/GetTopic", { topic: "lost" }, {
-      records: undefined,
-      unavailablePartitions: [0],
-    }),
-    grpc("RecordService/ListRecords", { topic: "orders" }, { unavailablePartitions }),
     grpc("GroupService/ListGroups", {}, {
       items: [{ lag: String(lag), unavailablePartitions: ofGroup }, { lag: undefined }],
       unavailableCoordinators: down,
     }),
-    live("topic:lost", "changes", { changes: lost }),
     live("groups", "list", groups),
     live(`group:${remote}`, "unavailable", { error: NO_COORDINATOR.error }),
-    live("records:lost", "error", { error: NO_LEADER.error }),
+  ];
+}
+
+export function consoleSurfaces(cluster: OutageCluster, down: readonly number[]): Surface[] {
+  const { api, missesThird } = probeBuilders(cluster.url);
+  return [
+    api("GET", "/availability", {
+      unavailableBrokers: down,
+      unavailablePartitionCount: 1 + 3 * down.length,
+    }),
+    api("GET", "/cluster", { groups: 2, unavailableCoordinators: down, missingNodes: down }),
+    ...["/history", "/clients"].map(missesThird),
+    ...topicProbes(cluster, down),
+    ...coordinatorProbes(cluster, down),
   ];
 }
 

@@ -1,4 +1,4 @@
-/** The commands that work on a running cluster or its files, each a process of its own. */
+/** Runs the CLI commands as processes against a running node or its files. */
 import {
   assert,
   assertEquals,
@@ -9,17 +9,16 @@ import { NodeProcess } from "../../support/node_process.ts";
 import { type ProgramResult, runProgram } from "../../support/program.ts";
 import { TemporaryFolder } from "../../support/temporary_directory.ts";
 
-/** A node, and commands that are run against it. */
+/** Runs commands against a node. */
 class Shell {
   constructor(private readonly node: NodeProcess) {}
 
-  /** Runs a command against the node. */
   run(command: string, input?: string): Promise<ProgramResult> {
     const args = [...command.split(" "), "--bootstrap-server", this.node.address];
     return runProgram(args, { input });
   }
 
-  /** Runs a command that must succeed. Returns the lines it writes. */
+  /** Runs a command that must succeed, and returns its output lines. */
   async lines(command: string, input?: string): Promise<string[]> {
     const { code, stdout, stderr } = await this.run(command, input);
     assertEquals(code, 0, stderr);
@@ -28,18 +27,18 @@ class Shell {
 }
 
 async function withShell(
-  run: (shell: Shell, dataFolder: string, node: NodeProcess) => Promise<void>,
+  run: (shell: Shell, dataDirectory: string, node: NodeProcess) => Promise<void>,
 ): Promise<void> {
-  await using folder = await TemporaryFolder.make();
-  await using node = await NodeProcess.start({ dataFolder: folder.path });
-  await run(new Shell(node), folder.path, node);
+  await using directory = await TemporaryFolder.make();
+  await using node = await NodeProcess.start({ dataFolder: directory.path });
+  await run(new Shell(node), directory.path, node);
 }
 
-Deno.test("topic creates, lists, describes, alters and deletes", () =>
+Deno.test("cli: topic creates, lists, describes, alters and deletes topics", () =>
   withShell(async (shell) => {
     assertEquals(
       await shell.lines("topic create orders --partitions 2 --config retention.ms=1000"),
-      ["Topic orders is created, with 2 partitions."],
+      ["Created topic orders with 2 partitions."],
     );
     await shell.lines("topic create audit --partitions 1");
     assertEquals(await shell.lines("topic list"), ["audit", "orders"]);
@@ -56,14 +55,14 @@ Deno.test("topic creates, lists, describes, alters and deletes", () =>
     assertEquals([name, configs], ["orders", { "cleanup.policy": "compact" }]);
     assertEquals(partitions.map(({ leader }: { leader: number }) => leader), [1, 1, 1]);
 
-    assertEquals(await shell.lines("topic delete orders"), ["Topic orders is deleted."]);
+    assertEquals(await shell.lines("topic delete orders"), ["Deleted topic orders."]);
     assertEquals(await shell.lines("topic list"), ["audit"]);
     const missing = await shell.run("topic describe orders");
     assertEquals(missing.code, 1);
     assertStringIncludes(missing.stderr, "UNKNOWN_TOPIC_OR_PARTITION");
   }));
 
-Deno.test("what produce writes consume reads: lines, keys, headers, JSON", () =>
+Deno.test("cli: lines, keys, headers and JSON round-trip through produce and consume", () =>
   withShell(async (shell) => {
     await shell.lines("topic create lines --partitions 1");
     await shell.lines("produce lines", "one\nzwei größe\n\nfour");
@@ -84,7 +83,7 @@ Deno.test("what produce writes consume reads: lines, keys, headers, JSON", () =>
       headers: [{ name: "trace", value: "7" }],
     });
 
-    // What one topic gives as JSON another takes, byte for byte.
+    // The JSON output of one topic can be produced to another without changing a byte.
     const json = (await shell.run("consume lines --json")).stdout;
     await shell.lines("topic create copy --partitions 1");
     await shell.lines("produce copy --json", json);
@@ -96,7 +95,7 @@ Deno.test("what produce writes consume reads: lines, keys, headers, JSON", () =>
     assertStringIncludes(missing.stderr, "UNKNOWN_TOPIC_OR_PARTITION");
   }));
 
-Deno.test("consume --follow goes on with what comes in, until it has enough", () =>
+Deno.test("cli: consume --follow waits for new records until it reaches --max", () =>
   withShell(async (shell) => {
     await shell.lines("topic create live --partitions 1");
     await shell.lines("produce live", "before\n");
@@ -105,7 +104,7 @@ Deno.test("consume --follow goes on with what comes in, until it has enough", ()
     assertEquals(await following, ["before", "one", "two"]);
   }));
 
-Deno.test("group shows lag, moves offsets only when it is told to, and deletes", () =>
+Deno.test("cli: group shows lag, resets offsets only with --execute, and deletes groups", () =>
   withShell(async (shell) => {
     await shell.lines("topic create orders --partitions 2");
     await shell.lines("produce orders --partition 0", "a\nb\nc\n");
@@ -121,7 +120,7 @@ Deno.test("group shows lag, moves offsets only when it is told to, and deletes",
       ["orders", "0", "-", "3"],
       ["orders", "1", "-", "0"],
     ]);
-    assertEquals(await shell.lines("group list --json"), [], "nothing was executed");
+    assertEquals(await shell.lines("group list --json"), [], "a dry run commits nothing");
     await shell.lines(`${reset} --to-latest --execute`);
     await shell.lines(`${reset}:0 --shift -2 --execute`);
 
@@ -131,18 +130,18 @@ Deno.test("group shows lag, moves offsets only when it is told to, and deletes",
       (row: Record<string, number>) => [row.partition, row.committedOffset, row.lag],
     );
     assertEquals([state, lags], ["Empty", [[0, 1, 2], [1, 0, 0]]]);
-    assertEquals(await shell.lines("group delete readers"), ["Group readers is deleted."]);
+    assertEquals(await shell.lines("group delete readers"), ["Deleted group readers."]);
     assertEquals(await shell.lines("group list --json"), []);
   }));
 
-Deno.test("dump-log shows and checks the files of a stopped node", () =>
-  withShell(async (shell, dataFolder, node) => {
+Deno.test("cli: dump-log prints and checks the files of a stopped node", () =>
+  withShell(async (shell, dataDirectory, node) => {
     await shell.lines("topic create dumped --partitions 1");
     await shell.lines("produce dumped --compression gzip", "one\ntwo\n");
     assertEquals(await node.stop(), 0);
-    const log = `${dataFolder}/dumped-0/00000000000000000000.log`;
+    const log = `${dataDirectory}/dumped-0/00000000000000000000.log`;
     const index = log.replace(".log", ".index");
-    const metadata = `${dataFolder}/__cluster_metadata-0/00000000000000000000.log`;
+    const metadata = `${dataDirectory}/__cluster_metadata-0/00000000000000000000.log`;
 
     const shown = await runProgram(["dump-log", "--records", log]);
     assertEquals([shown.code, shown.stderr], [0, ""]);
@@ -155,20 +154,20 @@ Deno.test("dump-log shows and checks the files of a stopped node", () =>
     const bytes = await Deno.readFile(log);
     bytes[bytes.length - 1] ^= 1;
     await Deno.writeFile(log, bytes);
-    const damaged = await runProgram(["dump-log", "--check", log]);
-    assertEquals([damaged.code, damaged.stdout], [1, ""]);
-    assertStringIncludes(damaged.stderr, "wrong checksum");
+    const corrupt = await runProgram(["dump-log", "--check", log]);
+    assertEquals([corrupt.code, corrupt.stdout], [1, ""]);
+    assertStringIncludes(corrupt.stderr, "has an invalid checksum");
   }));
 
-Deno.test("config explains keys and checks a configuration", async () => {
-  await using folder = await TemporaryFolder.make();
+Deno.test("cli: config lists keys and validates a configuration", async () => {
+  await using directory = await TemporaryFolder.make();
   const list = await runProgram(["config", "list", "--json"]);
   assertEquals(list.code, 0);
   const keys = list.stdout.trim().split("\n").map((line) => JSON.parse(line));
   const partitions = keys.find(({ name }) => name === "num.partitions");
   assertEquals([partitions.default, partitions.environment], ["1", "TAKHIN_NUM_PARTITIONS"]);
 
-  const file = folder.join("takhin.yaml");
+  const file = directory.join("takhin.yaml");
   await Deno.writeTextFile(file, "num:\n  partitions: 6\nlog.dirs: [a, b]\n");
   const good = await runProgram(["config", "check", "--config", file]);
   assertEquals([good.code, good.stderr], [0, ""]);
@@ -185,7 +184,7 @@ Deno.test("config explains keys and checks a configuration", async () => {
   assertMatch(bad.stderr, /^takhin: .*log\.retention\.ms.*\n$/);
 });
 
-Deno.test("version is one line, and a broker that is not there is one line as well", async () => {
+Deno.test("cli: the version and a connection error are each one line", async () => {
   const version = await runProgram(["version"]);
   assertEquals(version.code, 0);
   assertMatch(version.stdout, /^takhin \d+\.\d+\.\d+ \(deno \d+\.\d+\.\d+, [\w-]+\)\n$/);

@@ -3,32 +3,32 @@ import { NodeProcess } from "../../support/node_process.ts";
 import { startProgram } from "../../support/program.ts";
 import { TemporaryFolder } from "../../support/temporary_directory.ts";
 
-Deno.test("logs: a file has the same lines as standard output", async () => {
-  await using folder = await TemporaryFolder.make();
-  const settings = { "takhin.log.file": folder.join("logs/takhin.log") };
-  const node = await NodeProcess.start({ dataFolder: folder.join("data"), settings });
+Deno.test("logs: the log file has the same lines as standard output", async () => {
+  await using directory = await TemporaryFolder.make();
+  const settings = { "takhin.log.file": directory.join("logs/takhin.log") };
+  const node = await NodeProcess.start({ dataFolder: directory.join("data"), settings });
   assertEquals(await node.stop(), 0);
   const lines = (await Deno.readTextFile(settings["takhin.log.file"])).trimEnd().split("\n");
   assertEquals(lines.map((line) => JSON.parse(line)), node.log);
   assertEquals(node.log.at(-1)!.message, "stopped");
 });
 
-/** Tells the program that its standard output belongs to systemd's journal. */
-const THROUGH_JOURNAL = [
+/** Makes standard output look like systemd's journal. */
+const JOURNAL_WRAPPER = [
   ...["sh", "-c"],
   'exec 3>&1; export JOURNAL_STREAM=$(stat -L -c %d:%i /proc/self/fd/3); exec 3>&-; exec "$@"',
   "sh",
 ];
 
 Deno.test({
-  name: "logs: for the journal, each line begins with its priority",
+  name: "logs: each line starts with its priority if the output is the journal",
   ignore: Deno.build.os !== "linux",
   async fn() {
-    await using folder = await TemporaryFolder.make();
-    const configs = ["listeners=PLAINTEXT://127.0.0.1:0", `log.dirs=${folder.path}`];
+    await using directory = await TemporaryFolder.make();
+    const configs = ["listeners=PLAINTEXT://127.0.0.1:0", `log.dirs=${directory.path}`];
     const closed = ["http", "registry", "proxy"].map((name) => `takhin.${name}.address=`);
     const args = [...configs, ...closed].flatMap((each) => ["--set", each]);
-    const through = THROUGH_JOURNAL;
+    const through = JOURNAL_WRAPPER;
     const process = await startProgram(["start", ...args], { through }, "null");
     let text = "";
     for await (const part of process.stdout.pipeThrough(new TextDecoderStream())) {

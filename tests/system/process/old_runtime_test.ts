@@ -1,7 +1,7 @@
-/** What users of a runtime that is too old are told, before anything that it cannot load. */
+/** A runtime that is too old is reported before any module fails to load on it. */
 import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 
-/** Says that the runtime is an old one, then imports a module, then runs something. */
+/** Fakes an old Deno version, imports the module, and then runs `then`. */
 async function runOnOldRuntime(module: "main.ts" | "mod.ts", then = "") {
   const program = `
     const version = { ...Deno.version, deno: "2.7.11" };
@@ -17,17 +17,17 @@ async function runOnOldRuntime(module: "main.ts" | "mod.ts", then = "") {
   return { code, stdout: decoder.decode(stdout), stderr: decoder.decode(stderr) };
 }
 
-const REFUSAL = /Deno 2\.7\.11 is too old: .* use `npx -y deno@[\d.]+` instead of `deno`/;
+const TOO_OLD_ERROR = /Deno 2\.7\.11 is too old: .* use `npx -y deno@[\d.]+` instead of `deno`/;
 
-Deno.test("on a runtime that is too old the program ends with one line that names the right one", async () => {
+Deno.test("old runtime: the program exits with one line that names the required version", async () => {
   const { code, stdout, stderr } = await runOnOldRuntime("main.ts");
   assertEquals([code, stdout], [2, ""]);
   assertMatch(stderr, /^takhin: [^\n]+\n$/);
-  assertMatch(stderr, REFUSAL);
+  assertMatch(stderr, TOO_OLD_ERROR);
 });
 
-Deno.test("on a runtime that is too old no broker can be embedded", async () => {
+Deno.test("old runtime: importing mod.ts fails", async () => {
   const { code, stdout, stderr } = await runOnOldRuntime("mod.ts", "console.log(module)");
   assertEquals([code, stdout], [1, ""]);
-  assertMatch(stderr, REFUSAL);
+  assertMatch(stderr, TOO_OLD_ERROR);
 });

@@ -1,6 +1,6 @@
 /**
- * Stopping in order: whoever waits is answered, what was acknowledged is kept, the exit code is 0,
- * and the next start finds everything closed.
+ * Graceful shutdown: pending requests get a response, acknowledged records are stored, the exit
+ * code is 0, and the next start needs no recovery.
  */
 import { WireClient } from "../../support/wire_client.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
@@ -19,7 +19,7 @@ const TOPIC = "kept";
 const PRODUCE_VERSION = 12;
 const FETCH_VERSION = 12;
 
-/** Longer than any test may take, in milliseconds: nobody waits to the end of it. */
+/** Longer than any test may run, in milliseconds, so that the fetch never times out. */
 const LONG_MS = 600_000;
 
 const encoder = new TextEncoder();
@@ -45,7 +45,7 @@ function produceRequest(value: string) {
   };
 }
 
-/** The requests as they follow each other on the wire. */
+/** Concatenates the requests with their length prefixes. */
 function frames(requests: readonly Uint8Array[]): Uint8Array {
   const bytes = new Uint8Array(requests.reduce((sum, { length }) => sum + 4 + length, 0));
   let at = 0;
@@ -58,9 +58,9 @@ function frames(requests: readonly Uint8Array[]): Uint8Array {
 }
 
 for (const signal of ["SIGTERM", "SIGINT"] as const) {
-  Deno.test(`${signal} has a fetch that waits answered, and the exit code is 0`, async () => {
-    await using folder = await TemporaryFolder.make();
-    await using node = await NodeProcess.start({ dataFolder: folder.path });
+  Deno.test(`${signal} completes a pending fetch, and the exit code is 0`, async () => {
+    await using root = await TemporaryFolder.make();
+    await using node = await NodeProcess.start({ dataFolder: root.path });
     await node.withClient(createTopic);
     using client = await WireClient.connect(node.port);
     const fetch = client.encode(Fetch, FETCH_VERSION, {
@@ -73,7 +73,7 @@ for (const signal of ["SIGTERM", "SIGINT"] as const) {
       }],
     });
     await client.sendBytes(frames([client.encode(ApiVersions, 0, {}), fetch]));
-    await client.receive(ApiVersions, 0); // So the fetch that came with it is there as well.
+    await client.receive(ApiVersions, 0); // The fetch was in the same write, so it has arrived too.
 
     const stopped = node.stop(signal);
     const { body } = await client.receive(Fetch, FETCH_VERSION);
@@ -87,69 +87,74 @@ for (const signal of ["SIGTERM", "SIGINT"] as const) {
   });
 }
 
-Deno.test("what is acknowledged while the node stops is there after the next start", async () => {
-  await using folder = await TemporaryFolder.make();
-  const answered: number[] = [];
+Deno.test("records that are acknowledged during shutdown survive the restart", async () => {
+  await using root = await TemporaryFolder.make();
+  const correlationIds: number[] = [];
   {
-    await using node = await NodeProcess.start({ dataFolder: folder.path });
+    await using node = await NodeProcess.start({ dataFolder: root.path });
     await node.withClient(createTopic);
     using client = await WireClient.connect(node.port);
     const requests = Array.from(
       { length: 2000 },
       (_, i) => client.encode(Produce, PRODUCE_VERSION, produceRequest(`record ${i}`)),
     );
-    const sent = client.sendBytes(frames(requests)).catch(() => {}); // The node stops meanwhile.
+    // The shutdown may interrupt the write.
+    const sent = client.sendBytes(frames(requests)).catch(() => {});
     let stopped: Promise<number> | undefined;
     for (let frame = await client.receiveFrame(); frame; frame = await client.receiveFrame()) {
-      answered.push(new DataView(frame.buffer).getInt32(0));
+      correlationIds.push(new DataView(frame.buffer).getInt32(0));
       stopped ??= node.stop();
     }
     await sent;
     assertEquals(await stopped, 0);
   }
-  assertEquals(answered, answered.map((_, i) => i + 1), "in order, none passed over");
-  await using node = await NodeProcess.start({ dataFolder: folder.path });
+  assertEquals(
+    correlationIds,
+    correlationIds.map((_, i) => i + 1),
+    "responses are in order, without gaps",
+  );
+  await using node = await NodeProcess.start({ dataFolder: root.path });
   await node.withClient(async (client) => {
     const values = (await readPartition(client, TOPIC, 0, 0)).map(({ value }) => value);
-    assertGreater(values.length, answered.length - 1);
+    assertGreater(values.length, correlationIds.length - 1);
     assertEquals(values, values.map((_, i) => encoder.encode(`record ${i}`).toBase64()));
   });
 });
 
-/** When each file of a partition's log and indexes was written. */
-async function writtenTimes(folder: string): Promise<Record<string, number>> {
+/** Returns the modification times of a partition's segment and index files. */
+async function modificationTimes(root: string): Promise<Record<string, number>> {
   const times: Record<string, number> = {};
-  for await (const { name } of Deno.readDir(folder)) {
+  for await (const { name } of Deno.readDir(root)) {
     if (!/\.(log|index|timeindex)$/.test(name)) continue;
-    times[name] = (await Deno.stat(`${folder}/${name}`)).mtime!.getTime();
+    times[name] = (await Deno.stat(`${root}/${name}`)).mtime!.getTime();
   }
   return times;
 }
 
-Deno.test("after a clean stop nothing is recovered, after a crash the logs are", async () => {
-  await using folder = await TemporaryFolder.make();
-  const logFolder = folder.join(`${TOPIC}-0`);
-  const recovering = "recovering logs after an unclean stop";
+Deno.test("logs are recovered after a crash, but not after a clean shutdown", async () => {
+  await using root = await TemporaryFolder.make();
+  const logDirectory = root.join(`${TOPIC}-0`);
+  const recovering = "recovering logs after an unclean shutdown";
   const isRecovering = (node: NodeProcess) =>
-    node.log.some(({ message, directory }) => message === recovering && directory === folder.path);
+    node.log.some(({ message, directory }) => message === recovering && directory === root.path);
   const countRecords = (node: NodeProcess) =>
     node.withClient((client) => listOffset(client, TOPIC, 0, -1));
 
-  await using first = await NodeProcess.start({ dataFolder: folder.path });
+  await using first = await NodeProcess.start({ dataFolder: root.path });
   await first.withClient(createTopic);
   using client = await WireClient.connect(first.port);
   await client.request(Produce, PRODUCE_VERSION, produceRequest("one"));
   assertEquals(await first.stop(), 0);
-  assertEquals(isRecovering(first), false, "the folder is new");
-  const times = await writtenTimes(logFolder);
+  assertEquals(isRecovering(first), false, "a new directory needs no recovery");
+  const times = await modificationTimes(logDirectory);
 
-  await using second = await NodeProcess.start({ dataFolder: folder.path });
+  await using second = await NodeProcess.start({ dataFolder: root.path });
   assertEquals(await countRecords(second), 1);
   assertEquals(isRecovering(second), false);
-  assertEquals(await writtenTimes(logFolder), times, "no file is written anew");
+  assertEquals(await modificationTimes(logDirectory), times, "no file is rewritten");
   await second.kill();
 
-  await using third = await NodeProcess.start({ dataFolder: folder.path });
+  await using third = await NodeProcess.start({ dataFolder: root.path });
   assertEquals(await countRecords(third), 1);
   assertEquals(isRecovering(third), true);
   assertEquals(await third.stop(), 0);

@@ -1,42 +1,48 @@
-/** The options of `start` that stand for keys, and those that say how long it runs. */
+/** The options of `start` that set config keys or control the node's lifetime. */
 import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { runProgram, startProgram } from "../../support/program.ts";
 import { TemporaryFolder } from "../../support/temporary_directory.ts";
 
-Deno.test("a node ends in order when whoever started it is gone, and its input with them", async () => {
-  await using folder = await TemporaryFolder.make();
-  const args = ["start", "--port", "0", "--data", folder.join("its data"), "--until-input-ends"];
+Deno.test("start: --until-input-ends shuts down gracefully when standard input is closed", async () => {
+  await using directory = await TemporaryFolder.make();
+  const args = ["start", "--port", "0", "--data", directory.join("its data"), "--until-input-ends"];
   const node = await startProgram(args, {}, "piped");
   let text = "";
-  let isAsked = false;
-  for await (const piece of node.stdout.pipeThrough(new TextDecoderStream())) {
-    text += piece;
-    if (isAsked || !text.includes("takhin is ready")) continue;
-    isAsked = true;
+  let isInputClosed = false;
+  for await (const chunk of node.stdout.pipeThrough(new TextDecoderStream())) {
+    text += chunk;
+    if (isInputClosed || !text.includes("takhin is ready")) continue;
+    isInputClosed = true;
     await node.stdin.close();
   }
   assertEquals([(await node.status).code, await new Response(node.stderr).text()], [0, ""]);
-  assertStringIncludes(text, '"signal":"standard input has ended"');
-  assertStringIncludes(text, `"data":["${folder.join("its data")}"]`);
-  assertEquals((await Deno.stat(folder.join("its data", "meta.properties"))).isFile, true);
+  assertStringIncludes(text, '"signal":"standard input closed"');
+  assertStringIncludes(text, `"data":["${directory.join("its data")}"]`);
+  assertEquals((await Deno.stat(directory.join("its data", "meta.properties"))).isFile, true);
 });
 
-Deno.test("options of start win over --set, and say what is wrong with them", async () => {
-  const refused = async (...args: string[]) => {
+Deno.test("start: invalid --port and --nodes options are rejected with the reason", async () => {
+  const startError = async (...args: string[]) => {
     const { code, stderr } = await runProgram(["start", ...args]);
     assertEquals(code, 2, stderr);
     return stderr;
   };
-  assertStringIncludes(await refused("--port", "65536"), "--port: 65536 is more than 65535");
   assertStringIncludes(
-    await refused("--nodes", "0"),
+    await startError("--port", "65536"),
+    "--port: 65536 is greater than the maximum of 65535",
+  );
+  assertStringIncludes(
+    await startError("--nodes", "0"),
     '--nodes: "0" must be an integer of at least 1',
   );
-  assertStringIncludes(await refused("--nodes", "101"), "--nodes: one machine runs at most 100");
-  // Not the folder of whoever has started a node here.
-  await using folder = await TemporaryFolder.make();
   assertStringIncludes(
-    await refused("--nodes", "3", "--set", "node.id=4", "--data", folder.path),
-    "each of several nodes gets its own node.id",
+    await startError("--nodes", "101"),
+    "--nodes: a local cluster can have at most 100 nodes",
+  );
+  // Avoids the default data directory, which a developer may be using.
+  await using directory = await TemporaryFolder.make();
+  assertStringIncludes(
+    await startError("--nodes", "3", "--set", "node.id=4", "--data", directory.path),
+    "node.id cannot be shared by several nodes",
   );
 });

@@ -18,37 +18,40 @@ const states = (text: string) =>
   parsed(text).map((each) => `${each.value?.data} ${each.transaction}`);
 
 Deno.test("exports and consume read committed records by default, and report an open transaction", async () => {
-  await using site = await Site.start();
-  await site.createTopic("t");
-  await site.transact("t", values("a"), "commit");
-  await site.transact("t", values("b"), "abort");
-  await site.produce("t", values("c"));
-  await site.transact("t", values("d"), "open");
-  await site.produce("t", values("e"));
+  await using fixture = await Site.start();
+  await fixture.createTopic("t");
+  await fixture.transact("t", values("a"), "commit");
+  await fixture.transact("t", values("b"), "abort");
+  await fixture.produce("t", values("c"));
+  await fixture.transact("t", values("d"), "open");
+  await fixture.produce("t", values("e"));
 
-  const committed = await site.api.ask("POST", "/topics/t/export", {});
+  const committed = await fixture.api.ask("POST", "/topics/t/export", {});
   assertEquals(states(committed.body), ["a committed", "c null"]);
   assertEquals(committed.headers.get("takhin-blocked-partitions"), "1");
-  const all = await site.api.ask("POST", "/topics/t/export", { isolation: "uncommitted" });
+  const all = await fixture.api.ask("POST", "/topics/t/export", { isolation: "uncommitted" });
   assertEquals(states(all.body), ["a committed", "b aborted", "c null", "d pending", "e null"]);
   assertEquals(all.headers.get("takhin-blocked-partitions"), null);
 
-  const { id } = (await site.api.ask("POST", "/topics/t/searches", { order: "newest" })).body;
+  const { id } = (await fixture.api.ask("POST", "/topics/t/searches", { order: "newest" })).body;
   const found = async (query: string) =>
-    (await site.api.ask("GET", `/searches/${id}/export?${query}`)).body;
+    (await fixture.api.ask("GET", `/searches/${id}/export?${query}`)).body;
   assertEquals(await found("order=oldest"), committed.body);
   assertEquals(await found("order=oldest&isolation=uncommitted"), all.body);
 
-  const [exported, consumed] = [await site.cli("export", "t"), await site.cli("consume", "t")];
+  const [exported, consumed] = [
+    await fixture.cli("export", "t"),
+    await fixture.cli("consume", "t"),
+  ];
   assertEquals([exported.out, consumed.out], [committed.body, "a\nc\n"]);
   for (const { err } of [exported, consumed]) assertMatch(err, /open transaction in partition 0/);
-  assertEquals((await site.cli("consume", "t", "--follow", "-n", "2")).out, "a\nc\n");
-  assertEquals(await site.cli("export", "t", "--isolation", "uncommitted"), {
+  assertEquals((await fixture.cli("consume", "t", "--follow", "-n", "2")).out, "a\nc\n");
+  assertEquals(await fixture.cli("export", "t", "--isolation", "uncommitted"), {
     code: 0,
     out: all.body,
     err: "",
   });
-  const marked = await site.cli("consume", "t", "--json", "--isolation", "uncommitted");
+  const marked = await fixture.cli("consume", "t", "--json", "--isolation", "uncommitted");
   assertEquals(lines(marked.out).map((line) => JSON.parse(line).transaction), [
     undefined,
     "aborted",
@@ -56,22 +59,22 @@ Deno.test("exports and consume read committed records by default, and report an 
     "pending",
     undefined,
   ]);
-  const properties = `${site.directory}/client.properties`;
+  const properties = `${fixture.directory}/client.properties`;
   await Deno.writeTextFile(properties, "isolation.level=read_uncommitted");
   assertEquals(
-    (await site.cli("consume", "t", "--command-config", properties)).out,
+    (await fixture.cli("consume", "t", "--command-config", properties)).out,
     "a\nb\nc\nd\ne\n",
   );
 });
 
 Deno.test("a CSV export keeps the old columns, and adds the time, tombstones and a byte-order mark", async () => {
-  await using site = await Site.start();
-  await site.createTopic("t");
-  await site.produce("t", [
+  await using fixture = await Site.start();
+  await fixture.createTopic("t");
+  await fixture.produce("t", [
     { key: encode(" 张"), value: null, timestamp: 1_700_000_000_123 },
     { value: encode(""), timestamp: -1 },
   ]);
-  const bytes = await (await site.post("/topics/t/export?format=csv&bom=true")).bytes();
+  const bytes = await (await fixture.post("/topics/t/export?format=csv&bom=true")).bytes();
   assertEquals(new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes).split("\r\n"), [
     "\ufefftopic,partition,offset,timestamp,key_encoding,key,value_encoding,value,headers," +
     "time,timestamp_type,tombstone,transaction,key_message,value_message,key_original,value_original",
@@ -79,25 +82,28 @@ Deno.test("a CSV export keeps the old columns, and adds the time, tombstones and
     "t,0,1,,,,text,,,,none,,,,,,",
     "",
   ]);
-  const file = `${site.directory}/t.CSV`;
-  assertEquals((await site.cli("export", "t", "--bom", "-o", file)).err, "2 records exported.\n");
+  const file = `${fixture.directory}/t.CSV`;
+  assertEquals(
+    (await fixture.cli("export", "t", "--bom", "-o", file)).err,
+    "2 records exported.\n",
+  );
   assertEquals(await Deno.readFile(file), bytes);
 });
 
 Deno.test("Avro logical types are readable in records, search conditions, exports and consume", async () => {
-  await using site = await Site.start({ "takhin.mask.fields": "masked:amount" });
-  const value = withPrefix((await site.register(PAYMENT)).id, PAYMENT.payloads[0]);
+  await using fixture = await Site.start({ "takhin.mask.fields": "masked:amount" });
+  const value = withPrefix((await fixture.register(PAYMENT)).id, PAYMENT.payloads[0]);
   for (const topic of ["t", "masked"]) {
-    await site.createTopic(topic);
-    await site.produce(topic, [{ value, timestamp: 1 }]);
+    await fixture.createTopic(topic);
+    await fixture.produce(topic, [{ value, timestamp: 1 }]);
   }
   const matching = async (topic: string, ...fields: string[]) =>
-    parsed((await site.api.ask("POST", `/topics/${topic}/export`, { fields })).body).map((
+    parsed((await fixture.api.ask("POST", `/topics/${topic}/export`, { fields })).body).map((
       { value },
     ) => value!.data);
   const json = '{"amount":30.99,"day":"2026-12-26"}';
-  assertEquals((await site.api.ask("GET", "/topics/t/records/0/0")).body.value.data, json);
-  assertEquals((await site.cli("consume", "t", "--schema")).out, `${json}\n`);
+  assertEquals((await fixture.api.ask("GET", "/topics/t/records/0/0")).body.value.data, json);
+  assertEquals((await fixture.cli("consume", "t", "--schema")).out, `${json}\n`);
   assertEquals(await matching("t", "$.amount > 30.9", "$.day >= 2026-12-01"), [json]);
   assertEquals(await matching("t", "$.amount > 31"), []);
   assertEquals(await matching("masked", "$.day == 2026-12-26"), [
@@ -107,13 +113,13 @@ Deno.test("Avro logical types are readable in records, search conditions, export
 });
 
 Deno.test("a topic with masks exports no original bytes, even if no visible field is masked", async () => {
-  await using site = await Site.start({ "takhin.mask.fields": "email" });
-  await site.createTopic("t");
-  const value = withPrefix((await site.register(EVENTS)).id, EVENTS.payloads.at(-1)!);
+  await using fixture = await Site.start({ "takhin.mask.fields": "email" });
+  await fixture.createTopic("t");
+  const value = withPrefix((await fixture.register(EVENTS)).id, EVENTS.payloads.at(-1)!);
   const headers = [[encode("\ufeffemail"), encode("a@b.c")] as const];
-  await site.produce("t", [{ key: Uint8Array.of(0xff), value, headers, timestamp: 1 }]);
+  await fixture.produce("t", [{ key: Uint8Array.of(0xff), value, headers, timestamp: 1 }]);
   for (const encoding of [undefined, "text", "json", "base64"]) {
-    const { body } = await site.api.ask("POST", "/topics/t/export", {
+    const { body } = await fixture.api.ask("POST", "/topics/t/export", {
       keyAs: encoding,
       valueAs: encoding,
     });
@@ -123,17 +129,17 @@ Deno.test("a topic with masks exports no original bytes, even if no visible fiel
 });
 
 Deno.test("the record view flags text and header names that were decoded lossily", async () => {
-  await using site = await Site.start();
-  await site.createTopic("t");
+  await using fixture = await Site.start();
+  await fixture.createTopic("t");
   const headers = [Uint8Array.of(0xff), encode("\ufeffa")].map((name) => [name, null] as const);
-  await site.produce("t", [{
+  await fixture.produce("t", [{
     key: encode("\ufffd"),
     value: Uint8Array.of(0x61, 0xff),
     headers,
     timestamp: 1,
   }]);
   const record: Record =
-    (await site.api.ask("GET", "/topics/t/records/0/0?keyAs=text&valueAs=text")).body;
+    (await fixture.api.ask("GET", "/topics/t/records/0/0?keyAs=text&valueAs=text")).body;
   assertEquals([record.key!.lossy, record.value!.lossy, record.value!.original], [
     undefined,
     true,
@@ -146,43 +152,43 @@ Deno.test("the record view flags text and header names that were decoded lossily
 });
 
 Deno.test("a corrupt batch fails exports and consume, and leaves an existing file unchanged", async () => {
-  await using site = await Site.start();
-  await site.createTopic("t");
-  for (const text of ["first", "second", "third"]) await site.produce("t", values(text));
-  const segment = `${site.api.node.folder}/t-0/${"0".repeat(20)}.log`;
+  await using fixture = await Site.start();
+  await fixture.createTopic("t");
+  for (const text of ["first", "second", "third"]) await fixture.produce("t", values(text));
+  const segment = `${fixture.api.node.folder}/t-0/${"0".repeat(20)}.log`;
   const at = new TextDecoder("latin1").decode(await Deno.readFile(segment)).indexOf("second");
   using log = await Deno.open(segment, { write: true });
   await log.seek(at, Deno.SeekMode.Start);
   await log.write(encode("S"));
-  await site.api.node.restart();
+  await fixture.api.node.restart();
 
   const cause = /cannot read offsets 1 to 1 of t-0: .*CRC/;
-  assertMatch((await site.api.ask("POST", "/topics/t/export", {})).body.error.message, cause);
-  const file = `${site.directory}/t.jsonl`;
+  assertMatch((await fixture.api.ask("POST", "/topics/t/export", {})).body.error.message, cause);
+  const file = `${fixture.directory}/t.jsonl`;
   await Deno.writeTextFile(file, "earlier export");
   for (
     const args of [["export", "t", "-o", file], ["consume", "t"], ["consume", "t", "--follow"]]
   ) {
-    const { code, err } = await site.cli(...args);
+    const { code, err } = await fixture.cli(...args);
     assertMatch(err, cause);
     assertEquals(code, 1);
   }
   assertEquals(await Deno.readTextFile(file), "earlier export");
-  assertEquals([...Deno.readDirSync(site.directory)].length, 1);
+  assertEquals([...Deno.readDirSync(fixture.directory)].length, 1);
 });
 
 Deno.test("an export is aborted and logged if its records are deleted meanwhile, but not logged if the client cancels", async () => {
-  await using site = await Site.start();
-  await site.createTopic("t");
+  await using fixture = await Site.start();
+  await fixture.createTopic("t");
   // As hex, this is more than the socket buffers hold.
   const large = [{ value: new Uint8Array(500_000).fill(0xff), timestamp: 1 }];
-  for (let i = 0; i < 60; i++) await site.produce("t", large);
-  await (await site.post("/topics/t/export")).body!.cancel();
-  const response = await site.post("/topics/t/export");
+  for (let i = 0; i < 60; i++) await fixture.produce("t", large);
+  await (await fixture.post("/topics/t/export")).body!.cancel();
+  const response = await fixture.post("/topics/t/export");
   const topics = [{ name: "t", partitions: [{ partitionIndex: 0, offset: 60 }] }];
-  await site.wire.request(DeleteRecords, 2, { topics, timeoutMs: 10_000 });
+  await fixture.wire.request(DeleteRecords, 2, { topics, timeoutMs: 10_000 });
   await assertRejects(() => response.bytes());
-  const logged = site.api.node.logger.of("export aborted");
+  const logged = fixture.api.node.logger.of("export aborted");
   assertEquals(logged.length, 1);
   assertStringIncludes(String(logged[0].fields?.error), "deleted it before it was read");
 });

@@ -25,14 +25,14 @@ async function* inputOf(lines: readonly string[]): AsyncGenerator<Uint8Array> {
   yield encoder.encode(`${lines.join("\n")}\n`);
 }
 
-class Stage implements AsyncDisposable {
+class Fixture implements AsyncDisposable {
   private topics = 0;
   topic = "";
 
   private constructor(readonly node: TestBroker) {}
 
-  static async open(configs: Record<string, string> = {}): Promise<Stage> {
-    return new Stage(await TestBroker.start(configs));
+  static async open(configs: Record<string, string> = {}): Promise<Fixture> {
+    return new Fixture(await TestBroker.start(configs));
   }
 
   client(): ClusterClient {
@@ -98,7 +98,7 @@ class Stage implements AsyncDisposable {
 }
 
 Deno.test("import: resuming after failed writes and fixes writes every record exactly once", async () => {
-  await using stage = await Stage.open();
+  await using fixture = await Fixture.open();
   const count = 700;
   const index = fc.nat(count - 1);
   const scenario = fc.record({
@@ -110,47 +110,47 @@ Deno.test("import: resuming after failed writes and fixes writes every record ex
   const property = fc.asyncProperty(
     scenario,
     async ({ partitions, broken, tooLarge, failures }) => {
-      await stage.newTopic(partitions, { "max.message.bytes": "1500" });
+      await fixture.newTopic(partitions, { "max.message.bytes": "1500" });
       const flawed = linesOf(count);
       for (const i of tooLarge) flawed[i] = line(i, 2_000);
       for (const [first, length] of broken) flawed.fill(BAD, first, first + length);
       let [written, resumeToken] = [0, undefined as string | undefined];
       for (const [attempt, failAt] of [...failures, -1].entries()) {
-        const cluster = stage.failing(failAt, "TOPIC_AUTHORIZATION_FAILED", false);
-        const outcome = await stage.run(attempt < 2 ? flawed : linesOf(count), {
+        const cluster = fixture.failing(failAt, "TOPIC_AUTHORIZATION_FAILED", false);
+        const outcome = await fixture.run(attempt < 2 ? flawed : linesOf(count), {
           cluster,
           resumeToken,
         });
         assert(outcome.error === null || outcome.error instanceof KafkaError, outcome.error?.stack);
         assertEquals(outcome.report.unconfirmed, []);
         written += outcome.report.written;
-        assertEquals((await stage.values()).length, written);
+        assertEquals((await fixture.values()).length, written);
         resumeToken = outcome.resumeToken;
         if (resumeToken === undefined) break;
       }
-      assertEquals(await stage.values(), numbers(count));
+      assertEquals(await fixture.values(), numbers(count));
     },
   );
   await fc.assert(property, { numRuns: 12, seed: 28 });
 });
 
 Deno.test("import: a batch without a response is unconfirmed, and only it is written twice", async () => {
-  await using stage = await Stage.open();
-  await stage.newTopic(3);
-  const cluster = stage.failing(1, "UNKNOWN_SERVER_ERROR", true);
-  const { report, resumeToken } = await stage.run(linesOf(100), { cluster });
+  await using fixture = await Fixture.open();
+  await fixture.newTopic(3);
+  const cluster = fixture.failing(1, "UNKNOWN_SERVER_ERROR", true);
+  const { report, resumeToken } = await fixture.run(linesOf(100), { cluster });
   assertEquals(report.unconfirmed.map(({ partition }) => partition), [1]);
   assertEquals(report.written + report.unconfirmedCount, 100);
-  await stage.run(linesOf(100), { resumeToken });
-  const values = await stage.values();
+  await fixture.run(linesOf(100), { resumeToken });
+  const values = await fixture.values();
   assertEquals([values.length, new Set(values).size], [100 + report.unconfirmedCount, 100]);
-  await assertRejectsResume(() => stage.run(linesOf(100), { resumeToken, keepPartitions: true }));
+  await assertRejectsResume(() => fixture.run(linesOf(100), { resumeToken, keepPartitions: true }));
 });
 
 Deno.test("import: an error that is not about the record does not reject a batch of one", async () => {
-  await using stage = await Stage.open();
-  await stage.newTopic(1);
-  const cluster = stage.client();
+  await using fixture = await Fixture.open();
+  await fixture.newTopic(1);
+  const cluster = fixture.client();
   const askLeader = cluster.askLeader.bind(cluster);
   cluster.askLeader = async (...args) => {
     const response = await askLeader(...args);
@@ -160,17 +160,17 @@ Deno.test("import: an error that is not about the record does not reject a batch
     Object.assign(result, { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR });
     return response;
   };
-  const { report, error } = await stage.run(linesOf(1), { cluster });
+  const { report, error } = await fixture.run(linesOf(1), { cluster });
   assert(error instanceof KafkaError);
-  assertEquals([report.rejected, report.unconfirmedCount, await stage.values()], [0, 1, [0]]);
+  assertEquals([report.rejected, report.unconfirmedCount, await fixture.values()], [0, 1, [0]]);
 });
 
 Deno.test("import: a record that exceeds socket.request.max.bytes is rejected, not sent", async () => {
-  await using stage = await Stage.open({ "socket.request.max.bytes": "1000000" });
-  await stage.newTopic(1);
-  const cluster = new ClusterClient({ bootstrapServers: `127.0.0.1:${stage.node.port}` });
-  const { report, error } = await stage.run([line(0), line(1, 17e6), line(2)], { cluster });
-  assertEquals([error, report.rejected, await stage.values()], [null, 1, [0, 2]]);
+  await using fixture = await Fixture.open({ "socket.request.max.bytes": "1000000" });
+  await fixture.newTopic(1);
+  const cluster = new ClusterClient({ bootstrapServers: `127.0.0.1:${fixture.node.port}` });
+  const { report, error } = await fixture.run([line(0), line(1, 17e6), line(2)], { cluster });
+  assertEquals([error, report.rejected, await fixture.values()], [null, 1, [0, 2]]);
 });
 
 async function assertRejectsResume(run: () => Promise<{ error: Error | null }>): Promise<void> {
@@ -179,10 +179,10 @@ async function assertRejectsResume(run: () => Promise<{ error: Error | null }>):
 }
 
 Deno.test("import: a resume token is rejected for a shifted file or another topic", async () => {
-  await using stage = await Stage.open();
-  await stage.newTopic(2);
+  await using fixture = await Fixture.open();
+  await fixture.newTopic(2);
   const lines = linesOf(20);
-  const { resumeToken } = await stage.run(lines.with(5, BAD));
+  const { resumeToken } = await fixture.run(lines.with(5, BAD));
   const shifted = [
     lines.toSpliced(5, 1),
     lines.toSpliced(2, 0, line(99)),
@@ -191,32 +191,34 @@ Deno.test("import: a resume token is rejected for a shifted file or another topi
     lines.toReversed(),
     lines.with(8, BAD),
   ];
-  for (const file of shifted) await assertRejectsResume(() => stage.run(file, { resumeToken }));
-  assertEquals(await stage.values(), numbers(20).toSpliced(5, 1));
+  for (const file of shifted) await assertRejectsResume(() => fixture.run(file, { resumeToken }));
+  assertEquals(await fixture.values(), numbers(20).toSpliced(5, 1));
   for (const token of [resumeToken!.slice(0, -2), `${resumeToken}AAAA`, "?", ""]) {
-    await assertRejectsResume(() => stage.run(lines, { resumeToken: token }));
+    await assertRejectsResume(() => fixture.run(lines, { resumeToken: token }));
   }
-  await stage.newTopic(2);
-  await assertRejectsResume(() => stage.run(lines, { resumeToken }));
+  await fixture.newTopic(2);
+  await assertRejectsResume(() => fixture.run(lines, { resumeToken }));
 });
 
 Deno.test("import: resuming fails if an edit moves an unwritten record to a written partition", async () => {
-  await using stage = await Stage.open();
-  await stage.newTopic(2);
+  await using fixture = await Fixture.open();
+  await fixture.newTopic(2);
   const file = (...partitions: number[]) =>
     partitions.map((partition, i) => JSON.stringify({ partition, value: `${i}` }));
-  const cluster = stage.failing(0, "TOPIC_AUTHORIZATION_FAILED", false);
-  const { resumeToken } = await stage.run(file(1, 0, 1), { cluster, keepPartitions: true });
-  await assertRejectsResume(() => stage.run(file(1, 1, 1), { resumeToken, keepPartitions: true }));
+  const cluster = fixture.failing(0, "TOPIC_AUTHORIZATION_FAILED", false);
+  const { resumeToken } = await fixture.run(file(1, 0, 1), { cluster, keepPartitions: true });
+  await assertRejectsResume(() =>
+    fixture.run(file(1, 1, 1), { resumeToken, keepPartitions: true })
+  );
 });
 
 Deno.test("import: too many scattered rejections give a short token and a warning", async () => {
-  await using stage = await Stage.open();
-  await stage.newTopic(1);
+  await using fixture = await Fixture.open();
+  await fixture.newTopic(1);
   const lines = linesOf(2 * MISSING_RANGES_MAX + 21);
-  const first = await stage.run(lines.map((line, i) => i % 2 === 1 ? BAD : line));
+  const first = await fixture.run(lines.map((line, i) => i % 2 === 1 ? BAD : line));
   assert(first.resumeToken!.length < 10_000, `${first.resumeToken!.length}`);
-  const { report } = await stage.run(lines, { resumeToken: first.resumeToken });
+  const { report } = await fixture.run(lines, { resumeToken: first.resumeToken });
   assertEquals(report.written, MISSING_RANGES_MAX);
   for (const { warnings } of [first.report, report]) {
     assertEquals(warnings.map(({ code }) => code), ["untrackedRejections"]);
@@ -224,11 +226,11 @@ Deno.test("import: too many scattered rejections give a short token and a warnin
 });
 
 Deno.test("import: a slow input is written as it arrives, and stopping does not wait for more", async () => {
-  await using stage = await Stage.open();
-  await stage.newTopic(1);
-  using cluster = stage.client();
+  await using fixture = await Fixture.open();
+  await fixture.newTopic(1);
+  using cluster = fixture.client();
   const clock = new ManualClock();
-  const job: RecordImport = await stage.job(cluster, {
+  const job: RecordImport = await fixture.job(cluster, {
     clock,
     onProgress: () => job.report.written === 2 && job.stop(new Error("interrupted")),
   });
@@ -238,13 +240,13 @@ Deno.test("import: a slow input is written as it arrives, and stopping does not 
     await new Promise(() => {});
   }
   await assertRejects(() => job.run(typed()), Error, "interrupted");
-  await stage.run(linesOf(4), { resumeToken: job.report.resumeToken! });
-  assertEquals(await stage.values(), numbers(4));
+  await fixture.run(linesOf(4), { resumeToken: job.report.resumeToken! });
+  assertEquals(await fixture.values(), numbers(4));
 });
 
 Deno.test("import: a dry run rejects the same records as the broker", async () => {
-  await using stage = await Stage.open();
-  await stage.newTopic(1, { "cleanup.policy": "compact", "max.message.bytes": "1000" });
+  await using fixture = await Fixture.open();
+  await fixture.newTopic(1, { "cleanup.policy": "compact", "max.message.bytes": "1000" });
   const lines = [
     { value: "no key" },
     { key: "k", value: "future", timestamp: Date.now() + 1e10 },
@@ -252,16 +254,16 @@ Deno.test("import: a dry run rejects the same records as the broker", async () =
     { key: "k", value: null },
     ...numbers(20).map((i) => ({ key: "k", value: "1".padEnd(920 + i) })),
   ].map((record) => JSON.stringify(record));
-  const { report: plan } = await stage.run(lines, { dryRun: true, keepPartitions: true });
-  assertEquals([plan.written, plan.tombstones, await stage.values()], [0, 1, []]);
-  const { report } = await stage.run(lines, { keepPartitions: true });
+  const { report: plan } = await fixture.run(lines, { dryRun: true, keepPartitions: true });
+  assertEquals([plan.written, plan.tombstones, await fixture.values()], [0, 1, []]);
+  const { report } = await fixture.run(lines, { keepPartitions: true });
   assertEquals(plan.problems.map(({ line }) => line), report.problems.map(({ line }) => line));
   assertEquals([plan.records, plan.rejected], [report.written, report.rejected]);
   assert(report.written > 1 && report.rejected > 3);
 });
 
 Deno.test("import: warns once if retention would delete records because of their timestamps", async () => {
-  await using stage = await Stage.open();
+  await using fixture = await Fixture.open();
   const lines = [Date.now() - 3_600_000, -1, 1e12, 1e12]
     .map((timestamp) => JSON.stringify({ key: "k", value: "1", timestamp }));
   const cases: [Record<string, string>, number[]][] = [
@@ -272,9 +274,9 @@ Deno.test("import: warns once if retention would delete records because of their
     [{ "message.timestamp.type": "LogAppendTime" }, []],
   ];
   for (const [configs, expected] of cases) {
-    await stage.newTopic(1, configs);
+    await fixture.newTopic(1, configs);
     for (const dryRun of [true, false]) {
-      const { report } = await stage.run(lines, { dryRun });
+      const { report } = await fixture.run(lines, { dryRun });
       assertEquals(report.warnings.map(({ line }) => line), expected, JSON.stringify(configs));
     }
   }

@@ -14,21 +14,21 @@ const CONFIGS = {
 
 type File = Uint8Array<ArrayBuffer>;
 
-async function cli(site: Site, ...args: string[]): Promise<File> {
-  const { code, out, err } = await site.cli(...args);
+async function cli(fixture: Site, ...args: string[]): Promise<File> {
+  const { code, out, err } = await fixture.cli(...args);
   assertEquals(code, 0, err);
   return new TextEncoder().encode(out);
 }
 
-async function saved(site: Site, file: File): Promise<string> {
-  const path = `${site.directory}/records`;
+async function saved(fixture: Site, file: File): Promise<string> {
+  const path = `${fixture.directory}/records`;
   await Deno.writeFile(path, file);
   return path;
 }
 
-const IMPORTS: Record<string, (site: Site, topic: string, file: File) => Promise<unknown>> = {
-  async api(site, topic, file) {
-    const response = await site.post(
+const IMPORTS: Record<string, (fixture: Site, topic: string, file: File) => Promise<unknown>> = {
+  async api(fixture, topic, file) {
+    const response = await fixture.post(
       `/topics/${topic}/import?keepPartitions=true`,
       file,
       "application/octet-stream",
@@ -36,33 +36,33 @@ const IMPORTS: Record<string, (site: Site, topic: string, file: File) => Promise
     const { problems } = await response.json();
     assertEquals([response.status, problems], [200, []]);
   },
-  import: async (site, topic, file) =>
-    await cli(site, "import", topic, await saved(site, file), "--keep-partitions"),
-  produce: async (site, topic, file) =>
-    await cli(site, "produce", topic, "--json", "--file", await saved(site, file)),
+  import: async (fixture, topic, file) =>
+    await cli(fixture, "import", topic, await saved(fixture, file), "--keep-partitions"),
+  produce: async (fixture, topic, file) =>
+    await cli(fixture, "produce", topic, "--json", "--file", await saved(fixture, file)),
 };
 
 async function assertRoundTrips(
-  site: Site,
+  fixture: Site,
   expected: readonly (readonly RecordInput[])[],
 ): Promise<void> {
   const files: Record<string, File> = {
-    compact: await cli(site, "consume", "source", "--json"),
-    decoded: await cli(site, "consume", "source", "--json", "--schema"),
+    compact: await cli(fixture, "consume", "source", "--json"),
+    decoded: await cli(fixture, "consume", "source", "--json", "--schema"),
   };
   for (const format of ["jsonl", "csv"]) {
-    files[format] = await (await site.post(`/topics/source/export?format=${format}`)).bytes();
-    assertEquals(await cli(site, "export", "source", "--format", format), files[format], format);
+    files[format] = await (await fixture.post(`/topics/source/export?format=${format}`)).bytes();
+    assertEquals(await cli(fixture, "export", "source", "--format", format), files[format], format);
   }
   for (const [form, file] of Object.entries(files)) {
     for (const [route, importFile] of Object.entries(IMPORTS)) {
       if (form === "csv" && route === "produce") continue; // It reads only JSON.
       const topic = `${form}-${route}`;
-      await site.createTopic(topic, PARTITIONS, ENCRYPTED);
-      await importFile(site, topic, file);
+      await fixture.createTopic(topic, PARTITIONS, ENCRYPTED);
+      await importFile(fixture, topic, file);
       for (const [partition, inputs] of expected.entries()) {
         assertEquals(
-          (await site.read(topic, partition)).map(fingerprint),
+          (await fixture.read(topic, partition)).map(fingerprint),
           inputs.map(fingerprint),
           topic,
         );
@@ -72,45 +72,49 @@ async function assertRoundTrips(
 }
 
 Deno.test("an encrypted topic with transactions round-trips through the API and the CLI", async () => {
-  await using site = await Site.start(CONFIGS);
+  await using fixture = await Site.start(CONFIGS);
   const schemas = [];
-  for (const schema of SCHEMAS) schemas.push(await site.register(schema));
+  for (const schema of SCHEMAS) schemas.push(await fixture.register(schema));
   const samples = fc.sample(records(schemas), 200);
   const [committed, aborted, plain, other] = [0, 50, 100, 150].map((at) =>
     samples.slice(at, at + 50)
   );
-  await site.createTopic("source", PARTITIONS, ENCRYPTED);
-  await site.transact("source", committed, "commit");
-  await site.transact("source", aborted, "abort");
-  await site.produce("source", plain);
-  await site.produce("source", other, 1);
-  await assertRoundTrips(site, [[...committed, ...plain], other]);
+  await fixture.createTopic("source", PARTITIONS, ENCRYPTED);
+  await fixture.transact("source", committed, "commit");
+  await fixture.transact("source", aborted, "abort");
+  await fixture.produce("source", plain);
+  await fixture.produce("source", other, 1);
+  await assertRoundTrips(fixture, [[...committed, ...plain], other]);
 });
 
 Deno.test("a compacted topic with transactions round-trips through the API and the CLI", async () => {
-  await using site = await Site.start(CONFIGS);
+  await using fixture = await Site.start(CONFIGS);
   const configs = {
     "cleanup.policy": "compact",
     "segment.ms": "1",
     "min.cleanable.dirty.ratio": "0",
   };
-  await site.createTopic("source", PARTITIONS, configs);
+  await fixture.createTopic("source", PARTITIONS, configs);
   const record = (key: string, value: string | null, timestamp: number) => ({
     key: encode(key),
     value: value === null ? null : encode(value),
     timestamp,
   });
-  const [kept, replaced, deleted, last] = [
+  const [retained, replaced, deleted, last] = [
     record("a", "1", 10),
     record("b", "2", 20),
     record("c", null, 20),
     // A timestamp after the transaction markers rolls the segment, so that it can be compacted.
     record("d", "1", Date.now() + 600_000),
   ];
-  await site.transact("source", [kept, record("b", "1", 10), record("c", "1", 10)], "commit");
-  await site.transact("source", [record("a", "aborted", 10)], "abort");
-  await site.produce("source", [replaced, deleted]);
-  await site.produce("source", [last]);
-  await until("the log is compacted", async () => (await site.read("source")).length === 4);
-  await assertRoundTrips(site, [[kept, replaced, deleted, last], []]);
+  await fixture.transact(
+    "source",
+    [retained, record("b", "1", 10), record("c", "1", 10)],
+    "commit",
+  );
+  await fixture.transact("source", [record("a", "aborted", 10)], "abort");
+  await fixture.produce("source", [replaced, deleted]);
+  await fixture.produce("source", [last]);
+  await until("the log is compacted", async () => (await fixture.read("source")).length === 4);
+  await assertRoundTrips(fixture, [[retained, replaced, deleted, last], []]);
 });

@@ -18,8 +18,8 @@ import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const POLL_MS = 10;
 
-export function until(what: string, holds: () => Promise<boolean>): Promise<void> {
-  return waitUntil(holds, what, { intervalMs: POLL_MS });
+export function until(what: string, condition: () => Promise<boolean>): Promise<void> {
+  return waitUntil(condition, what, { intervalMs: POLL_MS });
 }
 
 export class Site implements AsyncDisposable {

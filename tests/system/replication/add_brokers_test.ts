@@ -96,9 +96,9 @@ async function assertLoneLeaderRejects(machines: GuideMachines, nodes: NodeProce
 }
 
 Deno.test("growth: an earlier release's topics get 3 replicas and min.insync.replicas=2", async () => {
-  await using folder = await TemporaryFolder.make();
-  await unpackArchive("released/6cd81bb/data.tar.gz", folder);
-  await using machines = new GuideMachines(folder, SETTINGS);
+  await using directory = await TemporaryFolder.make();
+  await unpackArchive("released/6cd81bb/data.tar.gz", directory);
+  await using machines = new GuideMachines(directory, SETTINGS);
   const single = await machines.startSingle();
   await createInternalTopics(machines, single);
   const nodes = await grow(machines, single);
@@ -111,8 +111,8 @@ Deno.test("growth: an earlier release's topics get 3 replicas and min.insync.rep
 });
 
 Deno.test("growth: later internal topics are protected too, and records outlive node 1", async () => {
-  await using folder = await TemporaryFolder.make();
-  await using machines = new GuideMachines(folder, SETTINGS);
+  await using directory = await TemporaryFolder.make();
+  await using machines = new GuideMachines(directory, SETTINGS);
   const nodes = await grow(machines, await machines.startSingle({ "takhin.audit.topic": "" }));
   await createInternalTopics(machines, nodes[0]);
   await machines.run("takhin topic create new");

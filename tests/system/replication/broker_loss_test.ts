@@ -6,11 +6,14 @@ import { TestCluster, type TestNode } from "../../support/test_cluster.ts";
 import type { WireClient } from "../../support/wire_client.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
-/** So long that only what is noticed at once ends a test. */
+/** The session never expires during a test, so only immediate failure detection lets it pass. */
 const LONG_SESSION = { "broker.session.timeout.ms": "3600000" };
 
-/** Makes topic `t` with a partition on each of the nodes, the first of which leads it. */
-async function makeTopic(client: WireClient, ...nodes: readonly TestNode[]): Promise<void> {
+/**
+ * Creates topic `t` with one partition that has a replica on each node. The first node is the
+ * leader.
+ */
+async function createTopic(client: WireClient, ...nodes: readonly TestNode[]): Promise<void> {
   const brokerIds = nodes.map(({ id }) => id);
   const { topics } = await client.request(CreateTopics, 7, {
     topics: [{
@@ -24,50 +27,50 @@ async function makeTopic(client: WireClient, ...nodes: readonly TestNode[]): Pro
   assertEquals(topics[0].errorCode, ErrorCode.NONE);
 }
 
-/** Fulfils once the node that is asked knows another leader. */
-async function ledBy(client: WireClient, leader: TestNode): Promise<void> {
+/** Resolves once the client's node reports `leader` as the leader. */
+async function awaitLeader(client: WireClient, leader: TestNode): Promise<void> {
   await waitUntil(async () => {
     const [{ partitions }] = await describeTopics(client, "t");
     return partitions.length > 0 && partitions[0].leaderId === leader.id;
   }, `node ${leader.id} to lead the partition`);
 }
 
-Deno.test("a broker that was killed is fenced at once, and others lead its partitions", async () => {
+Deno.test("a killed broker is fenced immediately, and its partitions fail over", async () => {
   await using cluster = await TestCluster.start(3, () => LONG_SESSION);
   const { active, other } = await cluster.controllers();
   const client = cluster.connect(active);
-  await makeTopic(client, other, active);
-  await ledBy(client, other);
+  await createTopic(client, other, active);
+  await awaitLeader(client, other);
   other.broker!.abandon();
-  await ledBy(client, active);
+  await awaitLeader(client, active);
 });
 
-Deno.test("with the active controller killed, its successor fences its broker at once", async () => {
+Deno.test("if the active controller is killed, its successor fences that broker immediately", async () => {
   await using cluster = await TestCluster.start(3, () => LONG_SESSION);
   const { active, other } = await cluster.controllers();
   const client = cluster.connect(other);
-  await makeTopic(client, active, other);
-  await ledBy(client, active);
+  await createTopic(client, active, other);
+  await awaitLeader(client, active);
   active.broker!.abandon();
-  await ledBy(client, other);
+  await awaitLeader(client, other);
 });
 
-Deno.test("a broker that is killed and started again takes its place at once", async () => {
+Deno.test("a killed broker that restarts registers again without waiting for its old session", async () => {
   await using cluster = await TestCluster.start(3, () => LONG_SESSION);
   const { active, other } = await cluster.controllers();
   const client = cluster.connect(active);
-  await makeTopic(client, other);
+  await createTopic(client, other);
   other.broker!.abandon();
   await cluster.startNode(other, LONG_SESSION);
-  await ledBy(client, other);
+  await awaitLeader(client, other);
 });
 
-Deno.test("a broker that stops in order hands its partitions over first", async () => {
+Deno.test("a controlled shutdown moves leadership before the broker stops", async () => {
   await using cluster = await TestCluster.start(3, () => LONG_SESSION);
   const { active, other } = await cluster.controllers();
   const client = cluster.connect(active);
-  await makeTopic(client, other, active);
-  await ledBy(client, other);
+  await createTopic(client, other, active);
+  await awaitLeader(client, other);
   await other.broker!.close();
   const [{ partitions: [{ leaderId, isrNodes }] }] = await describeTopics(client, "t");
   assertEquals([leaderId, isrNodes], [active.id, [active.id]]);

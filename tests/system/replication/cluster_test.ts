@@ -7,7 +7,7 @@ import { startBroker } from "../../../server/start_broker.ts";
 import { TestCluster, type TestNode } from "../../support/test_cluster.ts";
 import { waitFor } from "../../../lib/testing/wait.ts";
 
-/** The quorum as a node tells it; asked again, as clients do, while another one takes the lead. */
+/** Describes the quorum through a node. Retries during a leader election, as clients do. */
 async function quorumAt(cluster: TestCluster, node: TestNode, version = 2) {
   return await waitFor(async () => {
     const { topics: [{ partitions: [quorum] }] } = await cluster.connect(node).request(
@@ -19,11 +19,11 @@ async function quorumAt(cluster: TestCluster, node: TestNode, version = 2) {
   }, "a quorum leader");
 }
 
-Deno.test("three nodes keep one metadata log, and each tells how far all are", async () => {
+Deno.test("three nodes share one metadata log, and each describes the same quorum", async () => {
   await using cluster = await TestCluster.start();
-  const known = await Promise.all(cluster.nodes.map((node) => quorumAt(cluster, node)));
-  const [{ leaderId, leaderEpoch }] = known;
-  for (const { errorCode, currentVoters, observers, ...quorum } of known) {
+  const quorums = await Promise.all(cluster.nodes.map((node) => quorumAt(cluster, node)));
+  const [{ leaderId, leaderEpoch }] = quorums;
+  for (const { errorCode, currentVoters, observers, ...quorum } of quorums) {
     assertEquals([errorCode, quorum.leaderId, quorum.leaderEpoch], [0, leaderId, leaderEpoch]);
     assertEquals(currentVoters.map(({ replicaId }) => replicaId), [1, 2, 3]);
     assertEquals(observers, []);
@@ -39,12 +39,12 @@ Deno.test("three nodes keep one metadata log, and each tells how far all are", a
   assertEquals(rest.some(({ id }) => id === next.leaderId) && next.leaderEpoch > leaderEpoch, true);
 });
 
-Deno.test("brokers that are no controllers follow one that serves no clients", async () => {
+Deno.test("broker-only nodes follow a controller-only node as observers", async () => {
   const [voters, servers] = ["controller.quorum.voters", "controller.quorum.bootstrap.servers"];
   const controller = TestCluster.controllerAddress(1);
   await using cluster = await TestCluster.start(3, (id) => ({
     "process.roles": id === 1 ? "controller" : "broker",
-    // One is told who the voters are, the other only where a controller is.
+    // Node 2 has the static voters, and node 3 only a bootstrap server.
     [voters]: id === 3 ? "" : `1@${controller}`,
     [servers]: id === 3 ? controller : "",
   }));
@@ -55,15 +55,15 @@ Deno.test("brokers that are no controllers follow one that serves no clients", a
   for (const { broker } of cluster.nodes.toReversed()) await broker!.close();
 });
 
-/** Asks a node until so many vote, as it tells. */
-async function untilVote(cluster: TestCluster, node: TestNode, count: number) {
+/** Polls a node until it reports `count` voters. */
+async function awaitVoters(cluster: TestCluster, node: TestNode, count: number) {
   return await waitFor(async () => {
     const quorum = await quorumAt(cluster, node);
     if (quorum.currentVoters.length === count) return quorum;
   }, `${count} voters`);
 }
 
-Deno.test("a node that was alone becomes one of three voters, and may go then", async () => {
+Deno.test("a standalone controller grows to three voters, and the quorum survives without it", async () => {
   const [voters, servers] = ["controller.quorum.voters", "controller.quorum.bootstrap.servers"];
   await using cluster = await TestCluster.start(3, () => ({
     [voters]: "",
@@ -71,7 +71,7 @@ Deno.test("a node that was alone becomes one of three voters, and may go then", 
     "controller.quorum.auto.join.enable": "true",
   }));
   const [first, second] = cluster.nodes;
-  const { leaderId, currentVoters } = await untilVote(cluster, second, 3);
+  const { leaderId, currentVoters } = await awaitVoters(cluster, second, 3);
   assertEquals(leaderId, first.id);
   const directories = new Set(currentVoters.map(({ replicaDirectoryId }) => replicaDirectoryId));
   assertEquals([directories.size, directories.has(ZERO_UUID)], [3, false]);
@@ -79,7 +79,7 @@ Deno.test("a node that was alone becomes one of three voters, and may go then", 
   assertEquals([2, 3].includes((await quorumAt(cluster, second)).leaderId), true);
 });
 
-Deno.test("nodes of a new cluster do not make up an id each", async () => {
+Deno.test("a new multi-node cluster requires cluster.id", async () => {
   const config = {
     "node.id": "1",
     "log.dirs": await Deno.makeTempDir({ prefix: "takhin_" }),
@@ -90,7 +90,7 @@ Deno.test("nodes of a new cluster do not make up an id each", async () => {
   await assertRejects(
     () => startBroker({ config }),
     DirectoryUnusableError,
-    "to the configuration of each of them",
+    "to the configuration of every node",
   );
   await Deno.remove(config["log.dirs"], { recursive: true });
 });

@@ -26,7 +26,7 @@ Deno.test("replicas that copied a compacted log lose nothing if all of them are 
       }
     }
     await cluster.until("t is compacted", () => cluster.sim.eventLog.includes("compacted"));
-    await cluster.sim.sleep(1000); // The other cleaners have had their turn, and sleep for 15 s.
+    await cluster.sim.sleep(1000); // The other cleaners have now run, and back off for 15 s.
     await cluster.request(AlterPartitionReassignments, 0, {
       timeoutMs: 1000,
       topics: [{ name: "t", partitions: [{ partitionIndex: 0, replicas: [2, 3] }] }],

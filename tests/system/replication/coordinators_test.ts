@@ -1,4 +1,4 @@
-/** Coordinators on several nodes: who has a group or a transaction, and what all others say of it. */
+/** Group and transaction coordinators on several nodes: ownership, migration and failover. */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { errorName, isRetriable } from "../../../protocol/errors.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
@@ -28,7 +28,7 @@ import { waitUntil } from "../../../lib/testing/wait.ts";
 const NODES = [1, 2, 3];
 const TOPIC = "orders";
 
-/** One replica of everything, so that each node has a third of all groups and transactions. */
+/** With replication factor 1, each node coordinates a third of all groups and transactions. */
 const CONFIGS = {
   "offsets.topic.replication.factor": "1",
   "offsets.topic.num.partitions": "6",
@@ -37,15 +37,15 @@ const CONFIGS = {
   "transaction.state.log.num.partitions": "6",
 };
 
-/** Partition p of the topic is led by node p + 1, which alone has it unless it is replicated. */
+/** Node p + 1 leads partition p, and has its only replica unless `isReplicated` is set. */
 async function start(
   configs: Readonly<Record<string, string>> = CONFIGS,
   isReplicated = false,
 ) {
   const cluster = await TestCluster.start(NODES.length, () => configs);
   const client = new ClusterClient(cluster);
-  let asked = 0;
-  await client.ask(() => client.node(NODES[asked++ % NODES.length]), CreateTopics, 7, {
+  let target = 0;
+  await client.ask(() => client.node(NODES[target++ % NODES.length]), CreateTopics, 7, {
     topics: [{
       name: TOPIC,
       numPartitions: -1,
@@ -60,10 +60,10 @@ async function start(
   return { cluster, client };
 }
 
-/** All nodes, this one first. */
+/** Returns all node IDs, starting with `node`. */
 const replicasFrom = (node: number) => [node, ...NODES.filter((id) => id !== node)];
 
-/** A key that each of the nodes coordinates, in order. */
+/** Returns one key per node that this node coordinates, in node order. */
 async function keysOf(client: ClusterClient, keyType: number): Promise<string[]> {
   const keys = new Map<number, string>();
   for (let i = 0; keys.size < NODES.length; i++) {
@@ -72,7 +72,10 @@ async function keysOf(client: ClusterClient, keyType: number): Promise<string[]>
   return NODES.map((id) => keys.get(id)!);
 }
 
-/** A producer that adds its partitions itself (version 1), or has them added as it writes (2). */
+/**
+ * A transactional producer. Version 1 sends AddPartitionsToTxn; in version 2 Produce adds the
+ * partitions.
+ */
 class Producer {
   private producer = { producerId: -1, producerEpoch: -1 };
   private sequence = 0;
@@ -118,7 +121,7 @@ class Producer {
     );
   }
 
-  /** Writes a record to each partition. Returns what became of it. */
+  /** Produces a record to each partition. Returns the error names. */
   async send(value: string): Promise<string[]> {
     const { version, producer, sequence: baseSequence } = this;
     const records = batchOf([value], { ...producer, baseSequence, transactional: true });
@@ -209,12 +212,14 @@ async function committedOffset(client: ClusterClient, groupId: string): Promise<
   return groups[0].topics[0].partitions[0].committedOffset;
 }
 
-Deno.test("coordinators: all nodes name the same one, and only that one has the group", async () => {
+Deno.test("coordinators: all nodes agree on a group's coordinator, and only that node has the group", async () => {
   const { cluster, client } = await start();
   await using _ = cluster;
   const groups = await keysOf(client, GROUP);
   for (const [i, groupId] of groups.entries()) {
-    for (const asked of NODES) assertEquals(await client.coordinator(GROUP, groupId, asked), i + 1);
+    for (const target of NODES) {
+      assertEquals(await client.coordinator(GROUP, groupId, target), i + 1);
+    }
     await client.atCoordinator([GROUP, groupId], OffsetCommit, 8, {
       groupId,
       generationIdOrMemberEpoch: -1,
@@ -230,8 +235,8 @@ Deno.test("coordinators: all nodes name the same one, and only that one has the 
     const codes = groups.map((_, other) => other === i ? "NONE" : "NOT_COORDINATOR");
     assertEquals(described.groups.map(({ errorCode }) => errorName(errorCode)), codes);
     const deleted = await node.request(DeleteGroups, 2, { groupsNames: others });
-    const refused = ["NOT_COORDINATOR", "NOT_COORDINATOR"];
-    assertEquals(deleted.results.map(({ errorCode }) => errorName(errorCode)), refused);
+    const expected = ["NOT_COORDINATOR", "NOT_COORDINATOR"];
+    assertEquals(deleted.results.map(({ errorCode }) => errorName(errorCode)), expected);
     const topics = [{ name: TOPIC, partitions: [{ partitionIndex: 0 }] }];
     const offsets = await node.request(OffsetDelete, 0, { groupId: others[0], topics });
     assertEquals(errorName(offsets.errorCode), "NOT_COORDINATOR");
@@ -240,7 +245,7 @@ Deno.test("coordinators: all nodes name the same one, and only that one has the 
 });
 
 for (const version of [1, 2] as const) {
-  Deno.test(`transactions over several nodes: version ${version} ends everywhere as it was decided`, async () => {
+  Deno.test(`coordinators: a version ${version} transaction has the same outcome on every node`, async () => {
     const { cluster, client } = await start();
     await using _ = cluster;
     const [ids, groups] = [await keysOf(client, TRANSACTION), await keysOf(client, GROUP)];
@@ -249,7 +254,7 @@ for (const version of [1, 2] as const) {
       await producer.init();
       for (const committed of i === 0 ? [false, true] : [true]) {
         if (version === 1 && committed === (i > 0)) {
-          const unknown = await producer.send("refused");
+          const unknown = await producer.send("rejected");
           assertEquals(unknown, NODES.map(() => "TRANSACTION_ABORTABLE"));
         }
         if (version === 1) await producer.addPartitions();
@@ -278,7 +283,10 @@ for (const version of [1, 2] as const) {
   });
 }
 
-/** Has another node lead all partitions of a coordinator's topic, and so coordinate this key. */
+/**
+ * Moves the leadership of all partitions of an internal topic to `node`, which then coordinates the
+ * key.
+ */
 async function moveTo(
   client: ClusterClient,
   node: number,
@@ -300,7 +308,7 @@ async function moveTo(
   await waitUntil(async () => await client.coordinator(keyType, key) === node);
 }
 
-Deno.test("coordinators move with their partitions, and what they have acknowledged goes along", async () => {
+Deno.test("coordinators: acknowledged state moves with the partition leadership", async () => {
   const { cluster, client } = await start({
     "offsets.topic.num.partitions": "3",
     "transaction.state.log.num.partitions": "3",
@@ -323,11 +331,11 @@ Deno.test("coordinators move with their partitions, and what they have acknowled
   }
 });
 
-Deno.test("coordinators that are killed leave nothing undone", async () => {
+Deno.test("coordinators: transactions complete after their coordinator is killed", async () => {
   const configs = {
     "offsets.topic.num.partitions": "3",
     "transaction.state.log.num.partitions": "3",
-    // Only what is noticed at once ends this test.
+    // The session never expires, so the test relies on immediate failure detection.
     "broker.session.timeout.ms": "3600000",
   };
   const { cluster, client } = await start(configs, true);

@@ -103,8 +103,8 @@ class Disaster implements AsyncDisposable {
 
   async recover(): Promise<void> {
     const { survivor } = this;
-    const world = { files: survivor.files, clock: systemClock, random: new SeededRandom(1) };
-    await recoverMetadata(world, dataDirectoryOf(survivor));
+    const environment = { files: survivor.files, clock: systemClock, random: new SeededRandom(1) };
+    await recoverMetadata(environment, dataDirectoryOf(survivor));
     await this.cluster.startNode(survivor, FAST_ELECTIONS);
   }
 

@@ -1,4 +1,4 @@
-/** `start --nodes 3`: a cluster of ordinary processes from one command. */
+/** `start --nodes 3` runs a cluster of separate processes from one command. */
 import { ClusterClient } from "../../../client/cluster.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { systemRandom } from "../../../lib/random.ts";
@@ -7,26 +7,26 @@ import { type LogLine, type NodeOptions, NodeProcess } from "../../support/node_
 import { TemporaryFolder } from "../../support/temporary_directory.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
-/** Starts a cluster and fulfils with its process, and where clients connect. */
-async function startNodes(dataFolder: string, settings: NodeOptions["settings"] = {}) {
-  const options = { dataFolder, settings, arguments: ["--nodes", "3"] };
+/** Starts a cluster, and returns its supervisor process and bootstrap servers. */
+async function startNodes(dataDirectory: string, settings: NodeOptions["settings"] = {}) {
+  const options: NodeOptions = { dataFolder: dataDirectory, settings, arguments: ["--nodes", "3"] };
   const cluster = await NodeProcess.launch(options);
   const { bootstrapServers } = await cluster.logged("the cluster is ready");
   return { cluster, bootstrapServers: bootstrapServers as string };
 }
 
-/** The processes of the nodes, by id, as they said last. */
+/** Returns the latest logged PID of each node, by node ID. */
 function pidsOf(log: readonly LogLine[]): Map<number, number> {
   const ready = log.filter(({ message }) => message === "takhin is ready");
   return new Map(ready.map(({ node, pid }) => [node as number, pid as number]));
 }
 
-/** Fulfils once a process that is nobody's child any more has gone. */
-async function ended(pid: number): Promise<void> {
+/** Resolves once an orphaned process has exited. */
+async function awaitExit(pid: number): Promise<void> {
   await waitUntil(
     () => {
       try {
-        Deno.kill(pid, "SIGCONT"); // It runs: this does nothing.
+        Deno.kill(pid, "SIGCONT"); // A no-op for a running process.
       } catch (error) {
         if (error instanceof Deno.errors.NotFound) return true;
         throw error;
@@ -38,16 +38,16 @@ async function ended(pid: number): Promise<void> {
   );
 }
 
-Deno.test("a node that is killed comes back, and the next start finds the cluster where it was", async () => {
-  await using folder = await TemporaryFolder.make();
+Deno.test("local cluster: a killed node is restarted, and the next start uses the same ports", async () => {
+  await using directory = await TemporaryFolder.make();
   using ports = ReservedPorts.find([0, 1, 2, 100, 101, 102], systemRandom);
   const listeners = `PLAINTEXT://127.0.0.1:${ports.first}`;
-  const first = await startNodes(folder.path, { listeners });
+  const first = await startNodes(directory.path, { listeners });
   {
     await using cluster = first.cluster;
     const killed = pidsOf(cluster.log).get(2)!;
     Deno.kill(killed, "SIGKILL");
-    const { cause } = await cluster.logged("a node has ended and is started again", { node: 2 });
+    const { cause } = await cluster.logged("node exited; restarting it", { node: 2 });
     assertEquals(cause, "killed by SIGKILL");
     await cluster.loggedWhere(({ message, node, pid }) =>
       message === "takhin is ready" && node === 2 && pid !== killed
@@ -56,7 +56,7 @@ Deno.test("a node that is killed comes back, and the next start finds the cluste
     const stopped = cluster.log.filter(({ message }) => message === "stopped");
     assertEquals(stopped.map(({ node }) => node), [3, 2, 1]);
   }
-  const again = await startNodes(folder.path, { "listeners": null });
+  const again = await startNodes(directory.path, { "listeners": null });
   await using cluster = again.cluster;
   assertEquals(again.bootstrapServers, first.bootstrapServers);
   using client = new ClusterClient({ bootstrapServers: again.bootstrapServers });
@@ -64,10 +64,10 @@ Deno.test("a node that is killed comes back, and the next start finds the cluste
   assertEquals(await cluster.stop("SIGINT"), 0);
 });
 
-Deno.test("nodes end by themselves once nobody supervises them", async () => {
-  await using folder = await TemporaryFolder.make();
-  const { cluster } = await startNodes(folder.path);
+Deno.test("local cluster: the nodes exit if the supervisor is killed", async () => {
+  await using directory = await TemporaryFolder.make();
+  const { cluster } = await startNodes(directory.path);
   const pids = [...pidsOf(cluster.log).values()];
   cluster.killStarter();
-  for (const pid of pids) await ended(pid);
+  for (const pid of pids) await awaitExit(pid);
 });

@@ -1,4 +1,7 @@
-/** Most controllers have lost their disks for good: the one that is left goes on alone, and the others come anew. */
+/**
+ * A majority of the controllers lose their disks: the survivor is recovered as the only voter, and
+ * the others rejoin empty.
+ */
 import { requireNoError } from "../../../client/cluster.ts";
 import { readStoredImage } from "../../../cluster/metadata/stored_image.ts";
 import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
@@ -12,20 +15,24 @@ import { Deadline, waitUntil } from "../../../lib/testing/wait.ts";
 
 const TOPIC = "kept";
 
-Deno.test("one of three controllers goes on alone where the others have lost their disks", async () => {
-  await using folder = await TemporaryFolder.make();
-  // On a busy machine, too, all three are to be in sync.
+Deno.test("cluster recover: one of three controllers continues after the other two lose their disks", async () => {
+  await using directory = await TemporaryFolder.make();
+  // Keeps all three nodes in the ISR on a busy machine.
   const settings = { "broker.session.timeout.ms": "60000" };
-  await using cluster = await ClusterProcesses.start({ folder: folder.path, count: 3, settings });
+  await using cluster = await ClusterProcesses.start({
+    folder: directory.path,
+    count: 3,
+    settings,
+  });
   using client = cluster.client();
   await client.retrying(async () => {
     const topics = [{ name: TOPIC, numPartitions: 1, replicationFactor: 3 }];
-    const answer = await client.ask(CreateTopics, { topics, timeoutMs: 30_000 });
-    requireNoError(answer.topics[0].errorCode);
+    const response = await client.ask(CreateTopics, { topics, timeoutMs: 30_000 });
+    requireNoError(response.topics[0].errorCode);
   });
   const servers = ["-b", cluster.bootstrapServers];
   assertEquals((await runProgram(["produce", TOPIC, ...servers], { input: "a\nb\n" })).code, 0);
-  // It is to decide nothing more, whether it leads the quorum or not.
+  // Freeze node 1 first, so that it makes no metadata changes even if it is the quorum leader.
   cluster.signal(1, "SIGSTOP");
   await cluster.kill(2, 3);
   await cluster.kill(1);
@@ -33,9 +40,9 @@ Deno.test("one of three controllers goes on alone where the others have lost the
 
   const recover = (...args: string[]) =>
     runProgram(["cluster", "recover", cluster.folderOf(1), ...args]);
-  const shown = await recover();
-  assertStringIncludes(shown.stdout, "The other voters are 2, 3.");
-  assertStringIncludes(shown.stdout, "Nothing was changed");
+  const dryRun = await recover();
+  assertStringIncludes(dryRun.stdout, "The other voters are 2, 3.");
+  assertStringIncludes(dryRun.stdout, "Nothing was changed");
   assertEquals((await recover("--apply")).code, 0);
   assertStringIncludes((await recover()).stderr, "node 1 is already the only voter");
 
@@ -46,13 +53,14 @@ Deno.test("one of three controllers goes on alone where the others have lost the
   await cluster.start(2, 3);
   const quorum = async () => {
     const topics = [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }];
-    const answer = await client.retrying(() => client.ask(DescribeQuorum, { topics }));
-    return answer.topics[0].partitions[0];
+    const response = await client.retrying(() => client.ask(DescribeQuorum, { topics }));
+    return response.topics[0].partitions[0];
   };
-  // They are named in the configuration, and so get their votes again.
+  // Nodes 2 and 3 are in the configuration, so they become voters again.
   const hasAllVoters = async () => (await quorum()).currentVoters.length >= 3;
   await waitUntil(hasAllVoters, "three voters", { intervalMs: 50 });
-  // Alone, the first node need not know that all had the last records: min.insync.replicas is 2.
+  // With min.insync.replicas=2, node 1 alone cannot advance the high watermark over the last
+  // records.
   let read = await runProgram(["consume", TOPIC, ...servers]);
   const deadline = new Deadline("the offsets to be available");
   while (read.stderr.includes("OFFSET_NOT_AVAILABLE")) {
@@ -60,10 +68,10 @@ Deno.test("one of three controllers goes on alone where the others have lost the
     read = await runProgram(["consume", TOPIC, ...servers]);
   }
   assertEquals(read.stdout, "a\nb\n", read.stderr);
-  await cluster.kill(1); // The others decide without it.
+  await cluster.kill(1); // The other two voters form a majority.
   await client.retrying(async () => {
     const topics = [{ name: "later", numPartitions: 1, replicationFactor: 2 }];
-    const answer = await client.ask(CreateTopics, { topics, timeoutMs: 30_000 });
-    requireNoError(answer.topics[0].errorCode);
+    const response = await client.ask(CreateTopics, { topics, timeoutMs: 30_000 });
+    requireNoError(response.topics[0].errorCode);
   });
 });

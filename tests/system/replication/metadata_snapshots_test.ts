@@ -1,6 +1,6 @@
 /**
- * The metadata of a node that is killed again and again while it takes snapshots and deletes the log
- * before them; and what an operator is told where that log is damaged.
+ * The metadata survives repeated kills while the node takes snapshots and deletes old segments, and
+ * corrupt metadata is reported to the operator.
  */
 import {
   assert,
@@ -14,19 +14,20 @@ import { NodeProcess } from "../../support/node_process.ts";
 import { runProgram } from "../../support/program.ts";
 import { TemporaryFolder } from "../../support/temporary_directory.ts";
 
-/** A snapshot after every few topics, segments of one or two of these, and no more than must be kept. */
+/** Takes a snapshot every few topics, rolls small segments, and retains as little as possible. */
 const SETTINGS = {
   "metadata.log.max.record.bytes.between.snapshots": "1500",
   "internal.metadata.log.segment.bytes": "1000",
   "metadata.max.retention.bytes": "0",
 };
-const LIVES = 4;
-const TOPICS_PER_LIFE = 15;
+const RUNS = 4;
+const TOPICS_PER_RUN = 15;
 const METADATA_LOG = "__cluster_metadata-0";
 
-const start = (dataFolder: string) => NodeProcess.start({ dataFolder, settings: SETTINGS });
+const start = (dataDirectory: string) =>
+  NodeProcess.start({ dataFolder: dataDirectory, settings: SETTINGS });
 
-/** The names of topics with their ids, as the node tells them. */
+/** Returns the topic IDs by name. */
 function topicsOf(node: NodeProcess): Promise<Map<string, string>> {
   return node.withClient(async (client) => {
     const { topics } = await client.metadata(null);
@@ -34,11 +35,11 @@ function topicsOf(node: NodeProcess): Promise<Map<string, string>> {
   });
 }
 
-/** Makes topics and deletes every third; what the node has acknowledged is noted. */
-function change(node: NodeProcess, known: Map<string, string>, life: number): Promise<void> {
+/** Creates topics and deletes every third one. Records the acknowledged changes in `known`. */
+function change(node: NodeProcess, known: Map<string, string>, run: number): Promise<void> {
   return node.withClient(async (client) => {
-    for (let i = 0; i < TOPICS_PER_LIFE; i++) {
-      const name = `topic-${life}-${i}`;
+    for (let i = 0; i < TOPICS_PER_RUN; i++) {
+      const name = `topic-${run}-${i}`;
       const { topics } = await client.ask(CreateTopics, {
         topics: [{ name, numPartitions: 3, replicationFactor: 1 }],
         timeoutMs: 30_000,
@@ -52,52 +53,54 @@ function change(node: NodeProcess, known: Map<string, string>, life: number): Pr
   });
 }
 
-function metadataFiles(dataFolder: string, suffix: string): string[] {
-  return [...Deno.readDirSync(`${dataFolder}/${METADATA_LOG}`)].map(({ name }) => name)
+function metadataFiles(dataDirectory: string, suffix: string): string[] {
+  return [...Deno.readDirSync(`${dataDirectory}/${METADATA_LOG}`)].map(({ name }) => name)
     .filter((name) => name.endsWith(suffix)).sort();
 }
 
-Deno.test("every acknowledged change is there after kill -9, through snapshots and deleted segments", async () => {
-  await using folder = await TemporaryFolder.make();
+Deno.test("metadata: acknowledged changes survive kill -9 across snapshots and segment deletion", async () => {
+  await using directory = await TemporaryFolder.make();
   const known = new Map<string, string>();
-  for (let life = 0; life < LIVES; life++) {
-    await using node = await start(folder.path);
-    assertEquals(await topicsOf(node), known, `life ${life}`);
-    await change(node, known, life);
+  for (let run = 0; run < RUNS; run++) {
+    await using node = await start(directory.path);
+    assertEquals(await topicsOf(node), known, `run ${run}`);
+    await change(node, known, run);
     await node.kill();
   }
-  await using node = await start(folder.path);
+  await using node = await start(directory.path);
   assertEquals(await topicsOf(node), known);
   assertEquals(node.log.filter(({ level }) => level === "error"), []);
   assertEquals(await node.stop(), 0);
-  const [first] = metadataFiles(folder.path, ".log");
-  assert(Number.parseInt(first) > 0, `the log still begins with ${first}`);
+  const [first] = metadataFiles(directory.path, ".log");
+  assert(Number.parseInt(first) > 0, `the log still starts with ${first}`);
   const files = ["log", "checkpoint"].flatMap((suffix) =>
-    metadataFiles(folder.path, `.${suffix}`).map((name) => `${folder.path}/${METADATA_LOG}/${name}`)
+    metadataFiles(directory.path, `.${suffix}`).map((name) =>
+      `${directory.path}/${METADATA_LOG}/${name}`
+    )
   );
   const { code, stderr } = await runProgram(["dump-log", "--check", ...files]);
   assertEquals([code, stderr], [0, ""]);
 });
 
-Deno.test("metadata that is damaged stops the start, with the file and the remedy in one line", async () => {
-  await using folder = await TemporaryFolder.make();
+Deno.test("metadata: a corrupt snapshot fails the start with one line that names the file and the fix", async () => {
+  await using directory = await TemporaryFolder.make();
   {
-    await using node = await start(folder.path);
+    await using node = await start(directory.path);
     await change(node, new Map(), 0);
     assertEquals(await node.stop(), 0);
   }
-  const newest = `${folder.path}/${METADATA_LOG}/${
-    metadataFiles(folder.path, ".checkpoint").at(-1)
+  const newest = `${directory.path}/${METADATA_LOG}/${
+    metadataFiles(directory.path, ".checkpoint").at(-1)
   }`;
-  const whole = await Deno.readFile(newest);
-  await Deno.writeFile(newest, whole.subarray(0, whole.length - 10));
+  const intact = await Deno.readFile(newest);
+  await Deno.writeFile(newest, intact.subarray(0, intact.length - 10));
   const args = ["start", "--set", "listeners=PLAINTEXT://127.0.0.1:0"];
-  const refused = await runProgram([...args, "--set", `log.dirs=${folder.path}`]);
-  assertEquals(refused.code, 2, refused.stderr);
-  assertMatch(refused.stderr, /^takhin: [^\n]+\n$/);
-  assertStringIncludes(refused.stderr, newest);
-  assertStringIncludes(refused.stderr, "Restore the file from a backup");
-  await Deno.writeFile(newest, whole);
-  await using node = await start(folder.path);
+  const failed = await runProgram([...args, "--set", `log.dirs=${directory.path}`]);
+  assertEquals(failed.code, 2, failed.stderr);
+  assertMatch(failed.stderr, /^takhin: [^\n]+\n$/);
+  assertStringIncludes(failed.stderr, newest);
+  assertStringIncludes(failed.stderr, "Restore the file from a backup");
+  await Deno.writeFile(newest, intact);
+  await using node = await start(directory.path);
   assertEquals((await topicsOf(node)).size, 10);
 });

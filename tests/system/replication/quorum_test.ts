@@ -1,4 +1,6 @@
-/** The metadata log of three real nodes, whose leaders are killed while decisions are taken. */
+/**
+ * The metadata log of three node processes whose quorum leader is killed between metadata changes.
+ */
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { systemFiles } from "../../../lib/fs/files.ts";
@@ -13,15 +15,15 @@ import { TemporaryFolder } from "../../support/temporary_directory.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const KILLS = 2;
-const TOPICS_EACH_TIME = 5;
+const TOPICS_PER_ROUND = 5;
 
 async function quorum(client: ClusterClient) {
   const topics = [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }];
-  const answer = await client.retrying(() => client.ask(DescribeQuorum, { topics }));
-  return answer.topics[0].partitions[0];
+  const response = await client.retrying(() => client.ask(DescribeQuorum, { topics }));
+  return response.topics[0].partitions[0];
 }
 
-/** Makes a topic, however often that has to be tried. */
+/** Creates a topic, retrying until it exists. */
 async function create(client: ClusterClient, name: string): Promise<void> {
   await waitUntil(async () => {
     const { topics } = await client.retrying(() =>
@@ -35,8 +37,8 @@ async function create(client: ClusterClient, name: string): Promise<void> {
   }, `topic ${name} to be created`);
 }
 
-/** Fulfils once all voters have all that the leader has. */
-async function settled(client: ClusterClient): Promise<void> {
+/** Resolves once all voters have caught up with the leader. */
+async function awaitCaughtUp(client: ClusterClient): Promise<void> {
   await waitUntil(async () => {
     const { currentVoters, highWatermark } = await quorum(client);
     const ends = new Set(currentVoters.map(({ logEndOffset }) => logEndOffset));
@@ -47,7 +49,7 @@ async function settled(client: ClusterClient): Promise<void> {
 const logOf = (cluster: ClusterProcesses, id: number) =>
   `${cluster.folderOf(id)}/__cluster_metadata-0/00000000000000000000.log`;
 
-/** The names of all topics that a metadata log has made, in order. */
+/** Returns the names of the topics that a metadata log created, in order. */
 function topicsIn(path: string): string[] {
   const names: string[] = [];
   for (const { batch } of batchesInFile(systemFiles, path)) {
@@ -60,30 +62,30 @@ function topicsIn(path: string): string[] {
   return names;
 }
 
-Deno.test("three nodes keep one metadata log, whichever leads and is killed", async () => {
-  await using folder = await TemporaryFolder.make();
-  await using cluster = await ClusterProcesses.start({ folder: folder.path, count: 3 });
+Deno.test("quorum: three nodes have identical metadata logs after leaders are killed", async () => {
+  await using directory = await TemporaryFolder.make();
+  await using cluster = await ClusterProcesses.start({ folder: directory.path, count: 3 });
   const client = cluster.client();
   const acknowledged: string[] = [];
-  const decide = async () => {
-    for (let i = 0; i < TOPICS_EACH_TIME; i++) {
+  const createTopics = async () => {
+    for (let i = 0; i < TOPICS_PER_ROUND; i++) {
       const name = `topic-${acknowledged.length}`;
       await create(client, name);
       acknowledged.push(name);
     }
   };
   for (let i = 0; i < KILLS; i++) {
-    await decide();
+    await createTopics();
     const { leaderId } = await quorum(client);
     await cluster.kill(leaderId);
-    await decide();
+    await createTopics();
     assert((await quorum(client)).leaderId !== leaderId, `${leaderId} was killed`);
     await cluster.start(leaderId);
   }
-  await settled(client);
+  await awaitCaughtUp(client);
   client.close();
   await cluster.kill(...cluster.ids);
   const [first, ...others] = cluster.ids.map((id) => Deno.readFileSync(logOf(cluster, id)).toHex());
-  for (const other of others) assertEquals(other === first, true, "the logs are not the same");
+  for (const other of others) assertEquals(other === first, true, "the metadata logs differ");
   assertEquals(topicsIn(logOf(cluster, 1)), acknowledged);
 });

@@ -1,9 +1,9 @@
-/** `startCluster`, as programs use it to test what the loss of a node does to them. */
+/** `startCluster`, as applications use it to test how they handle the loss of a node. */
 import { Kafka, logLevel } from "kafkajs";
 import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { startCluster } from "../../../mod.ts";
 
-Deno.test("a program writes on while each node of its cluster is killed and comes back", async () => {
+Deno.test("startCluster: a producer keeps writing while each node is killed and restarted", async () => {
   await using cluster = await startCluster();
   assertEquals([cluster.nodeIds, cluster.running], [[1, 2, 3], [1, 2, 3]]);
   const brokers = cluster.bootstrapServers.split(",");
@@ -26,9 +26,9 @@ Deno.test("a program writes on while each node of its cluster is killed and come
   await admin.disconnect();
 });
 
-Deno.test("a cluster says what cannot be done with its nodes", async () => {
+Deno.test("startCluster: start() and kill() reject an unknown node or one in the wrong state", async () => {
   await using cluster = await startCluster({ nodes: 1 });
-  await assertRejects(() => cluster.start(1), Error, "node 1 runs already");
-  await assertRejects(() => cluster.kill(2), Error, "node 2 does not run");
-  await assertRejects(() => cluster.start(2), RangeError, "there is no node 2, only 1");
+  await assertRejects(() => cluster.start(1), Error, "node 1 is already running");
+  await assertRejects(() => cluster.kill(2), Error, "node 2 is not running");
+  await assertRejects(() => cluster.start(2), RangeError, "node 2 not found; the node IDs are 1");
 });

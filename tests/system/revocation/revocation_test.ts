@@ -64,47 +64,50 @@ Deno.test("revocation: the tests cover every declared streaming route", () => {
 });
 
 Deno.test("revocation: revoking an API key ends every kind of stream, and no other key's", async () => {
-  await using site = await Site.start();
-  await site.createTopic("idle");
-  const headers = bearer(await site.credentials.createKey("ci"));
-  const other = bearer(await site.credentials.createKey("other"));
+  await using fixture = await Site.start();
+  await fixture.createTopic("idle");
+  const headers = bearer(await fixture.credentials.createKey("ci"));
+  const other = bearer(await fixture.credentials.createKey("other"));
   let hasOtherEnded = false;
-  void (await live(site, other)).ended.then(() => hasOtherEnded = true);
+  void (await live(fixture, other)).ended.then(() => hasOtherEnded = true);
   const open = [];
   for (const [name, [start, expected]] of Object.entries(STREAMS)) {
-    open.push({ name, expected, ...await start(site, headers) });
+    open.push({ name, expected, ...await start(fixture, headers) });
   }
-  await site.credentials.revokeKey("ci");
+  await fixture.credentials.revokeKey("ci");
   for (const { name, expected, ended } of open) {
     const how = await eventually(name, ended);
     if (expected !== null) assertEquals(how, expected, name);
   }
   assertEquals(hasOtherEnded, false);
-  assertEquals(site.node.logger.lines.filter(({ level }) => level === "error"), []);
-  assertEquals(await site.status(other, "GET", `${streams.CONSUMER}/assignments`), 404);
+  assertEquals(fixture.node.logger.lines.filter(({ level }) => level === "error"), []);
+  assertEquals(await fixture.status(other, "GET", `${streams.CONSUMER}/assignments`), 404);
 });
 
 Deno.test("revocation: a new key of the same name gets neither the searches nor the export", async () => {
-  await using site = await Site.start();
-  const headers = bearer(await site.credentials.createKey("ci"));
+  await using fixture = await Site.start();
+  const headers = bearer(await fixture.credentials.createKey("ci"));
   const records = [{ value: { data: "x".repeat(900_000) } }];
   for (let i = 0; i < 30; i++) {
-    assertEquals(await site.status(headers, "POST", "/api/v1/topics/t/records", { records }), 201);
+    assertEquals(
+      await fixture.status(headers, "POST", "/api/v1/topics/t/records", { records }),
+      201,
+    );
   }
-  const search = await site.fetch(headers, "POST", "/api/v1/topics/t/searches", { limit: 1 });
+  const search = await fixture.fetch(headers, "POST", "/api/v1/topics/t/searches", { limit: 1 });
   const path = `/api/v1/searches/${(await search.json()).id}`;
-  const unread = await site.fetch(headers, "GET", `${path}/export`);
-  const streamed = createClient(RecordService, site.transport("grpc"))
+  const unread = await fixture.fetch(headers, "GET", `${path}/export`);
+  const streamed = createClient(RecordService, fixture.transport("grpc"))
     .search({ topic: "t" }, { headers })[Symbol.asyncIterator]();
   await streamed.next();
-  const { ended } = await live(site, headers);
-  const recreated = bearer(await site.credentials.createKey("ci"));
+  const { ended } = await live(fixture, headers);
+  const recreated = bearer(await fixture.credentials.createKey("ci"));
   await eventually("the WebSocket", ended);
   await assertRejects(() => unread.text());
   await assertRejects(async () => {
     while (!(await streamed.next()).done);
   }, ConnectError);
-  assertEquals(await site.status(recreated, "GET", path), 404);
+  assertEquals(await fixture.status(recreated, "GET", path), 404);
 });
 
 const unsignedToken = (claims: object) =>
@@ -118,20 +121,20 @@ const LIFETIME_MS = 2_500;
 
 Deno.test("revocation: every kind of credential ends its streams and sessions", async () => {
   const plain = { admin: "a", removed: "p", changed: "p", readded: "p", kept: "p" };
-  await using site = await Site.start({
+  await using fixture = await Site.start({
     "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,OAUTHBEARER",
     [JAAS]: plainJaas(plain),
     "listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config":
       "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required " +
       'unsecuredValidatorPrincipalClaimName="sub";',
   });
-  const { credentials } = site;
+  const { credentials } = fixture;
   const open: { name: string; headers: AuthHeaders; ended: Promise<string> }[] = [];
   const add = async (name: string, headers: AuthHeaders) =>
-    open.push({ name, headers, ...await live(site, headers) });
+    open.push({ name, headers, ...await live(fixture, headers) });
   const addBoth = async (name: string, headers: AuthHeaders) => {
     await add(name, headers);
-    await add(`${name}, session`, await site.session(headers));
+    await add(`${name}, session`, await fixture.session(headers));
   };
   for (const user of ["removed", "changed", "readded", "kept"]) {
     await credentials.setScram(`scram-${user}`, "p");
@@ -145,13 +148,13 @@ Deno.test("revocation: every kind of credential ends its streams and sessions", 
   const exp = (Date.now() + LIFETIME_MS) / 1000;
   await addBoth("expired token", bearer(unsignedToken({ sub: "admin", exp })));
   const kept = [
-    await site.session(basic("kept", "p")),
-    await site.session(basic("scram-kept", "p")),
+    await fixture.session(basic("kept", "p")),
+    await fixture.session(basic("scram-kept", "p")),
   ];
-  for (const login of [basic("kept", "p"), bearer(await credentials.createKey("browser"))]) {
-    const cookie = await site.session(login);
+  for (const credential of [basic("kept", "p"), bearer(await credentials.createKey("browser"))]) {
+    const cookie = await fixture.session(credential);
     await add("logout", cookie);
-    assertEquals(await site.status(cookie, "DELETE", "/session"), 204);
+    assertEquals(await fixture.status(cookie, "DELETE", "/session"), 204);
   }
 
   const remaining = { admin: "a", changed: "new", kept: "p" };
@@ -161,7 +164,7 @@ Deno.test("revocation: every kind of credential ends its streams and sessions", 
   await credentials.setScram("scram-changed", "new");
   await credentials.setScram("scram-readded", null);
   await credentials.setScram("scram-readded", "p");
-  const stored = JSON.parse(site.node.broker.surface.config.value(apiKeyConfig("role"))!);
+  const stored = JSON.parse(fixture.node.broker.surface.config.value(apiKeyConfig("role"))!);
   await credentials.setConfig(
     apiKeyConfig("role"),
     JSON.stringify({ ...stored, role: "view" }),
@@ -171,9 +174,9 @@ Deno.test("revocation: every kind of credential ends its streams and sessions", 
   for (const { name, headers, ended } of open) {
     assertEquals(await eventually(name, ended), "closed 1008", name);
     const isValidAgain = /readded$|new role/.test(name) || headers.cookie?.includes("_browser_");
-    assertEquals(await site.status(headers, "GET", "/session"), isValidAgain ? 200 : 401, name);
+    assertEquals(await fixture.status(headers, "GET", "/session"), isValidAgain ? 200 : 401, name);
   }
-  for (const cookie of kept) assertEquals(await site.status(cookie, "GET", "/session"), 200);
+  for (const cookie of kept) assertEquals(await fixture.status(cookie, "GET", "/session"), 200);
 });
 
 Deno.test("revocation: withdrawing a signing key ends the streams and sessions of its tokens", async () => {
@@ -181,28 +184,28 @@ Deno.test("revocation: withdrawing a signing key ends the streams and sessions o
   const path = await Deno.makeTempFile();
   await using _ = { [Symbol.asyncDispose]: () => Deno.remove(path) };
   await Deno.writeTextFile(path, jwksOf(withdrawn, kept));
-  await using site = await Site.start({
+  await using fixture = await Site.start({
     "sasl.enabled.mechanisms": "PLAIN,OAUTHBEARER",
     "sasl.oauthbearer.jwks.endpoint.url": `file://${path}`,
   });
   const iat = Math.floor(Date.now() / 1000);
   const sessionOf = (key: SigningKey) =>
-    site.session(bearer(key.sign({ sub: "admin", iat, exp: iat + 600 })));
+    fixture.session(bearer(key.sign({ sub: "admin", iat, exp: iat + 600 })));
   const cookies = [await sessionOf(withdrawn), await sessionOf(kept)];
-  const { ended } = await live(site, cookies[0]);
+  const { ended } = await live(fixture, cookies[0]);
   // This rebuilds the listener's mechanisms.
-  await site.credentials.createKey("unrelated");
+  await fixture.credentials.createKey("unrelated");
   await Deno.writeTextFile(`${path}.new`, jwksOf(kept));
   await Deno.rename(`${path}.new`, path);
   assertEquals(await eventually("the WebSocket", ended), "closed 1008");
-  const statuses = cookies.map((cookie) => site.status(cookie, "GET", "/session"));
+  const statuses = cookies.map((cookie) => fixture.status(cookie, "GET", "/session"));
   assertEquals(await Promise.all(statuses), [401, 200]);
 });
 
 Deno.test("revocation: a client certificate that expires ends its streams and connections", async () => {
   const ca = certificate({ name: "ca", extensions: [basicConstraints(true)] });
   const server = certificate({ name: "node", issuer: ca, extensions: [altNames("127.0.0.1")] });
-  await using site = await Site.start({
+  await using fixture = await Site.start({
     "listeners": "SSL://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0",
     "takhin.http.address": "https://127.0.0.1:0",
     "ssl.keystore.type": "PEM",
@@ -221,38 +224,38 @@ Deno.test("revocation: a client certificate that expires ends its streams and co
   const connect = () => Deno.createHttpClient({ caCerts: [ca.pem], cert, key });
   using streaming = connect();
   using client = connect();
-  const ask = async () => await (await fetch(`${site.url}/session`, { client })).json();
-  const tls = { hostname: "127.0.0.1", port: site.node.port, caCerts: [ca.pem], cert, key };
+  const getSession = async () => await (await fetch(`${fixture.url}/session`, { client })).json();
+  const tls = { hostname: "127.0.0.1", port: fixture.node.port, caCerts: [ca.pem], cert, key };
   using kafka = WireClient.over(await Deno.connectTls(tls));
   await kafka.request(Metadata, 12, { topics: [] });
-  const stream = await fetch(`${site.url}/careless/`, { client: streaming });
-  assertEquals((await ask()).principal, "User:CN=alice");
+  const stream = await fetch(`${fixture.url}/careless/`, { client: streaming });
+  assertEquals((await getSession()).principal, "User:CN=alice");
   await eventually("the response", assertRejects(() => stream.text()));
-  assertEquals((await ask()).message, "the client certificate has expired.");
+  assertEquals((await getSession()).message, "the client certificate has expired.");
   assertEquals(await eventually("the Kafka connection", kafka.isClosed()), true);
 });
 
 Deno.test("revocation: removing an ACL ends open streams and hides stored results", async () => {
-  await using site = await Site.start();
-  const { client } = site.credentials;
+  await using fixture = await Site.start();
+  const { client } = fixture.credentials;
   const creations = [makeAcl("", {}), makeAcl("", { type: "GROUP", name: "g" })]
     .map(({ id: _, patternType, ...acl }) => ({ ...acl, resourcePatternType: patternType }));
   await client.ask(CreateAcls, { creations });
   const alice = basic("alice", "alice-secret");
   const records = ["a", "b"].map((data) => ({ value: { data } }));
-  await site.status(basic("admin", "admin-secret"), "POST", "/api/v1/topics/t/records", {
+  await fixture.status(basic("admin", "admin-secret"), "POST", "/api/v1/topics/t/records", {
     records,
   });
-  const socket = await streams.webSocket("/api/v1/live", "records:t")(site, alice);
-  const tail = await streams.tail("grpc")(site, alice);
-  const search = await site.fetch(alice, "POST", "/api/v1/topics/t/searches", {});
+  const socket = await streams.webSocket("/api/v1/live", "records:t")(fixture, alice);
+  const tail = await streams.tail("grpc")(fixture, alice);
+  const search = await fixture.fetch(alice, "POST", "/api/v1/topics/t/searches", {});
   const path = `/api/v1/searches/${(await search.json()).id}`;
-  await waitUntil(async () => (await (await site.fetch(alice, "GET", path)).json()).found === 2);
+  await waitUntil(async () => (await (await fixture.fetch(alice, "GET", path)).json()).found === 2);
   const settings = { "name": "i", "auto.offset.reset": "earliest" };
-  await site.status(alice, "POST", "/proxy/consumers/g", settings);
+  await fixture.status(alice, "POST", "/proxy/consumers/g", settings);
   const partitions = [{ topic: "t", partition: 0 }];
-  await site.status(alice, "POST", `${streams.CONSUMER}/assignments`, { partitions });
-  const poll = () => site.fetch(alice, "GET", `${streams.CONSUMER}/records?max_bytes=2`);
+  await fixture.status(alice, "POST", `${streams.CONSUMER}/assignments`, { partitions });
+  const poll = () => fixture.fetch(alice, "GET", `${streams.CONSUMER}/records?max_bytes=2`);
   // The second record stays in the instance's buffer.
   await waitUntil(async () => (await (await poll()).json()).length === 1);
 
@@ -267,19 +270,19 @@ Deno.test("revocation: removing an ACL ends open streams and hides stored result
   await client.ask(DeleteAcls, { filters: [filter] });
   assertEquals(await eventually("the WebSocket", socket.ended), "TOPIC_AUTHORIZATION_FAILED");
   assertEquals(await eventually("Tail", tail.ended), "PermissionDenied");
-  assertEquals(await site.status(alice, "GET", path), 403);
-  assertEquals(await site.status(alice, "GET", `${streams.CONSUMER}/records`), 403);
+  assertEquals(await fixture.status(alice, "GET", path), 403);
+  assertEquals(await fixture.status(alice, "GET", `${streams.CONSUMER}/records`), 403);
 });
 
 Deno.test("revocation: a consumer instance survives the rotation of its client's key", async () => {
-  await using site = await Site.start();
-  const old = bearer(await site.credentials.createKey("old"));
-  const rotated = bearer(await site.credentials.createKey("new"));
-  const use = () => site.status(rotated, "GET", `${streams.CONSUMER}/assignments`);
-  assertEquals(await site.status(old, "POST", "/proxy/consumers/g", { name: "i" }), 200);
+  await using fixture = await Site.start();
+  const old = bearer(await fixture.credentials.createKey("old"));
+  const rotated = bearer(await fixture.credentials.createKey("new"));
+  const use = () => fixture.status(rotated, "GET", `${streams.CONSUMER}/assignments`);
+  assertEquals(await fixture.status(old, "POST", "/proxy/consumers/g", { name: "i" }), 200);
   assertEquals(await use(), 200);
-  const { ended } = await live(site, old);
-  await site.credentials.revokeKey("old");
+  const { ended } = await live(fixture, old);
+  await fixture.credentials.revokeKey("old");
   await eventually("the WebSocket", ended);
   assertEquals(await use(), 200);
 });

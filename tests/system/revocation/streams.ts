@@ -46,14 +46,14 @@ export class Site implements AsyncDisposable {
 
   /** Has the topic `t`. */
   static async start(configs: Configs = {}): Promise<Site> {
-    const site = new Site(
+    const fixture = new Site(
       await TestBroker.start({ ...SECURED, "takhin.grpc.address": "127.0.0.1:0", ...configs }, {
         httpAddress: "127.0.0.1:0",
         mounts: [CONSOLE, PROXY, CARELESS],
       }),
     );
-    await site.createTopic("t");
-    return site;
+    await fixture.createTopic("t");
+    return fixture;
   }
 
   async createTopic(name: string): Promise<void> {
@@ -69,8 +69,10 @@ export class Site implements AsyncDisposable {
     const http = { baseUrl: this.url, httpVersion: "1.1" } as const;
     if (protocol === "connect") return createConnectTransport(http);
     if (protocol === "grpcWeb") return createGrpcWebTransport(http);
-    const served = this.node.logger.lines.find(({ message }) => message === "gRPC is served")!;
-    return createGrpcTransport({ baseUrl: `http://${served.fields.address}` });
+    const listening = this.node.logger.lines.find(({ message }) =>
+      message === "listening for gRPC"
+    )!;
+    return createGrpcTransport({ baseUrl: `http://${listening.fields.address}` });
   }
 
   fetch(headers: AuthHeaders, method: string, path: string, body?: unknown): Promise<Response> {
@@ -108,12 +110,12 @@ export class Site implements AsyncDisposable {
   }
 }
 
-/** `ended` says how the server ended the stream. */
+/** `ended` resolves with how the server ended the stream. */
 export interface OpenStream {
   readonly ended: Promise<string>;
 }
 
-export type Open = (site: Site, headers: AuthHeaders) => Promise<OpenStream>;
+export type Open = (fixture: Site, headers: AuthHeaders) => Promise<OpenStream>;
 
 export const ABORTED = "aborted";
 
@@ -121,8 +123,8 @@ const textOf = (response: Response): Promise<string> => response.text().catch(()
 
 /** `ended` has the first error message, or else the close code. */
 export function webSocket(path: string, subscribe?: string): Open {
-  return async (site, headers) => {
-    const url = site.url.replace("http", "ws") + path;
+  return async (fixture, headers) => {
+    const url = fixture.url.replace("http", "ws") + path;
     const socket = new WebSocket(url, { headers } as unknown as string[]);
     const opened = Promise.withResolvers<unknown>();
     const ended = Promise.withResolvers<string>();
@@ -151,20 +153,20 @@ async function grpcStream(messages: AsyncIterable<unknown>): Promise<OpenStream>
   return { ended: drain().catch((error) => Code[ConnectError.from(error).code]) };
 }
 
-export const tail = (protocol: Parameters<Site["transport"]>[0]): Open => (site, headers) =>
+export const tail = (protocol: Parameters<Site["transport"]>[0]): Open => (fixture, headers) =>
   grpcStream(
-    createClient(RecordService, site.transport(protocol)).tail({ topic: "t" }, { headers }),
+    createClient(RecordService, fixture.transport(protocol)).tail({ topic: "t" }, { headers }),
   );
 
-export const watch = (protocol: Parameters<Site["transport"]>[0]): Open => (site, headers) =>
-  grpcStream(createClient(MetricsService, site.transport(protocol)).watch({}, { headers }));
+export const watch = (protocol: Parameters<Site["transport"]>[0]): Open => (fixture, headers) =>
+  grpcStream(createClient(MetricsService, fixture.transport(protocol)).watch({}, { headers }));
 
-export const reflection: Open = (site, headers) => {
+export const reflection: Open = (fixture, headers) => {
   async function* requests() {
     yield { messageRequest: { case: "listServices", value: "" } } as const;
     await new Promise(() => {});
   }
-  const client = createClient(ServerReflection, site.transport("grpc"));
+  const client = createClient(ServerReflection, fixture.transport("grpc"));
   return grpcStream(client.serverReflectionInfo(requests(), { headers }));
 };
 
@@ -172,34 +174,37 @@ export const reflection: Open = (site, headers) => {
 const endless = (chunk: string) =>
   new ReadableStream({ start: (controller) => controller.enqueue(encoder.encode(chunk)) });
 
-export const produceStream: Open = async (site, headers) => {
-  const path = `/proxy/v3/clusters/${site.node.broker.surface.clusterId}/topics/t/records`;
-  const response = await site.fetch(headers, "POST", path, endless("{}"));
+export const produceStream: Open = async (fixture, headers) => {
+  const path = `/proxy/v3/clusters/${fixture.node.broker.surface.clusterId}/topics/t/records`;
+  const response = await fixture.fetch(headers, "POST", path, endless("{}"));
   return { ended: textOf(response).then((text) => /"error_code":401/.test(text) ? "401" : text) };
 };
 
 /** The import has no response until it ends, so a later request shows that it has been admitted. */
-export const upload: Open = async (site, headers) => {
-  const response = site.fetch(headers, "POST", "/api/v1/topics/t/import", endless("\n"));
+export const upload: Open = async (fixture, headers) => {
+  const response = fixture.fetch(headers, "POST", "/api/v1/topics/t/import", endless("\n"));
   const ended = response.then(
-    (answer) => textOf(answer).then(() => `${answer.status}`),
+    (result) => textOf(result).then(() => `${result.status}`),
     () => ABORTED,
   );
-  await site.status(headers, "GET", "/api/v1/topics/t");
+  await fixture.status(headers, "GET", "/api/v1/topics/t");
   return { ended };
 };
 
 export const CONSUMER = "/proxy/consumers/g/instances/i";
 
-export const longPoll: Open = async (site, headers) => {
+export const longPoll: Open = async (fixture, headers) => {
   const settings = { "name": "i", "consumer.request.timeout.ms": 60_000 };
-  assertEquals(await site.status(headers, "POST", "/proxy/consumers/g", settings), 200);
+  assertEquals(await fixture.status(headers, "POST", "/proxy/consumers/g", settings), 200);
   const partitions = [{ topic: "idle", partition: 0 }];
-  assertEquals(await site.status(headers, "POST", `${CONSUMER}/assignments`, { partitions }), 204);
-  const ended = site.status(headers, "GET", `${CONSUMER}/records`).then(() => "answered");
+  assertEquals(
+    await fixture.status(headers, "POST", `${CONSUMER}/assignments`, { partitions }),
+    204,
+  );
+  const ended = fixture.status(headers, "GET", `${CONSUMER}/records`).then(() => "responded");
   return { ended };
 };
 
-export const careless: Open = async (site, headers) => ({
-  ended: textOf(await site.fetch(headers, "GET", "/careless/")),
+export const careless: Open = async (fixture, headers) => ({
+  ended: textOf(await fixture.fetch(headers, "GET", "/careless/")),
 });

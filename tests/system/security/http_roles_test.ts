@@ -1,4 +1,4 @@
-/** What each role may do by HTTP, on a node with all that it serves. */
+/** The role that each HTTP route requires, on a node with all HTTP services. */
 import { ROLES } from "../../../services/host.ts";
 import { run } from "../../../cli/testing/run.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
@@ -7,13 +7,13 @@ import { TemporaryFolder } from "../../support/temporary_directory.ts";
 
 type Role = typeof ROLES[number];
 
-interface Wish {
+interface RouteCase {
   readonly needs: Role;
   readonly query?: string;
   readonly body?: unknown;
-  /** Of a body that is no JSON. */
+  /** The content type, if the body is not JSON. */
   readonly type?: string;
-  /** 200 or 201 unless given. */
+  /** The expected status (default: 200 or 201). */
   readonly status?: number;
 }
 
@@ -26,8 +26,8 @@ const DRY = "?dryRun=true";
 const move = { partitions: [{ topic: "t", partition: 0, replicas: [1] }] };
 const quota = { entity: { user: "app" }, values: { producer_byte_rate: 1000 } };
 
-/** Every operation of the console's API, in an order in which each finds what it needs. */
-const API: Readonly<Record<string, Wish>> = {
+/** Every operation of the console API, ordered so that the resources it needs already exist. */
+const API: Readonly<Record<string, RouteCase>> = {
   "post /topics": { needs: "admin", body: { name: "t" } },
   "post /topics/{topic}/records": { needs: "write", body: { records: [{ value: { data: "a" } }] } },
   "post /topics/{topic}/import": {
@@ -86,15 +86,15 @@ const API: Readonly<Record<string, Wish>> = {
   "post /batch": { needs: "view", body: { operations: [{ method: "GET", path: "/me" }] } },
 };
 
-/** What stands in their paths. */
-const PLACES: Readonly<Record<string, string>> = {
+/** Values for the path parameters. */
+const PATH_PARAMETERS: Readonly<Record<string, string>> = {
   ...{ topic: "t", partition: "0", offset: "0", group: "g", kind: "topic", name: "t" },
   ...{ user: "alice", transactionalId: "nobody" },
   part: "value",
 };
 
-/** What else is served beside it. */
-const OTHERS: Readonly<Record<string, Wish>> = {
+/** Routes outside the console API. */
+const OTHER_ROUTES: Readonly<Record<string, RouteCase>> = {
   "get /clients": { needs: "view" },
   "get /health": { needs: "view" },
   "get /metrics": { needs: "view" },
@@ -109,14 +109,16 @@ const OTHERS: Readonly<Record<string, Wish>> = {
   "delete /registry/subjects/s": { needs: "admin" },
 };
 
-/** A node that wants a login of everybody, with a key for each role; no ACL limits them further. */
+/**
+ * Starts a node that requires authentication, with one API key per role. No ACL restricts the keys.
+ */
 async function start() {
-  const folder = await TemporaryFolder.make();
+  const directory = await TemporaryFolder.make();
   const node = await startNode({
     httpAddress: "127.0.0.1:0",
     config: {
       "listeners": "PLAINTEXT://127.0.0.1:0",
-      "log.dirs": folder.path,
+      "log.dirs": directory.path,
       "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
       "super.users": ["User:ANONYMOUS", ...ROLES.map((role) => `ApiKey:${role}`)].join(";"),
       "takhin.http.auth": "required",
@@ -130,8 +132,8 @@ async function start() {
     assertEquals(code, 0, err);
     keys.set(role, out.trim());
   }
-  const ask = async (what: string, { query = "", body, type }: Wish, role: Role | null) => {
-    const [method, path] = what.split(" ");
+  const send = async (route: string, { query = "", body, type }: RouteCase, role: Role | null) => {
+    const [method, path] = route.split(" ");
     const response = await fetch(node.httpUrl + path + query, {
       method: method.toUpperCase(),
       headers: {
@@ -143,22 +145,22 @@ async function start() {
     return { status: response.status, text: await response.text() };
   };
   return {
-    ask,
+    send,
     async [Symbol.asyncDispose]() {
       await node.close();
-      await folder[Symbol.asyncDispose]();
+      await directory[Symbol.asyncDispose]();
     },
   };
 }
 
-/** Whether an answer is what a role, or nobody, is to get. */
-function requireRight(
-  { needs, status: expected }: Wish,
+/** Asserts that the response is the expected one for the role. A null role is unauthenticated. */
+function assertAccess(
+  { needs, status: expected }: RouteCase,
   role: Role | null,
   { status, text }: { readonly status: number; readonly text: string },
-  what: string,
+  route: string,
 ): void {
-  const problem = `${what} as ${role ?? "nobody"}: ${status} ${text.slice(0, 200)}`;
+  const problem = `${route} as ${role ?? "anonymous"}: ${status} ${text.slice(0, 200)}`;
   if (role === null) return assertEquals(status, 401, problem);
   if (ROLES.indexOf(role) >= ROLES.indexOf(needs)) {
     return assert(
@@ -167,36 +169,38 @@ function requireRight(
     );
   }
   assertEquals(status, 403, problem);
-  assert(new RegExp(`(?:needs|requires) the role \\\\"${needs}\\\\"`).test(text), problem);
+  assert(new RegExp(`requires the role \\\\"${needs}\\\\"`).test(text), problem);
 }
 
-Deno.test("roles: every operation of the API is for those whom its document names", async () => {
+Deno.test("roles: every console API operation requires its documented role", async () => {
   await using node = await start();
   const document = JSON.parse(
-    (await node.ask("get /api/v1/openapi.json", API["get /me"], "view")).text,
+    (await node.send("get /api/v1/openapi.json", API["get /me"], "view")).text,
   );
   const declared = Object.entries<object>(document.paths).flatMap(([path, methods]) =>
     Object.keys(methods).map((method) => `${method} ${path}`)
   );
-  assertEquals(declared.toSorted(), Object.keys(API).toSorted(), "each has its line in this test");
+  assertEquals(declared.toSorted(), Object.keys(API).toSorted(), "every operation has a test case");
   for (const role of [...ROLES.toReversed(), null]) {
     let id = "none";
-    for (const [operation, wish] of Object.entries(API)) {
+    for (const [operation, routeCase] of Object.entries(API)) {
       const path = operation.replace("/schemas/{id}", "/schemas/1")
-        .replace(/\{(\w+)\}/g, (_, name) => name === "id" ? id : PLACES[name]);
-      const answer = await node.ask(path.replace(" ", " /api/v1"), wish, role);
-      requireRight(wish, role, answer, operation);
-      if (operation.endsWith("/searches") && answer.status === 201) id = JSON.parse(answer.text).id;
+        .replace(/\{(\w+)\}/g, (_, name) => name === "id" ? id : PATH_PARAMETERS[name]);
+      const response = await node.send(path.replace(" ", " /api/v1"), routeCase, role);
+      assertAccess(routeCase, role, response, operation);
+      if (operation.endsWith("/searches") && response.status === 201) {
+        id = JSON.parse(response.text).id;
+      }
     }
   }
 });
 
-Deno.test("roles: metrics, registry and proxy are for the same roles", async () => {
+Deno.test("roles: metrics, the schema registry and the REST proxy enforce the same roles", async () => {
   await using node = await start();
-  await node.ask("post /api/v1/topics", API["post /topics"], "admin");
-  for (const [what, wish] of Object.entries(OTHERS)) {
+  await node.send("post /api/v1/topics", API["post /topics"], "admin");
+  for (const [route, routeCase] of Object.entries(OTHER_ROUTES)) {
     for (const role of [null, ...ROLES]) {
-      requireRight(wish, role, await node.ask(what, wish, role), what);
+      assertAccess(routeCase, role, await node.send(route, routeCase, role), route);
     }
   }
 });

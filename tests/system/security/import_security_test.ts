@@ -12,7 +12,7 @@ const RECORD = { value: "a" };
 
 const basic = (user: string) => ({ authorization: `Basic ${btoa(`${user}:${user}-secret`)}` });
 
-async function allow(site: Site, principal: string, operation: number): Promise<void> {
+async function allow(fixture: Site, principal: string, operation: number): Promise<void> {
   const creations = [{
     resourceType: 2,
     resourceName: "t",
@@ -22,47 +22,47 @@ async function allow(site: Site, principal: string, operation: number): Promise<
     host: "*",
     operation,
   }];
-  await site.credentials.client.ask(CreateAcls, { creations });
+  await fixture.credentials.client.ask(CreateAcls, { creations });
 }
 
 Deno.test("import: requires Write on the topic, and only its principal sees its status", async () => {
-  await using site = await Site.start();
-  await allow(site, "User:alice", AclOperation.WRITE);
-  await allow(site, "User:bob", AclOperation.DESCRIBE);
+  await using fixture = await Site.start();
+  await allow(fixture, "User:alice", AclOperation.WRITE);
+  await allow(fixture, "User:bob", AclOperation.DESCRIBE);
   for (const query of ["", "?dryRun=true"]) {
-    assertEquals(await site.status(basic("bob"), "POST", IMPORT + query, RECORD), 403);
+    assertEquals(await fixture.status(basic("bob"), "POST", IMPORT + query, RECORD), 403);
   }
-  const plan = await site.fetch(basic("alice"), "POST", `${IMPORT}?dryRun=true`, RECORD);
+  const plan = await fixture.fetch(basic("alice"), "POST", `${IMPORT}?dryRun=true`, RECORD);
   assertEquals((await plan.json()).warnings[0].code, "configsUnknown");
-  assertEquals(await site.status(basic("alice"), "POST", `${IMPORT}?id=x`, RECORD), 200);
+  assertEquals(await fixture.status(basic("alice"), "POST", `${IMPORT}?id=x`, RECORD), 200);
   for (const [user, status] of [["alice", 200], ["bob", 404], ["admin", 404]] as const) {
-    assertEquals(await site.status(basic(user), "GET", "/api/v1/imports/x"), status, user);
+    assertEquals(await fixture.status(basic(user), "GET", "/api/v1/imports/x"), status, user);
   }
 });
 
 Deno.test("import: a revoked credential gets the counts and a resume token", async () => {
-  await using site = await Site.start();
-  await allow(site, "ApiKey:ci", AclOperation.WRITE);
+  await using fixture = await Site.start();
+  await allow(fixture, "ApiKey:ci", AclOperation.WRITE);
   // The key is its own principal, so a later key with the same name is another caller.
   const bearer = async () => {
     const grant = { role: "write", principal: null, expiresMs: null } as const;
     const { key, value } = makeApiKey("ci", grant, Date.now(), systemRandom);
-    await site.credentials.setConfig(apiKeyConfig("ci"), JSON.stringify(value), true);
+    await fixture.credentials.setConfig(apiKeyConfig("ci"), JSON.stringify(value), true);
     return { authorization: `Bearer ${key}` };
   };
   const headers = await bearer();
   const body = new ReadableStream({
     start: (controller) => controller.enqueue(new TextEncoder().encode('{"value":"a"}\n')),
   });
-  const pending = site.fetch(headers, "POST", `${IMPORT}?id=x`, body);
+  const pending = fixture.fetch(headers, "POST", `${IMPORT}?id=x`, body);
   await waitUntil(async () => {
-    const response = await site.fetch(headers, "GET", "/api/v1/imports/x");
+    const response = await fixture.fetch(headers, "GET", "/api/v1/imports/x");
     return (await response.json()).written === 1;
   }, "the first record to be imported");
-  await site.credentials.revokeKey("ci");
+  await fixture.credentials.revokeKey("ci");
   const response = await pending;
   const { written, unconfirmed, resume } = await response.json();
   assertEquals([response.status, written, unconfirmed], [401, 1, 0]);
   assert(resume !== null);
-  assertEquals(await site.status(await bearer(), "GET", "/api/v1/imports/x"), 404);
+  assertEquals(await fixture.status(await bearer(), "GET", "/api/v1/imports/x"), 404);
 });

@@ -31,7 +31,7 @@ async function accepting(node: TestBroker, password: string): Promise<string[]> 
 
 Deno.test("users: changing or removing your own user affects every mechanism", async () => {
   await using node = await start();
-  const ask = async (method: string, password: string, body?: object) => {
+  const send = async (method: string, password: string, body?: object) => {
     const response = await fetch(`${node.broker.httpUrl}/api/v1/users/admin`, {
       method,
       headers: { ...basic("admin", password), "content-type": "application/json" },
@@ -43,12 +43,12 @@ Deno.test("users: changing or removing your own user affects every mechanism", a
   let old = "old";
   for (const mechanism of [undefined, ...MECHANISMS]) {
     const password = `new-${mechanism}`;
-    assertEquals(await ask("PUT", old, { password, mechanism }), 200);
+    assertEquals(await send("PUT", old, { password, mechanism }), 200);
     assertEquals([await accepting(node, old), await accepting(node, password)], [[], MECHANISMS]);
-    assertEquals(await ask("PUT", old, { password }), 401);
+    assertEquals(await send("PUT", old, { password }), 401);
     old = password;
   }
-  assertEquals(await ask("DELETE", old), 200);
+  assertEquals(await send("DELETE", old), 200);
   assertEquals(await accepting(node, old), []);
 });
 
@@ -83,11 +83,11 @@ Deno.test("users: the commands change and remove the user that they authenticate
 Deno.test("users: setting a password for one mechanism never leaves the other without a credential", async () => {
   await using node = await start();
   using cluster = node.broker.surface.ownClient("test");
-  const ask = cluster.ask.bind(cluster);
+  const send = cluster.ask.bind(cluster);
   const deletions: unknown[] = [];
   cluster.ask = (api, body, ...rest) => {
     if ("deletions" in body) deletions.push(body.deletions);
-    return ask(api, body, ...rest);
+    return send(api, body, ...rest);
   };
   await setPassword(cluster, "admin", "old", { mechanism: MECHANISMS[1] });
   // Clients treat a failed authentication as fatal, however short the gap is.

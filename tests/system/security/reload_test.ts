@@ -1,4 +1,4 @@
-/** SIGHUP: a node takes over keys and logins whose files have changed, and goes on. */
+/** On SIGHUP, a node reloads changed TLS keys and JAAS files without a restart. */
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { readTestText } from "../../../lib/testing/testdata.ts";
@@ -12,15 +12,15 @@ const PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule";
 const jaasFile = (user: string) => `KafkaServer { ${PLAIN} required user_${user}="pw"; };`;
 
 Deno.test({
-  name: "SIGHUP has a node read its keys and its JAAS file again",
+  name: "SIGHUP reloads the TLS key and the JAAS file",
   ignore: Deno.build.os === "windows",
   async fn() {
-    await using folder = await TemporaryFolder.make();
-    const [keys, jaas] = [folder.join("server.pem"), folder.join("jaas.conf")];
+    await using directory = await TemporaryFolder.make();
+    const [keys, jaas] = [directory.join("server.pem"), directory.join("jaas.conf")];
     await Deno.writeTextFile(keys, await readTestText("tls/server.pem"));
     await Deno.writeTextFile(jaas, jaasFile("alice"));
     await using node = await NodeProcess.launch({
-      dataFolder: folder.join("data"),
+      dataFolder: directory.join("data"),
       settings: {
         "listeners": "SASL_PLAINTEXT://127.0.0.1:0",
         "inter.broker.listener.name": "SASL_PLAINTEXT",
@@ -32,15 +32,15 @@ Deno.test({
       },
     });
     await node.logged("takhin is ready");
-    const logIn = async (user: string) => {
+    const authenticate = async (user: string) => {
       using client = await WireClient.connect(node.port);
       return await logInAt(client, { mechanism: "PLAIN", user, password: "pw" }, systemRandom);
     };
-    assertEquals(await logIn("alice"), 0);
+    assertEquals(await authenticate("alice"), 0);
     await Deno.writeTextFile(jaas, jaasFile("bob"));
     await Deno.writeTextFile(keys, await readTestText("tls/server2.pem"));
     Deno.kill(node.pid, "SIGHUP");
-    await node.logged("new TLS keys are in use", { listener: "HTTP" });
-    assertEquals(await logIn("bob"), 0);
+    await node.logged("reloaded the TLS key and certificates", { listener: "HTTP" });
+    assertEquals(await authenticate("bob"), 0);
   },
 });

@@ -67,8 +67,8 @@ class Scenario {
     });
   }
 
-  async leader(asked: number): Promise<number> {
-    return (await this.cluster.partition(asked, "t"))!.leaderId;
+  async leader(nodeId: number): Promise<number> {
+    return (await this.cluster.partition(nodeId, "t"))!.leaderId;
   }
 
   async produce(id: number, acks: number, batches = 3): Promise<void> {
@@ -107,7 +107,10 @@ class Scenario {
     await this.produce(1, 1);
     await cluster.until("another node leads", async () => await this.leader(2) > 1);
     const leader = await this.leader(2);
-    await cluster.until("it knows", async () => await this.leader(leader) === leader);
+    await cluster.until(
+      "the new leader has applied the change",
+      async () => await this.leader(leader) === leader,
+    );
     await this.produce(leader, -1, 1);
     cluster.network.heal();
     await this.awaitFullIsr();

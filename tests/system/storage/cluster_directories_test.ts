@@ -1,4 +1,4 @@
-/** Nodes of a cluster with two disks each, of which one is full (KIP-858). */
+/** A cluster with two log directories per node, one of which fills up (KIP-858). */
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { FileSystemError } from "../../../lib/testing/memory_files.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
@@ -10,15 +10,15 @@ import { waitFor } from "../../../lib/testing/wait.ts";
 
 const PARTITIONS = 6;
 
-Deno.test("a node with a full disk leads what is on its other one, and others write on without it", async () => {
-  const folder = await Deno.makeTempDir({ prefix: "takhin_" });
-  const disksOf = (id: number) => ["a", "b"].map((disk) => `${folder}/${id}/${disk}`);
+Deno.test("a full disk fails over only the partitions on it, and writes continue", async () => {
+  const directory = await Deno.makeTempDir({ prefix: "takhin_" });
+  const disksOf = (id: number) => ["a", "b"].map((disk) => `${directory}/${id}/${disk}`);
   for (const disk of [1, 2, 3].flatMap(disksOf)) await Deno.mkdir(disk, { recursive: true });
   {
     await using cluster = await TestCluster.start(3, (id) => ({
       "log.dirs": disksOf(id).join(),
       "min.insync.replicas": "2",
-      // So long nobody may wait for the replicas on the full disk.
+      // The ISR must shrink because of the disk failure, not because of lag.
       "replica.lag.time.max.ms": "3600000",
     }));
     const clients = cluster.nodes.map((node) => cluster.connect(node));
@@ -27,11 +27,16 @@ Deno.test("a node with a full disk leads what is on its other one, and others wr
       timeoutMs: 10_000,
     });
     assertEquals(errorName(topics[0].errorCode), "NONE");
-    /** Writes to a partition as a client does, until it is taken. Returns who took it. */
+    /**
+     * Produces to a partition with retries, as a client does. Returns the leader that accepted the
+     * write.
+     */
     const write = async (partition: number): Promise<number> => {
       return await waitFor(async () => {
-        const answer = await clients[0].request(Metadata, 12, { topics: [{ name: "t" }] });
-        const known = answer.topics[0].partitions.find((each) => each.partitionIndex === partition);
+        const metadata = await clients[0].request(Metadata, 12, { topics: [{ name: "t" }] });
+        const known = metadata.topics[0].partitions.find((each) =>
+          each.partitionIndex === partition
+        );
         const leader = known?.leaderId ?? -1;
         if (leader < 0) return null;
         const written = await produceBatch(clients[leader - 1], "t", batchOf(["x"]), { partition });
@@ -52,5 +57,5 @@ Deno.test("a node with a full disk leads what is on its other one, and others wr
     const moved = before.filter((leader, i) => leader !== after[i]);
     assertEquals(moved, [full.id], `${before}, then ${after}`);
   }
-  await Deno.remove(folder, { recursive: true });
+  await Deno.remove(directory, { recursive: true });
 });

@@ -1,33 +1,33 @@
-/** Topics that are encrypted at rest, on several nodes. */
+/** Encryption at rest in a cluster. */
 import { type Admin, Kafka, logLevel } from "kafkajs";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { startCluster } from "../../../mod.ts";
 import { TemporaryFolder } from "../../support/temporary_directory.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
-const SECRET = "a text that nobody may find";
+const SECRET = "plaintext that must not leak";
 
-/** The log files of a topic's first partition, by node. */
-async function logsOf(folder: string, topic: string): Promise<string[]> {
+/** Returns each node's first segment of partition 0. */
+async function logsOf(directory: string, topic: string): Promise<string[]> {
   const logs: string[] = [];
-  for await (const { name } of Deno.readDir(folder)) {
-    const partition = `${folder}/${name}/${topic}-0`;
+  for await (const { name } of Deno.readDir(directory)) {
+    const partition = `${directory}/${name}/${topic}-0`;
     const log = await Deno.readFile(`${partition}/${"0".repeat(20)}.log`);
     logs.push(new TextDecoder("latin1").decode(log));
   }
   return logs;
 }
 
-/** How many replicas have all that is committed. */
-async function replicasInSync(admin: Admin): Promise<number> {
+/** Returns the size of the ISR. */
+async function isrSize(admin: Admin): Promise<number> {
   const { topics } = await admin.fetchTopicMetadata({ topics: ["t"] });
   return topics[0].partitions[0].isr.length;
 }
 
-Deno.test("all replicas of an encrypted topic have the same bytes, and any may lead", async () => {
-  await using folder = await TemporaryFolder.make();
+Deno.test("encryption: all replicas have identical bytes, and any of them can lead", async () => {
+  await using directory = await TemporaryFolder.make();
   const key = new Uint8Array(32).fill(1).toBase64();
-  const data = folder.join("data");
+  const data = directory.join("data");
   {
     await using cluster = await startCluster({
       config: { "log.dirs": data, "takhin.encryption.keys": `a=${key}` },
@@ -46,7 +46,7 @@ Deno.test("all replicas of an encrypted topic have the same bytes, and any may l
       await cluster.kill(nodeId);
       await producer.send({ topic: "t", messages: [{ value: SECRET }] });
       await cluster.start(nodeId);
-      const isIsrFull = async () => await replicasInSync(admin) >= 3;
+      const isIsrFull = async () => await isrSize(admin) >= 3;
       await waitUntil(isIsrFull, "a full ISR", { intervalMs: 100 });
     }
     await producer.disconnect();

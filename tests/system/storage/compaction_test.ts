@@ -1,6 +1,6 @@
 /**
- * Compaction in the program as users start it, in its worker: topics end with the last value of each
- * key, also where the node is killed again and again meanwhile.
+ * Compaction in a node process with its cleaner worker: the latest value of each key survives, even
+ * if the node is killed repeatedly.
  */
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { requireNoError } from "../../../client/cluster.ts";
@@ -17,13 +17,13 @@ const TOPIC = "state";
 const KEYS = 500;
 const RECORDS = 30_000;
 const ROUNDS = 4;
-/** The smallest that topics may have. */
+/** The minimum of `segment.bytes`. */
 const SEGMENT_BYTES = 1024 * 1024;
 
-/** How often is looked whether a log is being compacted, and for how long, in milliseconds. */
-const LOOK_MS = 2;
+/** The poll interval and timeout while waiting for compaction to start, in milliseconds. */
+const POLL_MS = 2;
 const CLEANING_MS_MAX = 2_000;
-/** How often more is written to compact, where nothing was seen. */
+/** Maximum number of write rounds until a compaction is observed. */
 const WRITES_MAX = 20;
 
 const SETTINGS = {
@@ -49,20 +49,20 @@ async function createTopic(client: ClusterClient): Promise<void> {
   requireNoError(topics[0].errorCode, topics[0].errorMessage);
 }
 
-/** The last value of each key so far. */
+/** The latest value of each key. */
 class State {
   readonly values = new Map<string, string>();
   private written = 0;
   private readonly random = new SeededRandom(1);
 
-  /** Writes so many records of random keys. */
+  /** Produces `count` records with random keys. */
   async write(client: ClusterClient, count: number): Promise<void> {
     const encoder = new TextEncoder();
     const producer = new Producer(client, { topic: TOPIC, compression: Compression.LZ4 });
     await producer.start();
     for (let i = 0; i < count; i++) {
       const key = `key ${Math.floor(this.random.fraction() * KEYS)}`;
-      // Random, so that it does not compress to nothing.
+      // Random bytes do not compress.
       const value = `${this.written++}:${this.random.bytes(200).toHex()}`;
       this.values.set(key, value);
       await producer.send({
@@ -74,7 +74,7 @@ class State {
     await producer.flush();
   }
 
-  /** Holds what is read against it. Returns how many records there are. */
+  /** Checks the partition against the expected values. Returns its number of records. */
   async check(client: ClusterClient): Promise<number> {
     const records = await readPartition(client, TOPIC, 0, 0);
     const decode = (text: string | null) => new TextDecoder().decode(Uint8Array.fromBase64(text!));
@@ -87,60 +87,60 @@ class State {
   }
 }
 
-Deno.test("a compacted topic ends with the last value of each key", async () => {
-  await using folder = await TemporaryFolder.make();
+Deno.test("compaction: the latest value of each key is retained", async () => {
+  await using directory = await TemporaryFolder.make();
   const state = new State();
   {
-    await using node = await NodeProcess.start({ dataFolder: folder.path, settings: SETTINGS });
+    await using node = await NodeProcess.start({ dataFolder: directory.path, settings: SETTINGS });
     await node.withClient(async (client) => {
       await createTopic(client);
       await state.write(client, RECORDS);
     });
-    // The last segment that was closed has been compacted, whenever that was.
+    // Wait until the last closed segment has been compacted.
     const compacted = () => node.log.filter(({ message }) => message === "log compacted");
     await node.loggedWhere(({ message, to }) =>
       message === "log compacted" && Number(to) > RECORDS * 0.7
     );
     const count = await node.withClient((client) => state.check(client));
     assertLess(count, RECORDS / 2);
-    console.log(`${count} of ${RECORDS} records are left of ${compacted().length} passes`);
+    console.log(`${count} of ${RECORDS} records remain after ${compacted().length} passes`);
     assertEquals(node.log.filter(({ level }) => level === "error"), []);
     assertEquals(await node.stop(), 0);
   }
-  await using again = await NodeProcess.start({ dataFolder: folder.path, settings: SETTINGS });
+  await using again = await NodeProcess.start({ dataFolder: directory.path, settings: SETTINGS });
   await again.withClient((client) => state.check(client));
 });
 
-/** Waits until a segment is being written anew. Returns whether that was seen. */
-async function cleaningBegins(folder: string): Promise<boolean> {
+/** Waits until the cleaner is rewriting a segment. Returns false on timeout. */
+async function awaitCleaning(directory: string): Promise<boolean> {
   const isCleaned = ({ name }: Deno.DirEntry) => name.endsWith(".log.cleaned");
-  for (let waitedMs = 0; ![...Deno.readDirSync(folder)].some(isCleaned); waitedMs += LOOK_MS) {
+  for (let waitedMs = 0; ![...Deno.readDirSync(directory)].some(isCleaned); waitedMs += POLL_MS) {
     if (waitedMs >= CLEANING_MS_MAX) return false;
-    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
   return true;
 }
 
-Deno.test("a node that is killed while it compacts has lost no value", async () => {
-  await using folder = await TemporaryFolder.make();
+Deno.test("compaction: no value is lost if the node is killed while it compacts", async () => {
+  await using directory = await TemporaryFolder.make();
   const state = new State();
   for (let round = 0; round < ROUNDS; round++) {
-    // So slow that it is seldom through when the node is killed.
+    // Throttle the cleaner, so that it is usually still running at the kill.
     const slow = { ...SETTINGS, "log.cleaner.io.max.bytes.per.second": "1e7" };
-    await using node = await NodeProcess.start({ dataFolder: folder.path, settings: slow });
+    await using node = await NodeProcess.start({ dataFolder: directory.path, settings: slow });
     await node.withClient(async (client) => {
       if (round === 0) await createTopic(client);
       else await state.check(client);
     });
-    // On a busy machine the cleaner may be through before the last record is acknowledged.
+    // On a busy machine, the cleaner may finish before the last record is acknowledged.
     let writes = 0;
     do {
-      assertLess(writes++, WRITES_MAX, "nothing is compacted");
+      assertLess(writes++, WRITES_MAX, "no compaction was observed");
       await node.withClient((client) => state.write(client, RECORDS / ROUNDS));
-    } while (!await cleaningBegins(folder.join(`${TOPIC}-0`)));
+    } while (!await awaitCleaning(directory.join(`${TOPIC}-0`)));
     await node.kill();
   }
-  await using node = await NodeProcess.start({ dataFolder: folder.path, settings: SETTINGS });
+  await using node = await NodeProcess.start({ dataFolder: directory.path, settings: SETTINGS });
   await node.withClient((client) => state.check(client));
   assertEquals(await node.stop(), 0);
 });

@@ -10,8 +10,8 @@ import type { WireClient } from "../../support/wire_client.ts";
 
 const KEY = "cordoned.log.dirs";
 
-/** A node with two directories, and a client of it. */
-async function nodeWithTwo() {
+/** Starts a node with two log directories, and connects a client. */
+async function startWithTwoDirectories() {
   const second = await Deno.makeTempDir({ prefix: "takhin_" });
   const first = await Deno.makeTempDir({ prefix: "takhin_" });
   const node = await TestBroker.start({ "log.dirs": `${first},${second}` });
@@ -40,7 +40,7 @@ async function cordon(client: WireClient, value: string | null): Promise<number>
   return responses[0].errorCode;
 }
 
-/** How many replicas each directory has, and whether it is cordoned, by its path. */
+/** Returns the replica count and cordoned state of each directory, by path. */
 async function directories(client: WireClient) {
   const { results } = await client.request(DescribeLogDirs, 5, { topics: null });
   return Object.fromEntries(results.map(({ logDir, topics, isCordoned }) => [logDir, {
@@ -54,9 +54,9 @@ async function creationCode(client: WireClient, name: string): Promise<number> {
   return (await client.request(CreateTopics, 7, { topics })).topics[0].errorCode;
 }
 
-Deno.test("cordoned.log.dirs: at run time, new replicas go to the others, and back", async () => {
-  await using made = await nodeWithTwo();
-  const { client, first, second } = made;
+Deno.test("cordoned.log.dirs: a directory gets no new replicas until it is uncordoned", async () => {
+  await using fixture = await startWithTwoDirectories();
+  const { client, first, second } = fixture;
   assertEquals(await cordon(client, first), ErrorCode.NONE);
   await createTopic(client, "a", { partitions: 3 });
   assertEquals(await directories(client), {
@@ -71,9 +71,9 @@ Deno.test("cordoned.log.dirs: at run time, new replicas go to the others, and ba
   });
 });
 
-Deno.test("cordoned.log.dirs: with all of them cordoned there is no place for a topic", async () => {
-  await using made = await nodeWithTwo();
-  const { client, node, first, second } = made;
+Deno.test("cordoned.log.dirs: topic creation fails if all directories are cordoned", async () => {
+  await using fixture = await startWithTwoDirectories();
+  const { client, node, first, second } = fixture;
   assertEquals(await cordon(client, "*"), ErrorCode.NONE);
   assertEquals(await creationCode(client, "a"), ErrorCode.INVALID_REPLICATION_FACTOR);
   await node.restart();
@@ -84,9 +84,9 @@ Deno.test("cordoned.log.dirs: with all of them cordoned there is no place for a 
   assertEquals((await directories(again))[first].replicas, 1);
 });
 
-Deno.test("cordoned.log.dirs: they may be given at start", async () => {
-  await using made = await nodeWithTwo();
-  const { node, first, second } = made;
+Deno.test("cordoned.log.dirs: the static config applies at startup", async () => {
+  await using fixture = await startWithTwoDirectories();
+  const { node, first, second } = fixture;
   await node.restart({ configs: { [KEY]: first } });
   const client = await node.connect();
   await createTopic(client, "a");
@@ -96,10 +96,10 @@ Deno.test("cordoned.log.dirs: they may be given at start", async () => {
   });
 });
 
-Deno.test("cordoned.log.dirs: only directories of this node can be cordoned", async () => {
-  await using made = await nodeWithTwo();
-  const { client, first } = made;
-  for (const wrong of ["/elsewhere", `*,${first}`]) {
-    assertEquals(await cordon(client, wrong), ErrorCode.INVALID_REQUEST);
+Deno.test("cordoned.log.dirs: only the node's own log directories can be cordoned", async () => {
+  await using fixture = await startWithTwoDirectories();
+  const { client, first } = fixture;
+  for (const invalid of ["/elsewhere", `*,${first}`]) {
+    assertEquals(await cordon(client, invalid), ErrorCode.INVALID_REQUEST);
   }
 });

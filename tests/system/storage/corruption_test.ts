@@ -1,8 +1,9 @@
 /**
- * Damage on the disk, with the real program: one partition's log has a byte flipped after a crash. That
- * partition is offline and says so, all others serve, and `log repair` brings it back. What a power loss
- * leaves unwritten is no damage. And a node that is told to stop while it recovers does so, without having
- * cut anything.
+ * On-disk corruption in a node process:
+ * - A flipped byte takes only its partition offline, with a logged error, until `log repair` fixes
+ *   it.
+ * - A page that a power failure left unwritten does not count as corruption.
+ * - A node that is stopped during recovery exits without truncating anything.
  */
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { listOffset } from "../../../client/consumer/reader.ts";
@@ -20,7 +21,7 @@ import { runProgram } from "../../support/program.ts";
 import { readPartition } from "../../support/records.ts";
 import { TemporaryFolder } from "../../support/temporary_directory.ts";
 
-const TOPIC = "damaged";
+const TOPIC = "corrupt";
 const BATCHES = 5;
 const LOG = "00000000000000000000.log";
 
@@ -55,7 +56,7 @@ async function produce(
   return responses[0].partitionResponses[0].errorCode;
 }
 
-/** What a partition's clients are answered: Produce, Fetch, ListOffsets, DeleteRecords. */
+/** Returns the partition's error codes for Produce, Fetch, ListOffsets and DeleteRecords. */
 async function errorsOf(connection: ClientConnection, partition: number): Promise<number[]> {
   const fetched = await connection.request(Fetch, FETCH_VERSION, {
     maxWaitMs: 0,
@@ -73,7 +74,7 @@ async function errorsOf(connection: ClientConnection, partition: number): Promis
     timeoutMs: 30_000,
   });
   return [
-    await produce(connection, partition, "refused"),
+    await produce(connection, partition, "rejected"),
     fetched.responses[0].partitions[0].errorCode,
     listed.topics[0].partitions[0].errorCode,
     deleted.topics[0].partitions[0].errorCode,
@@ -100,12 +101,12 @@ const valuesIn = (node: NodeProcess, partition: number) =>
     ])
   );
 
-Deno.test("a damaged log takes its partition offline and nothing else, until it is repaired", async () => {
-  await using folder = await TemporaryFolder.make();
-  const dataFolder = folder.path;
-  const directory = folder.join(`${TOPIC}-1`);
+Deno.test("corruption: only the corrupt partition is offline, until it is repaired", async () => {
+  await using root = await TemporaryFolder.make();
+  const dataDirectory = root.path;
+  const directory = root.join(`${TOPIC}-1`);
   {
-    await using node = await NodeProcess.start({ dataFolder });
+    await using node = await NodeProcess.start({ dataFolder: dataDirectory });
     await node.withClient((client) => createTopic(client, 3));
     await withConnection(node, async (connection) => {
       for (let partition = 0; partition < 3; partition++) {
@@ -121,17 +122,20 @@ Deno.test("a damaged log takes its partition offline and nothing else, until it 
   bytes[2 * size + size - 5] ^= 1;
   await Deno.writeFile(`${directory}/${LOG}`, bytes);
 
-  // The second time, after an orderly stop, the damage is found as it was the first time.
+  // The second start follows a clean shutdown, and must detect the same corruption.
   for (let start = 0; start < 2; start++) {
-    await using node = await NodeProcess.start({ dataFolder });
+    await using node = await NodeProcess.start({ dataFolder: dataDirectory });
     const { error } = await node.logged("failed to open log; the partition is offline", {
       log: `${TOPIC}-1`,
     });
     assertMatch(String(error), new RegExp(`^the batch at position ${2 * size} of .*${LOG} has a `));
-    assertMatch(String(error), /offset 2 damaged; restore .* log repair .*damaged-1. .* --apply/);
+    assertMatch(
+      String(error),
+      /corruption affects offset 2; .*restore .* log repair .*corrupt-1. .* --apply/,
+    );
     const { topics } = await node.withClient((client) => client.metadata([TOPIC]));
     const [, { errorCode, leaderId }] = topics[0].partitions;
-    assertEquals([errorCode, leaderId], [ErrorCode.NONE, 1], "it has a leader, which cannot serve");
+    assertEquals([errorCode, leaderId], [ErrorCode.NONE, 1], "the partition keeps its leader");
     assertEquals(
       await withConnection(node, (connection) => errorsOf(connection, 1)),
       Array(4).fill(ErrorCode.KAFKA_STORAGE_ERROR),
@@ -141,38 +145,38 @@ Deno.test("a damaged log takes its partition offline and nothing else, until it 
       assertEquals(values.length, BATCHES + start);
       await withConnection(node, (connection) => produce(connection, partition, "more"));
     }
-    assertEquals(await Deno.readFile(`${directory}/${LOG}`), bytes, "nothing is touched");
-    const refused = await runProgram(["log", "repair", directory, "--apply"]);
-    assertEquals([refused.code, refused.stdout], [1, ""]);
-    assertMatch(refused.stderr, /in use by a running node/);
+    assertEquals(await Deno.readFile(`${directory}/${LOG}`), bytes, "the segment is unchanged");
+    const rejected = await runProgram(["log", "repair", directory, "--apply"]);
+    assertEquals([rejected.code, rejected.stdout], [1, ""]);
+    assertMatch(rejected.stderr, /in use by a running node/);
     assertEquals(await node.stop(), 0);
   }
 
-  const shown = await runProgram(["log", "repair", directory]);
-  assertEquals([shown.code, shown.stderr], [1, ""]);
-  assertMatch(shown.stdout, /bytes \d+ to \d+ are damaged: .* wrong checksum; offset 2\n/);
-  assertMatch(shown.stdout, /Nothing was changed/);
+  const dryRun = await runProgram(["log", "repair", directory]);
+  assertEquals([dryRun.code, dryRun.stderr], [1, ""]);
+  assertMatch(dryRun.stdout, /bytes \d+ to \d+ are corrupt: .* CRC mismatch; offset 2\n/);
+  assertMatch(dryRun.stdout, /Nothing was changed/);
   assertEquals(await Deno.readFile(`${directory}/${LOG}`), bytes);
   const repaired = await runProgram(["log", "repair", directory, "--apply"]);
   assertEquals([repaired.code, repaired.stderr], [0, ""]);
-  assertMatch(repaired.stdout, /kept in .*\/damaged-0{20}-\d+\n/);
+  assertMatch(repaired.stdout, /Saved corrupt data to .*\/damaged-0{20}-\d+\n/);
   assertEquals((await runProgram(["log", "repair", directory])).code, 0);
 
-  await using node = await NodeProcess.start({ dataFolder });
-  const whole = [0, 1, 3, 4].map((i) => [i, valueOf(1, i)]);
-  assertEquals(await valuesIn(node, 1), whole);
+  await using node = await NodeProcess.start({ dataFolder: dataDirectory });
+  const intact = [0, 1, 3, 4].map((i) => [i, valueOf(1, i)]);
+  assertEquals(await valuesIn(node, 1), intact);
   assertEquals(await withConnection(node, (connection) => produce(connection, 1, "next")), 0);
-  assertEquals(await valuesIn(node, 1), [...whole, [5, "next"]]);
+  assertEquals(await valuesIn(node, 1), [...intact, [5, "next"]]);
   assertEquals(await node.stop(), 0);
 });
 
-Deno.test("a page that a power loss left unwritten costs the records that lay there, and nothing else", async () => {
-  await using folder = await TemporaryFolder.make();
-  const dataFolder = folder.path;
-  const log = folder.join(`${TOPIC}-0`, LOG);
+Deno.test("recovery: an unwritten page after a power failure loses only the records on that page", async () => {
+  await using root = await TemporaryFolder.make();
+  const dataDirectory = root.path;
+  const log = root.join(`${TOPIC}-0`, LOG);
   const values = Array.from({ length: 12 }, (_, i) => `${i}`.padEnd(1500, "x"));
   {
-    await using node = await NodeProcess.start({ dataFolder });
+    await using node = await NodeProcess.start({ dataFolder: dataDirectory });
     await node.withClient((client) => createTopic(client, 1));
     await withConnection(node, async (connection) => {
       for (const value of values) assertEquals(await produce(connection, 0, value), 0);
@@ -182,56 +186,57 @@ Deno.test("a page that a power loss left unwritten costs the records that lay th
   const bytes = await Deno.readFile(log);
   const size = bytes.length / values.length;
   await Deno.writeFile(log, bytes.fill(0, 4096, 8192));
-  const isLeft = (i: number) => (i + 1) * size <= 4096 || i * size >= 8192;
-  const left = values.map((value, i) => [i, value]).filter((_, i) => isLeft(i));
+  const survives = (i: number) => (i + 1) * size <= 4096 || i * size >= 8192;
+  const surviving = values.map((value, i) => [i, value]).filter((_, i) => survives(i));
 
-  await using node = await NodeProcess.start({ dataFolder });
+  await using node = await NodeProcess.start({ dataFolder: dataDirectory });
   await node.logged(
     `recovery: dropped ${
-      (values.length - left.length) * size
-    } bytes that are no whole batches from ` +
-      "segment 0; missing offsets: 4 (offsets 2 to 5)",
+      (values.length - surviving.length) * size
+    } bytes of incomplete batches from ` + "segment 0; missing offsets: 4 (offsets 2 to 5)",
     { log: `${TOPIC}-0` },
   );
-  assertEquals(await valuesIn(node, 0), left);
+  assertEquals(await valuesIn(node, 0), surviving);
   assertEquals(await withConnection(node, (connection) => produce(connection, 0, "next")), 0);
-  assertEquals(await valuesIn(node, 0), [...left, [values.length, "next"]]);
+  assertEquals(await valuesIn(node, 0), [...surviving, [values.length, "next"]]);
   assertEquals(await node.stop(), 0);
 });
 
-/** So long that recovery cannot come to its end before it is stopped; the disk holds none of it. */
+/** Large enough that recovery cannot finish before the signal. The file is sparse. */
 const SPARSE_BYTES = 100 * 1024 ** 3;
 
-Deno.test("SIGTERM while logs are recovered ends that soon, and leaves them as they were", async () => {
-  await using folder = await TemporaryFolder.make();
-  const dataFolder = folder.path;
-  const log = folder.join(`${TOPIC}-0`, LOG);
+Deno.test("recovery: SIGTERM stops the node promptly and leaves the logs unchanged", async () => {
+  await using root = await TemporaryFolder.make();
+  const dataDirectory = root.path;
+  const log = root.join(`${TOPIC}-0`, LOG);
   {
-    await using node = await NodeProcess.start({ dataFolder });
+    await using node = await NodeProcess.start({ dataFolder: dataDirectory });
     await node.withClient((client) => createTopic(client, 1));
     await withConnection(node, (connection) => produce(connection, 0, "kept"));
     await node.kill();
   }
   const { size } = await Deno.stat(log);
   await Deno.truncate(log, SPARSE_BYTES);
-  const { code, lines } = await stopWhileRecovering(dataFolder);
+  const { code, lines } = await stopWhileRecovering(dataDirectory);
   assertEquals([code, lines.at(-1)], [0, "stopped"]);
   assert(!lines.includes("takhin is ready"));
   assertEquals((await Deno.stat(log)).size, SPARSE_BYTES);
-  const names = Array.from(Deno.readDirSync(dataFolder), ({ name }) => name);
-  assert(!names.includes(".kafka_cleanshutdown"), "it is not clean");
+  const names = Array.from(Deno.readDirSync(dataDirectory), ({ name }) => name);
+  assert(!names.includes(".kafka_cleanshutdown"), "the shutdown is not marked as clean");
 
   await Deno.truncate(log, size + 1000);
-  await using node = await NodeProcess.start({ dataFolder });
+  await using node = await NodeProcess.start({ dataFolder: dataDirectory });
   assertEquals(await node.withClient((client) => listOffset(client, TOPIC, 0, -1)), 1);
   assertEquals((await Deno.stat(log)).size, size);
   assertEquals(await node.stop(), 0);
 });
 
-/** Starts a node and asks it to stop as soon as it says that it recovers. */
-async function stopWhileRecovering(dataFolder: string): Promise<{ code: number; lines: string[] }> {
-  await using node = await NodeProcess.launch({ dataFolder });
-  await node.logged("recovering logs after an unclean stop");
+/** Starts a node, and stops it as soon as it logs that recovery has started. */
+async function stopWhileRecovering(
+  dataDirectory: string,
+): Promise<{ code: number; lines: string[] }> {
+  await using node = await NodeProcess.launch({ dataFolder: dataDirectory });
+  await node.logged("recovering logs after an unclean shutdown");
   const code = await node.stop();
   return { code, lines: node.log.map(({ message }) => message) };
 }

@@ -1,4 +1,4 @@
-/** A node one of whose log directories fails (KIP-112, KIP-858), as its clients see it. */
+/** The failure of one log directory, as clients see it (KIP-112, KIP-858). */
 import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { FileSystemError } from "../../../lib/testing/memory_files.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
@@ -15,22 +15,24 @@ import { Machine } from "../../support/multi_disk_node.ts";
 import { createTopic, describeTopics } from "../../support/test_broker.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
-const OFFLINE =
-  "log directory is offline, the others go on; mend the disk or make room, and restart";
+const OFFLINE = "log directory is offline; repair the disk or free up space, then restart the node";
 
-/** A topic `t` with a partition in each of three directories, and the number of that in the last. */
-async function spread(machine: Machine): Promise<number> {
+/**
+ * Creates topic `t` with one partition in each of three directories. Returns the partition in the
+ * last one.
+ */
+async function createSpreadTopic(machine: Machine): Promise<number> {
   await createTopic(machine.client, "t", { partitions: 3 });
   for (let i = 0; i < 3; i++) assertEquals(await machine.produce("t", i, `first ${i}`), "NONE");
-  const places = await machine.placesOf("t", 3);
-  assertEquals(places.toSorted(), [0, 1, 2]);
-  return places.indexOf(2);
+  const disks = await machine.placesOf("t", 3);
+  assertEquals(disks.toSorted(), [0, 1, 2]);
+  return disks.indexOf(2);
 }
 
-Deno.test("directory failure: its partitions are offline in every API, the others go on", async () => {
+Deno.test("directory failure: its partitions fail in every API, and other partitions stay available", async () => {
   await using machine = await Machine.start();
   const { client } = machine;
-  const lost = await spread(machine);
+  const lost = await createSpreadTopic(machine);
   machine.break(2);
   for (let round = 0; round < 2; round++) {
     const codes: string[] = [];
@@ -55,28 +57,28 @@ Deno.test("directory failure: its partitions are offline in every API, the other
       deleted.topics[0].partitions[0].errorCode,
     ];
     assertEquals(all.map(errorName), Array(4).fill("KAFKA_STORAGE_ERROR"));
-    await machine.noLeader("t", lost); // Which changes nothing of these answers.
+    await machine.noLeader("t", lost); // The errors stay the same without a leader.
   }
   const [line, ...more] = machine.node.logger.lines.filter(({ level }) => level === "error");
   assertEquals([line.message, line.fields.directory, more], [OFFLINE, machine.paths[2], []]);
 });
 
-Deno.test("directory failure: who waits for another partition of the directory is answered at once", async () => {
+Deno.test("directory failure: a pending fetch on another partition of the directory fails immediately", async () => {
   await using machine = await Machine.start({ disks: 2 });
   await createTopic(machine.client, "t", { partitions: 4 });
-  const places = await machine.placesOf("t", 4);
-  const [first, second] = [places.indexOf(1), places.lastIndexOf(1)];
+  const disks = await machine.placesOf("t", 4);
+  const [first, second] = [disks.indexOf(1), disks.lastIndexOf(1)];
   const waiting = await machine.node.connect();
-  const answer = fetchPartitions(waiting, [{ topic: "t", partition: second }], {
+  const pending = fetchPartitions(waiting, [{ topic: "t", partition: second }], {
     maxWaitMs: 1_000_000,
   });
   machine.break(1);
   assertEquals(await machine.produce("t", first), "KAFKA_STORAGE_ERROR");
-  const [{ errorCode }] = await answer;
+  const [{ errorCode }] = await pending;
   assertEquals(errorName(errorCode), "KAFKA_STORAGE_ERROR");
 });
 
-Deno.test("directory failure: a write that has to be on the device first is answered", async () => {
+Deno.test("directory failure: a write that waits for a failing fsync gets an error", async () => {
   await using machine = await Machine.start({ disks: 2 });
   await createTopic(machine.client, "t", { partitions: 2, configs: { "flush.messages": "1" } });
   const lost = (await machine.placesOf("t", 2)).indexOf(1);
@@ -90,10 +92,10 @@ Deno.test("directory failure: a write that has to be on the device first is answ
   machine.files.failure = () => null;
 });
 
-Deno.test("directory failure: clients are told of it, and new partitions go elsewhere", async () => {
+Deno.test("directory failure: metadata reports it, and new partitions use other directories", async () => {
   await using machine = await Machine.start();
   const { client } = machine;
-  const lost = await spread(machine);
+  const lost = await createSpreadTopic(machine);
   machine.break(2);
   await machine.produce("t", lost);
   await machine.noLeader("t", lost);
@@ -120,7 +122,7 @@ Deno.test("directory failure: clients are told of it, and new partitions go else
   assertEquals(await machine.produce("u", 3), "NONE");
 });
 
-Deno.test("directory failure: a topic that is made anew lies elsewhere; its old folder is put aside later", async () => {
+Deno.test("directory failure: a recreated topic uses another directory, and its old log becomes a stray", async () => {
   await using machine = await Machine.start({ disks: 2 });
   await createTopic(machine.client, "t", { partitions: 2 });
   const lost = (await machine.placesOf("t", 2)).indexOf(1);
@@ -130,15 +132,18 @@ Deno.test("directory failure: a topic that is made anew lies elsewhere; its old 
   await machine.client.request(DeleteTopics, 5, { topicNames: ["t"], timeoutMs: 10_000 });
   await createTopic(machine.client, "t", { partitions: 2 });
   assertEquals(await machine.placesOf("t", 2), [0, 0]);
-  assertEquals(await machine.produce("t", lost, "anew"), "NONE");
+  assertEquals(await machine.produce("t", lost, "recreated"), "NONE");
   machine.mend(1);
   await machine.restart();
-  assertEquals(await readValues(machine.client, "t", lost), ["anew"]);
-  const kept = machine.files.list(machine.paths[1]).map(({ name }) => name);
-  assert(kept.some((name) => name.startsWith(`t-${lost}.`) && name.endsWith("-stray")), `${kept}`);
+  assertEquals(await readValues(machine.client, "t", lost), ["recreated"]);
+  const names = machine.files.list(machine.paths[1]).map(({ name }) => name);
+  assert(
+    names.some((name) => name.startsWith(`t-${lost}.`) && name.endsWith("-stray")),
+    `${names}`,
+  );
 });
 
-Deno.test("directory failure: groups of an offline partition have no coordinator, the others have", async () => {
+Deno.test("directory failure: only groups on an offline partition lose their coordinator", async () => {
   await using machine = await Machine.start();
   await createTopic(machine.client, "t");
   const commit = async (groupId: string) => {
@@ -163,18 +168,18 @@ Deno.test("directory failure: groups of an offline partition have no coordinator
       await coordinator(group) === "NONE" && await commit(group) === "NONE"
     );
   }
-  const places = await machine.placesOf("__consumer_offsets", 3);
-  assertEquals(places.toSorted(), [0, 1, 2]);
-  const isLost = (group: string) => places[partitionOf(group)] === 2;
+  const disks = await machine.placesOf("__consumer_offsets", 3);
+  assertEquals(disks.toSorted(), [0, 1, 2]);
+  const isLost = (group: string) => disks[partitionOf(group)] === 2;
   machine.break(2);
   const expected = (lost: string) => groups.map((group) => isLost(group) ? lost : "NONE");
-  const each = async (ask: (group: string) => Promise<string>) => {
-    const answers: string[] = [];
-    for (const group of groups) answers.push(await ask(group));
-    return answers;
+  const each = async (request: (group: string) => Promise<string>) => {
+    const errors: string[] = [];
+    for (const group of groups) errors.push(await request(group));
+    return errors;
   };
   assertEquals(await each(commit), expected("NOT_COORDINATOR"));
-  await machine.noLeader("__consumer_offsets", places.indexOf(2));
+  await machine.noLeader("__consumer_offsets", disks.indexOf(2));
   assertEquals(await each(commit), expected("NOT_COORDINATOR"));
   assertEquals(await each(coordinator), expected("COORDINATOR_NOT_AVAILABLE"));
   machine.mend(2);
@@ -182,9 +187,9 @@ Deno.test("directory failure: groups of an offline partition have no coordinator
   await waitUntil(async () => (await each(commit)).every((error) => error === "NONE"));
 });
 
-Deno.test("directory failure: after a restart with a mended disk, all that was acknowledged is there", async () => {
+Deno.test("directory failure: acknowledged records are intact after a repair and a restart", async () => {
   await using machine = await Machine.start();
-  const lost = await spread(machine);
+  const lost = await createSpreadTopic(machine);
   machine.break(2);
   assertEquals(await machine.produce("t", lost, "not acknowledged"), "KAFKA_STORAGE_ERROR");
   await machine.noLeader("t", lost);
@@ -196,20 +201,20 @@ Deno.test("directory failure: after a restart with a mended disk, all that was a
     assertEquals(await readValues(machine.client, "t", i), [`first ${i}`]);
     assertEquals(await machine.produce("t", i), "NONE");
   }
-  const recovered = machine.node.logger.of("recovering logs after an unclean stop");
+  const recovered = machine.node.logger.of("recovering logs after an unclean shutdown");
   assertEquals(recovered.map(({ fields }) => fields.directory), [machine.paths[2]]);
 });
 
-Deno.test("directory failure: at a start without it, its partitions are offline and not made anew", async () => {
+Deno.test("directory failure: after a restart without it, its partitions are offline and not recreated", async () => {
   await using machine = await Machine.start();
-  const lost = await spread(machine);
+  const lost = await createSpreadTopic(machine);
   machine.break(2);
   await machine.produce("t", lost);
   await machine.noLeader("t", lost);
   machine.node.logger.lines.length = 0;
   await machine.restart();
-  const places = [0, 1, 2].map((i) => i === lost ? -1 : 0);
-  assertEquals((await machine.placesOf("t", 3)).map((at) => Math.min(at, 0)), places);
+  const disks = [0, 1, 2].map((i) => i === lost ? -1 : 0);
+  assertEquals((await machine.placesOf("t", 3)).map((at) => Math.min(at, 0)), disks);
   assertEquals(await machine.directoryErrors(), ["NONE", "NONE", "KAFKA_STORAGE_ERROR"]);
   assertEquals(await machine.leaders("t"), [0, 1, 2].map((i) => i === lost ? -1 : 1));
   assertEquals(await machine.produce("t", lost), "KAFKA_STORAGE_ERROR");
@@ -231,12 +236,14 @@ Deno.test("directory failure: at a start without it, its partitions are offline 
   assertEquals(await readValues(machine.client, "t", lost), [`first ${lost}`]);
 });
 
-Deno.test("directory failure: what fails only as its logs are opened is not led either", async () => {
+Deno.test("directory failure: a partition has no leader if its directory fails while logs are opened", async () => {
   await using machine = await Machine.start();
-  const lost = await spread(machine);
-  const folder = `${machine.paths[2]}/t-${lost}/`;
+  const lost = await createSpreadTopic(machine);
+  const directory = `${machine.paths[2]}/t-${lost}/`;
   machine.files.failure = (operation, path) =>
-    operation === "write" && path.startsWith(folder) ? new FileSystemError("ENOSPC", path) : null;
+    operation === "write" && path.startsWith(directory)
+      ? new FileSystemError("ENOSPC", path)
+      : null;
   await machine.restart();
   const [{ partitions }] = await describeTopics(machine.client, "t");
   const { leaderId, isrNodes, offlineReplicas } = partitions[lost];
@@ -247,42 +254,51 @@ Deno.test("directory failure: what fails only as its logs are opened is not led 
   assertEquals(await readValues(machine.client, "t", lost), [`first ${lost}`]);
 });
 
-Deno.test("directory failure: without the metadata log's directory the node ends, saying why", async () => {
+Deno.test("directory failure: the node shuts down with the cause if the metadata log directory fails", async () => {
   await using machine = await Machine.start();
-  const lost = (await spread(machine), (await machine.placesOf("t", 3)).indexOf(0));
+  const lost = (await createSpreadTopic(machine), (await machine.placesOf("t", 3)).indexOf(0));
   machine.break(0);
-  machine.produce("t", lost).catch(() => {}); // The connection may be gone before the answer.
+  machine.produce("t", lost).catch(() => {}); // The connection may close before the response.
   const cause = await machine.node.broker.ended;
   assert(cause instanceof DirectoryUnusableError, String(cause));
-  assert(cause.message.startsWith(`metadata.log.dir: ${machine.paths[0]}`), cause.message);
+  assert(
+    cause.message.startsWith(`metadata.log.dir: the metadata log directory ${machine.paths[0]}`),
+    cause.message,
+  );
   assert(cause.message.includes("EIO"), cause.message);
-  assertEquals(machine.node.logger.of("the node stops").length, 1);
+  assertEquals(machine.node.logger.of("shutting down after a fatal error").length, 1);
   const again = await assertRejects(() => machine.restart(), DirectoryUnusableError);
-  assert(again.message.startsWith(`metadata.log.dir: ${machine.paths[0]}`), again.message);
+  assert(
+    again.message.startsWith(`metadata.log.dir: the metadata log directory ${machine.paths[0]}`),
+    again.message,
+  );
   machine.mend(0);
   await machine.restart();
 });
 
-Deno.test("directory failure: a metadata log that cannot be written ends the node, be its folder apart", async () => {
+Deno.test("directory failure: the node shuts down if a dedicated metadata log directory fails", async () => {
   await using machine = await Machine.start({ logDirs: [0, 1], metadata: 2 });
   machine.break(2);
-  createTopic(machine.client, "t").catch(() => {}); // The connection may be gone before the answer.
+  createTopic(machine.client, "t").catch(() => {}); // The connection may close before the response.
   const cause = await machine.node.broker.ended;
-  assert(cause.message.startsWith(`metadata.log.dir: ${machine.paths[2]}`), cause.message);
+  assert(
+    cause.message.startsWith(`metadata.log.dir: the metadata log directory ${machine.paths[2]}`),
+    cause.message,
+  );
   machine.mend(2);
   await machine.restart();
 });
 
-Deno.test("directory failure: with the last directory the node ends", async () => {
+Deno.test("directory failure: the node shuts down if all log directories fail", async () => {
   await using machine = await Machine.start({ logDirs: [0, 1], metadata: 2 });
   await createTopic(machine.client, "t", { partitions: 2 });
-  const places = await machine.placesOf("t", 2);
+  const disks = await machine.placesOf("t", 2);
   machine.break(0);
-  assertEquals(await machine.produce("t", places.indexOf(0)), "KAFKA_STORAGE_ERROR");
+  assertEquals(await machine.produce("t", disks.indexOf(0)), "KAFKA_STORAGE_ERROR");
   machine.break(1);
-  machine.produce("t", places.indexOf(1)).catch(() => {}); // As above.
+  machine.produce("t", disks.indexOf(1)).catch(() => {}); // The connection may close.
   const cause = await machine.node.broker.ended;
-  assert(cause.message.startsWith("log.dirs: all folders have failed"), cause.message);
+  assert(cause.message.startsWith("log.dirs: all log directories have failed"), cause.message);
   machine.mend(0);
   machine.mend(1);
   await machine.restart();

@@ -1,4 +1,4 @@
-/** Topics that are encrypted at rest, on a whole node. */
+/** Encryption at rest on a single node. */
 import { assert, assertEquals, assertMatch, assertRejects } from "../../../lib/testing/assert.ts";
 import { ConfigError } from "../../../config/parse.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
@@ -15,17 +15,17 @@ import {
 import { type Configs, createTopic, TestBroker } from "../../support/test_broker.ts";
 import { Deadline } from "../../../lib/testing/wait.ts";
 
-const SECRET = "a text that nobody may find";
+const SECRET = "plaintext that must not leak";
 const [FIRST, SECOND] = [1, 2].map((byte) => new Uint8Array(32).fill(byte).toBase64());
 const ENCRYPTED = { configs: { "takhin.encryption": "true" } };
 
 const withKeys = (keys: string): Configs => ({ "takhin.encryption.keys": keys });
 
-/** The names of files below a folder in which the text stands. */
-async function filesWith(folder: string, text: string): Promise<string[]> {
+/** Returns the paths of the files under a directory that contain the text. */
+async function filesWith(directory: string, text: string): Promise<string[]> {
   const found: string[] = [];
-  for await (const { name, isDirectory } of Deno.readDir(folder)) {
-    const path = `${folder}/${name}`;
+  for await (const { name, isDirectory } of Deno.readDir(directory)) {
+    const path = `${directory}/${name}`;
     if (isDirectory) found.push(...await filesWith(path, text));
     else if (new TextDecoder("latin1").decode(await Deno.readFile(path)).includes(text)) {
       found.push(path);
@@ -34,7 +34,7 @@ async function filesWith(folder: string, text: string): Promise<string[]> {
   return found;
 }
 
-Deno.test("encryption: clients read what nobody finds on disk, also after a restart and a kill", async () => {
+Deno.test("encryption: records are readable by clients but not on disk, also after a restart or a crash", async () => {
   await using node = await TestBroker.start(withKeys(`a=${FIRST}`));
   const client = await node.connect();
   await createTopic(client, "secret", ENCRYPTED);
@@ -52,7 +52,7 @@ Deno.test("encryption: clients read what nobody finds on disk, also after a rest
   assert(found.length > 0 && found.every((path) => path.includes("/open-0/")), found.join());
 });
 
-Deno.test("encryption: without the key, writers and readers are told, and so is whoever looks after it", async () => {
+Deno.test("encryption: a missing key is reported to producers, consumers and the operator", async () => {
   const http = { "takhin.http.address": "127.0.0.1:0" };
   await using node = await TestBroker.start({ ...http, ...withKeys(`a=${FIRST}`) });
   await createTopic(await node.connect(), "secret", ENCRYPTED);
@@ -61,21 +61,21 @@ Deno.test("encryption: without the key, writers and readers are told, and so is 
   const client = await node.connect();
   const [{ errorCode }] = await fetchPartitions(client, [{ topic: "secret" }]);
   assertEquals(errorCode, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
-  const [{ fields }] = node.logger.of("records are encrypted, and the key is not there");
+  const [{ fields }] = node.logger.of("encryption key is missing");
   assertEquals(fields?.key, "a");
   const { problems } = await (await fetch(`${node.broker.httpUrl}/health`)).json();
   const codes = problems.map(({ code }: { code: string }) => code);
   assert(codes.includes("keyMissing"), codes.join());
   await produceBatch(client, "secret", batchOf(["2"]));
   await node.restart({ configs: withKeys("") });
-  const refused = await produceBatch(await node.connect(), "secret", batchOf(["3"]));
-  assertEquals(refused.errorCode, ErrorCode.UNKNOWN_SERVER_ERROR);
-  assertMatch(refused.errorMessage!, /takhin\.encryption\.keys\.file/);
+  const failure = await produceBatch(await node.connect(), "secret", batchOf(["3"]));
+  assertEquals(failure.errorCode, ErrorCode.UNKNOWN_SERVER_ERROR);
+  assertMatch(failure.errorMessage!, /takhin\.encryption\.keys\.file/);
   await node.restart({ configs: withKeys(`a=${FIRST},b=${SECOND}`) });
   assertEquals(await readValues(await node.connect(), "secret"), ["1", "2"]);
 });
 
-Deno.test("encryption: one answer has a bounded part of what there is, and the rest follows", async () => {
+Deno.test("encryption: a fetch response is bounded, and the next fetch returns the rest", async () => {
   await using node = await TestBroker.start(withKeys(`a=${FIRST}`));
   const client = await node.connect();
   await createTopic(client, "secret", ENCRYPTED);
@@ -93,7 +93,7 @@ Deno.test("encryption: one answer has a bounded part of what there is, and the r
   assertEquals(counts, [9, 3]);
 });
 
-Deno.test("encryption: it is refused for internal topics, and on a node without keys", async () => {
+Deno.test("encryption: it is rejected for internal topics and on a node without keys", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
   await assertRejects(
@@ -107,7 +107,7 @@ Deno.test("encryption: it is refused for internal topics, and on a node without 
   await assertRejects(() => internal, Error, "Internal topics cannot be encrypted");
 });
 
-Deno.test("encryption: topics without it are described as in Kafka", async () => {
+Deno.test("encryption: DescribeConfigs omits takhin.encryption for unencrypted topics", async () => {
   await using node = await TestBroker.start(withKeys(`a=${FIRST}`));
   const client = await node.connect();
   await createTopic(client, "secret", ENCRYPTED);
@@ -121,7 +121,7 @@ Deno.test("encryption: topics without it are described as in Kafka", async () =>
   assertEquals(shown, ["true", undefined]);
 });
 
-Deno.test("encryption: a file with keys that everybody may read, or with a mistake, is refused", async () => {
+Deno.test("encryption: an invalid or world-readable key file is rejected", async () => {
   const path = await Deno.makeTempFile({ prefix: "takhin_" });
   try {
     const start = () => TestBroker.start({ "takhin.encryption.keys.file": path });
@@ -135,7 +135,7 @@ Deno.test("encryption: a file with keys that everybody may read, or with a mista
   }
 });
 
-Deno.test("encryption: a key that is added to the file counts from then on, without a restart", async () => {
+Deno.test("encryption: a key that is added to the file takes effect without a restart", async () => {
   const path = await Deno.makeTempFile({ prefix: "takhin_" });
   try {
     await Deno.writeTextFile(path, `a=${FIRST}\n`);
@@ -150,10 +150,10 @@ Deno.test("encryption: a key that is added to the file counts from then on, with
     node.broker.renewKeys();
     await produceBatch(client, "secret", batchOf(["3"]));
     assertEquals(await readValues(client, "secret"), ["1", "2", "3"]);
-    const [{ fields }] = node.logger.of("new keys for encrypted topics are in use");
+    const [{ fields }] = node.logger.of("reloaded encryption keys");
     assertEquals(fields, { current: "b", keys: ["a", "b"] });
-    const refused = "new keys for encrypted topics cannot be used; the old ones stay";
-    assertEquals(node.logger.of(refused).length, 1);
+    const failure = "failed to reload encryption keys; keeping the previous keys";
+    assertEquals(node.logger.of(failure).length, 1);
     const log = await Deno.readFile(`${node.folder}/secret-0/${"0".repeat(20)}.log`);
     const keys = [...batchesOf(log)].map((batch) => keyIdOf(batch));
     assertEquals(keys, ["a", "b", "b"]);

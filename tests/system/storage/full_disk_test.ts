@@ -1,4 +1,4 @@
-/** A node on several disks of which one fills up, as its users see it. */
+/** A node with several disks, one of which fills up. */
 import { requireNoError } from "../../../client/cluster.ts";
 import { assert, assertEquals, assertGreater, assertMatch } from "../../../lib/testing/assert.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
@@ -7,7 +7,7 @@ import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs
 import { batchOf, fetchPartitions, produceBatch } from "../../support/wire_records.ts";
 import { describeTopics } from "../../support/test_broker.ts";
 import { WireClient } from "../../support/wire_client.ts";
-import { NodeProcess } from "../../support/node_process.ts";
+import { type NodeOptions, NodeProcess } from "../../support/node_process.ts";
 import { readPartition } from "../../support/records.ts";
 import {
   LIMITED_FILES,
@@ -21,13 +21,12 @@ import { waitUntil } from "../../../lib/testing/wait.ts";
 const TOPIC = "t";
 const PARTITIONS = 6;
 const RECORD_BYTES = 60_000;
-/** No disk here takes so many records. */
+/** More records than any disk in these tests can hold. */
 const RECORDS_MAX = 1000;
 
-const OFFLINE =
-  "log directory is offline, the others go on; mend the disk or make room, and restart";
+const OFFLINE = "log directory is offline; repair the disk or free up space, then restart the node";
 
-/** The number of a record, and what makes it large. */
+/** The record's number, padded to `RECORD_BYTES`. */
 const valueOf = (number: number) => `${number}:`.padEnd(RECORD_BYTES, "x");
 
 async function createTopic(client: WireClient): Promise<void> {
@@ -39,11 +38,11 @@ async function createTopic(client: WireClient): Promise<void> {
 }
 
 async function produce(client: WireClient, partition: number, number: number): Promise<string> {
-  const answer = await produceBatch(client, TOPIC, batchOf([valueOf(number)]), { partition });
-  return errorName(answer.errorCode);
+  const response = await produceBatch(client, TOPIC, batchOf([valueOf(number)]), { partition });
+  return errorName(response.errorCode);
 }
 
-/** Writes records until the disk takes no more. Returns how many were acknowledged. */
+/** Produces until the disk is full. Returns the number of acknowledged records. */
 async function fill(client: WireClient, partition: number, from: number): Promise<number> {
   for (let number = from; number < RECORDS_MAX; number++) {
     const error = await produce(client, partition, number);
@@ -51,10 +50,10 @@ async function fill(client: WireClient, partition: number, from: number): Promis
     assertEquals(error, "KAFKA_STORAGE_ERROR");
     return number;
   }
-  throw new Error("the disk does not fill up");
+  throw new Error("the disk never filled up");
 }
 
-/** The folders that the node names, with their errors and the partitions in them. */
+/** Returns the node's log directories with their errors and partitions. */
 async function directories(client: WireClient) {
   const { results } = await client.request(DescribeLogDirs, 4, { topics: null });
   return results.map(({ logDir, errorCode, topics, totalBytes }) => ({
@@ -65,10 +64,10 @@ async function directories(client: WireClient) {
   }));
 }
 
-/** Three directories, named as seen from where the node runs; the disk of the third is small. */
-async function fillsUp(folder: TemporaryFolder, disk: SmallDisk): Promise<void> {
+/** Uses three log directories with relative paths. The third is on the small disk. */
+async function testFullDisk(root: TemporaryFolder, disk: SmallDisk): Promise<void> {
   const names = ["first", "./second", "third"];
-  const options = { dataFolder: names.join(","), folder: folder.path };
+  const options: NodeOptions = { dataFolder: names.join(","), folder: root.path };
   let acknowledged = 0;
   let lost: number[] = [];
   {
@@ -87,14 +86,14 @@ async function fillsUp(folder: TemporaryFolder, disk: SmallDisk): Promise<void> 
     }
     const [first, second, third] = await directories(client);
     assertEquals([first.error, second.error], ["NONE", "NONE"]);
-    assertEquals(second.logDir, folder.join("second"));
-    assertEquals([third.logDir, third.error], [folder.join("third"), "KAFKA_STORAGE_ERROR"]);
+    assertEquals(second.logDir, root.join("second"));
+    assertEquals([third.logDir, third.error], [root.join("third"), "KAFKA_STORAGE_ERROR"]);
     assertEquals([third.partitions, third.totalBytes], [[], -1]);
     const errors = node.log.filter(({ level }) => level === "error");
     assertEquals(errors.map(({ message, directory }) => [message, directory]), [
       [OFFLINE, "third"],
     ]);
-    // The controller hears of it a little later.
+    // The controller learns of the failure asynchronously.
     await waitUntil(async () => {
       const [{ partitions }] = await describeTopics(client, TOPIC);
       return lost.every((index) => partitions[index].leaderId === -1);
@@ -112,9 +111,9 @@ async function fillsUp(folder: TemporaryFolder, disk: SmallDisk): Promise<void> 
   using client = await WireClient.connect(node.port);
   const recovered = node.log.filter(({ message }) => message.startsWith("recovering logs"));
   assertEquals(recovered.map(({ directory }) => directory), ["third"]);
-  await node.withClient(async (reader) => {
+  await node.withClient(async (consumer) => {
     for (let i = 0; i < PARTITIONS; i++) {
-      const records = await readPartition(reader, TOPIC, i, 0);
+      const records = await readPartition(consumer, TOPIC, i, 0);
       const numbers = records.map(({ value }) => parseInt(atob(value!)));
       const count = i === lost[0] ? acknowledged : lost.includes(i) ? 1 : 2;
       assertEquals(numbers, Array.from({ length: count }, (_, number) => number), `partition ${i}`);
@@ -124,47 +123,50 @@ async function fillsUp(folder: TemporaryFolder, disk: SmallDisk): Promise<void> 
   assertEquals(await node.stop(), 0);
 }
 
-const refusal = await mountRefusal();
-if (refusal !== null) console.log(`full disk: no file system can be mounted here: ${refusal}`);
+const skipReason = await mountRefusal();
+if (skipReason !== null) {
+  console.log(`full disk: skipped because tmpfs cannot be mounted: ${skipReason}`);
+}
 
 Deno.test({
-  name:
-    "full disk: one of three directories fills up, the others go on, nothing acknowledged is lost",
-  ignore: refusal !== null,
+  name: "full disk: only the full directory goes offline, and no acknowledged record is lost",
+  ignore: skipReason !== null,
   async fn() {
-    await using folder = await TemporaryFolder.make();
-    await Deno.mkdir(folder.join("third"));
-    await using disk = await mountSmallDisk(folder.join("third"));
-    await fillsUp(folder, disk);
-  },
-});
-
-Deno.test({
-  name: "file size limit: one of three directories fails by it, the others go on, nothing is lost",
-  ignore: Deno.build.os === "windows",
-  async fn() {
-    await using folder = await TemporaryFolder.make();
-    await fillsUp(folder, LIMITED_FILES);
+    await using root = await TemporaryFolder.make();
+    await Deno.mkdir(root.join("third"));
+    await using disk = await mountSmallDisk(root.join("third"));
+    await testFullDisk(root, disk);
   },
 });
 
 Deno.test({
   name:
-    "file size limit: where the metadata log's directory fails, the node says so and exits with 1",
+    "file size limit: only the affected directory goes offline, and no acknowledged record is " +
+    "lost",
   ignore: Deno.build.os === "windows",
   async fn() {
-    await using folder = await TemporaryFolder.make();
+    await using root = await TemporaryFolder.make();
+    await testFullDisk(root, LIMITED_FILES);
+  },
+});
+
+Deno.test({
+  name: "file size limit: the node logs an error and exits with 1 if the metadata log directory " +
+    "fails",
+  ignore: Deno.build.os === "windows",
+  async fn() {
+    await using root = await TemporaryFolder.make();
     const { through } = LIMITED_FILES;
-    await using node = await NodeProcess.start({ dataFolder: folder.path, through });
+    await using node = await NodeProcess.start({ dataFolder: root.path, through });
     using client = await WireClient.connect(node.port);
     await createTopic(client);
-    // The node may be gone before it has answered.
+    // The node may exit before it responds.
     await fill(client, 0, 0).catch((error) => assertMatch(error.message, /closed the connection/));
     assertEquals(await node.exitCode, 1);
     assertMatch(
       await node.stderr,
-      /^takhin: metadata\.log\.dir: .*, the folder of the metadata log, has failed: .*mend the disk/,
+      /^takhin: metadata\.log\.dir: the metadata log directory .* has failed: .*repair the disk/,
     );
-    assert(node.log.some(({ message }) => message === "the node stops"));
+    assert(node.log.some(({ message }) => message === "shutting down after a fatal error"));
   },
 });

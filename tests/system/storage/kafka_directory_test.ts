@@ -1,6 +1,6 @@
 /**
- * The data folder of a stopped Apache Kafka 4.3.1 node, taken over by the program: who the node is,
- * what its metadata says, and every record that Kafka's own consumer read from it.
+ * Takhin starts on the data directory of a stopped Apache Kafka 4.3.1 node, with the same identity,
+ * the same metadata, and every record that Kafka's consumer read from it.
  */
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { commitOffsets, committedOffsets } from "../../../client/admin/group_offsets.ts";
@@ -31,7 +31,7 @@ import { TemporaryFolder } from "../../support/temporary_directory.ts";
 
 const TESTDATA = "kafka_4_3_1";
 
-/** What `meta.properties` and the metadata log of the folder say. */
+/** The values in the directory's `meta.properties` and metadata log. */
 const CLUSTER_ID = "SBPLDKBhRv-bnLLGkySCcg";
 const NODE_ID = 1;
 const TOPIC_IDS = {
@@ -43,7 +43,7 @@ const TOPIC_IDS = {
   txn: "iPz6PSPSRHuWF_yoA-y8Yw",
   logappend: "N5H5rwbwS9up1mUMhGQyvg",
 };
-/** A group that had read everything when Kafka was stopped. */
+/** A group that had consumed every record when Kafka was stopped. */
 const AUDIT_GROUP = "audit";
 
 const FEATURE_LEVELS = {
@@ -62,16 +62,16 @@ const SET = 0;
 const readExpected = (isolation: Isolation = "read_uncommitted") =>
   readExpectedOf(TESTDATA, isolation);
 
-async function unpackFolder(folder: TemporaryFolder): Promise<string> {
-  await unpackArchive(`${TESTDATA}/logs.tar.gz`, folder);
-  return folder.join("kafka");
+async function unpackDirectory(directory: TemporaryFolder): Promise<string> {
+  await unpackArchive(`${TESTDATA}/logs.tar.gz`, directory);
+  return directory.join("kafka");
 }
 
-Deno.test("a folder of Apache Kafka's is taken over with its identity and metadata", async () => {
-  await using folder = await TemporaryFolder.make();
-  const dataFolder = await unpackFolder(folder);
-  const properties = await Deno.readTextFile(`${dataFolder}/meta.properties`);
-  await using node = await startOn(dataFolder);
+Deno.test("Kafka directory: the node keeps its identity and metadata", async () => {
+  await using directory = await TemporaryFolder.make();
+  const dataDirectory = await unpackDirectory(directory);
+  const properties = await Deno.readTextFile(`${dataDirectory}/meta.properties`);
+  await using node = await startOn(dataDirectory);
   const ready = await node.logged("takhin is ready");
   assertEquals([ready.clusterId, ready.nodeId], [CLUSTER_ID, NODE_ID]);
   await node.withClient(async (client) => {
@@ -85,8 +85,8 @@ Deno.test("a folder of Apache Kafka's is taken over with its identity and metada
       clientSoftwareVersion: "1",
     });
     const levels = finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]);
-    const kept = Object.fromEntries(levels.filter(([name]) => name in FEATURE_LEVELS));
-    assertEquals(kept, FEATURE_LEVELS);
+    const finalized = Object.fromEntries(levels.filter(([name]) => name in FEATURE_LEVELS));
+    assertEquals(finalized, FEATURE_LEVELS);
 
     const { results } = await client.ask(DescribeConfigs, {
       resources: [{
@@ -95,23 +95,23 @@ Deno.test("a folder of Apache Kafka's is taken over with its identity and metada
         configurationKeys: null,
       }],
     });
-    const own = results[0].configs
+    const overrides = results[0].configs
       .filter(({ configSource }) => configSource === TOPIC_CONFIG_SOURCE)
       .map(({ name, value }) => [name, value]);
-    assertEquals(Object.fromEntries(own)["message.timestamp.type"], "LogAppendTime");
+    assertEquals(Object.fromEntries(overrides)["message.timestamp.type"], "LogAppendTime");
   });
   assertEquals(await node.stop(), 0);
-  assertEquals(await Deno.readTextFile(`${dataFolder}/meta.properties`), properties);
+  assertEquals(await Deno.readTextFile(`${dataDirectory}/meta.properties`), properties);
 });
 
-Deno.test("a group in a folder of Apache Kafka's is found with its offsets, and goes on", async () => {
+Deno.test("Kafka directory: a group keeps its offsets and can commit new ones", async () => {
   const ends = new Map(
     (await readExpected()).map(({ topic, partition, end }) => [`${topic}-${partition}`, end]),
   );
-  await using folder = await TemporaryFolder.make();
-  const dataFolder = await unpackFolder(folder);
+  await using directory = await TemporaryFolder.make();
+  const dataDirectory = await unpackDirectory(directory);
   {
-    await using node = await startOn(dataFolder);
+    await using node = await startOn(dataDirectory);
     await node.withClient(async (client) => {
       const committed = await committedOffsets(client, AUDIT_GROUP);
       const offsets = Array.from(committed, ([name, { offset }]) => [name, offset] as const);
@@ -122,7 +122,7 @@ Deno.test("a group in a folder of Apache Kafka's is found with its offsets, and 
     });
     assertEquals(await node.stop(), 0);
   }
-  await using node = await startOn(dataFolder);
+  await using node = await startOn(dataDirectory);
   await node.withClient(async (client) => {
     const committed = await committedOffsets(client, AUDIT_GROUP);
     assertEquals([committed.size, committed.get("none-1")?.offset], [ends.size, 7]);
@@ -130,12 +130,12 @@ Deno.test("a group in a folder of Apache Kafka's is found with its offsets, and 
   assertEquals(await node.stop(), 0);
 });
 
-Deno.test("every record in a folder of Apache Kafka's is read, also after more are written", async () => {
+Deno.test("Kafka directory: every record is readable, also after new records are appended", async () => {
   const partitions = await readExpected();
-  await using folder = await TemporaryFolder.make();
-  const dataFolder = await unpackFolder(folder);
+  await using directory = await TemporaryFolder.make();
+  const dataDirectory = await unpackDirectory(directory);
   {
-    await using node = await startOn(dataFolder);
+    await using node = await startOn(dataDirectory);
     const count = await node.withClient(async (client) => {
       const count = await compareAll(client, partitions);
       for (const { topic, partition, end, records } of partitions) {
@@ -145,28 +145,32 @@ Deno.test("every record in a folder of Apache Kafka's is read, also after more a
         await producer.send({ key: value, value, timestamp: 1_700_000_000_000 }, partition);
         await producer.flush();
         records.push(...await readPartition(client, topic, partition, end));
-        assertEquals(records.at(-1)!.offset, end, `${topic}-${partition} goes on`);
+        assertEquals(
+          records.at(-1)!.offset,
+          end,
+          `${topic}-${partition} continues at its end offset`,
+        );
         assertEquals(records.at(-1)!.value, value.toBase64());
       }
       return count;
     });
-    console.log(`${count} records of Apache Kafka's are as its own consumer reads them`);
+    console.log(`${count} records match the output of Kafka's consumer`);
     assertEquals(count, 19_147);
     assertEquals(await node.stop(), 0);
   }
-  await using node = await startOn(dataFolder);
+  await using node = await startOn(dataDirectory);
   await node.withClient((client) =>
     compareAll(client, partitions.map((expected) => ({ ...expected, end: expected.end + 1 })))
   );
 });
 
-Deno.test("transactions in a folder of Apache Kafka's are read as committed and as uncommitted", async () => {
+Deno.test("Kafka directory: transactions are read correctly at both isolation levels", async () => {
   const [expected] = await readExpected("read_committed");
   const { topic, partition, beginning, end, records } = expected;
   const [all] = (await readExpected()).filter((each) => each.topic === topic);
   assertEquals([topic, records.length, all.records.length], ["txn", 988, 1520]);
-  await using folder = await TemporaryFolder.make();
-  const dataFolder = await unpackFolder(folder);
+  await using directory = await TemporaryFolder.make();
+  const dataDirectory = await unpackDirectory(directory);
   const compareBoth = async (client: ClusterClient) => {
     for (const isolation of [READ_UNCOMMITTED, READ_COMMITTED]) {
       const at = (time: number) => listOffsetAt(client, topic, partition, time, isolation);
@@ -184,30 +188,30 @@ Deno.test("transactions in a folder of Apache Kafka's are read as committed and 
     return committed;
   };
   {
-    await using node = await startOn(dataFolder);
+    await using node = await startOn(dataDirectory);
     const { abortedCount, requestCount } = await node.withClient(compareBoth);
-    console.log(`${abortedCount} aborted transactions named in ${requestCount} answers`);
+    console.log(`${abortedCount} aborted transactions in ${requestCount} responses`);
     assertEquals(abortedCount > 0, true);
     assertEquals(await node.stop(), 0);
   }
-  // After a crash, what is known of transactions is found again in the log.
-  for await (const { name } of Deno.readDir(`${dataFolder}/txn-0`)) {
-    if (/txnindex$|snapshot$/.test(name)) await Deno.remove(`${dataFolder}/txn-0/${name}`);
+  // After a crash, the transaction state is rebuilt from the log.
+  for await (const { name } of Deno.readDir(`${dataDirectory}/txn-0`)) {
+    if (/txnindex$|snapshot$/.test(name)) await Deno.remove(`${dataDirectory}/txn-0/${name}`);
   }
   for (const name of [".kafka_cleanshutdown", "recovery-point-offset-checkpoint"]) {
-    await Deno.remove(`${dataFolder}/${name}`);
+    await Deno.remove(`${dataDirectory}/${name}`);
   }
-  await using node = await startOn(dataFolder);
+  await using node = await startOn(dataDirectory);
   await node.withClient(compareBoth);
   assertEquals(await node.stop(), 0);
 });
 
-Deno.test("what Apache Kafka has compacted is compacted further, from where it was", async () => {
+Deno.test("Kafka directory: compaction resumes from Kafka's checkpoint", async () => {
   const { records } = (await readExpected()).find(({ topic }) => topic === "compacted")!;
-  await using folder = await TemporaryFolder.make();
+  await using directory = await TemporaryFolder.make();
   const settings = { "log.cleaner.backoff.ms": "20", "log.retention.ms": "-1" };
   await using node = await NodeProcess.start({
-    dataFolder: await unpackFolder(folder),
+    dataFolder: await unpackDirectory(directory),
     settings: { ...settings, "log.cleaner.min.cleanable.ratio": "0" },
   });
   await node.withClient(async (client) => {
@@ -225,24 +229,24 @@ Deno.test("what Apache Kafka has compacted is compacted further, from where it w
     await producer.send({ key: later, value: later, timestamp: Date.now() }, 0);
     await producer.flush();
     const { from } = await node.logged("log compacted", { log: "compacted-0" });
-    assertEquals(from, 8873); // As its checkpoint says.
+    assertEquals(from, 8873); // The offset in Kafka's cleaner checkpoint.
     const last = new Map(records.map((record) => [record.key, record]));
     const expected = [...last.values()].sort((a, b) => a.offset - b.offset);
-    const left = await readPartition(client, "compacted", 0, 0);
-    assertEquals(left.pop()!.value, later.toBase64());
-    assertSameRecords(left, expected, "what is left");
+    const remaining = await readPartition(client, "compacted", 0, 0);
+    assertEquals(remaining.pop()!.value, later.toBase64());
+    assertSameRecords(remaining, expected, "remaining records");
   });
 });
 
-Deno.test("a folder whose feature levels are of a newer release is refused, naming the level", async () => {
+Deno.test("Kafka directory: an unsupported feature level is rejected by name", async () => {
   for (const [name, featureLevel] of [["metadata.version", 31], ["group.version", 2]] as const) {
-    await using folder = await TemporaryFolder.make();
+    await using directory = await TemporaryFolder.make();
     const levels = { ...FEATURE_LEVELS, [name]: featureLevel };
     const records = Object.entries(levels).map(([name, featureLevel]) =>
       encodeMetadataRecord(metadataRecord("FeatureLevelRecord", 0, { name, featureLevel }))
     );
-    await Deno.writeFile(folder.join("bootstrap.checkpoint"), snapshotBytes(records, 0));
-    const start = NodeProcess.start({ dataFolder: folder.path });
+    await Deno.writeFile(directory.join("bootstrap.checkpoint"), snapshotBytes(records, 0));
+    const start = NodeProcess.start({ dataFolder: directory.path });
     await assertRejects(() => start, Error, `does not support level ${featureLevel} of ${name}`);
   }
 });

@@ -1,7 +1,7 @@
 /**
- * Moves between log directories in the program as users start it: all partitions go back and forth
- * while they are written, read and compacted, throttled and not, and once the node is killed meanwhile.
- * Whatever was acknowledged is there once and in order.
+ * Replica moves between log directories in a node process. All partitions move repeatedly while
+ * they are written, read and compacted, with and without a throttle, and the node is killed during
+ * one move. Every acknowledged record must survive exactly once and in order.
  */
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { requireNoError } from "../../../client/cluster.ts";
@@ -22,7 +22,7 @@ import { NodeProcess } from "../../support/node_process.ts";
 import { readPartition } from "../../support/records.ts";
 import { TemporaryFolder } from "../../support/temporary_directory.ts";
 
-/** How each round begins: throttled to so many bytes per second or not; in one the node is killed. */
+/** Each round's initial throttle in bytes per second, and whether the node is killed in it. */
 const ROUNDS = [
   { rate: null, dies: false },
   { rate: 100_000, dies: false },
@@ -30,12 +30,15 @@ const ROUNDS = [
   { rate: null, dies: false },
   { rate: 1_000_000, dies: false },
 ] as const;
-/** How long moves stay throttled: what is written is more, so that they would never end. */
-const THROTTLED_LOOKS = 15;
+/**
+ * How many poll intervals moves stay throttled. Writes exceed the throttle, so the moves cannot
+ * finish.
+ */
+const THROTTLED_POLLS = 15;
 const DIRECTORIES = 3;
 const WRITERS_PER_PARTITION = 1;
 
-/** So that segments are rolled several times in a move: by their time, and by full indexes. */
+/** Rolls segments several times during a move, both by time and by index size. */
 const ROLLING = {
   "segment.ms": "500",
   "segment.index.bytes": "8000",
@@ -43,18 +46,18 @@ const ROLLING = {
   "file.delete.delay.ms": "50",
 };
 const TOPICS = [
-  { name: "kept", partitions: 3, keeping: "everything", configs: ROLLING },
+  { name: "kept", partitions: 3, retention: "all", configs: ROLLING },
   {
     name: "compacted",
     partitions: 1,
-    keeping: "the last of each key",
+    retention: "latestPerKey",
     configs: { ...ROLLING, "cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.01" },
   },
 ] as const;
 const SETTINGS = { "log.cleaner.backoff.ms": "50" };
 
-/** How often is looked whether moves have ended, and for how long, in milliseconds. */
-const LOOK_MS = 20;
+/** The poll interval and timeout while waiting for moves to finish, in milliseconds. */
+const POLL_MS = 20;
 const MOVE_MS_MAX = 120_000;
 
 const FETCH_VERSION = 12;
@@ -69,13 +72,13 @@ interface Written {
   readonly records: KeptRecords;
 }
 
-const pause = () => new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+const sleep = () => new Promise((resolve) => setTimeout(resolve, POLL_MS));
 
 class Moves {
   readonly written: Written[] = [];
   private readonly writers: LoadWriter[] = [];
   readonly directories: readonly string[];
-  /** How many records the readers have seen. */
+  /** The number of records that the consumers have read. */
   read = 0;
 
   constructor(private readonly folder: TemporaryFolder) {
@@ -90,7 +93,7 @@ class Moves {
   }
 
   async setUp(client: ClusterClient): Promise<void> {
-    for (const { name, partitions, keeping, configs } of TOPICS) {
+    for (const { name, partitions, retention, configs } of TOPICS) {
       const { topics } = await client.ask(CreateTopics, {
         topics: [{
           name,
@@ -102,7 +105,7 @@ class Moves {
       });
       requireNoError(topics[0].errorCode, topics[0].errorMessage);
       for (let partition = 0; partition < partitions; partition++) {
-        const records = new KeptRecords(`${name}-${partition}`, keeping);
+        const records = new KeptRecords(`${name}-${partition}`, retention);
         this.written.push({ topic: name, partition, records });
         for (let id = 0; id < WRITERS_PER_PARTITION; id++) {
           await this.addWriter(client, id, name, partition, records);
@@ -116,7 +119,7 @@ class Moves {
     id: number,
     topic: string,
     partition: number,
-    kept: KeptRecords,
+    ledger: KeptRecords,
   ): Promise<void> {
     const producer = await client.ask(InitProducerId, {
       transactionalId: null,
@@ -124,19 +127,23 @@ class Moves {
     });
     const random = new SeededRandom(this.writers.length + 1);
     this.writers.push(
-      new LoadWriter({ id, topic, partition, producer, random, kept, onAcknowledged() {} }),
+      new LoadWriter({ id, topic, partition, producer, random, kept: ledger, onAcknowledged() {} }),
     );
   }
 
-  /** All writers and readers at work, until they are to end or the node is gone. */
-  async load(node: NodeProcess, goesOn: () => boolean, mayDie: () => boolean): Promise<void> {
+  /** Runs all producers and consumers until they are stopped or the node is killed. */
+  async load(
+    node: NodeProcess,
+    shouldContinue: () => boolean,
+    mayDie: () => boolean,
+  ): Promise<void> {
     const work = [
       ...this.writers.map((writer) => (connection: ClientConnection) =>
-        writer.write(connection, goesOn)
+        writer.write(connection, shouldContinue)
       ),
       ...this.written.filter(({ topic }) => topic === "kept").map(
         ({ partition }) => (connection: ClientConnection) =>
-          this.follow(connection, partition, goesOn),
+          this.follow(connection, partition, shouldContinue),
       ),
     ];
     await Promise.all(work.map(async (run) => {
@@ -151,13 +158,13 @@ class Moves {
     }));
   }
 
-  /** Reads a partition that keeps everything as it grows: every offset comes once. */
+  /** Tails an uncompacted partition, and checks that its offsets have no gaps. */
   private async follow(
     connection: ClientConnection,
     partition: number,
-    goesOn: () => boolean,
+    shouldContinue: () => boolean,
   ): Promise<void> {
-    for (let next = 0; goesOn();) {
+    for (let next = 0; shouldContinue();) {
       const { responses } = await connection.request(Fetch, FETCH_VERSION, {
         replicaId: -1,
         maxWaitMs: 100,
@@ -198,7 +205,7 @@ class Moves {
     return this.directories[(round + index) % DIRECTORIES];
   }
 
-  /** Every partition is to go to another directory than in the round before. */
+  /** Moves every partition to a different directory than in the previous round. */
   async begin(client: ClusterClient, round: number): Promise<void> {
     const { results } = await client.ask(AlterReplicaLogDirs, {
       dirs: this.written.map(({ topic, partition }, index) => ({
@@ -210,7 +217,7 @@ class Moves {
     assertEquals(codes, this.written.map(() => 0));
   }
 
-  /** Where each partition lies, and where else copies of it are. */
+  /** Returns the directory of each partition, and the number of future replicas. */
   private async look(client: ClusterClient) {
     const { results } = await client.ask(DescribeLogDirs, { topics: null });
     const current = new Map<string, string>();
@@ -230,16 +237,16 @@ class Moves {
     return (await this.look(client)).futures > 0;
   }
 
-  /** Waits until every partition lies where it was to go. */
+  /** Waits until every partition is in its target directory. */
   async settled(client: ClusterClient, round: number): Promise<void> {
-    for (let waitedMs = 0;; waitedMs += LOOK_MS) {
-      assert(waitedMs < MOVE_MS_MAX, "the moves do not come to an end");
+    for (let waitedMs = 0;; waitedMs += POLL_MS) {
+      assert(waitedMs < MOVE_MS_MAX, "timed out waiting for the moves to finish");
       const { current, futures } = await this.look(client);
-      const isThere = this.written.every(({ records }, index) =>
+      const hasMoved = this.written.every(({ records }, index) =>
         current.get(records.name) === this.placeIn(round, index)
       );
-      if (futures === 0 && isThere) return;
-      await pause();
+      if (futures === 0 && hasMoved) return;
+      await sleep();
     }
   }
 
@@ -252,16 +259,16 @@ class Moves {
     }
   }
 
-  /** One life of the node under load; the rounds that it lives through. */
+  /** Runs rounds under load until the node is killed or stopped. Returns the next round. */
   async live(from: number, first: boolean): Promise<number> {
     await using node = await this.start();
-    let [ends, dies] = [false, false];
+    let [isStopping, dies] = [false, false];
     if (first) await node.withClient((client) => this.setUp(client));
-    const load = this.load(node, () => !ends, () => dies);
-    load.catch(() => {}); // It is waited for below.
+    const load = this.load(node, () => !isStopping, () => dies);
+    load.catch(() => {}); // Awaited below.
     const control = node.client();
     let round = from;
-    // What the last life had begun goes on by itself.
+    // Moves that were in progress at the kill resume automatically.
     if (!first) {
       await this.throttle(control, null);
       await this.settled(control, from - 1);
@@ -271,7 +278,7 @@ class Moves {
       await this.throttle(control, rate);
       await this.begin(control, round);
       if (rate !== null) {
-        for (let i = 0; i < THROTTLED_LOOKS; i++) await pause();
+        for (let i = 0; i < THROTTLED_POLLS; i++) await sleep();
         assert(await this.isUnderWay(control));
       }
       if (ROUNDS[round].dies) {
@@ -282,7 +289,7 @@ class Moves {
         await this.settled(control, round);
       }
     }
-    ends = true;
+    isStopping = true;
     control.close();
     await load;
     assertEquals(node.log.filter(({ level }) => level === "error"), []);
@@ -293,7 +300,7 @@ class Moves {
     return round;
   }
 
-  /** The folders of partitions, by directory. */
+  /** Returns the paths of all partition directories. */
   folders(): string[] {
     return this.directories.flatMap((path) =>
       [...Deno.readDirSync(path)].filter(({ name }) => /^(kept|compacted)-/.test(name))
@@ -302,16 +309,16 @@ class Moves {
   }
 }
 
-Deno.test("partitions move between log directories under load, and nothing is lost or doubled", async () => {
-  await using folder = await TemporaryFolder.make();
-  const moves = new Moves(folder);
+Deno.test("replica moves: no record is lost or duplicated under load", async () => {
+  await using directory = await TemporaryFolder.make();
+  const moves = new Moves(directory);
   for (let round = 0; round < ROUNDS.length;) round = await moves.live(round, round === 0);
   const count = moves.written.reduce((sum, { records }) => sum + records.count, 0);
   assert(moves.read > 0);
-  console.log(`${count} records, ${moves.read} read while they were moved`);
+  console.log(`${count} records, ${moves.read} consumed during the moves`);
   await using node = await moves.start();
   await node.withClient((client) => moves.check(client));
   assertEquals(await node.stop(), 0);
-  const whole = moves.folders().filter((path) => !path.endsWith("-delete"));
-  assertEquals(whole.length, moves.written.length, whole.join("\n"));
+  const current = moves.folders().filter((path) => !path.endsWith("-delete"));
+  assertEquals(current.length, moves.written.length, current.join("\n"));
 });

@@ -1,7 +1,7 @@
 /**
- * Snapshots by the program as users run it, while a node is written to, compacts and deletes what is
- * old: each is whole, and a second node that starts on it has everything below the cut and nothing
- * beyond it.
+ * Snapshots of a node process that is producing, compacting and deleting old segments. Each
+ * snapshot is valid, and a node restored from it has exactly the records below the snapshot's end
+ * offsets.
  */
 import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { commitOffsets, committedOffsets } from "../../../client/admin/group_offsets.ts";
@@ -24,12 +24,12 @@ import { waitUntil } from "../../../lib/testing/wait.ts";
 const GROUP = "readers";
 const SNAPSHOTS = 3;
 const KEYS = 200;
-/** Large, so that segments roll often though the smallest that topics may have are 1 MiB. */
+/** Large values roll segments often, although the minimum segment size is 1 MiB. */
 const VALUE_LENGTH = 4000;
-/** How many records are written before they are waited for. */
-const AT_ONCE = 50;
+/** The number of records per partition between flushes. */
+const RECORDS_PER_FLUSH = 50;
 
-/** The topics, each with what makes it special. */
+/** One topic for each kind of retention. */
 const TOPICS: { name: string; partitions: number; configs: { [key: string]: string } }[] = [
   { name: "orders", partitions: 2, configs: {} },
   { name: "events", partitions: 1, configs: { "retention.bytes": String(2 << 20) } },
@@ -62,17 +62,17 @@ async function createTopics(client: ClusterClient): Promise<void> {
   for (const { errorCode, errorMessage } of topics) requireNoError(errorCode, errorMessage);
 }
 
-/** The record at an offset: it says where it is, so that nobody needs to remember it. */
+/** Derives a record from its position, so that the test does not need to store it. */
 function recordAt(topic: string, partition: number, offset: number) {
-  // Neither ascending nor the same over and over.
+  // Scatters the keys.
   const key = `key ${(offset * 7919) % KEYS}`;
   const start = `${topic} ${partition} ${offset} `;
   return { key, value: start.padEnd(VALUE_LENGTH, start) };
 }
 
-/** Writes to a topic until it is told to stop, and commits how far it has come. */
+/** Produces to a topic until it is stopped, and commits its progress as a group offset. */
 class Writer {
-  /** What is committed for the first partition, as the broker has acknowledged. */
+  /** The last acknowledged offset commit for partition 0. */
   committed = 0;
   private isStopping = false;
   private readonly done: Promise<void>;
@@ -85,9 +85,9 @@ class Writer {
     const encoder = new TextEncoder();
     const producer = new Producer(client, { topic: this.topic });
     await producer.start();
-    for (let offset = 0; !this.isStopping; offset += AT_ONCE) {
+    for (let offset = 0; !this.isStopping; offset += RECORDS_PER_FLUSH) {
       for (let partition = 0; partition < partitions; partition++) {
-        for (let i = 0; i < AT_ONCE; i++) {
+        for (let i = 0; i < RECORDS_PER_FLUSH; i++) {
           const { key, value } = recordAt(this.topic, partition, offset + i);
           await producer.send({
             key: encoder.encode(key),
@@ -97,7 +97,7 @@ class Writer {
         }
       }
       await producer.flush();
-      const end = { topic: this.topic, partition: 0, offset: offset + AT_ONCE };
+      const end = { topic: this.topic, partition: 0, offset: offset + RECORDS_PER_FLUSH };
       assertEquals(await commitOffsets(client, GROUP, [end]), []);
       this.committed = end.offset;
     }
@@ -117,7 +117,7 @@ async function mustRun(...args: string[]): Promise<string> {
 
 const decode = (text: string | null) => new TextDecoder().decode(Uint8Array.fromBase64(text!));
 
-/** Every record is the one that was written to its place. */
+/** Checks that each record is the one that was produced at its offset. */
 function checkContents(topic: string, partition: number, records: readonly ReadRecord[]): void {
   for (const { offset, key, value } of records) {
     const expected = recordAt(topic, partition, offset);
@@ -126,7 +126,7 @@ function checkContents(topic: string, partition: number, records: readonly ReadR
   }
 }
 
-/** A partition has exactly what was below the cut. */
+/** Checks that a partition has exactly the snapshot's offset range. */
 async function checkPartition(
   client: ClusterClient,
   { name, partitions }: SnapshotTopic,
@@ -143,10 +143,13 @@ async function checkPartition(
     assertEquals(offsets, Array.from({ length: end - start }, (_, i) => start + i));
     return records.length;
   }
-  // Of a compacted topic, at least the last of each key is there.
+  // A compacted topic has at least the latest record of each key.
   const present = new Set(offsets);
   for (let offset = Math.max(0, end - KEYS); offset < end; offset++) {
-    assert(present.has(offset), `offset ${offset} of ${name}, the last of its key`);
+    assert(
+      present.has(offset),
+      `offset ${offset} of ${name} is the latest for its key, but is missing`,
+    );
   }
   assertEquals(present.size, offsets.length);
   return records.length;
@@ -164,7 +167,7 @@ async function checkNode(node: NodeProcess, { topics }: SnapshotManifest): Promi
   });
 }
 
-/** The committed offsets are of the moment of the cut, too. */
+/** Checks that the committed offsets are consistent with the snapshot's end offsets. */
 async function checkGroup(
   node: NodeProcess,
   { topics }: SnapshotManifest,
@@ -175,13 +178,19 @@ async function checkGroup(
     const before = committedBefore.get(name);
     if (before === undefined) continue;
     const offset = committed.get(`${name}-0`)?.offset ?? 0;
-    assert(offset >= before, `${offset} is committed for ${name}, after ${before} was`);
-    assert(offset <= partitions[0].endOffset, `${offset} is beyond what ${name} has`);
+    assert(
+      offset >= before,
+      `the committed offset of ${name} went back from ${before} to ${offset}`,
+    );
+    assert(
+      offset <= partitions[0].endOffset,
+      `committed offset ${offset} is past the end of ${name}`,
+    );
   }
 }
 
-/** A restored node goes on: what is written comes behind the cut, and stays. */
-async function checkGoingOn(node: NodeProcess, { topics }: SnapshotManifest): Promise<void> {
+/** Checks that a restored node appends new records at the snapshot's end offset. */
+async function checkAppend(node: NodeProcess, { topics }: SnapshotManifest): Promise<void> {
   const { endOffset } = topics.find(({ name }) => name === "orders")!.partitions[0];
   await node.withClient(async (client) => {
     const deliveries: number[] = [];
@@ -199,9 +208,9 @@ async function checkGoingOn(node: NodeProcess, { topics }: SnapshotManifest): Pr
   });
 }
 
-Deno.test("snapshots of a node at work hold what was below their cut, and a second node starts on them", async () => {
-  await using folder = await TemporaryFolder.make();
-  const data = folder.join("data");
+Deno.test("snapshot: a busy node's snapshot restores exactly the records below its end offsets", async () => {
+  await using directory = await TemporaryFolder.make();
+  const data = directory.join("data");
   const before: Map<string, number>[] = [];
   {
     await using node = await NodeProcess.start({ dataFolder: data, settings: SETTINGS });
@@ -215,20 +224,27 @@ Deno.test("snapshots of a node at work hold what was below their cut, and a seco
     for (let i = 0; i < SNAPSHOTS; i++) {
       before.push(new Map(writers.map(({ name, writer }) => [name, writer.committed])));
       const address = ["--bootstrap-server", node.address, "--log-dirs", data];
-      const said = await mustRun(
-        ...["snapshot", "create", "--all-topics", "--to", folder.join(`snapshot${i}`), ...address],
+      const output = await mustRun(
+        ...[
+          "snapshot",
+          "create",
+          "--all-topics",
+          "--to",
+          directory.join(`snapshot${i}`),
+          ...address,
+        ],
       );
-      assertStringIncludes(said, "4 topics, 7 partitions");
+      assertStringIncludes(output, "4 topics, 7 partitions");
     }
     await Promise.all(writers.map(({ writer }) => writer.stop()));
     assertEquals(node.log.filter(({ level }) => level === "error"), []);
     assertEquals(await node.stop(), 0);
   }
   for (let i = 0; i < SNAPSHOTS; i++) {
-    const snapshot = folder.join(`snapshot${i}`);
-    assertStringIncludes(await mustRun("snapshot", "verify", snapshot), "is whole");
+    const snapshot = directory.join(`snapshot${i}`);
+    assertStringIncludes(await mustRun("snapshot", "verify", snapshot), "is valid");
     const manifest = readManifest(systemFiles, snapshot);
-    const restored = folder.join(`restored${i}`);
+    const restored = directory.join(`restored${i}`);
     await mustRun("snapshot", "restore", snapshot, "--to", restored, "--node-id", "5");
     await using second = await NodeProcess.start({
       dataFolder: restored,
@@ -236,20 +252,20 @@ Deno.test("snapshots of a node at work hold what was below their cut, and a seco
     });
     await checkNode(second, manifest);
     await checkGroup(second, manifest, before[i]);
-    await checkGoingOn(second, manifest);
+    await checkAppend(second, manifest);
     assertEquals(second.log.filter(({ level }) => level === "error" || level === "warn"), []);
     assertEquals(await second.stop(), 0);
-    // What the second node wrote has not changed the snapshot.
+    // Writes to the restored node must not change the snapshot.
     await mustRun("snapshot", "verify", snapshot);
     const records = manifest.topics.flatMap(({ partitions }) => partitions)
       .reduce((sum, partition) => sum + partition.records, 0);
-    console.log(`${records} records of snapshot ${i} are as they were written`);
+    console.log(`verified ${records} records of snapshot ${i}`);
   }
 });
 
-Deno.test("the folders of a stopped node are read for a snapshot, and topics are chosen of it", async () => {
-  await using folder = await TemporaryFolder.make();
-  const data = folder.join("data");
+Deno.test("snapshot: an offline snapshot requires a clean shutdown, and topics can be selected", async () => {
+  await using directory = await TemporaryFolder.make();
+  const data = directory.join("data");
   const create = (...more: string[]) =>
     runProgram(["snapshot", "create", "--log-dirs", data, "--topics", "orders,state", ...more]);
   {
@@ -260,21 +276,21 @@ Deno.test("the folders of a stopped node are read for a snapshot, and topics are
       await waitUntil(async () => await listOffset(client, "state", 0, LATEST) >= 1000);
     });
     await Promise.all(writers.map((writer) => writer.stop()));
-    const inUse = await create("--offline", "--to", folder.join("none"));
+    const inUse = await create("--offline", "--to", directory.join("none"));
     assertEquals(inUse.code, 1);
-    assertStringIncludes(inUse.stderr, "a running node uses it");
+    assertStringIncludes(inUse.stderr, "in use by a running node");
     await node.kill();
   }
-  const unclean = await create("--to", folder.join("none"));
+  const unclean = await create("--to", directory.join("none"));
   assertEquals(unclean.code, 1);
   assertStringIncludes(unclean.stderr, "start it and stop it again");
   await (await NodeProcess.start({ dataFolder: data })).stop();
-  assertEquals((await create("--to", folder.join("snapshot"))).code, 0);
-  const manifest = readManifest(systemFiles, folder.join("snapshot"));
+  assertEquals((await create("--to", directory.join("snapshot"))).code, 0);
+  const manifest = readManifest(systemFiles, directory.join("snapshot"));
   assertEquals(manifest.topics.map(({ name }) => name), ["orders", "state"]);
-  const restored = folder.join("restored");
+  const restored = directory.join("restored");
   const chosen = ["--topics", "orders", "--cluster-id", "another", "--to", restored];
-  await mustRun("snapshot", "restore", folder.join("snapshot"), ...chosen);
+  await mustRun("snapshot", "restore", directory.join("snapshot"), ...chosen);
   await using second = await NodeProcess.start({ dataFolder: restored });
   const { topics, clusterId } = await second.withClient((client) => client.metadata(null));
   assertEquals([topics.map(({ name }) => name), clusterId], [["orders"], "another"]);
@@ -282,9 +298,9 @@ Deno.test("the folders of a stopped node are read for a snapshot, and topics are
   await checkNode(second, { ...manifest, topics: [orders] });
 });
 
-Deno.test("a damaged snapshot is told, and not restored", async () => {
-  await using folder = await TemporaryFolder.make();
-  const data = folder.join("data");
+Deno.test("snapshot: a corrupt snapshot is reported and not restored", async () => {
+  await using directory = await TemporaryFolder.make();
+  const data = directory.join("data");
   {
     await using node = await NodeProcess.start({ dataFolder: data });
     await node.withClient(createTopics);
@@ -295,7 +311,7 @@ Deno.test("a damaged snapshot is told, and not restored", async () => {
     await writer.stop();
     assertEquals(await node.stop(), 0);
   }
-  const snapshot = folder.join("snapshot");
+  const snapshot = directory.join("snapshot");
   const create = ["--log-dirs", data, "--all-topics", "--to", snapshot];
   assertEquals((await runProgram(["snapshot", "create", ...create])).code, 0);
   const path = `${snapshot}/orders-0/${"0".repeat(20)}.log`;
@@ -304,10 +320,10 @@ Deno.test("a damaged snapshot is told, and not restored", async () => {
   file.close();
   const verified = await runProgram(["snapshot", "verify", snapshot]);
   assertEquals(verified.code, 1);
-  assertStringIncludes(verified.stderr, `orders-0/${"0".repeat(20)}.log: its checksum is`);
-  const restored = folder.join("restored");
+  assertStringIncludes(verified.stderr, `orders-0/${"0".repeat(20)}.log: checksum is`);
+  const restored = directory.join("restored");
   const { code, stderr } = await runProgram(["snapshot", "restore", snapshot, "--to", restored]);
   assertEquals(code, 1);
-  assertStringIncludes(stderr, "the snapshot is damaged; nothing is restored");
+  assertStringIncludes(stderr, "the snapshot is corrupt; nothing was restored");
   assert(!systemFiles.exists(restored));
 });
