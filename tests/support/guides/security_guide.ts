@@ -1,4 +1,7 @@
-/** Follows docs/security/secure-a-cluster.md with a shell and real processes, replacing only hosts, ports and paths. */
+/**
+ * Runs the examples of docs/security/secure-a-cluster.md with a shell and real processes, replacing
+ * only hosts, ports and paths.
+ */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { ReservedPorts } from "../../../server/local_cluster/free_ports.ts";
@@ -11,7 +14,7 @@ const GUIDE = new URL("../../../docs/security/secure-a-cluster.md", import.meta.
 /** Offsets from the first reserved port. Those of 9092 and 9093 are also what `--nodes 3` uses. */
 const PORT_OFFSETS: Readonly<Record<string, number>> = { 9092: 0, 9093: 100, 9094: 3 };
 
-/** The code blocks under a heading, given as the path of headings that leads to it. */
+/** Returns the code blocks under the `###` heading `step` of the `##` heading `section`. */
 export async function guideBlocks(section: string, step: string): Promise<string[]> {
   const under = (text: string, marker: RegExp, heading: string): string => {
     const found = text.split(marker).find((each) => each.startsWith(`${heading}\n`));
@@ -22,7 +25,7 @@ export async function guideBlocks(section: string, step: string): Promise<string
   return Array.from(text.matchAll(/```\w+\n([^`]*)```/g), ([, block]) => block);
 }
 
-/** The directory in which the reader works, with `takhin` on the PATH. */
+/** A user's working directory and shell, with `takhin` on the PATH. */
 export class GuideReader implements AsyncDisposable {
   readonly nodes: NodeProcess[] = [];
   private readonly ports = ReservedPorts.find([0, 1, 2, 3, 4, 5, 100, 101, 102], systemRandom);

@@ -74,9 +74,9 @@ Deno.test("security guide: three nodes", async () => {
 
 Deno.test("security guide: three nodes that authenticate to each other with a password", async () => {
   const page = await Deno.readTextFile(
-    new URL("../../../docs/security/authentication.md", import.meta.url),
+    new URL("../../../docs/security/inter-node-authentication.md", import.meta.url),
   );
-  const [, lines] = /^## Between nodes\n[^]*?```properties\n([^`]*)```/m.exec(page)!;
+  const [, lines] = /^## Use a password\n[^]*?```properties\n([^`]*)```/m.exec(page)!;
   await using reader = await GuideReader.create();
   await followThreeNodes(reader, (file) =>
     file
