@@ -11,7 +11,7 @@ const POLL_INTERVAL_MS = 50;
  */
 export async function eventually<T>(
   description: string,
-  poll: (say: (observed: string) => void) => Promise<T | undefined>,
+  poll: (observe: (observed: string) => void) => Promise<T | undefined>,
   timeoutMs = TIMEOUT_MS,
 ): Promise<T> {
   const deadline = performance.now() + timeoutMs;

@@ -13,11 +13,11 @@ export interface Job {
  */
 export async function runInLanes(jobs: readonly Job[]): Promise<void> {
   const of = (lane: Lane) => jobs.filter((job) => job.lane === lane).values();
-  const parallel = of("beside");
+  const parallel = of("parallel");
   const lane = async (jobs: Iterable<Job>) => {
     for (const { run } of jobs) await run();
   };
-  await lane(of("alone"));
+  await lane(of("exclusive"));
   await Promise.all(Array.from({ length: LANES }, () => lane(parallel)));
   await lane(of("last"));
 }

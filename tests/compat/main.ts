@@ -15,14 +15,17 @@ import { Report, Totals } from "./report.ts";
 /** The default time budget for all parts. */
 const BUDGET_SECONDS = 900;
 
-const USAGE = `deno task compat [OPTION] [PART...]
-  (nothing)    every part in its small size; in full what protects what has changed, and others in
-               turn, as far as time allows
-  PART...      these in full: ${Object.keys(PARTS).join(", ")}
-  --all        all parts in full
-  --small      the parts that are named in their small size
-  --budget=N   how many seconds all of it may take instead of ${BUDGET_SECONDS}
-  --install    only install what the parts need`;
+const USAGE = `Usage: deno task compat [OPTION]... [PART]...
+
+Run the named parts at full size. Without PART, run every part at small size and as many at full size
+as the time budget allows, starting with those that protect changed files.
+
+  --all        Run all parts at full size
+  --small      Run the named parts at small size
+  --budget=N   Time budget in seconds (default: ${BUDGET_SECONDS})
+  --install    Only install the dependencies
+
+Parts: ${Object.keys(PARTS).join(", ")}`;
 
 interface Arguments {
   readonly names: readonly string[];

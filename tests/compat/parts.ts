@@ -7,23 +7,23 @@ import { connect } from "./parts/connect.ts";
 import { console } from "./parts/console.ts";
 import { consoleApi } from "./parts/console_api.ts";
 import { crash } from "./parts/crash.ts";
-import { damage } from "./parts/damage.ts";
+import { corruption } from "./parts/damage.ts";
 import { differential } from "./parts/differential.ts";
-import { dump } from "./parts/dump.ts";
+import { dumpLog } from "./parts/dump.ts";
 import { executable } from "./parts/executable.ts";
 import { failover } from "./parts/failover.ts";
 import { fiveNodes } from "./parts/five_nodes.ts";
-import { folders } from "./parts/folders.ts";
+import { directories } from "./parts/folders.ts";
 import { groups } from "./parts/groups.ts";
 import { kerberos } from "./parts/kerberos.ts";
-import { logins } from "./parts/logins.ts";
+import { authentication } from "./parts/logins.ts";
 import { matrix } from "./parts/matrix.ts";
 import { packages } from "./parts/packages.ts";
 import { proxy } from "./parts/proxy.ts";
 import { registry } from "./parts/registry.ts";
 import { serializers } from "./parts/serializers.ts";
-import { snapshots } from "./parts/snapshots.ts";
-import { strays } from "./parts/strays.ts";
+import { metadataSnapshots } from "./parts/snapshots.ts";
+import { strayLogs } from "./parts/strays.ts";
 import { streams } from "./parts/streams.ts";
 import { tools } from "./parts/tools.ts";
 import { topicSnapshots } from "./parts/topic_snapshots.ts";
@@ -34,7 +34,7 @@ import type { Report } from "./report.ts";
  * `parallel` parts may run concurrently. `exclusive` parts measure time or need all cores. `last`
  * parts inspect the files that the other parts left.
  */
-export type Lane = "beside" | "alone" | "last";
+export type Lane = "parallel" | "exclusive" | "last";
 
 export interface Part {
   /** At small size (`Report.isSmall`), a part runs a sample of its checks. */
@@ -46,58 +46,90 @@ export interface Part {
   readonly protects: readonly string[];
 }
 
+/** The code that all HTTP services run on. */
+const HTTP_SERVICES = [
+  "server/http/",
+  "server/host/",
+  "server/service_host.ts",
+  "services/host",
+  "services/http/",
+];
+
 /** The slowest parts come first, so that both lanes finish at about the same time. */
 export const PARTS: Readonly<Record<string, Part>> = {
   tools: {
     run: tools,
-    lane: "beside",
+    lane: "parallel",
     seconds: { small: 80, full: 250 },
-    protects: ["broker/handlers/", "broker/configs/", "cluster/controller/"],
+    protects: [
+      "broker/handlers/",
+      "broker/configs/",
+      "cluster/controller/",
+      "cluster/log_dirs/",
+      "server/dynamic_configs.ts",
+    ],
   },
   matrix: {
     run: matrix,
-    lane: "beside",
+    lane: "parallel",
     seconds: { small: 40, full: 210 },
     protects: ["broker/produce/", "broker/fetch/", "protocol/records/", "tests/compat/clients/"],
   },
   failover: {
     run: failover,
-    lane: "beside",
+    lane: "parallel",
     seconds: { small: 120, full: 400 },
-    protects: ["cluster/replication/", "coordinator/runtime/", "broker/transactions/"],
+    protects: [
+      "cluster/replication/",
+      "coordinator/runtime/",
+      "broker/transactions/",
+      "server/node_coordinators.ts",
+    ],
   },
   transactions: {
     run: transactions,
-    lane: "beside",
+    lane: "parallel",
     seconds: { small: 80, full: 200 },
     protects: ["coordinator/transaction/", "broker/transactions/", "tests/compat/transactions/"],
   },
-  folders: {
-    run: folders,
-    lane: "beside",
+  directories: {
+    run: directories,
+    lane: "parallel",
     seconds: { small: 50, full: 165 },
     protects: [
       "storage/",
       "cluster/image/",
+      "cluster/log_dirs/",
+      "server/node_storage.ts",
+      "server/open_directories.ts",
       "protocol/metadata_records/",
       "tests/compat/directories/",
     ],
   },
   groups: {
     run: groups,
-    lane: "beside",
+    lane: "parallel",
     seconds: { small: 80, full: 150 },
     protects: ["coordinator/group/", "coordinator/runtime/", "tests/compat/groups/"],
   },
   packages: {
     run: packages,
-    lane: "beside",
+    lane: "parallel",
     seconds: { small: 90, full: 100 },
-    protects: ["npm/", "tools/bundle", "tools/staging", "package.json", "main.ts", "mod.ts"],
+    protects: [
+      "npm/",
+      "tools/bundle",
+      "tools/staging",
+      "package.json",
+      "main.ts",
+      "mod.ts",
+      "server/start_",
+      "server/local_cluster/",
+    ],
   },
   executable: {
     run: executable,
-    lane: "beside",
+    lane: "parallel",
     seconds: { small: 60, full: 150 },
     protects: [
       "npm/",
@@ -105,6 +137,8 @@ export const PARTS: Readonly<Record<string, Part>> = {
       "tools/staging",
       "tools/targets",
       "tools/executable_payload",
+      "lib/os/runtime.ts",
+      "server/local_cluster/",
       "tests/executable/",
       "package.json",
       "main.ts",
@@ -112,119 +146,146 @@ export const PARTS: Readonly<Record<string, Part>> = {
   },
   console: {
     run: console,
-    lane: "beside",
+    lane: "parallel",
     seconds: { small: 60, full: 120 },
-    protects: ["services/console/", "tests/web/", "server/http/", "server/host"],
+    protects: ["services/console/", "tests/web/", ...HTTP_SERVICES],
   },
   registry: {
     run: registry,
-    lane: "beside",
+    lane: "parallel",
     seconds: { small: 20, full: 20 },
-    protects: ["services/registry/"],
+    protects: ["services/registry/", ...HTTP_SERVICES],
   },
   proxy: {
     run: proxy,
-    lane: "beside",
+    lane: "parallel",
     seconds: { small: 15, full: 15 },
-    protects: ["services/proxy/", "client/producer/", "client/consumer/"],
+    protects: ["services/proxy/", "client/producer/", "client/consumer/", ...HTTP_SERVICES],
   },
   serializers: {
     run: serializers,
-    lane: "beside",
+    lane: "parallel",
     seconds: { small: 15, full: 15 },
     protects: [
       "services/registry/schemas/",
       "services/registry/serdes.ts",
+      "services/proxy/records/",
+      "services/console/records/",
+      "cli/records/",
       "tests/compat/serializers/",
     ],
   },
-  logins: {
-    run: logins,
-    lane: "beside",
+  authentication: {
+    run: authentication,
+    lane: "parallel",
     seconds: { small: 20, full: 130 },
-    protects: ["security/", "broker/authentication/", "lib/tls", "tests/compat/clients/"],
+    protects: [
+      "security/",
+      "broker/authentication/",
+      "lib/tls/",
+      "server/node_security.ts",
+      "server/dynamic_security.ts",
+      "tests/compat/clients/",
+    ],
   },
   kerberos: {
     run: kerberos,
-    lane: "beside",
+    lane: "parallel",
     seconds: { small: 10, full: 40 },
-    protects: ["lib/gssapi", "security/sasl/gssapi", "security/kerberos_names.ts"],
+    protects: [
+      "lib/crypto/gssapi",
+      "security/sasl/gssapi",
+      "security/sasl/kerberos_acceptor.ts",
+      "security/kerberos_names.ts",
+    ],
   },
   streams: {
     run: streams,
-    lane: "beside",
+    lane: "parallel",
     seconds: { small: 50, full: 90 },
     protects: ["coordinator/", "broker/transactions/"],
   },
   alerts: {
     run: alerts,
-    lane: "beside",
+    lane: "parallel",
     seconds: { small: 40, full: 40 },
-    protects: ["deploy/prometheus/", "deploy/grafana/", "broker/metrics/", "tests/compat/alerts/"],
+    protects: [
+      "deploy/prometheus/",
+      "deploy/grafana/",
+      "metrics/",
+      "broker/metrics/",
+      "server/monitoring/",
+      "tests/compat/alerts/",
+    ],
   },
-  snapshots: {
-    run: snapshots,
-    lane: "beside",
+  metadata_snapshots: {
+    run: metadataSnapshots,
+    lane: "parallel",
     seconds: { small: 20, full: 75 },
-    protects: ["raft/", "cluster/backup/", "cluster/metadata/stored_image.ts"],
+    protects: ["raft/", "cluster/backup/", "cluster/metadata/"],
   },
   topic_snapshots: {
     run: topicSnapshots,
-    lane: "beside",
+    lane: "parallel",
     seconds: { small: 30, full: 60 },
-    protects: ["storage/backup/"],
+    protects: ["storage/backup/", "cluster/backup/", "cli/commands/snapshot.ts"],
   },
-  damage: {
-    run: damage,
-    lane: "beside",
+  corruption: {
+    run: corruption,
+    lane: "parallel",
     seconds: { small: 20, full: 45 },
     protects: ["storage/"],
   },
   compaction: {
     run: compaction,
-    lane: "beside",
+    lane: "parallel",
     seconds: { small: 20, full: 40 },
     protects: ["storage/cleaner/"],
   },
   connect: {
     run: connect,
-    lane: "beside",
+    lane: "parallel",
     seconds: { small: 30, full: 30 },
     protects: ["coordinator/group/"],
   },
   console_api: {
     run: consoleApi,
-    lane: "beside",
+    lane: "parallel",
     seconds: { small: 40, full: 135 },
-    protects: ["services/console/api/", "services/console/http/", "services/console/state/"],
+    protects: [
+      "services/console/api/",
+      "services/console/http/",
+      "services/console/state/",
+      "services/http/",
+    ],
   },
-  strays: {
-    run: strays,
-    lane: "beside",
+  stray_logs: {
+    run: strayLogs,
+    lane: "parallel",
     seconds: { small: 15, full: 15 },
-    protects: [],
+    protects: ["storage/manager/", "cluster/log_dirs/"],
   },
   api_versions: {
     run: apiVersions,
-    lane: "beside",
+    lane: "parallel",
     seconds: { small: 5, full: 5 },
     protects: [],
   },
   crash: {
     run: crash,
-    lane: "alone",
+    lane: "exclusive",
     seconds: { small: 20, full: 50 },
     protects: ["storage/", "broker/produce/"],
   },
   five_nodes: {
     run: fiveNodes,
-    lane: "alone",
+    lane: "exclusive",
     seconds: { small: 50, full: 370 },
     protects: ["raft/", "cluster/replication/", "cluster/replicas/", "tests/cluster/"],
   },
   differential: {
     run: differential,
-    lane: "alone",
+    lane: "exclusive",
     seconds: { small: 60, full: 120 },
     protects: [
       "broker/",
@@ -234,10 +295,10 @@ export const PARTS: Readonly<Record<string, Part>> = {
       "tests/compat/differential/",
     ],
   },
-  dump: {
-    run: dump,
+  dump_log: {
+    run: dumpLog,
     lane: "last",
     seconds: { small: 50, full: 100 },
-    protects: ["cli/dump", "storage/"],
+    protects: ["cli/commands/dump_log.ts", "storage/"],
   },
 };

@@ -44,10 +44,10 @@ export async function removeFolder(path: string): Promise<void> {
 }
 
 /** Returns the sorted paths of all files under a directory. */
-export async function filesBelow(folder: string): Promise<string[]> {
+export async function filesBelow(directory: string): Promise<string[]> {
   const paths: string[] = [];
-  for await (const { name, isDirectory } of Deno.readDir(folder)) {
-    const path = joinPath(folder, name);
+  for await (const { name, isDirectory } of Deno.readDir(directory)) {
+    const path = joinPath(directory, name);
     if (isDirectory) paths.push(...await filesBelow(path).catch(emptyIfNotFound));
     else paths.push(path);
   }

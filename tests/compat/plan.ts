@@ -21,8 +21,8 @@ export function concerned(
 
 /** Estimates the total duration of the parts, in seconds. */
 export function duration(parts: readonly { lane: Part["lane"]; seconds: number }[]): number {
-  const parallel = parts.filter(({ lane }) => lane === "beside").map(({ seconds }) => seconds);
-  const sequential = parts.filter(({ lane }) => lane !== "beside").map(({ seconds }) => seconds);
+  const parallel = parts.filter(({ lane }) => lane === "parallel").map(({ seconds }) => seconds);
+  const sequential = parts.filter(({ lane }) => lane !== "parallel").map(({ seconds }) => seconds);
   const sum = (all: readonly number[]) => all.reduce((total, each) => total + each, 0);
   return Math.max(sum(parallel) / LANES, ...parallel, 0) + sum(sequential);
 }

@@ -10,14 +10,17 @@ const part = (lane: Lane, full: number, ...protects: string[]) => ({
 });
 
 const PARTS = {
-  groups: part("beside", 100, "coordinator/"),
-  folders: part("beside", 100, "storage/"),
-  crash: part("alone", 100, "storage/"),
+  groups: part("parallel", 100, "coordinator/"),
+  directories: part("parallel", 100, "storage/"),
+  crash: part("exclusive", 100, "storage/"),
   dump: part("last", 100, "cli/"),
 };
 
 Deno.test("plan: a part is affected if a file that it protects has changed", () => {
-  assertEquals(concerned(PARTS, ["storage/log/log.ts", "lib/fs/files.ts"]), ["folders", "crash"]);
+  assertEquals(concerned(PARTS, ["storage/log/log.ts", "lib/fs/files.ts"]), [
+    "directories",
+    "crash",
+  ]);
   assertEquals(concerned(PARTS, []), []);
 });
 
@@ -26,9 +29,12 @@ Deno.test("plan: every part is affected if the changes are unknown", () => {
 });
 
 Deno.test("plan: parallel parts share two lanes and the other parts run sequentially", () => {
-  assertEquals(duration([{ lane: "beside", seconds: 60 }, { lane: "beside", seconds: 40 }]), 60);
-  const three = Array.from({ length: 3 }, () => ({ lane: "beside" as const, seconds: 60 }));
-  assertEquals(duration([...three, { lane: "alone", seconds: 5 }]), 95);
+  assertEquals(
+    duration([{ lane: "parallel", seconds: 60 }, { lane: "parallel", seconds: 40 }]),
+    60,
+  );
+  const three = Array.from({ length: 3 }, () => ({ lane: "parallel" as const, seconds: 60 }));
+  assertEquals(duration([...three, { lane: "exclusive", seconds: 5 }]), 95);
   assertEquals(duration([]), 0);
 });
 

@@ -58,7 +58,7 @@ export class RunningProgram implements AsyncDisposable {
     }).spawn();
     const running = new RunningProgram(name, logPath, child, log);
     try {
-      await running.says(readyLine, timeoutMs);
+      await running.waitForLine(readyLine, timeoutMs);
       return running;
     } catch (error) {
       await running.kill();
@@ -75,7 +75,7 @@ export class RunningProgram implements AsyncDisposable {
    * lines. Only one call may be pending. Throws `ProgramError` if the program exits or times out
    * first.
    */
-  async says(line: RegExp, timeoutMs = TIMEOUT_MS): Promise<string> {
+  async waitForLine(line: RegExp, timeoutMs = TIMEOUT_MS): Promise<string> {
     const matched = Promise.withResolvers<string>();
     const { name, logPath } = this;
     const timer = setTimeout(() => {

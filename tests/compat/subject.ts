@@ -31,13 +31,13 @@ export class Subject implements AsyncDisposable {
   private constructor(private readonly nodes: RunningNode[]) {}
 
   static async start(
-    folder: string,
+    directory: string,
     configs: Readonly<Record<string, string>> = {},
     count = 1,
   ): Promise<Subject> {
     const sites = count === 1
-      ? [await makeSite(folder, configs)]
-      : await makeSites(folder, count, configs);
+      ? [await makeSite(directory, configs)]
+      : await makeSites(directory, count, configs);
     return new Subject(await Promise.all(sites.map(startSubject)));
   }
 
@@ -85,13 +85,13 @@ async function waitForAllPartitions(
   what: string,
   condition: (partition: TopicMetadata["partitions"][number]) => boolean,
 ): Promise<void> {
-  await eventually(what, async (say) => {
+  await eventually(what, async (observe) => {
     using client = new ClusterClient({ bootstrapServers, clientId: "subject" });
     const { topics } = await client.retrying(() => client.metadata(null));
     const failing = topics.flatMap(({ name, partitions }) =>
       partitions.filter((each) => !condition(each)).map((each) => ({ name, ...each }))
     );
-    say(`${failing.length} partitions do not match, such as ${JSON.stringify(failing[0])}`);
+    observe(`${failing.length} partitions do not match, such as ${JSON.stringify(failing[0])}`);
     return failing.length === 0 ? true : undefined;
   });
 }

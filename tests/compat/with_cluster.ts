@@ -31,10 +31,10 @@ const settings = Deno.args.slice(0, separator).map((each) => {
   return [key, value.join("=")];
 });
 
-await using folder = await TemporaryFolder.make();
+await using directory = await TemporaryFolder.make();
 const common = {
   "listeners": "PLAINTEXT://127.0.0.1:0",
-  "log.dirs": folder.path,
+  "log.dirs": directory.path,
   ...Object.fromEntries(settings),
 };
 const count = Number(Deno.env.get("CLUSTER_NODES") ?? 3);

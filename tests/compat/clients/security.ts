@@ -118,7 +118,7 @@ export function kafkajsSettings(security: ClientSecurity): unknown {
 export function franzGoSettings(security: ClientSecurity): Settings {
   const { login } = security;
   return {
-    ...hasTls(security) ? { authority: CA_FILE } : {},
-    ...login === undefined ? { keys: CLIENT_PEM_FILE } : login,
+    ...hasTls(security) ? { caFile: CA_FILE } : {},
+    ...login === undefined ? { keyFile: CLIENT_PEM_FILE } : login,
   };
 }

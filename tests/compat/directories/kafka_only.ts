@@ -39,12 +39,12 @@ export async function writeKafkaOnly(
     ...`--topic ${TOPIC} --transactional-id billing --transaction-duration-ms 20`.split(" "),
   ]);
   if (!await hasShareGroups(client)) return;
-  await eventually("a share group consumes records", async (say) => {
+  await eventually("a share group consumes records", async (observe) => {
     const { code, stderr, stdout } = await tools.run("kafka-console-share-consumer", [
       ...address,
       ...`--topic ${TOPIC} --group shared --max-messages 10 --timeout-ms 20000`.split(" "),
     ]);
-    say(stderr);
+    observe(stderr);
     return code === 0 && stdout !== "" ? true : undefined;
   });
 }

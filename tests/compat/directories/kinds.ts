@@ -88,8 +88,8 @@ export async function writeKinds(
   const missing = Object.keys(TOPIC_KINDS).filter((name) =>
     !existing.has(name) || name === "recreated"
   );
-  await createTopics(client, [...missing, `gone-${round}`]);
-  await deleteTopics(client, [`gone-${round}`]);
+  await createTopics(client, [...missing, `deleted-${round}`]);
+  await deleteTopics(client, [`deleted-${round}`]);
   if (existing.has("grown")) await addPartition(client, "grown");
   for (const name of Object.keys(TOPIC_KINDS)) await writeTopic(client, name, round);
   await deleteRecords(client, "deleted-records", -200);
@@ -98,7 +98,7 @@ export async function writeKinds(
   await alterConfigs(client, BROKER_RESOURCE, "", "log.cleaner.io.buffer.size", "1048576");
   await alterConfigs(client, BROKER_RESOURCE, "1", "num.io.threads", String(8 + round));
   await commitOffsets(client, "offsets-only", [{ topic: "none", partition: 0, offset: round }]);
-  await commitOffsets(client, `gone-${round}`, [{ topic: "none", partition: 0, offset: round }]);
+  await commitOffsets(client, `deleted-${round}`, [{ topic: "none", partition: 0, offset: round }]);
   await consume(node, "classic", tools);
   const hasConsumerProtocol = (await featureLevels(client)).get("group.version") === 1;
   if (hasConsumerProtocol) await consume(node, "consumer", tools);
@@ -107,7 +107,7 @@ export async function writeKinds(
     node.bootstrap,
     "--delete",
     "--group",
-    `gone-${round}`,
+    `deleted-${round}`,
   ]);
 }
 
@@ -184,7 +184,7 @@ async function alterConfigs(
 
 /** Consumes more records in a group that is named after its protocol. */
 async function consume(node: RunningNode, protocol: string, tools: KafkaTools): Promise<void> {
-  await eventually(`a group consumes with the ${protocol} protocol`, async (say) => {
+  await eventually(`a group consumes with the ${protocol} protocol`, async (observe) => {
     const { code, stderr } = await tools.run("kafka-console-consumer", [
       "--bootstrap-server",
       node.bootstrap,
@@ -192,7 +192,7 @@ async function consume(node: RunningNode, protocol: string, tools: KafkaTools): 
       ...`--command-property group.protocol=${protocol}`.split(" "),
       ...`--command-property auto.offset.reset=earliest`.split(" "),
     ]);
-    say(stderr);
+    observe(stderr);
     return code === 0 ? true : undefined;
   });
 }

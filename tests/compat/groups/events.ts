@@ -18,17 +18,17 @@
 export type MemberEvent =
   & { readonly at: number }
   & (
-    | { readonly what: "started"; readonly pid: number }
-    | { readonly what: "assigned" | "revoked" | "lost"; readonly partitions: readonly number[] }
+    | { readonly type: "started"; readonly pid: number }
+    | { readonly type: "assigned" | "revoked" | "lost"; readonly partitions: readonly number[] }
     | {
-      readonly what: "record";
+      readonly type: "record";
       readonly partition: number;
       readonly offset: number;
       readonly id: number;
     }
-    | { readonly what: "committed"; readonly offsets: Offsets }
-    | { readonly what: "failed"; readonly text: string }
-    | { readonly what: "left" }
+    | { readonly type: "committed"; readonly offsets: Offsets }
+    | { readonly type: "failed"; readonly text: string }
+    | { readonly type: "left" }
   );
 
 /** Offsets by partition. */
@@ -41,28 +41,28 @@ export class EventError extends Error {
 
 /** Throws `EventError` if the line is invalid. */
 export function parseEvent(line: string): MemberEvent {
-  const [time, what, ...data] = line.split(" ");
+  const [time, type, ...data] = line.split(" ");
   const at = Number(time);
   if (!Number.isSafeInteger(at)) {
     throw new EventError(`invalid timestamp in ${JSON.stringify(line)}`);
   }
-  switch (what) {
+  switch (type) {
     case "record": {
       const [partition, offset, id] = data.map(Number);
-      return { at, what, partition, offset, id };
+      return { at, type, partition, offset, id };
     }
     case "assigned":
     case "revoked":
     case "lost":
-      return { at, what, partitions: data[0].split(",").map(Number) };
+      return { at, type, partitions: data[0].split(",").map(Number) };
     case "committed":
-      return { at, what, offsets: new Map(data[0].split(",").map(parseOffset)) };
+      return { at, type, offsets: new Map(data[0].split(",").map(parseOffset)) };
     case "started":
-      return { at, what, pid: Number(data[0]) };
+      return { at, type, pid: Number(data[0]) };
     case "failed":
-      return { at, what, text: data.join(" ") };
+      return { at, type, text: data.join(" ") };
     case "left":
-      return { at, what };
+      return { at, type };
     default:
       throw new EventError(`unknown event in ${JSON.stringify(line)}`);
   }

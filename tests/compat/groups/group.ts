@@ -59,10 +59,10 @@ export class Group implements AsyncDisposable {
   }
 
   private note(event: MemberEvent): void {
-    if (event.what === "record") {
+    if (event.type === "record") {
       const { partition, offset } = event;
       this.consumed.set(partition, Math.max(this.consumed.get(partition) ?? 0, offset + 1));
-    } else if (event.what === "committed") {
+    } else if (event.type === "committed") {
       for (const [partition, offset] of event.offsets) this.committed.set(partition, offset);
     }
   }
@@ -81,7 +81,7 @@ export class Group implements AsyncDisposable {
   }
 
   private end({ number }: Member, isKilled: boolean): void {
-    this.events.push({ what: "ended", at: justAfter(), member: number, isKilled });
+    this.events.push({ type: "ended", at: justAfter(), member: number, isKilled });
   }
 
   /** Makes all members leave concurrently. */
@@ -116,7 +116,7 @@ export class Group implements AsyncDisposable {
   /**
    * Waits for a condition on the members' events. On timeout, throws `CheckError` with their state.
    */
-  async until(what: string, condition: () => boolean): Promise<void> {
+  async until(description: string, condition: () => boolean): Promise<void> {
     let hasTimedOut = false;
     const timeout = Promise.withResolvers<void>();
     const timer = setTimeout(() => {
@@ -129,7 +129,7 @@ export class Group implements AsyncDisposable {
         if (condition()) return;
         requireTrue(
           !hasTimedOut,
-          `timed out after ${WAIT_MS_MAX} ms waiting until ${what}; ${this.describe()}`,
+          `timed out after ${WAIT_MS_MAX} ms waiting until ${description}; ${this.describe()}`,
         );
         await Promise.race([this.changed.promise, timeout.promise]);
       }
@@ -143,8 +143,8 @@ export class Group implements AsyncDisposable {
       const seconds = consumedAt === 0 ? "never" : `${(justAfter() - consumedAt) / 1e6} s ago`;
       return `member ${number} owns ${[...owned].join(",") || "nothing"}, consumed ${seconds}`;
     });
-    const failed = this.events.findLast(({ what }) => what === "failed");
-    if (failed?.what === "failed") {
+    const failed = this.events.findLast(({ type }) => type === "failed");
+    if (failed?.type === "failed") {
       members.push(`member ${failed.member} reported the last failure: ${failed.text}`);
     }
     return members.join("; ");
@@ -153,7 +153,7 @@ export class Group implements AsyncDisposable {
   /** Kills the remaining members and writes all events except `record` to a file. */
   async [Symbol.asyncDispose](): Promise<void> {
     for (const member of this.present) await member.kill();
-    const logged = inOrder(this.events).filter(({ what }) => what !== "record");
+    const logged = inOrder(this.events).filter(({ type }) => type !== "record");
     const path = joinPath(this.options.folder, "events.log");
     await Deno.writeTextFile(path, `${logged.map(lineOf).join("\n")}\n`);
   }

@@ -5,13 +5,13 @@ export type GroupEvent =
   | MemberEvent & { readonly member: number }
   /** A member's process exited, after leaving or being killed. */
   | {
-    readonly what: "ended";
+    readonly type: "ended";
     readonly at: number;
     readonly member: number;
     readonly isKilled: boolean;
   }
   /** An OffsetFetch response. `at` is a time before the request was sent. */
-  | { readonly what: "fetched"; readonly at: number; readonly offsets: Offsets };
+  | { readonly type: "fetched"; readonly at: number; readonly offsets: Offsets };
 
 /** The interval of one scenario step. */
 export interface Phase {

@@ -20,11 +20,11 @@ import { type GroupEvent, type History, inOrder, type Phase } from "./history.ts
  */
 export interface Verdict {
   readonly missed: string[];
-  readonly twice: string[];
+  readonly duplicates: string[];
   readonly owners: string[];
   readonly commits: string[];
   /** The number of permitted redeliveries, by the phase that caused them. */
-  readonly again: number[];
+  readonly redeliveries: number[];
 }
 
 /** The states of a record. */
@@ -64,14 +64,14 @@ class HistoryChecker {
       records: [],
       ids: [],
     }));
-    const again = history.phases.map(() => 0);
-    this.verdict = { missed: [], twice: [], owners: [], commits: [], again };
+    const redeliveries = history.phases.map(() => 0);
+    this.verdict = { missed: [], duplicates: [], owners: [], commits: [], redeliveries };
   }
 
   hear(event: GroupEvent): void {
     const { phases } = this.history;
     while (this.phase < phases.length - 1 && event.at >= phases[this.phase].to) this.phase++;
-    switch (event.what) {
+    switch (event.type) {
       case "assigned":
         for (const partition of event.partitions) this.assign(partition, event.member);
         break;
@@ -135,11 +135,11 @@ class HistoryChecker {
       this.verdict.missed.push(`${where} was record ${state.ids[offset]} and is record ${id}`);
     }
     if (known === CONSUMED && state.owner === member) {
-      this.verdict.twice.push(
+      this.verdict.duplicates.push(
         `${where} was redelivered to member ${member} with committed offset ` +
           `${state.committed} (${this.current.name})`,
       );
-    } else if (known !== undefined) this.verdict.again[state.hurtIn]++;
+    } else if (known !== undefined) this.verdict.redeliveries[state.hurtIn]++;
     if (state.owner !== member && this.current.fault !== "broker") {
       this.verdict.owners.push(
         `member ${member} consumes ${where}, whose owner is ${state.owner} (${this.current.name})`,

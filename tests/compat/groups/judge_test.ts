@@ -42,13 +42,13 @@ const PHASES: Phase[] = [
 
 function eventOf(line: string): GroupEvent {
   const [member, ...rest] = line.split(" ");
-  const [at, what, data] = rest;
-  if (what === "killed") {
-    return { what: "ended", at: Number(at), member: Number(member), isKilled: true };
+  const [at, type, data] = rest;
+  if (type === "killed") {
+    return { type: "ended", at: Number(at), member: Number(member), isKilled: true };
   }
-  if (what !== "fetched") return { ...parseEvent(rest.join(" ")), member: Number(member) };
+  if (type !== "fetched") return { ...parseEvent(rest.join(" ")), member: Number(member) };
   const offsets = data.split(",").map((each) => each.split(":").map(Number));
-  return { what, at: Number(at), offsets: new Map(offsets as [number, number][]) };
+  return { type, at: Number(at), offsets: new Map(offsets as [number, number][]) };
 }
 
 function historyOf(lines: readonly string[]): History {
@@ -63,10 +63,10 @@ function checkModified(added: readonly string[], without?: string): Verdict {
 
 const NO_VIOLATIONS: Verdict = {
   missed: [],
-  twice: [],
+  duplicates: [],
   owners: [],
   commits: [],
-  again: [0, 0, 1, 1],
+  redeliveries: [0, 0, 1, 1],
 };
 
 Deno.test("checkHistory: accepts redelivery of uncommitted records after a fault", () => {
@@ -79,86 +79,87 @@ Deno.test("checkHistory: the result does not depend on the order in which events
 
 const VIOLATION_CASES: {
   fault: string;
-  rule: Exclude<keyof Verdict, "again">;
-  says: string;
+  rule: Exclude<keyof Verdict, "redeliveries">;
+  expected: string;
   added: string[];
   without?: string;
 }[] = [
   {
     fault: "a record that is never consumed",
     rule: "missed",
-    says: "partition 0 offset 1",
+    expected: "partition 0 offset 1",
     added: [],
     without: "1 231 record 0 1 3",
   },
   {
     fault: "two values at one offset",
     rule: "missed",
-    says: "partition 0 offset 2 was record 4 and is record 9",
+    expected: "partition 0 offset 2 was record 4 and is record 9",
     added: ["2 350 record 0 2 9"],
     without: "2 350 record 0 2 4",
   },
   {
     fault: "a redelivery without a fault",
-    rule: "twice",
-    says: "partition 1 offset 0 was redelivered to member 2 with committed offset 1 (2 joins)",
+    rule: "duplicates",
+    expected: "partition 1 offset 0 was redelivered to member 2 with committed offset 1 (2 joins)",
     added: ["2 235 record 1 0 1"],
   },
   {
     fault: "redelivery of a committed record after a kill",
-    rule: "twice",
-    says: "partition 0 offset 1 was redelivered to member 2 with committed offset 2 (1 is killed)",
+    rule: "duplicates",
+    expected:
+      "partition 0 offset 1 was redelivered to member 2 with committed offset 2 (1 is killed)",
     added: ["2 345 record 0 1 3"],
   },
   {
     fault: "a second redelivery of an uncommitted record",
-    rule: "twice",
-    says: "partition 0 offset 2",
+    rule: "duplicates",
+    expected: "partition 0 offset 2",
     added: ["2 355 record 0 2 4"],
   },
   {
     fault: "redelivery of a surviving member's record after a kill",
-    rule: "twice",
-    says: "partition 1 offset 1",
+    rule: "duplicates",
+    expected: "partition 1 offset 1",
     added: ["2 351 record 1 1 2"],
   },
   {
     fault: "redelivery of a committed record after a broker restart",
-    rule: "twice",
-    says: "partition 0 offset 2 was redelivered to member 2 with committed offset 3",
+    rule: "duplicates",
+    expected: "partition 0 offset 2 was redelivered to member 2 with committed offset 3",
     added: ["2 445 record 0 2 4"],
   },
   {
     fault: "two concurrent owners",
     rule: "owners",
-    says: "partition 1 is assigned to member 2 at offset 1 while member 1 owns it",
+    expected: "partition 1 is assigned to member 2 at offset 1 while member 1 owns it",
     added: [],
     without: "1 210 revoked 1",
   },
   {
     fault: "a member that consumes an unassigned partition",
     rule: "owners",
-    says: "member 1 consumes partition 1 offset 2, whose owner is 2",
+    expected: "member 1 consumes partition 1 offset 2, whose owner is 2",
     added: ["1 232 record 1 2 5"],
   },
   {
     fault: "a commit for an unassigned partition",
     rule: "owners",
-    says: "member 1 commits partition 1 offset 3, whose owner is 2",
+    expected: "member 1 commits partition 1 offset 3, whose owner is 2",
     added: ["1 465 committed 1:3"],
   },
   {
     fault: "a lost acknowledged commit",
     rule: "commits",
-    says: "partition 1 is committed up to offset 1 instead of 2 (the broker restarts)",
+    expected: "partition 1 is committed up to offset 1 instead of 2 (the broker restarts)",
     added: ["broker 421 fetched 0:3,1:1"],
   },
 ];
 
-for (const { fault, rule, says, added, without } of VIOLATION_CASES) {
+for (const { fault, rule, expected, added, without } of VIOLATION_CASES) {
   Deno.test(`checkHistory: reports ${fault} under "${rule}"`, () => {
     const found = checkModified(added, without)[rule];
-    assertStringIncludes(found.join("\n"), says);
+    assertStringIncludes(found.join("\n"), expected);
   });
 }
 
@@ -172,8 +173,8 @@ Deno.test("checkHistory: an evicted member may consume fetched records but must 
   const zombie = ["3 441 assigned 1", "2 442 record 1 2 5", "3 443 record 1 2 5"];
   const lines = VALID_HISTORY.filter((line) => !/ 4[4-7]\d /.test(line) && !line.includes("lost"));
   const rest = ["2 444 lost 0,1", "3 446 committed 1:3"];
-  const { twice, owners } = judge(historyOf([...lines, ...zombie, ...rest]));
-  assertEquals([twice, owners], [[], []]);
+  const { duplicates, owners } = judge(historyOf([...lines, ...zombie, ...rest]));
+  assertEquals([duplicates, owners], [[], []]);
   const committing = judge(historyOf([...lines, ...zombie, ...rest, "2 445 committed 1:3"]));
   assertStringIncludes(committing.owners.join(), "member 2 commits partition 1 offset 3");
 });

@@ -15,8 +15,8 @@ const [broker, groupId, topic] = Deno.args;
 const encoder = new TextEncoder();
 let lines = "";
 
-function emit(what: string, data: string | number = ""): void {
-  lines += `${Date.now() * 1000} ${what} ${data}\n`;
+function emit(type: string, data: string | number = ""): void {
+  lines += `${Date.now() * 1000} ${type} ${data}\n`;
 }
 
 function flush(): void {

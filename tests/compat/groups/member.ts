@@ -86,7 +86,7 @@ export class Member {
   }
 
   private apply(event: MemberEvent): void {
-    switch (event.what) {
+    switch (event.type) {
       case "started":
         this.pid = event.pid;
         break;

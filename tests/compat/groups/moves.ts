@@ -37,9 +37,9 @@ export function movesOf({ events, phases, partitions }: History): PhaseMoves[] {
 function ownersAfter(before: Owners, events: readonly GroupEvent[]): Owners {
   const owners = [...before];
   for (const event of events) {
-    if (event.what === "assigned") {
+    if (event.type === "assigned") {
       for (const partition of event.partitions) owners[partition] = event.member;
-    } else if (event.what === "revoked" || event.what === "lost") {
+    } else if (event.type === "revoked" || event.type === "lost") {
       for (const partition of event.partitions) {
         if (owners[partition] === event.member) owners[partition] = NO_OWNER;
       }
@@ -54,12 +54,12 @@ function movesWithin(
   before: Owners,
   after: Owners,
 ): PhaseMoves {
-  const changes = events.filter(({ what }) =>
-    what === "assigned" || what === "revoked" || what === "lost"
+  const changes = events.filter(({ type }) =>
+    type === "assigned" || type === "revoked" || type === "lost"
   );
   const returned: string[] = [];
   for (const change of changes) {
-    if (change.what !== "revoked" && change.what !== "lost") continue;
+    if (change.type !== "revoked" && change.type !== "lost") continue;
     for (const partition of change.partitions) {
       if (after[partition] === change.member) {
         returned.push(`member ${change.member} releases partition ${partition} (${phase.name})`);
@@ -72,7 +72,7 @@ function movesWithin(
   const meanwhile = changes.length === 0
     ? []
     : events.filter((event) =>
-      event.what === "record" && isBetween(event.at) && isRetained(event.partition, event.member)
+      event.type === "record" && isBetween(event.at) && isRetained(event.partition, event.member)
     );
   const moved = before.filter((owner, i) =>
     owner !== NO_OWNER && after[i] !== NO_OWNER && after[i] !== owner

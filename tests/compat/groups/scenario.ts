@@ -75,35 +75,43 @@ export async function runScenario(
   );
   const feed = started.use(Feed.start(bootstrap, TOPIC, RECORDS));
 
-  const phases: Phase[] = [];
-  const phase = async (
-    name: string,
-    fault: Phase["fault"],
-    act: (from: number) => Promise<void>,
-  ): Promise<void> => {
-    const from = phases.at(-1)?.to ?? justAfter();
-    try {
-      await act(from);
-    } catch (error) {
-      throw new CheckError(`${name}: ${messageOf(error)}`, { cause: error });
-    }
-    const to = justAfter();
-    phases.push({ name, fault, from, to });
-    await passed(to);
+  const { phases, ends } = await runPhases({ kind, broker, group, groupId, feed, tools });
+  const committed = await requireAllCommitted(broker, tools, groupId, ends);
+  await broker.stop();
+  const { events } = group;
+  return {
+    history: { partitions: PARTITIONS, records: RECORDS, events, phases, endOffsets: ends },
+    committed,
   };
+}
+
+interface Participants {
+  readonly kind: ClientKind;
+  readonly broker: Subject;
+  readonly group: Group;
+  readonly groupId: string;
+  readonly feed: Feed;
+  readonly tools: KafkaTools;
+}
+
+/** Runs all phases in order. Returns them with the final log end offsets. */
+async function runPhases(
+  { kind, broker, group, groupId, feed, tools }: Participants,
+): Promise<{ phases: Phase[]; ends: Offsets }> {
+  const phases: Phase[] = [];
   const fetch = async () => {
     const at = justBefore();
-    group.events.push({ what: "fetched", at, offsets: await fetchCommitted(broker, groupId) });
+    group.events.push({ type: "fetched", at, offsets: await fetchCommitted(broker, groupId) });
   };
 
   const members: Member[] = [];
   const joins = (number: number) =>
-    phase(`${number} joins`, "none", async (from) => {
+    runPhase(phases, `${number} joins`, "none", async (from) => {
       members[number] = group.join();
       await group.settle(from);
     });
   for (const number of [1, 2, 3]) await joins(number);
-  await phase("1 leaves", "none", async (from) => {
+  await runPhase(phases, "1 leaves", "none", async (from) => {
     if (kind.commitsByItself) {
       feed.pause(true);
       await drain(group, () => endOffsets(broker, tools, TOPIC));
@@ -113,7 +121,7 @@ export async function runScenario(
     await group.settle(from);
   });
   await joins(4);
-  await phase("2 is killed, 5 joins", "member", async (from) => {
+  await runPhase(phases, "2 is killed, 5 joins", "member", async (from) => {
     // Kill the member while it has consumed but uncommitted records.
     const { [2]: victim } = members;
     await group.until("member 2 consumes", () => victim.consumedAt > victim.committedAt);
@@ -123,7 +131,7 @@ export async function runScenario(
     await group.settle(from);
   });
   const restarts = (name: string, restart: () => Promise<void>) =>
-    phase(name, "broker", async () => {
+    runPhase(phases, name, "broker", async () => {
       await fetch();
       await restart();
       await group.settle(justAfter());
@@ -137,7 +145,7 @@ export async function runScenario(
 
   let ends: Offsets = new Map();
   // A member whose session expired during the outage may find out only now.
-  await phase("the remaining records are consumed", "broker", async () => {
+  await runPhase(phases, "the remaining records are consumed", "broker", async () => {
     await feed.finish();
     ends = await endOffsets(broker, tools, TOPIC);
     await (kind.commitsByItself
@@ -145,13 +153,25 @@ export async function runScenario(
       : waitForReportedCommits(group, ends));
     await group.dissolve();
   });
-  const committed = await requireAllCommitted(broker, tools, groupId, ends);
-  await broker.stop();
-  const { events } = group;
-  return {
-    history: { partitions: PARTITIONS, records: RECORDS, events, phases, endOffsets: ends },
-    committed,
-  };
+  return { phases, ends };
+}
+
+/** Runs one phase and appends it to `phases`. */
+async function runPhase(
+  phases: Phase[],
+  name: string,
+  fault: Phase["fault"],
+  act: (from: number) => Promise<void>,
+): Promise<void> {
+  const from = phases.at(-1)?.to ?? justAfter();
+  try {
+    await act(from);
+  } catch (error) {
+    throw new CheckError(`${name}: ${messageOf(error)}`, { cause: error });
+  }
+  const to = justAfter();
+  phases.push({ name, fault, from, to });
+  await passed(to);
 }
 
 async function createTopic({ bootstrap }: Subject, tools: KafkaTools): Promise<void> {

@@ -63,12 +63,12 @@ function apisOf({ apiKeys }: ApiVersionsResponse): string {
     .join("\n");
 }
 
-function featuresOf(answer: ApiVersionsResponse): string {
+function featuresOf(response: ApiVersionsResponse): string {
   return [
-    ...answer.supportedFeatures.map(({ name, minVersion, maxVersion }) =>
+    ...response.supportedFeatures.map(({ name, minVersion, maxVersion }) =>
       `${name} supported ${minVersion}-${maxVersion}`
     ),
-    ...answer.finalizedFeatures.map(({ name, minVersionLevel, maxVersionLevel }) =>
+    ...response.finalizedFeatures.map(({ name, minVersionLevel, maxVersionLevel }) =>
       `${name} finalized ${minVersionLevel}-${maxVersionLevel}`
     ),
   ].sort().join("\n");

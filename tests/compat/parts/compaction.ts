@@ -58,9 +58,9 @@ async function site(name: string): Promise<NodeSite> {
   return await makeSite(await emptyFolder(dataFolder(`compaction/${name}`)), NODE_CONFIG);
 }
 
-async function unpack(folder: string): Promise<void> {
+async function unpack(directory: string): Promise<void> {
   for (const [path, bytes] of await readTestArchive(ARCHIVE)) {
-    const target = joinPath(folder, path.slice(path.indexOf("/") + 1));
+    const target = joinPath(directory, path.slice(path.indexOf("/") + 1));
     await Deno.mkdir(target.slice(0, target.lastIndexOf("/")), { recursive: true });
     await Deno.writeFile(target, bytes);
   }
@@ -171,20 +171,20 @@ function isRoll(batch: BatchView): boolean {
 }
 
 /** Describes a partition's closed segments and their contents. */
-async function linesOf(folder: string): Promise<string[]> {
-  const names = [...Deno.readDirSync(folder)].map(({ name }) => name).sort();
+async function linesOf(directory: string): Promise<string[]> {
+  const names = [...Deno.readDirSync(directory)].map(({ name }) => name).sort();
   const logs = names.filter((name) => name.endsWith(".log"));
   const lines: string[] = [];
   for (const log of logs.slice(0, -1)) {
     const base = log.slice(0, -".log".length);
     lines.push(base);
-    const bytes = await Deno.readFile(joinPath(folder, log));
+    const bytes = await Deno.readFile(joinPath(directory, log));
     for (const batch of batchesOf(bytes)) {
       // These records may have the broker's log append time.
       if (isRoll(batch)) lines.push(`the record that rolled the segment, at ${batch.baseOffset}`);
       else lines.push(headerLine(batch), ...batch.isControl ? [] : recordLines(batch));
     }
-    const index = await Deno.readFile(joinPath(folder, `${base}.txnindex`)).catch(() => null);
+    const index = await Deno.readFile(joinPath(directory, `${base}.txnindex`)).catch(() => null);
     if (index !== null) lines.push(`aborted transactions ${index.toHex()}`);
   }
   return lines;

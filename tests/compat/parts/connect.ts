@@ -11,7 +11,7 @@ import type { KafkaTools } from "../kafka_tools.ts";
 import { freePort, HOST, javaCommand } from "../nodes.ts";
 import { dataFolder, emptyFolder } from "../paths.ts";
 import { ProgramError } from "../processes.ts";
-import { type Report, requireSame, requireTrue } from "../report.ts";
+import { type Check, type Report, requireSame, requireTrue } from "../report.ts";
 import { RunningProgram } from "../running_program.ts";
 import { Subject } from "../subject.ts";
 
@@ -48,8 +48,8 @@ const WORKER_SETTINGS = {
 };
 
 export async function connect(report: Report, tools: KafkaTools): Promise<void> {
-  const folder = await emptyFolder(dataFolder("connect"));
-  await using broker = await Subject.start(folder);
+  const directory = await emptyFolder(dataFolder("connect"));
+  await using broker = await Subject.start(directory);
   const describe = (topic: string) => {
     const args = ["--bootstrap-server", broker.bootstrap, "--describe", "--topic", topic];
     return tools.mustRun("kafka-topics", args);
@@ -59,8 +59,8 @@ export async function connect(report: Report, tools: KafkaTools): Promise<void> 
     broker.bootstrap,
     ...["--create", "--topic", TOPIC, "--partitions", "1"],
   ]);
-  const files = new Files(folder);
-  await using worker = await Worker.in(folder, broker);
+  const files = new Files(directory);
+  await using worker = await Worker.in(directory, broker);
   const topicIds = new Map<string, string>();
 
   await report.checkInOrder({
@@ -90,6 +90,25 @@ export async function connect(report: Report, tools: KafkaTools): Promise<void> 
       await worker.allRun();
       return await files.requireArrived();
     },
+    ...restartChecks(broker, worker, files),
+    "Connect's offsets match the files": async () => {
+      await worker.requireOffset("source", "position", (await Deno.stat(files.source)).size);
+      const args = ["--bootstrap-server", broker.bootstrap, "--topic", TOPIC];
+      const end = Number((await tools.mustRun("kafka-get-offsets", args)).trim().split(":")[2]);
+      await worker.requireOffset("sink", "kafka_offset", end);
+    },
+    "the worker did not recreate its topics": async () => {
+      for (const [topic, id] of topicIds) {
+        requireSame(topicIdOf(await describe(topic)), id, `topic ID of ${topic}`);
+      }
+    },
+    "the worker shuts down gracefully": () => worker.stop(),
+    "the broker shuts down gracefully": () => broker.stop(),
+  });
+}
+
+function restartChecks(broker: Subject, worker: Worker, files: Files): Record<string, Check> {
+  return {
     "a worker restart loses and duplicates no lines": async () => {
       const detail = await files.writeAndLeaveUndone();
       await worker.stop();
@@ -113,20 +132,7 @@ export async function connect(report: Report, tools: KafkaTools): Promise<void> 
       await worker.allRun();
       return await files.requireArrived();
     },
-    "Connect's offsets match the files": async () => {
-      await worker.requireOffset("source", "position", (await Deno.stat(files.source)).size);
-      const args = ["--bootstrap-server", broker.bootstrap, "--topic", TOPIC];
-      const end = Number((await tools.mustRun("kafka-get-offsets", args)).trim().split(":")[2]);
-      await worker.requireOffset("sink", "kafka_offset", end);
-    },
-    "the worker did not recreate its topics": async () => {
-      for (const [topic, id] of topicIds) {
-        requireSame(topicIdOf(await describe(topic)), id, `topic ID of ${topic}`);
-      }
-    },
-    "the worker shuts down gracefully": () => worker.stop(),
-    "the broker shuts down gracefully": () => broker.stop(),
-  });
+  };
 }
 
 function topicIdOf(description: string): string {
@@ -149,9 +155,9 @@ class Files {
   /** The number of duplicates accepted so far. */
   private repeated = 0;
 
-  constructor(folder: string) {
-    this.source = joinPath(folder, "source.txt");
-    this.sink = joinPath(folder, "sink.txt");
+  constructor(directory: string) {
+    this.source = joinPath(directory, "source.txt");
+    this.sink = joinPath(directory, "sink.txt");
   }
 
   /** Appends lines to the source file. */
@@ -178,11 +184,11 @@ class Files {
   }
 
   private arrival(count: number): Promise<Arrived> {
-    return eventually(`${count} lines arrive`, async (say) => {
+    return eventually(`${count} lines arrive`, async (observe) => {
       // Connect may not have created it yet.
       const text = await Deno.readTextFile(this.sink).catch(() => "");
       const arrived = arrivedIn(text.split("\n").slice(0, -1));
-      say(`${arrived.lines}`);
+      observe(`${arrived.lines}`);
       return arrived.lines >= count ? arrived : undefined;
     });
   }
@@ -205,8 +211,8 @@ class Worker implements AsyncDisposable {
 
   private constructor(private readonly config: string, private readonly url: string) {}
 
-  static async in(folder: string, { bootstrap }: Subject): Promise<Worker> {
-    const config = joinPath(folder, "worker.properties");
+  static async in(directory: string, { bootstrap }: Subject): Promise<Worker> {
+    const config = joinPath(directory, "worker.properties");
     const url = `http://${HOST}:${freePort()}`;
     const settings = { "bootstrap.servers": bootstrap, listeners: url, ...WORKER_SETTINGS };
     await Deno.writeTextFile(config, formatProperties(Object.entries(settings)));
@@ -227,9 +233,9 @@ class Worker implements AsyncDisposable {
       ],
       /^the worker has started$/,
     );
-    await eventually("the worker is healthy", async (say) => {
+    await eventually("the worker is healthy", async (observe) => {
       const { status, answer: text } = await this.call("GET", "health");
-      say(`${status} ${text}`);
+      observe(`${status} ${text}`);
       return status === 200 ? true : undefined;
     });
   }
@@ -259,7 +265,7 @@ class Worker implements AsyncDisposable {
 
   /** Creates a connector with one task. */
   create(name: string, config: Readonly<Record<string, string>>): Promise<true> {
-    return eventually(`${name} is created`, async (say) => {
+    return eventually(`${name} is created`, async (observe) => {
       const fullConfig = { "tasks.max": "1", ...config };
       const { status, answer: text } = await this.call("POST", "connectors", {
         name,
@@ -268,15 +274,15 @@ class Worker implements AsyncDisposable {
       if (status === 201) return true;
       // 409 means that a rebalance is in progress and the request should be retried.
       if (status !== 409) throw new ProgramError(`Kafka Connect returned ${status}: ${text}`);
-      say(text);
+      observe(text);
     });
   }
 
   /** Waits until both connectors and their tasks are running. */
   allRun(): Promise<string> {
-    return eventually("the source and sink connectors are running", async (say) => {
+    return eventually("the source and sink connectors are running", async (observe) => {
       const { answer: text } = await this.call("GET", "connectors?expand=status");
-      say(text);
+      observe(text);
       const states = [...text.matchAll(/"state":"(\w+)"/g)].map(([, state]) => state);
       if (states.includes("FAILED")) throw new ProgramError(`a task failed: ${text}`);
       return states.length === 4 && states.every((state) => state === "RUNNING") ? text : undefined;
@@ -285,9 +291,9 @@ class Worker implements AsyncDisposable {
 
   /** Waits until a connector has committed the given offset. */
   async requireOffset(name: string, field: string, value: number): Promise<void> {
-    await eventually(`the offset of ${name} is ${value}`, async (say) => {
+    await eventually(`the offset of ${name} is ${value}`, async (observe) => {
       const { answer: text } = await this.call("GET", `connectors/${name}/offsets`);
-      say(text);
+      observe(text);
       return text.includes(`"offset":{"${field}":${value}}`) ? true : undefined;
     });
   }

@@ -30,7 +30,7 @@ async function populate({ broker: { surface } }: TestBroker): Promise<void> {
 }
 
 export async function consoleApi(report: Report): Promise<void> {
-  const folder = await emptyFolder(dataFolder("console_api"));
+  const directory = await emptyFolder(dataFolder("console_api"));
   await using node = await TestBroker.start({}, {
     httpAddress: "127.0.0.1:0",
     mounts: [CONSOLE],
@@ -41,7 +41,7 @@ export async function consoleApi(report: Report): Promise<void> {
       // schemathesis writes files to its working directory.
       const { code, stdout } = await run([
         "env",
-        `--chdir=${folder}`,
+        `--chdir=${directory}`,
         PYTHON,
         "-m",
         "schemathesis.cli",
@@ -56,9 +56,11 @@ export async function consoleApi(report: Report): Promise<void> {
         "--continue-on-failure",
       ]);
       const output = new TextDecoder().decode(stdout);
-      await Deno.writeTextFile(`${folder}/output.txt`, output);
+      await Deno.writeTextFile(`${directory}/output.txt`, output);
       const failures = output.slice(output.indexOf("= FAILURES ="));
-      if (code !== 0) throw new CheckError(`see ${folder}/output.txt\n${failures.slice(0, 5000)}`);
+      if (code !== 0) {
+        throw new CheckError(`see ${directory}/output.txt\n${failures.slice(0, 5000)}`);
+      }
       return /\d+ generated.*/.exec(output)?.[0];
     },
   });

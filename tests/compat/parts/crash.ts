@@ -52,17 +52,24 @@ const WRITE_TIMEOUT_MS = 400_000;
 const CONFIG = { "log.segment.bytes": "33554432" };
 
 export async function crash(report: Report, tools: KafkaTools): Promise<void> {
-  const folder = await emptyFolder(dataFolder("crash"));
-  const site = await makeSite(folder, CONFIG);
+  const directory = await emptyFolder(dataFolder("crash"));
+  const site = await makeSite(directory, CONFIG);
   const load = report.isSmall ? SMALL : FULL;
   const { lines, kills, killAtBytes } = load;
   const amount = `${lines * LINE_BYTES / 1_024_000} MB`;
-  const input = joinPath(folder, "input");
+  const input = joinPath(directory, "input");
   const digest = await writeInput(input, lines);
   await using broker = new RestartableBroker(await startTakhin(site));
   for (const [topic, ...config] of [["steady", "--config", "preallocate=true"], ["killed"]]) {
-    const shape = ["--bootstrap-server", broker.bootstrap, "--topic", topic, "--partitions", "1"];
-    await tools.mustRun("kafka-topics", ["--create", ...shape, ...config]);
+    const topicArgs = [
+      "--bootstrap-server",
+      broker.bootstrap,
+      "--topic",
+      topic,
+      "--partitions",
+      "1",
+    ];
+    await tools.mustRun("kafka-topics", ["--create", ...topicArgs, ...config]);
   }
   await report.check(`${amount} are stored intact`, async () => {
     await write(broker, "steady", input);
@@ -86,7 +93,7 @@ export async function crash(report: Report, tools: KafkaTools): Promise<void> {
   await report.check(
     `no record is lost, duplicated or reordered after ${kills} kills`,
     async () => {
-      const killed = joinPath(folder, "kills/logs");
+      const killed = joinPath(directory, "kills/logs");
       return JSON.stringify(await killUnderLoad({ dataFolder: killed, kills, seed }));
     },
   );
@@ -185,10 +192,10 @@ async function writeWhileKilling(
 }
 
 async function logSize(site: NodeSite, topic: string): Promise<number> {
-  const folder = joinPath(site.data, `${topic}-0`);
+  const directory = joinPath(site.data, `${topic}-0`);
   let size = 0;
-  for await (const { name } of Deno.readDir(folder)) {
-    if (name.endsWith(".log")) size += (await Deno.stat(joinPath(folder, name))).size;
+  for await (const { name } of Deno.readDir(directory)) {
+    if (name.endsWith(".log")) size += (await Deno.stat(joinPath(directory, name))).size;
   }
   return size;
 }

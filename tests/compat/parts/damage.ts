@@ -44,7 +44,7 @@ const overwriteWithGarbage: FileChange = async (path) =>
 const appendGarbage: FileChange = (path) => Deno.writeFile(path, garbage(3), { append: true });
 const write = (text: string): FileChange => (path) => Deno.writeTextFile(path, text);
 
-type DirectoryChange = (folder: string) => Promise<void>;
+type DirectoryChange = (directory: string) => Promise<void>;
 
 /**
  * Changes the files with this suffix: all of them, or those at the given positions in sorted order.
@@ -52,17 +52,17 @@ type DirectoryChange = (folder: string) => Promise<void>;
 const each =
   (suffix: string, change: FileChange, ...positions: number[]): DirectoryChange =>
   async (
-    folder,
+    directory,
   ) => {
-    const names = systemFiles.list(folder).map(({ name }) => name)
+    const names = systemFiles.list(directory).map(({ name }) => name)
       .filter((name) => name.endsWith(suffix)).sort();
     const chosen = positions.length === 0
       ? names
       : positions.map((position) => names.at(position)!);
-    for (const name of chosen) await change(joinPath(folder, name));
+    for (const name of chosen) await change(joinPath(directory, name));
   };
-const add = (name: string, bytes: Uint8Array): DirectoryChange => (folder) =>
-  Deno.writeFile(joinPath(folder, name), bytes);
+const add = (name: string, bytes: Uint8Array): DirectoryChange => (directory) =>
+  Deno.writeFile(joinPath(directory, name), bytes);
 
 /** A topic in which a segment's log file is deleted but its indexes remain. */
 const RECORDS_LOST = "orphaned-index";
@@ -83,27 +83,27 @@ const PARTITIONS: Readonly<Record<string, DirectoryChange>> = {
   "timeindex-garbage": each(".timeindex", overwriteWithGarbage, 1),
   "timeindex-zeros": each(".timeindex", zero, 1),
   "timeindex-empty": each(".timeindex", empty, 1),
-  "indexes-missing": (folder) => each("index", remove)(folder),
+  "indexes-missing": (directory) => each("index", remove)(directory),
   "snapshots-missing": each(".snapshot", remove),
   "snapshots-garbage": each(".snapshot", overwriteWithGarbage),
   "snapshots-empty": each(".snapshot", empty),
-  "snapshots-cut": each(".snapshot", (path) => Deno.truncate(path, 20)),
+  "snapshots-truncated": each(".snapshot", (path) => Deno.truncate(path, 20)),
   "txnindex-garbage": add(`${"0".repeat(20)}.txnindex`, garbage(34)),
   "txnindex-short": add(`${"0".repeat(20)}.txnindex`, garbage(10)),
   "epochs-missing": each("leader-epoch-checkpoint", remove),
   "epochs-empty": each("leader-epoch-checkpoint", empty),
   "epochs-too-far": each("leader-epoch-checkpoint", write("0\n2\n0 0\n3 100000\n")),
-  "temporary-files": async (folder) => {
-    await add("leader-epoch-checkpoint.tmp", garbage(7))(folder);
-    await add("partition.metadata.tmp", garbage(7))(folder);
-    await add(`${"0".repeat(18)}77.snapshot.tmp`, garbage(7))(folder);
+  "temporary-files": async (directory) => {
+    await add("leader-epoch-checkpoint.tmp", garbage(7))(directory);
+    await add("partition.metadata.tmp", garbage(7))(directory);
+    await add(`${"0".repeat(18)}77.snapshot.tmp`, garbage(7))(directory);
   },
   [RECORDS_LOST]: each(".log", remove, 1),
-  "foreign-file": add("readme.txt", garbage(10)),
+  "unknown-file": add("readme.txt", garbage(10)),
 };
 
 /** Whether the node serves all partitions, serves only some, or fails to start. */
-type Outcome = "serves" | "partly" | "refuses";
+type Outcome = "serves all" | "serves some" | "fails to start";
 
 interface DirectoryCorruption {
   readonly change: (logDir: string) => Promise<void>;
@@ -117,10 +117,10 @@ const inFile = (name: string, change: FileChange) => (logDir: string) =>
 
 /** Changes a file of the first test partition in the log directory. */
 const inPartition = (name: string, change: FileChange) => (logDir: string) => {
-  const isTestPartition = (folder: string) =>
-    Object.keys(PARTITIONS).some((topic) => folder === `${topic}-0`);
-  const folder = systemFiles.list(logDir).map(({ name }) => name).find(isTestPartition)!;
-  return change(joinPath(joinPath(logDir, folder), name));
+  const isTestPartition = (directory: string) =>
+    Object.keys(PARTITIONS).some((topic) => directory === `${topic}-0`);
+  const directory = systemFiles.list(logDir).map(({ name }) => name).find(isTestPartition)!;
+  return change(joinPath(joinPath(logDir, directory), name));
 };
 
 const without = (line: RegExp): FileChange => async (path) =>
@@ -139,12 +139,12 @@ const DIRECTORIES: Readonly<Record<string, DirectoryCorruption>> = {
   ...Object.fromEntries(CHECKPOINTS.flatMap((name): [string, DirectoryCorruption][] => [
     [
       `${name} half written`,
-      { change: inFile(name, write(HALF_WRITTEN)), kafka: "partly", takhin: "serves" },
+      { change: inFile(name, write(HALF_WRITTEN)), kafka: "serves some", takhin: "serves all" },
     ],
-    [`${name} missing`, { change: inFile(name, remove), kafka: "serves" }],
+    [`${name} missing`, { change: inFile(name, remove), kafka: "serves all" }],
   ])),
   "all checkpoints empty, with half-written temporary files": {
-    kafka: "serves",
+    kafka: "serves all",
     change: async (logDir) => {
       for (const name of CHECKPOINTS) {
         await inFile(name, empty)(logDir);
@@ -155,38 +155,38 @@ const DIRECTORIES: Readonly<Record<string, DirectoryCorruption>> = {
   },
   "clean shutdown file garbage": {
     change: inFile(".kafka_cleanshutdown", overwriteWithGarbage),
-    kafka: "serves",
+    kafka: "serves all",
   },
   "clean shutdown file empty": {
     change: inFile(".kafka_cleanshutdown", empty),
-    kafka: "serves",
+    kafka: "serves all",
   },
   "meta.properties garbage": {
     change: inFile("meta.properties", overwriteWithGarbage),
-    kafka: "refuses",
+    kafka: "fails to start",
   },
-  "meta.properties missing": { change: inFile("meta.properties", remove), kafka: "refuses" },
+  "meta.properties missing": { change: inFile("meta.properties", remove), kafka: "fails to start" },
   "meta.properties without cluster.id": {
     change: inFile("meta.properties", without(/^cluster\.id=.*$/m)),
-    kafka: "partly",
-    takhin: "refuses",
+    kafka: "serves some",
+    takhin: "fails to start",
   },
   "partition.metadata garbage": {
     change: inPartition("partition.metadata", overwriteWithGarbage),
-    kafka: "partly",
+    kafka: "serves some",
   },
   "leader-epoch-checkpoint half written": {
     change: inPartition("leader-epoch-checkpoint", write(HALF_WRITTEN)),
-    kafka: "partly",
+    kafka: "serves some",
   },
 };
 
 /** The number of directory cases that run at small size. */
 const DIRECTORIES_SMALL = 4;
 
-export async function damage(report: Report): Promise<void> {
-  const folder = await emptyFolder(dataFolder("damage"));
-  const intact = joinPath(folder, "whole");
+export async function corruption(report: Report): Promise<void> {
+  const directory = await emptyFolder(dataFolder("corruption"));
+  const intact = joinPath(directory, "intact");
   const created = await report.check(
     "log directories with test topics are created",
     () => createTestData(intact),
@@ -201,7 +201,7 @@ export async function damage(report: Report): Promise<void> {
       start,
       config: CONFIG,
       from: intact,
-      to: joinPath(folder, start.name),
+      to: joinPath(directory, start.name),
       change,
       look: inspect,
     });
@@ -224,7 +224,7 @@ export async function damage(report: Report): Promise<void> {
     await report.check(`${name}: ${subjectName} ${expected}`, async () => {
       const outcome = await open(startSubject, ({ logDirs }) => change(logDirs[1]), outcomeOf)
         .catch((error) => {
-          if (messageOf(error).includes("exited with")) return "refuses";
+          if (messageOf(error).includes("exited with")) return "fails to start";
           throw error;
         });
       requireSame(outcome, expected, "outcome");
@@ -257,20 +257,22 @@ function requireRead(theirs: QueryResults, ours: QueryResults): string {
 async function outcomeOf(client: ClusterClient): Promise<Outcome> {
   for (const topic of Object.keys(PARTITIONS)) {
     const { partitions } = await client.topic(topic);
-    if (partitions[0].leaderId < 0) return "partly";
+    if (partitions[0].leaderId < 0) return "serves some";
     try {
       await readPartition(client, topic, 0, 0);
     } catch (error) {
-      if (error instanceof KafkaError && error.errorName === "KAFKA_STORAGE_ERROR") return "partly";
+      if (error instanceof KafkaError && error.errorName === "KAFKA_STORAGE_ERROR") {
+        return "serves some";
+      }
       throw error;
     }
   }
-  return "serves";
+  return "serves all";
 }
 
-async function createTestData(folder: string): Promise<void> {
-  await using node = await startTakhin(await siteOf(folder, CONFIG));
-  const client = new ClusterClient({ bootstrapServers: node.bootstrap, clientId: "damage" });
+async function createTestData(directory: string): Promise<void> {
+  await using node = await startTakhin(await siteOf(directory, CONFIG));
+  const client = new ClusterClient({ bootstrapServers: node.bootstrap, clientId: "corruption" });
   const { topics } = await client.ask(CreateTopics, {
     topics: Object.keys(PARTITIONS).map((name) => ({
       name,

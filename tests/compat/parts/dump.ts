@@ -25,14 +25,14 @@ const DIRECTORIES = {
   tools: "tools/takhin/logs",
   compaction: "compaction/takhin/logs",
   "compaction, opened by Kafka": "compaction/takhin-opened/logs",
-  "metadata_snapshots, opened by both brokers": "snapshots/logs",
+  "metadata_snapshots, opened by both brokers": "metadata_snapshots/logs",
   "topic_snapshots, restored": "topic_snapshots/takhin/logs",
   "tools, opened by Kafka in between": "tools/takhin-opened/logs",
   "tools, created by Kafka": "tools/apache-kafka-opened/logs",
-  "directories, stopped": "folders/stopped",
-  "directories, killed, started and stopped": "folders/killed",
-  "directories, stopped after Kafka": "folders/after-kafka",
-  "directories, formatted for an older release": "folders/old-features",
+  "directories, stopped": "directories/stopped",
+  "directories, killed, started and stopped": "directories/killed",
+  "directories, stopped after Kafka": "directories/after-kafka",
+  "directories, formatted for an older release": "directories/old-features",
   streams: "streams/logs",
   connect: "connect/logs",
 };
@@ -58,16 +58,16 @@ const TAKHIN_DUMPED = /\.(log|index|timeindex|snapshot|checkpoint)$/;
 const BATCH_FILE = /\.(log|checkpoint)$/;
 const INDEX = /\.(index|timeindex)$/;
 
-export async function dump(report: Report, tools: KafkaTools): Promise<void> {
+export async function dumpLog(report: Report, tools: KafkaTools): Promise<void> {
   for (
-    const [part, folder] of report.some(
+    const [part, directory] of report.some(
       Object.entries(DIRECTORIES),
       DIRECTORIES_SMALL,
       ([part]) => part,
     )
   ) {
     // A missing directory is reported below.
-    const files = await filesBelow(dataFolder(folder)).catch(() => []);
+    const files = await filesBelow(dataFolder(directory)).catch(() => []);
     const dumped = files.filter((path) => DUMPED.test(path) && !PENDING_DELETION.test(path));
     if (report.hasLeftOut && dumped.length === 0) {
       report.notRun(part);
@@ -209,8 +209,8 @@ function baseOffsetOf(path: string): number {
 }
 
 function topicOf(path: string): string {
-  const folder = path.split("/").at(-2) ?? "";
-  return folder.slice(0, folder.lastIndexOf("-"));
+  const directory = path.split("/").at(-2) ?? "";
+  return directory.slice(0, directory.lastIndexOf("-"));
 }
 
 async function takhinDumpLog(files: readonly string[]): Promise<{ code: number; stderr: string }> {
@@ -257,12 +257,12 @@ const CORRUPTIONS: readonly Corruption[] = [
 async function checkCorruption(report: Report, tools: KafkaTools): Promise<void> {
   const source = dataFolder("matrix/logs/java-gzip-0");
   for (const { what, suffix, at, kafka, takhin } of CORRUPTIONS) {
-    const folder = await emptyFolder(dataFolder(`dump${suffix}`));
+    const directory = await emptyFolder(dataFolder(`dump${suffix}`));
     const name = `${"0".repeat(20)}${suffix}`;
-    const path = joinPath(folder, name);
+    const path = joinPath(directory, name);
     await report.check(`kafka-dump-log and takhin dump-log report ${what}`, async () => {
       for (const file of await filesBelow(source)) {
-        await Deno.copyFile(file, joinPath(folder, file.slice(source.length + 1)));
+        await Deno.copyFile(file, joinPath(directory, file.slice(source.length + 1)));
       }
       const bytes = await Deno.readFile(path);
       bytes[at] ^= 1;

@@ -32,12 +32,12 @@ export async function writeRecords(
   prefix: string,
 ): Promise<void> {
   for (const topic of topicsOf(prefix).keys()) {
-    const shape = ["--topic", topic, "--partitions", String(INPUT.partitions)];
+    const topicArgs = ["--topic", topic, "--partitions", String(INPUT.partitions)];
     await tools.mustRun("kafka-topics", [
       "--bootstrap-server",
       node.bootstrap,
       "--create",
-      ...shape,
+      ...topicArgs,
     ]);
   }
   await writeMore(node, prefix);
@@ -53,9 +53,9 @@ export async function writeMore(node: RunningNode, prefix: string): Promise<void
 /** Checks that the topics contain the records exactly once. */
 export async function requireWritten(node: RunningNode, prefix: string): Promise<void> {
   const expected = byPartition(inputLines());
-  const folder = await emptyFolder(nodeFile(node, "read"));
+  const directory = await emptyFolder(nodeFile(node, "read"));
   const topics = [...topicsOf(prefix).keys()];
-  for await (const [, lines] of reader.read(node.bootstrap, topics, folder)) {
+  for await (const [, lines] of reader.read(node.bootstrap, topics, directory)) {
     requireRecords(byPartition(lines), expected);
   }
 }

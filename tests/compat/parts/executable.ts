@@ -126,8 +126,7 @@ async function checkThisMachine(report: Report): Promise<void> {
     [`${subject} passes the smoke test`]: () =>
       runTests(["tests/executable/smoke.ts"], isOffline ? WITHOUT_NETWORK : []),
     ...report.isSmall ? {} : {
-      [`${subject} passes the system tests`]: () =>
-        runTests(SYSTEM_TESTS.map((name) => `tests/${name}_test.ts`)),
+      [`${subject} passes the system tests`]: () => runTests(SYSTEM_TESTS),
     },
   });
 }

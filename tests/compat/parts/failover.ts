@@ -23,7 +23,7 @@ export async function failover(report: Report, tools: KafkaTools): Promise<void>
   await moveRecords("failover/transactions", NODES, report, tools);
   const chosen = CLIENT_KINDS.filter(({ name }) => KINDS.includes(name));
   for (const kind of report.some(chosen, 1, ({ name }) => name)) {
-    const folder = joinPath(dataFolder("failover"), kind.name.replaceAll(" ", "-"));
-    await tryKind(kind, NODES, await emptyFolder(folder), report, tools);
+    const directory = joinPath(dataFolder("failover"), kind.name.replaceAll(" ", "-"));
+    await tryKind(kind, NODES, await emptyFolder(directory), report, tools);
   }
 }

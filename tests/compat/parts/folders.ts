@@ -42,7 +42,7 @@ const kafka = (end: Round["end"], ...formatOptions: string[]): Round => ({
 
 /** The rounds of each sequence, by name. */
 const SEQUENCES: Readonly<Record<string, readonly Round[]>> = {
-  "begun-by-takhin": [
+  "created-by-takhin": [
     takhin("stop", "stopped"),
     kafka("kill"),
     takhin("stop", "after-kafka"),
@@ -50,14 +50,14 @@ const SEQUENCES: Readonly<Record<string, readonly Round[]>> = {
     takhin("kill"),
     takhin("stop", "killed"),
   ],
-  "begun-by-kafka": [
+  "created-by-kafka": [
     kafka("kill"),
     takhin("stop"),
     kafka("stop"),
     takhin("kill"),
     kafka("stop"),
   ],
-  "begun-by-kafka-3.9": [
+  "created-by-kafka-3.9": [
     kafka("stop", "--release-version", "3.9"),
     takhin("kill"),
     kafka("kill"),
@@ -71,13 +71,13 @@ const SEQUENCES: Readonly<Record<string, readonly Round[]>> = {
  */
 const ROUNDS_SMALL = 3;
 
-export async function folders(report: Report, tools: KafkaTools): Promise<void> {
-  const folder = await emptyFolder(dataFolder("folders"));
+export async function directories(report: Report, tools: KafkaTools): Promise<void> {
+  const directory = await emptyFolder(dataFolder("directories"));
   const features = await Promise.all(
     report.some(Object.keys(SEQUENCES), 1).map(async (name) => {
       const rounds = report.isSmall ? SEQUENCES[name].slice(0, ROUNDS_SMALL) : SEQUENCES[name];
       if (report.isSmall) report.notRun(`${name}, rounds ${ROUNDS_SMALL + 1} and later`);
-      const state = await new Handover(name, folder, report, tools).run(rounds);
+      const state = await new Handover(name, directory, report, tools).run(rounds);
       return /^features .*$/m.exec(state)?.[0] ?? "none";
     }),
   );
@@ -113,9 +113,9 @@ class Handover {
 
   /** Runs the rounds until one fails. Returns the last described state. */
   async run(rounds: readonly Round[]): Promise<string> {
-    const { folder, name, logDirs } = this;
+    const { folder: directory, name, logDirs } = this;
     const settings = { ...KINDS_CONFIG, "log.dirs": logDirs.join(",") };
-    const site = await makeSite(joinPath(folder, name), settings);
+    const site = await makeSite(joinPath(directory, name), settings);
     for (const [i, round] of rounds.entries()) {
       const label = `${name}, round ${i + 1}`;
       const passed = await this.report.check(
@@ -134,7 +134,7 @@ class Handover {
   private async open(site: NodeSite, { by, start, end }: Round, round: number): Promise<string> {
     const { tools } = this;
     await using node = await start(site);
-    const client = new ClusterClient({ bootstrapServers: node.bootstrap, clientId: "folders" });
+    const client = new ClusterClient({ bootstrapServers: node.bootstrap, clientId: "directories" });
     if (round > 0) requireSame(await showFolder(client), this.shown, "client-visible state");
     if (by === "Kafka" && this.kafkaOnly !== "") {
       requireSame(

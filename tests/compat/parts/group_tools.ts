@@ -89,7 +89,7 @@ class Members implements AsyncDisposable {
   async leave(): Promise<void> {
     for (const each of this.held) await each.leave();
     await this.java.stop();
-    await this.java.says(/^all members have left$/);
+    await this.java.waitForLine(/^all members have left$/);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -25,7 +25,7 @@ const KINDS_SMALL = 2;
 const SHOWN_MAX = 3;
 
 export async function groups(report: Report, tools: KafkaTools): Promise<void> {
-  const folder = await emptyFolder(dataFolder("groups"));
+  const directory = await emptyFolder(dataFolder("groups"));
   const chosen = Deno.env.get("COMPAT_GROUPS_KINDS")?.split(",");
   const pending = chosen === undefined
     ? report.some(CLIENT_KINDS, KINDS_SMALL, ({ name }) => name)
@@ -34,7 +34,9 @@ export async function groups(report: Report, tools: KafkaTools): Promise<void> {
   if (isKafka) report.note("the broker is Apache Kafka");
   const runSome = async () => {
     for (let kind = pending.shift(); kind !== undefined; kind = pending.shift()) {
-      const clientDirectory = await emptyFolder(joinPath(folder, kind.name.replaceAll(" ", "-")));
+      const clientDirectory = await emptyFolder(
+        joinPath(directory, kind.name.replaceAll(" ", "-")),
+      );
       await tryKind(kind, 1, clientDirectory, report, tools);
     }
   };
@@ -44,7 +46,7 @@ export async function groups(report: Report, tools: KafkaTools): Promise<void> {
 export async function tryKind(
   kind: ClientKind,
   nodes: number,
-  folder: string,
+  directory: string,
   report: Report,
   tools: KafkaTools,
 ): Promise<void> {
@@ -52,20 +54,20 @@ export async function tryKind(
   const startMs = performance.now();
   let outcome: Outcome | undefined;
   await report.check(`${name}: the group completes the scenario`, async () => {
-    outcome = await runScenario({ kind, nodes, folder, tools });
+    outcome = await runScenario({ kind, nodes, folder: directory, tools });
     return `${Math.round((performance.now() - startMs) / 1000)} s`;
   });
   if (outcome === undefined) return;
   const { history, committed } = outcome;
-  const { missed, twice, owners, commits, again } = judge(history);
+  const { missed, duplicates, owners, commits, redeliveries } = judge(history);
   const moves = movesOf(history);
   const check = (what: string, violations: readonly string[], detail: string) =>
     report.check(`${name}: ${what}`, () => requireNone(violations, detail));
   await check("no record is missed", missed, `${history.records} records`);
-  const repeated = again.reduce((sum, count) => sum + count, 0);
+  const repeated = redeliveries.reduce((sum, count) => sum + count, 0);
   await check(
     "only uncommitted records are redelivered",
-    twice,
+    duplicates,
     `${repeated} redelivered`,
   );
   await check("each partition has one owner at a time, and only the owner consumes it", owners, "");
@@ -73,7 +75,7 @@ export async function tryKind(
   await report.check(`${name}: the final lag is zero`, () => committed);
   if (kind.isIncremental) await checkIncrementalRebalances(name, moves, report);
   for (const [i, each] of moves.entries()) {
-    report.note(`${name}: ${lineOf(each, again[i], kind.isIncremental)}`);
+    report.note(`${name}: ${lineOf(each, redeliveries[i], kind.isIncremental)}`);
   }
 }
 
@@ -109,14 +111,14 @@ function requireNone(violations: readonly string[], detail: string): string {
 
 function lineOf(
   { phase, moved, returned, consumedMeanwhile }: PhaseMoves,
-  again: number,
+  redeliveries: number,
   isIncremental: boolean,
 ): string {
   const details = [`${moved} partitions moved`];
   if (returned.length > 0) {
     details.push(`${returned.length} released and reassigned to the same member`);
   }
-  if (again > 0) details.push(`${again} records redelivered`);
+  if (redeliveries > 0) details.push(`${redeliveries} records redelivered`);
   if (isIncremental) details.push(`${consumedMeanwhile} records consumed from retained partitions`);
   return `${phase.name} (${((phase.to - phase.from) / 1e6).toFixed(1)} s): ${details.join(", ")}`;
 }

@@ -60,7 +60,7 @@ export class HeldGroups {
     await groups.join("completing", CONSUMER);
     await (await groups.join("workers", CONNECT)).sync(new Uint8Array([2]));
     for (const group of ["assigning", "reconciling"]) {
-      await groups.heartbeat(group, "member-that-keeps");
+      await groups.heartbeat(group, "member-that-holds");
       await groups.heartbeat(group, "member-that-waits");
     }
     return groups;
@@ -109,7 +109,7 @@ export class HeldGroups {
     const { errorCode, generationId } = await joined;
     requireNoError(errorCode);
     const sync = async (assignment: Uint8Array) => {
-      const answer = await client.askCoordinator(groupId, SyncGroup, {
+      const response = await client.askCoordinator(groupId, SyncGroup, {
         groupId,
         generationId,
         memberId,
@@ -117,7 +117,7 @@ export class HeldGroups {
         protocolName: protocol.name,
         assignments: [{ memberId, assignment }],
       });
-      requireNoError(answer.errorCode);
+      requireNoError(response.errorCode);
     };
     return { sync };
   }

@@ -79,13 +79,13 @@ export async function kerberos(report: Report): Promise<void> {
       "the Debian packages for the KDC are not installed",
     );
   }
-  const folder = await emptyFolder(dataFolder("kerberos"));
-  const realmDirectory = await emptyFolder(joinPath(folder, "realm"));
+  const directory = await emptyFolder(dataFolder("kerberos"));
+  const realmDirectory = await emptyFolder(joinPath(directory, "realm"));
   await using realm = await KerberosRealm.start(realmDirectory, [NODE_PRINCIPAL, ALICE, BOB]);
-  const certificate = joinPath(folder, "server.pem");
+  const certificate = joinPath(directory, "server.pem");
   await Deno.copyFile(testdataPath("tls/server.pem"), certificate);
   const start = async (id: number) => {
-    const site = await makeSite(joinPath(folder, `node-${id}`), configs(id, realm, certificate));
+    const site = await makeSite(joinPath(directory, `node-${id}`), configs(id, realm, certificate));
     return await startTakhin(site, { KRB5_CONFIG: realm.config });
   };
   await using node = await start(1);
@@ -101,7 +101,12 @@ export async function kerberos(report: Report): Promise<void> {
   });
   const checkAll = (protocol: Protocol, label: string) => {
     const security = securityOf(ALICE, protocol);
-    const trip = { bootstrap: `${HOST_NAME}:${PORTS[protocol]}`, security, label, folder };
+    const trip = {
+      bootstrap: `${HOST_NAME}:${PORTS[protocol]}`,
+      security,
+      label,
+      folder: directory,
+    };
     return Promise.all(
       writers.map((writer) =>
         report.check(`${writer.name} ${label}`, () => roundTrip(writer, trip))
@@ -109,7 +114,7 @@ export async function kerberos(report: Report): Promise<void> {
     );
   };
   const command = (user: string, ...args: string[]) =>
-    runCommand(securityOf(user, "SASL_PLAINTEXT"), folder, args);
+    runCommand(securityOf(user, "SASL_PLAINTEXT"), directory, args);
 
   await checkAll("SASL_PLAINTEXT", "without TLS");
   await report.check("requests are authorized as the Kerberos principal", async () => {
@@ -149,8 +154,8 @@ async function pythonEnvironment(report: Report): Promise<Record<string, string>
 }
 
 /** Runs a Takhin CLI command. */
-async function runCommand(security: ClientSecurity, folder: string, args: readonly string[]) {
-  const file = joinPath(folder, "client.properties");
+async function runCommand(security: ClientSecurity, directory: string, args: readonly string[]) {
+  const file = joinPath(directory, "client.properties");
   await Deno.writeTextFile(file, javaProperties(security));
   const options = ["-b", `${HOST_NAME}:${PORTS.SASL_PLAINTEXT}`, "--command-config", file];
   return await run([...await takhinCommand(), ...args, ...options], { env: security.environment });

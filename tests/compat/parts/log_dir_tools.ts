@@ -46,75 +46,76 @@ const normalizeLogDirs = (output: string) =>
   });
 
 const COMMANDS: readonly ToolCommand[] = [
-  { line: `kafka-topics --create --topic ${TOPIC} --partitions 1`, says: /Created topic/ },
+  { line: `kafka-topics --create --topic ${TOPIC} --partitions 1`, expected: /Created topic/ },
   {
     line: `kafka-console-producer --topic ${TOPIC} --sync --compression-codec none`,
     input: LINES,
-    says: /^$/,
+    expected: /^$/,
   },
   {
     line: `${reassign} OWN/to-0.json --execute`,
-    says: /Successfully started moving log directory to DATA\/0 for replica moved-0 with broker 1/,
-    normalise: withoutCurrent,
+    expected:
+      /Successfully started moving log directory to DATA\/0 for replica moved-0 with broker 1/,
+    normalize: withoutCurrent,
   },
-  { line: `${reassign} OWN/to-0.json --verify`, says: /completed successfully/, settles: true },
-  { line: logDirs, says: /moved-0/, normalise: normalizeLogDirs },
-  { line: `${reassign} OWN/to-0.json --execute`, says: /Successfully started moving/ },
+  { line: `${reassign} OWN/to-0.json --verify`, expected: /completed successfully/, settles: true },
+  { line: logDirs, expected: /moved-0/, normalize: normalizeLogDirs },
+  { line: `${reassign} OWN/to-0.json --execute`, expected: /Successfully started moving/ },
   {
     line: `${reassign} OWN/to-1.json --execute --replica-alter-log-dirs-throttle 1`,
-    says: /replica-alter-dir throttle limit was set to 1 B\/s/,
+    expected: /replica-alter-dir throttle limit was set to 1 B\/s/,
   },
-  { line: brokerConfigs, says: /replica\.alter\.log\.dirs\.io\.max\.bytes\.per\.second=1 / },
+  { line: brokerConfigs, expected: /replica\.alter\.log\.dirs\.io\.max\.bytes\.per\.second=1 / },
   {
     line: `${reassign} OWN/to-1.json --verify --preserve-throttles`,
-    says: /Reassignment of replica moved-0-1 is still in progress/,
+    expected: /Reassignment of replica moved-0-1 is still in progress/,
   },
   {
     line: `${reassign} OWN/to-2.json --verify --preserve-throttles`,
-    says: /is being moved to log dir DATA\/1 instead of DATA\/2/,
+    expected: /is being moved to log dir DATA\/1 instead of DATA\/2/,
   },
   {
     line: logDirs,
-    says: /"isFuture":true/,
-    normalise: (output) =>
+    expected: /"isFuture":true/,
+    normalize: (output) =>
       normalizeLogDirs(output).replaceAll(/"(size|offsetLag)":\d+/g, "(progress)"),
   },
   {
     line: `${reassign} OWN/to-1.json --cancel --preserve-throttles`,
-    says: /Successfully started moving log directory to DATA\/0/,
+    expected: /Successfully started moving log directory to DATA\/0/,
   },
   {
     line: `${reassign} OWN/to-1.json --verify --preserve-throttles`,
-    says: /is not being moved from log dir DATA\/0 to DATA\/1/,
+    expected: /is not being moved from log dir DATA\/0 to DATA\/1/,
   },
-  { line: logDirs, says: /"isFuture":false/, normalise: normalizeLogDirs },
-  { line: `${reassign} OWN/to-1.json --execute`, says: /Successfully started moving/ },
+  { line: logDirs, expected: /"isFuture":false/, normalize: normalizeLogDirs },
+  { line: `${reassign} OWN/to-1.json --execute`, expected: /Successfully started moving/ },
   {
     line: `${reassign} OWN/to-2.json --execute --replica-alter-log-dirs-throttle 1000000000`,
-    says: /Successfully started moving log directory to DATA\/2/,
+    expected: /Successfully started moving log directory to DATA\/2/,
   },
   {
     line: `${reassign} OWN/to-2.json --verify`,
-    says: /completed successfully\.[\s\S]*Clearing broker-level throttles/,
+    expected: /completed successfully\.[\s\S]*Clearing broker-level throttles/,
     settles: true,
   },
-  { line: brokerConfigs, says: /^Dynamic configs for broker 1 are:\n$/ },
-  { line: logDirs, says: /moved-0/, normalise: normalizeLogDirs },
-  { line: `${reassign} OWN/to-3.json --execute`, says: /LogDirNotFoundException/ },
-  { line: `kafka-get-offsets --topic ${TOPIC}`, says: /^moved:0:6\n/ },
+  { line: brokerConfigs, expected: /^Dynamic configs for broker 1 are:\n$/ },
+  { line: logDirs, expected: /moved-0/, normalize: normalizeLogDirs },
+  { line: `${reassign} OWN/to-3.json --execute`, expected: /LogDirNotFoundException/ },
+  { line: `kafka-get-offsets --topic ${TOPIC}`, expected: /^moved:0:6\n/ },
   {
     line: `kafka-console-consumer --topic ${TOPIC} --partition 0 --offset earliest ` +
       "--max-messages 6 --timeout-ms 20000",
-    says: /^0{900000}\n1[\s\S]*\n5{900000}\n/,
+    expected: /^0{900000}\n1[\s\S]*\n5{900000}\n/,
   },
   // This move is still in progress when the brokers stop.
   {
     line: `${reassign} OWN/to-0.json --execute --replica-alter-log-dirs-throttle 1`,
-    says: /Successfully started moving/,
+    expected: /Successfully started moving/,
   },
   {
     line: `${reassign} OWN/to-0.json --verify --preserve-throttles`,
-    says: /is still in progress/,
+    expected: /is still in progress/,
   },
 ];
 
@@ -132,13 +133,13 @@ async function completeMove(node: RunningNode, tools: KafkaTools): Promise<void>
   const broker = ["--alter", "--entity-type", "brokers", "--entity-name", "1"];
   await tools.mustRun("kafka-configs", [...address, ...broker, ...throttle]);
   const file = ["--reassignment-json-file", ownCommandFile(node.site, "to-0.json")];
-  await eventually("the move completes", async (say) => {
+  await eventually("the move completes", async (observe) => {
     const output = await tools.mustRun("kafka-reassign-partitions", [
       ...address,
       ...file,
       "--verify",
     ]);
-    say(output);
+    observe(output);
     return output.includes("completed successfully") ? true : undefined;
   });
 }
@@ -166,8 +167,8 @@ async function exchangeMoves(
     await requireLines(node, tools);
     await node.stop();
   }
-  const folder = (name: string) => `${site.logDirs[0]}/${name}`;
-  await Deno.rename(folder("moved-0"), folder(FUTURE));
+  const directory = (name: string) => `${site.logDirs[0]}/${name}`;
+  await Deno.rename(directory("moved-0"), directory(FUTURE));
   await using node = await start(site);
   await requireLines(node, tools);
   await node.stop();

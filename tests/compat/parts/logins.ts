@@ -78,16 +78,21 @@ function configs(certificate: string): Record<string, string> {
   };
 }
 
-export async function logins(report: Report): Promise<void> {
-  const folder = await emptyFolder(dataFolder("logins"));
-  const certificate = joinPath(folder, "server.pem");
+export async function authentication(report: Report): Promise<void> {
+  const directory = await emptyFolder(dataFolder("authentication"));
+  const certificate = joinPath(directory, "server.pem");
   await Deno.copyFile(testdataPath("tls/server.pem"), certificate);
   const writers = installedWriters(report);
-  await using node = await startTakhin(await makeSite(folder, configs(certificate)));
+  await using node = await startTakhin(await makeSite(directory, configs(certificate)));
   const checkAll = (method: string, when = "") => {
     const security = METHODS[method];
     const label = `with ${method}${when}`;
-    const trip = { bootstrap: `${HOST}:${PORTS[security.protocol]}`, security, label, folder };
+    const trip = {
+      bootstrap: `${HOST}:${PORTS[security.protocol]}`,
+      security,
+      label,
+      folder: directory,
+    };
     return Promise.all(
       writers.map((writer) =>
         report.check(`${writer.name} ${label}`, () => roundTrip(writer, trip))

@@ -33,29 +33,29 @@ const COMPRESSIBLE_RECORDS_MIN = 10;
 const topicOf = (writer: Writer, codec: Codec) => `${writer.name}-${codec}`;
 
 export async function matrix(report: Report, tools: KafkaTools): Promise<void> {
-  const folder = await emptyFolder(dataFolder("matrix"));
-  const site = await makeSite(folder);
+  const directory = await emptyFolder(dataFolder("matrix"));
+  const site = await makeSite(directory);
   await using node = await startTakhin(site);
-  const inputs = await writeInputs(folder, report);
+  const inputs = await writeInputs(directory, report);
   const written = await writeTopics(node, tools, inputs, report);
   for (const writer of written) {
-    await readTopics(node, folder, writer, inputs.get(writer.name)!, report);
+    await readTopics(node, directory, writer, inputs.get(writer.name)!, report);
   }
   await report.check("the broker shuts down gracefully", () => node.stop());
   await checkCompression(site.data, tools, report);
 }
 
 /** Writes each writer's input file. Returns the paths by writer name. */
-async function writeInputs(folder: string, report: Report): Promise<Map<string, string>> {
+async function writeInputs(directory: string, report: Report): Promise<Map<string, string>> {
   const lines = Array.from(generateRecords({ ...INPUT, count: countOf(report) }), lineOf);
-  const common = joinPath(folder, "input");
+  const common = joinPath(directory, "input");
   await Deno.writeTextFile(common, `${lines.join("\n")}\n`);
   const inputs = new Map<string, string>();
   for (const { name, limits } of WRITERS) {
     inputs.set(name, common);
     if (limits === undefined) continue;
     report.note(`${name}: ${limits.because}`);
-    const clientPath = joinPath(folder, `input-${name}`);
+    const clientPath = joinPath(directory, `input-${name}`);
     const adapted = lines.map((line) => lineOf(limits.adapt(recordOf(line))));
     await Deno.writeTextFile(clientPath, `${adapted.join("\n")}\n`);
     inputs.set(name, clientPath);
@@ -74,12 +74,12 @@ async function writeTopics(
     const topics = new Map(CODECS.map((codec) => [topicOf(writer, codec), codec]));
     const done = await report.check(`${writer.name} writes ${CODECS.join(", ")}`, async () => {
       for (const topic of topics.keys()) {
-        const shape = ["--topic", topic, "--partitions", String(INPUT.partitions)];
+        const topicArgs = ["--topic", topic, "--partitions", String(INPUT.partitions)];
         await tools.mustRun("kafka-topics", [
           "--create",
           "--bootstrap-server",
           node.bootstrap,
-          ...shape,
+          ...topicArgs,
         ]);
       }
       await writer.write(node.bootstrap, inputs.get(writer.name)!, topics);
@@ -93,7 +93,7 @@ async function writeTopics(
 /** All readers concurrently consume every topic of a writer. */
 async function readTopics(
   node: RunningNode,
-  folder: string,
+  directory: string,
   writer: Writer,
   input: string,
   report: Report,
@@ -112,7 +112,7 @@ async function readTopics(
   };
   await Promise.all(READERS.map(async (reader) => {
     const unread = new Set(topics);
-    const clientPath = await emptyFolder(joinPath(folder, reader.name));
+    const clientPath = await emptyFolder(joinPath(directory, reader.name));
     const readAll = async () => {
       for await (const [topic, lines] of reader.read(node.bootstrap, topics, clientPath)) {
         unread.delete(topic);

@@ -47,61 +47,73 @@ function describeCommands(group: string, state: string): ToolCommand[] {
   return [
     {
       line: `${describe} ${group} --state`,
-      says: new RegExp(`^${group} .* ${state} `, "m"),
+      expected: new RegExp(`^${group} .* ${state} `, "m"),
       settles: true,
     },
-    { line: `${describe} ${group} --state --verbose`, says: row },
+    { line: `${describe} ${group} --state --verbose`, expected: row },
     ...variants.map((options) => ({
       line: `${describe} ${group}${options}`,
-      says: state === "Stable" ? row : /is rebalancing/,
-      normalise: sorted,
+      expected: state === "Stable" ? row : /is rebalancing/,
+      normalize: sorted,
     })),
   ];
 }
 
 const LISTS: readonly ToolCommand[] = [
-  { line: `${groups} --list`, says: /^range$/m, normalise: sorted },
-  { line: `${groups} --list --state --type`, says: /^range +Classic +Stable/m, normalise: sorted },
-  { line: `${groups} --list --state Stable`, says: /^upgrading +Stable/m, normalise: sorted },
-  { line: `${groups} --list --state reconciling`, says: /^reconciling +R/m, normalise: sorted },
+  { line: `${groups} --list`, expected: /^range$/m, normalize: sorted },
+  {
+    line: `${groups} --list --state --type`,
+    expected: /^range +Classic +Stable/m,
+    normalize: sorted,
+  },
+  { line: `${groups} --list --state Stable`, expected: /^upgrading +Stable/m, normalize: sorted },
+  { line: `${groups} --list --state reconciling`, expected: /^reconciling +R/m, normalize: sorted },
   {
     line: `${groups} --list --state PreparingRebalance,CompletingRebalance`,
-    says: /^completing +C/m,
-    normalise: sorted,
+    expected: /^completing +C/m,
+    normalize: sorted,
   },
-  { line: `${groups} --list --type consumer`, says: /^upgrading +Consumer/m, normalise: sorted },
+  {
+    line: `${groups} --list --type consumer`,
+    expected: /^upgrading +Consumer/m,
+    normalize: sorted,
+  },
   {
     line: `${groups} --list --type classic --state stable`,
-    says: /^sticky +Classic +Stable/m,
-    normalise: sorted,
+    expected: /^sticky +Classic +Stable/m,
+    normalize: sorted,
   },
-  { line: `${groups} --describe --all-groups`, says: /^uniform +trades/m, normalise: sorted },
-  { line: `${groups} --describe --all-groups --members`, says: /^uniform /m, normalise: sorted },
-  { line: `${groups} --describe --all-groups --state`, says: /^uniform /m },
-  { line: `${describe} workers`, says: /not a consumer group/ },
-  { line: `${describe} workers --members`, says: /not a consumer group/ },
-  { line: `${groups} --delete --group workers`, says: /GroupNotEmptyException/ },
+  { line: `${groups} --describe --all-groups`, expected: /^uniform +trades/m, normalize: sorted },
+  {
+    line: `${groups} --describe --all-groups --members`,
+    expected: /^uniform /m,
+    normalize: sorted,
+  },
+  { line: `${groups} --describe --all-groups --state`, expected: /^uniform /m },
+  { line: `${describe} workers`, expected: /not a consumer group/ },
+  { line: `${describe} workers --members`, expected: /not a consumer group/ },
+  { line: `${groups} --delete --group workers`, expected: /GroupNotEmptyException/ },
 ];
 
 const REJECTED_COMMANDS: readonly ToolCommand[] = ["range", "uniform"].flatMap((group) => [
   {
     line: `${reset} ${group} --to-earliest --topic trades --execute`,
-    says: /can only be reset if .* but the current state is Stable/,
+    expected: /can only be reset if .* but the current state is Stable/,
   },
-  { line: `${reset} ${group} --to-latest --all-topics --dry-run`, says: /is Stable/ },
-  { line: `${groups} --delete --group ${group}`, says: /GroupNotEmptyException/ },
+  { line: `${reset} ${group} --to-latest --all-topics --dry-run`, expected: /is Stable/ },
+  { line: `${groups} --delete --group ${group}`, expected: /GroupNotEmptyException/ },
   {
     line: `${groups} --delete --group ledger --group ${group}`,
-    says: /deleted successfully: 'ledger'|could not be deleted/,
-    normalise: sorted,
+    expected: /deleted successfully: 'ledger'|could not be deleted/,
+    normalize: sorted,
   },
   {
     line: `${groups} --delete-offsets --group ${group} --topic trades`,
-    says: /GroupSubscribedToTopicException/,
+    expected: /GroupSubscribedToTopicException/,
   },
   {
     line: `${groups} --delete-offsets --group ${group} --topic trades:1 --topic spare`,
-    says: /spare +0 +Successful/,
+    expected: /spare +0 +Successful/,
   },
 ]);
 
@@ -151,24 +163,24 @@ function formatted(formatter: string, group: string): ToolCommand {
     line: `kafka-console-consumer --topic __consumer_offsets --partition ${
       offsetsPartition(group)
     } --offset earliest --timeout-ms 2000 --formatter org.apache.kafka.tools.consumer.${formatter}`,
-    says: new RegExp(`"group":"${group}"`),
+    expected: new RegExp(`"group":"${group}"`),
     select: objects,
-    normalise: normalizeRecords,
+    normalize: normalizeRecords,
   };
 }
 
 const WRITTEN: readonly ToolCommand[] = [
   {
     line: `${dump} ${offsetsFile(offsetsPartition("audit"))}`,
-    says: /"group":"audit"/,
+    expected: /"group":"audit"/,
     select: (output) => recordLines(output).join("\n"),
-    normalise: normalizeRecords,
+    normalize: normalizeRecords,
   },
   {
     line: `${dump} ${offsetsFile("*")}`,
-    says: /"groupId":"uniform"/,
+    expected: /"groupId":"uniform"/,
     select: lastRecordLines,
-    normalise: normalizeAndSortRecords,
+    normalize: normalizeAndSortRecords,
   },
   formatted("OffsetsMessageFormatter", "range"),
   formatted("GroupMetadataMessageFormatter", "range"),
@@ -179,11 +191,11 @@ export const MEMBER_CONFIGS: readonly ToolCommand[] = [
   {
     line: "kafka-configs --entity-type groups --entity-name assigning --alter " +
       `--add-config consumer.assignment.interval.ms=${HELD_MS}`,
-    says: /Completed updating config for group assigning/,
+    expected: /Completed updating config for group assigning/,
   },
   {
     line: "kafka-configs --entity-type groups --entity-name assigning --describe",
-    says: /consumer\.assignment\.interval\.ms=/,
+    expected: /consumer\.assignment\.interval\.ms=/,
   },
 ];
 
@@ -202,23 +214,31 @@ export const MEMBER_COMMANDS: readonly ToolCommand[] = [
 
 /** Runs after the members have left. */
 export const EMPTIED_COMMANDS: readonly ToolCommand[] = [
-  { line: `${groups} --list --state --type`, says: /^range +\w+ +Empty/m, normalise: sorted },
-  { line: `${groups} --describe --all-groups`, says: /^uniform +trades/m, normalise: sorted },
-  { line: `${groups} --describe --all-groups --state --verbose`, says: /^uniform /m },
-  { line: `${reset} uniform --shift-by 1 --all-topics --execute`, says: /4\n/, normalise: sorted },
-  { line: `${reset} range --to-latest --topic trades --execute`, says: /11\n/, normalise: sorted },
-  { line: `${groups} --delete --group sticky --group pattern`, says: /was successful/ },
-  { line: "kafka-topics --delete --topic quotes", says: /^$/ },
+  { line: `${groups} --list --state --type`, expected: /^range +\w+ +Empty/m, normalize: sorted },
+  { line: `${groups} --describe --all-groups`, expected: /^uniform +trades/m, normalize: sorted },
+  { line: `${groups} --describe --all-groups --state --verbose`, expected: /^uniform /m },
+  {
+    line: `${reset} uniform --shift-by 1 --all-topics --execute`,
+    expected: /4\n/,
+    normalize: sorted,
+  },
+  {
+    line: `${reset} range --to-latest --topic trades --execute`,
+    expected: /11\n/,
+    normalize: sorted,
+  },
+  { line: `${groups} --delete --group sticky --group pattern`, expected: /was successful/ },
+  { line: "kafka-topics --delete --topic quotes", expected: /^$/ },
   {
     line: `${groups} --describe --group measured-all`,
-    says: /^(?![^]*quotes)[^]*measured-all/,
+    expected: /^(?![^]*quotes)[^]*measured-all/,
     settles: true,
   },
-  { line: `${groups} --describe --all-groups`, says: /^uniform +trades/m, normalise: sorted },
+  { line: `${groups} --describe --all-groups`, expected: /^uniform +trades/m, normalize: sorted },
   {
     line: `${dump} ${offsetsFile("*")}`,
-    says: /"groupId":"uniform"/,
+    expected: /"groupId":"uniform"/,
     select: lastRecordLines,
-    normalise: normalizeAndSortRecords,
+    normalize: normalizeAndSortRecords,
   },
 ];

@@ -8,7 +8,15 @@ import { mustDownload, mustRun } from "../processes.ts";
 import type { Report } from "../report.ts";
 
 /** These tests restart nodes and use the workers, which are separate modules in a bundle. */
-export const SYSTEM_TESTS = ["stop", "crash", "compaction", "cli", "damage", "kafkajs", "nodes"];
+export const SYSTEM_TESTS = [
+  "tests/system/process/shutdown_test.ts",
+  "tests/system/storage/crash_test.ts",
+  "tests/system/storage/compaction_test.ts",
+  "tests/system/process/cli_test.ts",
+  "tests/system/storage/corruption_test.ts",
+  "tests/system/clients/kafkajs_test.ts",
+  "tests/system/replication/local_cluster_test.ts",
+];
 
 /** Returns the JavaScript examples on a page that are test files, with their file names. */
 async function testsOf(page: string): Promise<[file: string, source: string][]> {
@@ -21,13 +29,13 @@ async function testsOf(page: string): Promise<[file: string, source: string][]> 
 }
 
 /** Builds a command that runs in a directory with a separate home directory. */
-function asUser(home: string, folder: string, command: string) {
+function asUser(home: string, directory: string, command: string) {
   const env = {
     HOME: home,
     XDG_CACHE_HOME: joinPath(home, ".cache"),
     KAFKAJS_NO_PARTITIONER_WARNING: "1",
   };
-  return { command: ["sh", "-c", `cd "$0" && ${command}`, folder], options: { env } };
+  return { command: ["sh", "-c", `cd "$0" && ${command}`, directory], options: { env } };
 }
 
 export async function packages(report: Report): Promise<void> {
@@ -38,12 +46,12 @@ export async function packages(report: Report): Promise<void> {
     const { command, options } = asUser(home, project, `npm install --no-audit --no-fund ${what}`);
     return mustDownload(command, options);
   };
-  const runIn = async (folder: string, what: string) => {
-    const { command, options } = asUser(home, folder, what);
+  const runIn = async (directory: string, what: string) => {
+    const { command, options } = asUser(home, directory, what);
     return new TextDecoder().decode(await mustRun(command, options));
   };
   const systemTests = (program: string) => () => {
-    const files = report.some(SYSTEM_TESTS, 2).map((name) => `tests/${name}_test.ts`);
+    const files = report.some(SYSTEM_TESTS, 2);
     return runIn(PROJECT, `TEST_PROGRAM='${program}' deno task test ${files.join(" ")}`).then((
       output,
     ) => /(\d+ passed)/.exec(output)?.[1]);

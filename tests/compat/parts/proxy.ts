@@ -72,6 +72,34 @@ async function createInstance(send: SendRequest, topic: string): Promise<string>
   return base_uri;
 }
 
+/** Consumes the topic `shared` with two instances of one group, then deletes the instances. */
+async function consumeWithTwoInstances(send: SendRequest): Promise<void> {
+  const instances = [
+    await createInstance(send, "shared"),
+    await createInstance(send, "shared"),
+  ];
+  const ids: number[] = [];
+  await eventually(
+    "each instance has a partition, and all records are read",
+    async (observe) => {
+      const assignmentSizes: number[] = [];
+      for (const instance of instances) {
+        const records = JSON.parse(
+          await send("GET", `${instance}/records?timeout=200`, JSON_V2),
+        );
+        ids.push(...records.map(({ value }: { value: { id: number } }) => value.id));
+        assignmentSizes.push(
+          JSON.parse(await send("GET", `${instance}/assignments`, V2)).partitions.length,
+        );
+      }
+      observe(`${ids.length} records, partitions ${assignmentSizes}`);
+      return ids.length >= RECORDS && assignmentSizes.join() === "1,1" ? true : undefined;
+    },
+  );
+  requireSame(ids.sort((a, b) => a - b).join(), numbers.join(), "records read");
+  for (const instance of instances) await send("DELETE", instance, V2);
+}
+
 export async function proxy(report: Report, kafkaTools: KafkaTools): Promise<void> {
   await using node = await TestBroker.start({ "num.partitions": "2" }, {
     httpAddress: "127.0.0.1:0",
@@ -125,25 +153,7 @@ export async function proxy(report: Report, kafkaTools: KafkaTools): Promise<voi
         ],
         numbers.map(lineOf).join(""),
       );
-      const instances = [
-        await createInstance(send, "shared"),
-        await createInstance(send, "shared"),
-      ];
-      const ids: number[] = [];
-      await eventually("each instance has a partition, and all records are read", async (say) => {
-        const assignmentSizes: number[] = [];
-        for (const instance of instances) {
-          const records = JSON.parse(await send("GET", `${instance}/records?timeout=200`, JSON_V2));
-          ids.push(...records.map(({ value }: { value: { id: number } }) => value.id));
-          assignmentSizes.push(
-            JSON.parse(await send("GET", `${instance}/assignments`, V2)).partitions.length,
-          );
-        }
-        say(`${ids.length} records, partitions ${assignmentSizes}`);
-        return ids.length >= RECORDS && assignmentSizes.join() === "1,1" ? true : undefined;
-      });
-      requireSame(ids.sort((a, b) => a - b).join(), numbers.join(), "records read");
-      for (const instance of instances) await send("DELETE", instance, V2);
+      await consumeWithTwoInstances(send);
       const groups = ["--bootstrap-server", bootstrap, "--describe", "--group", "readers"];
       const lags = (await kafkaTools.mustRun("kafka-consumer-groups", groups)).trim().split("\n")
         .filter((line) => line.includes("shared")).map((line) => line.split(/\s+/)[5]);

@@ -13,100 +13,106 @@ const sortedValues = (output: string) =>
 const altered = /Completed updating (config|default config) for/;
 
 export const QUOTA_COMMANDS: readonly ToolCommand[] = [
-  { line: `${users} --describe`, says: /^$/ },
+  { line: `${users} --describe`, expected: /^$/ },
   {
     line: `${users} --alter --entity-name alice ` +
       "--add-config producer_byte_rate=1048576,consumer_byte_rate=2097152,request_percentage=12.5",
-    says: altered,
+    expected: altered,
   },
   {
     line: `${users} --alter --entity-default --add-config controller_mutation_rate=1000000`,
-    says: altered,
+    expected: altered,
   },
-  { line: `${both} --alter --add-config producer_byte_rate=4096`, says: altered },
+  { line: `${both} --alter --add-config producer_byte_rate=4096`, expected: altered },
   {
     line: `${clients} --alter --entity-name billing --add-config request_percentage=200`,
-    says: altered,
+    expected: altered,
   },
   {
     line: `${clients} --alter --entity-default --add-config request_percentage=1000`,
-    says: altered,
+    expected: altered,
   },
   {
     line: `${ips} --alter --entity-name 10.1.2.3 --add-config connection_creation_rate=7`,
-    says: altered,
+    expected: altered,
   },
   {
     line: `${ips} --alter --entity-default --add-config connection_creation_rate=100000`,
-    says: altered,
+    expected: altered,
   },
   {
     line: `${users} --describe`,
-    says: /Quota configs for user-principal 'alice' are /,
-    normalise: sortedValues,
+    expected: /Quota configs for user-principal 'alice' are /,
+    normalize: sortedValues,
   },
   {
     line: `${users} --describe --entity-name alice`,
-    says: /producer_byte_rate=1048576\.0/,
-    normalise: sortedValues,
+    expected: /producer_byte_rate=1048576\.0/,
+    normalize: sortedValues,
   },
-  { line: `${users} --describe --entity-default`, says: /controller_mutation_rate=1000000/ },
-  { line: `${users} --describe --entity-name stranger`, says: /^$/ },
-  { line: `${both} --describe`, says: /'billing' are producer_byte_rate=4096\.0\n/ },
-  { line: `${clients} --describe`, says: /client-id 'billing'/, normalise: sorted },
-  { line: `${clients} --describe --entity-default`, says: /default client-id are request_perc/ },
-  { line: `${ips} --describe`, says: /ip '10\.1\.2\.3'/, normalise: sorted },
-  { line: `${ips} --describe --entity-name 10.1.2.3`, says: /connection_creation_rate=7/ },
-  { line: "kafka-configs --describe --user alice", says: /alice/, normalise: sortedValues },
+  { line: `${users} --describe --entity-default`, expected: /controller_mutation_rate=1000000/ },
+  { line: `${users} --describe --entity-name stranger`, expected: /^$/ },
+  { line: `${both} --describe`, expected: /'billing' are producer_byte_rate=4096\.0\n/ },
+  { line: `${clients} --describe`, expected: /client-id 'billing'/, normalize: sorted },
+  {
+    line: `${clients} --describe --entity-default`,
+    expected: /default client-id are request_perc/,
+  },
+  { line: `${ips} --describe`, expected: /ip '10\.1\.2\.3'/, normalize: sorted },
+  { line: `${ips} --describe --entity-name 10.1.2.3`, expected: /connection_creation_rate=7/ },
+  { line: "kafka-configs --describe --user alice", expected: /alice/, normalize: sortedValues },
   {
     line: `${users} --alter --entity-name alice --add-config producer_byte_rate=0`,
-    says: /InvalidRequestException/,
+    expected: /InvalidRequestException/,
   },
   {
     line: `${users} --alter --entity-name alice --add-config producer_byte_rate=1.5`,
-    says: /InvalidRequestException/,
+    expected: /InvalidRequestException/,
   },
   {
     line: `${users} --alter --entity-name alice --add-config connection_creation_rate=1`,
-    says: /Only quota and SCRAM credential configs can be added/,
+    expected: /Only quota and SCRAM credential configs can be added/,
   },
   {
     line: `${users} --alter --entity-name alice --delete-config producer_byte_rate`,
-    says: altered,
+    expected: altered,
   },
   {
     line: `${users} --describe --entity-name alice`,
-    says: /alice' are (?!.*producer)/,
-    normalise: sortedValues,
+    expected: /alice' are (?!.*producer)/,
+    normalize: sortedValues,
   },
   {
     line: `${users} --alter --entity-name alice --delete-config producer_byte_rate`,
-    says: /Invalid config\(s\): producer_byte_rate/,
+    expected: /Invalid config\(s\): producer_byte_rate/,
   },
   {
     line:
       `${users} --alter --entity-name alice --delete-config consumer_byte_rate,request_percentage`,
-    says: altered,
+    expected: altered,
   },
   {
     line: `${users} --alter --entity-default --delete-config controller_mutation_rate`,
-    says: altered,
+    expected: altered,
   },
-  { line: `${both} --alter --delete-config producer_byte_rate`, says: altered },
+  { line: `${both} --alter --delete-config producer_byte_rate`, expected: altered },
   {
     line: `${clients} --alter --entity-name billing --delete-config request_percentage`,
-    says: altered,
+    expected: altered,
   },
-  { line: `${clients} --alter --entity-default --delete-config request_percentage`, says: altered },
+  {
+    line: `${clients} --alter --entity-default --delete-config request_percentage`,
+    expected: altered,
+  },
   {
     line: `${ips} --alter --entity-name 10.1.2.3 --delete-config connection_creation_rate`,
-    says: altered,
+    expected: altered,
   },
   {
     line: `${ips} --alter --entity-default --delete-config connection_creation_rate`,
-    says: altered,
+    expected: altered,
   },
-  { line: `${users} --describe`, says: /^$/ },
-  { line: `${clients} --describe`, says: /^$/ },
-  { line: `${ips} --describe`, says: /^$/ },
+  { line: `${users} --describe`, expected: /^$/ },
+  { line: `${clients} --describe`, expected: /^$/ },
+  { line: `${ips} --describe`, expected: /^$/ },
 ];

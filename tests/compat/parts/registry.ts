@@ -61,24 +61,7 @@ export async function registry(report: Report): Promise<void> {
   }
   await report.check(
     "topics with schema validation accept only records with their own schemas",
-    async () => {
-      const client = await node.connect();
-      const configs = { "confluent.value.schema.validation": "true" };
-      const produce = async (topic: string, hex: string) => {
-        const batch = buildBatch([{ timestamp: RECORD_TIME_MS, value: Uint8Array.fromHex(hex) }]);
-        return errorName((await produceBatch(client, topic, batch)).errorCode);
-      };
-      for (const type of TYPES) {
-        const [python, kafkajs] = [`${TOPIC}-${type}`, `${TOPIC}-js-${type}`];
-        const [fromPython, fromKafkajs] = ["Python", "kafkajs"].map((name) =>
-          payloadsBy.get(name)!.get(type)!
-        );
-        for (const topic of [python, kafkajs]) await createTopic(client, topic, { configs });
-        requireSame(await produce(python, fromPython), "NONE", python);
-        requireSame(await produce(kafkajs, fromKafkajs), "NONE", kafkajs);
-        requireSame(await produce(python, fromKafkajs), "INVALID_RECORD", python);
-      }
-    },
+    () => checkValidation(node, payloadsBy),
   );
   await report.check("@kafkajs/confluent-schema-registry reads what Python wrote", async () => {
     const payloads = new Map(payloadsBy.get("Python")!);
@@ -94,4 +77,26 @@ export async function registry(report: Report): Promise<void> {
     }
     await run(python, "decode", payloads);
   });
+}
+
+async function checkValidation(
+  node: TestBroker,
+  payloadsBy: ReadonlyMap<string, Payloads>,
+): Promise<void> {
+  const client = await node.connect();
+  const configs = { "confluent.value.schema.validation": "true" };
+  const produce = async (topic: string, hex: string) => {
+    const batch = buildBatch([{ timestamp: RECORD_TIME_MS, value: Uint8Array.fromHex(hex) }]);
+    return errorName((await produceBatch(client, topic, batch)).errorCode);
+  };
+  for (const type of TYPES) {
+    const [python, kafkajs] = [`${TOPIC}-${type}`, `${TOPIC}-js-${type}`];
+    const [fromPython, fromKafkajs] = ["Python", "kafkajs"].map((name) =>
+      payloadsBy.get(name)!.get(type)!
+    );
+    for (const topic of [python, kafkajs]) await createTopic(client, topic, { configs });
+    requireSame(await produce(python, fromPython), "NONE", python);
+    requireSame(await produce(kafkajs, fromKafkajs), "NONE", kafkajs);
+    requireSame(await produce(python, fromKafkajs), "INVALID_RECORD", python);
+  }
 }

@@ -87,9 +87,9 @@ class Cluster {
   ) {}
 
   static async make(tools: KafkaTools): Promise<Cluster> {
-    const folder = await emptyFolder(dataFolder("snapshots"));
-    const site = await makeSite(folder, CONFIG);
-    const config = joinPath(folder, "kafka.properties");
+    const directory = await emptyFolder(dataFolder("metadata_snapshots"));
+    const site = await makeSite(directory, CONFIG);
+    const config = joinPath(directory, "kafka.properties");
     await Deno.writeTextFile(config, await Deno.readTextFile(site.config) + KAFKA_CONFIG);
     return new Cluster(site, { ...site, config }, tools);
   }
@@ -129,9 +129,9 @@ class Cluster {
     for (const topic of names) {
       await this.tool(node, ["kafka-topics", "--create", "--partitions", "5", "--topic", topic]);
     }
-    await eventually(`${prefix} topics are listed`, async (say) => {
+    await eventually(`${prefix} topics are listed`, async (observe) => {
       const listed = await this.tool(node, ["kafka-topics", "--list"]);
-      say(listed);
+      observe(listed);
       return names.every((name) => listed.includes(`${name}\n`)) ? true : undefined;
     });
     for (const [i, topic] of names.entries()) {
@@ -175,13 +175,13 @@ class Cluster {
     const before = await this.metadataFiles(".checkpoint");
     await this.changeTopics(node, prefix);
     let value = 0;
-    await eventually("old snapshots and segments are deleted", async (say) => {
+    await eventually("old snapshots and segments are deleted", async (observe) => {
       const entity = ["--entity-type", "topics", "--entity-name", `${prefix}-1`];
       const config = ["--add-config", `retention.ms=${++value}`];
       await this.tool(node, ["kafka-configs", "--alter", ...entity, ...config]);
       const found = await this.metadataFiles(".checkpoint");
       const [first] = await this.metadataFiles(".log");
-      say([...found, first].map((path) => path.split("/").at(-1)).join(" "));
+      observe([...found, first].map((path) => path.split("/").at(-1)).join(" "));
       const isTaken = found.some((path) => !before.includes(path));
       const isReplaced = isTaken && !found.some((path) => before.includes(path)) &&
         !first.endsWith(`/${"0".repeat(20)}.log`);
@@ -217,7 +217,7 @@ class Cluster {
   }
 }
 
-export async function snapshots(report: Report, tools: KafkaTools): Promise<void> {
+export async function metadataSnapshots(report: Report, tools: KafkaTools): Promise<void> {
   const cluster = await Cluster.make(tools);
   if (report.isSmall) {
     report.notRun("waiting for Apache Kafka to delete the log before its snapshots");

@@ -23,45 +23,45 @@ const CONFIG = {
   "log.initial.task.delay.ms": "0",
 };
 
-const TOPICS = ["whole", "nameless", "foreign"];
+const TOPICS = ["intact", "no-topic-id", "wrong-topic-id"];
 const ID = "0123456789abcdef0123456789abcdef";
 const UNKNOWN_TOPIC_METADATA = "version: 0\ntopic_id: 5L6g3nShT-eMCtK--X86sw";
 
 const copyPartition = async (copy: Copy, to: string, logDirIndex = 0) => {
   const target = joinPath(copy.logDirs[logDirIndex], to);
-  await copyFolder(copy.find("whole-0"), target);
+  await copyFolder(copy.find("intact-0"), target);
   return target;
 };
 
-/** Returns the index of the log directory that does not contain `whole-0`. */
+/** Returns the index of the log directory that does not contain `intact-0`. */
 const otherDirectory = (copy: Copy) =>
-  copy.find("whole-0").startsWith(`${copy.logDirs[0]}/`) ? 1 : 0;
+  copy.find("intact-0").startsWith(`${copy.logDirs[0]}/`) ? 1 : 0;
 
 /** The changes to apply before startup, by description. */
 const CHANGES: Readonly<Record<string, (copy: Copy) => Promise<unknown>>> = {
   "an unknown topic": async (copy) => {
-    const folder = await copyPartition(copy, "nobody-0");
-    await Deno.writeTextFile(joinPath(folder, "partition.metadata"), UNKNOWN_TOPIC_METADATA);
+    const directory = await copyPartition(copy, "unknown-0");
+    await Deno.writeTextFile(joinPath(directory, "partition.metadata"), UNKNOWN_TOPIC_METADATA);
   },
-  "an unknown partition": (copy) => copyPartition(copy, "whole-7"),
+  "an unknown partition": (copy) => copyPartition(copy, "intact-7"),
   "no partition.metadata": (copy) =>
-    Deno.remove(joinPath(copy.find("nameless-0"), "partition.metadata")),
+    Deno.remove(joinPath(copy.find("no-topic-id-0"), "partition.metadata")),
   "a mismatched topic ID": (copy) =>
     Deno.writeTextFile(
-      joinPath(copy.find("foreign-0"), "partition.metadata"),
+      joinPath(copy.find("wrong-topic-id-0"), "partition.metadata"),
       UNKNOWN_TOPIC_METADATA,
     ),
   "a duplicate name with another topic ID": async (copy) => {
-    const folder = await copyPartition(copy, "whole-0", otherDirectory(copy));
-    await Deno.writeTextFile(joinPath(folder, "partition.metadata"), UNKNOWN_TOPIC_METADATA);
+    const directory = await copyPartition(copy, "intact-0", otherDirectory(copy));
+    await Deno.writeTextFile(joinPath(directory, "partition.metadata"), UNKNOWN_TOPIC_METADATA);
   },
-  "a directory pending deletion": (copy) => copyPartition(copy, `gone-0.${ID}-delete`),
+  "a directory pending deletion": (copy) => copyPartition(copy, `deleted-0.${ID}-delete`),
   "an existing stray directory": (copy) => copyPartition(copy, `old-0.${ID}-stray`),
 };
 
-export async function strays(report: Report): Promise<void> {
-  const folder = await emptyFolder(dataFolder("strays"));
-  const intact = joinPath(folder, "whole");
+export async function strayLogs(report: Report): Promise<void> {
+  const directory = await emptyFolder(dataFolder("stray_logs"));
+  const intact = joinPath(directory, "intact");
   const created = await report.check(
     "log directories with test topics are created",
     () => createTestData(intact),
@@ -72,19 +72,27 @@ export async function strays(report: Report): Promise<void> {
       for (const change of Object.values(CHANGES)) await change(copy);
     };
     const from = { config: CONFIG, from: intact, change, look: inspect };
-    const theirs = await openChanged({ start: startKafka, to: joinPath(folder, "kafka"), ...from });
-    const ours = await openChanged({ start: startTakhin, to: joinPath(folder, "takhin"), ...from });
+    const theirs = await openChanged({
+      start: startKafka,
+      to: joinPath(directory, "kafka"),
+      ...from,
+    });
+    const ours = await openChanged({
+      start: startTakhin,
+      to: joinPath(directory, "takhin"),
+      ...from,
+    });
     requireSame(ours, theirs, "directories and topics");
     const strayDirectories = theirs.match(/-stray /g) ?? [];
     requireTrue(strayDirectories.length === 6 && !theirs.includes("-delete"), theirs);
     return `${strayDirectories.length} stray directories`;
   });
   await report.check("Kafka fails to start if a partition is in two log directories", async () => {
-    const change = (copy: Copy) => copyPartition(copy, "whole-0", otherDirectory(copy));
+    const change = (copy: Copy) => copyPartition(copy, "intact-0", otherDirectory(copy));
     const from = {
       config: CONFIG,
       from: intact,
-      to: joinPath(folder, "twice"),
+      to: joinPath(directory, "twice"),
       change,
       look: inspect,
     };
@@ -99,8 +107,8 @@ export async function strays(report: Report): Promise<void> {
   });
 }
 
-async function createTestData(folder: string): Promise<void> {
-  await using node = await startTakhin(await siteOf(folder, CONFIG));
+async function createTestData(directory: string): Promise<void> {
+  await using node = await startTakhin(await siteOf(directory, CONFIG));
   const client = new ClusterClient({ bootstrapServers: node.bootstrap, clientId: "strays" });
   const { topics } = await client.ask(CreateTopics, {
     topics: TOPICS.map((name) => ({ name, numPartitions: 2, replicationFactor: 1 })),

@@ -39,21 +39,21 @@ export async function streams(report: Report, tools: KafkaTools): Promise<void> 
 }
 
 async function streamsAtLeastOnce(report: Report, tools: KafkaTools): Promise<void> {
-  const folder = await emptyFolder(dataFolder("streams"));
-  await using broker = await Subject.start(folder);
+  const directory = await emptyFolder(dataFolder("streams"));
+  await using broker = await Subject.start(directory);
   for (const topic of ["lines", "counts"]) {
-    const shape = ["--topic", topic, "--partitions", String(PARTITIONS)];
+    const topicArgs = ["--topic", topic, "--partitions", String(PARTITIONS)];
     const address = ["--bootstrap-server", broker.bootstrap];
-    await tools.mustRun("kafka-topics", [...address, "--create", ...shape]);
+    await tools.mustRun("kafka-topics", [...address, "--create", ...topicArgs]);
   }
-  const input = new Input(broker, joinPath(folder, "input"), CHANGELOG);
-  await using first = new Instance("first", folder, broker, SETTINGS);
-  await using second = new Instance("second", folder, broker, SETTINGS);
+  const input = new Input(broker, joinPath(directory, "input"), CHANGELOG);
+  await using first = new Instance("first", directory, broker, SETTINGS);
+  await using second = new Instance("second", directory, broker, SETTINGS);
 
   await report.checkInOrder({
     "an instance creates its internal topics and counts words": async () => {
       await first.start("remain");
-      await first.says(ALL_TASKS);
+      await first.waitForLine(ALL_TASKS);
       await input.write();
       await input.counted();
       return await requireTopics(broker, tools);
@@ -62,7 +62,7 @@ async function streamsAtLeastOnce(report: Report, tools: KafkaTools): Promise<vo
       const detail = await input.writeAndLeaveUndone();
       await first.stop();
       await first.start("leave");
-      await first.says(ALL_TASKS);
+      await first.waitForLine(ALL_TASKS);
       await input.counted();
       return `stopped ${detail}`;
     },
@@ -71,17 +71,17 @@ async function streamsAtLeastOnce(report: Report, tools: KafkaTools): Promise<vo
       await first.forget();
       await input.write();
       await first.start("leave");
-      await first.says(ALL_TASKS);
+      await first.waitForLine(ALL_TASKS);
       await input.counted();
     },
     "a second instance takes over tasks and returns them when it leaves": async () => {
       await second.start("leave");
-      await Promise.all([first.says(SOME_TASKS), second.says(SOME_TASKS)]);
+      await Promise.all([first.waitForLine(SOME_TASKS), second.waitForLine(SOME_TASKS)]);
       await input.write();
       await input.counted();
       const detail = await input.writeAndLeaveUndone();
       await second.stop();
-      await first.says(ALL_TASKS);
+      await first.waitForLine(ALL_TASKS);
       await input.counted();
       return `left ${detail}`;
     },

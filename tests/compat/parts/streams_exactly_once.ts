@@ -31,22 +31,22 @@ const ALL_TASKS = new RegExp(`^RUNNING with tasks( [01]_\\d){${2 * PARTITIONS}}$
 const SOME_TASKS = new RegExp(`^RUNNING with tasks( [01]_\\d){1,${2 * PARTITIONS - 1}}$`);
 
 export async function streamsExactlyOnce(report: Report, tools: KafkaTools): Promise<void> {
-  const folder = await emptyFolder(dataFolder("streams-exactly-once"));
-  await using broker = await Subject.start(folder, CONFIG);
+  const directory = await emptyFolder(dataFolder("streams-exactly-once"));
+  await using broker = await Subject.start(directory, CONFIG);
   for (const topic of ["lines", "counts"]) {
-    const shape = ["--topic", topic, "--partitions", String(PARTITIONS)];
+    const topicArgs = ["--topic", topic, "--partitions", String(PARTITIONS)];
     const address = ["--bootstrap-server", broker.bootstrap];
-    await tools.mustRun("kafka-topics", [...address, "--create", ...shape]);
+    await tools.mustRun("kafka-topics", [...address, "--create", ...topicArgs]);
   }
   const changelog = `${APPLICATION}-counts-changelog`;
-  const input = new Input(broker, joinPath(folder, "input"), changelog);
-  await using first = new Instance("first", folder, broker, SETTINGS);
-  await using second = new Instance("second", folder, broker, SETTINGS);
+  const input = new Input(broker, joinPath(directory, "input"), changelog);
+  await using first = new Instance("first", directory, broker, SETTINGS);
+  await using second = new Instance("second", directory, broker, SETTINGS);
 
   await report.checkInOrder({
     "an instance counts words in transactions": async () => {
       await first.start("remain");
-      await first.says(ALL_TASKS);
+      await first.waitForLine(ALL_TASKS);
       await input.write();
       await input.counted();
     },
@@ -68,7 +68,7 @@ export async function streamsExactlyOnce(report: Report, tools: KafkaTools): Pro
     },
     "one instance continues after the other instance and the broker are killed": async () => {
       await second.start("remain");
-      await second.says(SOME_TASKS);
+      await second.waitForLine(SOME_TASKS);
       await input.write();
       const detail = await input.writeAndLeaveUndone();
       await second.kill();

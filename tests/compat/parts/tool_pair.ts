@@ -15,7 +15,7 @@ export interface ToolCommand {
   readonly line: string;
   readonly input?: string;
   /** Both outputs must match this, so that the check cannot pass because both commands failed. */
-  readonly says: RegExp;
+  readonly expected: RegExp;
   /** Repeats the command until its output matches. */
   readonly settles?: true;
   /** Sends the command to the controller listener. */
@@ -23,7 +23,7 @@ export interface ToolCommand {
   /** Selects the output to compare. Runs before IDs are masked. */
   readonly select?: (output: string) => string;
   /** Normalizes permitted differences. */
-  readonly normalise?: (output: string) => string;
+  readonly normalize?: (output: string) => string;
 }
 
 /** Returns the path of a shared input file. */
@@ -77,15 +77,15 @@ export class ToolPair {
     for (const { stdout, stderr } of [theirs, ours]) {
       const output = stdout + stderr;
       requireTrue(
-        command.says.test(output),
-        `${JSON.stringify(output)} does not match ${command.says}`,
+        command.expected.test(output),
+        `${JSON.stringify(output)} does not match ${command.expected}`,
       );
     }
     if (ours.code !== theirs.code) {
       throw new CheckError(`exit code ${ours.code} instead of ${theirs.code}: ${ours.stderr}`);
     }
-    const { normalise = (output: string) => output } = command;
-    const comparable = theirs.code === 0 ? normalise : failureOf;
+    const { normalize = (output: string) => output } = command;
+    const comparable = theirs.code === 0 ? normalize : failureOf;
     requireSame(comparable(ours.stdout), comparable(theirs.stdout), "standard output");
     requireSame(comparable(ours.stderr), comparable(theirs.stderr), "standard error");
   }
@@ -99,12 +99,15 @@ export class ToolPair {
 
   private settled(command: ToolCommand, node: RunningNode): Promise<ToolResult> {
     if (!command.settles) return this.give(command, node);
-    return eventually(`the output for ${node.name} matches ${command.says}`, async (say) => {
-      const result = await this.give(command, node);
-      const output = result.stdout + result.stderr;
-      say(output);
-      return command.says.test(output) ? result : undefined;
-    });
+    return eventually(
+      `the output for ${node.name} matches ${command.expected}`,
+      async (observe) => {
+        const result = await this.give(command, node);
+        const output = result.stdout + result.stderr;
+        observe(output);
+        return command.expected.test(output) ? result : undefined;
+      },
+    );
   }
 
   /** Runs a command against one broker and masks the broker-specific values in the output. */

@@ -13,7 +13,7 @@ import { transactionTools } from "./transaction_tools.ts";
 import { commandFile, ToolPair } from "./tool_pair.ts";
 
 /** The sections after the basic commands. One of them runs at small size. */
-const SECTIONS = ["groups", "transactions", "replica moves", "folders"] as const;
+const SECTIONS = ["groups", "transactions", "replica moves", "log directories"] as const;
 
 export async function tools(report: Report, tools: KafkaTools): Promise<void> {
   const sections = new Set(report.some(SECTIONS, 1));
@@ -25,11 +25,13 @@ export async function tools(report: Report, tools: KafkaTools): Promise<void> {
     await both.compareAll(TOOL_COMMANDS);
     if (sections.has("groups")) await groupTools(pair, both, report);
     if (sections.has("transactions")) await transactionTools(pair, both, report);
-    if (!sections.has("folders")) return;
+    if (!sections.has("log directories")) return;
     await report.check("the Java client produces to both brokers", async () => {
       for (const node of [pair.kafka, pair.takhin]) await writeRecords(node, tools, "exchanged");
     });
   }, GROUP_PAIR_CONFIG);
   if (sections.has("replica moves")) await logDirTools(report, tools);
-  if (sections.has("folders")) await exchangeFolders(kafka.site, takhin.site, report, tools);
+  if (sections.has("log directories")) {
+    await exchangeFolders(kafka.site, takhin.site, report, tools);
+  }
 }

@@ -16,8 +16,8 @@ import {
   writeRecords,
 } from "./exchange.ts";
 
-const PREFIX = "kept";
-const GROUP = "kept";
+const PREFIX = "saved";
+const GROUP = "saved";
 
 export async function topicSnapshots(report: Report, tools: KafkaTools): Promise<void> {
   const directions = [{ owner: takhin, other: kafka }, { owner: kafka, other: takhin }];
@@ -59,11 +59,11 @@ async function restoreOn(
   report: Report,
   tools: KafkaTools,
 ): Promise<void> {
-  const folder = await emptyFolder(
+  const directory = await emptyFolder(
     dataFolder(`topic_snapshots/${owner.name.toLowerCase().replace(" ", "-")}`),
   );
-  const site = await makeSite(folder);
-  const snapshot = `${folder}/snapshot`;
+  const site = await makeSite(directory);
+  const snapshot = `${directory}/snapshot`;
   const command = async (...args: string[]) =>
     void await mustRun([...await takhinCommand(), "snapshot", ...args]);
   let description = "";

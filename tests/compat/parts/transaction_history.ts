@@ -49,29 +49,29 @@ class History {
   constructor(private readonly connection: ClientConnection) {}
 
   async begin(transactionalId: string): Promise<Identity> {
-    await eventually(`there is a coordinator for ${transactionalId}`, async (say) => {
+    await eventually(`there is a coordinator for ${transactionalId}`, async (observe) => {
       const { coordinators: [{ errorCode }] } = await this.connection.request(
         FindCoordinator,
         VERSIONS.coordinator,
         { keyType: 1, coordinatorKeys: [transactionalId] },
       );
-      say(`error ${errorCode}`);
+      observe(`error ${errorCode}`);
       return errorCode === ErrorCode.NONE ? true : undefined;
     });
-    return await eventually(`${transactionalId} has a producer ID`, async (say) => {
+    return await eventually(`${transactionalId} has a producer ID`, async (observe) => {
       const { errorCode, producerId, producerEpoch } = await this.connection.request(
         InitProducerId,
         VERSIONS.initProducer,
         { transactionalId, transactionTimeoutMs: TIMEOUT_MS },
       );
-      say(`error ${errorCode}`);
+      observe(`error ${errorCode}`);
       return errorCode === ErrorCode.NONE ? { producerId, producerEpoch } : undefined;
     });
   }
 
   /** Retries while the previous transaction is completing. */
   async add(transactionalId: string, producer: Identity, partitions: number[]): Promise<void> {
-    await eventually(`${transactionalId} has its partitions`, async (say) => {
+    await eventually(`${transactionalId} has its partitions`, async (observe) => {
       const { resultsByTopicV3AndBelow: [topic] } = await this.connection.request(
         AddPartitionsToTxn,
         VERSIONS.addPartitions,
@@ -83,7 +83,7 @@ class History {
         },
       );
       const code = topic.resultsByPartition[0].partitionErrorCode;
-      say(`error ${code}`);
+      observe(`error ${code}`);
       return code === ErrorCode.NONE ? true : undefined;
     });
   }
@@ -107,7 +107,7 @@ class History {
       transactional: true,
       baseSequence: 0,
     });
-    await eventually(`${transactionalId} has written to partition ${index}`, async (say) => {
+    await eventually(`${transactionalId} has written to partition ${index}`, async (observe) => {
       const { responses: [topic] } = await this.connection.request(Produce, VERSIONS.produce, {
         transactionalId,
         acks: -1,
@@ -115,7 +115,7 @@ class History {
         topicData: [{ name: LEDGER, partitionData: [{ index, records }] }],
       });
       const { errorCode } = topic.partitionResponses[0];
-      say(`error ${errorCode}`);
+      observe(`error ${errorCode}`);
       return errorCode === ErrorCode.NONE ? true : undefined;
     });
   }

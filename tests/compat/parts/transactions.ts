@@ -66,16 +66,16 @@ export async function moveRecords(
   report: Report,
   tools: KafkaTools,
 ): Promise<void> {
-  const folder = await emptyFolder(dataFolder(part));
-  await using broker = await Subject.start(folder, CONFIG, nodes);
+  const directory = await emptyFolder(dataFolder(part));
+  await using broker = await Subject.start(directory, CONFIG, nodes);
   const versions = report.some(VERSIONS, 1, (version) => `transaction.version ${version}`);
-  for (const version of versions) await phase(version, folder, broker, report, tools);
+  for (const version of versions) await phase(version, directory, broker, report, tools);
   await report.check("the broker shuts down gracefully", () => broker.stop());
 }
 
 async function phase(
   version: number,
-  folder: string,
+  directory: string,
   broker: Subject,
   report: Report,
   tools: KafkaTools,
@@ -83,7 +83,7 @@ async function phase(
   const kinds = MOVER_KINDS[version].filter(({ name }) => SELECTED_KINDS?.includes(name) ?? true);
   const records = Math.ceil((report.isSmall ? RECORDS_SMALL : RECORDS) / kinds.length);
   const chains = kinds.map((kind) =>
-    new Chain(kind, version, records, () => broker.bootstrap, folder)
+    new Chain(kind, version, records, () => broker.bootstrap, directory)
   );
   const at = `at transaction.version ${version}`;
   try {
@@ -96,8 +96,8 @@ async function phase(
         }
         for (const { input, output } of chains) {
           for (const topic of [input, output]) {
-            const shape = ["--topic", topic, "--partitions", String(PARTITIONS)];
-            await tools.mustRun("kafka-topics", [...address, "--create", ...shape]);
+            const topicArgs = ["--topic", topic, "--partitions", String(PARTITIONS)];
+            await tools.mustRun("kafka-topics", [...address, "--create", ...topicArgs]);
           }
         }
         for (const chain of chains) await chain.fill();
@@ -168,11 +168,11 @@ async function untilMoved(chains: readonly Chain[], fraction: number): Promise<v
   const total = chains.reduce((sum, chain) => sum + chain.total, 0);
   const due = Math.floor(total * fraction);
   const names = chains.map(({ name }) => name).join(", ");
-  await eventually(`${due} of ${total} records are moved by ${names}`, async (say) => {
+  await eventually(`${due} of ${total} records are moved by ${names}`, async (observe) => {
     for (const chain of chains) chain.requireSound();
     const moved = await Promise.all(chains.map((chain) => chain.progress()));
     const sum = moved.reduce<number>((all, each) => all + (each ?? 0), 0);
-    say(String(sum));
+    observe(String(sum));
     if (sum >= due) return true;
     await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
   }, EVENT_TIMEOUT_MS);
@@ -207,9 +207,9 @@ async function waitForState(
 
 async function requireAllEnded(bootstrapServers: string): Promise<string> {
   using client = new ClusterClient({ bootstrapServers, clientId: "states" });
-  return await eventually("all transactions are complete", async (say) => {
+  return await eventually("all transactions are complete", async (observe) => {
     const states = await statesOf(client);
-    say(states.join(", "));
+    observe(states.join(", "));
     requireTrue(states.length > 0, "no transactions found");
     const isOpen = states.some((state) => /Ongoing|Prepare/.test(state));
     return isOpen ? undefined : `${states.length} transactional IDs`;

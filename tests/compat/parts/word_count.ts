@@ -59,8 +59,8 @@ export class Instance implements AsyncDisposable {
     );
   }
 
-  async says(line: RegExp): Promise<void> {
-    await this.program!.says(line);
+  async waitForLine(line: RegExp): Promise<void> {
+    await this.program!.waitForLine(line);
   }
 
   /** Sends SIGKILL. */
@@ -70,7 +70,7 @@ export class Instance implements AsyncDisposable {
 
   async stop(): Promise<void> {
     await this.program!.stop();
-    await this.program!.says(/^closed$/);
+    await this.program!.waitForLine(/^closed$/);
   }
 
   forget(): Promise<void> {
@@ -122,10 +122,10 @@ export class Input {
 
   /** Waits until at least this many words are counted, and returns the total. */
   counted(words = this.words): Promise<number> {
-    return eventually(`${words} words are counted`, async (say) => {
+    return eventually(`${words} words are counted`, async (observe) => {
       const counts = await readCounts(this.broker, "counts", "%s");
       const sum = counts.values().reduce((total, count) => total + count, 0);
-      say(`${sum}`);
+      observe(`${sum}`);
       return sum >= words ? sum : undefined;
     });
   }

@@ -155,10 +155,10 @@ export class Chain implements AsyncDisposable {
   /** Waits until all records are moved, then stops the movers. */
   async finish(): Promise<void> {
     let moved = -1;
-    await eventually(`${this.group} have moved ${this.total} records`, async (say) => {
+    await eventually(`${this.group} have moved ${this.total} records`, async (observe) => {
       this.requireSound();
       moved = await this.progress() ?? moved;
-      say(String(moved));
+      observe(String(moved));
       return moved >= this.total ? true : undefined;
     }, FINISH_TIMEOUT_MS);
     this.finishing = true;

@@ -29,7 +29,7 @@ import (
 const lineBytesMax = 64 << 20
 
 type security struct {
-	Authority, Keys           string
+	CAFile, KeyFile           string
 	Mechanism, User, Password string
 }
 
@@ -47,10 +47,10 @@ func check(err error) {
 
 func tlsOf(settings security) *tls.Config {
 	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(must(os.ReadFile(settings.Authority)))
+	roots.AppendCertsFromPEM(must(os.ReadFile(settings.CAFile)))
 	config := &tls.Config{RootCAs: roots}
-	if settings.Keys != "" {
-		pair := must(tls.LoadX509KeyPair(settings.Keys, settings.Keys))
+	if settings.KeyFile != "" {
+		pair := must(tls.LoadX509KeyPair(settings.KeyFile, settings.KeyFile))
 		config.Certificates = []tls.Certificate{pair}
 	}
 	return config
@@ -64,7 +64,7 @@ func options(bootstrap string) []kgo.Opt {
 	}
 	var settings security
 	check(json.Unmarshal([]byte(text), &settings))
-	if settings.Authority != "" {
+	if settings.CAFile != "" {
 		all = append(all, kgo.DialTLSConfig(tlsOf(settings)))
 	}
 	scramAuth := scram.Auth{User: settings.User, Pass: settings.Password}
