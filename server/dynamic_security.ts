@@ -12,7 +12,7 @@ import { type Endpoint, endpointsOf } from "../broker/configs/endpoints.ts";
 import { IgnoredSettings } from "../broker/configs/ignored_settings.ts";
 
 /** TLS listeners read these keys when they open, and not when they reload their certificates. */
-const READ_AT_START = ["ssl.client.auth", "ssl.principal.mapping.rules"] as const;
+export const READ_AT_START = ["ssl.client.auth", "ssl.principal.mapping.rules"] as const;
 
 const REASONS_LOGGED_MAX = 10;
 

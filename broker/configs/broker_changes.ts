@@ -59,7 +59,7 @@ const CLASS_KEYS: readonly BrokerConfigName[] = [
 ];
 
 /** Keys that are dynamic in Kafka, but that Takhin reads only at startup. */
-const STARTUP_ONLY_KEYS: readonly BrokerConfigName[] = [
+export const STARTUP_ONLY_KEYS: readonly BrokerConfigName[] = [
   "listeners",
   "listener.security.protocol.map",
 ];

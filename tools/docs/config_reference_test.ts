@@ -1,55 +1,77 @@
-import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { parseYaml } from "../../lib/text/yaml.ts";
 import { BROKER_CONFIGS, type BrokerConfigName } from "../../config/broker/mod.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { nodeSettings } from "../../config/node_settings.ts";
 import { TOPIC_CONFIGS } from "../../config/topic/topic_configs.ts";
-import { referenceText, unusedText } from "./config_reference.ts";
+import { configReference } from "./config_reference.ts";
+import { subjectOf } from "./config_subjects.ts";
+import { ignoredKeysList } from "./ignored_keys.ts";
 
-const DOCUMENT = Deno.readTextFileSync(
-  new URL("../../docs/reference/configuration.md", import.meta.url),
-);
+const GUIDE = Deno.readTextFileSync(new URL("../../docs/operate/configure.md", import.meta.url));
 
-const UNUSED_NAMES = [
-  ...unusedText().replace(/\s+/g, " ").matchAll(/`([^`]+)`( \([^)]+\))?/g),
-];
+const [BROKER_TABLES] = configReference().split("## Topic configs");
 
-/** Does the list name this key, or a family that it belongs to? */
-function listedWithoutEffect(name: string, kind = ""): boolean {
-  return UNUSED_NAMES.some(([, listed, of = ""]) =>
-    of === kind &&
+const IGNORED = [...ignoredKeysList().replace(/\s+/g, " ").matchAll(/`([^`]+)`( \([^)]+\))?/g)];
+
+/** Whether the list of ignored keys has this key, or a prefix that covers it. */
+function isListedAsIgnored(name: string, suffix = ""): boolean {
+  return IGNORED.some(([, listed, listedSuffix = ""]) =>
+    listedSuffix === suffix &&
     (listed === name || listed.endsWith("*") && name.startsWith(listed.slice(0, -1)))
   );
 }
 
-Deno.test("a key is either documented as one that acts or listed as one without effect", () => {
-  const reference = referenceText();
+function rowsOf(name: string): string[][] {
+  return BROKER_TABLES.split("\n")
+    .filter((line) => line.startsWith(`| \`${name}\` |`))
+    .map((line) => line.split(" | "));
+}
+
+Deno.test("configuration reference: each key is either documented once or listed as ignored", () => {
   for (const [name, { unused }] of Object.entries(BROKER_CONFIGS)) {
-    assertEquals(reference.includes(`| \`${name}\` |`), unused === undefined, name);
-    assertEquals(listedWithoutEffect(name), unused !== undefined, name);
+    assertEquals(rowsOf(name).length, unused === undefined ? 1 : 0, name);
+    assertEquals(isListedAsIgnored(name), unused !== undefined, name);
   }
   for (const [name, { unused }] of Object.entries(TOPIC_CONFIGS)) {
-    assertEquals(listedWithoutEffect(name, " (topic)"), unused !== undefined, name);
+    assertEquals(isListedAsIgnored(name, " (topic)"), unused !== undefined, name);
   }
 });
 
-Deno.test("keys without effect that begin alike are listed as one family, in narrow lines", () => {
-  const text = unusedText();
-  for (const family of ["remote.*", "group.share.*"]) {
-    assert(text.includes(`\`${family}\``));
+Deno.test("configuration reference: keys that are dynamic only in Kafka are marked as needing a restart", () => {
+  for (const name of ["listeners", "listener.security.protocol.map", "ssl.client.auth"] as const) {
+    assertEquals(
+      [BROKER_CONFIGS[name].update, rowsOf(name)[0][3]],
+      ["per-broker", "restart"],
+      name,
+    );
   }
+  assertEquals(rowsOf("ssl.keystore.location")[0][3], "per-broker");
+});
+
+Deno.test("configuration reference: shows both defaults if a cluster has a different one", () => {
+  assertEquals(rowsOf("offsets.topic.replication.factor")[0][2], "`1` (cluster: `3`)");
+});
+
+Deno.test("subjectOf: throws for a key without a section", () => {
+  assertThrows(() => subjectOf("group.share.enable"), Error, "has no section");
+});
+
+Deno.test("ignored keys: keys with a common prefix are listed once, in lines of at most 100 columns", () => {
+  const text = ignoredKeysList();
+  for (const pattern of ["remote.*", "group.share.*"]) assert(text.includes(`\`${pattern}\``));
   assertEquals(text.split("\n").filter((line) => line.length > 100), []);
 });
 
-Deno.test("docs/reference/configuration.md begins with a configuration that a node can start with", () => {
-  const example = parseYaml(/```yaml\n(.*?)```/s.exec(DOCUMENT)![1]) as Record<string, string>;
+Deno.test("docs/operate/configure.md: the example configuration is valid", () => {
+  const example = parseYaml(/```yaml\n(.*?)```/s.exec(GUIDE)![1]) as Record<string, string>;
   nodeSettings(new BrokerConfig(checkBrokerConfigs(Object.entries(example))));
 });
 
-Deno.test("docs/reference/configuration.md: the keys that matter first have their real defaults", () => {
-  const [first] = DOCUMENT.split("## Where values come from");
-  const rows = [...first.matchAll(/^\| `([^`]+)` +\| `([^`]+)` +\|/gm)];
-  assertEquals(rows.length, 9); // advertised.listeners has none of its own.
+Deno.test("docs/operate/configure.md: the common settings have their declared defaults", () => {
+  const section = GUIDE.split("\n## ").find((text) => text.startsWith("Common settings"))!;
+  const rows = [...section.matchAll(/^\| `([^`]+)` +\| `([^`]+)` +\|/gm)];
+  assertEquals(rows.length, 9); // The tenth, advertised.listeners, has no default value.
   for (const [, name, value] of rows) {
     const declared = name === "log.dirs" ? "log.dir" : name as BrokerConfigName;
     assertEquals(BROKER_CONFIGS[declared].default, value, name);

@@ -1,13 +1,13 @@
 import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { GENERATED, withGenerated } from "./generate.ts";
 
-for (const [path, text] of GENERATED) {
-  Deno.test(`${path} says what the declarations in the code say (deno task docs)`, () => {
-    const document = Deno.readTextFileSync(new URL(`../../${path}`, import.meta.url));
-    assertEquals(document, withGenerated(document, text()));
+for (const [path, generate] of GENERATED) {
+  Deno.test(`${path} matches the code (run \`deno task docs\` to update it)`, () => {
+    const page = Deno.readTextFileSync(new URL(`../../${path}`, import.meta.url));
+    assertEquals(page, withGenerated(page, generate()));
   });
 }
 
-Deno.test("a document without marks is refused", () => {
-  assertThrows(() => withGenerated("text", "generated"), Error, "marks");
+Deno.test("withGenerated: rejects a page without markers", () => {
+  assertThrows(() => withGenerated("text", "generated"), Error, "markers");
 });

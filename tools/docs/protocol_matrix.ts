@@ -1,7 +1,4 @@
-/**
- * What the documentation says about APIs, generated from their declarations and from the table of
- * those that are served: `docs/reference/protocol.md`. `deno task docs` writes it.
- */
+/** Generates the table of `docs/reference/protocol.md` from the API declarations and the API table. */
 import { API_TABLE, apiEntry } from "../../broker/dispatch/api_table.ts";
 import { APIS } from "../../protocol/messages/mod.ts";
 import type { Api } from "../../protocol/schema/schema.ts";
@@ -16,10 +13,10 @@ function isRemoved({ request }: Api): boolean {
   return max < min;
 }
 
-/** What Kafka 4.3.1 has: a newest version that is not stable yet is named apart. */
+/** Formats the versions in Kafka 4.3.1. An unstable latest version is listed separately. */
 function kafkaVersions({ request }: Api): string {
   const { min, max } = parseVersions(request.versions);
-  return request.latestUnstable ? `${range(min, max - 1)}, ${max} not stable` : range(min, max);
+  return request.latestUnstable ? `${range(min, max - 1)}, ${max} unstable` : range(min, max);
 }
 
 function row(api: Api): string {
@@ -28,7 +25,7 @@ function row(api: Api): string {
   const cells = isRemoved(api)
     ? ["–", "removed", "–", "–"]
     : entry === undefined
-    ? [listeners.join(", "), kafkaVersions(api), "–", "not yet"]
+    ? [listeners.join(", "), kafkaVersions(api), "–", "not supported"]
     : [
       listeners.join(", "),
       kafkaVersions(api),
@@ -38,13 +35,13 @@ function row(api: Api): string {
   return `| ${[key, name, ...cells].join(" | ")} |`;
 }
 
-/** The APIs of Kafka 4.3.1 with the versions that Takhin tells clients of and handles. */
+/** Lists Kafka's APIs with the versions that Takhin advertises and supports. */
 export function protocolMatrix(): string {
   const present = APIS.filter((api) => !isRemoved(api));
   return [
-    `Of the ${present.length} APIs of Kafka 4.3.1, ${API_TABLE.length} are handled.`,
+    `Takhin supports ${API_TABLE.length} of the ${present.length} APIs in Kafka 4.3.1.`,
     "",
-    "| Key | API | Listeners | Kafka 4.3.1 | Advertised | Handled |",
+    "| Key | API | Listeners | Kafka 4.3.1 | Advertised | Supported |",
     "| --: | --- | --- | --- | --- | --- |",
     ...APIS.map(row),
   ].join("\n");

@@ -1,0 +1,89 @@
+/** Generates the tables of `docs/reference/metrics.md` from the metric declarations. */
+import type { Descriptor } from "../../metrics/family.ts";
+import {
+  CONTROLLER_METRICS,
+  QUORUM_METRICS,
+  REPLICA_METRICS,
+} from "../../server/monitoring/families/cluster.ts";
+import { CONNECTION_METRICS } from "../../server/monitoring/families/connections.ts";
+import { GROUP_METRICS, GROUP_STATE_METRICS } from "../../server/monitoring/families/groups.ts";
+import {
+  DIRECTORY_METRICS,
+  NODE_METRICS,
+  PROCESS_METRICS,
+} from "../../server/monitoring/families/node.ts";
+import { PARTITION_METRICS } from "../../server/monitoring/families/partitions.ts";
+import { REQUEST_METRICS } from "../../server/monitoring/families/requests.ts";
+import { SECURITY_METRICS } from "../../server/monitoring/families/security.ts";
+import { TELEMETRY_METRICS } from "../../server/monitoring/families/telemetry.ts";
+import { TOPIC_METRICS } from "../../server/monitoring/families/topics.ts";
+import { SCRAPE_METRICS } from "../../server/monitoring/scrapes.ts";
+import { code, escapeText, sectionsWithContents, table } from "./markdown.ts";
+
+interface Subject {
+  readonly title: string;
+  /** Which nodes report these metrics, and when. */
+  readonly note?: string;
+  readonly metrics: readonly Descriptor[];
+}
+
+const SUBJECTS: readonly Subject[] = [
+  { title: "Node", metrics: Object.values(NODE_METRICS) },
+  {
+    title: "Process",
+    note: "A metric is omitted if the operating system does not provide its value.",
+    metrics: Object.values(PROCESS_METRICS),
+  },
+  { title: "Log directories", metrics: Object.values(DIRECTORY_METRICS) },
+  { title: "Requests", metrics: Object.values(REQUEST_METRICS) },
+  {
+    title: "Connections",
+    note: "`networkProcessor` is always 0, because a node has one event loop.",
+    metrics: Object.values(CONNECTION_METRICS),
+  },
+  {
+    title: "Controller",
+    note: "Every node with the controller role reports these, except for `kafka_brokers` and " +
+      "`kafka_broker_info`, which only the active controller reports.",
+    metrics: Object.values(CONTROLLER_METRICS),
+  },
+  { title: "Metadata quorum", metrics: Object.values(QUORUM_METRICS) },
+  { title: "Replication", metrics: Object.values(REPLICA_METRICS) },
+  {
+    title: "Topics",
+    note:
+      "Each counter with a `topic` label also has an unlabeled series for the node's total, so " +
+      'select `{topic!=""}` or `{topic=""}` before you sum. Only one node reports ' +
+      "`kafka_topic_partitions` for a topic.",
+    metrics: TOPIC_METRICS,
+  },
+  {
+    title: "Partitions",
+    note: "Every replica reports the `kafka_log_` metrics. Only the leader reports the others. A " +
+      "partition whose log has not been opened since startup has no series.",
+    metrics: PARTITION_METRICS,
+  },
+  {
+    title: "Consumer groups and lag",
+    note: "The group's coordinator reports these.",
+    metrics: [...Object.values(GROUP_METRICS), ...GROUP_STATE_METRICS],
+  },
+  { title: "Security", metrics: Object.values(SECURITY_METRICS) },
+  { title: "Client telemetry", metrics: Object.values(TELEMETRY_METRICS) },
+  { title: "Scrape status", metrics: Object.values(SCRAPE_METRICS) },
+];
+
+/** Every family that the reference documents. */
+export const DOCUMENTED_METRICS: readonly Descriptor[] = SUBJECTS.flatMap(({ metrics }) => metrics);
+
+function row({ name, type, labelNames, help }: Descriptor): string[] {
+  return [code(name), type, labelNames.map(code).join(", ") || "–", escapeText(help)];
+}
+
+export function metricsReference(): string {
+  return sectionsWithContents(SUBJECTS.map(({ title, note, metrics }) => ({
+    title,
+    body: (note === undefined ? "" : `${note}\n\n`) +
+      table(["Metric", "Type", "Labels", "Description"], metrics.map(row)),
+  })));
+}
