@@ -1,6 +1,6 @@
 /**
  * Known differences from Apache Kafka 4.3.1, with reasons. They are documented for users in
- * `docs/reference/kafka-compatibility.md`.
+ * `docs/internals/protocol-differences.md` or `docs/reference/kafka-compatibility.md`.
  */
 import { apiEntry } from "../../../broker/dispatch/api_table.ts";
 import type { KnownDifference } from "./report.ts";

@@ -2,7 +2,7 @@
 import type { Json } from "../../../protocol/codec/json.ts";
 import type { Target } from "./target.ts";
 
-/** An intentional difference, also listed in docs/reference/kafka-compatibility.md. */
+/** An intentional difference, also listed in docs/internals/protocol-differences.md. */
 export interface KnownDifference {
   /** Matches the labels of the affected test cases. */
   readonly label: RegExp;
