@@ -16,11 +16,12 @@ function hasCurl(): boolean {
 }
 
 Deno.test({
-  name: "docs/develop/admin-api.md: the examples succeed when run in order",
+  name: "docs/develop/admin-api.md: the REST examples succeed when run in order",
   ignore: !hasCurl(),
   async fn() {
     await using api = await ConsoleNode.start();
-    const text = await Deno.readTextFile(MANUAL);
+    // The gRPC examples need grpcurl, and one of them never exits.
+    const [text] = (await Deno.readTextFile(MANUAL)).split("\n## gRPC API\n");
     const examples = [...text.matchAll(/^```sh\n([^]*?)^```$/gm)].map(([, code]) => code).join(
       "\n",
     );
