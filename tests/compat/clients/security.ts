@@ -8,7 +8,7 @@ const CLIENT_PEM_FILE = testdataPath("tls/alice.pem");
 export interface ClientSecurity {
   readonly protocol: "SSL" | "SASL_PLAINTEXT" | "SASL_SSL";
   /** SASL credentials. If absent, the client authenticates with its certificate. */
-  readonly login?: {
+  readonly sasl?: {
     readonly mechanism: "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512" | "OAUTHBEARER" | "GSSAPI";
     readonly user: string;
     /**
@@ -25,7 +25,7 @@ type Settings = Readonly<Record<string, string>>;
 
 const hasTls = ({ protocol }: ClientSecurity) => protocol !== "SASL_PLAINTEXT";
 
-const hasToken = ({ login }: ClientSecurity) => login?.mechanism === "OAUTHBEARER";
+const hasToken = ({ sasl }: ClientSecurity) => sasl?.mechanism === "OAUTHBEARER";
 
 /** Returns the environment that passes the settings to a program in clients/. */
 export const asEnvironment = (settings: unknown) => ({
@@ -33,31 +33,31 @@ export const asEnvironment = (settings: unknown) => ({
 });
 
 export function librdkafkaSettings(security: ClientSecurity): Settings {
-  const { protocol, login } = security;
+  const { protocol, sasl } = security;
   return {
     "security.protocol": protocol,
     ...hasTls(security) ? { "ssl.ca.location": CA_FILE } : {},
-    ...login === undefined
+    ...sasl === undefined
       ? { "ssl.certificate.location": CLIENT_PEM_FILE, "ssl.key.location": CLIENT_PEM_FILE }
       : {
-        "sasl.mechanism": login.mechanism,
-        "sasl.username": login.user,
-        "sasl.password": login.password,
+        "sasl.mechanism": sasl.mechanism,
+        "sasl.username": sasl.user,
+        "sasl.password": sasl.password,
       },
     ...hasToken(security)
       ? {
         "enable.sasl.oauthbearer.unsecure.jwt": "true",
-        "sasl.oauthbearer.config": `principal=${login!.user}`,
+        "sasl.oauthbearer.config": `principal=${sasl!.user}`,
       }
       : {},
     // Disable kinit: the Kerberos library obtains tickets using the environment variables.
-    ...login?.mechanism === "GSSAPI" ? { "sasl.kerberos.min.time.before.relogin": "0" } : {},
+    ...sasl?.mechanism === "GSSAPI" ? { "sasl.kerberos.min.time.before.relogin": "0" } : {},
   };
 }
 
 const MODULES = "org.apache.kafka.common.security";
 
-function loginModule({ mechanism, user, password }: NonNullable<ClientSecurity["login"]>): string {
+function loginModule({ mechanism, user, password }: NonNullable<ClientSecurity["sasl"]>): string {
   if (mechanism === "OAUTHBEARER") {
     const claim = `unsecuredLoginStringClaim_sub="${user}"`;
     return `${MODULES}.oauthbearer.OAuthBearerLoginModule required ${claim}`;
@@ -72,53 +72,53 @@ function loginModule({ mechanism, user, password }: NonNullable<ClientSecurity["
 
 /** Returns the properties file for Apache Kafka's Java client. */
 export function javaProperties(security: ClientSecurity): string {
-  const { protocol, login } = security;
+  const { protocol, sasl } = security;
   const settings: Settings = {
     "security.protocol": protocol,
     ...hasTls(security) ? { "ssl.truststore.type": "PEM", "ssl.truststore.location": CA_FILE } : {},
-    ...login === undefined
+    ...sasl === undefined
       ? { "ssl.keystore.type": "PEM", "ssl.keystore.location": CLIENT_PEM_FILE }
       : {
-        "sasl.mechanism": login.mechanism,
-        "sasl.jaas.config": `${loginModule(login)};`,
+        "sasl.mechanism": sasl.mechanism,
+        "sasl.jaas.config": `${loginModule(sasl)};`,
       },
   };
   return Object.entries(settings).map(([key, value]) => `${key}=${value}`).join("\n");
 }
 
 export function kafkaPythonSettings(security: ClientSecurity): Settings {
-  const { protocol, login } = security;
+  const { protocol, sasl } = security;
   return {
     security_protocol: protocol,
     ...hasTls(security) ? { ssl_cafile: CA_FILE } : {},
-    ...login === undefined ? { ssl_certfile: CLIENT_PEM_FILE, ssl_keyfile: CLIENT_PEM_FILE } : {
-      sasl_mechanism: login.mechanism,
-      sasl_plain_username: login.user,
-      sasl_plain_password: login.password,
+    ...sasl === undefined ? { ssl_certfile: CLIENT_PEM_FILE, ssl_keyfile: CLIENT_PEM_FILE } : {
+      sasl_mechanism: sasl.mechanism,
+      sasl_plain_username: sasl.user,
+      sasl_plain_password: sasl.password,
     },
   };
 }
 
 /** kafkajs takes the contents of certificates instead of paths. */
 export function kafkajsSettings(security: ClientSecurity): unknown {
-  const { login } = security;
-  const keys = login === undefined ? Deno.readTextFileSync(CLIENT_PEM_FILE) : undefined;
+  const { sasl } = security;
+  const keys = sasl === undefined ? Deno.readTextFileSync(CLIENT_PEM_FILE) : undefined;
   return {
     ssl: hasTls(security)
       ? { ca: Deno.readTextFileSync(CA_FILE), cert: keys, key: keys }
       : undefined,
-    sasl: login === undefined ? undefined : {
-      mechanism: login.mechanism.toLowerCase(),
-      username: login.user,
-      password: login.password,
+    sasl: sasl === undefined ? undefined : {
+      mechanism: sasl.mechanism.toLowerCase(),
+      username: sasl.user,
+      password: sasl.password,
     },
   };
 }
 
 export function franzGoSettings(security: ClientSecurity): Settings {
-  const { login } = security;
+  const { sasl } = security;
   return {
     ...hasTls(security) ? { caFile: CA_FILE } : {},
-    ...login === undefined ? { keyFile: CLIENT_PEM_FILE } : login,
+    ...sasl === undefined ? { keyFile: CLIENT_PEM_FILE } : sasl,
   };
 }

@@ -168,7 +168,7 @@ class HistoryChecker {
       const found = offsets.get(partition) ?? 0;
       if (found < state.committed) {
         this.verdict.commits.push(
-          `partition ${partition} is committed up to offset ${found} instead of ` +
+          `partition ${partition} has committed offset ${found} instead of ` +
             `${state.committed} (${this.current.name})`,
         );
       }

@@ -151,7 +151,7 @@ const VIOLATION_CASES: {
   {
     fault: "a lost acknowledged commit",
     rule: "commits",
-    expected: "partition 1 is committed up to offset 1 instead of 2 (the broker restarts)",
+    expected: "partition 1 has committed offset 1 instead of 2 (the broker restarts)",
     added: ["broker 421 fetched 0:3,1:1"],
   },
 ];

@@ -210,7 +210,7 @@ async function waitForCommittedOffsets(
     const [partition, end] = missing;
     requireTrue(
       waited < COMMIT_TIMEOUT_MS,
-      `partition ${partition} is committed up to offset ${offsets.get(partition)} and not ${end} ` +
+      `partition ${partition} has committed offset ${offsets.get(partition)} instead of ${end} ` +
         `after ${COMMIT_TIMEOUT_MS} ms`,
     );
     await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));

@@ -27,10 +27,10 @@ const MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"] as
 const METHODS: Readonly<Record<string, ClientSecurity>> = Object.fromEntries([
   ["a client certificate", { protocol: "SSL" }],
   ...MECHANISMS.flatMap((mechanism) => {
-    const login = { mechanism, ...USER, ...mechanism === "OAUTHBEARER" ? { password: TOKEN } : {} };
+    const sasl = { mechanism, ...USER, ...mechanism === "OAUTHBEARER" ? { password: TOKEN } : {} };
     return [
-      [mechanism, { protocol: "SASL_PLAINTEXT", login }],
-      [`${mechanism} over TLS`, { protocol: "SASL_SSL", login }],
+      [mechanism, { protocol: "SASL_PLAINTEXT", sasl }],
+      [`${mechanism} over TLS`, { protocol: "SASL_SSL", sasl }],
     ];
   }),
 ]);

@@ -30,7 +30,7 @@ const DEDICATED_PAIRS: Readonly<Record<string, readonly string[]>> = {
   differential_log_dirs: ["logDirs"],
   differential_security: ["rights", "singleRights", "aclRules"],
   differential_open: ["openAclRules"],
-  differential_logins: ["logins", "tokens", "usersAndAcls"],
+  differential_authentication: ["logins", "tokens", "usersAndAcls"],
 };
 
 /**
@@ -43,7 +43,7 @@ const DIRECTORIES: Readonly<Record<string, number>> = { differential_log_dirs: 2
 const CONFIGS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   differential_security: SECURITY_CONFIGS,
   differential_open: { ...SECURITY_CONFIGS, "allow.everyone.if.no.acl.found": "true" },
-  differential_logins: SECURITY_CONFIGS,
+  differential_authentication: SECURITY_CONFIGS,
 };
 
 /** The number of sets that run at small size. */

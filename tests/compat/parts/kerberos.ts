@@ -43,7 +43,7 @@ function configs(id: number, realm: KerberosRealm, certificate: string): Record<
   const ports = Object.entries(id === 1 ? PORTS : newPorts());
   const listeners = (host: string) => ports.map(([name, port]) => `${name}://${host}:${port}`);
   const controller = id === 1 ? [`CONTROLLER://${HOST}:${CONTROLLER_PORT}`] : [];
-  const login = "com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true " +
+  const jaasConfig = "com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true " +
     `storeKey=true keyTab="${
       realm.keytabOf(NODE_PRINCIPAL)
     }" principal="${NODE_PRINCIPAL}@${REALM}";`;
@@ -61,9 +61,9 @@ function configs(id: number, realm: KerberosRealm, certificate: string): Record<
     "ssl.keystore.location": certificate,
     "sasl.enabled.mechanisms": "GSSAPI",
     "sasl.kerberos.service.name": "kafka",
-    "listener.name.sasl_plaintext.gssapi.sasl.jaas.config": login,
-    "listener.name.sasl_ssl.gssapi.sasl.jaas.config": login,
-    "listener.name.controller.gssapi.sasl.jaas.config": login,
+    "listener.name.sasl_plaintext.gssapi.sasl.jaas.config": jaasConfig,
+    "listener.name.sasl_ssl.gssapi.sasl.jaas.config": jaasConfig,
+    "listener.name.controller.gssapi.sasl.jaas.config": jaasConfig,
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": `User:kafka;User:${ALICE}`,
     "num.partitions": String(PARTITIONS),
@@ -96,7 +96,7 @@ export async function kerberos(report: Report): Promise<void> {
     .filter(({ name }) => CLIENTS.includes(name) && (name !== "kafka-python" || python !== null));
   const securityOf = (user: string, protocol: Protocol): ClientSecurity => ({
     protocol,
-    login: { mechanism: "GSSAPI", user: `${user}@${REALM}`, password: realm.keytabOf(user) },
+    sasl: { mechanism: "GSSAPI", user: `${user}@${REALM}`, password: realm.keytabOf(user) },
     environment: { ...realm.environmentOf(user), ...python },
   });
   const checkAll = (protocol: Protocol, label: string) => {

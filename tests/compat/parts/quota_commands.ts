@@ -51,7 +51,7 @@ export const QUOTA_COMMANDS: readonly ToolCommand[] = [
     normalize: sortedValues,
   },
   { line: `${users} --describe --entity-default`, expected: /controller_mutation_rate=1000000/ },
-  { line: `${users} --describe --entity-name stranger`, expected: /^$/ },
+  { line: `${users} --describe --entity-name unknown`, expected: /^$/ },
   { line: `${both} --describe`, expected: /'billing' are producer_byte_rate=4096\.0\n/ },
   { line: `${clients} --describe`, expected: /client-id 'billing'/, normalize: sorted },
   {

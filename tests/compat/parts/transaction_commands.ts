@@ -39,7 +39,10 @@ const partition = `--topic ${LEDGER} --partition`;
 const rowsOf = (ids: readonly string[]) => new RegExp(ids.map((id) => `(?=[^]*${id} )`).join(""));
 
 const LISTS: readonly ToolCommand[] = [
-  { line: `${tool} list`, expected: rowsOf(["settled", "refused", "transfers", "stuck", "lost"]) },
+  {
+    line: `${tool} list`,
+    expected: rowsOf(["settled", "rolled-back", "transfers", "stuck", "lost"]),
+  },
   { line: `${tool} list --duration-filter 0`, expected: /Ongoing/ },
   { line: `${tool} list --duration-filter -1`, expected: /CompleteAbort/ },
   { line: `${tool} list --duration-filter 100000000`, expected: /TransactionalId/ },
@@ -49,7 +52,7 @@ const LISTS: readonly ToolCommand[] = [
   { line: `${tool} list --what`, expected: /unrecognized arguments/ },
   { line: `${tool} describe --transactional-id fresh`, expected: /Empty/ },
   { line: `${tool} describe --transactional-id settled`, expected: /CompleteCommit/ },
-  { line: `${tool} describe --transactional-id refused`, expected: /CompleteAbort/ },
+  { line: `${tool} describe --transactional-id rolled-back`, expected: /CompleteAbort/ },
   {
     line: `${tool} describe --transactional-id transfers`,
     expected: /Ongoing/,

@@ -4,7 +4,7 @@
  *
  * - `fresh`: Empty.
  * - `settled`: CompleteCommit, in `ledger-0`.
- * - `refused`: CompleteAbort, in `ledger-0`.
+ * - `rolled-back`: CompleteAbort, in `ledger-0`.
  * - `transfers`: Ongoing, in `ledger-0`, `ledger-1` and a group's offsets.
  * - `stuck`: Ongoing, in `ledger-2`.
  * - `lost`: Empty, but with a hanging transaction in `ledger-1`.
@@ -136,7 +136,7 @@ export async function makeTransactions({ host, port }: RunningNode): Promise<voi
   try {
     const history = new History(connection);
     await history.begin("fresh");
-    for (const [id, committed] of [["settled", true], ["refused", false]] as const) {
+    for (const [id, committed] of [["settled", true], ["rolled-back", false]] as const) {
       const producer = await history.begin(id);
       await history.add(id, producer, [0]);
       await history.write(id, producer, 0);
