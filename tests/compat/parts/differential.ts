@@ -28,9 +28,9 @@ const DEDICATED_PAIRS: Readonly<Record<string, readonly string[]>> = {
   ],
   differential_transactions: ["transactions"],
   differential_log_dirs: ["logDirs"],
-  differential_security: ["rights", "singleRights", "aclRules"],
+  differential_security: ["permissions", "singlePermissions", "aclRules"],
   differential_open: ["openAclRules"],
-  differential_authentication: ["logins", "tokens", "usersAndAcls"],
+  differential_authentication: ["authentication", "tokens", "usersAndAcls"],
 };
 
 /**
