@@ -8,11 +8,11 @@ import { fetchRecords, listOffset } from "../client/consumer/reader.ts";
 import { BatchBuilder } from "../protocol/records/builder.ts";
 import { produceBatch, steadyLoad } from "./compaction/load.ts";
 import {
-  beginCompaction,
-  type Compacted,
+  type CompactionPass,
   createTopic,
   type LoopReport,
   MeasuredNode,
+  startCompaction,
 } from "./compaction/measured_node.ts";
 import { table } from "./report/section.ts";
 import type { TextSection } from "./result_types.ts";
@@ -130,7 +130,7 @@ async function measure(
   await node.report();
   await new Promise((resolve) => setTimeout(resolve, BASELINE_MS));
   const baseline = await node.report();
-  await beginCompaction(client);
+  await startCompaction(client);
   await node.next(({ message, to }) => message === "log compacted" && to === RECORDS);
   // Replaced segments are deleted after a delay. Include that in the measurement.
   await new Promise((resolve) => setTimeout(resolve, 3 * DELETE_DELAY_MS));
@@ -141,7 +141,7 @@ async function measure(
 }
 
 function section(
-  compacted: readonly Compacted[],
+  compacted: readonly CompactionPass[],
   baseline: LoopReport,
   cleaning: LoopReport,
   remaining: number,

@@ -16,7 +16,7 @@ const CHUNK_BYTES = 1024 ** 2;
  * Fills the page cache by reading a sparse file in `directory`, which uses no disk space. Deleting
  * the file frees the memory.
  */
-export async function useFreeMemory(directory: string): Promise<void> {
+export async function fillPageCache(directory: string): Promise<void> {
   const bytes = Deno.systemMemoryInfo().free - RESERVED_BYTES;
   if (bytes < CHUNK_BYTES) return;
   const path = await Deno.makeTempFile({ dir: directory, prefix: "hole-" });

@@ -7,7 +7,7 @@ import { logGroups } from "./micro/log.ts";
 import { offsetGroups } from "./micro/offsets.ts";
 import { recordGroups } from "./micro/records.ts";
 import { recoveryGroups } from "./micro/recovery.ts";
-import { rightsGroups } from "./micro/rights.ts";
+import { authorizationGroups } from "./micro/rights.ts";
 import { type MicroResult, runGroup } from "./micro/runner.ts";
 import { table } from "./report/section.ts";
 import type { TextSection } from "./result_types.ts";
@@ -35,7 +35,7 @@ export async function microResults(rounds: number): Promise<TextSection> {
       ...logGroups(directory),
       ...recoveryGroups(directory),
       ...offsetGroups(),
-      ...rightsGroups(),
+      ...authorizationGroups(),
     ];
     for (const group of groups) {
       rows.push(...runGroup(group, rounds * ROUNDS_MULTIPLIER).map(row));

@@ -32,7 +32,7 @@ import { storageResults } from "./storage.ts";
  * A part that is not compared with Kafka. `directory` is empty, and the caller removes it
  * afterward.
  */
-export type LonePart = (
+export type StandalonePart = (
   rounds: number,
   directory: string,
   options: { readonly partitions: number; readonly only: string },
@@ -40,7 +40,7 @@ export type LonePart = (
 
 export interface PartEntry {
   readonly summary: string;
-  readonly run: { readonly comparison: Part } | { readonly standalone: LonePart };
+  readonly run: { readonly comparison: Part } | { readonly standalone: StandalonePart };
   /** Set if the part is included in a quick run. */
   readonly essential?: true;
 }

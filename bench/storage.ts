@@ -8,7 +8,7 @@ import { RAW, Results, TAKHIN } from "./results.ts";
 import { compactionMeasure } from "./storage/compaction.ts";
 import { indexMeasures } from "./storage/indexes.ts";
 import { logMeasures } from "./storage/logs.ts";
-import type { Measure } from "./storage/measure.ts";
+import type { Measurement } from "./storage/measure.ts";
 import { recoveryMeasure } from "./storage/recovery.ts";
 
 const NOTE =
@@ -16,7 +16,7 @@ const NOTE =
   "the same disk and memory with the same number of bytes and the same call sizes, but " +
   "without checksums, indexes or validation.";
 
-async function measures(directory: string): Promise<Measure[]> {
+async function measures(directory: string): Promise<Measurement[]> {
   const logs = await logMeasures(directory);
   const file = joinPath(directory, `file-0/${"0".repeat(20)}.log`);
   return [

@@ -36,7 +36,7 @@ export class InputError extends Error {
 export const PROGRAM = "takhin";
 
 /** Formats the help text of a command. */
-export function helpOf({ usage, summary, options, notes }: Command): string {
+export function formatHelp({ usage, summary, options, notes }: Command): string {
   const rows = Object.entries(options).map(([name, { value, letter, summary, repeated }]) => {
     const left = `  ${letter === undefined ? "    " : `-${letter}, `}--${name}` +
       (value === undefined ? "" : ` ${value}`);

@@ -4,8 +4,8 @@ import { ConfigError } from "../config/parse.ts";
 import { ArgumentError, readArguments } from "../lib/text/args.ts";
 import { ConnectionError } from "../peers/connection.ts";
 import { errorName, KafkaError } from "../protocol/errors.ts";
-import { columns, type Command, ExitCode, helpOf, InputError, PROGRAM } from "./command.ts";
-import { complain, OutputClosedError, print } from "./format/output.ts";
+import { columns, type Command, ExitCode, formatHelp, InputError, PROGRAM } from "./command.ts";
+import { OutputClosedError, print, printError } from "./format/output.ts";
 
 function overview(commands: readonly Command[]): string {
   const rows = commands.map(({ name, summary }) => [`  ${name}`, summary] as const);
@@ -50,10 +50,10 @@ export async function runProgram(
       error instanceof ArgumentError || error instanceof AddressError ||
       error instanceof ConfigError
     ) {
-      complain(`${PROGRAM}: ${error.message}`);
+      printError(`${PROGRAM}: ${error.message}`);
       return ExitCode.USAGE;
     }
-    complain(`${PROGRAM}: ${describeFailure(error)}`);
+    printError(`${PROGRAM}: ${describeFailure(error)}`);
     return ExitCode.FAILED;
   }
 }
@@ -78,7 +78,7 @@ async function runCommand(
     );
   }
   if (wantsHelp) {
-    print(helpOf(found.command));
+    print(formatHelp(found.command));
     return ExitCode.OK;
   }
   return await found.command.run(readArguments(found.rest, found.command.options));

@@ -1,7 +1,7 @@
 /** Reads that continue during an outage, and report which partitions or coordinators they could not reach. */
 import { ErrorCode, errorMessage, KafkaError } from "../protocol/errors.ts";
 import type { BrokerMonitor } from "./broker_monitor.ts";
-import { type ClusterClient, mayPass, type Node, requireNoError } from "./cluster.ts";
+import { type ClusterClient, isRetriableError, type Node, requireNoError } from "./cluster.ts";
 import type { Isolation } from "./consumer/fetch.ts";
 import { partitionName } from "./admin/group_offsets.ts";
 import { listOffsets } from "./consumer/reader.ts";
@@ -59,7 +59,7 @@ export async function ifAvailable<T>(read: Promise<T>): Promise<T | null> {
   try {
     return await read;
   } catch (error) {
-    if (mayPass(error)) return null;
+    if (isRetriableError(error)) return null;
     throw error;
   }
 }
@@ -122,11 +122,11 @@ export async function readGroup<T>(
   groupId: string,
   read: () => Promise<T>,
 ): Promise<T> {
-  const node: Node = await cluster.retrying(() => cluster.coordinator(groupId));
+  const node: Node = await cluster.withRetries(() => cluster.coordinator(groupId));
   try {
     return await monitor.read(node, read);
   } catch (error) {
-    if (!mayPass(error) || error instanceof KafkaError) throw error;
+    if (!isRetriableError(error) || error instanceof KafkaError) throw error;
     throw groupUnavailableError(groupId, error.message);
   }
 }

@@ -6,7 +6,7 @@
  * reroute writes but never happens without a quorum. A probe needs no controller, but proves only that this process
  * cannot reach the broker, so it may fail reads and nothing else.
  */
-import { atMost, type Clock, systemClock } from "../lib/async/clock.ts";
+import { awaitWithTimeout, type Clock, systemClock } from "../lib/async/clock.ts";
 import { Metadata } from "../protocol/messages/03_metadata.ts";
 import { type ClusterClient, ConnectionError, type Node } from "./cluster.ts";
 
@@ -48,7 +48,7 @@ export class BrokerMonitor {
     if (this.hung.has(node.id)) throw notResponding(node);
     const result = run().then((value) => ({ value }));
     for (;;) {
-      const done = await atMost(this.clock, PROBE_AFTER_MS, result) ??
+      const done = await awaitWithTimeout(this.clock, PROBE_AFTER_MS, result) ??
         await Promise.race([result, this.responds(node)]);
       if (done === false) throw notResponding(node);
       if (done !== true) return done.value;
@@ -60,7 +60,7 @@ export class BrokerMonitor {
     const pending = this.probes.get(node.id);
     if (pending !== undefined) return pending;
     const client = this.options.open();
-    const responded = client.askNode(node, Metadata, { topics: [] })
+    const responded = client.sendToNode(node, Metadata, { topics: [] })
       // Any other error is a response from the broker.
       .then(() => true, (error) => !(error instanceof ConnectionError))
       .finally(() => {
@@ -75,7 +75,7 @@ export class BrokerMonitor {
 
   private async awaitProbe({ id }: Node, responded: Promise<boolean>): Promise<boolean> {
     for (let tick = 0; tick < PROBE_TICKS_MAX; tick++) {
-      const result = await atMost(this.clock, TICK_MS, responded);
+      const result = await awaitWithTimeout(this.clock, TICK_MS, responded);
       if (result !== null) return result;
     }
     if (this.probes.has(id)) this.hung.add(id);

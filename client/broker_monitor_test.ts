@@ -8,7 +8,7 @@ const STEP_MS = 250;
 
 function setUp(probe: () => Promise<unknown>) {
   const clock = new ManualClock();
-  const client: Partial<ClusterClient> = { askNode: probe as never, close() {} };
+  const client: Partial<ClusterClient> = { sendToNode: probe as never, close() {} };
   const open = () => client as ClusterClient;
   const monitor = new BrokerMonitor({ open, clock });
   const settle = () => new Promise((resolve) => setTimeout(resolve));

@@ -4,7 +4,7 @@
  */
 import { errorMessage, errorName, isRetriable, KafkaError } from "../protocol/errors.ts";
 import type { Connect } from "../lib/net/sockets.ts";
-import { type Clock, pause, systemClock } from "../lib/async/clock.ts";
+import { type Clock, sleep, systemClock } from "../lib/async/clock.ts";
 import { EncodeError } from "../protocol/codec/writer.ts";
 import { FindCoordinator } from "../protocol/messages/10_find_coordinator.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
@@ -57,7 +57,7 @@ export function requireNoError(code: number, message?: string | null): void {
 }
 
 /** Whether a retry may succeed. */
-export function mayPass(error: unknown): error is ConnectionError | KafkaError {
+export function isRetriableError(error: unknown): error is ConnectionError | KafkaError {
   return error instanceof ConnectionError ||
     (error instanceof KafkaError && isRetriable(error.code));
 }
@@ -195,7 +195,7 @@ export class ClusterClient {
       return await (this.stalls?.watch(keyOf(address), maxWaitMs, response) ?? response);
     } catch (error) {
       isAbandoned = true;
-      if (error instanceof ConnectionError) this.forgetRoutes();
+      if (error instanceof ConnectionError) this.invalidateRoutes();
       throw error;
     }
   }
@@ -230,7 +230,7 @@ export class ClusterClient {
   }
 
   /** Sends a request to any broker, which forwards it to the controller if necessary. */
-  async ask<Q extends Fields, S extends Fields>(
+  async request<Q extends Fields, S extends Fields>(
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
   ): Promise<Decoded<Message<S>>> {
@@ -247,7 +247,7 @@ export class ClusterClient {
   /**
    * Sends a request to a partition's leader. Throws a retriable `KafkaError` if it has no leader.
    */
-  async askLeader<Q extends Fields, S extends Fields>(
+  async sendToLeader<Q extends Fields, S extends Fields>(
     topic: string,
     partition: number,
     api: Api<Q, S>,
@@ -258,7 +258,7 @@ export class ClusterClient {
   }
 
   /** Sends a request to a specific broker, using at most `versionMax`. */
-  askNode<Q extends Fields, S extends Fields>(
+  sendToNode<Q extends Fields, S extends Fields>(
     node: Node,
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
@@ -271,7 +271,7 @@ export class ClusterClient {
    * Sends a request to a group's coordinator, using at most `versionMax`. Throws a retriable
    * `KafkaError` if no coordinator is available.
    */
-  async askCoordinator<Q extends Fields, S extends Fields>(
+  async sendToCoordinator<Q extends Fields, S extends Fields>(
     groupId: string,
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
@@ -285,7 +285,7 @@ export class ClusterClient {
   async coordinator(groupId: string): Promise<Node> {
     const known = this.coordinators.get(groupId);
     if (known !== undefined) return known;
-    const response = await this.ask(FindCoordinator, {
+    const response = await this.request(FindCoordinator, {
       keyType: GROUP_KEY,
       coordinatorKeys: [groupId],
     });
@@ -314,7 +314,7 @@ export class ClusterClient {
         );
       }
       if (this.addresses.has(found.leaderId)) return found.leaderId;
-      this.forget(topic);
+      this.invalidateTopic(topic);
       throw new KafkaError("LEADER_NOT_AVAILABLE", `${topic}-${partition} has no leader`);
     });
   }
@@ -330,7 +330,7 @@ export class ClusterClient {
   }
 
   /** Evicts a topic's cached metadata after an error. */
-  forget(topic: string): void {
+  invalidateTopic(topic: string): void {
     this.topics.delete(topic);
   }
 
@@ -339,7 +339,7 @@ export class ClusterClient {
     names: readonly string[] | null,
     allowAutoTopicCreation = false,
   ): Promise<DecodedMetadata> {
-    const response = await this.ask(Metadata, {
+    const response = await this.request(Metadata, {
       topics: names === null ? null : names.map((name) => ({ name })),
       allowAutoTopicCreation,
     });
@@ -353,19 +353,19 @@ export class ClusterClient {
    * Retries an operation for a few seconds while it fails with a retriable error. Cached leaders
    * and coordinators are cleared before each retry.
    */
-  async retrying<T>(run: () => Promise<T>): Promise<T> {
+  async withRetries<T>(run: () => Promise<T>): Promise<T> {
     for (let attempt = 1;; attempt++) {
       try {
         return await run();
       } catch (error) {
-        if (!mayPass(error) || attempt === ATTEMPTS_MAX) throw error;
-        this.forgetRoutes();
-        await pause(this.clock, RETRY_BACKOFF_MS);
+        if (!isRetriableError(error) || attempt === ATTEMPTS_MAX) throw error;
+        this.invalidateRoutes();
+        await sleep(this.clock, RETRY_BACKOFF_MS);
       }
     }
   }
 
-  private forgetRoutes(): void {
+  private invalidateRoutes(): void {
     this.topics.clear();
     this.coordinators.clear();
   }

@@ -10,7 +10,7 @@ import type { Api } from "../protocol/schema/schema.ts";
 import { AddressError, ClusterClient, parseAddress, requireNoError } from "./cluster.ts";
 import { ConnectionError } from "../peers/connection.ts";
 import { FakeBroker } from "../peers/testing/fake_broker.ts";
-import { hurriedClock } from "./testing/hurried_clock.ts";
+import { noBackoffClock } from "./testing/hurried_clock.ts";
 
 /** Metadata in which a topic's partitions have the given leaders. */
 function metadataOf(brokers: readonly FakeBroker[], leaders: readonly number[]) {
@@ -25,7 +25,7 @@ function metadataOf(brokers: readonly FakeBroker[], leaders: readonly number[]) 
 
 function clientOf(...brokers: FakeBroker[]) {
   const bootstrapServers = brokers.map(({ address }) => address).join(",");
-  const { clock, backoffs } = hurriedClock();
+  const { clock, backoffs } = noBackoffClock();
   const client = new ClusterClient({ bootstrapServers, clientId: "me", clock });
   return Object.assign(client, { backoffs, [Symbol.dispose]: () => client.close() });
 }
@@ -45,8 +45,8 @@ Deno.test("cluster: requests use the highest version that both sides support", a
     .on(Heartbeat, () => ({}), { min: 0, max: 2 })
     .on(Metadata, () => ({}), { min: 5, max: 99 });
   using client = clientOf(broker);
-  await client.ask(Heartbeat, {});
-  await client.ask(Metadata, { topics: [] });
+  await client.request(Heartbeat, {});
+  await client.request(Metadata, { topics: [] });
   assertEquals(broker.received.map(({ version }) => version), [2, 13]);
   assert(broker.received.every(({ clientId }) => clientId === "me"));
 });
@@ -56,7 +56,7 @@ Deno.test("cluster: an API that the broker does not support causes UNSUPPORTED_V
   using client = clientOf(broker);
   const unsupported: readonly Api[] = [Heartbeat, Metadata];
   for (const api of unsupported) {
-    const error = await assertRejects(() => client.ask(api, {}), KafkaError);
+    const error = await assertRejects(() => client.request(api, {}), KafkaError);
     assertEquals(error.errorName, "UNSUPPORTED_VERSION");
     assert(error.message.includes(api.name), error.message);
   }
@@ -67,23 +67,23 @@ Deno.test("cluster: the first reachable bootstrap server is used", async () => {
   await dead[Symbol.asyncDispose]();
   await using broker = FakeBroker.listen().on(Heartbeat, () => ({ errorCode: 5 }));
   using client = clientOf(dead, broker);
-  assertEquals((await client.ask(Heartbeat, {})).errorCode, 5);
+  assertEquals((await client.request(Heartbeat, {})).errorCode, 5);
   using unreachable = clientOf(dead);
-  await assertRejects(() => unreachable.ask(Heartbeat, {}), ConnectionError, dead.address);
+  await assertRejects(() => unreachable.request(Heartbeat, {}), ConnectionError, dead.address);
 });
 
 Deno.test("cluster: concurrent requests share one connection", async () => {
   await using broker = FakeBroker.listen().on(Heartbeat, () => ({}));
   using client = clientOf(broker);
-  await Promise.all([1, 2, 3].map(() => client.ask(Heartbeat, {})));
-  await client.ask(Heartbeat, {});
+  await Promise.all([1, 2, 3].map(() => client.request(Heartbeat, {})));
+  await client.request(Heartbeat, {});
   assertEquals(broker.connectionCount, 1);
 });
 
 Deno.test("cluster: closing the client discards a connection that is still opening", async () => {
   await using broker = FakeBroker.listen().on(Heartbeat, () => ({}));
   using client = clientOf(broker);
-  const failed = assertRejects(() => client.ask(Heartbeat, {}), ConnectionError);
+  const failed = assertRejects(() => client.request(Heartbeat, {}), ConnectionError);
   client.close();
   await failed;
 });
@@ -99,9 +99,9 @@ Deno.test("cluster: a failed ApiVersions request closes the connection, and the 
         : { apiKeys: [{ apiKey: Heartbeat.key, minVersion: 0, maxVersion: 4 }] },
   );
   using client = clientOf(broker);
-  await assertRejects(() => client.ask(Heartbeat, {}), KafkaError);
+  await assertRejects(() => client.request(Heartbeat, {}), KafkaError);
   shouldReject = false;
-  await client.ask(Heartbeat, {});
+  await client.request(Heartbeat, {});
   assertEquals(broker.connectionCount, 2);
 });
 
@@ -113,11 +113,11 @@ Deno.test("cluster: partition requests go to the leader, using cached metadata",
     broker.on(Metadata, () => metadataOf(brokers, [0, 1])).on(ListOffsets, () => ({}));
   }
   using client = clientOf(first);
-  for (const partition of [1, 0, 1]) await client.askLeader("t", partition, ListOffsets, {});
+  for (const partition of [1, 0, 1]) await client.sendToLeader("t", partition, ListOffsets, {});
   assertEquals(first.received.map(({ api }) => api), ["Metadata", "ListOffsets"]);
   assertEquals(second.received.map(({ api }) => api), ["ListOffsets", "ListOffsets"]);
-  client.forget("t");
-  await client.askLeader("t", 1, ListOffsets, {});
+  client.invalidateTopic("t");
+  await client.sendToLeader("t", 1, ListOffsets, {});
   assertEquals([...first.requestsOf(Metadata), ...second.requestsOf(Metadata)].length, 2);
 });
 
@@ -126,7 +126,7 @@ Deno.test("cluster: a leaderless or nonexistent partition causes the specific er
   await using broker = FakeBroker.listen().on(ListOffsets, () => ({}));
   broker.on(Metadata, () => metadataOf([broker], [leader]));
   using client = clientOf(broker);
-  const send = (partition: number) => client.askLeader("t", partition, ListOffsets, {});
+  const send = (partition: number) => client.sendToLeader("t", partition, ListOffsets, {});
   const leaderless = await assertRejects(() => send(0), KafkaError);
   assertEquals(leaderless.errorName, "LEADER_NOT_AVAILABLE");
   leader = 0;
@@ -147,9 +147,9 @@ Deno.test("cluster: a topic's metadata error includes the topic name", async () 
 Deno.test("cluster: a lost connection is reopened", async () => {
   await using broker = FakeBroker.listen().on(Heartbeat, () => ({}));
   using client = clientOf(broker);
-  await client.ask(Heartbeat, {});
+  await client.request(Heartbeat, {});
   broker.disconnectAll();
-  await client.retrying(() => client.ask(Heartbeat, {}));
+  await client.withRetries(() => client.request(Heartbeat, {}));
   assertEquals(broker.connectionCount, 2);
 });
 
@@ -158,7 +158,7 @@ Deno.test("cluster: a retriable error is retried with fresh metadata, for at mos
   broker.on(Metadata, () => metadataOf([broker], [0]));
   using client = clientOf(broker);
   let attempts = 0;
-  const result = await client.retrying(async () => {
+  const result = await client.withRetries(async () => {
     await client.topic("t");
     if (++attempts < 4) throw new KafkaError("NOT_LEADER_OR_FOLLOWER");
     return "done";
@@ -171,7 +171,7 @@ Deno.test("cluster: a retriable error is retried with fresh metadata, for at mos
     attempts++;
     return Promise.reject(new ConnectionError("gone"));
   };
-  await assertRejects(() => client.retrying(failing), ConnectionError);
+  await assertRejects(() => client.withRetries(failing), ConnectionError);
   assertEquals(attempts, 20);
 });
 
@@ -180,7 +180,7 @@ Deno.test("cluster: a non-retriable error is not retried", async () => {
   using client = clientOf(broker);
   for (const error of [new KafkaError("INVALID_RECORD"), new TypeError("bug")]) {
     let attempts = 0;
-    const thrown = await client.retrying(() => {
+    const thrown = await client.withRetries(() => {
       attempts++;
       return Promise.reject(error);
     }).catch((failure) => failure);
@@ -197,7 +197,7 @@ Deno.test("cluster: requests time out on the client's clock", async () => {
   });
   const { address } = broker;
   const client = new ClusterClient({ bootstrapServers: address, clock, requestTimeoutMs: 700 });
-  const failed = assertRejects(() => client.ask(Heartbeat, {}), ConnectionError, "700 ms");
+  const failed = assertRejects(() => client.request(Heartbeat, {}), ConnectionError, "700 ms");
   await received.promise;
   clock.advance(700);
   await failed;
@@ -214,11 +214,11 @@ Deno.test("cluster: a group's coordinator is cached, and looked up again after a
       : [{ key, errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED }],
   }));
   using client = clientOf(first);
-  for (let i = 0; i < 3; i++) await client.askCoordinator("g", Heartbeat, {}, 1);
+  for (let i = 0; i < 3; i++) await client.sendToCoordinator("g", Heartbeat, {}, 1);
   assertEquals(first.requestsOf(FindCoordinator).length, 1);
   assertEquals(second.received.map(({ version }) => version), [1, 1, 1]);
-  await client.retrying(() => {
-    if (moved) return client.askCoordinator("g", Heartbeat, {});
+  await client.withRetries(() => {
+    if (moved) return client.sendToCoordinator("g", Heartbeat, {});
     moved = true;
     throw new KafkaError("NOT_COORDINATOR");
   });
@@ -237,7 +237,7 @@ Deno.test("cluster: a request can be sent to a specific broker", async () => {
   using client = clientOf(first);
   const nodes = await client.nodes();
   assertEquals(nodes.map(({ id, port }) => [id, port]), [[0, first.port], [1, second.port]]);
-  const responses = await Promise.all(nodes.map((node) => client.askNode(node, Heartbeat, {})));
+  const responses = await Promise.all(nodes.map((node) => client.sendToNode(node, Heartbeat, {})));
   assertEquals(responses.map(({ errorCode }) => errorCode), [0, 1]);
 });
 
@@ -245,7 +245,7 @@ Deno.test("cluster: a field that the negotiated version lacks causes UNSUPPORTED
   await using broker = FakeBroker.listen().on(Heartbeat, () => ({}), { min: 0, max: 2 });
   using client = clientOf(broker);
   const error = await assertRejects(
-    () => client.ask(Heartbeat, { groupInstanceId: "i" }),
+    () => client.request(Heartbeat, { groupInstanceId: "i" }),
     KafkaError,
   );
   assertEquals(error.errorName, "UNSUPPORTED_VERSION");

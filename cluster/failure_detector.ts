@@ -32,97 +32,98 @@ const TIMEOUT_FACTOR_MAX = 1.5;
 const SMOOTHING_FACTOR = 1 / 8;
 
 /** Returns the timeout for a node that is not usually slow. */
-export const silenceMsMax = (sessionMs: number) =>
+export const baseFailureTimeoutMs = (sessionMs: number) =>
   Math.max(sessionMs * SESSION_FRACTION, TIMEOUT_MS_MIN);
 
 class Peer {
   /** The longest gap between messages in the current sampling period. */
-  private longestMs = 0;
+  private longestGapMs = 0;
   /** Moving averages of the longest gap and of its deviation. */
-  private usualMs = 0;
-  private spreadMs = 0;
+  private meanGapMs = 0;
+  private deviationMs = 0;
   /** Time of the last message other than a probe response. */
-  heardMs: number;
+  lastMessageMs: number;
   /** Time of the first unacknowledged probe, or null. */
-  askedMs: number | null = null;
-  isBeingAsked = false;
-  isLost = false;
+  probeStartMs: number | null = null;
+  isProbeInFlight = false;
+  hasFailed = false;
 
   /** @param lastContactMs Monotonic time of the last message or probe response. */
-  constructor(public signMs: number) {
-    this.heardMs = signMs;
+  constructor(public lastContactMs: number) {
+    this.lastMessageMs = lastContactMs;
   }
 
-  noteSign(nowMs: number): void {
-    this.longestMs = Math.max(this.longestMs, nowMs - this.signMs);
-    this.signMs = nowMs;
-    this.askedMs = null;
-    this.isLost = false;
+  recordContact(nowMs: number): void {
+    this.longestGapMs = Math.max(this.longestGapMs, nowMs - this.lastContactMs);
+    this.lastContactMs = nowMs;
+    this.probeStartMs = null;
+    this.hasFailed = false;
   }
 
   /**
    * Ends a sampling period. The sample is capped at `msMax` so that a hang does not make the node
    * look slow.
    */
-  lookBack(msMax: number): void {
-    const longestGapMs = Math.min(this.longestMs, msMax);
-    this.spreadMs += (Math.abs(longestGapMs - this.usualMs) - this.spreadMs) * SMOOTHING_FACTOR;
-    this.usualMs += (longestGapMs - this.usualMs) * SMOOTHING_FACTOR;
-    this.longestMs = 0;
+  updateAverages(msMax: number): void {
+    const longestGapMs = Math.min(this.longestGapMs, msMax);
+    this.deviationMs += (Math.abs(longestGapMs - this.meanGapMs) - this.deviationMs) *
+      SMOOTHING_FACTOR;
+    this.meanGapMs += (longestGapMs - this.meanGapMs) * SMOOTHING_FACTOR;
+    this.longestGapMs = 0;
   }
 
-  get patienceMs(): number {
-    return 2 * this.usualMs + 4 * this.spreadMs;
+  get timeoutMs(): number {
+    return 2 * this.meanGapMs + 4 * this.deviationMs;
   }
 }
 
-export interface SilenceOptions {
+export interface FailureDetectorOptions {
   /** `broker.session.timeout.ms` */
   readonly sessionMs: () => number;
   readonly clock: Clock;
   /** Sends a request to which a healthy node responds immediately. */
-  readonly ask: (id: number) => Promise<unknown>;
+  readonly probe: (id: number) => Promise<unknown>;
   /**
    * Called for an unresponsive node on every check, until the node responds or this returns true.
    */
-  readonly onSilent: (id: number) => boolean;
+  readonly onUnresponsive: (id: number) => boolean;
 }
 
-export class Silence {
+export class FailureDetector {
   private readonly peers = new Map<number, Peer>();
   private timer: Timer | null = null;
-  private checkedMs = 0;
-  private lookedBackMs = 0;
+  private lastCheckMs = 0;
+  private lastSampleMs = 0;
 
-  constructor(private readonly options: SilenceOptions) {}
+  constructor(private readonly options: FailureDetectorOptions) {}
 
   /**
    * Records a message from a node. `sinceMs` backdates the first contact with a node that is not
    * tracked yet.
    */
-  heard(id: number, sinceMs = this.options.clock.monotonic()): void {
+  onMessage(id: number, sinceMs = this.options.clock.monotonic()): void {
     const peer = this.peers.get(id);
     if (peer === undefined) {
       const added = new Peer(sinceMs);
       this.peers.set(id, added);
-      this.begin();
-      if (this.isDoubtful(added)) void this.ask(id, added);
+      this.start();
+      if (this.isSuspect(added)) void this.probe(id, added);
     } else {
-      peer.noteSign(sinceMs);
-      peer.heardMs = sinceMs;
+      peer.recordContact(sinceMs);
+      peer.lastMessageMs = sinceMs;
     }
   }
 
   /** Stops tracking a node. */
-  forget(id: number): void {
+  remove(id: number): void {
     this.peers.delete(id);
   }
 
-  private begin(): void {
+  private start(): void {
     if (this.timer !== null) return;
     const { clock, sessionMs } = this.options;
-    const periodMs = silenceMsMax(sessionMs()) * CHECK_FRACTION;
-    this.checkedMs = this.lookedBackMs = clock.monotonic();
+    const periodMs = baseFailureTimeoutMs(sessionMs()) * CHECK_FRACTION;
+    this.lastCheckMs = this.lastSampleMs = clock.monotonic();
     this.timer = every(clock, periodMs, () => this.check(periodMs));
   }
 
@@ -130,52 +131,52 @@ export class Silence {
     const { clock, sessionMs } = this.options;
     const nowMs = clock.monotonic();
     // If this process was paused, messages sent in that time have not been read yet.
-    const pausedMs = Math.max(0, nowMs - this.checkedMs - periodMs);
-    this.checkedMs = nowMs;
-    const baseTimeoutMs = silenceMsMax(sessionMs());
-    const isSampleDue = nowMs - this.lookedBackMs >= baseTimeoutMs;
-    if (isSampleDue) this.lookedBackMs = nowMs;
+    const pausedMs = Math.max(0, nowMs - this.lastCheckMs - periodMs);
+    this.lastCheckMs = nowMs;
+    const baseTimeoutMs = baseFailureTimeoutMs(sessionMs());
+    const isSampleDue = nowMs - this.lastSampleMs >= baseTimeoutMs;
+    if (isSampleDue) this.lastSampleMs = nowMs;
     for (const [id, peer] of this.peers) {
-      peer.signMs += pausedMs;
-      if (peer.askedMs !== null) peer.askedMs += pausedMs;
-      if (isSampleDue) peer.lookBack(baseTimeoutMs);
+      peer.lastContactMs += pausedMs;
+      if (peer.probeStartMs !== null) peer.probeStartMs += pausedMs;
+      if (isSampleDue) peer.updateAverages(baseTimeoutMs);
       // The node is long dead or no longer sends anything here.
-      if (nowMs - peer.heardMs > sessionMs()) this.forget(id);
-      else if (!peer.isLost) this.follow(id, peer, nowMs, baseTimeoutMs);
+      if (nowMs - peer.lastMessageMs > sessionMs()) this.remove(id);
+      else if (!peer.hasFailed) this.checkPeer(id, peer, nowMs, baseTimeoutMs);
     }
     if (this.peers.size === 0) this.stop();
   }
 
-  private follow(id: number, peer: Peer, nowMs: number, baseTimeoutMs: number): void {
-    const gapMs = nowMs - peer.signMs;
-    const hasProbeTimedOut = peer.askedMs !== null &&
-      nowMs - peer.askedMs >= baseTimeoutMs * PROBE_TIMEOUT_FRACTION;
+  private checkPeer(id: number, peer: Peer, nowMs: number, baseTimeoutMs: number): void {
+    const gapMs = nowMs - peer.lastContactMs;
+    const hasProbeTimedOut = peer.probeStartMs !== null &&
+      nowMs - peer.probeStartMs >= baseTimeoutMs * PROBE_TIMEOUT_FRACTION;
     const timeoutMs = Math.min(
-      Math.max(baseTimeoutMs, peer.patienceMs),
+      Math.max(baseTimeoutMs, peer.timeoutMs),
       baseTimeoutMs * TIMEOUT_FACTOR_MAX,
     );
     if (hasProbeTimedOut && gapMs >= timeoutMs) {
-      peer.isLost = this.options.onSilent(id);
-    } else if (this.isDoubtful(peer)) void this.ask(id, peer);
+      peer.hasFailed = this.options.onUnresponsive(id);
+    } else if (this.isSuspect(peer)) void this.probe(id, peer);
   }
 
-  private isDoubtful({ signMs: lastContactMs }: Peer): boolean {
+  private isSuspect({ lastContactMs }: Peer): boolean {
     const { clock, sessionMs } = this.options;
-    return clock.monotonic() - lastContactMs >= silenceMsMax(sessionMs()) / 2;
+    return clock.monotonic() - lastContactMs >= baseFailureTimeoutMs(sessionMs()) / 2;
   }
 
-  private async ask(id: number, peer: Peer): Promise<void> {
-    const { clock, ask: probe } = this.options;
-    peer.askedMs ??= clock.monotonic();
-    if (peer.isBeingAsked) return;
-    peer.isBeingAsked = true;
+  private async probe(id: number, peer: Peer): Promise<void> {
+    const { clock, probe } = this.options;
+    peer.probeStartMs ??= clock.monotonic();
+    if (peer.isProbeInFlight) return;
+    peer.isProbeInFlight = true;
     try {
       await probe(id);
-      peer.noteSign(clock.monotonic());
+      peer.recordContact(clock.monotonic());
     } catch {
       // Only a response counts as contact. The next check probes again.
     } finally {
-      peer.isBeingAsked = false;
+      peer.isProbeInFlight = false;
     }
   }
 

@@ -1,26 +1,26 @@
 import { assertEquals } from "../lib/testing/assert.ts";
-import { inLaterTurn } from "../lib/async/clock.ts";
+import { inNextIteration } from "../lib/async/clock.ts";
 import { ManualClock } from "../lib/testing/manual_clock.ts";
-import { Silence } from "./failure_detector.ts";
+import { FailureDetector } from "./failure_detector.ts";
 
 const SESSION_MS = 9_000;
 
 /** Simulates nodes that respond to probes after `responseMs` unless they hang. */
 class Fixture {
   readonly clock = new ManualClock();
-  readonly lost: number[] = [];
+  readonly failed: number[] = [];
   readonly hanging = new Set<number>();
-  answerMs = 0;
-  private readonly silence = new Silence({
+  responseMs = 0;
+  private readonly detector = new FailureDetector({
     sessionMs: () => SESSION_MS,
     clock: this.clock,
-    ask: (id) => this.answer(id),
-    onSilent: (id) => this.lost.push(id) > 0,
+    probe: (id) => this.respond(id),
+    onUnresponsive: (id) => this.failed.push(id) > 0,
   });
 
-  private answer(id: number): Promise<void> {
+  private respond(id: number): Promise<void> {
     return new Promise((resolve) =>
-      void this.clock.schedule(this.answerMs, () => !this.hanging.has(id) && resolve())
+      void this.clock.schedule(this.responseMs, () => !this.hanging.has(id) && resolve())
     );
   }
 
@@ -28,26 +28,26 @@ class Fixture {
    * Advances time while the `speaking` nodes send a message every `everyMs`. Returns the nodes
    * reported as failed.
    */
-  async pass(ms: number, { speaking = [] as number[], everyMs = 500 } = {}): Promise<number[]> {
+  async advance(ms: number, { speaking = [] as number[], everyMs = 500 } = {}): Promise<number[]> {
     for (let passed = 0; passed < ms; passed += 50) {
-      if (passed % everyMs === 0) { for (const id of speaking) this.silence.heard(id); }
+      if (passed % everyMs === 0) { for (const id of speaking) this.detector.onMessage(id); }
       this.clock.advance(50);
-      await new Promise<void>(inLaterTurn);
+      await new Promise<void>(inNextIteration);
     }
-    return this.lost.splice(0);
+    return this.failed.splice(0);
   }
 }
 
 Deno.test("FailureDetector: reports an unresponsive node once, and again only after it has recovered", async () => {
   const fixture = new Fixture();
-  assertEquals(await fixture.pass(20_000, { speaking: [2, 3] }), []);
+  assertEquals(await fixture.advance(20_000, { speaking: [2, 3] }), []);
   fixture.hanging.add(2);
-  assertEquals(await fixture.pass(500, { speaking: [3] }), []);
-  assertEquals(await fixture.pass(1_500, { speaking: [3] }), [2]);
-  assertEquals(await fixture.pass(4_000, { speaking: [3] }), []);
-  await fixture.pass(4_000, { speaking: [2, 3] });
+  assertEquals(await fixture.advance(500, { speaking: [3] }), []);
+  assertEquals(await fixture.advance(1_500, { speaking: [3] }), [2]);
+  assertEquals(await fixture.advance(4_000, { speaking: [3] }), []);
+  await fixture.advance(4_000, { speaking: [2, 3] });
   assertEquals(
-    await fixture.pass(2_500, { speaking: [3] }),
+    await fixture.advance(2_500, { speaking: [3] }),
     [2],
     "a hang does not increase the timeout",
   );
@@ -55,37 +55,37 @@ Deno.test("FailureDetector: reports an unresponsive node once, and again only af
 
 Deno.test("FailureDetector: an idle node that responds to probes is not reported", async () => {
   const fixture = new Fixture();
-  await fixture.pass(1_000, { speaking: [2] });
-  assertEquals(await fixture.pass(20_000), []);
+  await fixture.advance(1_000, { speaking: [2] });
+  assertEquals(await fixture.advance(20_000), []);
 });
 
 Deno.test("FailureDetector: a consistently slow node gets a longer timeout", async () => {
   const fixture = new Fixture();
-  fixture.answerMs = Infinity;
-  assertEquals(await fixture.pass(60_000, { speaking: [2], everyMs: 1_200 }), []);
+  fixture.responseMs = Infinity;
+  assertEquals(await fixture.advance(60_000, { speaking: [2], everyMs: 1_200 }), []);
   fixture.hanging.add(2);
-  assertEquals(await fixture.pass(800), []);
-  assertEquals(await fixture.pass(2_000), [2]);
+  assertEquals(await fixture.advance(800), []);
+  assertEquals(await fixture.advance(2_000), [2]);
 });
 
 Deno.test("FailureDetector: the timeout stays capped after a link has flapped", async () => {
   const fixture = new Fixture();
-  fixture.answerMs = Infinity;
+  fixture.responseMs = Infinity;
   for (let i = 0; i < 20; i++) {
     fixture.hanging.add(2);
-    await fixture.pass(1_400);
+    await fixture.advance(1_400);
     fixture.hanging.delete(2);
-    await fixture.pass(500, { speaking: [2] });
+    await fixture.advance(500, { speaking: [2] });
   }
   fixture.hanging.add(2);
-  assertEquals(await fixture.pass(2_500), [2]);
+  assertEquals(await fixture.advance(2_500), [2]);
 });
 
 Deno.test("FailureDetector: a local pause does not count against other nodes", async () => {
   const fixture = new Fixture();
-  await fixture.pass(1_000, { speaking: [2] });
+  await fixture.advance(1_000, { speaking: [2] });
   fixture.hanging.add(2);
   fixture.clock.jump(5_000);
-  assertEquals(await fixture.pass(500), []);
-  assertEquals(await fixture.pass(1_500), [2]);
+  assertEquals(await fixture.advance(500), []);
+  assertEquals(await fixture.advance(1_500), [2]);
 });

@@ -48,7 +48,7 @@ export const FEATURE_DEPENDENCIES: ReadonlyMap<string, { name: string; level: nu
  * support. The controller would also reject the registration, but its response cannot carry the
  * reason.
  */
-export function requireKnownLevels(image: MetadataImage): void {
+export function requireSupportedLevels(image: MetadataImage): void {
   for (const [feature, level] of image.features) {
     const range = SUPPORTED_FEATURES.find(({ name }) => name === feature);
     if (range !== undefined && level >= range.min && level <= range.max) continue;

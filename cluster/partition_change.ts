@@ -99,7 +99,7 @@ class PartitionChange {
     this.completeReassignment();
     this.populateElr();
     this.elect();
-    this.bumpEpochForLostReplicas();
+    this.bumpEpochForRemovedReplicas();
     const clean = change.isr === undefined;
     // A leader elected from the ELR commits alone if the minimum is 1, so the other members fall behind.
     if (!clean || this.canCommit) this.elr = this.lastKnownElr = [];
@@ -107,8 +107,8 @@ class PartitionChange {
     const isIsrAllowed = this.isr.length > 0 || this.context.elrEnabled;
     if (clean && isIsrAllowed && !same(this.isr, partition.isr)) change.isr = this.isr;
     this.bumpEpochForShrunkIsr();
-    this.noteLastKnownElr();
-    this.noteAssignment();
+    this.updateLastKnownElr();
+    this.updateAssignment();
     const recovery = this.target.leaderRecoveryState;
     if (recovery !== undefined && recovery !== partition.leaderRecoveryState) {
       change.leaderRecoveryState = recovery;
@@ -210,7 +210,7 @@ class PartitionChange {
   }
 
   /** Bumps the leader epoch if a replica is removed, so that the replica notices (KAFKA-14190). */
-  private bumpEpochForLostReplicas(): void {
+  private bumpEpochForRemovedReplicas(): void {
     if (this.change.leader !== undefined) return;
     const lost = this.partition.replicas.some((replica) => !this.replicas.includes(replica));
     if (lost) this.change.leader = this.partition.leader;
@@ -223,7 +223,7 @@ class PartitionChange {
     if (partition.isr.some((replica) => !isr.includes(replica))) change.leader = partition.leader;
   }
 
-  private noteLastKnownElr(): void {
+  private updateLastKnownElr(): void {
     const { partition, change } = this;
     if (!this.context.elrEnabled) return;
     let known = this.lastKnownElr;
@@ -241,7 +241,7 @@ class PartitionChange {
     return known < 0 ? this.context.defaultDirectory(replica) : this.partition.directories[known];
   }
 
-  private noteAssignment(): void {
+  private updateAssignment(): void {
     const { change, partition } = this;
     const replicas = this.replicas.length > 0 ? this.replicas : partition.replicas;
     if (!same(replicas, partition.replicas)) change.replicas = replicas;

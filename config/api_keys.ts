@@ -18,7 +18,7 @@ const NAME = /^[A-Za-z0-9][A-Za-z0-9.-]{0,63}$/;
 export const API_KEY_NAME_RULE = "up to 64 letters, digits, dots and hyphens";
 
 /** The non-secret attributes of a key. Times are in ISO 8601 format. */
-export interface ApiKeyFacts {
+export interface ApiKeyInfo {
   readonly role: Role;
   /** The principal whose ACLs apply, such as `User:alice`. Defaults to `ApiKey:NAME`. */
   readonly principal?: string;
@@ -28,7 +28,7 @@ export interface ApiKeyFacts {
 }
 
 /** Adds the salt and the hash of the key's secret, both in base64. */
-export interface ApiKeyValue extends ApiKeyFacts {
+export interface ApiKeyValue extends ApiKeyInfo {
   readonly salt: string;
   readonly hash: string;
 }
@@ -79,5 +79,5 @@ export const API_KEY_CONFIG: ConfigKey = password(null, {
   doc: "An API key: its role, principal and expiry time, and the salted hash of its secret.",
   update: "cluster-wide",
   check: apiKeyProblem,
-  shown: redact,
+  redact,
 });

@@ -140,7 +140,7 @@ export class BrokerConfig {
   }
 
   /** The dynamic per-broker configs. */
-  get dynamicOwn(): ConfigValues {
+  get dynamicPerBroker(): ConfigValues {
     return this.dynamicBroker;
   }
 

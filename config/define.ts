@@ -44,7 +44,7 @@ export interface ConfigOptions {
   /** A custom check. Returns the problem with the value, or null if it is valid. */
   readonly check?: (value: string) => string | null;
   /** Returns the non-secret part of a secret value. */
-  readonly shown?: (value: string) => string;
+  readonly redact?: (value: string) => string;
   /** The value contains paths, in which `~` expands to the home directory. */
   readonly isPath?: true;
   readonly update?: UpdateMode;

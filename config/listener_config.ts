@@ -41,15 +41,15 @@ export class ListenerConfig {
   }
 
   /** Returns the key with the prefix of this listener or mechanism. */
-  ownKey(name: BrokerConfigName): string {
+  prefixedKey(name: BrokerConfigName): string {
     return this.prefixes[0] + name;
   }
 
   /**
    * Returns the value set with the prefix of this listener or mechanism, or null if there is none.
    */
-  ownText(name: BrokerConfigName): string | null {
-    return this.config.value(this.ownKey(name));
+  prefixedValue(name: BrokerConfigName): string | null {
+    return this.config.value(this.prefixedKey(name));
   }
 
   /** The canonical value of a key of any type, or null if it is unset. */
@@ -79,10 +79,10 @@ export class ListenerConfig {
   }
 
   /** Throws a `ConfigError` that names the key as it was set, or as it should be set. */
-  refuse(name: BrokerConfigName, problem: string): never {
+  reject(name: BrokerConfigName, problem: string): never {
     const configured = this.prefixes.map((prefix) => prefix + name)
       .find((key) => this.config.value(key) !== null);
-    const key = configured ?? (this.config.given.has(name) ? name : this.ownKey(name));
+    const key = configured ?? (this.config.given.has(name) ? name : this.prefixedKey(name));
     throw new ConfigError(key, `${key}: ${problem}`);
   }
 }

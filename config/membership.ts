@@ -10,7 +10,7 @@ export interface Membership {
   /** Whether the node has the controller role, so it can be a voter in the metadata quorum. */
   readonly isController: boolean;
   /** Whether the node is configured as part of a multi-node cluster. */
-  readonly hasOthers: boolean;
+  readonly isMultiNode: boolean;
   /** Whether other controllers are configured. If not, this node is the first. */
   readonly knowsControllers: boolean;
 }
@@ -43,7 +43,7 @@ export function membershipOf(config: BrokerConfig, nodeId: number | null): Membe
   }
   if (!isController) requireControllers(localId, voterIds, servers.length > 0);
   const isMultiNode = knowsControllers || !isBroker || !isController;
-  const membership = { isBroker, isController, hasOthers: isMultiNode, knowsControllers };
+  const membership = { isBroker, isController, isMultiNode, knowsControllers };
   if (!isMultiNode) return membership;
   if (nodeId === null) fail("node.id", "must be set in a multi-node cluster");
   if (config.list(LISTENER_NAMES).length > 0) return membership;

@@ -21,10 +21,10 @@ function assertInvalid(given: Record<string, string>, key: string, remedy: strin
 const standalone: Membership = {
   isBroker: true,
   isController: true,
-  hasOthers: false,
+  isMultiNode: false,
   knowsControllers: false,
 };
-const clustered = { ...standalone, hasOthers: true, knowsControllers: true };
+const clustered = { ...standalone, isMultiNode: true, knowsControllers: true };
 
 Deno.test("membershipOf: a node that lists no other node is standalone", () => {
   const localListeners = {
@@ -43,7 +43,7 @@ Deno.test("membershipOf: a node that lists no other node is standalone", () => {
 Deno.test("membershipOf: a controller in a cluster needs node.id, a voter entry and a controller listener", () => {
   const several = { [VOTERS]: "7@a:9093,8@b:9093", [NAMES]: "CONTROLLER" };
   assertEquals(membership({ ...several, "node.id": "8" }), clustered);
-  assertEquals(membership({ [SERVERS]: "a:1", [NAMES]: "C", "node.id": "8" }).hasOthers, true);
+  assertEquals(membership({ [SERVERS]: "a:1", [NAMES]: "C", "node.id": "8" }).isMultiNode, true);
   assertInvalid({ [VOTERS]: "8@localhost:9093", "node.id": "7" }, VOTERS, "add this node");
   assertInvalid(
     { ...several, "node.id": "9" },
@@ -63,5 +63,5 @@ Deno.test("membershipOf: a node can be broker-only or controller-only", () => {
   assertInvalid(broker, SERVERS, "needs the addresses of the controllers");
   assertInvalid({ ...broker, [VOTERS]: "4@a:9093" }, VOTERS, "remove it from the list");
   const controller = { ...names, "process.roles": "controller" };
-  assertEquals(membership(controller), { ...standalone, isBroker: false, hasOthers: true });
+  assertEquals(membership(controller), { ...standalone, isBroker: false, isMultiNode: true });
 });

@@ -26,7 +26,7 @@ Deno.test("nodeSettings: without configuration, the node and cluster IDs are lef
     membership: {
       isBroker: true,
       isController: true,
-      hasOthers: false,
+      isMultiNode: false,
       knowsControllers: false,
     },
   });

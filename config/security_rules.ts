@@ -18,6 +18,6 @@ export function requireHonored(config: ListenerConfig, scope: KeyScope): void {
     const value = config.valueOf(name);
     if (value === null || value === "" || value === defaultValue) continue;
     const problem = rule(value, scope);
-    if (problem !== null) config.refuse(name, problem);
+    if (problem !== null) config.reject(name, problem);
   }
 }

@@ -1,5 +1,5 @@
 /** A latency histogram with 36 bucket bounds, stored in a `CounterStore`. */
-import type { Numbers } from "./numbers.ts";
+import type { CounterStore } from "./numbers.ts";
 
 /** Seven bounds per decade keep the error of a quantile within 25 percent. */
 const STEPS = [1, 1.5, 2, 2.5, 3.5, 5, 7];
@@ -26,8 +26,8 @@ export class Durations {
   private before = new Float64Array(COUNTS);
   private last = new Float64Array(COUNTS);
 
-  constructor(private readonly numbers: Numbers) {
-    this.at = numbers.take(SLOTS);
+  constructor(private readonly numbers: CounterStore) {
+    this.at = numbers.allocate(SLOTS);
   }
 
   record(ms: number): void {
@@ -60,7 +60,7 @@ export class Durations {
    * Excludes durations recorded before the previous `rotate` call from `quantilesMs`. The counts
    * are unaffected.
    */
-  age(): void {
+  rotate(): void {
     this.before = this.last;
     this.last = this.counts.slice();
   }

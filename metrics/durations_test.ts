@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { BOUNDS_S, Durations } from "./durations.ts";
-import { Numbers } from "./numbers.ts";
+import { CounterStore } from "./numbers.ts";
 
 Deno.test("Durations: has 36 bounds from 100 microseconds to 10 seconds", () => {
   assertEquals(BOUNDS_S.length, 36);
@@ -9,7 +9,7 @@ Deno.test("Durations: has 36 bounds from 100 microseconds to 10 seconds", () => 
 });
 
 Deno.test("Durations: counts each duration in the smallest bucket that it does not exceed", () => {
-  const durations = new Durations(new Numbers());
+  const durations = new Durations(new CounterStore());
   for (const ms of [0, 0.1, 0.11, 1, 9_999, 10_000, 10_001, 1e9]) durations.record(ms);
   const counts = [...durations.counts];
   assertEquals([counts[0], counts[1], counts[7], counts[35], counts[36]], [2, 1, 1, 2, 2]);
@@ -18,7 +18,7 @@ Deno.test("Durations: counts each duration in the smallest bucket that it does n
 });
 
 Deno.test("Durations: a quantile is in the same bucket as the true value", () => {
-  const durations = new Durations(new Numbers());
+  const durations = new Durations(new CounterStore());
   assertEquals(durations.quantilesMs([0.5, 0.99]), [0, 0]);
   for (let ms = 1; ms <= 100; ms++) durations.record(ms);
   const [p50, p99, p100] = durations.quantilesMs([0.5, 0.99, 1]);
@@ -30,11 +30,11 @@ Deno.test("Durations: a quantile is in the same bucket as the true value", () =>
 });
 
 Deno.test("Durations: quantiles exclude durations older than two rotations", () => {
-  const durations = new Durations(new Numbers());
+  const durations = new Durations(new CounterStore());
   durations.record(5_000);
-  durations.age();
+  durations.rotate();
   assertEquals(durations.quantilesMs([1]), [5_000]);
-  durations.age();
+  durations.rotate();
   assertEquals(durations.quantilesMs([1]), [0]);
   durations.record(1);
   assertEquals(durations.quantilesMs([1]), [1]);

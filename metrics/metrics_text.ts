@@ -19,8 +19,8 @@ function numberText(value: number): string {
 }
 
 export class MetricsText {
-  private readonly pieces: Uint8Array[] = [];
-  private piece = "";
+  private readonly chunks: Uint8Array[] = [];
+  private chunk = "";
 
   constructor(private readonly format: TextFormat) {}
 
@@ -30,24 +30,24 @@ export class MetricsText {
     const family = this.format === "openmetrics" && type === "counter"
       ? name.replace(/_total$/, "")
       : name;
-    this.piece += `# HELP ${family} ${help}\n# TYPE ${family} ${type}\n`;
+    this.chunk += `# HELP ${family} ${help}\n# TYPE ${family} ${type}\n`;
   }
 
   /** `labels` must be formatted by `labels()`. */
   series(name: string, labels: string, value: number): void {
-    this.piece += `${name}${labels} ${numberText(value)}\n`;
-    if (this.piece.length >= CHUNK_CHARACTERS) this.endPiece();
+    this.chunk += `${name}${labels} ${numberText(value)}\n`;
+    if (this.chunk.length >= CHUNK_CHARACTERS) this.endChunk();
   }
 
-  private endPiece(): void {
-    this.pieces.push(encoder.encode(this.piece));
-    this.piece = "";
+  private endChunk(): void {
+    this.chunks.push(encoder.encode(this.chunk));
+    this.chunk = "";
   }
 
   /** Returns the complete output as chunks. */
   finish(): readonly Uint8Array[] {
-    if (this.format === "openmetrics") this.piece += "# EOF\n";
-    this.endPiece();
-    return this.pieces;
+    if (this.format === "openmetrics") this.chunk += "# EOF\n";
+    this.endChunk();
+    return this.chunks;
   }
 }

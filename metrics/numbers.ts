@@ -5,7 +5,7 @@
 
 const CAPACITY_MIN = 1024;
 
-export class Numbers {
+export class CounterStore {
   /** Replaced when it grows, so callers must not cache it. */
   values = new Float64Array(CAPACITY_MIN);
   private end = 0;
@@ -13,7 +13,7 @@ export class Numbers {
   private readonly free = new Map<number, number[]>();
 
   /** Allocates `count` consecutive zeroed slots, and returns the index of the first. */
-  take(count: number): number {
+  allocate(count: number): number {
     const reused = this.free.get(count)?.pop();
     if (reused !== undefined) return reused;
     const at = this.end;
@@ -27,7 +27,7 @@ export class Numbers {
   }
 
   /** Releases a range returned by `allocate`. The caller must no longer use it. */
-  giveBack(at: number, count: number): void {
+  release(at: number, count: number): void {
     this.values.fill(0, at, at + count);
     const free = this.free.get(count);
     if (free === undefined) this.free.set(count, [at]);

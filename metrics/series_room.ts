@@ -7,17 +7,17 @@ import type { Family } from "./family.ts";
 
 const READMISSION_RATIO = 0.8;
 
-export class SeriesRoom {
+export class SeriesLimiter {
   private leftOut: ReadonlySet<string> = new Set();
 
   /** `onOmitted` is called with the families that are newly omitted. */
   constructor(
     private readonly seriesMax: () => number,
-    private readonly tell: (names: readonly string[]) => void,
+    private readonly onOmitted: (names: readonly string[]) => void,
   ) {}
 
   /** Splits the families into those that fit and those that are omitted. */
-  share(families: readonly Family[]): { served: Family[]; leftOut: Family[] } {
+  select(families: readonly Family[]): { served: Family[]; leftOut: Family[] } {
     let remaining = this.seriesMax();
     const served: Family[] = [];
     const leftOut: Family[] = [];
@@ -32,7 +32,7 @@ export class SeriesRoom {
     const names = leftOut.map(({ name }) => name);
     const newlyOmitted = names.filter((name) => !this.leftOut.has(name));
     this.leftOut = new Set(names);
-    if (newlyOmitted.length > 0) this.tell(newlyOmitted);
+    if (newlyOmitted.length > 0) this.onOmitted(newlyOmitted);
     return { served, leftOut };
   }
 }

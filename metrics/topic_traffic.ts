@@ -1,5 +1,5 @@
 /** Per-topic traffic counters of this broker (`BrokerTopicStats` in Kafka). */
-import { Numbers } from "./numbers.ts";
+import { CounterStore } from "./numbers.ts";
 
 /** The index of each counter within a topic's slots. */
 export const TRAFFIC = {
@@ -26,7 +26,7 @@ const SLOTS = Object.keys(TRAFFIC).length;
 /** The counters of one topic. Every update is also added to the all-topics total. */
 export class TopicTraffic {
   constructor(
-    private readonly numbers: Numbers,
+    private readonly numbers: CounterStore,
     private readonly total: number,
     /** The index of the topic's first slot, or of the discard slots after the topic is deleted. */
     public at: number,
@@ -75,7 +75,7 @@ export class TopicTraffic {
   }
 
   /** Whether the topic has had any traffic. */
-  get hasAny(): boolean {
+  get hasTraffic(): boolean {
     return this.value("produced") + this.value("fetched") + this.value("replicationBytesIn") > 0;
   }
 
@@ -84,35 +84,35 @@ export class TopicTraffic {
   }
 }
 
-export class TopicTraffics {
+export class TopicTrafficRegistry {
   private readonly topics = new Map<string, TopicTraffic>();
   /** Slots that absorb updates for deleted topics. */
-  private readonly nobody: number;
+  private readonly discardSlots: number;
   /** The total of all topics, including deleted ones. */
   readonly total: TopicTraffic;
 
-  constructor(private readonly numbers: Numbers) {
-    this.nobody = numbers.take(SLOTS);
-    this.total = new TopicTraffic(numbers, this.nobody, numbers.take(SLOTS));
+  constructor(private readonly numbers: CounterStore) {
+    this.discardSlots = numbers.allocate(SLOTS);
+    this.total = new TopicTraffic(numbers, this.discardSlots, numbers.allocate(SLOTS));
   }
 
   /** Returns the counters of a topic. Callers should cache the result. */
   of(topic: string): TopicTraffic {
     let traffic = this.topics.get(topic);
     if (traffic === undefined) {
-      traffic = new TopicTraffic(this.numbers, this.total.at, this.numbers.take(SLOTS));
+      traffic = new TopicTraffic(this.numbers, this.total.at, this.numbers.allocate(SLOTS));
       this.topics.set(topic, traffic);
     }
     return traffic;
   }
 
   /** Releases the counters of a deleted topic. */
-  forget(topic: string): void {
+  remove(topic: string): void {
     const traffic = this.topics.get(topic);
     if (traffic === undefined) return;
     this.topics.delete(topic);
-    this.numbers.giveBack(traffic.at, SLOTS);
-    traffic.at = this.nobody;
+    this.numbers.release(traffic.at, SLOTS);
+    traffic.at = this.discardSlots;
   }
 
   get all(): IterableIterator<[topic: string, traffic: TopicTraffic]> {
@@ -121,4 +121,4 @@ export class TopicTraffics {
 }
 
 /** For partitions whose traffic is not reported, as in tests and tools. */
-export const UNCOUNTED: TopicTraffic = new TopicTraffics(new Numbers()).total;
+export const UNCOUNTED: TopicTraffic = new TopicTrafficRegistry(new CounterStore()).total;

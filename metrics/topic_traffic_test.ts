@@ -1,9 +1,9 @@
 import { assertEquals } from "../lib/testing/assert.ts";
-import { Numbers } from "./numbers.ts";
-import { TopicTraffics } from "./topic_traffic.ts";
+import { CounterStore } from "./numbers.ts";
+import { TopicTrafficRegistry } from "./topic_traffic.ts";
 
 Deno.test("TopicTraffic: updates are also added to the all-topics total", () => {
-  const topics = new TopicTraffics(new Numbers());
+  const topics = new TopicTrafficRegistry(new CounterStore());
   const [a, b] = [topics.of("a"), topics.of("b")];
   a.appended(10, 600);
   b.appended(5, 300);
@@ -16,14 +16,14 @@ Deno.test("TopicTraffic: updates are also added to the all-topics total", () => 
 });
 
 Deno.test("TopicTraffic: a recreated topic starts at 0 and ignores updates for the deleted one", () => {
-  const topics = new TopicTraffics(new Numbers());
+  const topics = new TopicTrafficRegistry(new CounterStore());
   const old = topics.of("a");
   old.appended(10, 600);
-  topics.forget("a");
+  topics.remove("a");
   const fresh = topics.of("a");
   old.sent(600, false);
   assertEquals([fresh.value("records"), fresh.value("bytesOut")], [0, 0]);
   assertEquals([topics.total.value("records"), topics.total.value("bytesOut")], [10, 600]);
-  topics.forget("unknown topic");
+  topics.remove("unknown topic");
   assertEquals([...topics.all].length, 1);
 });

@@ -4,8 +4,8 @@
  * client library.
  */
 import { type Clock, systemClock, type Timer } from "../lib/async/clock.ts";
-import { OneAtATime } from "../lib/async/serial_queue.ts";
-import type { Connect, LimitedSocket } from "../lib/net/sockets.ts";
+import { SerialQueue } from "../lib/async/serial_queue.ts";
+import type { Connect, SessionSocket } from "../lib/net/sockets.ts";
 import { Writer } from "../protocol/codec/writer.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../protocol/schema/schema.ts";
 import { decodeFrame, encodeFrame } from "./frames.ts";
@@ -47,12 +47,12 @@ export interface ConnectionOptions {
  * Detects a TCP self-connect. It happens if no process listens on a local port and the OS picks
  * that port as the source port, which would then prevent a node from listening on it.
  */
-function isSelfConnect({ localAddr, remoteAddr }: LimitedSocket): boolean {
+function isSelfConnect({ localAddr, remoteAddr }: SessionSocket): boolean {
   return localAddr.port === remoteAddr.port && localAddr.hostname === remoteAddr.hostname;
 }
 
 /** No data arrived within a request's read timeout, although the connection appears to be open. */
-export class SilenceError extends ConnectionError {}
+export class ReadTimeoutError extends ConnectionError {}
 
 interface Pending {
   readonly resolve: (frame: Uint8Array) => void;
@@ -63,15 +63,15 @@ export class ClientConnection {
   private readonly pending = new Map<number, Pending>();
   private readonly writer = new Writer(1024);
   private correlationId = 0;
-  private readonly writes = new OneAtATime();
+  private readonly writes = new SerialQueue();
   private failure: Error | null = null;
   /** When data last arrived, on the monotonic clock. */
-  heardMs = -Infinity;
+  lastReceivedMs = -Infinity;
   /** A retired connection gets no new requests and closes after its last response. */
   private isRetired = false;
 
   private constructor(
-    private readonly socket: LimitedSocket,
+    private readonly socket: SessionSocket,
     private readonly options: ConnectionOptions,
   ) {
     const { clock = systemClock } = options;
@@ -161,7 +161,7 @@ export class ClientConnection {
   ): Promise<Uint8Array> {
     if (this.failure !== null) return Promise.reject(this.failure);
     return new Promise((resolve, reject) => {
-      const timer = this.awaitSigns(readTimeoutMs);
+      const timer = this.startTimeouts(readTimeoutMs);
       this.pending.set(correlationId, {
         resolve(frame) {
           timer.cancel();
@@ -177,22 +177,22 @@ export class ClientConnection {
   }
 
   /** Fails the connection if the request timeout or the read timeout expires. */
-  private awaitSigns(readTimeoutMs: number): Timer {
+  private startTimeouts(readTimeoutMs: number): Timer {
     const { clock = systemClock, requestTimeoutMs = DEFAULT_REQUEST_TIMEOUT_MS } = this.options;
     const deadlineMs = clock.monotonic() + requestTimeoutMs;
     let sinceMs = clock.monotonic();
     let isInGracePeriod = false;
     const check = () => {
       const nowMs = clock.monotonic();
-      if (this.heardMs > sinceMs) {
-        sinceMs = this.heardMs;
+      if (this.lastReceivedMs > sinceMs) {
+        sinceMs = this.lastReceivedMs;
         isInGracePeriod = false;
       }
       if (nowMs >= deadlineMs) {
         this.fail(new ConnectionError(`request timed out after ${requestTimeoutMs} ms`));
       } else if (nowMs < sinceMs + readTimeoutMs) timer = scheduleCheck();
       else if (isInGracePeriod) {
-        this.fail(new SilenceError(`no data received for ${readTimeoutMs} ms`));
+        this.fail(new ReadTimeoutError(`no data received for ${readTimeoutMs} ms`));
       } else {
         isInGracePeriod = true;
         timer = clock.schedule(READ_GRACE_MS, check);
@@ -239,7 +239,7 @@ export class ClientConnection {
       const read = await this.socket.read(target.subarray(filled));
       if (read === null) return false;
       filled += read;
-      this.heardMs = clock.monotonic();
+      this.lastReceivedMs = clock.monotonic();
     }
     return true;
   }

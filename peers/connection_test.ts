@@ -2,12 +2,12 @@ import { assert, assertEquals, assertRejects } from "../lib/testing/assert.ts";
 import { systemClock } from "../lib/async/clock.ts";
 import { ManualClock } from "../lib/testing/manual_clock.ts";
 import { DecodeError } from "../protocol/codec/reader.ts";
-import type { LimitedSocket } from "../lib/net/sockets.ts";
+import type { SessionSocket } from "../lib/net/sockets.ts";
 import { Produce } from "../protocol/messages/00_produce.ts";
 import { Metadata } from "../protocol/messages/03_metadata.ts";
 import { Heartbeat } from "../protocol/messages/12_heartbeat.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
-import { ClientConnection, ConnectionError, SilenceError } from "./connection.ts";
+import { ClientConnection, ConnectionError, ReadTimeoutError } from "./connection.ts";
 import { FakeBroker, responseFrame } from "./testing/fake_broker.ts";
 import { waitUntil } from "../lib/testing/wait.ts";
 
@@ -139,15 +139,15 @@ Deno.test("ClientConnection: the read timeout closes an unresponsive connection,
   const response = responseTo(await peer.receive(), 1);
   for (const byte of response.subarray(0, -1)) {
     clock.advance(900);
-    const before = peer.client.heardMs;
+    const before = peer.client.lastReceivedMs;
     await peer.send(Uint8Array.of(byte));
-    await waitUntil(() => peer.client.heardMs !== before);
+    await waitUntil(() => peer.client.lastReceivedMs !== before);
   }
   await peer.send(response.subarray(-1));
   await slow;
   const timedOut = assertRejects(
     () => requestWithReadTimeout(peer.client),
-    SilenceError,
+    ReadTimeoutError,
     "no data received for 1000 ms",
   );
   clock.advance(1020);
@@ -232,7 +232,7 @@ Deno.test("ClientConnection: rejects a self-connect and releases the port", asyn
   let isClosed = false;
   const here = { hostname: "127.0.0.1", port: 50_000, transport: "tcp" } as const;
   const socket = { localAddr: here, remoteAddr: here, close: () => isClosed = true };
-  const connect = () => Promise.resolve(socket as unknown as LimitedSocket);
+  const connect = () => Promise.resolve(socket as unknown as SessionSocket);
   const opening = ClientConnection.connect({ host: here.hostname, port: here.port, connect });
   await assertRejects(
     () => opening,

@@ -13,8 +13,8 @@ import { Envelope } from "../protocol/messages/58_envelope.ts";
 import { BrokerHeartbeat } from "../protocol/messages/63_broker_heartbeat.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../protocol/schema/schema.ts";
 import { parseVersions } from "../protocol/schema/versions.ts";
-import { SilenceError } from "./connection.ts";
-import { PeerGoneError } from "./peer_gone.ts";
+import { ReadTimeoutError } from "./connection.ts";
+import { PeerUnreachableError } from "./peer_gone.ts";
 
 /** The reconnect backoff after a failed connection attempt, in milliseconds. */
 const BACKOFF_MS = 50;
@@ -66,7 +66,7 @@ export interface PeerConnectionsOptions {
    * partition heals, TCP's retransmission backoff can last as long as the partition did, whereas a
    * new connection succeeds immediately.
    */
-  readonly silenceMsMax?: () => number;
+  readonly readTimeoutMs?: () => number;
 }
 
 /** One shared or dedicated connection to a node, either open or connecting. */
@@ -79,7 +79,7 @@ interface Link {
   /** After a failed connection attempt, the earliest time of the next one. */
   retryMs: number;
   /** Doubles after each read timeout, because the node may only be slow. */
-  patienceMs: number;
+  readTimeoutMs: number;
 }
 
 export class PeerConnections {
@@ -93,7 +93,7 @@ export class PeerConnections {
    * connection fails or cannot be opened, and otherwise with the connection's error. If `failFast`
    * is set, the read timeout applies.
    */
-  async ask<Q extends Fields, S extends Fields>(
+  async request<Q extends Fields, S extends Fields>(
     to: number,
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
@@ -104,24 +104,24 @@ export class PeerConnections {
       throw unreachable(to, error);
     });
     const { max: version } = parseVersions(api.request.versions);
-    const readTimeoutMs = failFast ? link.patienceMs : Infinity;
+    const readTimeoutMs = failFast ? link.readTimeoutMs : Infinity;
     try {
       const response = await connection.request(api, version, body, readTimeoutMs);
-      link.patienceMs = this.leastPatienceMs;
+      link.readTimeoutMs = this.initialReadTimeoutMs;
       return response;
     } catch (error) {
-      if (failFast && error instanceof SilenceError) link.patienceMs = 2 * readTimeoutMs;
+      if (failFast && error instanceof ReadTimeoutError) link.readTimeoutMs = 2 * readTimeoutMs;
       if (connection.isClosed) throw unreachable(to, error);
       throw error;
     }
   }
 
-  private get leastPatienceMs(): number {
-    return this.options.silenceMsMax?.() ?? Infinity;
+  private get initialReadTimeoutMs(): number {
+    return this.options.readTimeoutMs?.() ?? Infinity;
   }
 
   private linkTo(to: number, { key }: Api): Link {
-    if (this.isClosed) throw new PeerGoneError("this node is shutting down");
+    if (this.isClosed) throw new PeerUnreachableError("this node is shutting down");
     const name = `${to} ${DEDICATED_APIS.get(key) ?? ""}`;
     const existing = this.links.get(name);
     const isUsable = existing !== undefined &&
@@ -129,7 +129,7 @@ export class PeerConnections {
         ? this.options.clock.monotonic() < existing.retryMs
         : !existing.connection.isClosed);
     if (isUsable) return existing;
-    const link = this.open(to, existing?.patienceMs ?? this.leastPatienceMs);
+    const link = this.open(to, existing?.readTimeoutMs ?? this.initialReadTimeoutMs);
     this.links.set(name, link);
     return link;
   }
@@ -142,7 +142,7 @@ export class PeerConnections {
       reject(reason);
     };
     const link: Link = {
-      ...{ nodeId: to, opening, abort, patienceMs: readTimeoutMs },
+      ...{ nodeId: to, opening, abort, readTimeoutMs },
       ...{ connection: null, retryMs: Infinity },
     };
     connect(to).then((connection) => {
@@ -158,7 +158,7 @@ export class PeerConnections {
    * Closes the connections to dead nodes. Otherwise a hung node would block every pending request
    * to it.
    */
-  leave(isDead: (nodeId: number) => boolean): void {
+  disconnect(isDead: (nodeId: number) => boolean): void {
     for (const { nodeId, connection, abort } of this.links.values()) {
       if (!isDead(nodeId)) continue;
       if (connection === null) abort(new Error("the node was fenced while connecting"));
@@ -172,7 +172,7 @@ export class PeerConnections {
   }
 }
 
-function unreachable(nodeId: number, error: unknown): PeerGoneError {
+function unreachable(nodeId: number, error: unknown): PeerUnreachableError {
   const reason = error instanceof Error ? error.message : String(error);
-  return new PeerGoneError(`node ${nodeId} cannot be reached: ${reason}`);
+  return new PeerUnreachableError(`node ${nodeId} cannot be reached: ${reason}`);
 }

@@ -5,33 +5,33 @@ import { Vote } from "../protocol/messages/52_vote.ts";
 import { AlterPartition } from "../protocol/messages/56_alter_partition.ts";
 import { Envelope } from "../protocol/messages/58_envelope.ts";
 import type { Api } from "../protocol/schema/schema.ts";
-import { SilenceError } from "./connection.ts";
+import { ReadTimeoutError } from "./connection.ts";
 import { type PeerConnection, PeerConnections } from "./peer_connections.ts";
-import { PeerGoneError } from "./peer_gone.ts";
+import { PeerUnreachableError } from "./peer_gone.ts";
 
 /** Responds only when the test calls `respond()`. */
 class TestConnection {
   isClosed = false;
-  readonly asked: [name: string, version: number][] = [];
+  readonly requests: [name: string, version: number][] = [];
   /** The read timeout of each request. */
-  readonly patienceMs: number[] = [];
-  private readonly answers: PromiseWithResolvers<never>[] = [];
+  readonly readTimeoutMs: number[] = [];
+  private readonly responses: PromiseWithResolvers<never>[] = [];
 
   request(api: Api, version: number, _body: unknown, readTimeoutMs: number): Promise<never> {
-    this.asked.push([api.name, version]);
-    this.patienceMs.push(readTimeoutMs);
+    this.requests.push([api.name, version]);
+    this.readTimeoutMs.push(readTimeoutMs);
     const respond = Promise.withResolvers<never>();
-    this.answers.push(respond);
+    this.responses.push(respond);
     return respond.promise;
   }
 
-  answer(): void {
-    this.answers.shift()!.resolve({} as never);
+  respond(): void {
+    this.responses.shift()!.resolve({} as never);
   }
 
   close(reason = new Error("it was closed")): void {
     this.isClosed = true;
-    for (const { reject } of this.answers) reject(reason);
+    for (const { reject } of this.responses) reject(reason);
   }
 }
 
@@ -41,7 +41,7 @@ function testPeers() {
   const state = { isReachable: true, attempts: 0 };
   const peers = new PeerConnections({
     clock,
-    silenceMsMax: () => 1000,
+    readTimeoutMs: () => 1000,
     connect() {
       state.attempts++;
       if (!state.isReachable) return Promise.reject(new Error("connection refused"));
@@ -58,14 +58,14 @@ const nextTick = () => new Promise<void>((resolve) => setTimeout(resolve, 0));
 
 Deno.test("PeerConnections: a long-polling fetch does not block other requests", async () => {
   const { opened, peers } = testPeers();
-  const fetching = peers.ask(2, Fetch, {});
-  const votes = [peers.ask(2, Vote, {}), peers.ask(2, Vote, {})];
+  const fetching = peers.request(2, Fetch, {});
+  const votes = [peers.request(2, Vote, {}), peers.request(2, Vote, {})];
   await nextTick();
-  assertEquals(opened.map(({ asked: requests }) => requests), [[["Fetch", 18]], [["Vote", 2], [
+  assertEquals(opened.map(({ requests }) => requests), [[["Fetch", 18]], [["Vote", 2], [
     "Vote",
     2,
   ]]]);
-  for (const connection of [opened[1], opened[1], opened[0]]) connection.answer();
+  for (const connection of [opened[1], opened[1], opened[0]]) connection.respond();
   await Promise.all([fetching, ...votes]);
   peers.close();
   assertEquals(opened.map(({ isClosed }) => isClosed), [true, true]);
@@ -73,28 +73,32 @@ Deno.test("PeerConnections: a long-polling fetch does not block other requests",
 
 Deno.test("PeerConnections: a broken connection fails pending requests immediately", async () => {
   const { opened, peers } = testPeers();
-  const requests = peers.ask(2, Vote, {});
+  const requests = peers.request(2, Vote, {});
   await nextTick();
   opened[0].close();
-  await assertRejects(() => requests, PeerGoneError, "node 2 cannot be reached: it was closed");
-  const retry = peers.ask(2, Vote, {});
+  await assertRejects(
+    () => requests,
+    PeerUnreachableError,
+    "node 2 cannot be reached: it was closed",
+  );
+  const retry = peers.request(2, Vote, {});
   await nextTick();
-  opened[1].answer();
+  opened[1].respond();
   await retry;
   peers.close();
 });
 
 Deno.test("PeerConnections: disconnecting a node fails its pending requests, and later requests reconnect", async () => {
   const { opened, peers } = testPeers();
-  const requests = [peers.ask(2, Fetch, {}), peers.ask(2, Vote, {})];
-  const other = peers.ask(3, Vote, {});
+  const requests = [peers.request(2, Fetch, {}), peers.request(2, Vote, {})];
+  const other = peers.request(3, Vote, {});
   await nextTick();
-  peers.leave((id) => id === 2);
-  for (const each of requests) await assertRejects(() => each, PeerGoneError);
-  const retry = peers.ask(2, Vote, {});
+  peers.disconnect((id) => id === 2);
+  for (const each of requests) await assertRejects(() => each, PeerUnreachableError);
+  const retry = peers.request(2, Vote, {});
   await nextTick();
   assertEquals(opened.length, 4);
-  for (const connection of opened.slice(2)) connection.answer();
+  for (const connection of opened.slice(2)) connection.respond();
   await Promise.all([retry, other]);
   peers.close();
 });
@@ -103,65 +107,67 @@ Deno.test("PeerConnections: backs off after a failed connection attempt", async 
   const { clock, opened, state, peers } = testPeers();
   state.isReachable = false;
   const assertUnreachable = () =>
-    assertRejects(() => peers.ask(3, Vote, {}), PeerGoneError, "connection refused");
+    assertRejects(() => peers.request(3, Vote, {}), PeerUnreachableError, "connection refused");
   await assertUnreachable();
   await assertUnreachable();
   assertEquals(state.attempts, 1);
   clock.advance(50);
   state.isReachable = true;
-  const requests = peers.ask(3, Vote, {});
+  const requests = peers.request(3, Vote, {});
   await nextTick();
-  opened[0].answer();
+  opened[0].respond();
   await requests;
   assertEquals(state.attempts, 2);
   peers.close();
-  await assertRejects(() => peers.ask(3, Vote, {}), PeerGoneError, "is shutting down");
+  await assertRejects(() => peers.request(3, Vote, {}), PeerUnreachableError, "is shutting down");
 });
 
 Deno.test("PeerConnections: a read timeout replaces the connection and doubles the timeout", async () => {
   const { opened, peers } = testPeers();
   const startFetch = async () => {
-    const requests = peers.ask(2, Fetch, {});
+    const requests = peers.request(2, Fetch, {});
     await nextTick();
-    return { asked: requests, patienceMs: opened.at(-1)!.patienceMs.at(-1) };
+    return { asked: requests, patienceMs: opened.at(-1)!.readTimeoutMs.at(-1) };
   };
   for (const readTimeoutMs of [1000, 2000, 4000]) {
     const fetch = await startFetch();
     assertEquals(fetch.patienceMs, readTimeoutMs);
-    opened.at(-1)!.close(new SilenceError("no data received"));
-    await assertRejects(() => fetch.asked, PeerGoneError, "no data received");
+    opened.at(-1)!.close(new ReadTimeoutError("no data received"));
+    await assertRejects(() => fetch.asked, PeerUnreachableError, "no data received");
   }
   const successful = await startFetch();
   assertEquals(successful.patienceMs, 8000);
-  opened.at(-1)!.answer();
+  opened.at(-1)!.respond();
   await successful.asked;
   const next = await startFetch();
   assertEquals([opened.length, next.patienceMs], [4, 1000]);
-  opened.at(-1)!.answer();
+  opened.at(-1)!.respond();
   await next.asked;
   peers.close();
 });
 
 Deno.test("PeerConnections: a request that is unsafe to retry has no read timeout", async () => {
   const { opened, peers } = testPeers();
-  const requests = peers.ask(2, Envelope, {});
+  const requests = peers.request(2, Envelope, {});
   await nextTick();
-  assertEquals(opened[0].patienceMs, [Infinity]);
-  opened[0].answer();
+  assertEquals(opened[0].readTimeoutMs, [Infinity]);
+  opened[0].respond();
   await requests;
   peers.close();
 });
 
 Deno.test("PeerConnections: a concurrent request without a read timeout does not disable the next one's timeout", async () => {
   const { opened, peers } = testPeers();
-  const requests = [peers.ask(2, AlterPartition, {}), peers.ask(2, Vote, {})];
+  const requests = [peers.request(2, AlterPartition, {}), peers.request(2, Vote, {})];
   await nextTick();
-  opened[0].close(new SilenceError("no data received"));
-  for (const each of requests) await assertRejects(() => each, PeerGoneError, "no data received");
-  const retry = peers.ask(2, AlterPartition, {});
+  opened[0].close(new ReadTimeoutError("no data received"));
+  for (const each of requests) {
+    await assertRejects(() => each, PeerUnreachableError, "no data received");
+  }
+  const retry = peers.request(2, AlterPartition, {});
   await nextTick();
-  assertEquals(opened[1].patienceMs, [2000]);
-  opened[1].answer();
+  assertEquals(opened[1].readTimeoutMs, [2000]);
+  opened[1].respond();
   await retry;
   peers.close();
 });
@@ -172,11 +178,11 @@ Deno.test("PeerConnections: disconnecting a node fails a request that is still c
     clock: new ManualClock(),
     connect: () => connecting.promise,
   });
-  const request = peers.ask(2, Vote, {});
-  peers.leave((nodeId) => nodeId === 2);
-  await assertRejects(() => request, PeerGoneError);
+  const request = peers.request(2, Vote, {});
+  peers.disconnect((nodeId) => nodeId === 2);
+  await assertRejects(() => request, PeerUnreachableError);
   const connection = new TestConnection();
   connecting.resolve(connection as unknown as PeerConnection);
   await nextTick();
-  assertEquals([connection.isClosed, connection.asked], [true, []]);
+  assertEquals([connection.isClosed, connection.requests], [true, []]);
 });

@@ -1,4 +1,4 @@
 /** The peer closed the connection or does not accept one, so its process is presumed dead. */
-export class PeerGoneError extends Error {
-  override name = "PeerGoneError";
+export class PeerUnreachableError extends Error {
+  override name = "PeerUnreachableError";
 }

@@ -12,7 +12,7 @@ export class ClientQuotas<S extends Sensor> {
 
   /** `onEvict` is called after evicting sensors that connections may still reference. */
   constructor(
-    private readonly makeSensor: (limit: number, nowMs: number) => S,
+    private readonly createSensor: (limit: number, nowMs: number) => S,
     onEvict: () => void,
     sensorsMax?: number,
   ) {
@@ -21,7 +21,7 @@ export class ClientQuotas<S extends Sensor> {
 
   /** Whether any quota of this type exists. */
   get areEnabled(): boolean {
-    return this.limits.areThere;
+    return this.limits.hasQuotas;
   }
 
   get sensorCount(): number {
@@ -46,7 +46,7 @@ export class ClientQuotas<S extends Sensor> {
     const tags: QuotaTags = this.limits.tagsOf(user, clientId);
     const key = JSON.stringify([tags.user, tags.clientId]);
     return this.sensors.get(key) ??
-      this.sensors.add(key, this.makeSensor(this.limits.limitOf(tags), nowMs));
+      this.sensors.add(key, this.createSensor(this.limits.limitOf(tags), nowMs));
   }
 
   expire(nowMs: number): void {

@@ -34,7 +34,7 @@ abstract class BucketQuota implements ControllerMutationQuota {
   }
 
   /** Returns whether the bucket is overdrawn, and if so records the throttle time. */
-  protected look(nowMs: number): boolean {
+  protected checkOverdrawn(nowMs: number): boolean {
     if (!this.bucket.isOverdrawn(nowMs)) return false;
     this.waitMs = this.bucket.overdrawnMs(nowMs);
     this.sinceMs = nowMs;
@@ -44,7 +44,7 @@ abstract class BucketQuota implements ControllerMutationQuota {
 
 export class StrictMutationQuota extends BucketQuota {
   accepts(partitions: number, nowMs: number): boolean {
-    if (this.look(nowMs)) return false;
+    if (this.checkOverdrawn(nowMs)) return false;
     this.bucket.take(partitions, nowMs);
     return true;
   }
@@ -53,7 +53,7 @@ export class StrictMutationQuota extends BucketQuota {
 export class PermissiveMutationQuota extends BucketQuota {
   accepts(partitions: number, nowMs: number): boolean {
     this.bucket.take(partitions, nowMs);
-    this.look(nowMs);
+    this.checkOverdrawn(nowMs);
     return true;
   }
 }

@@ -48,12 +48,12 @@ function pairKey(user: EntityComponent, clientId: EntityComponent): string {
 
 export class QuotaLimits {
   private readonly byEntity = new Map<string, number>();
-  private readonly kinds: number = 0;
+  private readonly entityTypes: number = 0;
 
   constructor(quotas: Iterable<EntityQuota> = []) {
     for (const { user, clientId, limit } of quotas) {
       this.byEntity.set(pairKey(user, clientId), limit);
-      this.kinds |= user === undefined
+      this.entityTypes |= user === undefined
         ? CLIENT_ID
         : clientId === undefined
         ? USER
@@ -62,13 +62,13 @@ export class QuotaLimits {
   }
 
   /** Whether any quota exists. */
-  get areThere(): boolean {
-    return this.kinds !== 0;
+  get hasQuotas(): boolean {
+    return this.entityTypes !== 0;
   }
 
   /** Returns the tags of the rate that a client shares. */
   tagsOf(user: string, clientId: string | null): QuotaTags {
-    switch (this.kinds) {
+    switch (this.entityTypes) {
       case 0:
       case CLIENT_ID:
         return { user: "", clientId };

@@ -13,7 +13,7 @@ export interface Sensor {
 }
 
 /** Rounds and caps a throttle time for a response. NaN, from a NaN quota, becomes 0. */
-export function wholeThrottleMs(ms: number, maxMs = THROTTLE_MS_MAX): number {
+export function roundThrottleMs(ms: number, maxMs = THROTTLE_MS_MAX): number {
   return ms > 0 ? Math.min(Math.round(ms), maxMs) : 0;
 }
 
@@ -48,6 +48,6 @@ export class RateSensor implements Sensor {
     // As in Kafka, a NaN quota fails this check but results in no throttling.
     if (rate <= this.limit) return 0;
     const waitMs = (rate - this.limit) / this.limit * this.rate.spanMs(nowMs);
-    return wholeThrottleMs(waitMs, this.throttleMsMax);
+    return roundThrottleMs(waitMs, this.throttleMsMax);
   }
 }

@@ -17,7 +17,7 @@ export class SensorTable<S extends Sensor> {
   private readonly sensors = new Map<string, S>();
 
   /** `onEvict` is called after sensors are removed. */
-  constructor(private readonly onForget: () => void, private readonly sensorsMax = SENSORS_MAX) {}
+  constructor(private readonly onEvict: () => void, private readonly sensorsMax = SENSORS_MAX) {}
 
   get size(): number {
     return this.sensors.size;
@@ -43,13 +43,13 @@ export class SensorTable<S extends Sensor> {
     for (const [key, { lastUsedMs }] of this.sensors) {
       if (nowMs - lastUsedMs > SENSOR_EXPIRY_MS) this.sensors.delete(key);
     }
-    if (this.sensors.size < before) this.onForget();
+    if (this.sensors.size < before) this.onEvict();
   }
 
   private evict(): void {
     const byUse = [...this.sensors].sort(([, a], [, b]) => a.lastUsedMs - b.lastUsedMs);
     const count = Math.ceil(this.sensorsMax * EVICTION_RATIO);
     for (const [key] of byUse.slice(0, count)) this.sensors.delete(key);
-    this.onForget();
+    this.onEvict();
   }
 }

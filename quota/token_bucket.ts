@@ -2,7 +2,7 @@
  * The token bucket of the controller mutation quota (KIP-599). It refills at the quota rate, up to
  * the total quota of all windows, and can be overdrawn.
  */
-import { type Sensor, wholeThrottleMs } from "./rate_sensor.ts";
+import { roundThrottleMs, type Sensor } from "./rate_sensor.ts";
 import type { RateWindows } from "./windowed_rate.ts";
 
 const MS_PER_SECOND = 1000;
@@ -33,7 +33,7 @@ export class TokenBucket implements Sensor {
   /** Returns the time until the bucket is no longer overdrawn, in milliseconds. */
   overdrawnMs(nowMs: number): number {
     this.fill(nowMs);
-    return wholeThrottleMs(-this.tokens / this.limit * MS_PER_SECOND);
+    return roundThrottleMs(-this.tokens / this.limit * MS_PER_SECOND);
   }
 
   /** The capacity: the total quota of all windows. */

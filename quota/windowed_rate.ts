@@ -32,9 +32,9 @@ export class WindowedRate {
 
   /** Records an amount. A negative amount undoes an earlier one. */
   record(amount: number, nowMs: number): void {
-    let sample = this.samples[this.current] ?? this.begin(0, nowMs);
+    let sample = this.samples[this.current] ?? this.startSample(0, nowMs);
     if (nowMs - sample.startMs >= this.windows.windowMs) {
-      sample = this.begin((this.current + 1) % (this.windows.windows + 1), nowMs);
+      sample = this.startSample((this.current + 1) % (this.windows.windows + 1), nowMs);
     }
     sample.sum += amount;
     sample.lastEventMs = nowMs;
@@ -42,7 +42,7 @@ export class WindowedRate {
 
   /** Returns the average rate per second. */
   perSecond(nowMs: number): number {
-    this.forgetOld(nowMs);
+    this.purgeObsoleteSamples(nowMs);
     let sum = 0;
     for (const sample of this.samples) sum += sample.sum;
     return sum / (this.spanMs(nowMs) / MS_PER_SECOND);
@@ -53,7 +53,7 @@ export class WindowedRate {
    * windows but the current one, so that initial activity is not mistaken for a high rate.
    */
   spanMs(nowMs: number): number {
-    this.forgetOld(nowMs);
+    this.purgeObsoleteSamples(nowMs);
     const { windows, windowMs } = this.windows;
     let oldestMs = nowMs;
     for (const { startMs } of this.samples) oldestMs = Math.min(oldestMs, startMs);
@@ -62,14 +62,14 @@ export class WindowedRate {
     return Math.max(missing > 0 ? elapsedMs + missing * windowMs : elapsedMs, 1);
   }
 
-  private begin(index: number, nowMs: number): Sample {
+  private startSample(index: number, nowMs: number): Sample {
     this.current = index;
     const sample = this.samples[index] ??= { startMs: 0, lastEventMs: 0, sum: 0 };
     return restart(sample, nowMs);
   }
 
   /** Resets samples whose last event is older than all windows. */
-  private forgetOld(nowMs: number): void {
+  private purgeObsoleteSamples(nowMs: number): void {
     const { windows, windowMs } = this.windows;
     for (const sample of this.samples) {
       if (nowMs - sample.lastEventMs >= windows * windowMs) restart(sample, nowMs);

@@ -1,10 +1,10 @@
 /** Loads and saves the consensus core's election state in `quorum-state`. */
-import { type Clock, pause } from "../lib/async/clock.ts";
+import { type Clock, sleep } from "../lib/async/clock.ts";
 import { DESCRIPTOR_BACKOFF_MS } from "../lib/fs/descriptor_retry.ts";
 import { type FileSystem, isOutOfDescriptors } from "../lib/fs/files.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
 import type { ElectionState } from "./consensus/effects.ts";
-import type { QuorumHistory } from "./log/voter_history.ts";
+import type { VoterHistory } from "./log/voter_history.ts";
 import { type StoredElectionState, writeElectionState } from "./quorum_state.ts";
 
 /** The write fails after this many attempts. */
@@ -30,7 +30,7 @@ export class ElectionStore {
 
   constructor(
     private readonly options: ElectionStoreOptions,
-    private readonly history: QuorumHistory,
+    private readonly history: VoterHistory,
   ) {}
 
   /** Resolves once the state is fsynced. `staticVoterIds` are stored only with kraft.version 0. */
@@ -58,7 +58,7 @@ export class ElectionStore {
         if (attempt === 1) {
           logger.warn("failed to write quorum-state; retrying", { error: String(error) });
         }
-        await pause(clock, DESCRIPTOR_BACKOFF_MS);
+        await sleep(clock, DESCRIPTOR_BACKOFF_MS);
         if (this.isClosed) throw error;
       }
     }

@@ -53,7 +53,7 @@ Deno.test("the only voter elects itself and first appends a LeaderChange record"
   const voter = await TestVoter.started();
   assertEquals(voter.node.leaderAndEpoch, { leaderId: 1, epoch: 1 });
   assertEquals([voter.node.logEndOffset, voter.node.highWatermark], [1, 1]);
-  assertEquals(voter.told, [{ leader: 1, epoch: 1 }]);
+  assertEquals(voter.events, [{ leader: 1, epoch: 1 }]);
   const [batch, ...more] = voter.batches;
   assertEquals([more.length, batch.isControl, batch.leaderEpoch], [0, true, 1]);
   const [{ key, value }] = readRecords(batch);
@@ -109,7 +109,7 @@ Deno.test("the epoch does not decrease if quorum-state is lost", async () => {
 
 Deno.test("the epoch does not decrease if the log is older than quorum-state", async () => {
   const files = new MemoryFiles();
-  files.makeDirectory(DIRECTORY);
+  files.createDirectory(DIRECTORY);
   const state = { leaderId: -1, leaderEpoch: 9, votedId: 1, dataVersion: 0, voterIds: [1] };
   await writeElectionState(files, DIRECTORY, state);
   const voter = await TestVoter.started(files);
@@ -123,7 +123,7 @@ Deno.test("the epoch does not decrease if only a snapshot remains", async () => 
   files.put(snapshotPath(DIRECTORY, id), snapshotBytes([bytes("a"), bytes("b")], TIME));
   const voter = await TestVoter.started(files);
   assertEquals(voter.node.leaderAndEpoch, { leaderId: 1, epoch: 7 });
-  assertEquals(voter.told, [
+  assertEquals(voter.events, [
     { snapshot: [100, 6], values: ["a", "b"] },
     { leader: 1, epoch: 7 },
   ]);
@@ -132,7 +132,7 @@ Deno.test("the epoch does not decrease if only a snapshot remains", async () => 
   await committed;
   await voter.node.close();
   const again = await TestVoter.started(files);
-  assertEquals(again.told, [
+  assertEquals(again.events, [
     { snapshot: [100, 6], values: ["a", "b"] },
     { commit: [101, 101], values: ["c"] },
     { leader: 1, epoch: 8 },
@@ -150,7 +150,7 @@ Deno.test("records that a snapshot covers are not redelivered from the log", asy
     snapshotBytes([bytes("b")], TIME),
   );
   const again = await TestVoter.started(voter.files);
-  assertEquals(again.told, [
+  assertEquals(again.events, [
     { snapshot: [3, 1], values: ["b"] },
     { commit: [3, 3], values: ["c"] },
     { leader: 1, epoch: 2 },
@@ -168,7 +168,7 @@ Deno.test("a corrupt quorum-state fails startup with an error that includes its 
 
 Deno.test("a single node rejects a log that has other static voters", async () => {
   const files = new MemoryFiles();
-  files.makeDirectory(DIRECTORY);
+  files.createDirectory(DIRECTORY);
   const state = { leaderId: 2, leaderEpoch: 4, votedId: -1, dataVersion: 0, voterIds: [1, 2, 3] };
   await writeElectionState(files, DIRECTORY, state);
   const voter = new TestVoter(files);

@@ -34,7 +34,8 @@ for (const needsSnapshot of [false, true]) {
     for (let healthyOperations = 0, hasFailed = true; hasFailed; healthyOperations++) {
       const { quorum, lagging } = await withLaggingMember();
       using _ = quorum;
-      const successor = () => quorum.members.find((member) => member !== lagging && member.leads);
+      const successor = () =>
+        quorum.members.find((member) => member !== lagging && member.isLeader);
       await quorum.until("a successor is elected", () => successor() !== undefined);
       for (const value of ["b", "c"]) {
         await commit(quorum, successor()!, value);
@@ -47,7 +48,7 @@ for (const needsSnapshot of [false, true]) {
         hasFailed = true;
         return new FileSystemError("EIO", path);
       };
-      quorum.cut.clear();
+      quorum.blockedLinks.clear();
       await quorum.until(
         `it catches up or exits after ${healthyOperations} operations`,
         () => lagging.fatalError !== null || lagging.values.join() === "a,b,c",
@@ -123,13 +124,13 @@ Deno.test("a local snapshot that completes after the leader's was installed is d
   using _ = quorum;
   const { highWatermark: endOffset, leaderAndEpoch: { epoch } } = lagging.node!;
   const outdated = lagging.node!.createSnapshot({ endOffset, epoch }, 0)!;
-  const successor = () => quorum.members.find((member) => member !== lagging && member.leads);
+  const successor = () => quorum.members.find((member) => member !== lagging && member.isLeader);
   await quorum.until("a successor is elected", () => successor() !== undefined);
   for (const value of ["b", "c"]) {
     await commit(quorum, successor()!, value);
     await successor()!.snapshot();
   }
-  quorum.cut.clear();
+  quorum.blockedLinks.clear();
   await quorum.until("it has caught up", () => lagging.values.join() === "a,b,c");
   const installed = listSnapshots(lagging.files, METADATA_DIRECTORY);
   // Without retention, the outdated snapshot would give the log start a wrong epoch.

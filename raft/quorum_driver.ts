@@ -8,9 +8,9 @@
 import type { Clock, Timer } from "../lib/async/clock.ts";
 import { type FileSystem, isOutOfDescriptors } from "../lib/fs/files.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
-import { OneAtATime } from "../lib/async/serial_queue.ts";
+import { SerialQueue } from "../lib/async/serial_queue.ts";
 import type { Random } from "../lib/random.ts";
-import { PeerGoneError } from "../peers/peer_gone.ts";
+import { PeerUnreachableError } from "../peers/peer_gone.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import type { ElectionState, QuorumEffect, QuorumEvent } from "./consensus/effects.ts";
 import type {
@@ -22,8 +22,8 @@ import type {
 } from "./consensus/messages.ts";
 import { Quorum } from "./consensus/quorum.ts";
 import type { Endpoint, MemberAddresses } from "./transport/member_addresses.ts";
-import type { PeerAnswer } from "./transport/peer_messages.ts";
-import { askPeer, OpenRequests, type QuorumPeers } from "./transport/peers.ts";
+import type { PeerReply } from "./transport/peer_messages.ts";
+import { PendingRequests, type QuorumPeers, sendToPeer } from "./transport/peers.ts";
 import { MetadataQuorumLog } from "./log/quorum_log.ts";
 import type { ReplicatedLog } from "./log/replicated_log.ts";
 import { copySnapshot, SnapshotTransferError } from "./transport/snapshot_exchange.ts";
@@ -49,9 +49,9 @@ export interface DriverOptions {
   readonly peers?: QuorumPeers;
   readonly addresses: MemberAddresses;
   /** The voters to use if the log contains no voter set. */
-  readonly fixedVoterIds: readonly number[];
+  readonly staticVoterIds: readonly number[];
   /** This node's advertised controller endpoints. */
-  readonly ownEndpoints: readonly Endpoint[];
+  readonly localEndpoints: readonly Endpoint[];
   /** The election state from the previous run, or null for a new log. */
   readonly stored: ElectionState | null;
   /** Saves the election state, and resolves once it is fsynced. */
@@ -73,13 +73,13 @@ export interface DriverOptions {
 export class QuorumDriver {
   readonly quorum: Quorum;
   private readonly quorumLog: MetadataQuorumLog;
-  private readonly requests = new OpenRequests();
-  private readonly installs = new OneAtATime();
+  private readonly requests = new PendingRequests();
+  private readonly installs = new SerialQueue();
   private syncing: Promise<void> | null = null;
   /** The log is fsynced up to this offset. */
   private syncedOffset: number;
   /** Whether the core is waiting for a `flushed` event, even if there is nothing to fsync. */
-  private isAwaited = false;
+  private isFlushAwaited = false;
   /** The disk write that all events wait for, or null. It never rejects. */
   private writing: Promise<void> | null = null;
   /** The work that waits for `writing`, in order. */
@@ -94,7 +94,7 @@ export class QuorumDriver {
   constructor(private readonly options: DriverOptions) {
     const { self, log, peers, addresses, random, stored, clock } = options;
     const { electionTimeoutMs, fetchTimeoutMs } = peers ?? TIMEOUTS;
-    const voters = options.fixedVoterIds.map((id) => ({ id, directoryId: "" }));
+    const voters = options.staticVoterIds.map((id) => ({ id, directoryId: "" }));
     this.quorumLog = new MetadataQuorumLog(log.files, log.history, voters);
     this.syncedOffset = peers === undefined ? 0 : log.endOffset;
     this.quorum = new Quorum({
@@ -137,7 +137,7 @@ export class QuorumDriver {
   step(event: QuorumEvent, records: Uint8Array | null = null): void {
     this.whenWritten(() => {
       if (this.state === "stopped" && event.kind !== "flushed") return;
-      this.carryOutAll(this.quorum.step(event, this.options.clock.monotonic()), records);
+      this.applyEffects(this.quorum.step(event, this.options.clock.monotonic()), records);
     });
   }
 
@@ -163,7 +163,7 @@ export class QuorumDriver {
     });
   }
 
-  private carryOutAll(effects: readonly QuorumEffect[], records: Uint8Array | null): void {
+  private applyEffects(effects: readonly QuorumEffect[], records: Uint8Array | null): void {
     for (const [i, effect] of effects.entries()) {
       // Of two consecutive states, only the second needs to be written.
       if (effect.kind === "persist" && effects[i + 1]?.kind === "persist") continue;
@@ -171,16 +171,16 @@ export class QuorumDriver {
       if (this.state !== "running" && effect.kind !== "commit" && effect.kind !== "leader") {
         continue;
       }
-      this.carryOut(effect, records);
+      this.applyEffect(effect, records);
       if (this.writing === null) continue;
-      return void this.postponed.unshift(() => this.carryOutAll(effects.slice(i + 1), records));
+      return void this.postponed.unshift(() => this.applyEffects(effects.slice(i + 1), records));
     }
     this.options.onStep();
     this.syncSoon();
     this.scheduleTick();
   }
 
-  private carryOut(effect: QuorumEffect, records: Uint8Array | null): void {
+  private applyEffect(effect: QuorumEffect, records: Uint8Array | null): void {
     const { log, persist } = this.options;
     switch (effect.kind) {
       case "persist":
@@ -199,10 +199,10 @@ export class QuorumDriver {
         return void this.installs.run(() => this.install(effect.end));
       case "commit":
         log.files.raiseHighWatermark(effect.highWatermark);
-        return log.delivery.tellCommitted(effect.highWatermark);
+        return log.delivery.deliverCommitted(effect.highWatermark);
       case "leader": {
         const { leaderId, epoch } = effect;
-        if (this.options.onLeader(effect)) log.delivery.tellLeader({ leaderId, epoch });
+        if (this.options.onLeader(effect)) log.delivery.deliverLeaderChange({ leaderId, epoch });
       }
     }
   }
@@ -215,13 +215,13 @@ export class QuorumDriver {
   }
 
   private async send(to: number, request: PeerRequest): Promise<void> {
-    const { peers, addresses, ownEndpoints: localEndpoints, logger } = this.options;
-    let reply: PeerAnswer | null = null;
+    const { peers, addresses, localEndpoints, logger } = this.options;
+    let reply: PeerReply | null = null;
     try {
-      reply = await askPeer(peers!, to, request, localEndpoints);
+      reply = await sendToPeer(peers!, to, request, localEndpoints);
     } catch (error) {
       logger.debug("request to voter failed", { voter: to, error: String(error) });
-      if (error instanceof PeerGoneError) this.step({ kind: "disconnected", from: to });
+      if (error instanceof PeerUnreachableError) this.step({ kind: "disconnected", from: to });
     }
     if (reply?.leaderAddress) addresses.note(reply.response.leaderId, reply.leaderAddress);
     const response = reply?.response ?? null;
@@ -232,14 +232,14 @@ export class QuorumDriver {
    * Handles a peer's request. Rejects with BROKER_NOT_AVAILABLE if this member is stopped or
    * backlogged.
    */
-  answer(request: PeerRequest): Promise<PeerAnswer> {
+  handleRequest(request: PeerRequest): Promise<PeerReply> {
     if (this.state !== "running" || this.postponed.length >= POSTPONED_MAX) {
       return Promise.reject(new KafkaError("BROKER_NOT_AVAILABLE"));
     }
     return this.requests.add((token) => this.step({ kind: "request", request, token }));
   }
 
-  private withRecords(response: PeerResponse): PeerAnswer {
+  private withRecords(response: PeerResponse): PeerReply {
     const { peers, log, addresses } = this.options;
     const outcome = response.kind === "fetch" ? response.outcome : null;
     const bytesMax = peers?.fetchBytesMax ?? FETCH_BYTES_MAX;
@@ -251,7 +251,7 @@ export class QuorumDriver {
     const { log, logger, clock } = this.options;
     const problem = log.appendFetched(records);
     if (problem === null) {
-      this.isAwaited = true;
+      this.isFlushAwaited = true;
       return;
     }
     logger.warn("rejected invalid records from the metadata quorum leader", { problem });
@@ -298,7 +298,7 @@ export class QuorumDriver {
       while (this.writing !== null) await this.writing;
       requireSameLeader();
       logger.info("installing metadata snapshot from the leader", { ...id });
-      this.changeLog(log.restartFrom(copied), { kind: "installed", isWhole: true });
+      this.changeLog(log.restartFrom(copied), { kind: "installed", succeeded: true });
       await this.writing;
     } catch (error) {
       const isRetriable = error instanceof SnapshotTransferError || isOutOfDescriptors(error);
@@ -307,7 +307,7 @@ export class QuorumDriver {
         ...id,
         error: String(error),
       });
-      this.step({ kind: "installed", isWhole: false });
+      this.step({ kind: "installed", succeeded: false });
     }
   }
 
@@ -317,7 +317,7 @@ export class QuorumDriver {
   }
 
   private get mustSync(): boolean {
-    return this.isAwaited || this.syncedOffset < this.options.log.endOffset;
+    return this.isFlushAwaited || this.syncedOffset < this.options.log.endOffset;
   }
 
   private async syncAll(): Promise<void> {
@@ -326,7 +326,7 @@ export class QuorumDriver {
       // Let the caller's other synchronous appends share this fsync.
       await Promise.resolve();
       while (this.mustSync && this.state !== "failed" && this.writing === null) {
-        this.isAwaited = false;
+        this.isFlushAwaited = false;
         if (this.syncedOffset < log.endOffset) this.syncedOffset = await log.files.sync();
         this.step({ kind: "flushed", endOffset: this.syncedOffset });
       }

@@ -24,7 +24,7 @@ Deno.test("Apache Kafka's quorum-state round-trips byte for byte", async () => {
 
 Deno.test("with dynamic voters, quorum-state stores the voted directory id and no voter ids", async () => {
   const files = new MemoryFiles();
-  files.makeDirectory(DIRECTORY);
+  files.createDirectory(DIRECTORY);
   const state = {
     leaderId: -1,
     leaderEpoch: 7,
@@ -44,13 +44,13 @@ Deno.test("with dynamic voters, quorum-state stores the voted directory id and n
 
 Deno.test("readElectionState returns null if the file does not exist", () => {
   const files = new MemoryFiles();
-  files.makeDirectory(DIRECTORY);
+  files.createDirectory(DIRECTORY);
   assertEquals(readElectionState(files, DIRECTORY), null);
 });
 
 Deno.test("a written quorum-state survives a crash, and a failed write keeps the old one", async () => {
   const files = new MemoryFiles();
-  files.makeDirectory(DIRECTORY);
+  files.createDirectory(DIRECTORY);
   await writeElectionState(files, DIRECTORY, STATIC);
   files.crash();
   assertEquals(readElectionState(files, DIRECTORY)!.leaderEpoch, 1);

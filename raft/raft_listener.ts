@@ -13,9 +13,9 @@ export interface LeaderAndEpoch {
  * A remote leader, and the send time of the last fetch that it responded to, on the monotonic
  * clock.
  */
-export interface HeardLeader {
+export interface LeaderContact {
   readonly leaderId: number;
-  readonly heardMs: number;
+  readonly contactMs: number;
 }
 
 /** A batch of committed records. Control batches are not delivered. */

@@ -17,23 +17,23 @@ import type {
 import type { LogEnvironment } from "../storage/log/log_environment.ts";
 import type { Progress } from "./consensus/followers.ts";
 import type { PeerRequest, ReplicaKey } from "./consensus/messages.ts";
-import { Delivery } from "./log/listener_delivery.ts";
+import { ListenerDelivery } from "./log/listener_delivery.ts";
 import { electionStateOf, ElectionStore } from "./election_store.ts";
-import { fixedVoters } from "./membership/static_voters.ts";
+import { resolveStaticVoters } from "./membership/static_voters.ts";
 import { JoinMarker } from "./membership/join_marker.ts";
 import { type Address, type Endpoint, MemberAddresses } from "./transport/member_addresses.ts";
 import { Membership } from "./membership/membership.ts";
 import type { MetadataLogConfig } from "./log/metadata_log_config.ts";
-import type { PeerAnswer } from "./transport/peer_messages.ts";
+import type { PeerReply } from "./transport/peer_messages.ts";
 import type { QuorumPeers } from "./transport/peers.ts";
 import { QuorumDriver } from "./quorum_driver.ts";
-import { QuorumHistory } from "./log/voter_history.ts";
+import { VoterHistory } from "./log/voter_history.ts";
 import { readElectionState } from "./quorum_state.ts";
-import type { HeardLeader, LeaderAndEpoch, RaftListener } from "./raft_listener.ts";
+import type { LeaderAndEpoch, LeaderContact, RaftListener } from "./raft_listener.ts";
 import { RaftLog } from "./log/raft_log.ts";
 import { ReplicatedLog } from "./log/replicated_log.ts";
 import type { SnapshotId } from "./log/snapshot.ts";
-import { readSnapshotRequest, snapshotAnswer } from "./transport/snapshot_exchange.ts";
+import { readSnapshotRequest, snapshotResponse } from "./transport/snapshot_exchange.ts";
 import type { SnapshotWriter } from "./log/snapshot_writer.ts";
 import type { VoterChanges } from "./membership/voter_changes.ts";
 
@@ -66,15 +66,15 @@ export interface ReplicaProgress {
 }
 
 export class RaftNode {
-  private readonly history = new QuorumHistory();
-  private readonly delivery = new Delivery((error) => this.driver?.fail(error));
+  private readonly history = new VoterHistory();
+  private readonly delivery = new ListenerDelivery((error) => this.driver?.fail(error));
   private readonly files: RaftLog;
   private readonly log: ReplicatedLog;
   private readonly elections: ElectionStore;
   /** Null before `start`. */
   private driver: QuorumDriver | null = null;
   private addresses: MemberAddresses | null = null;
-  private fixedVoterIds: readonly number[] = [];
+  private staticVoterIds: readonly number[] = [];
   /** Null before `start`, or if there are no peers. */
   private membership: Membership | null = null;
   private isStarted = false;
@@ -93,8 +93,8 @@ export class RaftNode {
    * Whether this node is the leader and its listeners have been notified, so they have all
    * committed records.
    */
-  private get leads(): boolean {
-    const delivered = this.delivery.told;
+  private get isLeader(): boolean {
+    const delivered = this.delivery.deliveredLeader;
     const quorum = this.driver?.quorum;
     if (quorum === undefined || this.isClosed || this.failure !== null) return false;
     return quorum.isLeader && delivered.leaderId === this.options.nodeId &&
@@ -102,21 +102,21 @@ export class RaftNode {
   }
 
   get leaderAndEpoch(): LeaderAndEpoch {
-    const { epoch, leaderId } = this.driver?.quorum.leader ?? this.delivery.told;
-    return { leaderId: leaderId === this.options.nodeId && !this.leads ? -1 : leaderId, epoch };
+    const { epoch, leaderId } = this.driver?.quorum.leader ?? this.delivery.deliveredLeader;
+    return { leaderId: leaderId === this.options.nodeId && !this.isLeader ? -1 : leaderId, epoch };
   }
 
   /** The last remote leader that responded to this node, or null. */
-  get heardLeader(): HeardLeader | null {
-    return this.driver?.quorum.fetching.heardLeader ?? null;
+  get lastLeaderContact(): LeaderContact | null {
+    return this.driver?.quorum.fetching.lastLeaderContact ?? null;
   }
 
   /**
    * The latest time at which this node is known to have had all committed records, on the monotonic
    * clock.
    */
-  get informedMs(): number {
-    return this.driver?.quorum.informedMs(this.options.clock.monotonic()) ?? -Infinity;
+  get caughtUpMs(): number {
+    return this.driver?.quorum.caughtUpMs(this.options.clock.monotonic()) ?? -Infinity;
   }
 
   /** All records below this offset are committed. */
@@ -154,7 +154,7 @@ export class RaftNode {
 
   /** Whether this node is the only voter, so that no other node can be elected. */
   get isOnlyVoter(): boolean {
-    return this.driver?.quorum.isAlone ?? false;
+    return this.driver?.quorum.isOnlyVoter ?? false;
   }
 
   /** Changes the voter set on the leader. Null if this node has no controller listener. */
@@ -166,7 +166,7 @@ export class RaftNode {
    * Resolves once this node is a voter, if it should be one. It waits only if the node is joining
    * or its disk was replaced.
    */
-  async takePlace(): Promise<void> {
+  async waitUntilVoter(): Promise<void> {
     await this.membership?.settle();
     if (this.failure !== null) throw this.failure.error;
   }
@@ -190,7 +190,7 @@ export class RaftNode {
     const stored = readElectionState(files, directory);
     const restored = this.files.takeRestored();
     this.log.replay(restored);
-    this.fixedVoterIds = this.findFixedVoters(stored?.voterIds ?? []);
+    this.staticVoterIds = this.findStaticVoters(stored?.voterIds ?? []);
     // A killed process may have left unsynced records, which must be durable before they count
     // toward a majority.
     if (peers !== undefined) await this.files.sync();
@@ -204,20 +204,20 @@ export class RaftNode {
     );
     const addresses = this.addresses = new MemberAddresses({
       nodeId,
-      own: localEndpoints,
+      localEndpoints,
       voters: peers?.voters ?? [],
       bootstrapServers: peers?.bootstrapServers ?? [],
       listenerName: peers?.listenerName ?? "",
       history: this.history,
     });
-    const { log, fixedVoterIds: staticVoterIds } = this;
+    const { log, staticVoterIds } = this;
     const driver = this.driver = new QuorumDriver({
       self: this.self,
       log,
       peers,
       addresses,
-      fixedVoterIds: staticVoterIds,
-      ownEndpoints: localEndpoints,
+      staticVoterIds,
+      localEndpoints,
       files,
       directory,
       clock,
@@ -237,13 +237,13 @@ export class RaftNode {
         driver,
         addresses,
         peers,
-        fixedVoterIds: staticVoterIds,
+        staticVoterIds,
         joinMarker,
         clock,
         logger,
       });
     }
-    if (restored !== null) this.delivery.tellSnapshot(restored);
+    if (restored !== null) this.delivery.deliverSnapshot(restored);
     this.driver.step({ kind: "tick" });
     await this.settled();
     if (this.failure !== null) throw this.failure.error;
@@ -252,9 +252,9 @@ export class RaftNode {
   }
 
   /** `stored` are the voter IDs in `quorum-state`. */
-  private findFixedVoters(stored: readonly number[]): readonly number[] {
+  private findStaticVoters(stored: readonly number[]): readonly number[] {
     const { nodeId, directory, peers } = this.options;
-    return fixedVoters({
+    return resolveStaticVoters({
       nodeId,
       directory,
       configured: peers?.voters.map(({ id }) => id) ?? null,
@@ -284,7 +284,7 @@ export class RaftNode {
    */
   append(values: readonly Uint8Array[]): { baseOffset: number; committed: Promise<void> } {
     const { driver } = this;
-    if (driver === null || !this.leads) throw new KafkaError("NOT_CONTROLLER");
+    if (driver === null || !this.isLeader) throw new KafkaError("NOT_CONTROLLER");
     const baseOffset = this.log.endOffset;
     const lastOffset = this.log.append(values, driver.quorum.epoch, this.options.clock.now());
     const committed = this.delivery.committed(lastOffset);
@@ -303,9 +303,12 @@ export class RaftNode {
   }
 
   /** Handles a peer's request. `endpoints` are the sender's, if the request includes them. */
-  async answer(request: PeerRequest, endpoints: readonly Endpoint[] = []): Promise<PeerAnswer> {
+  async handleRequest(
+    request: PeerRequest,
+    endpoints: readonly Endpoint[] = [],
+  ): Promise<PeerReply> {
     if (this.driver === null) throw new KafkaError("BROKER_NOT_AVAILABLE");
-    const reply = await this.driver.answer(request);
+    const reply = await this.driver.handleRequest(request);
     const address = endpoints.find(({ name }) => name === this.options.peers?.listenerName);
     const { leaderId } = reply.response;
     const isAccepted = request.kind === "beginEpoch" && request.leaderId === leaderId;
@@ -314,18 +317,18 @@ export class RaftNode {
   }
 
   /** Handles FetchSnapshot (59). */
-  answerFetchSnapshot(request: FetchSnapshotRequest): FetchSnapshotResponse {
+  handleFetchSnapshot(request: FetchSnapshotRequest): FetchSnapshotResponse {
     const range = readSnapshotRequest(request);
     const quorum = this.driver?.quorum;
     const known = quorum?.leader ?? { epoch: 0, leaderId: -1 };
     if (!quorum?.isLeader || range.epoch !== known.epoch) {
-      return snapshotAnswer(range, known, ErrorCode.NOT_LEADER_OR_FOLLOWER);
+      return snapshotResponse(range, known, ErrorCode.NOT_LEADER_OR_FOLLOWER);
     }
     this.driver?.step({ kind: "snapshotChunkSent", replica: range.replica });
-    const chunk = this.files.readSnapshotPart(range.id, range.position, range.bytesMax);
+    const chunk = this.files.readSnapshotChunk(range.id, range.position, range.bytesMax);
     const isBeyond = chunk !== null && range.position >= chunk.sizeBytes;
     const problem = isBeyond ? ErrorCode.POSITION_OUT_OF_RANGE : ErrorCode.SNAPSHOT_NOT_FOUND;
-    return snapshotAnswer(range, known, chunk === null || isBeyond ? problem : chunk);
+    return snapshotResponse(range, known, chunk === null || isBeyond ? problem : chunk);
   }
 
   /** A disk operation or a listener failed, so this member no longer takes part in the quorum. */
@@ -334,7 +337,7 @@ export class RaftNode {
     this.failure = { error };
     // Any other error would become UNKNOWN_SERVER_ERROR, which clients and brokers do not retry.
     const reason = error instanceof KafkaError ? error : new KafkaError("NOT_CONTROLLER");
-    this.delivery.tellLeader({ leaderId: -1, epoch: this.leaderAndEpoch.epoch }, reason);
+    this.delivery.deliverLeaderChange({ leaderId: -1, epoch: this.leaderAndEpoch.epoch }, reason);
     this.delivery.fail(error);
     // Before that, `start` throws the error.
     if (this.isStarted) this.reportFatal(error);
@@ -353,7 +356,7 @@ export class RaftNode {
   describe(): { voters: ReplicaProgress[]; observers: ReplicaProgress[] } | null {
     const { clock } = this.options;
     const nowMs = clock.monotonic();
-    const known = this.leads ? this.driver!.quorum.describe(nowMs) : null;
+    const known = this.isLeader ? this.driver!.quorum.describe(nowMs) : null;
     if (known === null) return null;
     const toWall = (ms: number) => ms < 0 ? -1 : Math.trunc(clock.now() - nowMs + ms);
     const toProgress = (
@@ -380,7 +383,7 @@ export class RaftNode {
 
   /** Resigns if there are other voters, and closes the log cleanly. */
   async close(): Promise<void> {
-    if (this.driver?.quorum.isAlone === false) this.driver.step({ kind: "resign" });
+    if (this.driver?.quorum.isOnlyVoter === false) this.driver.step({ kind: "resign" });
     this.stopTimers();
     await this.settled();
     await this.files.close();

@@ -81,7 +81,7 @@ Deno.test("a voter whose disk fails resigns and rejects appends", async () => {
   await assertRejects(() => voter.append("b").committed, KafkaError, "disk failure");
   assertEquals(voter.node.leaderAndEpoch, { leaderId: -1, epoch: 1 });
   assertEquals(voter.committed, ["a"]);
-  assertEquals(voter.told.at(-1), { leader: -1, epoch: 1 });
+  assertEquals(voter.events.at(-1), { leader: -1, epoch: 1 });
   assertEquals(assertThrows(() => voter.append("c"), KafkaError).errorName, "NOT_CONTROLLER");
   voter.node.abandon();
 });
@@ -92,7 +92,7 @@ Deno.test("a disk failure during startup rejects start and announces no leader",
     operation === "sync" && path === LOG ? new Error("disk failure") : null;
   await assertRejects(() => voter.node.start(), KafkaError, "disk failure");
   assertEquals([voter.node.leaderAndEpoch.leaderId, voter.errors], [-1, []]);
-  assertEquals(voter.told.filter((each) => "leader" in each && each.leader >= 0), []);
+  assertEquals(voter.events.filter((each) => "leader" in each && each.leader >= 0), []);
   voter.node.abandon();
 });
 
@@ -102,7 +102,7 @@ Deno.test("committed records are redelivered after a restart", async () => {
   await voter.append("c").committed;
   await voter.node.close();
   const again = await TestVoter.started(voter.files);
-  assertEquals(again.told, [
+  assertEquals(again.events, [
     { commit: [1, 2], values: ["a", "b"] },
     { commit: [3, 3], values: ["c"] },
     { leader: 1, epoch: 2 },
@@ -201,7 +201,7 @@ Deno.test("Apache Kafka's metadata log is loaded and continued in a new epoch", 
   assertEquals(voter.warnings, []);
   assertEquals(voter.node.leaderAndEpoch, { leaderId: 1, epoch: 2 });
   assertEquals([voter.node.logEndOffset, voter.node.highWatermark], [184, 184]);
-  const commits = voter.told.flatMap((each) => "commit" in each ? [each] : []);
+  const commits = voter.events.flatMap((each) => "commit" in each ? [each] : []);
   assertEquals(commits[0].commit, [1, 9]);
   assertEquals(commits.at(-1)!.commit[1], 182);
   assertEquals(commits.reduce((sum, { values }) => sum + values.length, 0), 182);

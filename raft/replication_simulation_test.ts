@@ -53,7 +53,7 @@ async function runHistory(seed: number, keepsDirectoryIds = false): Promise<numb
   const random = new SeededRandom(seed);
   const pick = <T>(from: readonly T[]) => from[Math.floor(random.fraction() * from.length)];
   const quorum = new TestQuorum(random, random.fraction() < 0.7 ? 3 : 5);
-  quorum.joins = true;
+  quorum.autoJoin = true;
   for (const member of quorum.members) await quorum.start(member);
   const acknowledged: string[] = [];
   let known: string[] = [];
@@ -68,8 +68,8 @@ async function runHistory(seed: number, keepsDirectoryIds = false): Promise<numb
     if (roll < 0.2) quorum.crash(quorum.leader ?? member, random.fraction() < 0.5);
     else if (roll < 0.3 && member.node !== null) quorum.crash(member, random.fraction() < 0.5);
     else if (roll < 0.6 && down.length > 0) await quorum.start(pick(down));
-    else if (roll < 0.7) quorum.cut.add(`${member.id}>${pick(quorum.members).id}`);
-    else if (roll < 0.82) quorum.cut.clear();
+    else if (roll < 0.7) quorum.blockedLinks.add(`${member.id}>${pick(quorum.members).id}`);
+    else if (roll < 0.82) quorum.blockedLinks.clear();
     else if (roll < 0.9) await member.snapshot();
     else if (roll < 0.94 && !isRemoving) {
       isRemoving = true;
@@ -94,7 +94,7 @@ async function runHistory(seed: number, keepsDirectoryIds = false): Promise<numb
       await quorum.start(member);
     }
   }
-  quorum.cut.clear();
+  quorum.blockedLinks.clear();
   for (const member of quorum.members) if (member.node === null) await quorum.start(member);
   // The first leader found may be a stale one from before the network partition healed.
   for (let i = 0; !acknowledged.includes("last"); i++) {

@@ -23,10 +23,12 @@ Deno.test("a killed leader is replaced quickly and rejoins as a follower", async
   const first = await quorum.elected();
   await quorum.run(100);
   // The next write reaches no follower.
-  for (const { id } of quorum.members) quorum.cut.add(`${id}>${first.id}`).add(`${first.id}>${id}`);
+  for (const { id } of quorum.members) {
+    quorum.blockedLinks.add(`${id}>${first.id}`).add(`${first.id}>${id}`);
+  }
   void quorum.write(first, "lost");
   await quorum.run(10);
-  quorum.cut.clear();
+  quorum.blockedLinks.clear();
   const killedMs = quorum.clock.now();
   quorum.crash(first);
   const second = await quorum.elected();

@@ -37,7 +37,7 @@ class AclsOfType {
   }
 
   /** Calls `visit` with the ACLs of each pattern that matches `name`. */
-  covering(name: string, visit: (acls: AclsByPrincipal) => void): void {
+  forEachMatching(name: string, visit: (acls: AclsByPrincipal) => void): void {
     const exact = this.literals.get(name);
     if (exact !== undefined) visit(exact);
     this.lengths ??= [...new Set([...this.prefixes.keys()].map(({ length }) => length))];
@@ -84,8 +84,8 @@ export class AclIndex {
   }
 
   /** Calls `visit` with the ACLs of each pattern that matches a resource. */
-  covering(type: number, name: string, visit: (acls: AclsByPrincipal) => void): void {
-    this.byType.get(type)?.covering(name, visit);
+  forEachMatching(type: number, name: string, visit: (acls: AclsByPrincipal) => void): void {
+    this.byType.get(type)?.forEachMatching(name, visit);
   }
 
   /** Yields the ACLs of the given principals for a resource type. */

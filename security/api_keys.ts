@@ -22,7 +22,7 @@ export interface ApiKeyGrant {
 }
 
 /** The identity that a verified key authenticates. */
-export interface KeyHolder {
+export interface ApiKeyIdentity {
   readonly name: string;
   readonly principal: Principal;
   readonly role: Role;
@@ -45,7 +45,7 @@ export const looksLikeApiKey = (text: string) => text.startsWith("takhin_");
  * Generates a key. Returns it with the value to store, which contains only a salted hash of the
  * secret.
  */
-export function makeApiKey(
+export function createApiKey(
   name: string,
   { role, principal, expiresMs }: ApiKeyGrant,
   nowMs: number,
@@ -73,11 +73,11 @@ export class ApiKeyError extends Error {
  * Verifies a key and returns its identity. `valueOf` returns the stored value for a key name, or
  * null. Throws `ApiKeyError`.
  */
-export function holderOf(
+export function verifyApiKey(
   key: string,
   valueOf: (name: string) => string | null,
   nowMs: number,
-): KeyHolder {
+): ApiKeyIdentity {
   const [, name, secret] = KEY.exec(key) ?? [];
   const text = name === undefined ? null : valueOf(name);
   // An unknown name and an incorrect secret get the same error, so that names cannot be probed.

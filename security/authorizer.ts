@@ -52,14 +52,14 @@ export interface AuthorizerSettings {
 }
 
 /** A decision and the rule behind it, in the format of Kafka's authorizer log. */
-export interface Ruling {
+export interface AuthorizationResult {
   readonly allowed: boolean;
   readonly rule: string;
 }
 
 export class Authorizer {
   readonly acls = new AclIndex();
-  private readonly kept = new LRUCache<string, Rights>({ max: CACHED_CLIENTS_MAX });
+  private readonly cache = new LRUCache<string, ClientPermissions>({ max: CACHED_CLIENTS_MAX });
 
   constructor(readonly settings: AuthorizerSettings) {}
 
@@ -67,20 +67,23 @@ export class Authorizer {
    * Returns a client's permissions, which track later ACL changes. `host` is its address in Java's
    * notation.
    */
-  rightsOf(principal: Principal, host: string): Rights {
+  permissionsOf(principal: Principal, host: string): ClientPermissions {
     const key = `${host} ${principalText(principal)}`;
-    let permissions = this.kept.get(key);
+    let permissions = this.cache.get(key);
     if (permissions === undefined) {
-      this.kept.set(key, permissions = new Rights(this, principalText(principal), host));
+      this.cache.set(
+        key,
+        permissions = new ClientPermissions(this, principalText(principal), host),
+      );
     }
     return permissions;
   }
 }
 
-export class Rights {
+export class ClientPermissions {
   /** The allowed operations as a bit field, by resource type and name. */
   private readonly operations: Map<string, number>[] = [];
-  private keptNames = 0;
+  private cachedNames = 0;
   /** The ACL version from which `operations` was computed. */
   private version = -1;
   private readonly isSuperUser: boolean;
@@ -103,9 +106,9 @@ export class Rights {
     if (this.isSuperUser) return ALL_OPERATIONS;
     if (name.length > CACHED_NAME_LENGTH_MAX) return this.findOperations(type, name);
     const { version } = this.authorizer.acls;
-    if (version !== this.version || this.keptNames >= CACHED_NAMES_MAX) {
+    if (version !== this.version || this.cachedNames >= CACHED_NAMES_MAX) {
       this.operations.length = 0;
-      this.keptNames = 0;
+      this.cachedNames = 0;
       this.version = version;
     }
     const byName = this.operations[type] ??= new Map();
@@ -113,15 +116,15 @@ export class Rights {
     if (cached !== undefined) return cached;
     const found = this.findOperations(type, name);
     byName.set(name, found);
-    this.keptNames++;
+    this.cachedNames++;
     return found;
   }
 
-  private concerns({ host }: Acl): boolean {
+  private matchesHost({ host }: Acl): boolean {
     return host === this.host || host === WILDCARD;
   }
 
-  private ownAcls(acls: AclsByPrincipal): Acl[] {
+  private principalAcls(acls: AclsByPrincipal): Acl[] {
     return [...acls.get(this.user) ?? [], ...acls.get(ANY_USER) ?? []];
   }
 
@@ -129,10 +132,10 @@ export class Rights {
     let hasAcls = false;
     let allowed = 0;
     let denied = 0;
-    this.authorizer.acls.covering(type, name, (acls) => {
+    this.authorizer.acls.forEachMatching(type, name, (acls) => {
       hasAcls = true;
-      for (const acl of this.ownAcls(acls)) {
-        if (!this.concerns(acl)) continue;
+      for (const acl of this.principalAcls(acls)) {
+        if (!this.matchesHost(acl)) continue;
         if (acl.permissionType === PermissionType.ALLOW) allowed |= operationsOf(acl);
         else denied |= operationsOf(acl);
       }
@@ -149,7 +152,7 @@ export class Rights {
     const denied = new Set<string>();
     const key = ({ patternType }: Acl, name: string) => `${patternType}/${name}`;
     for (const acl of this.authorizer.acls.allOf(type, [this.user, ANY_USER])) {
-      if (!this.concerns(acl)) continue;
+      if (!this.matchesHost(acl)) continue;
       if (acl.operation !== operation && acl.operation !== AclOperation.ALL) continue;
       if (acl.permissionType === PermissionType.ALLOW) allowed.push(acl);
       else if (acl.resourceName === WILDCARD && acl.patternType === PatternType.LITERAL) {
@@ -168,15 +171,15 @@ export class Rights {
   }
 
   /** Returns the decision with the rule behind it, for logging. */
-  rulingOn(operation: number, type: number, name: string): Ruling {
+  explain(operation: number, type: number, name: string): AuthorizationResult {
     if (this.isSuperUser) return { allowed: true, rule: "SuperUser" };
     const allowed = this.permits(operation, type, name);
     let hasAcls = false;
     let decisive: Acl | undefined;
-    this.authorizer.acls.covering(type, name, (acls) => {
+    this.authorizer.acls.forEachMatching(type, name, (acls) => {
       hasAcls = true;
-      decisive ??= this.ownAcls(acls).find((acl) =>
-        this.concerns(acl) && (operationsOf(acl) & bitOf(operation)) !== 0 &&
+      decisive ??= this.principalAcls(acls).find((acl) =>
+        this.matchesHost(acl) && (operationsOf(acl) & bitOf(operation)) !== 0 &&
         (acl.permissionType === PermissionType.ALLOW) === allowed
       );
     });

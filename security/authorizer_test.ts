@@ -8,9 +8,9 @@ import {
   PermissionType,
   ResourceType,
 } from "./acl.ts";
-import { Authorizer, type Rights } from "./authorizer.ts";
+import { Authorizer, type ClientPermissions } from "./authorizer.ts";
 import { userNamed } from "./principal.ts";
-import { type AclDraft, aclsOf, makeAcl } from "./testing/acls.ts";
+import { type AclDraft, aclsOf, createAcl } from "./testing/acls.ts";
 
 const HOST = "10.0.0.1";
 const { TOPIC, GROUP } = ResourceType;
@@ -21,10 +21,14 @@ function authorizerWith(acls: Map<string, Acl>, allowIfNoAcl = false): Authorize
   return authorizer;
 }
 
-const permissionsFor = (drafts: AclDraft[], user = "alice", allowIfNoAcl = false): Rights =>
-  authorizerWith(aclsOf(...drafts), allowIfNoAcl).rightsOf(userNamed(user), HOST);
+const permissionsFor = (
+  drafts: AclDraft[],
+  user = "alice",
+  allowIfNoAcl = false,
+): ClientPermissions =>
+  authorizerWith(aclsOf(...drafts), allowIfNoAcl).permissionsOf(userNamed(user), HOST);
 
-const isAllowed = (of: Rights, operation: OperationName, name = "t") =>
+const isAllowed = (of: ClientPermissions, operation: OperationName, name = "t") =>
   of.permits(AclOperation[operation], TOPIC, name);
 
 Deno.test("authorizer: DENY overrides ALLOW, and super users bypass both", () => {
@@ -73,7 +77,7 @@ Deno.test("authorizer: the wildcard does not match a longer name that starts wit
 
 Deno.test("authorizer: an ACL change applies to cached permissions", () => {
   const authorizer = authorizerWith(new Map());
-  const alice = authorizer.rightsOf(userNamed("alice"), HOST);
+  const alice = authorizer.permissionsOf(userNamed("alice"), HOST);
   assertEquals(isAllowed(alice, "READ"), false);
   const acls = aclsOf({});
   authorizer.acls.update(acls, ["0"]);
@@ -100,7 +104,7 @@ Deno.test("authorizer: explain() names the deciding ACL", () => {
     permission: "DENY",
     name: "u",
   }]);
-  const { allowed, rule } = alice.rulingOn(AclOperation.READ, TOPIC, "u");
+  const { allowed, rule } = alice.explain(AclOperation.READ, TOPIC, "u");
   assertEquals(allowed, false);
   assertEquals(
     rule,
@@ -108,7 +112,7 @@ Deno.test("authorizer: explain() names the deciding ACL", () => {
       "principal=User:*, host=*, operation=READ, permissionType=DENY))",
   );
   const unknown = { allowed: false, rule: "DefaultDeny" };
-  assertEquals(alice.rulingOn(AclOperation.READ, GROUP, "g"), unknown);
+  assertEquals(alice.explain(AclOperation.READ, GROUP, "g"), unknown);
 });
 
 /** A reference implementation that scans every ACL. */
@@ -161,11 +165,11 @@ Deno.test("authorizer: matches the reference implementation after random ACL cha
   const check = fc.tuple(operation.filter((each) => each !== "ALL"), name);
   fc.assert(fc.property(fc.array(change), fc.array(check), (changes, checks) => {
     const authorizer = authorizerWith(new Map());
-    const alice = authorizer.rightsOf(userNamed("alice"), HOST);
+    const alice = authorizer.permissionsOf(userNamed("alice"), HOST);
     const acls = new Map<string, Acl>();
     for (const [id, draft] of changes) {
       if (draft === null) acls.delete(String(id));
-      else acls.set(String(id), makeAcl(String(id), draft));
+      else acls.set(String(id), createAcl(String(id), draft));
       authorizer.acls.update(acls, [String(id)]);
       for (const [operationName, of] of checks) {
         const expected = referenceDecision(
@@ -176,7 +180,7 @@ Deno.test("authorizer: matches the reference implementation after random ACL cha
           of,
         );
         assertEquals(isAllowed(alice, operationName, of), expected);
-        assertEquals(alice.rulingOn(AclOperation[operationName], TOPIC, of).allowed, expected);
+        assertEquals(alice.explain(AclOperation[operationName], TOPIC, of).allowed, expected);
       }
     }
   }));

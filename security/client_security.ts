@@ -5,7 +5,7 @@
 import type { ListenerConfig } from "../config/listener_config.ts";
 import type { Clock } from "../lib/async/clock.ts";
 import type { FileSystem } from "../lib/fs/files.ts";
-import { readClientLogin } from "./sasl/client_config.ts";
+import { readSaslCredentials } from "./sasl/client_config.ts";
 import type { ClientSecurity } from "./secure_connect.ts";
 import { readClientTls } from "./tls/settings.ts";
 
@@ -23,6 +23,6 @@ export async function readClientSecurity(
 ): Promise<ClientSecurity> {
   return {
     tls: hasTls ? await readClientTls(source) : null,
-    login: mechanism === null ? null : await readClientLogin(mechanism, source),
+    credentials: mechanism === null ? null : await readSaslCredentials(mechanism, source),
   };
 }

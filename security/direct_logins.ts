@@ -3,10 +3,10 @@
  * against the cluster's SCRAM and PLAIN users.
  */
 import { timingSafeEqual } from "node:crypto";
-import type { LoginMechanism } from "./login.ts";
+import type { SaslMechanism } from "./login.ts";
 import { userNamed } from "./principal.ts";
 import { redactSecrets } from "./redact.ts";
-import { LoginRefusedError, type Proven } from "./sasl/exchange.ts";
+import { type AuthenticatedIdentity, SaslAuthenticationError } from "./sasl/exchange.ts";
 import type { HashQueue } from "./sasl/hash_queue.ts";
 import { bearerMessage } from "./sasl/oauthbearer.ts";
 import { plainMessage } from "./sasl/plain.ts";
@@ -16,12 +16,12 @@ import type { ScramUsers } from "./sasl/scram_server.ts";
 /** Which of the Kafka listeners' users may authenticate over HTTP. */
 export interface HttpMechanisms {
   /** The mechanisms of each listener that applies to `user`, or to tokens if it is null. */
-  forHttp(user: string | null): readonly ReadonlyMap<string, LoginMechanism>[];
+  forHttp(user: string | null): readonly ReadonlyMap<string, SaslMechanism>[];
   isInternalUser(user: string): boolean;
   hasPlainUser(user: string): boolean;
 }
 
-export interface DirectLoginsOptions {
+export interface DirectAuthenticatorOptions {
   readonly users: ScramUsers;
   /** Whether any SCRAM user exists. */
   readonly hasUsers: () => boolean;
@@ -36,21 +36,21 @@ const INTERNAL_USER = "This user is for connections between nodes and cannot aut
 const constantTimeEqual = (a: Uint8Array, b: Uint8Array) =>
   a.length === b.length && timingSafeEqual(a, b);
 
-export class DirectLogins {
-  constructor(private readonly options: DirectLoginsOptions) {}
+export class DirectAuthenticator {
+  constructor(private readonly options: DirectAuthenticatorOptions) {}
 
-  private named(mechanism: string, user: string | null = null): LoginMechanism[] {
+  private mechanismsNamed(mechanism: string, user: string | null = null): SaslMechanism[] {
     return this.options.listeners.forHttp(user).flatMap((each) => each.get(mechanism) ?? []);
   }
 
   /** Whether password authentication is possible. */
-  get takePasswords(): boolean {
-    return this.options.hasUsers() || this.named("PLAIN").length > 0;
+  get acceptsPasswords(): boolean {
+    return this.options.hasUsers() || this.mechanismsNamed("PLAIN").length > 0;
   }
 
   /** Whether token authentication is possible. */
-  get takeTokens(): boolean {
-    return this.named("OAUTHBEARER").length > 0;
+  get acceptsTokens(): boolean {
+    return this.mechanismsNamed("OAUTHBEARER").length > 0;
   }
 
   /**
@@ -59,7 +59,9 @@ export class DirectLogins {
    */
   private scramCredentials(user: string) {
     const { users, listeners } = this.options;
-    const enabled = SCRAM_MECHANISMS.filter(({ name }) => this.named(name, user).length > 0);
+    const enabled = SCRAM_MECHANISMS.filter(({ name }) =>
+      this.mechanismsNamed(name, user).length > 0
+    );
     const mechanisms = enabled.length > 0 || listeners.isInternalUser(user)
       ? enabled
       : SCRAM_MECHANISMS;
@@ -74,18 +76,21 @@ export class DirectLogins {
   }
 
   /** Throws `SaslAuthenticationError` or `TooManyAuthenticationsError`. */
-  async logIn(user: string, password: string): Promise<Proven> {
+  async authenticatePassword(user: string, password: string): Promise<AuthenticatedIdentity> {
     const identity = await this.scram(user, password) ??
-      await this.firstOf(this.named("PLAIN", user), plainMessage(user, password));
+      await this.tryMechanisms(this.mechanismsNamed("PLAIN", user), plainMessage(user, password));
     if (identity !== null) return identity;
     // The response does not depend on the password, so it does not help to guess it.
     if (this.options.listeners.isInternalUser(user) && this.scramCredentials(user).length === 0) {
-      throw new LoginRefusedError(`user ${user} is for connections between nodes`, INTERNAL_USER);
+      throw new SaslAuthenticationError(
+        `user ${user} is for connections between nodes`,
+        INTERNAL_USER,
+      );
     }
-    throw new LoginRefusedError(`unknown user or incorrect password: ${redactSecrets(user)}`);
+    throw new SaslAuthenticationError(`unknown user or incorrect password: ${redactSecrets(user)}`);
   }
 
-  private async scram(user: string, password: string): Promise<Proven | null> {
+  private async scram(user: string, password: string): Promise<AuthenticatedIdentity | null> {
     const all = password === "" ? [] : this.scramCredentials(user);
     // The client chose no mechanism, so a change to any of the user's credentials revokes it.
     const revocation = () =>
@@ -105,20 +110,26 @@ export class DirectLogins {
   }
 
   /** Throws `SaslAuthenticationError`. */
-  async token(token: string): Promise<Proven> {
-    const identity = await this.firstOf(this.named("OAUTHBEARER"), bearerMessage(token));
+  async token(token: string): Promise<AuthenticatedIdentity> {
+    const identity = await this.tryMechanisms(
+      this.mechanismsNamed("OAUTHBEARER"),
+      bearerMessage(token),
+    );
     if (identity !== null) return identity;
-    throw new LoginRefusedError("the token is not valid");
+    throw new SaslAuthenticationError("the token is not valid");
   }
 
   /** Tries a message with each listener's mechanism. Returns null if none accepts it. */
-  private async firstOf(mechanisms: LoginMechanism[], message: Uint8Array): Promise<Proven | null> {
+  private async tryMechanisms(
+    mechanisms: SaslMechanism[],
+    message: Uint8Array,
+  ): Promise<AuthenticatedIdentity | null> {
     for (const each of mechanisms) {
       try {
-        const { proven: identity } = await each.begin().next(message);
+        const { identity } = await each.createExchange().next(message);
         if (identity !== null) return identity;
       } catch (error) {
-        if (!(error instanceof LoginRefusedError)) throw error;
+        if (!(error instanceof SaslAuthenticationError)) throw error;
       }
     }
     return null;

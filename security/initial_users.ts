@@ -3,7 +3,7 @@ import type { Random } from "../lib/random.ts";
 import { type MetadataRecord, metadataRecord } from "../protocol/metadata_records/mod.ts";
 import {
   credentialOf,
-  saltPasswordNow,
+  saltPasswordSync,
   SCRAM_ITERATIONS_MIN,
   SCRAM_MECHANISMS,
 } from "./sasl/scram_keys.ts";
@@ -27,7 +27,7 @@ export function initialUserRecords(
   return [...users].flatMap(([name, password]) =>
     SCRAM_MECHANISMS.map((mechanism) => {
       const salt = random.bytes(SALT_BYTES);
-      const salted = saltPasswordNow(mechanism, password, salt, SCRAM_ITERATIONS_MIN);
+      const salted = saltPasswordSync(mechanism, password, salt, SCRAM_ITERATIONS_MIN);
       const keys = credentialOf(mechanism, salted, salt, SCRAM_ITERATIONS_MIN);
       return metadataRecord("UserScramCredentialRecord", 0, {
         name,

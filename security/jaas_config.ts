@@ -32,7 +32,7 @@ const unescape = (text: string) =>
 interface Token {
   readonly text: string;
   /** Whether the token is a symbol, such as `=` or `;`. */
-  readonly isSign: boolean;
+  readonly isSymbol: boolean;
 }
 
 function tokensOf(text: string): Token[] {
@@ -41,19 +41,19 @@ function tokensOf(text: string): Token[] {
   for (let found = TOKEN.exec(text); found !== null; found = TOKEN.exec(text)) {
     const [, double, single, word, symbol] = found;
     const quoted = double ?? single;
-    if (quoted !== undefined) tokens.push({ text: unescape(quoted), isSign: false });
-    else if (word !== undefined) tokens.push({ text: word, isSign: false });
-    else if (symbol !== undefined) tokens.push({ text: symbol, isSign: true });
+    if (quoted !== undefined) tokens.push({ text: unescape(quoted), isSymbol: false });
+    else if (word !== undefined) tokens.push({ text: word, isSymbol: false });
+    else if (symbol !== undefined) tokens.push({ text: symbol, isSymbol: true });
   }
   return tokens;
 }
 
 const isSymbol = (token: Token | undefined, symbol: string) =>
-  token?.isSign === true && token.text === symbol;
+  token?.isSymbol === true && token.text === symbol;
 
 /** Parses one module and removes its tokens. Throws `SyntaxError`. */
 function takeModule(tokens: Token[]): JaasModule {
-  const [{ text: module, isSign: isInvalid }, flag] = tokens.splice(0, 2);
+  const [{ text: module, isSymbol: isInvalid }, flag] = tokens.splice(0, 2);
   if (isInvalid) throw new SyntaxError(`expected a login module, got "${module}"`);
   if (flag === undefined || !FLAGS.includes(flag.text.toLowerCase())) {
     throw new SyntaxError(`expected "required" after ${module}`);
@@ -62,7 +62,7 @@ function takeModule(tokens: Token[]): JaasModule {
   while (!isSymbol(tokens[0], ";")) {
     const [key, equals, value] = tokens.splice(0, 3);
     if (key === undefined) throw new SyntaxError("it must end with a semicolon");
-    if (key.isSign || !isSymbol(equals, "=") || value === undefined || value.isSign) {
+    if (key.isSymbol || !isSymbol(equals, "=") || value === undefined || value.isSymbol) {
       throw new SyntaxError(`expected a quoted value after "${key.text}="`);
     }
     options.set(key.text, value.text);
@@ -88,7 +88,7 @@ export function parseJaasFile(text: string): Map<string, JaasModule[]> {
   const sections = new Map<string, JaasModule[]>();
   while (tokens.length > 0) {
     const [name, brace] = tokens.splice(0, 2);
-    if (name.isSign || !isSymbol(brace, "{")) {
+    if (name.isSymbol || !isSymbol(brace, "{")) {
       throw new SyntaxError(`expected a section such as "KafkaServer {" at "${name.text}"`);
     }
     const modules: JaasModule[] = [];

@@ -6,18 +6,18 @@
 import type { Clock } from "../lib/async/clock.ts";
 import { type Principal, principalText } from "./principal.ts";
 import {
-  LoginOrderError,
-  LoginRefusedError,
-  type Proven,
+  type AuthenticatedIdentity,
+  IllegalSaslStateError,
   type RevocationCheck,
+  SaslAuthenticationError,
   type SaslExchange,
 } from "./sasl/exchange.ts";
 
 /** The minimum interval between two re-authentications. */
 const REAUTH_INTERVAL_MS_MIN = 1_000;
 
-export interface LoginMechanism {
-  begin(): SaslExchange;
+export interface SaslMechanism {
+  createExchange(): SaslExchange;
   /** The maximum session lifetime, or 0 for no limit. */
   readonly sessionMsMax: number;
   /** Security weaknesses in the configuration, which must be logged. */
@@ -54,22 +54,22 @@ type Phase =
   /** Every further request is rejected. */
   | "failed";
 
-export class Login {
+export class SaslServerAuthenticator {
   private phase: Phase = "new";
   private mechanism = "";
   private exchange: SaslExchange | null = null;
   /** The most recent session. It is suspended during re-authentication. */
-  private last: Session | null = null;
-  private repeatedMs = -Infinity;
+  private lastSession: Session | null = null;
+  private reauthenticatedMs = -Infinity;
 
   constructor(
-    private readonly mechanisms: ReadonlyMap<string, LoginMechanism>,
+    private readonly mechanisms: ReadonlyMap<string, SaslMechanism>,
     private readonly clock: Clock,
   ) {}
 
   /** Null until the client has authenticated, and during re-authentication. */
   get session(): Session | null {
-    return this.phase === "session" ? this.last : null;
+    return this.phase === "session" ? this.lastSession : null;
   }
 
   /** The mechanism of the last handshake, or empty before the first. */
@@ -78,8 +78,8 @@ export class Login {
   }
 
   /** The error message for the client. It does not reveal whether the user exists. */
-  get refusalText(): string {
-    const stage = this.last === null ? "authentication" : "re-authentication";
+  get failureMessage(): string {
+    const stage = this.lastSession === null ? "authentication" : "re-authentication";
     return `Authentication failed during ${stage} due to invalid credentials with SASL mechanism ` +
       this.mechanism;
   }
@@ -90,7 +90,7 @@ export class Login {
 
   /** Whether the session has expired, after which no request is served. */
   get isExpired(): boolean {
-    const endsMs = this.last?.endsMs ?? null;
+    const endsMs = this.lastSession?.endsMs ?? null;
     return endsMs !== null && this.clock.monotonic() > endsMs;
   }
 
@@ -98,8 +98,8 @@ export class Login {
    * Handles ApiVersions before authentication. `isSupported` is false if its version was rejected.
    * Throws `IllegalSaslStateError`.
    */
-  versionsAsked(isSupported: boolean): void {
-    if (this.phase !== "new") this.misplaced("ApiVersions");
+  onApiVersions(isSupported: boolean): void {
+    if (this.phase !== "new") this.rejectUnexpected("ApiVersions");
     if (isSupported) this.phase = "versions sent";
   }
 
@@ -108,23 +108,25 @@ export class Login {
     const isReauthentication = this.phase === "session";
     if (isReauthentication) {
       const nowMs = this.clock.monotonic();
-      if (this.last!.endsMs === null || nowMs - this.repeatedMs < REAUTH_INTERVAL_MS_MIN) {
+      if (
+        this.lastSession!.endsMs === null || nowMs - this.reauthenticatedMs < REAUTH_INTERVAL_MS_MIN
+      ) {
         return "not allowed";
       }
-      this.repeatedMs = nowMs;
+      this.reauthenticatedMs = nowMs;
     } else if (this.phase !== "new" && this.phase !== "versions sent") {
-      this.misplaced("SaslHandshake");
+      this.rejectUnexpected("SaslHandshake");
     }
     const chosen = this.mechanisms.get(mechanism);
     if (chosen === undefined) {
-      if (isReauthentication) this.misplaced(`SaslHandshake for ${mechanism}`);
+      if (isReauthentication) this.rejectUnexpected(`SaslHandshake for ${mechanism}`);
       this.phase = "failed";
       return "unknown mechanism";
     }
     this.phase = "exchange";
-    this.exchange = isReauthentication && mechanism !== this.last!.mechanism
+    this.exchange = isReauthentication && mechanism !== this.lastSession!.mechanism
       ? null
-      : chosen.begin();
+      : chosen.createExchange();
     this.mechanism = mechanism;
     return "started";
   }
@@ -136,9 +138,9 @@ export class Login {
   requireExchange(): SaslExchange {
     if (this.exchange !== null) return this.exchange;
     this.phase = "failed";
-    throw new LoginOrderError(
+    throw new IllegalSaslStateError(
       `SASL mechanism '${this.mechanism}' requested by client is not supported for ` +
-        `re-authentication of mechanism '${this.last!.mechanism}'`,
+        `re-authentication of mechanism '${this.lastSession!.mechanism}'`,
     );
   }
 
@@ -147,19 +149,19 @@ export class Login {
    * `IllegalSaslStateError` if no exchange is in progress.
    */
   async token(message: Uint8Array): Promise<TokenReply> {
-    if (this.phase !== "exchange") this.misplaced("SaslAuthenticate");
+    if (this.phase !== "exchange") this.rejectUnexpected("SaslAuthenticate");
     const exchange = this.requireExchange();
     const { mechanism } = this;
     // Reject other requests until the mechanism responds, and permanently if it throws.
     this.phase = "failed";
-    const { bytes, proven: identity } = await exchange.next(message);
+    const { bytes, identity } = await exchange.next(message);
     if (identity === null) {
       this.phase = "exchange";
       return { bytes, sessionMs: 0 };
     }
     this.requireSamePrincipal(identity.principal);
     const sessionMs = this.sessionMs(identity);
-    this.last = {
+    this.lastSession = {
       mechanism,
       principal: identity.principal,
       endsMs: sessionMs === null ? null : this.clock.monotonic() + sessionMs,
@@ -171,7 +173,7 @@ export class Login {
   }
 
   /** Returns the session lifetime, or null if it is unlimited. */
-  private sessionMs({ expiresMs }: Proven): number | null {
+  private sessionMs({ expiresMs }: AuthenticatedIdentity): number | null {
     const { sessionMsMax } = this.mechanisms.get(this.mechanism)!;
     const limits = [
       ...expiresMs === null ? [] : [expiresMs - this.clock.now()],
@@ -181,17 +183,17 @@ export class Login {
   }
 
   private requireSamePrincipal(principal: Principal): void {
-    const before = this.last?.principal;
+    const before = this.lastSession?.principal;
     if (before === undefined || principalText(before) === principalText(principal)) return;
     const text = ({ type, name }: Principal) => `${type}.${name}`;
     const message = "Cannot change principals during re-authentication from " +
       `${text(before)}: ${text(principal)}`;
-    throw new LoginRefusedError(message, message);
+    throw new SaslAuthenticationError(message, message);
   }
 
-  private misplaced(request: string): never {
+  private rejectUnexpected(request: string): never {
     this.phase = "failed";
-    throw new LoginOrderError(
+    throw new IllegalSaslStateError(
       `Unexpected Kafka request of type ${request} during SASL authentication`,
     );
   }

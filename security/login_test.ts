@@ -2,39 +2,39 @@ import { assertEquals, assertRejects, assertThrows } from "../lib/testing/assert
 import { ManualClock } from "../lib/testing/manual_clock.ts";
 import { fc } from "../lib/testing/fast_check.ts";
 import { SeededRandom } from "../lib/testing/seeded_random.ts";
-import { Login } from "./login.ts";
+import { SaslServerAuthenticator } from "./login.ts";
 import { principalText } from "./principal.ts";
 import { type ClientExchange, clientExchange } from "./sasl/client_exchange.ts";
-import { LoginOrderError, LoginRefusedError } from "./sasl/exchange.ts";
+import { IllegalSaslStateError, SaslAuthenticationError } from "./sasl/exchange.ts";
 import { plainMessage } from "./sasl/plain.ts";
 import { unsecuredToken } from "./sasl/token_source.ts";
-import { logIn, PASSWORDS, testMechanisms, TOKEN_SECRET } from "./testing/logins.ts";
+import { PASSWORDS, runExchange, testMechanisms, TOKEN_SECRET } from "./testing/logins.ts";
 
 const ALICE = { user: "alice", password: "alice-secret" };
 const MALLORY = { user: "mallory", password: "mallory-secret" };
 
-function createAuthenticator(clock = new ManualClock(), sessionMsMax = 0): Login {
-  return new Login(testMechanisms(clock, { sessionMsMax }), clock);
+function createAuthenticator(clock = new ManualClock(), sessionMsMax = 0): SaslServerAuthenticator {
+  return new SaslServerAuthenticator(testMechanisms(clock, { sessionMsMax }), clock);
 }
 
 for (const mechanism of ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]) {
   Deno.test(`SASL ${mechanism}: authenticates only with the correct password`, async () => {
     const authenticator = createAuthenticator();
     assertEquals(authenticator.session, null);
-    assertEquals(await logIn(authenticator, mechanism, ALICE), 0);
+    assertEquals(await runExchange(authenticator, mechanism, ALICE), 0);
     assertEquals(principalText(authenticator.session!.principal), "User:alice");
     for (const invalid of [{ ...ALICE, password: "x" }, { user: "nobody", password: "x" }]) {
       const other = createAuthenticator();
-      await assertRejects(() => logIn(other, mechanism, invalid), LoginRefusedError);
+      await assertRejects(() => runExchange(other, mechanism, invalid), SaslAuthenticationError);
       assertEquals(other.session, null);
-      await assertRejects(() => logIn(other, mechanism, ALICE), LoginOrderError);
+      await assertRejects(() => runExchange(other, mechanism, ALICE), IllegalSaslStateError);
     }
   });
 }
 
 Deno.test("SASL: a delegation token authenticates as its owner", async () => {
   const authenticator = createAuthenticator();
-  await logIn(authenticator, "SCRAM-SHA-256", {
+  await runExchange(authenticator, "SCRAM-SHA-256", {
     user: "token-1",
     password: TOKEN_SECRET,
     isToken: true,
@@ -42,8 +42,8 @@ Deno.test("SASL: a delegation token authenticates as its owner", async () => {
   assertEquals(authenticator.session!.principal, { type: "User", name: "alice", byToken: true });
   const invalid = { user: "token-2", password: TOKEN_SECRET, isToken: true };
   await assertRejects(
-    () => logIn(createAuthenticator(), "SCRAM-SHA-256", invalid),
-    LoginRefusedError,
+    () => runExchange(createAuthenticator(), "SCRAM-SHA-256", invalid),
+    SaslAuthenticationError,
   );
 });
 
@@ -58,31 +58,31 @@ Deno.test("SASL: an OAuth session expires with its token, and invalid tokens are
     ),
   });
   const authenticator = createAuthenticator(clock);
-  assertEquals(await logIn(authenticator, "OAUTHBEARER", bearer({})), 60_000);
+  assertEquals(await runExchange(authenticator, "OAUTHBEARER", bearer({})), 60_000);
   assertEquals(authenticator.session!.principal.name, "alice");
   for (const bad of [{ exp: seconds }, { sub: null }, { iat: seconds + 1 }, { exp: "x" }]) {
     const error = await assertRejects(
-      () => logIn(createAuthenticator(clock), "OAUTHBEARER", bearer(bad)),
-      LoginRefusedError,
+      () => runExchange(createAuthenticator(clock), "OAUTHBEARER", bearer(bad)),
+      SaslAuthenticationError,
     );
-    assertEquals(error.told, '{"status":"invalid_token"}');
+    assertEquals(error.clientMessage, '{"status":"invalid_token"}');
   }
 });
 
 Deno.test("SASL: a session expires unless the same user re-authenticates", async () => {
   const clock = new ManualClock();
   const authenticator = createAuthenticator(clock, 5_000);
-  assertEquals(await logIn(authenticator, "PLAIN", ALICE), 5_000);
+  assertEquals(await runExchange(authenticator, "PLAIN", ALICE), 5_000);
   clock.advance(4_000);
-  await logIn(authenticator, "PLAIN", ALICE);
+  await runExchange(authenticator, "PLAIN", ALICE);
   assertEquals(authenticator.handshake("PLAIN"), "not allowed");
   clock.advance(5_000);
   assertEquals(authenticator.isExpired, false);
   clock.advance(1);
   assertEquals(authenticator.isExpired, true);
   await assertRejects(
-    () => logIn(authenticator, "PLAIN", MALLORY),
-    LoginRefusedError,
+    () => runExchange(authenticator, "PLAIN", MALLORY),
+    SaslAuthenticationError,
     "change principals",
   );
   assertEquals(authenticator.session, null);
@@ -91,24 +91,27 @@ Deno.test("SASL: a session expires unless the same user re-authenticates", async
 Deno.test("SASL: re-authentication must use the same mechanism", async () => {
   const clock = new ManualClock();
   const authenticator = createAuthenticator(clock, 5_000);
-  await logIn(authenticator, "PLAIN", ALICE);
+  await runExchange(authenticator, "PLAIN", ALICE);
   await assertRejects(
-    () => logIn(authenticator, "SCRAM-SHA-256", ALICE),
-    LoginOrderError,
+    () => runExchange(authenticator, "SCRAM-SHA-256", ALICE),
+    IllegalSaslStateError,
     "mechanism",
   );
 });
 
 Deno.test("SASL: out-of-order requests are rejected", async () => {
   const authenticator = createAuthenticator();
-  authenticator.versionsAsked(false);
-  authenticator.versionsAsked(true);
-  assertThrows(() => authenticator.versionsAsked(true), LoginOrderError);
+  authenticator.onApiVersions(false);
+  authenticator.onApiVersions(true);
+  assertThrows(() => authenticator.onApiVersions(true), IllegalSaslStateError);
   const early = createAuthenticator();
-  await assertRejects(() => early.token(plainMessage("alice", "alice-secret")), LoginOrderError);
+  await assertRejects(
+    () => early.token(plainMessage("alice", "alice-secret")),
+    IllegalSaslStateError,
+  );
   const unknown = createAuthenticator();
   assertEquals(unknown.handshake("NONE"), "unknown mechanism");
-  assertThrows(() => unknown.handshake("PLAIN"), LoginOrderError);
+  assertThrows(() => unknown.handshake("PLAIN"), IllegalSaslStateError);
 });
 
 /** An action of an attacker who has recorded alice's exchange and knows only mallory's password. */
@@ -151,7 +154,7 @@ Deno.test("SASL: no message sequence authenticates a user without their password
   const captured: Uint8Array[] = [];
   const honest = createAuthenticator();
   const recorded = { token: (bytes: Uint8Array) => (captured.push(bytes), honest.token(bytes)) };
-  await logIn(
+  await runExchange(
     Object.assign(Object.create(honest), { handshake: honest.handshake.bind(honest) }, recorded),
     "SCRAM-SHA-256",
     ALICE,
@@ -161,7 +164,10 @@ Deno.test("SASL: no message sequence authenticates a user without their password
   await fc.assert(fc.asyncProperty(attempts, fc.nat(), async (attempts, seed) => {
     const clock = new ManualClock();
     const random = new SeededRandom(seed);
-    const authenticator = new Login(testMechanisms(clock, { sessionMsMax: 5_000, random }), clock);
+    const authenticator = new SaslServerAuthenticator(
+      testMechanisms(clock, { sessionMsMax: 5_000, random }),
+      clock,
+    );
     let client: ClientExchange | null = null;
     let reply: Uint8Array = new Uint8Array();
     let replays = 0;
@@ -169,7 +175,7 @@ Deno.test("SASL: no message sequence authenticates a user without their password
       void ({ bytes: reply } = await authenticator.token(bytes));
     for (const each of attempts) {
       try {
-        if (each.kind === "versions") authenticator.versionsAsked(true);
+        if (each.kind === "versions") authenticator.onApiVersions(true);
         else if (each.kind === "wait") clock.advance(2_000);
         else if (each.kind === "handshake") authenticator.handshake(each.mechanism);
         else if (each.kind === "first") {
@@ -184,7 +190,8 @@ Deno.test("SASL: no message sequence authenticates a user without their password
           if (message) await send(message);
         }
       } catch (error) {
-        const isExpected = error instanceof LoginRefusedError || error instanceof LoginOrderError;
+        const isExpected = error instanceof SaslAuthenticationError ||
+          error instanceof IllegalSaslStateError;
         if (!isExpected) throw error;
         assertEquals(authenticator.session, null);
       }

@@ -2,20 +2,24 @@
  * Wraps `Connect` so that TLS and SASL authentication complete before the connection is returned.
  */
 import type { Random } from "../lib/random.ts";
-import type { Connect, LimitedSocket, Socket } from "../lib/net/sockets.ts";
+import type { Connect, SessionSocket, Socket } from "../lib/net/sockets.ts";
 import { secureAsClient, type TlsClientSettings } from "../lib/tls/tls_client.ts";
 import { TlsError } from "../lib/tls/tls_settings.ts";
 import { closeSocket } from "../lib/tls/tls_stream.ts";
 import { decodeFrame, encodeFrame } from "../peers/frames.ts";
 import { Writer } from "../protocol/codec/writer.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../protocol/schema/schema.ts";
-import { type Asked, type ClientLogin, logInAt } from "./sasl/client_login.ts";
+import {
+  authenticateClient,
+  type SaslCredentials,
+  type SaslTransport,
+} from "./sasl/client_login.ts";
 
 export interface ClientSecurity {
   /** Null for a plaintext connection. */
   readonly tls: TlsClientSettings | null;
   /** Provides the SASL credentials for each connection. Null if SASL is not used. */
-  readonly login: (() => ClientLogin | Promise<ClientLogin>) | null;
+  readonly credentials: (() => SaslCredentials | Promise<SaslCredentials>) | null;
 }
 
 export interface SecurityFailure {
@@ -27,7 +31,7 @@ export interface SecurityFailure {
 const RESPONSE_BYTES_MAX = 1024 * 1024;
 
 /** Sends one request at a time on a socket that has no read loop yet. */
-class SocketTransport implements Asked {
+class SocketTransport implements SaslTransport {
   private correlationId = 0;
 
   constructor(private readonly socket: Socket) {}
@@ -96,7 +100,7 @@ function watchFirstRead(socket: Socket, report: (error: unknown) => void): void 
  */
 export function secureConnect(
   connect: Connect,
-  { tls, login: credentials }: ClientSecurity,
+  { tls, credentials }: ClientSecurity,
   random: Random,
   report: (failure: SecurityFailure) => void = () => {},
 ): Connect {
@@ -108,14 +112,14 @@ export function secureConnect(
     const abort = () => closeSocket(plain);
     signal?.addEventListener("abort", abort);
     // A failed TLS handshake closes the connection itself.
-    let open: LimitedSocket | null = tls === null ? plain : null;
+    let open: SessionSocket | null = tls === null ? plain : null;
     try {
-      const socket: LimitedSocket = open ??= await secureAsClient(plain, hostname, tls!);
+      const socket: SessionSocket = open ??= await secureAsClient(plain, hostname, tls!);
       if (credentials === null) {
         watchFirstRead(socket, (error) => report({ step: "tls", error }));
         return socket;
       }
-      const sessionMs = await logInAt(
+      const sessionMs = await authenticateClient(
         new SocketTransport(socket),
         await credentials(),
         random,

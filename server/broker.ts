@@ -1,11 +1,11 @@
 /** A running node: a broker, a controller, or both. `start_broker.ts` creates it. */
 import { markRecovered } from "../cluster/controller/partitions.ts";
-import { requireKnownLevels } from "../cluster/features.ts";
+import { requireSupportedLevels } from "../cluster/features.ts";
 import { isActive, type MetadataImage } from "../cluster/image/metadata_image.ts";
 import { ReplicaManager } from "../cluster/replicas/replica_manager.ts";
 import { BrokerConfig } from "../config/broker_config.ts";
 import { membershipOf } from "../config/membership.ts";
-import { afterSockets, inLaterTurn } from "../lib/async/clock.ts";
+import { afterSockets, inNextIteration } from "../lib/async/clock.ts";
 import { descriptorLimit } from "../lib/os/descriptor_limit.ts";
 import { hostPort } from "../lib/net/ip_address.ts";
 import { Pacer } from "../lib/async/pacer.ts";
@@ -16,10 +16,10 @@ import { handleLocalRequest } from "../broker/dispatch/local_request.ts";
 import { advertisedAddress, type BrokerListener } from "../broker/network/advertised_address.ts";
 import { catchUp } from "./catch_up.ts";
 import { shareDescriptors } from "./descriptor_budget.ts";
-import { makeProcessor } from "../broker/dispatch/dispatcher.ts";
+import { createProcessor } from "../broker/dispatch/dispatcher.ts";
 import type { Services } from "../broker/dispatch/services.ts";
 import { WaitingFetches } from "../broker/fetch/waiting_fetch.ts";
-import { makeRefuser } from "../broker/authentication/reject_request.ts";
+import { createRequestRejecter } from "../broker/authentication/reject_request.ts";
 import { listenWhenFree } from "../broker/network/bind_retry.ts";
 import type { RequestProcessor } from "../broker/network/connection.ts";
 import { interBrokerListener, type ListenerSpec } from "../broker/network/listeners.ts";
@@ -27,18 +27,18 @@ import { type BoundListener, Server } from "../broker/network/server.ts";
 import { type OpenDirectories } from "./open_directories.ts";
 import { requireNoneReplaced } from "./missing_directories.ts";
 import { NodeCoordinators } from "./node_coordinators.ts";
-import { failureUnreported, fatalLoss, metadataLost } from "./node_failure.ts";
+import { failureUnreported, fatalDirectoryError, metadataLost } from "./node_failure.ts";
 import { NodeControl } from "./node_control.ts";
 import { NodeEncryption } from "./node_encryption.ts";
 import { NodeMetadata } from "./node_metadata.ts";
 import { NodePeers } from "./node_peers.ts";
 import type { NodeSecurity } from "./node_security.ts";
-import { makeLogManager } from "./node_storage.ts";
-import { Observation, type Observed } from "./monitoring/monitoring.ts";
+import { createLogManager } from "./node_storage.ts";
+import { type MonitoredComponents, Monitoring } from "./monitoring/monitoring.ts";
 import { NodeQuotas } from "../broker/quotas/node_quotas.ts";
 import { nodeServices } from "./node_services.ts";
 import { NodeServiceHost } from "./service_host.ts";
-import { applyStoredConfigs, concernNode, warnIfMinIsrOverridden } from "./dynamic_configs.ts";
+import { affectsNode, applyStoredConfigs, warnIfMinIsrOverridden } from "./dynamic_configs.ts";
 import type { Environment } from "./environment.ts";
 
 export type { BrokerListener };
@@ -55,12 +55,12 @@ export class Broker {
   private readonly coordinators: NodeCoordinators;
   private readonly waitingFetches: WaitingFetches;
   private readonly quotas: NodeQuotas;
-  private readonly observation: Observation;
-  private readonly observed: Observed;
+  private readonly monitoring: Monitoring;
+  private readonly monitored: MonitoredComponents;
   private readonly services: Services;
   private readonly server: Server;
   /** The interface through which HTTP services use this node. */
-  readonly surface: NodeServiceHost;
+  readonly serviceHost: NodeServiceHost;
   private bound: readonly BoundListener[] = [];
   private closing: Promise<void> | null = null;
   private readonly failed = Promise.withResolvers<Error>();
@@ -78,11 +78,11 @@ export class Broker {
     const { clock, areas } = environment;
     const descriptors = shareDescriptors(descriptorLimit());
     this.pacer = new Pacer(clock, (run) => afterSockets(clock, run));
-    this.observation = new Observation(config, environment);
+    this.monitoring = new Monitoring(config, environment);
     this.encryption = new NodeEncryption(config, environment);
     // Each part may use the parts above it immediately, and the parts below it only in callbacks.
     this.logs = this.createLogManager(descriptors.segmentFiles);
-    this.logs.onDirectoryOffline(() => this.followOffline());
+    this.logs.onDirectoryOffline(() => this.handleOfflineDirectory());
     this.peers = this.createPeers();
     this.metadata = this.createMetadata();
     this.control = this.createControl();
@@ -92,31 +92,31 @@ export class Broker {
     this.quotas = new NodeQuotas({ config, specs, clock, logger: areas.of("quota") });
     security.follow(this.metadata.loader);
     const services = this.services = this.createServices();
-    security.refuse = makeRefuser(services);
-    const process = makeProcessor(services);
+    security.reject = createRequestRejecter(services);
+    const process = createProcessor(services);
     const listener = interBrokerListener(config);
-    this.surface = new NodeServiceHost({ services, process, peers: this.peers, listener });
+    this.serviceHost = new NodeServiceHost({ services, process, peers: this.peers, listener });
     this.server = this.createServer(process, descriptors.connections);
-    this.observed = {
+    this.monitored = {
       services,
       brokers: this.peers.brokers,
       server: this.server,
       security,
       internalTopics: this.control.internalTopics,
       loader: this.metadata.loader,
-      surface: this.surface,
+      serviceHost: this.serviceHost,
       httpConnections: descriptors.httpConnections,
       advertisedNames: () => this.listeners.map(({ host }) => host),
     };
   }
 
   private createLogManager(openFilesMax: number): LogManager {
-    return makeLogManager({
+    return createLogManager({
       nodeId: this.nodeId,
       config: this.config,
       directories: this.directories.logDirectories,
       environment: this.environment,
-      state: this.observation.state,
+      state: this.monitoring.state,
       cipher: this.encryption.cipher,
       openFilesMax,
     });
@@ -153,7 +153,7 @@ export class Broker {
       environment: this.environment,
       metadata: this.metadata,
       peers: this.peers,
-      answerHere: (api, body) => handleLocalRequest(api, body, this.services),
+      handleLocally: (api, body) => handleLocalRequest(api, body, this.services),
       logStartOffset: (topic) => this.replicas.find(topic, 0)?.log.logStartOffset,
       onUnreported: (timeoutMs) => this.fail(failureUnreported(timeoutMs)),
       onFatal: (error) => this.fail(error),
@@ -175,8 +175,8 @@ export class Broker {
       brokerEpoch: () => lifecycle.brokerEpoch,
       isInSession: () => lifecycle.isInSession,
       brokers: this.peers.brokers,
-      alterPartition: (request) => channel.ask(AlterPartition, request),
-      traffic: this.observation.counts.topics,
+      alterPartition: (request) => channel.request(AlterPartition, request),
+      traffic: this.monitoring.counts.topics,
     });
   }
 
@@ -205,12 +205,12 @@ export class Broker {
       replicas: this.replicas,
       control: this.control,
       coordinators: this.coordinators,
-      counts: this.observation.counts,
+      counts: this.monitoring.counts,
       metadata: this.metadata,
       waitingFetches: this.waitingFetches,
       quotas: this.quotas.managers,
-      rights: this.security.rights,
-      surface: () => this.surface,
+      authorization: this.security.authorization,
+      serviceHost: () => this.serviceHost,
     });
   }
 
@@ -222,7 +222,7 @@ export class Broker {
       logger: areas.of("network"),
       rates: this.quotas.connections,
       mayPipeline: () => !this.quotas.managers.areEnabled,
-      unanswered: this.observation.counts.requests.produce,
+      noResponseTimes: this.monitoring.counts.requests.produce,
       descriptors,
       process,
       security: this.security,
@@ -238,9 +238,9 @@ export class Broker {
     const { clock, areas, connect } = this.environment;
     const waiting = { clock, logger: areas.of("network"), connect, signal };
     this.bound = await listenWhenFree(() => this.server.bind(this.specs), waiting);
-    this.observation.open(this.observed);
+    this.monitoring.open(this.monitored);
     const { loader, raft } = this.metadata;
-    this.logs.announceOffline();
+    this.logs.reportOffline();
     await raft.start(this.endpoints("controller"));
     this.security.start(this.metadata.controller);
     this.server.start("controller");
@@ -252,26 +252,26 @@ export class Broker {
     const { isBroker, isController } = membershipOf(this.config, this.nodeId);
     loader.onImage((image, changes) => {
       this.quotas.applyImage(image);
-      if (concernNode(changes.configs, this.nodeId)) this.applyConfigs(image);
+      if (affectsNode(changes.configs, this.nodeId)) this.applyConfigs(image);
       this.control.internalTopics.check();
       if (changes.brokers) this.peers.onImage(image);
     });
     this.control.internalTopics.check();
     if (isController) await this.control.lifecycle.registerController(this.endpoints("controller"));
     if (isBroker) await this.serveClients(signal);
-    this.security.auditTopic?.begin(this.surface.ownClient("audit"));
-    this.observation.state.become("running");
+    this.security.auditTopic?.start(this.serviceHost.internalClient("audit"));
+    this.monitoring.state.transitionTo("running");
   }
 
   private async serveClients(signal?: AbortSignal): Promise<void> {
     const { loader, controller, raft } = this.metadata;
     const { lifecycle } = this.control;
-    requireKnownLevels(loader.image);
+    requireSupportedLevels(loader.image);
     await lifecycle.registerBroker(this.endpoints("broker"));
     // Once the local metadata includes the registration, it also includes this broker's replica
     // assignments.
     await raft.reached(lifecycle.brokerEpoch + 1);
-    this.observation.state.become("recovering");
+    this.monitoring.state.transitionTo("recovering");
     await this.recover(signal);
     if (this.replicas.hasLostRecords) await lifecycle.withdrawCleanShutdown();
     lifecycle.requireRegistered(loader.image);
@@ -281,7 +281,7 @@ export class Broker {
       lifecycle.requireRegistered(image);
       this.replicas.applyImage(image, changes);
       this.coordinators.onImage(image, changes);
-      if (changes.brokers && image.brokers.get(this.nodeId)?.fenced) lifecycle.beatNow();
+      if (changes.brokers && image.brokers.get(this.nodeId)?.fenced) lifecycle.heartbeatNow();
     });
     await this.logs.start();
     this.encryption.start();
@@ -289,7 +289,7 @@ export class Broker {
     await lifecycle.unfence();
     if (controller.isActive) {
       // After a controller failover, the next ISR update of each partition reports the recovery.
-      await controller.decide((context) => markRecovered(this.nodeId, context)).catch((error) => {
+      await controller.submit((context) => markRecovered(this.nodeId, context)).catch((error) => {
         if (!(error instanceof KafkaError && error.errorName === "NOT_CONTROLLER")) throw error;
       });
     }
@@ -334,8 +334,8 @@ export class Broker {
   }
 
   /** Reports a log directory failure to the controller, or exits if the failure is fatal. */
-  private followOffline(): void {
-    const loss = fatalLoss(this.directories);
+  private handleOfflineDirectory(): void {
+    const loss = fatalDirectoryError(this.directories);
     if (loss !== null) this.fail(loss);
     else this.control.lifecycle.reportOffline();
   }
@@ -350,7 +350,7 @@ export class Broker {
     if (this.closing !== null) return;
     this.environment.logger.error("shutting down after a fatal error", { error: error.message });
     // Defer the shutdown so that the caller can finish its current operation.
-    inLaterTurn(() => {
+    inNextIteration(() => {
       this.abandon();
       this.failed.resolve(error);
     });
@@ -384,13 +384,13 @@ export class Broker {
    * disabled.
    */
   get httpUrl(): string | null {
-    return this.observation.url;
+    return this.monitoring.url;
   }
 
   /** Reloads keys, certificates and credentials from their files. */
-  renewKeys(): void {
+  reloadKeys(): void {
     this.security.reconfigure();
-    this.encryption.renew();
+    this.encryption.reload();
   }
 
   /** The bound addresses, for display to operators. */
@@ -403,23 +403,23 @@ export class Broker {
    * Rejects if a fatal error occurs during shutdown.
    */
   close(): Promise<void> {
-    return this.closing ??= this.closeInOrder();
+    return this.closing ??= this.closeGracefully();
   }
 
   /** Whether the metadata lists any other active broker. */
-  private get hasOthers(): boolean {
+  private get hasOtherBrokers(): boolean {
     const { image } = this.metadata.loader;
     return image.brokers.keys().some((id) => id !== this.nodeId && isActive(image, id));
   }
 
-  private async closeInOrder(): Promise<void> {
-    this.observation.state.become("stopping");
+  private async closeGracefully(): Promise<void> {
+    this.monitoring.state.transitionTo("stopping");
     // Transfer leadership while still serving. The last broker has no successor, so it serves
     // clients first and is fenced afterward.
-    const isAlone = !this.hasOthers;
+    const isAlone = !this.hasOtherBrokers;
     if (!isAlone) await this.control.lifecycle.shutDown();
-    await this.observation.closeMounts();
-    this.surface.close();
+    await this.monitoring.closeMounts();
+    this.serviceHost.close();
     await this.security.auditTopic?.finish();
     this.server.stopListening("broker");
     this.security.stop();
@@ -438,7 +438,7 @@ export class Broker {
     this.server.stopListening();
     this.server.closeAll();
     this.peers.close();
-    await this.observation.close();
+    await this.monitoring.close();
     this.release();
     if (this.failure !== null) throw this.failure;
   }
@@ -456,7 +456,7 @@ export class Broker {
   /** Releases all resources immediately, like a crash. Used by tests and after a failed start. */
   abandon(): void {
     this.closing ??= Promise.resolve();
-    this.surface.close();
+    this.serviceHost.close();
     this.server.stopListening();
     this.security.stop();
     this.server.closeAll();
@@ -470,7 +470,7 @@ export class Broker {
     void this.metadata.snapshots.close();
     this.metadata.raft.abandon();
     this.peers.close();
-    this.observation.abandon();
+    this.monitoring.abandon();
     this.release();
   }
 }

@@ -84,9 +84,9 @@ Deno.test("broker: close() is idempotent, and closes connections and listeners",
 
 Deno.test("broker: a second node cannot use the same data directory", async () => {
   await using node = await TestBroker.start();
-  const config = { "log.dirs": node.folder, listeners: ANY_PORT };
+  const config = { "log.dirs": node.directory, listeners: ANY_PORT };
   const error = await assertRejects(() => startBroker({ config }), DirectoryUnusableError);
-  assert(error.message.includes(`${node.folder} is in use`), error.message);
+  assert(error.message.includes(`${node.directory} is in use`), error.message);
   const client = await node.connect();
   await createTopic(client, "t"); // The first node is unaffected.
 });
@@ -178,14 +178,14 @@ Deno.test("broker: the controller listener serves only controller APIs", async (
 Deno.test("broker: partitions are spread across log directories, and the controller learns the assignment", async () => {
   await using second = await createTemporaryDirectory();
   await using node = await TestBroker.start({ "metadata.log.dir": second.path });
-  await node.restart({ configs: { "log.dirs": `${node.folder},${second.path}` } });
+  await node.restart({ configs: { "log.dirs": `${node.directory},${second.path}` } });
   const client = await node.connect();
   await createTopic(client, "t", { partitions: 4 });
   const directoryId = async (path: string) => {
     const text = await Deno.readTextFile(`${path}/meta.properties`);
     return /^directory\.id=(.+)$/m.exec(text)![1];
   };
-  const idOfFirst = await directoryId(node.folder);
+  const idOfFirst = await directoryId(node.directory);
   const idOfSecond = await directoryId(second.path);
   const assigned = () =>
     node.broker["metadata"].loader.image.topicsByName.get("t")!.partitions
@@ -194,7 +194,7 @@ Deno.test("broker: partitions are spread across log directories, and the control
   await waitUntil(() => assigned().every((id) => id === idOfFirst || id === idOfSecond));
   const partitionDirectories = (path: string) =>
     [...Deno.readDirSync(path)].map(({ name }) => name).filter((name) => name.startsWith("t-"));
-  const [inFirst, inSecond] = [node.folder, second.path].map(partitionDirectories);
+  const [inFirst, inSecond] = [node.directory, second.path].map(partitionDirectories);
   assertEquals([inFirst.length, inSecond.length], [2, 2]);
   const expected = [0, 1, 2, 3].map((i) => inFirst.includes(`t-${i}`) ? idOfFirst : idOfSecond);
   assertEquals(assigned(), expected);
@@ -206,8 +206,8 @@ Deno.test("broker: partitions are spread across log directories, and the control
 Deno.test("broker: a stray partition directory is renamed, with a warning", async () => {
   await using node = await TestBroker.start();
   await node.broker.close();
-  await Deno.mkdir(`${node.folder}/unknown-0`);
-  await Deno.writeTextFile(`${node.folder}/unknown-0/00000000000000000000.log`, "somebody's");
+  await Deno.mkdir(`${node.directory}/unknown-0`);
+  await Deno.writeTextFile(`${node.directory}/unknown-0/00000000000000000000.log`, "somebody's");
   await node.restart();
   const [line] = node.logger.of(
     "directory does not belong to any replica on this broker; renamed it as a stray log",
@@ -215,6 +215,8 @@ Deno.test("broker: a stray partition directory is renamed, with a warning", asyn
   assertEquals([line.level, line.fields.folder], ["warn", "unknown-0"]);
   const strayName = String(line.fields.keptAs);
   assertMatch(strayName, /^unknown-0\.[0-9a-f]{32}-stray$/);
-  const content = await Deno.readTextFile(`${node.folder}/${strayName}/00000000000000000000.log`);
+  const content = await Deno.readTextFile(
+    `${node.directory}/${strayName}/00000000000000000000.log`,
+  );
   assertEquals(content, "somebody's");
 });

@@ -17,8 +17,8 @@ export class NoQuorumError extends Error {
 
 export interface CatchUpOptions {
   readonly config: BrokerConfig;
-  readonly controller: Pick<ControllerChannel, "ask">;
-  readonly raft: Pick<RaftNode, "reached" | "takePlace" | "voters" | "logEndOffset">;
+  readonly controller: Pick<ControllerChannel, "request">;
+  readonly raft: Pick<RaftNode, "reached" | "waitUntilVoter" | "voters" | "logEndOffset">;
   readonly logger: LogOutput;
   readonly signal?: AbortSignal;
 }
@@ -48,9 +48,9 @@ async function followLeader({ config, controller, raft, logger }: CatchUpOptions
   const timeoutMs = config.number(TIMEOUT_KEY);
   const topics = [{ topicName: CLUSTER_METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }];
   try {
-    const quorum = await controller.ask(DescribeQuorum, { topics }, timeoutMs);
+    const quorum = await controller.request(DescribeQuorum, { topics }, timeoutMs);
     await raft.reached(quorum.topics[0].partitions[0].highWatermark);
-    await raft.takePlace();
+    await raft.waitUntilVoter();
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;
     const needed = isNew ? "all" : "a majority";

@@ -13,7 +13,7 @@ import { applicableValues } from "../broker/configs/broker_changes.ts";
 const ALL_NODES = "";
 
 /** Whether any of the changed config resources applies to the node. */
-export function concernNode(changed: { has(key: string): boolean }, nodeId: number): boolean {
+export function affectsNode(changed: { has(key: string): boolean }, nodeId: number): boolean {
   return [ALL_NODES, String(nodeId)].some((name) =>
     changed.has(configResourceKey(ConfigResourceType.BROKER, name))
   );

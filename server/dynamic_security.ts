@@ -35,7 +35,7 @@ export function guardDynamicSecurity(
   });
   let previous: ReadonlyMap<string, string> = new Map();
   config.onChange(() => {
-    const stored = new Map([...config.dynamicDefaults, ...config.dynamicOwn]);
+    const stored = new Map([...config.dynamicDefaults, ...config.dynamicPerBroker]);
     const changed = [...stored.keys()].filter((key) =>
       stored.get(key) !== previous.get(key) && apiKeyNameOf(key) === null && isSecurityKey(key)
     );
@@ -125,7 +125,7 @@ async function dryRun(
   const copy = new BrokerConfig(
     new Map([...config.given].filter(([key]) => !key.startsWith("takhin.audit."))),
   );
-  copy.setDynamic(config.dynamicDefaults, config.dynamicOwn);
+  copy.setDynamic(config.dynamicDefaults, config.dynamicPerBroker);
   try {
     const logger = { ...silentLog, level: "silent" } as const;
     (await NodeSecurity.open(copy, specs, { ...environment, logger })).stop();

@@ -21,7 +21,7 @@ import {
 } from "../config/internal_topics.ts";
 import type { Clock, Timer } from "../lib/async/clock.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
-import { RareWarning } from "../lib/logging/rate_limited_warning.ts";
+import { RateLimitedWarning } from "../lib/logging/rate_limited_warning.ts";
 import { IncrementalAlterConfigs } from "../protocol/messages/44_incremental_alter_configs.ts";
 import { OperationType } from "../broker/configs/operations.ts";
 import type { ControllerChannel } from "../broker/dispatch/controller_channel.ts";
@@ -37,7 +37,7 @@ export interface InternalTopicMonitorOptions {
   readonly config: BrokerConfig;
   readonly clock: Clock;
   readonly logger: LogOutput;
-  readonly controller: Pick<ControllerChannel, "ask">;
+  readonly controller: Pick<ControllerChannel, "request">;
   readonly image: () => MetadataImage;
   /** The log start offset of a topic's first partition, if this node has a replica of it. */
   readonly logStartOffset: (topic: string) => number | undefined;
@@ -57,12 +57,12 @@ export class InternalTopicMonitor {
   private readonly attempts = new Map<string, Timer | null>();
   /** The IDs of the topics whose missing records were logged. */
   private readonly incomplete = new Set<string>();
-  private readonly failure: RareWarning;
+  private readonly failure: RateLimitedWarning;
   private isStopped = false;
 
   constructor(private readonly options: InternalTopicMonitorOptions) {
     const { logger, clock } = options;
-    this.failure = new RareWarning("failed to repair an internal topic", logger, clock);
+    this.failure = new RateLimitedWarning("failed to repair an internal topic", logger, clock);
   }
 
   private existingTopics(): ExistingTopic[] {
@@ -124,7 +124,7 @@ export class InternalTopicMonitor {
     const { controller, clock } = this.options;
     this.attempts.set(id, null);
     try {
-      const { responses: [response] } = await controller.ask(IncrementalAlterConfigs, {
+      const { responses: [response] } = await controller.request(IncrementalAlterConfigs, {
         resources: [{
           resourceType: ConfigResourceType.TOPIC,
           resourceName: name,
@@ -134,7 +134,7 @@ export class InternalTopicMonitor {
       });
       requireNoError(response.errorCode, response.errorMessage);
     } catch (error) {
-      if (!this.isStopped) this.failure.tell({ topic: name, error: String(error) });
+      if (!this.isStopped) this.failure.log({ topic: name, error: String(error) });
     }
     if (this.isStopped || this.attempts.get(id) !== null) return;
     const retry = () => {

@@ -1,11 +1,11 @@
 /** A node's components for communicating with the active controller, which may be this node. */
-import { BrokerWatch } from "../cluster/controller/broker_watch.ts";
-import { RegularWork } from "../cluster/controller/periodic_work.ts";
+import { BrokerHeartbeatManager } from "../cluster/controller/broker_watch.ts";
+import { PeriodicWork } from "../cluster/controller/periodic_work.ts";
 import { isActive } from "../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { randomUuid } from "../protocol/codec/uuid.ts";
 import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
-import { type AnswerHere, ControllerChannel } from "../broker/dispatch/controller_channel.ts";
+import { ControllerChannel, type LocalHandler } from "../broker/dispatch/controller_channel.ts";
 import { InternalTopicMonitor } from "./internal_topic_monitor.ts";
 import { BrokerLifecycle } from "../broker/lifecycle/lifecycle.ts";
 import type { NodeMetadata } from "./node_metadata.ts";
@@ -20,7 +20,7 @@ export interface NodeControlOptions {
   readonly environment: Environment;
   readonly metadata: NodeMetadata;
   readonly peers: NodePeers;
-  readonly answerHere: AnswerHere;
+  readonly handleLocally: LocalHandler;
   readonly logStartOffset: (topic: string) => number | undefined;
   /** Called if a log directory failure could not be reported to the controller in time. */
   readonly onUnreported: (timeoutMs: number) => void;
@@ -33,10 +33,10 @@ export class NodeControl {
   readonly lifecycle: BrokerLifecycle;
   readonly producerIds: ProducerIds;
   /** Tracks broker liveness while this node is the active controller. */
-  readonly watch: BrokerWatch;
+  readonly watch: BrokerHeartbeatManager;
   readonly internalTopics: InternalTopicMonitor;
 
-  private readonly regularWork: RegularWork;
+  private readonly regularWork: PeriodicWork;
 
   constructor(options: NodeControlOptions) {
     const {
@@ -45,7 +45,7 @@ export class NodeControl {
       environment,
       metadata,
       peers,
-      answerHere: handleLocally,
+      handleLocally,
       onUnreported,
     } = options;
     const { nodeId, clusterId, logDirectories } = directories;
@@ -56,7 +56,7 @@ export class NodeControl {
       nodeId,
       leader: () => raft.leaderAndEpoch,
       controllers: peers.activeController,
-      answerHere: handleLocally,
+      handleLocally,
       clock,
     });
     this.lifecycle = new BrokerLifecycle({
@@ -79,18 +79,18 @@ export class NodeControl {
       incarnationId: randomUuid(random),
       directories: logDirectories,
       metadataEnd: () => raft.highWatermark,
-      informedMs: () => raft.informedMs,
+      caughtUpMs: () => raft.caughtUpMs,
     });
     this.producerIds = new ProducerIds(this.channel, nodeId, () => this.lifecycle.brokerEpoch);
-    this.watch = new BrokerWatch({
+    this.watch = new BrokerHeartbeatManager({
       nodeId,
       controller,
       clock,
       logger,
       sessionMs: () => config.number("broker.session.timeout.ms"),
-      isRefused: (id) => peers.isRefused(id),
-      askBroker: (id) => peers.brokers.ask(id, ApiVersions, {}),
-      lastLeader: () => raft.heardLeader,
+      isConnectionRefused: (id) => peers.isConnectionRefused(id),
+      probeBroker: (id) => peers.brokers.request(id, ApiVersions, {}),
+      lastLeader: () => raft.lastLeaderContact,
     });
     this.internalTopics = new InternalTopicMonitor({
       config,
@@ -100,7 +100,7 @@ export class NodeControl {
       image: () => metadata.loader.image,
       logStartOffset: options.logStartOffset,
     });
-    this.regularWork = new RegularWork({ controller, config, clock, logger });
+    this.regularWork = new PeriodicWork({ controller, config, clock, logger });
     const { channel, lifecycle, watch, regularWork } = this;
     for (const each of [channel, lifecycle, watch, regularWork]) raft.addListener(each);
   }

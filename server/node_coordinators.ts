@@ -8,7 +8,7 @@ import type { BrokerConfig } from "../config/broker_config.ts";
 import { GroupCoordinator } from "../coordinator/group/group_coordinator.ts";
 import { TransactionCoordinator } from "../coordinator/transaction/transaction_coordinator.ts";
 import type { WriteMarker } from "../coordinator/transaction/transaction_markers.ts";
-import { inLaterTurn } from "../lib/async/clock.ts";
+import { inNextIteration } from "../lib/async/clock.ts";
 import type { Pacer } from "../lib/async/pacer.ts";
 import type { LogManager } from "../storage/manager/log_manager.ts";
 import type { NodePeers } from "./node_peers.ts";
@@ -43,7 +43,16 @@ export class NodeCoordinators {
       options;
     const { clock, random, areas } = environment;
     const logger = areas.of("transaction");
-    const common = { config, replicas, image, clock, random, logger, pacer, defer: inLaterTurn };
+    const common = {
+      config,
+      replicas,
+      image,
+      clock,
+      random,
+      logger,
+      pacer,
+      defer: inNextIteration,
+    };
     this.groups = new GroupCoordinator({ ...common, logger: areas.of("group") });
     this.writeMarker = markerWriter({
       replicas,
@@ -54,9 +63,9 @@ export class NodeCoordinators {
       timeoutMs: () => config.number("request.timeout.ms"),
     });
     const { brokers } = peers;
-    const { writeMarker: writeHere } = this;
+    const { writeMarker: writeLocally } = this;
     const withPeers = { ...common, nodeId, brokers };
-    const markers = new MarkerChannel({ ...withPeers, writeHere });
+    const markers = new MarkerChannel({ ...withPeers, writeLocally });
     this.transactions = new TransactionCoordinator({
       ...common,
       newProducerId: () => producerIds.generate(),

@@ -3,9 +3,9 @@ import type { BrokerConfig } from "../config/broker_config.ts";
 import { ConfigError } from "../config/parse.ts";
 import { fastestAead } from "../lib/crypto/aead.ts";
 import { every, type Timer } from "../lib/async/clock.ts";
-import { isPublic } from "../lib/fs/file_permissions.ts";
+import { isWorldReadable } from "../lib/fs/file_permissions.ts";
 import { systemFiles } from "../lib/fs/files.ts";
-import { RareWarning } from "../lib/logging/rate_limited_warning.ts";
+import { RateLimitedWarning } from "../lib/logging/rate_limited_warning.ts";
 import { BatchCipher } from "../storage/encryption/batch_cipher.ts";
 import { type EncryptionKeys, parseEncryptionKeys } from "../storage/encryption/encryption_keys.ts";
 import type { MissingKeyError } from "../storage/encryption/missing_key.ts";
@@ -26,17 +26,17 @@ export class NodeEncryption {
   constructor(private readonly config: BrokerConfig, private readonly environment: Environment) {
     const { random, logger, clock } = environment;
     const message = "encryption key is missing";
-    const warning = new RareWarning(message, logger, clock);
-    const mismatch = new RareWarning(
+    const warning = new RateLimitedWarning(message, logger, clock);
+    const mismatch = new RateLimitedWarning(
       "failed to decrypt records: wrong encryption key",
       logger,
       clock,
     );
     const onMissing = ({ keyId }: MissingKeyError) =>
-      warning.tell({ key: keyId ?? "(no key configured)", remedy: `add it to ${KEYS_FILE}` });
+      warning.log({ key: keyId ?? "(no key configured)", remedy: `add it to ${KEYS_FILE}` });
     const remedy =
       `restore the key's original value in ${KEYS_FILE}; if it is unchanged, the batch was altered`;
-    const onMismatch = (key: string) => mismatch.tell({ key, remedy });
+    const onMismatch = (key: string) => mismatch.log({ key, remedy });
     this.cipher = new BatchCipher(random, onMissing, fastestAead, onMismatch);
     this.entries = this.read();
     this.cipher.use(this.parse(this.entries));
@@ -49,7 +49,7 @@ export class NodeEncryption {
   /** Starts polling the key file. */
   start(): void {
     if (this.hasFile) {
-      this.timer = every(this.environment.clock, RELOAD_INTERVAL_MS, () => this.renew());
+      this.timer = every(this.environment.clock, RELOAD_INTERVAL_MS, () => this.reload());
     }
   }
 
@@ -66,7 +66,7 @@ export class NodeEncryption {
     }
     const { files } = this.environment;
     try {
-      if (files === systemFiles && isPublic(path)) {
+      if (files === systemFiles && isWorldReadable(path)) {
         throwConfigError(KEYS_FILE, `${path} is world-readable; restrict it with \`chmod 600\``);
       }
       return new TextDecoder().decode(files.readFile(path)).split("\n");
@@ -88,7 +88,7 @@ export class NodeEncryption {
   /**
    * Reloads the keys if they have changed. If the new keys are invalid, the old ones stay in use.
    */
-  renew(): void {
+  reload(): void {
     const { logger } = this.environment;
     try {
       const entries = this.read();

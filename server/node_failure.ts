@@ -34,7 +34,7 @@ export function restartAfterRecovery(): Error {
  * Returns the fatal error after a directory failure, or null if the node can continue with its
  * other directories.
  */
-export function fatalLoss(directories: OpenDirectories): Error | null {
+export function fatalDirectoryError(directories: OpenDirectories): Error | null {
   const { logDirectories, metadataDirectory } = directories;
   const metadata = logDirectories.find(({ path }) => path === metadataDirectory);
   const cause = metadata?.failureCause ?? null;

@@ -41,9 +41,9 @@ function quorumPeers(
   { nodeId, clusterId }: OpenDirectories,
   transport: PeerTransport,
 ): QuorumPeers | undefined {
-  const { isController, hasOthers, knowsControllers } = membershipOf(config, nodeId);
+  const { isController, isMultiNode, knowsControllers } = membershipOf(config, nodeId);
   const [listenerName] = config.list("controller.listener.names");
-  if (!hasOthers && listenerName === undefined) return undefined;
+  if (!isMultiNode && listenerName === undefined) return undefined;
   const staticVoters = quorumVoters(config);
   // A node that is configured with no other controllers bootstraps a new quorum.
   const isFirst = staticVoters.length === 0 && !knowsControllers;
@@ -54,7 +54,7 @@ function quorumPeers(
     clusterId,
     transport,
     canVote: isController,
-    joins: config.boolean("controller.quorum.auto.join.enable"),
+    autoJoin: config.boolean("controller.quorum.auto.join.enable"),
     requestTimeoutMs: config.number("controller.quorum.request.timeout.ms"),
     electionTimeoutMs: config.number("controller.quorum.election.timeout.ms"),
     fetchTimeoutMs: config.number("controller.quorum.fetch.timeout.ms"),

@@ -1,6 +1,6 @@
 /** This node's connections to the other nodes of the cluster. */
 import type { MetadataImage } from "../cluster/image/metadata_image.ts";
-import { brokerSilenceMsMax } from "../cluster/replication/replication.ts";
+import { brokerFailureTimeoutMs } from "../cluster/replication/replication.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { toAnyAddress } from "../peers/any_address.ts";
 import { ClientConnection } from "../peers/connection.ts";
@@ -68,12 +68,12 @@ export class NodePeers {
       kind: "brokers" | "controllers",
       timeoutMs: () => number,
       addressOf: (id: number) => Address | undefined,
-      silenceMsMax?: () => number,
+      readTimeoutMs?: () => number,
     ) => {
       const open = opener(kind, timeoutMs);
       return new PeerConnections({
         clock: environment.clock,
-        silenceMsMax,
+        readTimeoutMs,
         connect: (id) => {
           const address = addressOf(id);
           if (address === undefined) return Promise.reject(new Error("its address is unknown"));
@@ -82,7 +82,7 @@ export class NodePeers {
       });
     };
     const requestMs = () => config.number("request.timeout.ms");
-    const unresponsiveMs = () => brokerSilenceMsMax(config);
+    const unresponsiveMs = () => brokerFailureTimeoutMs(config);
     this.controllers = connections(
       "controllers",
       () => config.number("controller.quorum.request.timeout.ms"),
@@ -108,7 +108,7 @@ export class NodePeers {
   }
 
   /** Whether a connection to the broker is refused, which shows that its process is not running. */
-  async isRefused(brokerId: number): Promise<boolean> {
+  async isConnectionRefused(brokerId: number): Promise<boolean> {
     const address = this.brokerAddress(brokerId);
     if (address === undefined) return false;
     const { clock, connect = Deno.connect } = this.options.environment;
@@ -133,7 +133,7 @@ export class NodePeers {
   onImage({ brokers }: MetadataImage): void {
     this.idle.clear(); // A dead broker does not always close its connections.
     this.clientConnections.closeFenced();
-    this.brokers.leave((id) => brokers.get(id)?.fenced !== false);
+    this.brokers.disconnect((id) => brokers.get(id)?.fenced !== false);
   }
 
   close(): void {

@@ -11,26 +11,29 @@ import { every, type Timer } from "../lib/async/clock.ts";
 import type { Socket } from "../lib/net/sockets.ts";
 import type { MetadataRecord } from "../protocol/metadata_records/mod.ts";
 import { Authorizer } from "../security/authorizer.ts";
-import { DirectLogins } from "../security/direct_logins.ts";
+import { DirectAuthenticator } from "../security/direct_logins.ts";
 import { initialUserRecords, parseInitialUsers } from "../security/initial_users.ts";
 import { HashQueue } from "../security/sasl/hash_queue.ts";
-import type { LoginSources } from "../security/sasl/mechanisms.ts";
+import type { MechanismSources } from "../security/sasl/mechanisms.ts";
 import { ActiveValidators } from "../security/sasl/oauth/active_validators.ts";
 import { JwksRegistry } from "../security/sasl/oauth/jwks_registry.ts";
 import { GRPC_LISTENER, HTTP_LISTENER, httpsListeners } from "../broker/network/https_listeners.ts";
 import { ListenerMechanisms } from "../broker/authentication/listener_mechanisms.ts";
 import { ListenerTls } from "../broker/authentication/listener_tls.ts";
-import { LoginGate, type RefuseRequest } from "../broker/authentication/authentication_gate.ts";
-import { LoginLog } from "../broker/authentication/authentication_log.ts";
+import {
+  AuthenticationGate,
+  type RejectRequest,
+} from "../broker/authentication/authentication_gate.ts";
+import { AuthenticationLog } from "../broker/authentication/authentication_log.ts";
 import { NodeUsers } from "../broker/authentication/node_users.ts";
 import { RevokedConnections } from "../broker/authentication/revoked_connections.ts";
 import { MetadataScramUsers } from "../broker/authentication/scram_users.ts";
-import { isOfSeveral, PeerSecurity } from "../broker/authentication/peer_security.ts";
+import { isMultiNode, PeerSecurity } from "../broker/authentication/peer_security.ts";
 import type { Client } from "../broker/network/client.ts";
 import type { RequestProcessor, Transport } from "../broker/network/connection.ts";
 import { hasTls, type ListenerSpec } from "../broker/network/listeners.ts";
 import { AuditLog } from "../broker/audit/audit_log.ts";
-import { AccessLog } from "../broker/authorization/denial_log.ts";
+import { DenialLog } from "../broker/authorization/denial_log.ts";
 import type { Services } from "../broker/dispatch/services.ts";
 import type { Environment } from "./environment.ts";
 import { AuditTopic } from "./audit/audit_topic.ts";
@@ -58,13 +61,13 @@ export class NodeSecurity {
   /** The source of SCRAM users. Set once the metadata loader exists. */
   private image: (() => MetadataImage) | null = null;
   /** Responds to a request with an error. Set once the request handlers exist. */
-  refuse: RefuseRequest | null = null;
+  reject: RejectRequest | null = null;
   /** The authorization and audit services for request handlers. */
-  readonly rights: Pick<Services, "authorizer" | "accessLog" | "audit">;
+  readonly authorization: Pick<Services, "authorizer" | "accessLog" | "audit">;
   /** Null if `takhin.audit.topic` is not set. */
   readonly auditTopic: AuditTopic | null;
-  readonly logins: LoginLog;
-  private readonly sources: LoginSources;
+  readonly authenticationLog: AuthenticationLog;
+  private readonly sources: MechanismSources;
   private readonly users: MetadataScramUsers;
   private readonly nodeUsers: NodeUsers;
   private readonly mechanisms: ListenerMechanisms;
@@ -73,7 +76,7 @@ export class NodeSecurity {
   private readonly tls = new Map<string, ListenerTls>();
   private readonly timers: Timer[] = [];
   /** Verifies the passwords and tokens of HTTP clients. */
-  readonly directLogins: DirectLogins;
+  readonly httpCredentials: DirectAuthenticator;
 
   /** TLS and SASL for connections to other nodes. */
   readonly peers: PeerSecurity;
@@ -92,16 +95,21 @@ export class NodeSecurity {
     const nodeUsers = this.nodeUsers = new NodeUsers(config, files, image);
     this.mechanisms = new ListenerMechanisms(config, specs, this.sources, nodeUsers);
     const hasUsers = () => image().scramCredentials.size > 0;
-    this.directLogins = new DirectLogins({ users, hasUsers, listeners: this.mechanisms, hashes });
+    this.httpCredentials = new DirectAuthenticator({
+      users,
+      hasUsers,
+      listeners: this.mechanisms,
+      hashes,
+    });
     const topic = config.string("takhin.audit.topic");
-    const onFinish = () => this.rights.audit.output.flush();
+    const onFinish = () => this.authorization.audit.output.flush();
     this.auditTopic = topic === "" ? null : new AuditTopic({ topic, clock, logger, onFinish });
     const audit = new AuditLog(config, { files, clock, logger, topic: this.auditTopic });
-    this.logins = new LoginLog(audit.output);
-    const accessLog = new AccessLog(audit.output, clock);
-    this.rights = { authorizer: createAuthorizer(config), accessLog, audit };
+    this.authenticationLog = new AuthenticationLog(audit.output);
+    const accessLog = new DenialLog(audit.output, clock);
+    this.authorization = { authorizer: createAuthorizer(config), accessLog, audit };
     this.peers = new PeerSecurity(config, environment);
-    const { authorizer } = this.rights;
+    const { authorizer } = this.authorization;
     this.revoked = new RevokedConnections({
       config,
       authorizer,
@@ -124,7 +132,7 @@ export class NodeSecurity {
       const listenerConfig = ListenerConfig.of(config, spec.name);
       security.tls.set(
         spec.name,
-        await ListenerTls.open(spec, listenerConfig, environment, security.logins),
+        await ListenerTls.open(spec, listenerConfig, environment, security.authenticationLog),
       );
     }
     for (const { spec, protocols } of httpsListeners(config)) {
@@ -133,13 +141,13 @@ export class NodeSecurity {
         spec,
         listenerConfig,
         environment,
-        security.logins,
+        security.authenticationLog,
         protocols,
       );
       security.tls.set(spec.name, tls);
     }
     await security.mechanisms.prepare(environment.logger);
-    if (isOfSeveral(config)) await security.peers.check();
+    if (isMultiNode(config)) await security.peers.check();
     return security;
   }
 
@@ -151,7 +159,7 @@ export class NodeSecurity {
     this.image = () => loader.image;
     loader.onImage((image) => this.users.onImage(image));
     this.config.onChange(() => this.reconfigure());
-    const { authorizer } = this.rights;
+    const { authorizer } = this.authorization;
     if (authorizer === null) return;
     loader.onImage((image, { acls }) => authorizer.acls.update(image.acls, acls));
   }
@@ -166,8 +174,8 @@ export class NodeSecurity {
   start(controller: Controller): void {
     const { clock } = this.environment;
     if (this.tls.size > 0) {
-      void this.renewKeys();
-      this.timers.push(every(clock, RELOAD_INTERVAL_MS, () => void this.renewKeys()));
+      void this.reloadKeys();
+      this.timers.push(every(clock, RELOAD_INTERVAL_MS, () => void this.reloadKeys()));
     }
     if (this.config.text("delegation.token.secret.key") === null) return;
     const sweepMs = this.config.number("delegation.token.expiry.check.interval.ms");
@@ -178,32 +186,32 @@ export class NodeSecurity {
   reconfigure(): void {
     this.nodeUsers.reconfigure();
     this.mechanisms.reconfigure(this.environment.logger);
-    void this.renewKeys();
+    void this.reloadKeys();
   }
 
   private sweepTokens(controller: Controller): void {
     if (!controller.isActive) return;
     const { clock, logger } = this.environment;
-    controller.decide((context) => sweepTokens(clock.now(), context)).catch((error) => {
+    controller.submit((context) => sweepTokens(clock.now(), context)).catch((error) => {
       logger.info("failed to remove expired delegation tokens", { error: String(error) });
     });
   }
 
   /** Reloads the keys and certificates whose files have changed. */
-  async renewKeys(): Promise<void> {
-    this.peers.renew();
-    for (const tls of this.tls.values()) await tls.renew(this.environment);
+  async reloadKeys(): Promise<void> {
+    this.peers.invalidate();
+    for (const tls of this.tls.values()) await tls.reload(this.environment);
   }
 
   /** Returns the expiry time of each listener's certificate, as Unix time in milliseconds. */
-  certificateEnds(): [listener: string, endMs: number][] {
-    return Array.from(this.tls, ([listener, tls]) => [listener, tls.endMs]);
+  certificateExpiries(): [listener: string, endMs: number][] {
+    return Array.from(this.tls, ([listener, tls]) => [listener, tls.certificateExpiresMs]);
   }
 
   stop(): void {
     for (const timer of this.timers.splice(0)) timer.cancel();
     this.revoked.close();
-    this.rights.audit.close();
+    this.authorization.audit.close();
   }
 
   /** Returns the TLS transport for a connection, or null for a plaintext listener. */
@@ -229,14 +237,14 @@ export class NodeSecurity {
   gateOf(client: Client, process: RequestProcessor): RequestProcessor | null {
     const mechanisms = this.mechanisms.of(client.listener);
     if (mechanisms === undefined) return null;
-    const { config, logins: authenticationLog, environment: { clock } } = this;
-    const gate = new LoginGate({
+    const { config, authenticationLog, environment: { clock } } = this;
+    const gate = new AuthenticationGate({
       mechanisms,
       requestBytesMax: ListenerConfig.of(config, client.listener).number(
         "sasl.server.max.receive.size",
       ),
       process,
-      refuse: this.refuse!,
+      reject: this.reject!,
       failureDelayMs: () => config.number("connection.failed.authentication.delay.ms"),
       clock,
       log: authenticationLog,

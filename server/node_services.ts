@@ -5,10 +5,10 @@ import type { Pacer } from "../lib/async/pacer.ts";
 import type { QuotaManagers } from "../quota/quota_managers.ts";
 import type { LogManager } from "../storage/manager/log_manager.ts";
 import { advertisedApis } from "../broker/dispatch/api_table.ts";
-import { AutoTopics } from "../broker/handlers/shared/auto_topic_creation.ts";
+import { AutoTopicCreator } from "../broker/handlers/shared/auto_topic_creation.ts";
 import { FetchSessions } from "../broker/fetch/fetch_sessions.ts";
 import type { WaitingFetches } from "../broker/fetch/waiting_fetch.ts";
-import type { NodeCounts } from "../broker/metrics/node_counters.ts";
+import type { NodeCounters } from "../broker/metrics/node_counters.ts";
 import type { NodeControl } from "./node_control.ts";
 import type { NodeCoordinators } from "./node_coordinators.ts";
 import type { NodeMetadata } from "./node_metadata.ts";
@@ -19,7 +19,7 @@ import type { NodeServiceHost } from "./service_host.ts";
 import { ClientTelemetry } from "../broker/telemetry/client_telemetry.ts";
 import type { Environment } from "./environment.ts";
 
-export interface NodeParts {
+export interface NodeComponents {
   readonly nodeId: number;
   readonly clusterId: string;
   readonly config: BrokerConfig;
@@ -32,13 +32,13 @@ export interface NodeParts {
   readonly coordinators: NodeCoordinators;
   readonly waitingFetches: WaitingFetches;
   readonly quotas: QuotaManagers;
-  readonly counts: NodeCounts;
-  readonly rights: NodeSecurity["rights"];
+  readonly counts: NodeCounters;
+  readonly authorization: NodeSecurity["authorization"];
   /** Available once the node serves clients. */
-  readonly surface: () => NodeServiceHost;
+  readonly serviceHost: () => NodeServiceHost;
 }
 
-export function nodeServices(parts: NodeParts): Services {
+export function nodeServices(parts: NodeComponents): Services {
   const { nodeId, clusterId, config, pacer, logs, replicas, waitingFetches, quotas, counts } =
     parts;
   const { channel: controllerChannel, watch: brokerWatch, producerIds } = parts.control;
@@ -46,11 +46,13 @@ export function nodeServices(parts: NodeParts): Services {
   const { groups, transactions, writeMarker, txnPartitions } = parts.coordinators;
   const { clock, random, areas, openSchemaValidator } = parts.environment;
   const logger = areas.of("request");
-  const open = () => openSchemaValidator?.(parts.surface()) ?? null;
+  const open = () => openSchemaValidator?.(parts.serviceHost()) ?? null;
   const validatedTopics = new ValidatedTopics({ config, clock, open });
-  loader.onImage((image, changes) => validatedTopics.follow(image, changes));
+  loader.onImage((image, changes) => validatedTopics.onImage(image, changes));
   return {
-    reports: { own: async (kind) => await parts.surface().ownReports?.own(kind) ?? null },
+    reports: {
+      localReport: async (kind) => await parts.serviceHost().reportCollector?.own(kind) ?? null,
+    },
     nodeId,
     clusterId,
     config,
@@ -78,10 +80,10 @@ export function nodeServices(parts: NodeParts): Services {
     }),
     waitingFetches,
     producerIds,
-    autoTopics: new AutoTopics({ controllerChannel, config, logger }),
+    autoTopics: new AutoTopicCreator({ controllerChannel, config, logger }),
     validatedTopics,
     quotas,
-    ...parts.rights,
+    ...parts.authorization,
     counts,
     telemetry: new ClientTelemetry({
       image: () => loader.image,

@@ -1,7 +1,7 @@
 /** Creates a node's `LogManager` from its configuration. */
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { membershipOf } from "../config/membership.ts";
-import { inLaterTurn } from "../lib/async/clock.ts";
+import { inNextIteration } from "../lib/async/clock.ts";
 import { systemFiles } from "../lib/fs/files.ts";
 import { cleanerSettingsOf } from "../storage/cleaner/cleaner_settings.ts";
 import type { CleaningRunner } from "../storage/cleaner/cleaning.ts";
@@ -34,7 +34,7 @@ export interface NodeStorageOptions {
   readonly cipher: BatchCipher;
 }
 
-export function makeLogManager(
+export function createLogManager(
   { nodeId, config, directories, environment, openFilesMax, state, cipher }: NodeStorageOptions,
 ): LogManager {
   const { files, clock, random, areas } = environment;
@@ -67,10 +67,10 @@ export function makeLogManager(
       : null,
     recovery: {
       threadsPerDirectory: () => config.number("num.recovery.threads.per.data.dir"),
-      inProcess: new RecoveryInProcess(files, inLaterTurn),
+      inProcess: new RecoveryInProcess(files, inNextIteration),
       startWorker: files === systemFiles ? () => new RecoveryInWorker() : null,
-      needsWorker: membershipOf(config, nodeId).hasOthers,
-      onLeft: (directory, left) => void state.toRecover.set(directory, left),
+      needsWorker: membershipOf(config, nodeId).isMultiNode,
+      onProgress: (directory, left) => void state.toRecover.set(directory, left),
     },
   });
 }
@@ -80,5 +80,5 @@ export function makeLogManager(
  */
 function cleaningRunner({ files, clock, random }: Environment): CleaningRunner {
   if (files === systemFiles) return new CleaningInWorker();
-  return new CleaningInProcess({ files, clock, random, pause() {} });
+  return new CleaningInProcess({ files, clock, random, sleep() {} });
 }

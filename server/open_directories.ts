@@ -16,9 +16,9 @@ import { bootstrapRecords } from "../cluster/controller/bootstrap.ts";
 import { BOOTSTRAP_FILE, readSnapshot, snapshotBytes } from "../raft/log/snapshot.ts";
 import {
   DirectoryUnusableError,
+  listPartitionDirectories,
   lockDirectory,
   LogDirectory,
-  partitionFolders,
 } from "../storage/manager/log_directory.ts";
 import {
   type MetaProperties,
@@ -97,7 +97,7 @@ class DirectoryOpener {
     const paths = [...new Set([...logDirs, metadataLogDir])];
     requireDistinctPaths(paths, files);
     const directories = paths.flatMap((path) =>
-      this.attempt(path, () => this.openFolder(path)) ?? []
+      this.attempt(path, () => this.openDirectory(path)) ?? []
     );
     this.requireUsable();
     const formatted = directories.flatMap(({ found }) => found ?? []);
@@ -138,7 +138,7 @@ class DirectoryOpener {
   /** Nodes that each generated a cluster ID could never form a cluster. */
   private newClusterId(): string {
     const id = randomUuid(this.options.random);
-    if (!this.settings.membership.hasOthers) return id;
+    if (!this.settings.membership.isMultiNode) return id;
     throw new DirectoryUnusableError(
       "cluster.id: all nodes of a cluster need the same cluster ID; for a new cluster, add " +
         `cluster.id=${id} to the configuration of every node`,
@@ -166,7 +166,7 @@ class DirectoryOpener {
     }
   }
 
-  private openFolder(path: string): LockedDirectory {
+  private openDirectory(path: string): LockedDirectory {
     const { files, lock } = this.options;
     const held = lockDirectory(files, lock, path);
     this.locks.set(path, held);
@@ -302,7 +302,7 @@ function requireMetadata(directories: readonly LockedDirectory[], metadataDir: s
 
 /** Formatting a directory that contains partitions would silently adopt another node's data. */
 function requireEmpty(files: FileSystem, path: string): void {
-  const [partition] = partitionFolders(files, path);
+  const [partition] = listPartitionDirectories(files, path);
   if (partition === undefined) return;
   throw new DirectoryUnusableError(
     `log.dirs: ${path} contains ${partition} but no meta.properties to identify its node; ` +

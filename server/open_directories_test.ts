@@ -44,7 +44,7 @@ class Machine {
   }
 
   /** Asserts that opening fails and leaves nothing locked. Returns the error message. */
-  refuses(configs: Record<string, string>): string {
+  openError(configs: Record<string, string>): string {
     const { message } = assertThrows(() => this.open(configs), DirectoryUnusableError);
     assertEquals([...this.locked], []);
     return message;
@@ -97,7 +97,7 @@ Deno.test("openDirectories() uses and preserves the IDs in meta.properties", () 
 Deno.test("openDirectories() adds a directory ID to a directory from before Kafka 3.7", () => {
   const machine = new Machine();
   machine.format("/a");
-  machine.files.makeDirectory("/a/orders-0");
+  machine.files.createDirectory("/a/orders-0");
   const opened = machine.open({ "log.dirs": "/a" });
   const properties = readMetaProperties(machine.files, "/a")!;
   assertEquals(properties, {
@@ -134,9 +134,9 @@ Deno.test("openDirectories() supports a dedicated metadata log directory", () =>
 Deno.test("openDirectories() rejects a directory of another node or cluster, and names the key", () => {
   const machine = new Machine();
   machine.format("/a", { "directory.id": DIRECTORY });
-  const node = machine.refuses({ "log.dirs": "/a", "node.id": "8" });
+  const node = machine.openError({ "log.dirs": "/a", "node.id": "8" });
   assert(node.startsWith("node.id: /a belongs to node 7"), node);
-  const cluster = machine.refuses({ "log.dirs": "/a", "cluster.id": OTHER_CLUSTER });
+  const cluster = machine.openError({ "log.dirs": "/a", "cluster.id": OTHER_CLUSTER });
   assert(cluster.startsWith(`cluster.id: /a belongs to cluster ${CLUSTER}`), cluster);
 });
 
@@ -146,7 +146,7 @@ Deno.test("openDirectories() rejects a mix of directories from different nodes o
   machine.format("/b", { "node.id": "8" });
   machine.format("/c", { "cluster.id": OTHER_CLUSTER });
   for (const other of ["/b", "/c"]) {
-    const message = machine.refuses({ "log.dirs": `/a,${other}` });
+    const message = machine.openError({ "log.dirs": `/a,${other}` });
     assert(message.startsWith(`log.dirs: ${other} belongs to`), message);
   }
 });
@@ -155,15 +155,15 @@ Deno.test("openDirectories() rejects duplicate directory IDs", () => {
   const machine = new Machine();
   machine.format("/a", { "directory.id": DIRECTORY });
   machine.format("/copy", { "directory.id": DIRECTORY });
-  const message = machine.refuses({ "log.dirs": "/a,/copy" });
+  const message = machine.openError({ "log.dirs": "/a,/copy" });
   assert(message.includes("/a") && message.includes("/copy"), message);
   assert(message.includes(DIRECTORY), message);
 });
 
 Deno.test("openDirectories() rejects a directory with partitions but no meta.properties", () => {
   const machine = new Machine();
-  machine.files.makeDirectory("/a/orders-0");
-  const message = machine.refuses({ "log.dirs": "/a" });
+  machine.files.createDirectory("/a/orders-0");
+  const message = machine.openError({ "log.dirs": "/a" });
   assert(message.includes("/a") && message.includes("orders-0"), message);
   assert(message.includes("meta.properties"), message);
   assert(!machine.files.exists("/a/meta.properties"));
@@ -172,14 +172,14 @@ Deno.test("openDirectories() rejects a directory with partitions but no meta.pro
 Deno.test("openDirectories() rejects a metadata log outside the configured directory", () => {
   const machine = new Machine();
   machine.open({ "log.dirs": "/a,/b" }).release();
-  machine.files.makeDirectory("/a/__cluster_metadata-0");
+  machine.files.createDirectory("/a/__cluster_metadata-0");
   const elsewhere: Record<string, string>[] = [
     { "log.dirs": "/b,/a" },
     { "log.dirs": "/new,/a" },
     { "log.dirs": "/a", "metadata.log.dir": "/b" },
   ];
   for (const configs of elsewhere) {
-    const message = machine.refuses(configs);
+    const message = machine.openError(configs);
     assert(message.startsWith("metadata.log.dir: "), message);
     assert(message.includes("/a/__cluster_metadata-0"), message);
   }
@@ -189,7 +189,7 @@ Deno.test("openDirectories() rejects an empty metadata directory if the node has
   const machine = new Machine();
   machine.open({ "log.dirs": "/a", "metadata.log.dir": "/metadata" }).release();
   machine.files.remove("/metadata");
-  const message = machine.refuses({ "log.dirs": "/a", "metadata.log.dir": "/metadata" });
+  const message = machine.openError({ "log.dirs": "/a", "metadata.log.dir": "/metadata" });
   assert(message.startsWith("metadata.log.dir: /metadata"), message);
   assert(!machine.files.exists("/metadata/meta.properties"));
 });
@@ -220,7 +220,7 @@ Deno.test("openDirectories() reports a corrupt meta.properties with its path", (
   ) {
     const machine = new Machine();
     machine.format("/a", properties);
-    const message = machine.refuses({ "log.dirs": "/a" });
+    const message = machine.openError({ "log.dirs": "/a" });
     assert(message.includes("/a/meta.properties") && message.includes(problem), message);
   }
 });
@@ -233,7 +233,7 @@ Deno.test("openDirectories() fails on a read error that is not a disk failure", 
     machine.format("/b");
     machine.files.failure = (operation, path) =>
       operation === "read" && path.startsWith("/b/") ? cause : null;
-    const message = machine.refuses({ "log.dirs": "/a,/b" });
+    const message = machine.openError({ "log.dirs": "/a,/b" });
     assert(message.startsWith("log.dirs: /b cannot be used: ") && message.includes(cause.message));
   }
 });
@@ -274,7 +274,7 @@ Deno.test("openDirectories() marks a directory offline if locking fails with a d
   assertEquals(opened.logDirectories.map(({ isOffline }) => isOffline), [false, true]);
   opened.release();
   machine.files.failure = () => null;
-  assert(machine.refuses({ "log.dirs": "/a,/b" }).includes("/b cannot be used: no lock"));
+  assert(machine.openError({ "log.dirs": "/a,/b" }).includes("/b cannot be used: no lock"));
 });
 
 Deno.test("openDirectories() fails if the metadata directory or all log directories have failed", () => {
@@ -287,24 +287,24 @@ Deno.test("openDirectories() fails if the metadata directory or all log director
   const configs = { "log.dirs": "/a,/b", "metadata.log.dir": "/m" };
   machine.open(configs).release();
   broken.push("/m");
-  const metadata = machine.refuses(configs);
+  const metadata = machine.openError(configs);
   assert(metadata.startsWith("metadata.log.dir: the metadata log directory /m cannot"), metadata);
   assert(metadata.includes("EIO: /m"), metadata);
   broken[0] = "/a";
   machine.open(configs).release();
   assert(
-    machine.refuses({ "log.dirs": "/a,/b" }).startsWith(
+    machine.openError({ "log.dirs": "/a,/b" }).startsWith(
       "metadata.log.dir: the metadata log directory /a",
     ),
   );
   broken.push("/b");
-  const all = machine.refuses(configs);
+  const all = machine.openError(configs);
   assert(all.startsWith("log.dirs: no log directory can be used: /a (EIO: /a"), all);
   assert(all.includes("/b (EIO: /b"), all);
 });
 
 Deno.test("openDirectories() rejects one directory that is listed under two paths", () => {
   const machine = new Machine();
-  const message = machine.refuses({ "log.dirs": "/a,/b,/x/../a" });
+  const message = machine.openError({ "log.dirs": "/a,/b,/x/../a" });
   assert(message.startsWith("log.dirs: /a and /x/../a are the same directory"), message);
 });

@@ -21,7 +21,7 @@ import type { Services } from "../broker/dispatch/services.ts";
 import { type Caller, revocationError } from "../services/host/caller.ts";
 import { FetchGuard } from "./host/fetch_guard.ts";
 import type { ReportCollector } from "./host/report_collector.ts";
-import { OwnConnection } from "./host/local_connection.ts";
+import { LocalConnection } from "./host/local_connection.ts";
 import { RemoteConnection } from "./host/remote_connection.ts";
 import { RoleConnection } from "./host/role_connection.ts";
 import type { NodePeers } from "./node_peers.ts";
@@ -45,7 +45,7 @@ const LOCAL_ADDRESS: Address = { host: "localhost", port: 0 };
 
 export class NodeServiceHost implements ServiceHost {
   /** Null unless HTTP is enabled. */
-  ownReports: ReportCollector | null = null;
+  reportCollector: ReportCollector | null = null;
   private readonly shared: { close(): void }[] = [];
   private readonly revocations: Revocations;
 
@@ -54,7 +54,7 @@ export class NodeServiceHost implements ServiceHost {
   }
 
   get reports(): ReportCollector {
-    return this.ownReports!;
+    return this.reportCollector!;
   }
 
   get nodeId(): number {
@@ -90,7 +90,7 @@ export class NodeServiceHost implements ServiceHost {
   }
 
   isIsolatedLeader(topic: string, partition: number): boolean {
-    return this.options.services.replicas.leadsInVain(topic, partition);
+    return this.options.services.replicas.isIsolatedLeader(topic, partition);
   }
 
   get topicsWithConfigs(): string[] {
@@ -98,10 +98,10 @@ export class NodeServiceHost implements ServiceHost {
       .filter(({ type }) => type === ConfigResourceType.TOPIC).map(({ name }) => name);
   }
 
-  sightOf({ principal, host }: Caller, type: "TOPIC" | "GROUP"): (name: string) => boolean {
+  describeFilter({ principal, host }: Caller, type: "TOPIC" | "GROUP"): (name: string) => boolean {
     const { authorizer } = this.options.services;
     if (authorizer === null) return () => true;
-    const permissions = authorizer.rightsOf(principal, javaAddress(host));
+    const permissions = authorizer.permissionsOf(principal, javaAddress(host));
     return (name) => permissions.permits(AclOperation.DESCRIBE, ResourceType[type], name);
   }
 
@@ -122,7 +122,7 @@ export class NodeServiceHost implements ServiceHost {
     const { authorizer } = this.options.services;
     const revoked = revocationError(caller);
     if (revoked !== null || topic === null || authorizer === null) return revoked;
-    const permissions = authorizer.rightsOf(caller.principal, javaAddress(caller.host));
+    const permissions = authorizer.permissionsOf(caller.principal, javaAddress(caller.host));
     if (permissions.permits(AclOperation.READ, ResourceType.TOPIC, topic)) return null;
     this.auditOf(caller).denied("Fetch", { operation: "READ", resource: `Topic:${topic}` });
     return new KafkaError("TOPIC_AUTHORIZATION_FAILED", `Not authorized to read topic ${topic}`);
@@ -145,7 +145,7 @@ export class NodeServiceHost implements ServiceHost {
     return new HttpAudit(this.options.services, caller);
   }
 
-  ownClient(clientId: string): ClusterClient {
+  internalClient(clientId: string): ClusterClient {
     return this.open(() => {
       const client = new Client("127.0.0.1", 0, this.options.listener, "broker");
       client.identify(ANONYMOUS);
@@ -171,22 +171,22 @@ export class NodeServiceHost implements ServiceHost {
       bootstrapServers: `${LOCAL_ADDRESS.host}:${LOCAL_ADDRESS.port}`,
       clock,
       open: async (address) => {
-        const connection = this.isOwn(address)
-          ? new OwnConnection({ process, client, clock })
+        const connection = this.isLocal(address)
+          ? new LocalConnection({ process, client, clock })
           : new RemoteConnection({
             connection: peers.idle.take(address) ?? await peers.openBroker(address),
-            release: (connection) => peers.idle.give(address, connection),
+            release: (connection) => peers.idle.release(address, connection),
             client,
             services,
           });
         if (caller === null) return connection;
-        const guarded = new FetchGuard(connection, { services, asker: caller, appliesMasks });
+        const guarded = new FetchGuard(connection, { services, caller, appliesMasks });
         return new RoleConnection(guarded, caller, (api) => this.auditOf(caller).roleDenied(api));
       },
     });
   }
 
-  private isOwn({ host, port }: Address): boolean {
+  private isLocal({ host, port }: Address): boolean {
     if (port === LOCAL_ADDRESS.port) return true;
     const { services: { image, nodeId }, listener } = this.options;
     const endpoint = image.brokers.get(nodeId)?.endpoints.find(({ name }) => name === listener);

@@ -17,7 +17,7 @@ import { SecuredBroker } from "../tests/support/secured_broker.ts";
 import { TestBroker } from "../tests/support/test_broker.ts";
 import { CreateAcls } from "../protocol/messages/30_create_acls.ts";
 import type { OperationName } from "../security/acl.ts";
-import { makeAcl } from "../security/testing/acls.ts";
+import { createAcl } from "../security/testing/acls.ts";
 import { TestCluster } from "../tests/support/test_cluster.ts";
 
 const CALLER: Caller = {
@@ -32,8 +32,8 @@ const encode = (text: string) => new TextEncoder().encode(text);
 
 Deno.test("ServiceHost: an in-process client creates a topic, produces and consumes", async () => {
   await using node = await TestBroker.start();
-  using client = node.broker.surface.clientOf(CALLER);
-  await client.ask(CreateTopics, {
+  using client = node.broker.serviceHost.clientOf(CALLER);
+  await client.request(CreateTopics, {
     topics: [{ name: "orders", numPartitions: 2, replicationFactor: 1 }],
     timeoutMs: 10_000,
   });
@@ -51,10 +51,10 @@ Deno.test("ServiceHost: an in-process client creates a topic, produces and consu
 
 Deno.test("ServiceHost: the caller's role limits its requests", async () => {
   await using node = await TestBroker.start();
-  using client = node.broker.surface.clientOf({ ...CALLER, role: "view" });
+  using client = node.broker.serviceHost.clientOf({ ...CALLER, role: "view" });
   assertEquals((await client.metadata(null)).topics, []);
   const error = await assertRejects(
-    () => client.ask(CreateTopics, { topics: [{ name: "orders" }], timeoutMs: 10_000 }),
+    () => client.request(CreateTopics, { topics: [{ name: "orders" }], timeoutMs: 10_000 }),
     KafkaError,
   );
   assertEquals(error.errorName, "CLUSTER_AUTHORIZATION_FAILED");
@@ -67,14 +67,14 @@ Deno.test("ServiceHost: the caller's role limits its requests", async () => {
 
 Deno.test("ServiceHost: the default user quota throttles callers, but not the node's internal client", async () => {
   await using node = await TestBroker.start({ "quota.window.num": "2" });
-  const { surface: serviceHost } = node.broker;
-  using internal = serviceHost.ownClient("test");
+  const { serviceHost } = node.broker;
+  using internal = serviceHost.internalClient("test");
   using caller = serviceHost.clientOf(CALLER);
-  await internal.ask(CreateTopics, {
+  await internal.request(CreateTopics, {
     topics: [{ name: "orders", numPartitions: 1, replicationFactor: 1 }],
     timeoutMs: 10_000,
   });
-  const { entries } = await internal.ask(AlterClientQuotas, {
+  const { entries } = await internal.request(AlterClientQuotas, {
     entries: [{
       entity: [{ entityType: "user", entityName: null }],
       ops: [{ key: "producer_byte_rate", value: 1_000 }],
@@ -85,7 +85,7 @@ Deno.test("ServiceHost: the default user quota throttles callers, but not the no
   const partitionData = [{ index: 0, records: batchOfSize(1_050) }];
   const topicData = [{ name: "orders", topicId, partitionData }];
   for (const [client, isThrottled] of [[internal, false], [caller, true]] as const) {
-    const response = await client.ask(Produce, { acks: -1, timeoutMs: 10_000, topicData });
+    const response = await client.request(Produce, { acks: -1, timeoutMs: 10_000, topicData });
     requireNoError(response.responses[0].partitionResponses[0].errorCode);
     assertEquals(response.throttleTimeMs > 0, isThrottled);
   }
@@ -93,7 +93,7 @@ Deno.test("ServiceHost: the default user quota throttles callers, but not the no
 
 Deno.test("ServiceHost: node reports require DESCRIBE on the cluster", async () => {
   await using secured = await SecuredBroker.start({ "takhin.http.address": "127.0.0.1:0" });
-  const { reports } = secured.node.broker.surface;
+  const { reports } = secured.node.broker.serviceHost;
   const admin = { ...CALLER, principal: userNamed("admin") };
   assertEquals((await reports.ownClients(admin)).map(({ user }) => user), ["admin"]);
   assertEquals((await reports.history(admin)).samples, []);
@@ -110,15 +110,15 @@ Deno.test("ServiceHost: a caller with only WRITE permission cannot read the topi
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": "User:ANONYMOUS",
   }));
-  const { surface: serviceHost } = cluster.nodes[0].broker!;
-  using admin = serviceHost.ownClient("test");
+  const { serviceHost } = cluster.nodes[0].broker!;
+  using admin = serviceHost.internalClient("test");
   const assignments = cluster.nodes.map(({ id }, partitionIndex) => ({
     partitionIndex,
     brokerIds: [id],
   }));
-  await admin.retrying(async () => {
+  await admin.withRetries(async () => {
     const topic = { name: "orders", numPartitions: -1, replicationFactor: -1, assignments };
-    const { topics } = await admin.ask(CreateTopics, { topics: [topic], timeoutMs: 10_000 });
+    const { topics } = await admin.request(CreateTopics, { topics: [topic], timeoutMs: 10_000 });
     requireNoError(topics[0].errorCode, topics[0].errorMessage);
   });
   const producer = new Producer(admin, { topic: "orders" });
@@ -127,19 +127,19 @@ Deno.test("ServiceHost: a caller with only WRITE permission cannot read the topi
   for (const partition of all) await producer.send({ value: encode("x"), timestamp: 0 }, partition);
   await producer.flush();
   const allow = async (operation: OperationName) => {
-    const { id: _, patternType: resourcePatternType, ...acl } = makeAcl("", {
+    const { id: _, patternType: resourcePatternType, ...acl } = createAcl("", {
       name: "orders",
       user: "bob",
       operation,
     });
-    const { results } = await admin.ask(CreateAcls, {
+    const { results } = await admin.request(CreateAcls, {
       creations: [{ ...acl, resourcePatternType }],
     });
     requireNoError(results[0].errorCode);
   };
   using bob = serviceHost.clientOf({ ...CALLER, principal: userNamed("bob") });
   await allow("WRITE");
-  await bob.retrying(() => bob.topic("orders"));
+  await bob.withRetries(() => bob.topic("orders"));
   for (const partition of all) {
     const { errorName } = await assertRejects(
       () => fetchRecords(bob, "orders", partition, 0),
@@ -150,7 +150,7 @@ Deno.test("ServiceHost: a caller with only WRITE permission cannot read the topi
   await allow("READ");
   using consumer = serviceHost.clientOf({ ...CALLER, principal: userNamed("bob") });
   for (const partition of all) {
-    const { records } = await consumer.retrying(() =>
+    const { records } = await consumer.withRetries(() =>
       fetchRecords(consumer, "orders", partition, 0)
     );
     assertEquals(records.length, 1);
@@ -165,37 +165,37 @@ Deno.test("ListTransactions: IDs that the caller may not describe are hidden on 
     "transaction.state.log.replication.factor": "1",
     "transaction.state.log.min.isr": "1",
   }));
-  using admin = cluster.nodes[0].broker!.surface.ownClient("test");
-  const { id: _, patternType: resourcePatternType, ...acl } = makeAcl("", {
+  using admin = cluster.nodes[0].broker!.serviceHost.internalClient("test");
+  const { id: _, patternType: resourcePatternType, ...acl } = createAcl("", {
     type: "TRANSACTIONAL_ID",
     name: "visible",
     user: "bob",
     operation: "DESCRIBE",
   });
-  await admin.ask(CreateAcls, { creations: [{ ...acl, resourcePatternType }] });
+  await admin.request(CreateAcls, { creations: [{ ...acl, resourcePatternType }] });
   // A node that has the coordinator's topic also has the ACL, which precedes it in the metadata log.
   for (const { broker } of cluster.nodes) {
-    using client = broker!.surface.ownClient("test");
-    await client.retrying(async () => {
+    using client = broker!.serviceHost.internalClient("test");
+    await client.withRetries(async () => {
       const request = { keyType: 1, coordinatorKeys: ["visible"] };
-      requireNoError((await client.ask(FindCoordinator, request)).coordinators[0].errorCode);
-      if (!broker!.surface.topics.has("__transaction_state")) {
+      requireNoError((await client.request(FindCoordinator, request)).coordinators[0].errorCode);
+      if (!broker!.serviceHost.topics.has("__transaction_state")) {
         throw new KafkaError("COORDINATOR_NOT_AVAILABLE");
       }
     });
   }
-  const { leader } = cluster.nodes[0].broker!.surface.topics.get("__transaction_state")!
+  const { leader } = cluster.nodes[0].broker!.serviceHost.topics.get("__transaction_state")!
     .partitions[0];
   const coordinator = (await admin.nodes()).find(({ id }) => id === leader)!;
   for (const transactionalId of ["visible", "hidden"]) {
-    await admin.retrying(async () => {
+    await admin.withRetries(async () => {
       const request = { transactionalId, transactionTimeoutMs: 60_000 };
-      requireNoError((await admin.askNode(coordinator, InitProducerId, request)).errorCode);
+      requireNoError((await admin.sendToNode(coordinator, InitProducerId, request)).errorCode);
     });
   }
   for (const { broker } of cluster.nodes) {
-    using bob = broker!.surface.clientOf({ ...CALLER, principal: userNamed("bob") });
-    const { transactionStates } = await bob.askNode(coordinator, ListTransactions, {});
+    using bob = broker!.serviceHost.clientOf({ ...CALLER, principal: userNamed("bob") });
+    const { transactionStates } = await bob.sendToNode(coordinator, ListTransactions, {});
     assertEquals(transactionStates.map(({ transactionalId }) => transactionalId), ["visible"]);
   }
 });

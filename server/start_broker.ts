@@ -129,7 +129,7 @@ async function startNode(
   });
   let broker: Broker | null = null;
   try {
-    security.rights.audit.requireWritable();
+    security.authorization.audit.requireWritable();
     broker = new Broker(config, specs, directories, environment, security);
     await broker.start(options.signal);
     return broker;

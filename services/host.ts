@@ -19,7 +19,7 @@ import type { ClusterReports } from "./host/reports.ts";
 
 export type { PartitionImage, TopicImage } from "../cluster/image/metadata_image.ts";
 export type {
-  RefusedRecord,
+  RejectedRecord,
   SchemaRules,
   SchemaValidator,
   SubjectNameStrategy,
@@ -50,7 +50,7 @@ export interface ServiceHost {
   isIsolatedLeader(topic: string, partition: number): boolean;
 
   /** Returns a predicate that is true for the topics or groups that the caller may describe. */
-  sightOf(caller: Caller, type: "TOPIC" | "GROUP"): (name: string) => boolean;
+  describeFilter(caller: Caller, type: "TOPIC" | "GROUP"): (name: string) => boolean;
 
   /**
    * Throws SASL_AUTHENTICATION_FAILED if the caller's credential is no longer valid, and TOPIC_AUTHORIZATION_FAILED
@@ -68,7 +68,7 @@ export interface ServiceHost {
   clientOf(caller: Caller, options?: { readonly appliesMasks?: boolean }): ClusterClient;
 
   /** Returns a client that acts as the node itself and bypasses ACLs. */
-  ownClient(clientId: string): ClusterClient;
+  internalClient(clientId: string): ClusterClient;
 
   auditOf(caller: Caller): CallerAudit;
 
@@ -90,7 +90,7 @@ export interface CallerAudit {
 export type OpenSchemaValidator = (host: ServiceHost) => Promise<SchemaValidator>;
 
 /** The URL of a request, and the prefix under which the service is mounted. */
-export interface Place {
+export interface RequestLocation {
   /**
    * The path prefix that precedes the service's routes, and that its links must include. It is
    * empty on a dedicated address, unless a proxy exposes the node under a path.
@@ -101,41 +101,44 @@ export interface Place {
 }
 
 /** Returns the path relative to the service, such as `/api/v1/topics`. */
-export function pathOf({ base, url }: Place): string {
+export function pathOf({ base, url }: RequestLocation): string {
   return url.pathname.slice(base.length) || "/";
 }
 
 /** The location and the authenticated caller of a request. */
-export interface Visit extends Place {
-  readonly asker: Caller;
+export interface HttpContext extends RequestLocation {
+  readonly caller: Caller;
 }
 
-export interface Mounted {
-  handle(request: Request, context: Visit): Response | Promise<Response>;
+export interface HttpServiceHandler {
+  handle(request: Request, context: HttpContext): Response | Promise<Response>;
   /**
    * Returns the response for an unauthenticated request, such as a login page that calls `POST
    * /session` (see `server/http/authentication/session_routes.ts`). If this returns null or is not
    * defined, the request gets a 401.
    */
-  welcome?(request: Request, location: Place): Response | null | Promise<Response | null>;
+  handleUnauthenticated?(
+    request: Request,
+    location: RequestLocation,
+  ): Response | null | Promise<Response | null>;
   /** Called on shutdown. Aborts operations in progress. */
   close(): void | Promise<void>;
 }
 
 /** The config keys of the services' dedicated addresses. */
-export type MountAddressKey = "takhin.registry.address" | "takhin.proxy.address";
+export type ServiceAddressKey = "takhin.registry.address" | "takhin.proxy.address";
 
 /** Handles gRPC requests, which need a dedicated address. */
-export interface Http2Mounted {
+export interface Http2ServiceHandler {
   handle(request: Http2ServerRequest, response: Http2ServerResponse, caller: Caller): void;
   close(): void | Promise<void>;
 }
 
-export interface Http2Mount {
+export interface Http2Service {
   /** The config key of the address. The service is disabled unless it is set. */
   readonly key: "takhin.grpc.address";
   /** Called on the first request. */
-  open(host: ServiceHost): Http2Mounted | Promise<Http2Mounted>;
+  open(host: ServiceHost): Http2ServiceHandler | Promise<Http2ServiceHandler>;
 }
 
 export interface HttpService {
@@ -148,8 +151,8 @@ export interface HttpService {
    * The config key of a dedicated address, and the offset of its default port from the default main
    * port.
    */
-  readonly own?: { readonly key: MountAddressKey; readonly portStep: number };
-  readonly http2?: Http2Mount;
+  readonly dedicatedAddress?: { readonly key: ServiceAddressKey; readonly portOffset: number };
+  readonly http2?: Http2Service;
   /**
    * Matches the end of the paths whose request bodies may be endless, and which the service limits
    * itself. All other bodies are subject to the node's limits on size, memory and time.
@@ -164,5 +167,5 @@ export interface HttpService {
    * Called on the first request after the node is ready, so that an unused service costs neither
    * time nor memory.
    */
-  open(host: ServiceHost): Mounted | Promise<Mounted>;
+  open(host: ServiceHost): HttpServiceHandler | Promise<HttpServiceHandler>;
 }

@@ -9,7 +9,7 @@ import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { fc } from "../lib/testing/fast_check.ts";
 import { CLEANING_FAULTS } from "./testing/model/cleaning_faults.ts";
 import { LOG_FAULTS } from "./testing/model/log_faults.ts";
-import { type Counts, type Fault, ModelledNode } from "./testing/model/modelled_node.ts";
+import { type Counts, type Fault, ModeledNode } from "./testing/model/modelled_node.ts";
 import { LOGS, startConfig, type Step, step } from "./testing/model/steps.ts";
 
 const RUNS_MIN = 100;
@@ -45,7 +45,7 @@ async function explore(
     fc.array(step, { maxLength: STEPS_MAX, size: "max" }),
     async (configs, tailBytesMax, steps) => {
       const logConfigs = configs.map((config) => ({ ...config, encrypted }));
-      const node = await ModelledNode.start({ configs: logConfigs, tailBytesMax, fault, counts });
+      const node = await ModeledNode.start({ configs: logConfigs, tailBytesMax, fault, counts });
       for (const [i, step] of steps.entries()) {
         await node.run(encrypted ? withEncryption(step, i) : step);
       }

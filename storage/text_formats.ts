@@ -23,11 +23,11 @@ function readEntries(files: FileSystem, path: string): string[][] | null {
   const lines = readLines(files, path);
   if (lines === null || lines.join("").trim() === "") return null;
   const [version, count = "0"] = lines;
-  if (wholeNumber(version) !== 0) {
+  if (parseSafeInteger(version) !== 0) {
     throw new MalformedFileError(`Cannot read ${path}: unknown version "${version}"`);
   }
   const entries = lines.slice(2).filter((line) => line !== "");
-  if (wholeNumber(count || "0") !== entries.length) {
+  if (parseSafeInteger(count || "0") !== entries.length) {
     throw new MalformedFileError(
       `Cannot read ${path}: expected ${count} entries, but found ${entries.length}`,
     );
@@ -40,13 +40,13 @@ export const entryBytes = (entries: readonly string[]): Uint8Array =>
   encoder.encode(["0", String(entries.length), ...entries, ""].join("\n"));
 
 /** Parses a decimal string. Returns NaN if it is not a safe integer. */
-export function wholeNumber(text: string | undefined): number {
+export function parseSafeInteger(text: string | undefined): number {
   const value = text !== undefined && /^-?\d+$/.test(text) ? Number(text) : NaN;
   return Number.isSafeInteger(value) ? value : NaN;
 }
 
 function requireInteger(text: string | undefined, path: string): number {
-  const value = wholeNumber(text);
+  const value = parseSafeInteger(text);
   if (!Number.isNaN(value)) return value;
   throw new MalformedFileError(`Cannot read ${path}: "${text}" is not an integer`);
 }

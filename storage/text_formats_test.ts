@@ -83,7 +83,7 @@ Deno.test("leader epoch checkpoint: has a version, a count and each epoch's star
 
 Deno.test("partition.metadata: has a version and a topic ID, without a trailing newline", () => {
   const files = new MemoryFiles();
-  files.makeDirectory("/data/demo-0");
+  files.createDirectory("/data/demo-0");
   assertEquals(readPartitionMetadata(files, "/data/demo-0"), null);
   writePartitionMetadata(files, "/data/demo-0", "dTUmRe_tSbeOeVGLK5nQPg");
   assertEquals(
@@ -103,7 +103,7 @@ Deno.test("partition.metadata: an unknown version or a missing topic ID is rejec
 
 Deno.test("clean shutdown: the marker contains a version and the broker epoch, and can be removed", () => {
   const files = new MemoryFiles();
-  files.makeDirectory("/data");
+  files.createDirectory("/data");
   assertEquals(readCleanShutdown(files, "/data"), { clean: false, brokerEpoch: -1 });
   writeCleanShutdown(files, "/data", 42);
   assertEquals(files.readText("/data/.kafka_cleanshutdown"), '{"version":0,"brokerEpoch":42}');
@@ -123,7 +123,7 @@ Deno.test("clean shutdown: an empty or malformed marker means clean, with an unk
 
 Deno.test("checkpoints and the clean shutdown marker are fsynced when written", () => {
   const files = new MemoryFiles();
-  files.makeDirectory("/data/demo-0");
+  files.createDirectory("/data/demo-0");
   writeOffsetCheckpoint(files, "/data/offsets", []);
   writeLeaderEpochs(files, "/data/epochs", []);
   writeCleanShutdown(files, "/data", 1);

@@ -9,7 +9,7 @@ import { joinPath } from "../lib/fs/files.ts";
 /** The last bytes of a complete profile. All other closing braces are indented. */
 const END = new TextEncoder().encode("\n}");
 
-export function isWhole(profile: Uint8Array): boolean {
+export function isComplete(profile: Uint8Array): boolean {
   const end = profile.subarray(-END.length);
   return end.length === END.length && end.every((byte, i) => byte === END[i]);
 }
@@ -20,7 +20,7 @@ export function removeTorn(directory: string): { removed: number; kept: number }
   let kept = 0;
   for (const { name } of [...Deno.readDirSync(directory)]) {
     const path = joinPath(directory, name);
-    if (isWhole(Deno.readFileSync(path))) kept++;
+    if (isComplete(Deno.readFileSync(path))) kept++;
     else {
       Deno.removeSync(path);
       removed++;

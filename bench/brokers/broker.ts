@@ -125,7 +125,7 @@ export class Broker {
     // Free the disk space of deleted topics promptly.
     const all = Object.entries({ "file.delete.delay.ms": "1000", ...configs });
     await this.withClient(async (client) => {
-      const { topics } = await client.ask(CreateTopics, {
+      const { topics } = await client.request(CreateTopics, {
         topics: names.map((name) => ({
           name,
           numPartitions,
@@ -136,14 +136,14 @@ export class Broker {
       });
       for (const { errorCode, errorMessage } of topics) requireNoError(errorCode, errorMessage);
     });
-    await this.untilServed(names, numPartitions);
+    await this.waitUntilOnline(names, numPartitions);
   }
 
   /**
    * Waits until all partitions of the topics are online. Returns the milliseconds since the broker
    * was launched.
    */
-  untilServed(names: readonly string[], numPartitions: number): Promise<number> {
+  waitUntilOnline(names: readonly string[], numPartitions: number): Promise<number> {
     return this.withClient(async (client) => {
       const request = {
         replicaId: -1,
@@ -156,7 +156,7 @@ export class Broker {
         })),
       };
       for (;;) {
-        const { topics } = await client.ask(ListOffsets, request);
+        const { topics } = await client.request(ListOffsets, request);
         if (
           topics.every(({ partitions }) => partitions.every(({ errorCode }) => errorCode === 0))
         ) {
@@ -173,7 +173,7 @@ export class Broker {
 
   deleteTopics(names: readonly string[]): Promise<void> {
     return this.withClient(async (client) => {
-      const { responses } = await client.ask(DeleteTopics, {
+      const { responses } = await client.request(DeleteTopics, {
         topics: names.map((name) => ({ name })),
         topicNames: names,
         timeoutMs: TOPIC_TIMEOUT_MS,

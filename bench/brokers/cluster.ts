@@ -85,7 +85,7 @@ export class BrokerCluster implements AsyncDisposable {
   leaderOf(topic: string): Promise<Broker> {
     return this.brokers[0].withClient(async (client) => {
       // This broker's metadata may not include a new topic yet.
-      const [leader] = (await client.retrying(() => client.leaders(topic, [0]))).keys();
+      const [leader] = (await client.withRetries(() => client.leaders(topic, [0]))).keys();
       const node = (await client.nodes()).find(({ id }) => id === leader)!;
       return this.brokers.find(({ port }) => port === node.port)!;
     });
@@ -100,8 +100,8 @@ export class BrokerCluster implements AsyncDisposable {
 /** Creates a topic with a replica on every node. Retries until all brokers have registered. */
 function createTopic(broker: Broker, name: string, numPartitions: number): Promise<void> {
   return broker.withClient((client) =>
-    client.retrying(async () => {
-      const { topics: [{ errorCode, errorMessage }] } = await client.ask(CreateTopics, {
+    client.withRetries(async () => {
+      const { topics: [{ errorCode, errorMessage }] } = await client.request(CreateTopics, {
         topics: [{ name, numPartitions, replicationFactor: NODES }],
         timeoutMs: TOPIC_TIMEOUT_MS,
       });

@@ -12,7 +12,7 @@ const SYSTEM_TICKS = 12;
 
 const KIB = 1024;
 
-export interface MemoryUse {
+export interface MemoryUsage {
   /** Current resident set size (VmRSS). */
   readonly residentBytes: number;
   /** Peak resident set size (VmHWM). */
@@ -26,7 +26,7 @@ export function cpuSeconds(pid: number): number {
   return (Number(fields[USER_TICKS]) + Number(fields[SYSTEM_TICKS])) / TICKS_PER_SECOND;
 }
 
-export function memoryUse(pid: number): MemoryUse {
+export function memoryUsage(pid: number): MemoryUsage {
   const status = Deno.readTextFileSync(`/proc/${pid}/status`);
   const bytes = (name: string) =>
     Number(new RegExp(`^${name}:\\s+(\\d+) kB$`, "m").exec(status)?.[1]) * KIB;
@@ -39,7 +39,7 @@ const STEAL = 8;
 /**
  * Returns the total steal time: CPU time that the hypervisor has given to other virtual machines.
  */
-export function stolenSeconds(): number {
+export function stealSeconds(): number {
   const [all] = Deno.readTextFileSync("/proc/stat").split("\n");
   return Number(all.split(/\s+/)[STEAL]) / TICKS_PER_SECOND;
 }

@@ -16,7 +16,7 @@ export async function produceBatch(
   records: Uint8Array,
 ): Promise<void> {
   const { topicId } = await client.topic(topic);
-  const { responses } = await client.askLeader(topic, 0, Produce, {
+  const { responses } = await client.sendToLeader(topic, 0, Produce, {
     acks: ACKS_LEADER,
     timeoutMs: TIMEOUT_MS,
     topicData: [{ name: topic, topicId, partitionData: [{ index: 0, records }] }],

@@ -19,7 +19,7 @@ export interface LoopReport {
   readonly residentBytesMax: number;
 }
 
-export interface Compacted {
+export interface CompactionPass {
   readonly to: number;
   readonly bytesBefore: number;
   readonly bytesAfter: number;
@@ -30,7 +30,7 @@ export interface Compacted {
 export class MeasuredNode implements AsyncDisposable {
   private readonly lines: AsyncIterator<string>;
   private readonly input: WritableStreamDefaultWriter<Uint8Array>;
-  readonly compacted: Compacted[] = [];
+  readonly compacted: CompactionPass[] = [];
 
   constructor(private readonly child: Deno.ChildProcess) {
     this.input = child.stdin.getWriter();
@@ -91,7 +91,7 @@ export async function createTopic(
   name: string,
   configs: Readonly<Record<string, string>>,
 ): Promise<void> {
-  const { topics } = await client.ask(CreateTopics, {
+  const { topics } = await client.request(CreateTopics, {
     topics: [{
       name,
       numPartitions: 1,
@@ -104,9 +104,9 @@ export async function createTopic(
 }
 
 /** Lowers the log cleaner's backoff so that it starts compacting. */
-export async function beginCompaction(client: ClusterClient): Promise<void> {
+export async function startCompaction(client: ClusterClient): Promise<void> {
   const name = "log.cleaner.backoff.ms";
-  await client.ask(IncrementalAlterConfigs, {
+  await client.request(IncrementalAlterConfigs, {
     resources: [{
       resourceType: BROKER_RESOURCE,
       resourceName: "",

@@ -4,7 +4,7 @@
  * since the previous report as JSON.
  */
 import { startBroker } from "../../server/start_broker.ts";
-import { makeLogOutput } from "../../lib/logging/log_output.ts";
+import { createLogOutput } from "../../lib/logging/log_output.ts";
 
 const TICK_MS = 1;
 const RSS_SAMPLE_INTERVAL_MS = 20;
@@ -49,7 +49,7 @@ const broker = await startBroker({
     "log.dirs": dataDirectory,
     "log.cleaner.backoff.ms": "1000000000",
   },
-  logger: makeLogOutput({ level: "info", format: "json", write }),
+  logger: createLogOutput({ level: "info", format: "json", write }),
 });
 const [{ host, port }] = broker.listeners;
 printJson({ kind: "ready", address: `${host}:${port}` });

@@ -3,14 +3,14 @@
  * groups.
  */
 import { commitOffsets } from "../../client/admin/group_offsets.ts";
-import { AnswerProbe } from "../../tests/support/load/latency_probe.ts";
+import { LatencyProbe } from "../../tests/support/load/latency_probe.ts";
 import { type Browser, findBrowser, openBrowser, type Page } from "../../tests/web/browser.ts";
 import { cpuSeconds } from "../brokers/process_use.ts";
 import { fillTopic } from "../loads/fill_topic.ts";
-import { GIB, type Part, pause, scaled } from "../parts/part.ts";
+import { GIB, type Part, scaled, sleep } from "../parts/part.ts";
 import { ProgramError } from "../programs.ts";
 import { below, median, Results } from "../results.ts";
-import { BESIDE_NOTE, type HttpNode, msOf, withHttpNodes } from "./http_node.ts";
+import { BACKGROUND_NOTE, elapsedMs, type HttpNode, withHttpNodes } from "./http_node.ts";
 
 const TOPICS = 5_000;
 const TOPICS_PER_REQUEST = 1_000;
@@ -60,14 +60,14 @@ async function populate({ broker }: HttpNode, topics: number, groups: number): P
 }
 
 async function recordScrapes(results: Results, node: HttpNode, name: string): Promise<void> {
-  await using probe = await AnswerProbe.start(node.broker.address);
+  await using probe = await LatencyProbe.start(node.broker.address);
   const times: number[] = [];
   const waits: number[] = [];
   for (let i = 0; i < SCRAPES; i++) {
-    await probe.answers();
-    times.push(await msOf(async () => (await node.fetch("/metrics")).bytes()));
-    waits.push((await probe.answers()).longestMs);
-    await pause(1_000); // An immediate scrape would get the cached response.
+    await probe.stats();
+    times.push(await elapsedMs(async () => (await node.fetch("/metrics")).bytes()));
+    waits.push((await probe.stats()).longestMs);
+    await sleep(1_000); // An immediate scrape would get the cached response.
   }
   results.record(
     { name: "scrape duration", unit: "ms", digits: 0, target: UNDER_ONE_SECOND },
@@ -97,14 +97,14 @@ async function recordViews(results: Results, node: HttpNode, name: string, brows
       digits: 0,
       target: UNDER_ONE_SECOND,
     };
-    results.record(figure, name, await msOf(() => open(page, node, view)));
+    results.record(figure, name, await elapsedMs(() => open(page, node, view)));
   }
 }
 
 /** Returns the node's CPU usage over `ms`, in percent of one core. */
 async function cpuPercent({ broker: { pid } }: HttpNode, ms: number): Promise<number> {
   const before = cpuSeconds(pid);
-  await pause(ms);
+  await sleep(ms);
   return (cpuSeconds(pid) - before) / (ms / 1000) * 100;
 }
 
@@ -113,7 +113,7 @@ async function search(node: HttpNode): Promise<void> {
   const created = await node.fetch(`/api/v1/topics/${SEARCHED}/searches`, { text: "not there" });
   let { id, state } = await created.json();
   while (state === "running" || state === "waiting") {
-    await pause(POLL_INTERVAL_MS);
+    await sleep(POLL_INTERVAL_MS);
     ({ state } = await (await node.fetch(`/api/v1/searches/${id}`)).json());
   }
   if (state === "failed") throw new Error("the search failed");
@@ -126,7 +126,7 @@ export const consolePart: Part = async (context) => {
     `One node with ${topics} topics of ${PARTITIONS} partitions and ${groups} consumer ` +
       "groups with lag. Each view is opened in a new Chromium window on the same two cores. " +
       "The first view is also the first use of the console after startup. The search scans 1 " +
-      `GiB repeatedly. ${BESIDE_NOTE}`,
+      `GiB repeatedly. ${BACKGROUND_NOTE}`,
   );
   const path = findBrowser();
   if (path === null) throw new ProgramError("Chromium not found; set CHROMIUM to its executable");
@@ -136,16 +136,16 @@ export const consolePart: Part = async (context) => {
     await populate(node, topics, groups);
     await node.restart();
     await recordScrapes(results, node, name);
-    const baselineP99 = await node.recordAlone(results);
+    const baselineP99 = await node.recordBaselineP99(results);
     results.record(
       { name: "search duration", unit: "ms", digits: 0 },
       name,
-      await msOf(() => search(node)),
+      await elapsedMs(() => search(node)),
     );
-    await node.recordBeside(results, "a search", baselineP99, () => search(node));
+    await node.recordP99During(results, "a search", baselineP99, () => search(node));
     await node.restart();
     await using browser = await openBrowser(path);
-    await pause(openMs / 5); // Wait for the coordinator to load the groups.
+    await sleep(openMs / 5); // Wait for the coordinator to load the groups.
     const idlePercent = await cpuPercent(node, openMs / 2);
     await recordViews(results, node, name, browser);
     await using page = await browser.newPage();
@@ -155,7 +155,7 @@ export const consolePart: Part = async (context) => {
       const cost = { name: `CPU with the ${view} page open, share of one core`, unit: "%", target };
       results.record(cost, name, await cpuPercent(node, openMs) - idlePercent);
     }
-    await node.recordBeside(
+    await node.recordP99During(
       results,
       "an open overview and a search",
       baselineP99,

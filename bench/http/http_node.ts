@@ -4,14 +4,14 @@
  */
 import { Broker, type BrokerKind, freePort } from "../brokers/broker.ts";
 import { endToEnd } from "../loads/generator.ts";
-import { emptyFolder, inRounds, type PartContext, scaledTime } from "../parts/part.ts";
+import { createEmptyDirectory, inRounds, type PartContext, scaledTime } from "../parts/part.ts";
 import { below, type Figure, KAFKA, type Results } from "../results.ts";
 
 /** The background producer's workload. */
 const BACKGROUND_LOAD = { recordBytes: 1024, recordsPerBatch: 4, megabytesPerSecond: 2 } as const;
 const BACKGROUND_TIME = { warmupSeconds: 2, seconds: 8 } as const;
 
-export const BESIDE_NOTE =
+export const BACKGROUND_NOTE =
   `The background producer writes ${BACKGROUND_LOAD.megabytesPerSecond} MB/s in ` +
   `${BACKGROUND_LOAD.recordsPerBatch} KiB batches with acks=all. Its latency is measured end to end.`;
 
@@ -29,7 +29,7 @@ export class HttpNode implements AsyncDisposable {
   static async start(context: PartContext, plain: BrokerKind): Promise<HttpNode> {
     const address = `127.0.0.1:${freePort()}`;
     const kind = plain.with(() => ({ "takhin.http.address": address }));
-    const directory = await emptyFolder(context, kind);
+    const directory = await createEmptyDirectory(context, kind);
     const broker = await Broker.start(kind, directory);
     return new HttpNode(context, kind, directory, `http://${address}`, broker);
   }
@@ -49,7 +49,7 @@ export class HttpNode implements AsyncDisposable {
   }
 
   /** Returns the producer's p99 latency in microseconds while `work` runs in a loop. */
-  async p99Beside(work?: () => Promise<unknown>): Promise<number> {
+  async p99During(work?: () => Promise<unknown>): Promise<number> {
     const { broker, context } = this;
     const topic = `beside-${this.topics++}`;
     await broker.createTopic(topic);
@@ -73,13 +73,13 @@ export class HttpNode implements AsyncDisposable {
   }
 
   /** Records the producer's p99 latency during `work`, and its ratio to the baseline. */
-  async recordBeside(
+  async recordP99During(
     results: Results,
     activity: string,
     baselineP99: number,
     work: () => Promise<unknown>,
   ) {
-    const p99 = await this.p99Beside(work);
+    const p99 = await this.p99During(work);
     const name = `producer p99 during ${activity}`;
     results.record({ name, unit: "us", digits: 0 }, this.kind.name, p99);
     const target = below(2, "under 2 x");
@@ -88,8 +88,8 @@ export class HttpNode implements AsyncDisposable {
   }
 
   /** Records and returns the producer's p99 latency with no other load. */
-  async recordAlone(results: Results): Promise<number> {
-    const p99 = await this.p99Beside();
+  async recordBaselineP99(results: Results): Promise<number> {
+    const p99 = await this.p99During();
     results.record({ name: "producer p99, baseline", unit: "us", digits: 0 }, this.kind.name, p99);
     return p99;
   }
@@ -116,7 +116,7 @@ export function withHttpNodes(
 }
 
 /** Returns the duration of `work` in milliseconds. */
-export async function msOf(work: () => Promise<unknown>): Promise<number> {
+export async function elapsedMs(work: () => Promise<unknown>): Promise<number> {
   const startMs = performance.now();
   await work();
   return performance.now() - startMs;

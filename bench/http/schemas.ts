@@ -7,7 +7,7 @@ import { SCHEMAS_TOPIC } from "../../services/registry/store/schemas_topic.ts";
 import { cpuSeconds } from "../brokers/process_use.ts";
 import { type Part, scaled } from "../parts/part.ts";
 import { below, Results } from "../results.ts";
-import { BESIDE_NOTE, type HttpNode, msOf, withHttpNodes } from "./http_node.ts";
+import { BACKGROUND_NOTE, elapsedMs, type HttpNode, withHttpNodes } from "./http_node.ts";
 
 const VERSIONS = 20_000;
 const VERSIONS_PER_SUBJECT = 10;
@@ -79,14 +79,14 @@ export const schemas: Part = async (context) => {
     "Schema registry and REST proxy",
     `The registry loads ${versions} Avro schema versions after a restart and serves ` +
       `${lookups} lookups by ID. Then one streaming v3 produce request sends ${records} JSON ` +
-      `records of 100 B as fast as the proxy accepts them. ${BESIDE_NOTE}`,
+      `records of 100 B as fast as the proxy accepts them. ${BACKGROUND_NOTE}`,
   );
   await withHttpNodes(context, async (node, name) => {
     await writeVersions(node, versions);
     await node.restart();
     const lookUp = async (id: number) => (await node.fetch(`/registry/schemas/ids/${id}`)).bytes();
     const read = { name: "first response, including loading all versions", unit: "ms", digits: 0 };
-    const readMs = await msOf(() => lookUp(versions));
+    const readMs = await elapsedMs(() => lookUp(versions));
     results.record({ ...read, target: below(2000, "under 2 s") }, name, readMs);
     const before = cpuSeconds(node.broker.pid);
     for (let i = 0; i < lookups; i++) await lookUp(i % versions + 1);
@@ -94,18 +94,18 @@ export const schemas: Part = async (context) => {
     const costUs = (cpuSeconds(node.broker.pid) - before) / lookups * 1e6;
     results.record({ ...cost, target: below(200, "under 0.2 ms") }, name, costUs);
     await node.broker.createTopic(STREAMED, 3);
-    const baselineP99 = await node.recordAlone(results);
+    const baselineP99 = await node.recordBaselineP99(results);
     const target = {
       text: `at least ${RECORDS_PER_SECOND} per second`,
       holds: (rate: number) => rate >= RECORDS_PER_SECOND,
     };
-    const rate = records / await msOf(() => stream(node, records)) * 1000;
+    const rate = records / await elapsedMs(() => stream(node, records)) * 1000;
     results.record(
       { name: "streaming produce, records", unit: "1/s", digits: 0, target },
       name,
       rate,
     );
-    await node.recordBeside(
+    await node.recordP99During(
       results,
       "streaming produce",
       baselineP99,

@@ -1,7 +1,7 @@
 /** Fills all partitions of a topic with records, writing to many partitions per request. */
 import { type Broker } from "../brokers/broker.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
-import { makeBatch } from "../micro/records.ts";
+import { createBatch } from "../micro/records.ts";
 
 const RECORD_BYTES = 1000;
 /** About 16 KiB, the size of a full producer batch. */
@@ -19,7 +19,7 @@ export async function fillTopic(
 ): Promise<void> {
   if (bytesEach === 0) return;
   const records = Math.min(RECORDS_PER_BATCH, Math.ceil(bytesEach / (RECORD_BYTES + 24)));
-  const batch = makeBatch(RECORD_BYTES, records);
+  const batch = createBatch(RECORD_BYTES, records);
   await broker.withClient(async (client) => {
     const { topicId } = await client.topic(topic);
     for (let first = 0; first < partitions; first += PARTITIONS_PER_REQUEST) {
@@ -29,7 +29,7 @@ export async function fillTopic(
         records: batch,
       }));
       for (let written = 0; written < bytesEach; written += batch.length) {
-        const { responses } = await client.askLeader(topic, first, Produce, {
+        const { responses } = await client.sendToLeader(topic, first, Produce, {
           acks: ACKS_LEADER,
           timeoutMs: TIMEOUT_MS,
           topicData: [{ name: topic, topicId, partitionData }],

@@ -53,7 +53,7 @@ class Member {
         protocols: [{ name: "range", metadata: new Uint8Array(20) }],
       });
       this.memberId = joined.memberId;
-      if (this.mustJoinAgain(joined.errorCode)) continue;
+      if (this.mustRejoin(joined.errorCode)) continue;
       this.generationId = joined.generationId;
       const { errorCode } = await this.connection.request(SyncGroup, VERSIONS.sync, {
         groupId,
@@ -67,11 +67,11 @@ class Member {
           assignment: new Uint8Array(20),
         })),
       });
-      if (!this.mustJoinAgain(errorCode)) return;
+      if (!this.mustRejoin(errorCode)) return;
     }
   }
 
-  private mustJoinAgain(errorCode: number): boolean {
+  private mustRejoin(errorCode: number): boolean {
     if (errorCode === ErrorCode.NONE) return false;
     const rejoinErrors = [
       ErrorCode.REBALANCE_IN_PROGRESS,
@@ -83,18 +83,18 @@ class Member {
   }
 
   /** Sends a heartbeat after `delayMs`, and then every `intervalMs`. */
-  live(delayMs: number, intervalMs: number): void {
+  startHeartbeats(delayMs: number, intervalMs: number): void {
     this.intervalMs = intervalMs;
     clearTimeout(this.timer);
     this.timer = setTimeout(() => {
-      this.beat().then(
-        () => this.stopped || this.live(this.intervalMs, this.intervalMs),
+      this.sendHeartbeat().then(
+        () => this.stopped || this.startHeartbeats(this.intervalMs, this.intervalMs),
         (error) => this.failure = error,
       );
     }, delayMs);
   }
 
-  private async beat(): Promise<void> {
+  private async sendHeartbeat(): Promise<void> {
     const { errorCode } = await this.connection.request(Heartbeat, VERSIONS.heartbeat, {
       groupId: this.groupId,
       generationId: this.generationId,
@@ -102,7 +102,7 @@ class Member {
       groupInstanceId: this.instanceId,
     });
     this.heartbeats++;
-    if (this.mustJoinAgain(errorCode)) await this.join();
+    if (this.mustRejoin(errorCode)) await this.join();
   }
 
   close(): void {
@@ -166,12 +166,12 @@ export async function withGroups<T>(
         await member.join();
         // Start heartbeats now. Otherwise, the rebalance for the next member would wait for this
         // one.
-        member.live(100 + Math.random() * 100, heartbeatIntervalMs / 10);
+        member.startHeartbeats(100 + Math.random() * 100, heartbeatIntervalMs / 10);
       }
     };
     await Promise.all(Array.from({ length: JOINING_MAX }, joinAll));
     for (const [i, member] of members.entries()) {
-      member.live((i / members.length) * heartbeatIntervalMs, heartbeatIntervalMs);
+      member.startHeartbeats((i / members.length) * heartbeatIntervalMs, heartbeatIntervalMs);
     }
     await sleep(2 * heartbeatIntervalMs);
     const count = () => members.reduce((sum, { heartbeats }) => sum + heartbeats, 0);

@@ -33,7 +33,7 @@ function megabytesPerSecond(program: string, output: string): number {
 }
 
 /** Returns MB/s. Throws `ProgramError`. */
-export async function javaReadsWindow(
+export async function javaConsumeWindow(
   kafka: Kafka,
   broker: Broker,
   window: Window,
@@ -44,7 +44,7 @@ export async function javaReadsWindow(
 }
 
 /** Returns MB/s. Throws `ProgramError`. */
-export async function rdkafkaReadsWindow(broker: Broker, window: Window): Promise<number> {
+export async function rdkafkaConsumeWindow(broker: Broker, window: Window): Promise<number> {
   const program = await compileWithRdkafka(joinPath(PROJECT, "bench/loads/window_consumer.c"));
   return megabytesPerSecond(
     "window_consumer",

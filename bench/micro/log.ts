@@ -5,7 +5,7 @@ import { TAIL_BYTES_MAX } from "../../storage/manager/log_manager.ts";
 import { OffsetIndex } from "../../storage/segment/offset_index.ts";
 import { TailCache } from "../../storage/segment/tail_cache.ts";
 import { appendBatch, openLog } from "../storage/open_log.ts";
-import { makeBatch } from "./records.ts";
+import { createBatch } from "./records.ts";
 import type { MicroCase, MicroGroup } from "./runner.ts";
 
 /** The size of each log in the read benchmarks. */
@@ -14,7 +14,7 @@ const READ_LOG_BYTES = 16 << 20;
 const RECORD_BYTES = 1000;
 
 function appendCase(directory: string, name: string, recordCount: number): MicroCase {
-  const batch = makeBatch(RECORD_BYTES, recordCount);
+  const batch = createBatch(RECORD_BYTES, recordCount);
   const topic = `append-${recordCount}`;
   // Reused across rounds, so that its memory is already allocated, as in a long-running broker.
   const tail = new TailCache(TAIL_BYTES_MAX);
@@ -47,7 +47,7 @@ const READ_BYTES = 1 << 20;
 
 function readGroup(directory: string): MicroGroup {
   const target = new Uint8Array(READ_BYTES);
-  const batch = makeBatch(RECORD_BYTES, 16);
+  const batch = createBatch(RECORD_BYTES, 16);
   const logs: PartitionLog[] = [];
   const readCase = (name: string, tailBytes: number): MicroCase => {
     const log = openLog(directory, `read-${logs.length}`, new TailCache(tailBytes));

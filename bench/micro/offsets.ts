@@ -80,7 +80,7 @@ function replayAll(log: Uint8Array, replay: CoordinatorShard<GroupRecord>["repla
       throw error;
     },
   });
-  all.piece(log, 0);
+  all.replayChunk(log, 0);
   return all.records;
 }
 

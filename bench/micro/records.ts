@@ -18,7 +18,7 @@ import type { MicroCase, MicroGroup } from "./runner.ts";
 const TIMESTAMP = 1_700_000_000_000;
 
 /** Builds a producer batch whose records have random letters as values and no keys. */
-export function makeBatch(
+export function createBatch(
   recordBytes: number,
   recordCount: number,
   compression: CompressionId = Compression.NONE,
@@ -50,7 +50,7 @@ function checksumGroups(): MicroGroup[] {
 }
 
 function validationGroup(recordBytes: number, recordCount: number): MicroGroup {
-  const bytes = makeBatch(recordBytes, recordCount);
+  const bytes = createBatch(recordBytes, recordCount);
   const batch = new BatchView(bytes);
   const cursor = new RecordCursor();
   const context = {
@@ -81,7 +81,7 @@ function validationGroup(recordBytes: number, recordCount: number): MicroGroup {
 }
 
 function decompressionGroup(recordBytes: number, recordCount: number): MicroGroup {
-  const batch = new BatchView(makeBatch(recordBytes, recordCount));
+  const batch = new BatchView(createBatch(recordBytes, recordCount));
   const plain = batch.bytes.slice(batch.recordsStart, batch.end);
   const ids = [Compression.GZIP, Compression.SNAPPY, Compression.LZ4, Compression.ZSTD];
   return {

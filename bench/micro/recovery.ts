@@ -6,7 +6,7 @@ import { DEFAULT_LOG_CONFIG } from "../../storage/log/log_config.ts";
 import { recoverLog } from "../../storage/recovery/recover_log.ts";
 import type { RecoveryJob } from "../../storage/recovery/recovery.ts";
 import { segmentPaths } from "../../storage/segment/file_names.ts";
-import { makeBatch } from "./records.ts";
+import { createBatch } from "./records.ts";
 import type { MicroCase, MicroGroup } from "./runner.ts";
 
 const LOG_BYTES = 32 << 20;
@@ -16,7 +16,7 @@ const READ_CHUNK_BYTES = 1 << 20;
 /** Creates a partition directory with one segment. Returns the job that recovers it. */
 function createLog(logDirectory: string, topic: string, batch: BatchView): RecoveryJob {
   const directory = joinPath(logDirectory, `${topic}-0`);
-  systemFiles.makeDirectory(directory);
+  systemFiles.createDirectory(directory);
   const [log, index, timeIndex] = segmentPaths(directory, 0);
   const bytes = new Uint8Array(Math.floor(LOG_BYTES / batch.size) * batch.size);
   let nextOffset = 0;
@@ -55,7 +55,7 @@ function recoveryCase(name: string, job: RecoveryJob): MicroCase {
       for (const { name } of systemFiles.list(job.directory)) {
         if (snapshot.test(name)) systemFiles.remove(joinPath(job.directory, name));
       }
-      return recoverLog(systemFiles, job, { tell() {}, isAborted: () => false });
+      return recoverLog(systemFiles, job, { emit() {}, isAborted: () => false });
     },
   };
 }
@@ -84,8 +84,12 @@ function readCase(name: string, job: RecoveryJob, use: (bytes: Uint8Array) => un
 
 /** Creates the logs in `logDirectory`. */
 export function recoveryGroups(logDirectory: string): MicroGroup[] {
-  const large = createLog(logDirectory, "recovery-16", new BatchView(makeBatch(RECORD_BYTES, 16)));
-  const small = createLog(logDirectory, "recovery-1", new BatchView(makeBatch(RECORD_BYTES, 1)));
+  const large = createLog(
+    logDirectory,
+    "recovery-16",
+    new BatchView(createBatch(RECORD_BYTES, 16)),
+  );
+  const small = createLog(logDirectory, "recovery-1", new BatchView(createBatch(RECORD_BYTES, 1)));
   return [{
     name: "recovery of 32 MiB (page cache)",
     cases: [

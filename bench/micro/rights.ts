@@ -8,7 +8,7 @@ import type { MicroGroup } from "./runner.ts";
 const ACLS = 10_000;
 
 /** Each ACL allows one user to write to one topic. */
-export function rightsGroups(): MicroGroup[] {
+export function authorizationGroups(): MicroGroup[] {
   const authorizer = new Authorizer({ superUsers: new Set(), allowIfNoAcl: false });
   const acls = aclsOf(
     ...Array.from({ length: ACLS }, (_, i) => ({
@@ -19,7 +19,7 @@ export function rightsGroups(): MicroGroup[] {
     })),
   );
   authorizer.acls.update(acls);
-  const permissions = authorizer.rightsOf(userNamed("user-7"), "127.0.0.1");
+  const permissions = authorizer.permissionsOf(userNamed("user-7"), "127.0.0.1");
   const permits = (topic: string) =>
     permissions.permits(AclOperation.WRITE, ResourceType.TOPIC, topic);
   let calls = 0;

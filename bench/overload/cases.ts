@@ -5,7 +5,7 @@
 import { connect as connectHttp2 } from "node:http2";
 import { apiEntry } from "../../broker/dispatch/api_table.ts";
 import { largeRequests } from "../../tests/support/load/large_requests.ts";
-import { NoAnswerError, WireClient } from "../../tests/support/wire_client.ts";
+import { NoResponseError, WireClient } from "../../tests/support/wire_client.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
@@ -15,7 +15,7 @@ import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { AddPartitionsToTxn } from "../../protocol/messages/24_add_partitions_to_txn.ts";
 import { SaslAuthenticate } from "../../protocol/messages/36_sasl_authenticate.ts";
 import { CreatePartitions } from "../../protocol/messages/37_create_partitions.ts";
-import { pause } from "../parts/part.ts";
+import { sleep } from "../parts/part.ts";
 import { connectAs, connectTls, HOST, type Ports } from "./target.ts";
 
 /** How long a case keeps up its load, once its requests are built or its connections are open. */
@@ -36,7 +36,7 @@ const utf8 = (text: string) => new TextEncoder().encode(text);
 
 /** The node may close a connection at any time. Any other error is a bug in the benchmark. */
 function ignoreDisconnect(error: unknown): void {
-  if (error instanceof NoAnswerError) return;
+  if (error instanceof NoResponseError) return;
   if (!Object.hasOwn(Deno.errors, (error as Error).name)) throw error;
 }
 
@@ -87,7 +87,7 @@ function stalled(
         clients.at(-1)!.sendBytes(bytes).catch(ignoreDisconnect);
       }
       for (let ms = 0; ms < FLOOD_MS; ms += TRICKLE_INTERVAL_MS) {
-        await pause(TRICKLE_INTERVAL_MS);
+        await sleep(TRICKLE_INTERVAL_MS);
         if (!trickles) continue;
         for (const client of clients) client.sendBytes(Uint8Array.of(0)).catch(ignoreDisconnect);
       }
@@ -119,7 +119,7 @@ function httpFlood(clients: number, length: number): OverloadCase {
       flood(clients, FLOOD_MS, async () => {
         using socket = await Deno.connect({ hostname: HOST, port: http });
         await socket.write(httpPost(`admin:wrong-${attempts++}`, length));
-        await Promise.race([socket.read(new Uint8Array(1024)), pause(FLOOD_MS)]);
+        await Promise.race([socket.read(new Uint8Array(1024)), sleep(FLOOD_MS)]);
       }),
   };
 }
@@ -163,11 +163,11 @@ const lateHandshakes: OverloadCase = {
       clients.push(await WireClient.connect(tls));
       await clients.at(-1)!.sendBytes(CLIENT_HELLO.subarray(0, 5));
     }
-    await pause(3 * FLOOD_MS);
+    await sleep(3 * FLOOD_MS);
     for (const client of clients) {
       client.sendBytes(CLIENT_HELLO.subarray(5)).catch(ignoreDisconnect);
     }
-    await pause(FLOOD_MS);
+    await sleep(FLOOD_MS);
     return clients.length;
   },
 };
@@ -181,7 +181,7 @@ const pipelinedHttp: OverloadCase = {
       await socket.write(requests);
       await Promise.race([
         socket.readable.pipeTo(new WritableStream()).catch(ignoreDisconnect),
-        pause(FLOOD_MS),
+        sleep(FLOOD_MS),
       ]);
     });
   },
@@ -215,7 +215,7 @@ const APIS = [
 ];
 
 export const CASES: readonly OverloadCase[] = [
-  { name: "no load", run: () => pause(FLOOD_MS).then(() => 0) },
+  { name: "no load", run: () => sleep(FLOOD_MS).then(() => 0) },
   ...APIS.flatMap(({ key }) => [largeRequest(key, 20_000), largeRequest(key, 200_000)]),
   stalled("silent SASL connections", 300, to("sasl"), frameStart(4)),
   stalled("silent SASL connections", 3000, to("sasl"), frameStart(4)),

@@ -3,13 +3,13 @@ import { batchOfSize, produceBatch } from "../../tests/support/wire_records.ts";
 import { createTopic } from "../../tests/support/test_broker.ts";
 import { WireClient } from "../../tests/support/wire_client.ts";
 import { requireNoError } from "../../client/cluster.ts";
-import { atMost, systemClock } from "../../lib/async/clock.ts";
+import { awaitWithTimeout, systemClock } from "../../lib/async/clock.ts";
 import { joinPath } from "../../lib/fs/files.ts";
 import { CreateAcls } from "../../protocol/messages/30_create_acls.ts";
 import { Broker, freePort } from "../brokers/broker.ts";
-import { memoryUse } from "../brokers/process_use.ts";
+import { memoryUsage } from "../brokers/process_use.ts";
 import { PROJECT, takhin } from "../brokers/takhin.ts";
-import { MIB, pause } from "../parts/part.ts";
+import { MIB, sleep } from "../parts/part.ts";
 import { ProgramError, run } from "../programs.ts";
 import { type Figure, Results, TAKHIN, type Target } from "../results.ts";
 import { CASES } from "./cases.ts";
@@ -50,9 +50,9 @@ async function longestMs(
   let isOver = false;
   load.then(() => isOver = true, () => isOver = true);
   let longest = 0;
-  for (; !isOver; await pause(intervalMs)) {
+  for (; !isOver; await sleep(intervalMs)) {
     const startMs = performance.now();
-    if (await atMost(systemClock, TIMEOUT_MS, attempt()) === null) {
+    if (await awaitWithTimeout(systemClock, TIMEOUT_MS, attempt()) === null) {
       throw new ProgramError(`the node did not respond within ${TIMEOUT_MS} ms`);
     }
     longest = Math.max(longest, performance.now() - startMs);
@@ -113,7 +113,7 @@ class OverloadRun {
     ];
     const load = run([...program, String(index), JSON.stringify(this.ports)], {
       timeoutMs: TIMEOUT_MS,
-    }).finally(() => pause(AFTERMATH_MS));
+    }).finally(() => sleep(AFTERMATH_MS));
     this.httpFailures = 0;
     const [count, produceMs, connectMs] = await Promise.all([
       load,
@@ -162,7 +162,7 @@ export async function overloadResults(directory: string, only: string): Promise<
       if (name.includes(only)) await overload.measure(index);
     }
     const memory = { name: "final resident memory of the node", unit: "MiB" };
-    overload.record(memory, memoryUse(node.pid).residentBytes / MIB);
+    overload.record(memory, memoryUsage(node.pid).residentBytes / MIB);
   } finally {
     await node.kill();
   }

@@ -2,7 +2,7 @@
 import { WireClient } from "../../tests/support/wire_client.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { readTestText, testdataPath } from "../../lib/testing/testdata.ts";
-import { logInAt } from "../../security/sasl/client_login.ts";
+import { authenticateClient } from "../../security/sasl/client_login.ts";
 import type { Configs } from "../brokers/broker.ts";
 
 export const HOST = "127.0.0.1";
@@ -59,7 +59,11 @@ export async function connectTls(port: number): Promise<Deno.TlsConn> {
 }
 
 export async function authenticate(client: WireClient, user: User): Promise<WireClient> {
-  await logInAt(client, { mechanism: "PLAIN", user, password: passwordOf(user) }, systemRandom);
+  await authenticateClient(
+    client,
+    { mechanism: "PLAIN", user, password: passwordOf(user) },
+    systemRandom,
+  );
   return client;
 }
 

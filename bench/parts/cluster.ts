@@ -3,11 +3,19 @@
  * startup and idle CPU.
  */
 import { BrokerCluster } from "../brokers/cluster.ts";
-import { cpuSeconds, memoryUse } from "../brokers/process_use.ts";
+import { cpuSeconds, memoryUsage } from "../brokers/process_use.ts";
 import { endToEnd } from "../loads/generator.ts";
 import { producerPerformance } from "../loads/performance_tools.ts";
 import { atLeastOfKafka, atMostOfKafka, type Figure, Results } from "../results.ts";
-import { emptyFolder, inRounds, MIB, type Part, pause, scaled, scaledTime } from "./part.ts";
+import {
+  createEmptyDirectory,
+  inRounds,
+  MIB,
+  type Part,
+  scaled,
+  scaledTime,
+  sleep,
+} from "./part.ts";
 
 const PARTITIONS = 6;
 const RECORD_BYTES = 1024;
@@ -61,16 +69,16 @@ export const cluster: Part = async (context) => {
   );
   const withoutWarmup = { rounds: context.rounds, warmupRounds: 0 };
   await inRounds(withoutWarmup, context.brokers, async (kind) => {
-    const directory = await emptyFolder(context, kind);
+    const directory = await createEmptyDirectory(context, kind);
     {
       await using nodes = await BrokerCluster.start(kind, directory);
       const { name, brokers } = nodes;
       const sum = (usage: (pid: number) => number) =>
         brokers.reduce((total, { pid }) => total + usage(pid), 0);
       results.record(FIRST_WRITE, name, nodes.firstWriteMs);
-      await pause(SETTLE_MS);
+      await sleep(SETTLE_MS);
       const before = sum(cpuSeconds);
-      await pause(IDLE_MS);
+      await sleep(IDLE_MS);
       results.record(IDLE_CPU, name, (sum(cpuSeconds) - before) / (IDLE_MS / 1000) * 100);
       await nodes.createTopic("produced", PARTITIONS);
       const load = {
@@ -80,7 +88,7 @@ export const cluster: Part = async (context) => {
         acks: "all",
       } as const;
       results.record(PRODUCE, name, await producerPerformance(context.kafka, nodes, load));
-      results.record(MEMORY, name, sum((pid) => memoryUse(pid).residentBytes) / MIB);
+      results.record(MEMORY, name, sum((pid) => memoryUsage(pid).residentBytes) / MIB);
       await nodes.createTopic("timed", 1);
       const { port } = await nodes.leaderOf("timed");
       const { p50, p99 } = await endToEnd({

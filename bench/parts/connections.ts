@@ -1,9 +1,9 @@
 /** Measures the memory cost of an idle connection. */
 import { type BareServer, withBareServer } from "../brokers/bare.ts";
-import { memoryUse } from "../brokers/process_use.ts";
+import { memoryUsage } from "../brokers/process_use.ts";
 import { withIdleConnections } from "../loads/generator.ts";
 import { below, type Figure, RAW, Results } from "../results.ts";
-import { inRoundsAnew, type Part, pause } from "./part.ts";
+import { inRoundsWithFreshBrokers, type Part, sleep } from "./part.ts";
 
 const CONNECTIONS = 5000;
 const KIB = 1024;
@@ -23,13 +23,13 @@ async function kibPerConnection(
   { port, pid }: BareServer,
   sendsApiVersions: boolean,
 ): Promise<number> {
-  await pause(SETTLE_MS);
-  const before = memoryUse(pid).residentBytes;
+  await sleep(SETTLE_MS);
+  const before = memoryUsage(pid).residentBytes;
   return await withIdleConnections(
     { port, connections: CONNECTIONS, sendsApiVersions },
     async () => {
-      await pause(SETTLE_MS);
-      return (memoryUse(pid).residentBytes - before) / CONNECTIONS / KIB;
+      await sleep(SETTLE_MS);
+      return (memoryUsage(pid).residentBytes - before) / CONNECTIONS / KIB;
     },
   );
 }
@@ -42,7 +42,7 @@ export const connections: Part = async (context) => {
       `pending ${BARE_READ_BYTES} B read per connection.`,
     RAW,
   );
-  await inRoundsAnew(context, async (broker) => {
+  await inRoundsWithFreshBrokers(context, async (broker) => {
     results.record(PER_CONNECTION, broker.name, await kibPerConnection(broker, true));
   });
   for (let round = 0; round < context.rounds; round++) {

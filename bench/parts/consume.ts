@@ -2,15 +2,15 @@
 import type { Broker } from "../brokers/broker.ts";
 import { consumerPerformance } from "../loads/performance_tools.ts";
 import { rdkafkaConsume, rdkafkaProduce, requireRdkafka } from "../loads/rdkafka.ts";
-import { javaReadsWindow, rdkafkaReadsWindow } from "../loads/window.ts";
+import { javaConsumeWindow, rdkafkaConsumeWindow } from "../loads/window.ts";
 import { atLeastOfKafka, atMostOfKafka, Results } from "../results.ts";
 import {
-  chosen,
   inRounds,
   type Load,
   type Part,
   type PartContext,
   scaled,
+  selectedLoads,
   withBrokers,
   withCpu,
 } from "./part.ts";
@@ -66,8 +66,8 @@ function read(
   const first = recordCount - Math.floor(TAIL_BYTES / recordBytes);
   const window = { topic, first, end: recordCount, passes: scaled(context, TAIL_PASSES) };
   return program === "Java"
-    ? javaReadsWindow(context.kafka, broker, window)
-    : rdkafkaReadsWindow(broker, window);
+    ? javaConsumeWindow(context.kafka, broker, window)
+    : rdkafkaConsumeWindow(broker, window);
 }
 
 export const consume: Part = async (context) => {
@@ -81,7 +81,7 @@ export const consume: Part = async (context) => {
       "times (tail). CPU is the broker's CPU time.",
   );
   await withBrokers(context, async (brokers) => {
-    for (const [i, load] of chosen(context, LOADS).entries()) {
+    for (const [i, load] of selectedLoads(context, LOADS).entries()) {
       const { name, from, recordBytes } = load;
       const topic = `consume-${i}`;
       const recordCount = Math.floor(logBytes / recordBytes);

@@ -1,5 +1,5 @@
 /** Measures the cost of many consumer groups whose members only send heartbeats. */
-import { cpuSeconds, memoryUse } from "../brokers/process_use.ts";
+import { cpuSeconds, memoryUsage } from "../brokers/process_use.ts";
 import { withGroups } from "../loads/group_members.ts";
 import { below, Results } from "../results.ts";
 import { type Part, scaled, withBrokers } from "./part.ts";
@@ -33,7 +33,7 @@ export const groups: Part = async (context) => {
       results.record(core, broker.name, (result.cpu / result.seconds) * 100);
       const rate = { name: "heartbeat responses", unit: "1/s", digits: 0 };
       results.record(rate, broker.name, heartbeats / result.seconds);
-      const resident = memoryUse(broker.pid).residentBytes / (1024 * 1024);
+      const resident = memoryUsage(broker.pid).residentBytes / (1024 * 1024);
       results.record({ name: "resident memory", unit: "MiB", digits: 0 }, broker.name, resident);
     }
   });

@@ -2,7 +2,7 @@
  * Measures the latency of other clients during a burst of TLS connections, as after a node restart.
  */
 import { testdataPath } from "../../lib/testing/testdata.ts";
-import { AnswerProbe } from "../../tests/support/load/latency_probe.ts";
+import { LatencyProbe } from "../../tests/support/load/latency_probe.ts";
 import { below, Results } from "../results.ts";
 import { overTls } from "./over_tls.ts";
 import { inRounds, type Part, scaled, withBrokers } from "./part.ts";
@@ -34,11 +34,11 @@ export const handshakes: Part = async (context) => {
           throw error;
         }
       };
-      await using probe = await AnswerProbe.start(broker.address);
+      await using probe = await LatencyProbe.start(broker.address);
       const startMs = performance.now();
       const connections = await Promise.all(Array.from({ length: count }, connect));
       const elapsedMs = performance.now() - startMs;
-      const { medianMs, longestMs } = await probe.answers();
+      const { medianMs, longestMs } = await probe.stats();
       for (const connection of connections) connection.close();
       if (!isMeasured) return;
       results.record({ name: "Metadata latency: median", unit: "ms" }, broker.name, medianMs);

@@ -1,7 +1,7 @@
 /** Measures the time from a record's scheduled send until a waiting consumer receives it. */
 import { endToEnd } from "../loads/generator.ts";
 import { atMostOfKafka, below, both, Results, type Target } from "../results.ts";
-import { chosen, inRounds, type Load, type Part, scaledTime, withBrokers } from "./part.ts";
+import { inRounds, type Load, type Part, scaledTime, selectedLoads, withBrokers } from "./part.ts";
 
 const RECORDS = { recordBytes: 1024, recordsPerBatch: 16 } as const;
 
@@ -39,7 +39,7 @@ export const latency: Part = async (context) => {
       `${targetRateTime.warmupSeconds} s warm-up at ${TARGET_RATE} MB/s, and a third as long at the other ` +
       "rates.",
   );
-  const loads = chosen(context, LOADS);
+  const loads = selectedLoads(context, LOADS);
   await withBrokers(context, async (brokers) => {
     for (const { name, megabytesPerSecond } of loads) {
       const time = megabytesPerSecond === TARGET_RATE

@@ -1,10 +1,18 @@
 /** Compares produce throughput with the runtime's limits: raw writes to a socket and to a file. */
 import { withBareServer } from "../brokers/bare.ts";
-import { useFreeMemory } from "../free_memory.ts";
+import { fillPageCache } from "../free_memory.ts";
 import { flood, produceClosedLoop } from "../loads/generator.ts";
 import { RAW, Results } from "../results.ts";
 import { rawAppend } from "../storage/raw.ts";
-import { chosen, inRounds, type Load, MB, type Part, scaledTime, withBrokers } from "./part.ts";
+import {
+  inRounds,
+  type Load,
+  MB,
+  type Part,
+  scaledTime,
+  selectedLoads,
+  withBrokers,
+} from "./part.ts";
 import { warmUp } from "./warm_up.ts";
 
 const RECORD_BYTES = 1024;
@@ -34,12 +42,12 @@ export const limit: Part = async (context) => {
   );
   await withBrokers(context, async (brokers) => {
     await warmUp(context, brokers);
-    for (const { name, recordsPerBatch } of chosen(context, LOADS)) {
+    for (const { name, recordsPerBatch } of selectedLoads(context, LOADS)) {
       const writeBytes = RECORD_BYTES * recordsPerBatch;
       const sink = { name: `${name}, vs. a TCP sink`, unit: "MB/s", digits: 0 };
       const file = { name: `${name}, vs. a file`, unit: "MB/s", digits: 0 };
       await inRounds(context, [...brokers, RAW], async (broker, round, isMeasured) => {
-        await useFreeMemory(context.directory);
+        await fillPageCache(context.directory);
         if (typeof broker === "string") {
           const { megabytesPerSecond } = await withBareServer(
             SINK_READ_BYTES,

@@ -1,10 +1,10 @@
 /** Measures a broker's resident memory when idle, and while clients produce and consume 1 GB. */
 import type { Broker } from "../brokers/broker.ts";
-import { memoryUse } from "../brokers/process_use.ts";
+import { memoryUsage } from "../brokers/process_use.ts";
 import { kcatConsume } from "../loads/kcat.ts";
 import { producerPerformance } from "../loads/performance_tools.ts";
 import { atMostOfKafka, Results, type Target } from "../results.ts";
-import { inRoundsAnew, MIB, type Part, pause, scaled } from "./part.ts";
+import { inRoundsWithFreshBrokers, MIB, type Part, scaled, sleep } from "./part.ts";
 
 /** The delay before idle memory is sampled. */
 const SETTLE_MS = 5_000;
@@ -27,14 +27,14 @@ export const memory: Part = async (context) => {
   const record = (broker: Broker, name: string, bytes: number, target: Target) => {
     results.record({ name, unit: "MiB", digits: 0, target }, broker.name, bytes / MIB);
   };
-  await inRoundsAnew(context, async (broker) => {
-    await pause(SETTLE_MS);
-    record(broker, "idle (VmRSS)", memoryUse(broker.pid).residentBytes, IDLE_TARGET);
+  await inRoundsWithFreshBrokers(context, async (broker) => {
+    await sleep(SETTLE_MS);
+    record(broker, "idle (VmRSS)", memoryUsage(broker.pid).residentBytes, IDLE_TARGET);
     await broker.createTopic(TOPIC);
     const load = { topic: TOPIC, recordCount, recordBytes: RECORD_BYTES, acks: "all" } as const;
     await producerPerformance(context.kafka, broker, load);
     await kcatConsume(broker, TOPIC);
-    const { residentBytes, residentBytesMax } = memoryUse(broker.pid);
+    const { residentBytes, residentBytesMax } = memoryUsage(broker.pid);
     record(broker, "after the run (VmRSS)", residentBytes, LOADED_TARGET);
     record(broker, "peak during the run (VmHWM)", residentBytesMax, LOADED_TARGET);
     await broker.deleteTopic(TOPIC);

@@ -59,20 +59,29 @@ export const scaledTime = ({ scale }: PartContext, { warmupSeconds, seconds }: T
 });
 
 /** Returns the workloads that the command line selects. */
-export function chosen<L extends Load>({ quick, only }: PartContext, loads: readonly L[]): L[] {
+export function selectedLoads<L extends Load>(
+  { quick, only }: PartContext,
+  loads: readonly L[],
+): L[] {
   return loads.filter(({ name, essential }) => (!quick || essential) && name.includes(only));
 }
 
 /** Creates an empty directory named after the broker. */
-export async function emptyFolder(context: PartContext, { name }: BrokerKind): Promise<string> {
+export async function createEmptyDirectory(
+  context: PartContext,
+  { name }: BrokerKind,
+): Promise<string> {
   const directory = joinPath(context.directory, name);
   await Deno.mkdir(directory);
   return directory;
 }
 
 /** Creates and formats a directory for a broker. */
-export async function preparedFolder(context: PartContext, kind: BrokerKind): Promise<string> {
-  const directory = await emptyFolder(context, kind);
+export async function createPreparedDirectory(
+  context: PartContext,
+  kind: BrokerKind,
+): Promise<string> {
+  const directory = await createEmptyDirectory(context, kind);
   await kind.prepare(directory);
   return directory;
 }
@@ -90,7 +99,7 @@ export async function withBrokers(
   const directories: string[] = [];
   try {
     for (const kind of context.brokers) {
-      const directory = await preparedFolder(context, kind);
+      const directory = await createPreparedDirectory(context, kind);
       directories.push(directory);
       running.push(await Broker.start(kind, directory));
     }
@@ -121,7 +130,7 @@ export async function inRounds<B>(
  * Like `inRounds()`, but starts a new broker process for each call. In a quick run, it calls
  * `measure` once for each shared broker instead.
  */
-export async function inRoundsAnew(
+export async function inRoundsWithFreshBrokers(
   context: PartContext,
   measure: (broker: Broker) => Promise<void>,
 ): Promise<void> {
@@ -146,4 +155,4 @@ export async function withCpu<T>(
   return { result, cpuPerGib: (cpuSeconds(broker.pid) - before) / (bytes / GIB) };
 }
 
-export const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+export const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));

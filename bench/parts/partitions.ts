@@ -1,5 +1,5 @@
 /** Measures the time and memory needed to create a topic with 1,000 partitions. */
-import { memoryUse } from "../brokers/process_use.ts";
+import { memoryUsage } from "../brokers/process_use.ts";
 import { Results } from "../results.ts";
 import { inRounds, type Part, withBrokers } from "./part.ts";
 
@@ -15,11 +15,11 @@ export const partitions: Part = async (context) => {
   await withBrokers(context, async (brokers) => {
     await inRounds(context, brokers, async (broker, round, isMeasured) => {
       const topic = `partitions-${round}`;
-      const bytesBefore = memoryUse(broker.pid).residentBytes;
+      const bytesBefore = memoryUsage(broker.pid).residentBytes;
       const startMs = performance.now();
       await broker.createTopic(topic, PARTITIONS);
       const createMs = performance.now() - startMs;
-      const added = (memoryUse(broker.pid).residentBytes - bytesBefore) / MIB;
+      const added = (memoryUsage(broker.pid).residentBytes - bytesBefore) / MIB;
       await broker.deleteTopic(topic);
       if (!isMeasured) return;
       results.record(

@@ -1,16 +1,16 @@
 /** Measures producer throughput and the broker's CPU cost. */
 import type { Broker } from "../brokers/broker.ts";
-import { useFreeMemory } from "../free_memory.ts";
+import { fillPageCache } from "../free_memory.ts";
 import { type ProducerLoad, producerPerformance } from "../loads/performance_tools.ts";
 import { rdkafkaProduce, requireRdkafka } from "../loads/rdkafka.ts";
 import { atLeastOfKafka, atMostOfKafka, Results } from "../results.ts";
 import {
-  chosen,
   inRounds,
   type Load,
   type Part,
   type PartContext,
   scaled,
+  selectedLoads,
   withBrokers,
   withCpu,
 } from "./part.ts";
@@ -63,12 +63,12 @@ export const produce: Part = async (context) => {
       "librdkafka is rdkafka_performance. CPU is the broker's CPU time.",
   );
   await withBrokers(context, async (brokers) => {
-    for (const [i, unscaled] of chosen(context, LOADS).entries()) {
+    for (const [i, unscaled] of selectedLoads(context, LOADS).entries()) {
       const load = { ...unscaled, recordCount: scaled(context, unscaled.recordCount) };
       const { name, program, producers, recordBytes } = load;
       const bytes = recordBytes * load.recordCount * producers;
       await inRounds(context, brokers, async (broker, round, isMeasured) => {
-        await useFreeMemory(context.directory);
+        await fillPageCache(context.directory);
         const topic = `produce-${i}-${round}`;
         await broker.createTopic(topic);
         const { result, cpuPerGib } = await withCpu(

@@ -6,11 +6,11 @@ import { AlterReplicaLogDirs } from "../../protocol/messages/34_alter_replica_lo
 import { DescribeLogDirs } from "../../protocol/messages/35_describe_log_dirs.ts";
 import { requireNoError } from "../../client/cluster.ts";
 import { joinPath } from "../../lib/fs/files.ts";
-import { AnswerProbe } from "../../tests/support/load/latency_probe.ts";
+import { LatencyProbe } from "../../tests/support/load/latency_probe.ts";
 import { Broker } from "../brokers/broker.ts";
 import { fillTopic } from "../loads/fill_topic.ts";
 import { below, Results } from "../results.ts";
-import { inRounds, MIB, type Part, pause, preparedFolder, scaled } from "./part.ts";
+import { createPreparedDirectory, inRounds, MIB, type Part, scaled, sleep } from "./part.ts";
 
 const MAX_LATENCY_TARGET = below(100, "under 100 ms");
 
@@ -36,7 +36,7 @@ function move(broker: Broker, directory: string): Promise<void> {
   return broker.withClient(async (client) => {
     const currentLogDir = async () => {
       const topics = [{ topic: MOVED_TOPIC, partitions: [0] }];
-      const { results } = await client.ask(DescribeLogDirs, { topics });
+      const { results } = await client.request(DescribeLogDirs, { topics });
       const replicas = results.flatMap(({ logDir, topics }) =>
         topics.flatMap(({ partitions }) =>
           partitions.map(({ isFutureKey }) => [logDir, isFutureKey])
@@ -46,11 +46,11 @@ function move(broker: Broker, directory: string): Promise<void> {
     };
     const from = await currentLogDir();
     const path = directories(directory).find((each) => each !== from)!;
-    const { results } = await client.ask(AlterReplicaLogDirs, {
+    const { results } = await client.request(AlterReplicaLogDirs, {
       dirs: [{ path, topics: [{ name: MOVED_TOPIC, partitions: [0] }] }],
     });
     requireNoError(results[0].partitions[0].errorCode);
-    while (await currentLogDir() !== path) await pause(POLL_INTERVAL_MS);
+    while (await currentLogDir() !== path) await sleep(POLL_INTERVAL_MS);
   });
 }
 
@@ -67,12 +67,12 @@ export const responsiveness: Part = async (context) => {
   const names = Array.from({ length: count }, (_, i) => `topic-${i}`);
   const kinds = context.brokers.map((kind) => kind.with(settings));
   await inRounds(context, kinds, async (kind, _round, isMeasured) => {
-    const directory = await preparedFolder(context, kind);
+    const directory = await createPreparedDirectory(context, kind);
     let broker = await Broker.start(kind, directory);
     const measureDuring = async (operation: string, work: () => Promise<unknown>) => {
-      await using probe = await AnswerProbe.start(broker.address);
+      await using probe = await LatencyProbe.start(broker.address);
       await work();
-      const { medianMs, longestMs } = await probe.answers();
+      const { medianMs, longestMs } = await probe.stats();
       if (!isMeasured) return;
       results.record({ name: `${operation}: median`, unit: "ms" }, kind.name, medianMs);
       const longest = {
@@ -89,7 +89,7 @@ export const responsiveness: Part = async (context) => {
     await measureDuring("replica move", () => move(broker, directory));
     await broker.stop();
     broker = await Broker.start(kind, directory);
-    await measureDuring("after restart", () => pause(AFTER_START_MS));
+    await measureDuring("after restart", () => sleep(AFTER_START_MS));
     await measureDuring("topic deletion", () => broker.deleteTopics(names));
     await broker.stop();
     await Deno.remove(directory, { recursive: true });

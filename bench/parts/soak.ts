@@ -3,11 +3,11 @@
  * throughput.
  */
 import type { Broker } from "../brokers/broker.ts";
-import { memoryUse, stolenSeconds } from "../brokers/process_use.ts";
+import { memoryUsage, stealSeconds } from "../brokers/process_use.ts";
 import { endToEnd } from "../loads/generator.ts";
 import { producerPerformance } from "../loads/performance_tools.ts";
 import { below, median, Results, TAKHIN } from "../results.ts";
-import { MIB, type Part, type PartContext, pause, scaled, withBrokers } from "./part.ts";
+import { MIB, type Part, type PartContext, scaled, sleep, withBrokers } from "./part.ts";
 
 const RECORD_BYTES = 1024;
 const MINUTE_S = 60;
@@ -43,11 +43,11 @@ async function observe(broker: Broker, minutes: number) {
   const memory: number[] = [];
   const stolen: number[] = [];
   while (memory.length < minutes) {
-    const before = stolenSeconds();
-    await pause(MINUTE_S * 1000);
-    const share = (stolenSeconds() - before) / (MINUTE_S * navigator.hardwareConcurrency);
+    const before = stealSeconds();
+    await sleep(MINUTE_S * 1000);
+    const share = (stealSeconds() - before) / (MINUTE_S * navigator.hardwareConcurrency);
     stolen.push(share * 100);
-    memory.push(memoryUse(broker.pid).residentBytes / MIB);
+    memory.push(memoryUsage(broker.pid).residentBytes / MIB);
   }
   return { memory, stolen };
 }

@@ -7,12 +7,12 @@ import { Broker, type BrokerKind } from "../brokers/broker.ts";
 import { fillTopic } from "../loads/fill_topic.ts";
 import { atMostOfKafka, below, both, type Figure, Results, type Target } from "../results.ts";
 import {
-  chosen,
+  createPreparedDirectory,
   inRounds,
   type Load,
   type Part,
   type PartContext,
-  preparedFolder,
+  selectedLoads,
 } from "./part.ts";
 
 const FEW = 10;
@@ -64,7 +64,7 @@ async function withTopic(
 ): Promise<Stopped[]> {
   const stopped = [];
   for (const kind of context.brokers) {
-    const directory = await preparedFolder(context, kind);
+    const directory = await createPreparedDirectory(context, kind);
     const broker = await Broker.start(kind, directory);
     await broker.createTopic(TOPIC, partitions);
     await fillTopic(broker, TOPIC, partitions, bytesEach);
@@ -79,7 +79,7 @@ export const startup: Part = async (context) => {
     "Startup",
     "Time from process launch, with warm caches." + (context.quick ? "" : MANY_NOTE),
   );
-  for (const { measure } of chosen(context, LOADS)) await measure(context, results);
+  for (const { measure } of selectedLoads(context, LOADS)) await measure(context, results);
   return results;
 };
 
@@ -110,12 +110,12 @@ async function startWithMany(context: PartContext, results: Results): Promise<vo
     };
     const clean = await Broker.start(kind, directory);
     record(AFTER_STOP, clean.startMs);
-    record(ONLINE_AFTER_STOP, await clean.untilServed([TOPIC], MANY));
+    record(ONLINE_AFTER_STOP, await clean.waitUntilOnline([TOPIC], MANY));
     await fillTopic(clean, TOPIC, MANY, MORE_BYTES);
     await clean.kill();
     const unclean = await Broker.start(kind, directory);
     record(AFTER_KILL, unclean.startMs);
-    record(ONLINE_AFTER_KILL, await unclean.untilServed([TOPIC], MANY));
+    record(ONLINE_AFTER_KILL, await unclean.waitUntilOnline([TOPIC], MANY));
     await unclean.stop();
   });
 }

@@ -1,11 +1,11 @@
 /** Measures throughput by record size, batch size, partition count and connection count. */
-import { useFreeMemory } from "../free_memory.ts";
+import { fillPageCache } from "../free_memory.ts";
 import { produceClosedLoop } from "../loads/generator.ts";
 import { Results } from "../results.ts";
-import { chosen, inRounds, type Load, type Part, scaledTime, withBrokers } from "./part.ts";
-import { USUAL, warmUp } from "./warm_up.ts";
+import { inRounds, type Load, type Part, scaledTime, selectedLoads, withBrokers } from "./part.ts";
+import { TYPICAL_LOAD, warmUp } from "./warm_up.ts";
 
-const BATCH_BYTES = USUAL.recordBytes * USUAL.recordsPerBatch;
+const BATCH_BYTES = TYPICAL_LOAD.recordBytes * TYPICAL_LOAD.recordsPerBatch;
 const TIME = { warmupSeconds: 1, seconds: 3 } as const;
 
 interface Sweep {
@@ -15,7 +15,7 @@ interface Sweep {
   readonly loads: readonly (Load & { readonly x: number; readonly changes: Partial<Shape> })[];
 }
 
-type Shape = { [K in keyof typeof USUAL]: number };
+type Shape = { [K in keyof typeof TYPICAL_LOAD]: number };
 
 const sweep = (
   parameter: string,
@@ -48,18 +48,18 @@ export const throughput: Part = async (context) => {
   const results = new Results(
     "Produce throughput by workload",
     `Built-in load generator with acks=all, ${time.seconds} s per round. Unless noted: one ` +
-      `partition, one connection, ${USUAL.inFlight} in-flight requests, and one batch of ` +
-      `${USUAL.recordsPerBatch} records of ${USUAL.recordBytes} B per request.`,
+      `partition, one connection, ${TYPICAL_LOAD.inFlight} in-flight requests, and one batch of ` +
+      `${TYPICAL_LOAD.recordsPerBatch} records of ${TYPICAL_LOAD.recordBytes} B per request.`,
   );
   await withBrokers(context, async (brokers) => {
     await warmUp(context, brokers);
     for (const { name, label, loads } of SWEEPS) {
-      const selected = chosen(context, loads);
+      const selected = selectedLoads(context, loads);
       for (const load of selected) {
         await inRounds({ ...context, warmupRounds: 0 }, brokers, async (broker, round) => {
-          await useFreeMemory(context.directory);
+          await fillPageCache(context.directory);
           const topic = `${load.name.replaceAll(" ", "-")}-${round}`;
-          const shape = { ...USUAL, ...load.changes };
+          const shape = { ...TYPICAL_LOAD, ...load.changes };
           await broker.createTopic(topic, shape.partitions);
           const { megabytesPerSecond } = await produceClosedLoop({
             ...shape,

@@ -1,6 +1,6 @@
 /** Runs the Java workloads of `produce` and `consume` over TLS. */
 import { testdataPath } from "../../lib/testing/testdata.ts";
-import { useFreeMemory } from "../free_memory.ts";
+import { fillPageCache } from "../free_memory.ts";
 import { consumerPerformance, producerPerformance } from "../loads/performance_tools.ts";
 import { atLeastOfKafka, atMostOfKafka, Results } from "../results.ts";
 import { overTls } from "./over_tls.ts";
@@ -29,7 +29,7 @@ export const tls: Part = async (context) => {
   const bytes = recordCount * RECORD_BYTES;
   await withBrokers(encrypted, async (running) => {
     await inRounds(context, running, async (broker, round, isMeasured) => {
-      await useFreeMemory(context.directory);
+      await fillPageCache(context.directory);
       const topic = `tls-${round}`;
       await broker.createTopic(topic);
       const address = `127.0.0.1:${portOf(broker)}`;

@@ -1,9 +1,17 @@
 /** Measures the cost of 1,000 topics, and the throughput when producing to all of them. */
 import type { Broker } from "../brokers/broker.ts";
-import { memoryUse } from "../brokers/process_use.ts";
+import { memoryUsage } from "../brokers/process_use.ts";
 import { produceClosedLoop } from "../loads/generator.ts";
 import { atLeastOfKafka, atMostOfKafka, Results } from "../results.ts";
-import { inRounds, inRoundsAnew, MIB, type Part, pause, scaledTime, withBrokers } from "./part.ts";
+import {
+  inRounds,
+  inRoundsWithFreshBrokers,
+  MIB,
+  type Part,
+  scaledTime,
+  sleep,
+  withBrokers,
+} from "./part.ts";
 import { warmUp } from "./warm_up.ts";
 
 const TOPICS = 1000;
@@ -44,15 +52,15 @@ export const topics: Part = async (context) => {
       `${LOAD.partitionsPerRequest} partitions.`,
   );
   const names = Array.from({ length: TOPICS }, (_, i) => `topic-${i}`);
-  await inRoundsAnew(context, async (broker) => {
-    await pause(SETTLE_MS);
-    const before = memoryUse(broker.pid).residentBytes;
+  await inRoundsWithFreshBrokers(context, async (broker) => {
+    await sleep(SETTLE_MS);
+    const before = memoryUsage(broker.pid).residentBytes;
     const startMs = performance.now();
     await createAll(broker, names);
     const created = { name: "create all", unit: "ms", digits: 0 };
     results.record(created, broker.name, performance.now() - startMs);
-    await pause(SETTLE_MS);
-    const added = memoryUse(broker.pid).residentBytes - before;
+    await sleep(SETTLE_MS);
+    const added = memoryUsage(broker.pid).residentBytes - before;
     const perPartition = {
       name: "resident memory added per partition",
       unit: "KiB",
@@ -70,7 +78,7 @@ export const topics: Part = async (context) => {
       const throughput = { name: "produce to all", unit: "MB/s", target: atLeastOfKafka(1) };
       results.record(throughput, broker.name, megabytesPerSecond);
       const resident = { name: "resident memory after producing", unit: "MiB", digits: 0 };
-      results.record(resident, broker.name, memoryUse(broker.pid).residentBytes / MIB);
+      results.record(resident, broker.name, memoryUsage(broker.pid).residentBytes / MIB);
     });
   });
   return results;

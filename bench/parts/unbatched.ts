@@ -1,7 +1,7 @@
 /** Measures the rate of Produce requests that contain a single record. */
 import { produceClosedLoop } from "../loads/generator.ts";
 import { atLeastOfKafka, Results } from "../results.ts";
-import { chosen, inRounds, type Load, type Part, scaledTime, withBrokers } from "./part.ts";
+import { inRounds, type Load, type Part, scaledTime, selectedLoads, withBrokers } from "./part.ts";
 import { warmUp } from "./warm_up.ts";
 
 const CONNECTIONS = 50;
@@ -26,7 +26,7 @@ export const unbatched: Part = async (context) => {
   );
   await withBrokers(context, async (brokers) => {
     await warmUp(context, brokers);
-    for (const { name, acks } of chosen(context, LOADS)) {
+    for (const { name, acks } of selectedLoads(context, LOADS)) {
       await inRounds(context, brokers, async (broker, round, isMeasured) => {
         const topic = `unbatched-${acks}-${round}`;
         await broker.createTopic(topic);

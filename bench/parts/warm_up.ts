@@ -4,7 +4,7 @@ import { produceClosedLoop } from "../loads/generator.ts";
 import { type PartContext, scaledTime } from "./part.ts";
 
 /** A typical Kafka client workload: one connection sends full batches to one partition. */
-export const USUAL = {
+export const TYPICAL_LOAD = {
   recordBytes: 1000,
   recordsPerBatch: 16,
   partitions: 1,
@@ -23,7 +23,7 @@ export async function warmUp(context: PartContext, brokers: readonly Broker[]): 
   for (const broker of brokers) {
     await broker.createTopic(TOPIC);
     await produceClosedLoop({
-      ...USUAL,
+      ...TYPICAL_LOAD,
       ...time,
       port: broker.port,
       topics: [TOPIC],

@@ -1,7 +1,7 @@
 /** Renders a line plot with one or more lines per broker. */
 import { linearScale, logScale, type Scale, shortNumber } from "./scale.ts";
 import type { Axis, Line, Plot } from "../result_types.ts";
-import { classOf, DRAWN, element, FILLED, label, picture, rule } from "./svg.ts";
+import { classOf, element, FILLED, label, rule, STROKED, svgDocument } from "./svg.ts";
 
 const WIDTH = 720;
 const HEIGHT = 400;
@@ -27,7 +27,7 @@ export function linePlot({ title, x, y, lines }: Plot): string {
   const yScale = scaleOf(y, points.map(([, value]) => value));
   const xOf = (value: number) => LEFT + xScale.position(value) * (RIGHT - LEFT);
   const yOf = (value: number) => BOTTOM - yScale.position(value) * (BOTTOM - TOP);
-  return picture(
+  return svgDocument(
     WIDTH,
     HEIGHT,
     title,
@@ -61,7 +61,7 @@ function lineShapes(
   return element("polyline", {
     points: path,
     ...brokerClass,
-    ...DRAWN,
+    ...STROKED,
     "stroke-width": 2,
     "stroke-dasharray": dashed ? DASHES : "none",
   }) + points.map(([x, y]) =>

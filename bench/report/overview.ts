@@ -3,7 +3,7 @@ import { logScale } from "./scale.ts";
 import { isText, ratioOf } from "./section.ts";
 import type { Row, Section, TextSection } from "../result_types.ts";
 import { KAFKA } from "../results.ts";
-import { element, FILLED, label, picture, rule } from "./svg.ts";
+import { element, FILLED, label, rule, svgDocument } from "./svg.ts";
 
 const WIDTH = 860;
 const LEFT = 430;
@@ -51,7 +51,7 @@ export function overview(sections: readonly (Section | TextSection)[]): string |
   const xOf = (value: number) => LEFT + position(value) * (RIGHT - LEFT);
   const bottom = TOP + bars.length * ROW;
   const tickStyle = { "text-anchor": "middle", class: "muted" };
-  return picture(
+  return svgDocument(
     WIDTH,
     bottom + 40,
     "Takhin vs. Apache Kafka",

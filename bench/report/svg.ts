@@ -21,7 +21,7 @@ const STYLE = `
 
 /** Attributes that fill or stroke an element with the color of its class. */
 export const FILLED = { fill: "currentColor" } as const;
-export const DRAWN = { stroke: "currentColor", fill: "none" } as const;
+export const STROKED = { stroke: "currentColor", fill: "none" } as const;
 
 const ENTITIES: Readonly<Record<string, string>> = { "&": "&amp;", "<": "&lt;", ">": "&gt;" };
 
@@ -47,7 +47,7 @@ export const label = (x: number, y: number, text: string, attributes: Attributes
 
 /** Renders a straight line, with the class `faint` by default. */
 export const rule = (x1: number, y1: number, x2: number, y2: number, attributes: Attributes = {}) =>
-  element("line", { x1, y1, x2, y2, class: "faint", ...DRAWN, ...attributes });
+  element("line", { x1, y1, x2, y2, class: "faint", ...STROKED, ...attributes });
 
 /** Returns a broker's CSS class. Other checkouts of Takhin share one class. */
 export function classOf(broker: string): string {
@@ -55,7 +55,7 @@ export function classOf(broker: string): string {
 }
 
 /** Renders a complete SVG document with a title. */
-export function picture(width: number, height: number, title: string, shapes: string): string {
+export function svgDocument(width: number, height: number, title: string, shapes: string): string {
   return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" ` +
     `width="${width}" height="${height}" role="img">\n` +
     `<title>${escape(title)}</title>\n<style>${STYLE}</style>\n` +

@@ -1,5 +1,5 @@
 /** Producers that each write to one partition continuously, to measure how long writes are unavailable. */
-import { pause } from "../parts/part.ts";
+import { sleep } from "../parts/part.ts";
 import type { TopicPartition, Workload } from "./workload.ts";
 
 /** The delay between a probe's writes, and before a retry. */
@@ -26,7 +26,7 @@ export async function withProbes(
   const probes = Promise.all(partitions.map(async (partition) => {
     using probe = workload.fork();
     const writes: Write[] = [];
-    for (let isLast = false; !isLast && !isFailed(); await pause(WRITE_INTERVAL_MS)) {
+    for (let isLast = false; !isLast && !isFailed(); await sleep(WRITE_INTERVAL_MS)) {
       isLast = state === "finished";
       const startMs = performance.now();
       await probe.produce([partition], RETRY_MS);

@@ -1,7 +1,7 @@
 /** Three nodes with many partitions, on disk and with default timeouts: latency, idle CPU, failover and restarts. */
-import { cpuSeconds, memoryUse } from "../brokers/process_use.ts";
+import { cpuSeconds, memoryUsage } from "../brokers/process_use.ts";
 import { PROJECT, takhin } from "../brokers/takhin.ts";
-import { MIB, pause } from "../parts/part.ts";
+import { MIB, sleep } from "../parts/part.ts";
 import { ProgramError } from "../programs.ts";
 import { below, type Figure, median, Results, TAKHIN, type Target } from "../results.ts";
 import { Nodes } from "./nodes.ts";
@@ -66,7 +66,7 @@ class ScaleRun {
       "disk replacement",
       () => this.restart(replaced, () => nodes.replaceDisk(replaced)),
     );
-    await pause(QUIET_MS);
+    await sleep(QUIET_MS);
     const lost = await workload.countLost([...this.small, ...bulk, ...this.last]);
     this.record(
       { name: "acknowledged records", unit: "records", digits: 0 },
@@ -161,9 +161,9 @@ class ScaleRun {
   }
 
   private async measureIdle(): Promise<void> {
-    await pause(SETTLE_MS);
+    await sleep(SETTLE_MS);
     const cpuMs = this.startCpuMeter();
-    await pause(IDLE_MS);
+    await sleep(IDLE_MS);
     const cpu = {
       name: "idle CPU of the busiest node",
       unit: "% of a core",
@@ -171,7 +171,7 @@ class ScaleRun {
     };
     this.record(cpu, cpuMs() / IDLE_MS * 100);
     const bytes = Math.max(
-      ...this.nodes.running.values().map(({ pid }) => memoryUse(pid).residentBytes),
+      ...this.nodes.running.values().map(({ pid }) => memoryUsage(pid).residentBytes),
     );
     this.record({ name: "idle memory of the largest node", unit: "MiB", digits: 0 }, bytes / MIB);
   }
@@ -182,7 +182,7 @@ class ScaleRun {
     let killedMs = 0;
     let cpuMs = () => 0;
     const writes = await withProbes(workload, this.probed, async () => {
-      await pause(QUIET_MS);
+      await sleep(QUIET_MS);
       killedMs = performance.now();
       await nodes.stop(id, "kill");
       cpuMs = this.startCpuMeter();
@@ -196,7 +196,7 @@ class ScaleRun {
     };
     this.record(figure, resumeMs(writes, killedMs));
     this.record({ name: `${name}: CPU of the busiest survivor`, unit: "ms", digits: 0 }, cpuMs());
-    await pause(QUIET_MS);
+    await sleep(QUIET_MS);
     await this.recordFencings(name, id);
     await this.phase("restart after kill -9", async () => {
       await nodes.start(id);

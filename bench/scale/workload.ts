@@ -2,7 +2,7 @@
  * The client side of the scale benchmark. It stores every acknowledged record, to verify the
  * replicas at the end.
  */
-import { ClusterClient, mayPass, requireNoError } from "../../client/cluster.ts";
+import { ClusterClient, isRetriableError, requireNoError } from "../../client/cluster.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
@@ -11,7 +11,7 @@ import { DeleteRecords } from "../../protocol/messages/21_delete_records.ts";
 import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { batchesOf, readRecords } from "../../protocol/records/read.ts";
-import { pause } from "../parts/part.ts";
+import { sleep } from "../parts/part.ts";
 import { ProgramError } from "../programs.ts";
 import type { Nodes } from "./nodes.ts";
 
@@ -73,10 +73,10 @@ export class Workload implements Disposable {
       try {
         if (await attempt()) return;
       } catch (error) {
-        if (!mayPass(error)) throw error;
+        if (!isRetriableError(error)) throw error;
         failure = error.message;
       }
-      await pause(delayMs);
+      await sleep(delayMs);
     }
     throw new ProgramError(`timed out after ${STEP_MS_MAX} ms waiting for ${what} (${failure})`);
   }
@@ -86,7 +86,7 @@ export class Workload implements Disposable {
     await this.until("brokers to register", POLL_MS, async () => {
       return (await this.client.nodes()).length === REPLICATION_FACTOR;
     });
-    const { topics } = await this.client.ask(CreateTopics, {
+    const { topics } = await this.client.request(CreateTopics, {
       topics: Array.from(partitionCounts, ([name, numPartitions]) => ({
         name,
         numPartitions,
@@ -99,7 +99,7 @@ export class Workload implements Disposable {
   }
 
   async activeController(): Promise<number> {
-    const { topics: [{ partitions: [{ errorCode, leaderId }] }] } = await this.client.ask(
+    const { topics: [{ partitions: [{ errorCode, leaderId }] }] } = await this.client.request(
       DescribeQuorum,
       { topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }] },
     );
@@ -168,7 +168,7 @@ export class Workload implements Disposable {
       }));
       const request = { acks: ACKS_ALL, timeoutMs: REQUEST_TIMEOUT_MS / 2, topicData };
       const leader = this.nodes.address(leaderId);
-      const { responses } = await this.client.askNode(leader, Produce, request, BY_NAME);
+      const { responses } = await this.client.sendToNode(leader, Produce, request, BY_NAME);
       return responses.flatMap(({ name: topic, partitionResponses }) =>
         partitionResponses.filter(({ errorCode }) => errorCode === 0).map((response) => {
           const key = keyOf({ topic, index: response.index });
@@ -187,7 +187,7 @@ export class Workload implements Disposable {
   async deleteFirstRecords(partitions: readonly TopicPartition[]): Promise<void> {
     for (const partition of partitions) this.acknowledged.get(keyOf(partition))?.delete(0);
     await this.onLeaders(partitions, POLL_MS, async (leaderId, led) => {
-      const { topics } = await this.client.askNode(this.nodes.address(leaderId), DeleteRecords, {
+      const { topics } = await this.client.sendToNode(this.nodes.address(leaderId), DeleteRecords, {
         topics: byTopic(led).map(([name, all]) => ({
           name,
           partitions: all.map(({ index }) => ({ partitionIndex: index, offset: 1 })),
@@ -216,7 +216,7 @@ export class Workload implements Disposable {
     }));
     const request = { maxBytes: FETCH_BYTES_MAX, topics };
     const node = this.nodes.address(nodeId);
-    const { responses } = await this.client.askNode(node, Fetch, request, BY_NAME);
+    const { responses } = await this.client.sendToNode(node, Fetch, request, BY_NAME);
     return responses.flatMap(({ topic, partitions }) =>
       partitions.map((data) => ({ key: keyOf({ topic, index: data.partitionIndex }), data }))
     );

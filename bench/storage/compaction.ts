@@ -5,8 +5,8 @@ import { ClusterClient } from "../../client/cluster.ts";
 import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import { BatchBuilder } from "../../protocol/records/builder.ts";
 import { produceBatch } from "../compaction/load.ts";
-import { beginCompaction, createTopic, MeasuredNode } from "../compaction/measured_node.ts";
-import { type Measure, megabytes } from "./measure.ts";
+import { createTopic, MeasuredNode, startCompaction } from "../compaction/measured_node.ts";
+import { type Measurement, megabytesPerSecond } from "./measure.ts";
 import { rawRead } from "./raw.ts";
 
 const RECORDS = 2_000_000;
@@ -54,7 +54,7 @@ async function compact(node: MeasuredNode, client: ClusterClient): Promise<[numb
     "min.cleanable.dirty.ratio": "0.01",
   });
   await fill(client);
-  await beginCompaction(client);
+  await startCompaction(client);
   await node.next(({ message, to }) => message === "log compacted" && to === RECORDS);
   const sum = (field: "bytesBefore" | "ms") =>
     node.compacted.reduce((total, each) => total + each[field], 0);
@@ -62,7 +62,7 @@ async function compact(node: MeasuredNode, client: ClusterClient): Promise<[numb
 }
 
 /** `file` is read for the baseline. */
-export function compactionMeasure(directory: string, file: string): Measure {
+export function compactionMeasure(directory: string, file: string): Measurement {
   const data = joinPath(directory, "compaction");
   return {
     figure: { name: "compaction, vs. reading from the page cache", unit: "MB/s", digits: 0 },
@@ -75,7 +75,10 @@ export function compactionMeasure(directory: string, file: string): Measure {
           const [bytes, seconds] = await compact(node, client);
           const read = rawRead(file, new Uint8Array(1 << 20));
           const { size } = systemFiles.status(file)!;
-          return { takhin: megabytes(bytes, seconds), raw: megabytes(size, read) };
+          return {
+            takhin: megabytesPerSecond(bytes, seconds),
+            raw: megabytesPerSecond(size, read),
+          };
         } finally {
           client.close();
         }

@@ -2,7 +2,7 @@
 import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import { OffsetIndex } from "../../storage/segment/offset_index.ts";
 import { TimeIndex } from "../../storage/segment/time_index.ts";
-import type { Measure } from "./measure.ts";
+import type { Measurement } from "./measure.ts";
 import { rawSearch } from "./raw.ts";
 
 /** The number of entries for a full 1 GiB segment of 16 KiB batches. */
@@ -16,7 +16,7 @@ const LOOKUPS = 1_000_000;
 const STEP = 786_433;
 const MILLION = 1e6;
 
-function lookupMeasure(name: string, lookup: (value: number) => unknown): Measure {
+function lookupMeasure(name: string, lookup: (value: number) => unknown): Measurement {
   const entries = Int32Array.from({ length: ENTRIES }, (_, i) => i * RECORDS_PER_ENTRY);
   const end = entries[ENTRIES - 1];
   let last: unknown;
@@ -42,7 +42,7 @@ function lookupMeasure(name: string, lookup: (value: number) => unknown): Measur
   };
 }
 
-export function indexMeasures(directory: string): Measure[] {
+export function indexMeasures(directory: string): Measurement[] {
   const offsets = new OffsetIndex(systemFiles, joinPath(directory, "i.index"), 0, INDEX_BYTES_MAX);
   const times = new TimeIndex(systemFiles, joinPath(directory, "i.timeindex"), 0, INDEX_BYTES_MAX);
   offsets.reset();

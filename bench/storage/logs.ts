@@ -3,8 +3,8 @@ import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import { TAIL_BYTES_MAX } from "../../storage/manager/log_manager.ts";
 import { TailCache } from "../../storage/segment/tail_cache.ts";
-import { makeBatch } from "../micro/records.ts";
-import { type Measure, megabytes } from "./measure.ts";
+import { createBatch } from "../micro/records.ts";
+import { type Measurement, megabytesPerSecond } from "./measure.ts";
 import { appendBatch, openLog } from "./open_log.ts";
 import {
   dropFromCache,
@@ -43,8 +43,8 @@ const STEP = 786_433;
 function appendMeasure(
   directory: string,
   [name, records, total]: (typeof APPENDS)[number],
-): Measure {
-  const batch = makeBatch(RECORD_BYTES, records);
+): Measurement {
+  const batch = createBatch(RECORD_BYTES, records);
   // Reused across rounds, so that its memory is already allocated, as in a long-running broker.
   const tail = new TailCache(TAIL_BYTES_MAX);
   return {
@@ -57,16 +57,16 @@ function appendMeasure(
       log.abandon();
       systemFiles.remove(joinPath(directory, "append-0"));
       return {
-        takhin: megabytes(total, seconds),
-        raw: megabytes(total, rawAppend(directory, batch, total)),
+        takhin: megabytesPerSecond(total, seconds),
+        raw: megabytesPerSecond(total, rawAppend(directory, batch, total)),
       };
     },
   };
 }
 
 /** Fsyncs each batch before appending the next. */
-function syncMeasure(directory: string): Measure {
-  const batch = makeBatch(RECORD_BYTES, RECORDS_PER_BATCH);
+function syncMeasure(directory: string): Measurement {
+  const batch = createBatch(RECORD_BYTES, RECORDS_PER_BATCH);
   return {
     figure: { name: "append and fsync, batches of 16 KiB", unit: "1/s", digits: 0 },
     async run() {
@@ -84,19 +84,19 @@ function syncMeasure(directory: string): Measure {
   };
 }
 
-function diskMeasure(directory: string): Measure {
+function diskMeasure(directory: string): Measurement {
   return {
     figure: { name: "raw disk: 256 MiB write and one fsync", unit: "MB/s" },
     async run() {
       const bytes = new Uint8Array(MIB).fill(97);
       const seconds = await rawWriteAndSync(directory, bytes, FILE_BYTES);
-      return { takhin: null, raw: megabytes(FILE_BYTES, seconds) };
+      return { takhin: null, raw: megabytesPerSecond(FILE_BYTES, seconds) };
     },
   };
 }
 
 function fill(log: PartitionLog, bytes: number): void {
-  const batch = makeBatch(RECORD_BYTES, RECORDS_PER_BATCH);
+  const batch = createBatch(RECORD_BYTES, RECORDS_PER_BATCH);
   while (log.size < bytes) appendBatch(log, batch);
 }
 
@@ -114,7 +114,7 @@ function readAll(log: PartitionLog, target: Uint8Array): number {
   return (performance.now() - startMs) / 1000;
 }
 
-function tailMeasure(directory: string): Measure {
+function tailMeasure(directory: string): Measurement {
   const log = openLog(directory, "tail", new TailCache(TAIL_BYTES_MAX));
   fill(log, TAIL_BYTES);
   const target = new Uint8Array(READ_BYTES);
@@ -129,33 +129,33 @@ function tailMeasure(directory: string): Measure {
         raw += rawCopy(memory, target);
       }
       const total = TAIL_READS * TAIL_BYTES;
-      return { takhin: megabytes(total, takhin), raw: megabytes(total, raw) };
+      return { takhin: megabytesPerSecond(total, takhin), raw: megabytesPerSecond(total, raw) };
     },
     close: () => log.abandon(),
   };
 }
 
 /** Measures file reads with a warm and a cold page cache, and offset lookups. */
-async function fileMeasures(directory: string): Promise<Measure[]> {
+async function fileMeasures(directory: string): Promise<Measurement[]> {
   const log = openLog(directory, "file", new TailCache(MIB));
   fill(log, FILE_BYTES);
   await log.sync(); // Dirty pages cannot be dropped from the page cache.
   const path = joinPath(joinPath(directory, "file-0"), `${"0".repeat(20)}.log`);
   const target = new Uint8Array(READ_BYTES);
-  const cached: Measure = {
+  const cached: Measurement = {
     figure: { name: "read from the file, in the page cache", unit: "MB/s", digits: 0 },
     run: () => ({
-      takhin: megabytes(log.size, readAll(log, target)),
-      raw: megabytes(log.size, rawRead(path, target)),
+      takhin: megabytesPerSecond(log.size, readAll(log, target)),
+      raw: megabytesPerSecond(log.size, rawRead(path, target)),
     }),
   };
   const readCold = async (read: () => number) => {
     await dropFromCache(path);
-    return megabytes(log.size, read());
+    return megabytesPerSecond(log.size, read());
   };
   // Alternate the order, because the disk or the hypervisor may also have a cache.
   let takhinFirst = true;
-  const cold: Measure = {
+  const cold: Measurement = {
     figure: { name: "read from the file, not in the page cache", unit: "MB/s", digits: 0 },
     async run() {
       takhinFirst = !takhinFirst;
@@ -164,7 +164,7 @@ async function fileMeasures(directory: string): Promise<Measure[]> {
       return { takhin: early ?? await readCold(() => readAll(log, target)), raw };
     },
   };
-  const lookup: Measure = {
+  const lookup: Measurement = {
     figure: {
       name: "offset lookup in a log, vs. an 8 KiB read",
       unit: "1/s",
@@ -191,7 +191,7 @@ async function fileMeasures(directory: string): Promise<Measure[]> {
 }
 
 /** Creates the logs in `directory`. */
-export async function logMeasures(directory: string): Promise<Measure[]> {
+export async function logMeasures(directory: string): Promise<Measurement[]> {
   return [
     diskMeasure(directory),
     ...APPENDS.map((each) => appendMeasure(directory, each)),

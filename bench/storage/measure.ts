@@ -1,19 +1,19 @@
 /** One storage measurement: Takhin's result and the raw baseline. */
 import type { Figure } from "../results.ts";
 
-export interface Measured {
+export interface Sample {
   /** Null if the measurement has only a baseline. */
   readonly takhin: number | null;
   readonly raw: number;
 }
 
-export interface Measure {
+export interface Measurement {
   readonly figure: Figure;
   /**
    * Takes one sample. Each round runs every measurement, so that background noise affects them
    * equally.
    */
-  run(): Measured | Promise<Measured>;
+  run(): Sample | Promise<Sample>;
   /** Releases its resources. */
   close?(): void | Promise<void>;
 }
@@ -21,4 +21,4 @@ export interface Measure {
 export const MB = 1_000_000;
 
 /** Returns megabytes per second. */
-export const megabytes = (bytes: number, seconds: number): number => bytes / MB / seconds;
+export const megabytesPerSecond = (bytes: number, seconds: number): number => bytes / MB / seconds;

@@ -6,8 +6,8 @@
 import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import { Broker, type BrokerKind } from "../brokers/broker.ts";
 import { produceBatch } from "../compaction/load.ts";
-import { makeBatch } from "../micro/records.ts";
-import { type Measure, megabytes } from "./measure.ts";
+import { createBatch } from "../micro/records.ts";
+import { type Measurement, megabytesPerSecond } from "./measure.ts";
 import { rawRead } from "./raw.ts";
 
 const TOPIC = "recovery";
@@ -19,7 +19,7 @@ const IN_FLIGHT_MAX = 16;
 
 async function fill(broker: Broker): Promise<void> {
   await broker.createTopic(TOPIC);
-  const batch = makeBatch(RECORD_BYTES, RECORDS_PER_BATCH);
+  const batch = createBatch(RECORD_BYTES, RECORDS_PER_BATCH);
   await broker.withClient(async (client) => {
     const pending: Promise<void>[] = [];
     for (let bytes = 0; bytes < LOG_BYTES; bytes += batch.length) {
@@ -33,11 +33,11 @@ async function fill(broker: Broker): Promise<void> {
 /** Starts the broker. Returns it and the seconds until the partition was online. */
 async function start(kind: BrokerKind, directory: string): Promise<[Broker, number]> {
   const broker = await Broker.start(kind, directory);
-  return [broker, await broker.untilServed([TOPIC], 1) / 1000];
+  return [broker, await broker.waitUntilOnline([TOPIC], 1) / 1000];
 }
 
 /** Creates the broker's directory in `parent` and fills its log. */
-export async function recoveryMeasure(kind: BrokerKind, parent: string): Promise<Measure> {
+export async function recoveryMeasure(kind: BrokerKind, parent: string): Promise<Measurement> {
   const directory = joinPath(parent, "recovery");
   await Deno.mkdir(directory);
   await kind.prepare(directory);
@@ -58,8 +58,8 @@ export async function recoveryMeasure(kind: BrokerKind, parent: string): Promise
       await unclean.stop();
       const { size } = systemFiles.status(path)!;
       return {
-        takhin: megabytes(size, uncleanSeconds - cleanSeconds),
-        raw: megabytes(size, rawRead(path, new Uint8Array(1 << 20))),
+        takhin: megabytesPerSecond(size, uncleanSeconds - cleanSeconds),
+        raw: megabytesPerSecond(size, rawRead(path, new Uint8Array(1 << 20))),
       };
     },
   };

@@ -65,8 +65,8 @@ type Level = keyof LogOutput;
 interface Kind {
   readonly level: Level;
   /** These are separate, so that clients that keep reconnecting or failing cannot hide a new one. */
-  readonly ofNew: Budget;
-  readonly ofRepeats: Budget;
+  readonly newSourceBudget: Budget;
+  readonly repeatBudget: Budget;
   readonly sources: Map<string, Budget>;
   suppressed: number;
   readonly suppressedBy: Map<string, number>;
@@ -97,7 +97,7 @@ export class AuditLimiter implements LogOutput {
     const kind = this.kindOf(level, message, nowMs);
     const source = sourceOf(fields);
     const budget = kind.sources.get(source) ?? new Budget(SOURCE_RATE, nowMs);
-    const total = budget.isNew(nowMs) ? kind.ofNew : kind.ofRepeats;
+    const total = budget.isNew(nowMs) ? kind.newSourceBudget : kind.repeatBudget;
     if (budget.isSpent(nowMs) || total.isSpent(nowMs)) return this.suppress(kind, source);
     kind.sources.delete(source);
     if (kind.sources.size >= SOURCES_MAX) kind.sources.delete(kind.sources.keys().next().value!);
@@ -116,8 +116,8 @@ export class AuditLimiter implements LogOutput {
       const [newSourceBudget, repeatBudget] = [new Budget(rate, nowMs), new Budget(rate, nowMs)];
       kind = {
         level,
-        ofNew: newSourceBudget,
-        ofRepeats: repeatBudget,
+        newSourceBudget,
+        repeatBudget,
         sources: new Map(),
         suppressed: 0,
         suppressedBy: new Map(),

@@ -6,7 +6,7 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import { errorCodeOf, type FileSystem } from "../../lib/fs/files.ts";
-import { type LogFields, type LogOutput, makeLogOutput } from "../../lib/logging/log_output.ts";
+import { createLogOutput, type LogFields, type LogOutput } from "../../lib/logging/log_output.ts";
 import { RotatingFile } from "../../lib/fs/rotating_file.ts";
 import { AuditDrops } from "./audit_drops.ts";
 import { AuditLimiter } from "./audit_limiter.ts";
@@ -84,7 +84,7 @@ export class AuditLog {
   private openOutput(isChange: boolean): LogOutput {
     if (!this.isDedicated) return this.options.logger;
     const write = (line: string) => this.write(line, isChange);
-    return makeLogOutput({ level: "debug", format: "json", write });
+    return createLogOutput({ level: "debug", format: "json", write });
   }
 
   private write(line: string, isChange: boolean): void {

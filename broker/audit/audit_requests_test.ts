@@ -5,7 +5,7 @@ import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
 import { WriteTxnMarkers } from "../../protocol/messages/27_write_txn_markers.ts";
 import { nodeClientId } from "../lifecycle/node_client_id.ts";
-import { atOnce } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/pacer.ts";
 import { FIELDS_BYTES_MAX, loggedBytes } from "../../lib/logging/log_limits.ts";
 import { API_TABLE } from "../dispatch/api_table.ts";
 import { SECURED, SecuredBroker } from "../../tests/support/secured_broker.ts";
@@ -120,7 +120,7 @@ Deno.test("changes: applied items are recorded in full, however many failed ones
     configs: i === 1_999 ? configs : [],
   }));
   const responses = resources.map((each, i) => ({ ...each, errorCode: i < 1_000 ? 29 : 0 }));
-  const { hasEffect, common, parts } = atOnce(
+  const { hasEffect, common, parts } = runToCompletion(
     describeChange(CHANGE_APIS.AlterConfigs, { resources }, { responses }, true),
   );
   assertEquals([hasEffect, common], [true, { errors: [29], unchangedOmitted: 980 }]);
@@ -134,7 +134,9 @@ Deno.test("changes: applied items are recorded in full, however many failed ones
 Deno.test("changes: a timeout counts as a possible change only if the principal may change something", () => {
   const response = { errorCode: ErrorCode.REQUEST_TIMED_OUT };
   const hasEffect = (isPrivileged: boolean) =>
-    atOnce(describeChange(CHANGE_APIS.DeleteTopics, { topicNames: ["t"] }, response, isPrivileged))
+    runToCompletion(
+      describeChange(CHANGE_APIS.DeleteTopics, { topicNames: ["t"] }, response, isPrivileged),
+    )
       .hasEffect;
   assertEquals([hasEffect(true), hasEffect(false)], [true, false]);
 });
@@ -163,8 +165,8 @@ Deno.test("changes: transaction markers are recorded if a tool sends them, but n
     topics: [{ name: "t", partitionIndexes: [0, 9] }],
   }];
   node.logger.lines.length = 0;
-  const { surface } = node.broker;
-  for (const clientId of [nodeClientId(surface.nodeId), "adminclient-1"]) {
+  const { serviceHost } = node.broker;
+  for (const clientId of [nodeClientId(serviceHost.nodeId), "adminclient-1"]) {
     const client = await node.connect(clientId);
     await client.request(WriteTxnMarkers, 1, { markers });
   }

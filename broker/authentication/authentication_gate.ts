@@ -22,9 +22,9 @@ import {
 } from "../../protocol/messages/36_sasl_authenticate.ts";
 import type { Draft, Message } from "../../protocol/schema/schema.ts";
 import { parseVersions } from "../../protocol/schema/versions.ts";
-import { Login, type LoginMechanism, type Session } from "../../security/login.ts";
+import { type SaslMechanism, SaslServerAuthenticator, type Session } from "../../security/login.ts";
 import { redactSecrets } from "../../security/redact.ts";
-import { LoginOrderError, LoginRefusedError } from "../../security/sasl/exchange.ts";
+import { IllegalSaslStateError, SaslAuthenticationError } from "../../security/sasl/exchange.ts";
 import type { Client } from "../network/client.ts";
 import {
   CloseConnectionError,
@@ -33,20 +33,20 @@ import {
 } from "../network/connection.ts";
 import type { OutgoingResponse } from "../network/response.ts";
 import { decodeOrdinary, requestReader } from "../dispatch/request_decoding.ts";
-import type { LoginLog } from "./authentication_log.ts";
+import type { AuthenticationLog } from "./authentication_log.ts";
 
-export interface LoginGateOptions {
-  readonly mechanisms: ReadonlyMap<string, LoginMechanism>;
+export interface AuthenticationGateOptions {
+  readonly mechanisms: ReadonlyMap<string, SaslMechanism>;
   /** The maximum frame size before authentication (`sasl.server.max.receive.size`). */
   readonly requestBytesMax: number;
   /** Handles requests that are not part of authentication. */
   readonly process: RequestProcessor;
   /** Builds an error response without handling the request. */
-  readonly refuse: RefuseRequest;
+  readonly reject: RejectRequest;
   /** The delay before a failed authentication gets its response. */
   readonly failureDelayMs: () => number;
   readonly clock: Clock;
-  readonly log: LoginLog;
+  readonly log: AuthenticationLog;
   /** Called after each authentication and re-authentication. */
   readonly onSession: (session: Session) => void;
 }
@@ -54,7 +54,7 @@ export interface LoginGateOptions {
 const REQUEST_BYTES_KEY = "sasl.server.max.receive.size";
 
 /** Builds the API-specific error response for a request, without handling it. */
-export type RefuseRequest = (
+export type RejectRequest = (
   frame: Uint8Array,
   start: number,
   end: number,
@@ -79,20 +79,26 @@ const AUTHENTICATE = parseVersions(SaslAuthenticateRequest.versions);
 
 const keyOf = (frame: Uint8Array, start: number) => (frame[start] << 8) | frame[start + 1];
 
-export class LoginGate {
-  private readonly login: Login;
+export class AuthenticationGate {
+  private readonly authenticator: SaslServerAuthenticator;
   /**
    * Whether SASL tokens are wrapped in SaslAuthenticate requests. After SaslHandshake v0 they are
    * raw.
    */
   private hasHeaders = true;
   /** The request limits to restore after authentication. */
-  private readonly later: { readonly requestBytesMax: number; readonly requestBytesKey: string };
+  private readonly authenticatedLimits: {
+    readonly requestBytesMax: number;
+    readonly requestBytesKey: string;
+  };
 
-  constructor(private readonly options: LoginGateOptions, private readonly client: Client) {
+  constructor(
+    private readonly options: AuthenticationGateOptions,
+    private readonly client: Client,
+  ) {
     const { mechanisms, clock, requestBytesMax } = options;
-    this.login = new Login(mechanisms, clock);
-    this.later = {
+    this.authenticator = new SaslServerAuthenticator(mechanisms, clock);
+    this.authenticatedLimits = {
       requestBytesMax: client.requestBytesMax,
       requestBytesKey: client.requestBytesKey,
     };
@@ -102,12 +108,12 @@ export class LoginGate {
 
   /** The connection's request processor. */
   readonly process: RequestProcessor = (frame, start, end, client) => {
-    if (this.login.session === null) return this.beforeSession(frame, start, end);
+    if (this.authenticator.session === null) return this.beforeSession(frame, start, end);
     if (end - start >= 2 && keyOf(frame, start) === SaslHandshake.key) {
-      const response = this.beginAgain(frame, start, end);
+      const response = this.reauthenticate(frame, start, end);
       if (response !== null) return response;
     }
-    if (this.login.isExpired) {
+    if (this.authenticator.isExpired) {
       throw new CloseConnectionError(
         "the SASL session expired and the client did not re-authenticate",
       );
@@ -121,31 +127,31 @@ export class LoginGate {
     end: number,
   ): Outcome | Promise<Outcome> {
     try {
-      if (this.login.isExchanging) {
-        this.login.requireExchange();
+      if (this.authenticator.isExchanging) {
+        this.authenticator.requireExchange();
         return this.hasHeaders
           ? this.authenticate(frame, start, end)
-          : this.takeBareToken(frame.slice(start, end));
+          : this.handleRawToken(frame.slice(start, end));
       }
       const request = readRequest(frame, start, end);
-      if (request.key === ApiVersions.key) return this.versions(frame, start, end);
+      if (request.key === ApiVersions.key) return this.handleApiVersions(frame, start, end);
       if (request.key === SaslHandshake.key) return this.handshake(request)!;
       throw new CloseConnectionError(
         `unexpected request with API key ${request.key} before SASL authentication`,
       );
     } catch (error) {
-      throw this.asClosing(error);
+      throw this.toCloseError(error);
     }
   }
 
-  private asClosing(error: unknown): unknown {
-    const isExpected = error instanceof LoginOrderError || error instanceof DecodeError;
+  private toCloseError(error: unknown): unknown {
+    const isExpected = error instanceof IllegalSaslStateError || error instanceof DecodeError;
     return isExpected
       ? new CloseConnectionError(`authentication failed: ${redactSecrets(error.message)}`)
       : error;
   }
 
-  private versions(frame: Uint8Array, start: number, end: number): Outcome {
+  private handleApiVersions(frame: Uint8Array, start: number, end: number): Outcome {
     // A large request would be decoded incrementally, which is too much work for an unauthenticated client.
     const version = (frame[start + 2] << 8) | frame[start + 3];
     const isKnown = version >= API_VERSIONS.min && version <= API_VERSIONS.max;
@@ -156,12 +162,12 @@ export class LoginGate {
     }
     const outcome = this.options.process(frame, start, end, this.client) as OutgoingResponse;
     const { errorCode = ErrorCode.NONE } = outcome.body as { errorCode?: number };
-    this.login.versionsAsked(errorCode === ErrorCode.NONE);
+    this.authenticator.onApiVersions(errorCode === ErrorCode.NONE);
     return outcome;
   }
 
   /** Starts re-authentication (KIP-368), or returns null if it is not allowed now. */
-  private beginAgain(
+  private reauthenticate(
     frame: Uint8Array,
     start: number,
     end: number,
@@ -169,7 +175,7 @@ export class LoginGate {
     try {
       return this.handshake(readRequest(frame, start, end));
     } catch (error) {
-      throw this.asClosing(error);
+      throw this.toCloseError(error);
     }
   }
 
@@ -177,7 +183,7 @@ export class LoginGate {
     const { version, reader } = request;
     requireVersion(version, HANDSHAKE, "SaslHandshake");
     const { mechanism } = decode(SaslHandshake.request, version, reader);
-    const result = this.login.handshake(mechanism);
+    const result = this.authenticator.handshake(mechanism);
     if (result === "not allowed") return null;
     this.hasHeaders = version > 0;
     const mechanisms = [...this.options.mechanisms.keys()];
@@ -190,7 +196,7 @@ export class LoginGate {
     });
     if (result === "started") return response(ErrorCode.NONE);
     const reason = `SASL mechanism ${redactSecrets(mechanism)} is not enabled`;
-    return this.refused(reason, response(ErrorCode.UNSUPPORTED_SASL_MECHANISM));
+    return this.fail(reason, response(ErrorCode.UNSUPPORTED_SASL_MECHANISM));
   }
 
   private authenticate(
@@ -201,8 +207,8 @@ export class LoginGate {
     const { key, version, correlationId, reader } = readRequest(frame, start, end);
     if (key !== SaslAuthenticate.key) {
       const code = ErrorCode.ILLEGAL_SASL_STATE;
-      const response = this.options.refuse(frame, start, end, this.client, code);
-      return this.refused(
+      const response = this.options.reject(frame, start, end, this.client, code);
+      return this.fail(
         `unexpected request with API key ${key} during SASL authentication`,
         response,
       );
@@ -216,20 +222,20 @@ export class LoginGate {
       correlationId,
       body: body as Draft<Message>,
     });
-    return this.take(authBytes.slice()).then(
+    return this.evaluateToken(authBytes.slice()).then(
       ({ bytes, sessionMs }) => response({ authBytes: bytes, sessionLifetimeMs: sessionMs }),
       (error) => {
-        if (!(error instanceof LoginRefusedError)) throw error;
-        const errorMessage = error.told ?? this.login.refusalText;
+        if (!(error instanceof SaslAuthenticationError)) throw error;
+        const errorMessage = error.clientMessage ?? this.authenticator.failureMessage;
         const errorCode = ErrorCode.SASL_AUTHENTICATION_FAILED;
-        return this.refused(error.message, response({ errorCode, errorMessage }));
+        return this.fail(error.message, response({ errorCode, errorMessage }));
       },
     );
   }
 
-  private async takeBareToken(token: Uint8Array): Promise<Outcome> {
+  private async handleRawToken(token: Uint8Array): Promise<Outcome> {
     try {
-      const { bytes } = await this.take(token);
+      const { bytes } = await this.evaluateToken(token);
       return {
         message: SaslAuthenticateResponse as Message,
         version: 0,
@@ -239,26 +245,26 @@ export class LoginGate {
         token: bytes,
       };
     } catch (error) {
-      if (!(error instanceof LoginRefusedError)) throw error;
-      await this.refused(error.message, null);
+      if (!(error instanceof SaslAuthenticationError)) throw error;
+      await this.fail(error.message, null);
       throw new CloseConnectionError("authentication failed");
     }
   }
 
   /** Evaluates a SASL token, and sets the client's principal if authentication is complete. */
-  private async take(token: Uint8Array) {
+  private async evaluateToken(token: Uint8Array) {
     try {
-      const reply = await this.login.token(token);
-      const { session } = this.login;
+      const reply = await this.authenticator.token(token);
+      const { session } = this.authenticator;
       if (session !== null) {
-        Object.assign(this.client, this.later);
+        Object.assign(this.client, this.authenticatedLimits);
         this.client.identify(session.principal);
-        this.options.log.loggedIn(this.client, session.mechanism);
+        this.options.log.recordSuccess(this.client, session.mechanism);
         this.options.onSession(session);
       }
       return reply;
     } catch (error) {
-      throw this.asClosing(error);
+      throw this.toCloseError(error);
     }
   }
 
@@ -266,11 +272,11 @@ export class LoginGate {
    * Logs a failure and delays its response to slow down password guessing. The connection closes
    * after the response.
    */
-  private refused<Response extends OutgoingResponse | null>(
+  private fail<Response extends OutgoingResponse | null>(
     reason: string,
     response: Response,
   ): Promise<Response> {
-    this.options.log.refused(this.client, this.login.chosenMechanism, reason);
+    this.options.log.recordFailure(this.client, this.authenticator.chosenMechanism, reason);
     return new Promise((resolve) => {
       const done = () => resolve(response === null ? response : { ...response, isLast: true });
       this.options.clock.schedule(this.options.failureDelayMs(), done);

@@ -24,19 +24,19 @@ const connectionFields = ({ host, port, listener }: Client) => ({
   listener,
 });
 
-export class LoginLog {
+export class AuthenticationLog {
   /** By listener. An entry is created on the first attempt. */
   readonly counts = new Map<string, AuthenticationCounts>();
 
   constructor(private readonly logger: LogOutput) {}
 
-  loggedIn(client: Client, mechanism: string): void {
+  recordSuccess(client: Client, mechanism: string): void {
     this.countsOf(client).succeeded++;
     const principal = principalText(client.principal);
     this.logger.debug("logged in", { principal, mechanism, ...connectionFields(client) });
   }
 
-  refused(client: Client, mechanism: string, reason: string): void {
+  recordFailure(client: Client, mechanism: string, reason: string): void {
     this.countsOf(client).failed++;
     this.logger.info("login refused", {
       reason: truncate(reason.replace(CREDENTIAL, "[redacted]"), REASON_BYTES_MAX),

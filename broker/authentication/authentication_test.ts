@@ -14,8 +14,8 @@ import {
 } from "../../protocol/messages/50_describe_user_scram_credentials.ts";
 import { AlterUserScramCredentials } from "../../protocol/messages/51_alter_user_scram_credentials.ts";
 import type { Draft } from "../../protocol/schema/schema.ts";
-import { type ClientLogin, logInAt } from "../../security/sasl/client_login.ts";
-import { LoginRefusedError } from "../../security/sasl/exchange.ts";
+import { authenticateClient, type SaslCredentials } from "../../security/sasl/client_login.ts";
+import { SaslAuthenticationError } from "../../security/sasl/exchange.ts";
 import { plainMessage } from "../../security/sasl/plain.ts";
 import { saltPassword, SCRAM_SHA_256 } from "../../security/sasl/scram_keys.ts";
 import { type Configs, TestBroker } from "../../tests/support/test_broker.ts";
@@ -31,11 +31,11 @@ const CONFIGS = {
     `${MODULE} required user_admin="a-secret";`,
   "connection.failed.authentication.delay.ms": "0",
 };
-const ADMIN: ClientLogin = { mechanism: "PLAIN", user: "admin", password: "a-secret" };
+const ADMIN: SaslCredentials = { mechanism: "PLAIN", user: "admin", password: "a-secret" };
 
 const start = (configs: Configs = {}) => TestBroker.start({ ...CONFIGS, ...configs });
-const authenticate = (client: WireClient, login: ClientLogin) =>
-  logInAt(client, login, systemRandom);
+const authenticate = (client: WireClient, login: SaslCredentials) =>
+  authenticateClient(client, login, systemRandom);
 const requestMetadata = (client: WireClient) => client.request(Metadata, 12, { topics: null });
 
 Deno.test("SASL: only authenticated clients are served", async () => {
@@ -58,7 +58,7 @@ Deno.test("SASL: a failure returns a generic error and closes the connection", a
   const client = await node.connect();
   const wrong = { ...ADMIN, password: "b" };
   const text = "Authentication failed: Invalid username or password";
-  await assertRejects(() => authenticate(client, wrong), LoginRefusedError, text);
+  await assertRejects(() => authenticate(client, wrong), SaslAuthenticationError, text);
   assertEquals(await client.isClosed(), true);
   const other = await node.connect();
   const { errorCode, mechanisms } = await other.request(SaslHandshake, 1, { mechanism: "X" });
@@ -135,7 +135,10 @@ Deno.test("SASL: creating or deleting a SCRAM user takes effect immediately", as
   const described = results.map(({ user, credentialInfos: [info] }) => [user, info.iterations]);
   assertEquals(described, [["alice", iterations]]);
   assertEquals(await alter({ deletions: [{ name: "alice", mechanism }] }), [["alice", 0]]);
-  await assertRejects(async () => authenticate(await node.connect(), alice), LoginRefusedError);
+  await assertRejects(
+    async () => authenticate(await node.connect(), alice),
+    SaslAuthenticationError,
+  );
   assertEquals((await requestMetadata(client)).brokers.length, 1);
 });
 

@@ -4,18 +4,18 @@ import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { HttpMechanisms } from "../../security/direct_logins.ts";
-import type { LoginMechanism } from "../../security/login.ts";
+import type { SaslMechanism } from "../../security/login.ts";
 import {
-  loginMechanisms,
-  type LoginSources,
   logMechanismWarnings,
+  type MechanismSources,
+  saslMechanisms,
 } from "../../security/sasl/mechanisms.ts";
 import { jaasModule } from "../../security/sasl/jaas_modules.ts";
 import { PlainUsers } from "../../security/sasl/plain.ts";
-import { hasLogins, interBrokerListener, type ListenerSpec } from "../network/listeners.ts";
+import { hasSasl, interBrokerListener, type ListenerSpec } from "../network/listeners.ts";
 import type { NodeUsers } from "./node_users.ts";
 
-type Mechanisms = ReadonlyMap<string, LoginMechanism>;
+type Mechanisms = ReadonlyMap<string, SaslMechanism>;
 
 const USER_OPTION = "user_";
 
@@ -25,7 +25,7 @@ class SaslListener {
   /** They follow later changes, so a connection that is already open cannot use an old password. */
   mechanisms: Mechanisms = new Map();
 
-  constructor(readonly spec: ListenerSpec, private readonly sources: LoginSources) {}
+  constructor(readonly spec: ListenerSpec, private readonly sources: MechanismSources) {}
 
   /** Throws `ConfigError`. */
   configure(brokerConfig: BrokerConfig): void {
@@ -36,18 +36,18 @@ class SaslListener {
       ? jaasModule(config.forMechanism("PLAIN"), "PLAIN", this.sources.files)
       : null;
     if (plain !== null) this.plainUsers.update(passwordsOf(plain.options));
-    this.configured = loginMechanisms(config, this.sources);
+    this.configured = saslMechanisms(config, this.sources);
     if (!this.configured.has("PLAIN")) this.plainUsers.update(new Map());
     this.mechanisms = new Map(
       Array.from(this.configured, ([name, mechanism]) => [name, this.current(name, mechanism)]),
     );
   }
 
-  private current(name: string, mechanism: LoginMechanism): LoginMechanism {
-    const begin = name === "PLAIN"
+  private current(name: string, mechanism: SaslMechanism): SaslMechanism {
+    const createExchange = name === "PLAIN"
       ? () => this.plainUsers.exchange()
-      : () => (this.configured.get(name) ?? mechanism).begin();
-    return { ...mechanism, begin };
+      : () => (this.configured.get(name) ?? mechanism).createExchange();
+    return { ...mechanism, createExchange };
   }
 }
 
@@ -66,10 +66,10 @@ export class ListenerMechanisms implements HttpMechanisms {
   constructor(
     private readonly config: BrokerConfig,
     specs: readonly ListenerSpec[],
-    sources: LoginSources,
+    sources: MechanismSources,
     private readonly nodeUsers: NodeUsers,
   ) {
-    this.listeners = specs.filter(({ securityProtocol }) => hasLogins(securityProtocol))
+    this.listeners = specs.filter(({ securityProtocol }) => hasSasl(securityProtocol))
       .map((spec) => new SaslListener(spec, sources));
     for (const listener of this.listeners) listener.configure(config);
     const brokerListeners = this.listeners.filter(({ spec }) => spec.role === "broker");

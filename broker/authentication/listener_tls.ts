@@ -10,33 +10,33 @@ import { TlsServer } from "../../lib/tls/tls_server.ts";
 import { TlsError, type TlsSettings } from "../../lib/tls/tls_settings.ts";
 import { type NameMapper, nameMapper } from "../../security/certificate_names.ts";
 import { userNamed } from "../../security/principal.ts";
-import { concernsAbout, endOf } from "../../security/tls/concerns.ts";
+import { certificateExpiryMs, certificateWarnings } from "../../security/tls/concerns.ts";
 import { type ClientAuth, readTlsSettings, type TlsSource } from "../../security/tls/settings.ts";
 import { subjectOf } from "../../security/tls/subject.ts";
 import { advertisedHost } from "../network/advertised_address.ts";
 import type { Client } from "../network/client.ts";
 import type { Transport } from "../network/connection.ts";
-import { hasLogins, type ListenerSpec } from "../network/listeners.ts";
+import { hasSasl, type ListenerSpec } from "../network/listeners.ts";
 import { TlsTransport } from "../network/tls_transport.ts";
-import type { LoginLog } from "./authentication_log.ts";
+import type { AuthenticationLog } from "./authentication_log.ts";
 
 const CLIENT_AUTH_MODES: readonly ClientAuth[] = ["required", "requested", "none"];
 
 /** As in Kafka, a SASL listener uses only the listener-prefixed `ssl.client.auth`. */
 function clientAuthOf(config: ListenerConfig, spec: ListenerSpec): ClientAuth {
-  const value = hasLogins(spec.securityProtocol)
-    ? config.ownText("ssl.client.auth")
+  const value = hasSasl(spec.securityProtocol)
+    ? config.prefixedValue("ssl.client.auth")
     : config.text("ssl.client.auth");
   const mode = CLIENT_AUTH_MODES.find((each) => each === (value?.trim().toLowerCase() || "none"));
   return mode ??
-    config.refuse("ssl.client.auth", `it must be one of ${CLIENT_AUTH_MODES.join(", ")}`);
+    config.reject("ssl.client.auth", `it must be one of ${CLIENT_AUTH_MODES.join(", ")}`);
 }
 
 function mapperOf(config: ListenerConfig): NameMapper {
   try {
     return nameMapper(config.text("ssl.principal.mapping.rules") ?? "DEFAULT");
   } catch (error) {
-    return config.refuse("ssl.principal.mapping.rules", (error as Error).message);
+    return config.reject("ssl.principal.mapping.rules", (error as Error).message);
   }
 }
 
@@ -53,7 +53,7 @@ export class ListenerTls {
     private settings: TlsSettings,
     private readonly server: TlsServer,
     private readonly userOf: NameMapper,
-    private readonly log: LoginLog,
+    private readonly log: AuthenticationLog,
   ) {}
 
   /** `protocols` are the ALPN protocols to offer. Throws `ConfigError`. */
@@ -61,7 +61,7 @@ export class ListenerTls {
     spec: ListenerSpec,
     config: ListenerConfig,
     { files, clock }: { readonly files: FileSystem; readonly clock: Clock },
-    log: LoginLog,
+    log: AuthenticationLog,
     protocols: readonly string[] = [],
   ): Promise<ListenerTls> {
     const source = { config, files, clientAuth: clientAuthOf(config, spec) };
@@ -70,7 +70,7 @@ export class ListenerTls {
     try {
       server = new TlsServer(settings, clock, protocols);
     } catch (error) {
-      return config.refuse(
+      return config.reject(
         "ssl.keystore.location",
         `failed to load the key and certificate: ${error}`,
       );
@@ -78,8 +78,8 @@ export class ListenerTls {
     return new ListenerTls(spec, source, settings, server, mapperOf(config), log);
   }
 
-  get endMs(): number {
-    return endOf(this.settings.certificates);
+  get certificateExpiresMs(): number {
+    return certificateExpiryMs(this.settings.certificates);
   }
 
   transportOf(socket: Socket, client: Client): Transport {
@@ -95,17 +95,20 @@ export class ListenerTls {
       if (!peer.isTrusted) {
         throw new TlsError(`the certificate of ${name} is not signed by a trusted CA`);
       }
-      if (hasLogins(this.spec.securityProtocol)) return secured;
+      if (hasSasl(this.spec.securityProtocol)) return secured;
       const user = this.userOf(name);
       if (user === null) {
         throw new TlsError(`no rule in ssl.principal.mapping.rules matches ${name}`);
       }
-      client.identify({ ...userNamed(user), certificateExpiresMs: endOf(peer.certificate) });
-      this.log.loggedIn(client, "certificate");
+      client.identify({
+        ...userNamed(user),
+        certificateExpiresMs: certificateExpiryMs(peer.certificate),
+      });
+      this.log.recordSuccess(client, "certificate");
       return secured;
     } catch (error) {
       secured.close();
-      this.log.refused(client, "certificate", (error as Error).message);
+      this.log.recordFailure(client, "certificate", (error as Error).message);
       throw error;
     }
   }
@@ -117,7 +120,11 @@ export class ListenerTls {
     this.warnedMs = nowMs;
     const listener = this.spec.name;
     for (
-      const reason of concernsAbout(this.settings.certificates, advertisedHost(this.spec), nowMs)
+      const reason of certificateWarnings(
+        this.settings.certificates,
+        advertisedHost(this.spec),
+        nowMs,
+      )
     ) {
       logger.warn("clients will reject the TLS certificate, now or soon", { listener, reason });
     }
@@ -127,7 +134,7 @@ export class ListenerTls {
    * Reloads the key and certificates if they have changed. If the new ones are invalid, the old
    * ones stay in use.
    */
-  async renew(
+  async reload(
     { clock, logger }: { readonly clock: Clock; readonly logger: LogOutput },
   ): Promise<void> {
     const listener = this.spec.name;

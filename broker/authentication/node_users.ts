@@ -6,7 +6,7 @@ import { ConfigError } from "../../config/parse.ts";
 import { quorumVoters } from "../../config/quorum_voters.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { jaasModule } from "../../security/sasl/jaas_modules.ts";
-import { hasLogins, peerListeners } from "../network/listeners.ts";
+import { hasSasl, peerListeners } from "../network/listeners.ts";
 
 export interface NodeUser {
   readonly name: string;
@@ -48,7 +48,7 @@ export class NodeUsers {
     const listener = peerListeners(config)[kind];
     const mechanism = config.string(MECHANISM_KEYS[kind]);
     const hasPassword = mechanism === "PLAIN" || mechanism.startsWith("SCRAM");
-    if (listener === null || !hasLogins(listener.securityProtocol) || !hasPassword) return null;
+    if (listener === null || !hasSasl(listener.securityProtocol) || !hasPassword) return null;
     const mechanismConfig = ListenerConfig.of(config, listener.name).forMechanism(mechanism);
     const name = jaasModule(mechanismConfig, mechanism, files)?.options.get("username");
     return name === undefined ? null : { name, mechanism };

@@ -2,8 +2,8 @@ import { STRIMZI_LOGIN, STRIMZI_VALIDATOR } from "../../config/sasl_classes.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { systemClock } from "../../lib/async/clock.ts";
 import { systemRandom } from "../../lib/random.ts";
-import { logInAt } from "../../security/sasl/client_login.ts";
-import { LoginRefusedError } from "../../security/sasl/exchange.ts";
+import { authenticateClient } from "../../security/sasl/client_login.ts";
+import { SaslAuthenticationError } from "../../security/sasl/exchange.ts";
 import { unsecuredToken } from "../../security/sasl/token_source.ts";
 import { IdentityProvider, jwksOf, SigningKey } from "../../security/testing/identity_provider.ts";
 import { type Configs, TestBroker } from "../../tests/support/test_broker.ts";
@@ -30,12 +30,16 @@ function claims(extra: Record<string, unknown> = {}): Record<string, unknown> {
 
 async function authenticate(node: TestBroker, token: string): Promise<WireClient> {
   const client = await node.connect();
-  await logInAt(client, { mechanism: "OAUTHBEARER", user: "", password: token }, systemRandom);
+  await authenticateClient(
+    client,
+    { mechanism: "OAUTHBEARER", user: "", password: token },
+    systemRandom,
+  );
   return client;
 }
 
 const assertDenied = (node: TestBroker, token: string) =>
-  assertRejects(() => authenticate(node, token), LoginRefusedError, "invalid_token");
+  assertRejects(() => authenticate(node, token), SaslAuthenticationError, "invalid_token");
 
 Deno.test("OAuth: a Strimzi listener accepts signed tokens and rejects unsigned ones", async () => {
   await using provider = new IdentityProvider(jwksOf(KEY));

@@ -2,7 +2,7 @@
 import type { Clock } from "../../lib/async/clock.ts";
 import { hostPort } from "../../lib/net/ip_address.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { RareWarning } from "../../lib/logging/rate_limited_warning.ts";
+import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import type { SecurityFailure } from "../../security/secure_connect.ts";
 
 const MESSAGES: Readonly<Record<SecurityFailure["step"], string>> = {
@@ -14,7 +14,7 @@ const MESSAGES: Readonly<Record<SecurityFailure["step"], string>> = {
 const WARNINGS_MAX = 256;
 
 export class PeerFailureLog {
-  private readonly warnings = new Map<string, RareWarning>();
+  private readonly warnings = new Map<string, RateLimitedWarning>();
 
   constructor(private readonly logger: LogOutput, private readonly clock: Clock) {}
 
@@ -31,8 +31,11 @@ export class PeerFailureLog {
       : step;
     let warning = this.warnings.get(key);
     if (warning === undefined) {
-      this.warnings.set(key, warning = new RareWarning(MESSAGES[step], this.logger, this.clock));
+      this.warnings.set(
+        key,
+        warning = new RateLimitedWarning(MESSAGES[step], this.logger, this.clock),
+      );
     }
-    warning.tell({ address, reason });
+    warning.log({ address, reason });
   }
 }

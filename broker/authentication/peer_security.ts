@@ -18,7 +18,7 @@ import {
   secureConnect,
   type SecurityFailure,
 } from "../../security/secure_connect.ts";
-import { hasLogins, hasTls, peerListeners } from "../network/listeners.ts";
+import { hasSasl, hasTls, peerListeners } from "../network/listeners.ts";
 import { PeerFailureLog } from "./peer_failure_log.ts";
 
 /** The role in which another node is contacted. */
@@ -30,7 +30,7 @@ const MECHANISMS: Readonly<Record<PeerKind, BrokerTextName>> = {
 };
 
 /** Whether the config refers to other nodes. */
-export const isOfSeveral = (config: BrokerConfig) =>
+export const isMultiNode = (config: BrokerConfig) =>
   quorumVoters(config).length > 1 || config.list("controller.quorum.bootstrap.servers").length > 0;
 
 export interface PeerEnvironment {
@@ -42,7 +42,7 @@ export interface PeerEnvironment {
 
 export class PeerSecurity {
   /** Loaded on first use, because a single node needs none of these settings. */
-  private readonly known = new Map<PeerKind, Promise<ClientSecurity>>();
+  private readonly cached = new Map<PeerKind, Promise<ClientSecurity>>();
 
   /** The settings that were last read without an error. */
   private readonly lastValid = new Map<PeerKind, ClientSecurity>();
@@ -56,8 +56,8 @@ export class PeerSecurity {
   }
 
   private of(kind: PeerKind): Promise<ClientSecurity> {
-    let security = this.known.get(kind);
-    if (security === undefined) this.known.set(kind, security = this.reload(kind));
+    let security = this.cached.get(kind);
+    if (security === undefined) this.cached.set(kind, security = this.reload(kind));
     return security;
   }
 
@@ -84,9 +84,9 @@ export class PeerSecurity {
   private async read(kind: PeerKind): Promise<ClientSecurity> {
     const { config, environment: { files, clock } } = this;
     const listener = peerListeners(config)[kind];
-    if (listener === null) return { tls: null, login: null };
+    if (listener === null) return { tls: null, credentials: null };
     const { name, securityProtocol } = listener;
-    const mechanism = hasLogins(securityProtocol) ? config.text(MECHANISMS[kind]) : null;
+    const mechanism = hasSasl(securityProtocol) ? config.text(MECHANISMS[kind]) : null;
     if (kind === "controllers" && mechanism?.startsWith("SCRAM")) {
       const key = MECHANISMS.controllers;
       throw new ConfigError(
@@ -113,8 +113,8 @@ export class PeerSecurity {
   }
 
   /** Makes new connections reload keys and certificates. */
-  renew(): void {
-    this.known.clear();
+  invalidate(): void {
+    this.cached.clear();
   }
 
   /** Wraps `connect` with the TLS and SASL settings for this kind of peer. */
@@ -133,5 +133,5 @@ export class PeerSecurity {
 
 function isPlaintext(config: BrokerConfig, kind: PeerKind): boolean {
   const protocol = peerListeners(config)[kind]?.securityProtocol ?? 0;
-  return !hasTls(protocol) && !hasLogins(protocol);
+  return !hasTls(protocol) && !hasSasl(protocol);
 }

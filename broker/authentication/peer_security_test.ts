@@ -108,7 +108,7 @@ Deno.test("peers: a truststore that becomes unreadable leaves the old one in use
   }, files);
   await request(node);
   content = "";
-  security.renew();
+  security.invalidate();
   await request(node);
   assertMatch(String(logger.lines[0].fields.reason), /ca\.crt: it is empty/);
 });

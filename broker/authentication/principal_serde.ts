@@ -11,7 +11,7 @@ import type { Principal } from "../../security/principal.ts";
 
 const VERSION = 0;
 
-export function principalBytes({ type, name, byToken }: Principal): Uint8Array {
+export function serializePrincipal({ type, name, byToken }: Principal): Uint8Array {
   const writer = new Writer();
   writer.int16(VERSION);
   encode(
@@ -24,7 +24,7 @@ export function principalBytes({ type, name, byToken }: Principal): Uint8Array {
 }
 
 /** Throws PRINCIPAL_DESERIALIZATION_FAILURE if the bytes are not a valid principal. */
-export function principalFrom(bytes: Uint8Array | null): Principal {
+export function deserializePrincipal(bytes: Uint8Array | null): Principal {
   try {
     const reader = new Reader(bytes ?? new Uint8Array(0));
     const version = reader.int16();

@@ -7,12 +7,12 @@ import { apiEntry } from "../dispatch/api_table.ts";
 import { responseHeaderVersion } from "../dispatch/dispatcher.ts";
 import { CloseConnectionError } from "../network/connection.ts";
 import type { Services } from "../dispatch/services.ts";
-import type { RefuseRequest } from "./authentication_gate.ts";
+import type { RejectRequest } from "./authentication_gate.ts";
 
 /** The client has not authenticated, so a request that names more resources is not decoded or echoed. */
 const PARTS_MAX = 1_000;
 
-export function makeRefuser(services: Services): RefuseRequest {
+export function createRequestRejecter(services: Services): RejectRequest {
   return (frame, start, end, client, code) => {
     const reader = new Reader(frame, start, end, PARTS_MAX);
     const key = reader.view.getInt16(start);

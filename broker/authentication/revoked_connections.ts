@@ -83,7 +83,7 @@ export class RevokedConnections {
     const nowMs = this.options.clock.now();
     for (const watch of this.watches.values()) {
       const { client, revocation } = watch;
-      if (!client.hasLeft) {
+      if (!client.isDisconnected) {
         const reason = revocation === null ? certificateExpiry(client, nowMs) : revocation();
         if (reason === null) continue;
         this.revoked(watch, reason);
@@ -130,7 +130,7 @@ export class RevokedConnections {
       return role === "controller" ||
         listenerSpecs(config).filter((spec) => spec.role === "broker").length > 1;
     }
-    return authorizer.rightsOf(principal, javaAddress(host))
+    return authorizer.permissionsOf(principal, javaAddress(host))
       .permits(AclOperation.CLUSTER_ACTION, ResourceType.CLUSTER, CLUSTER_NAME);
   }
 

@@ -13,8 +13,8 @@ import { ExpireDelegationToken } from "../../protocol/messages/40_expire_delegat
 import { AlterUserScramCredentials } from "../../protocol/messages/51_alter_user_scram_credentials.ts";
 import { DescribeCluster } from "../../protocol/messages/60_describe_cluster.ts";
 import { userNamed } from "../../security/principal.ts";
-import { logInAt } from "../../security/sasl/client_login.ts";
-import { LoginRefusedError } from "../../security/sasl/exchange.ts";
+import { authenticateClient } from "../../security/sasl/client_login.ts";
+import { SaslAuthenticationError } from "../../security/sasl/exchange.ts";
 import { Client } from "../network/client.ts";
 import { nodeClientId } from "../lifecycle/node_client_id.ts";
 import {
@@ -45,7 +45,7 @@ const start = (configs: Configs = {}) =>
   });
 
 async function authenticate(client: WireClient, mechanism: string, user: string, password = "p") {
-  await logInAt(client, { mechanism, user, password }, systemRandom);
+  await authenticateClient(client, { mechanism, user, password }, systemRandom);
   return client;
 }
 
@@ -81,7 +81,7 @@ Deno.test("revoked connections: only those of removed or changed users are close
   await eventually("the fetch response", revoked.alice.receive(Fetch, 12));
   for (const [user, client] of Object.entries(revoked)) await assertCloses(user, client);
   await Promise.all(kept.map(ping));
-  await assertRejects(() => authenticate(early, "PLAIN", "alice"), LoginRefusedError);
+  await assertRejects(() => authenticate(early, "PLAIN", "alice"), SaslAuthenticationError);
 });
 
 Deno.test("revoked connections: removing the last PLAIN user takes effect", async () => {
@@ -113,7 +113,7 @@ Deno.test("revoked connections: a re-authenticated connection depends on its new
   const [stale, renewed] = [await node.connect(), await node.connect()];
   for (const [client, token] of [[stale, first], [renewed, first], [renewed, second]] as const) {
     const login = { mechanism: SCRAM, user: token.tokenId, password: token.hmac.toBase64() };
-    await logInAt(client, { ...login, isToken: true }, systemRandom);
+    await authenticateClient(client, { ...login, isToken: true }, systemRandom);
   }
   await owner.request(ExpireDelegationToken, 2, { hmac: first.hmac, expiryTimePeriodMs: -1 });
   await assertCloses("the removed token", stale);
@@ -135,7 +135,7 @@ Deno.test("revoked connections: takhin.sasl.disconnect.revoked=false keeps them"
   await ping(clients[0]);
   await assertRejects(
     async () => authenticate(await keeping.connect(), SCRAM, "carol"),
-    LoginRefusedError,
+    SaslAuthenticationError,
   );
 });
 
@@ -219,10 +219,10 @@ Deno.test("revoked connections: without an authorizer, an expired certificate is
     const client = new Client("10.0.0.2", 1, "SSL", "broker");
     client.identify({ ...userNamed("CN=alice"), certificateExpiresMs: clock.now() });
     client.clientId = nodeClientId(2);
-    client.disconnect = () => client.left();
+    client.disconnect = () => client.markDisconnected();
     new RevokedConnections(options).watchCertificate(client);
     clock.advance(1_000);
-    return client.hasLeft;
+    return client.isDisconnected;
   };
   assertEquals(["SSL://:1", "SSL://:1,SASL_SSL://:2"].map(isClosed), [true, false]);
 });

@@ -7,10 +7,10 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import type { Random } from "../../lib/random.ts";
 import { parsePrincipal } from "../../security/principal.ts";
-import { LoginOrderError } from "../../security/sasl/exchange.ts";
-import { type HashQueue, TooManyLoginsError } from "../../security/sasl/hash_queue.ts";
+import { IllegalSaslStateError } from "../../security/sasl/exchange.ts";
+import { type HashQueue, TooManyAuthenticationsError } from "../../security/sasl/hash_queue.ts";
 import {
-  makeScramCredential,
+  createScramCredential,
   type ScramCredential,
   type ScramMechanism,
 } from "../../security/sasl/scram_keys.ts";
@@ -35,7 +35,7 @@ interface Sources {
 
 interface InUse {
   readonly credential: RevocableCredential;
-  revokedBecause: string | null;
+  revocationReason: string | null;
 }
 
 const isSame = (a: ScramCredential, b: ScramCredential) =>
@@ -60,7 +60,7 @@ export class MetadataScramUsers implements ScramUsers {
       // Values are compared because loading a snapshot replaces every object.
       const current = scramCredentials.get(key);
       if (current !== undefined && isSame(current, used.credential)) continue;
-      used.revokedBecause = `the SCRAM credential was ${current ? "replaced" : "removed"}`;
+      used.revocationReason = `the SCRAM credential was ${current ? "replaced" : "removed"}`;
       this.inUse.delete(key);
     }
   }
@@ -72,8 +72,8 @@ export class MetadataScramUsers implements ScramUsers {
     const stored = this.sources.image().scramCredentials.get(key);
     if (stored === undefined) return null;
     const used: InUse = {
-      credential: { ...stored, revocation: () => used.revokedBecause },
-      revokedBecause: null,
+      credential: { ...stored, revocation: () => used.revocationReason },
+      revocationReason: null,
     };
     this.inUse.set(key, used);
     return used.credential;
@@ -110,7 +110,7 @@ export class MetadataScramUsers implements ScramUsers {
     if (credential === undefined) {
       const password = tokenHmac(secret, id).toBase64();
       const salt = random.bytes(SALT_BYTES);
-      credential = hashes.run(() => makeScramCredential(mechanism, password, salt));
+      credential = hashes.run(() => createScramCredential(mechanism, password, salt));
       tokens.set(key, credential);
     }
     try {
@@ -118,7 +118,9 @@ export class MetadataScramUsers implements ScramUsers {
     } catch (error) {
       tokens.delete(key);
       // Clients retry after a disconnect, but treat an authentication error as fatal.
-      throw error instanceof TooManyLoginsError ? new LoginOrderError(error.message) : error;
+      throw error instanceof TooManyAuthenticationsError
+        ? new IllegalSaslStateError(error.message)
+        : error;
     }
   }
 }

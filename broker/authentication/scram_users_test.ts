@@ -5,12 +5,12 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { HashQueue } from "../../security/sasl/hash_queue.ts";
-import { makeScramCredential, SCRAM_SHA_256 } from "../../security/sasl/scram_keys.ts";
+import { createScramCredential, SCRAM_SHA_256 } from "../../security/sasl/scram_keys.ts";
 import { MetadataScramUsers } from "./scram_users.ts";
 
 /** Every call builds new objects, as loading a snapshot does. */
 async function imageWith(password: string): Promise<MetadataImage> {
-  const credential = await makeScramCredential(SCRAM_SHA_256, password, Uint8Array.of(1));
+  const credential = await createScramCredential(SCRAM_SHA_256, password, Uint8Array.of(1));
   const scramCredentials = new Map([[scramKey(SCRAM_SHA_256.code, "alice"), credential]]);
   return { scramCredentials } as unknown as MetadataImage;
 }

@@ -4,7 +4,7 @@ import { systemRandom } from "../../lib/random.ts";
 import { readTestText } from "../../lib/testing/testdata.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
-import { logInAt } from "../../security/sasl/client_login.ts";
+import { authenticateClient } from "../../security/sasl/client_login.ts";
 import { batchOf, produceBatch } from "../../tests/support/wire_records.ts";
 import { TestBroker } from "../../tests/support/test_broker.ts";
 import { TestCluster } from "../../tests/support/test_cluster.ts";
@@ -35,7 +35,7 @@ Deno.test("secured cluster: nodes authenticate to each other and are subject to 
   }));
   const as = async (user: string, password: string, id: number) => {
     const client = cluster.connect(cluster.nodes[id - 1]);
-    await logInAt(client, { mechanism: "PLAIN", user, password }, systemRandom);
+    await authenticateClient(client, { mechanism: "PLAIN", user, password }, systemRandom);
     return client;
   };
   const create = async (user: string, password: string, id: number, name: string) => {

@@ -6,11 +6,11 @@ import { systemRandom } from "../../lib/random.ts";
 import { readTestText, testdataPath } from "../../lib/testing/testdata.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
-import { logInAt } from "../../security/sasl/client_login.ts";
+import { authenticateClient } from "../../security/sasl/client_login.ts";
 import { batchOfSize, fetchPartitions, produceBatch } from "../../tests/support/wire_records.ts";
-import { Scraped } from "../../tests/support/scraped_metrics.ts";
+import { ScrapedMetrics } from "../../tests/support/scraped_metrics.ts";
 import { type Configs, createTopic, TestBroker } from "../../tests/support/test_broker.ts";
-import { NoAnswerError, WireClient } from "../../tests/support/wire_client.ts";
+import { NoResponseError, WireClient } from "../../tests/support/wire_client.ts";
 
 const file = (name: string) => testdataPath(`tls/${name}`);
 const authority = await readTestText("tls/ca.crt");
@@ -80,7 +80,7 @@ Deno.test("tls: ssl.client.auth=requested accepts a trusted certificate or none,
   using alice = await TlsClient.connect(node, "alice.pem");
   await requestMetadata(alice);
   using untrusted = await TlsClient.connect(node, "stranger.pem");
-  await assertRejects(() => requestMetadata(untrusted), NoAnswerError);
+  await assertRejects(() => requestMetadata(untrusted), NoResponseError);
   assertEquals(node.logger.of("logged in").length, 1);
   assertEquals(node.logger.of("login refused").length, 1);
 });
@@ -95,7 +95,7 @@ Deno.test("tls: a SASL_SSL listener ignores the unprefixed ssl.client.auth", asy
   });
   using client = await TlsClient.connect(node);
   const login = { mechanism: "SCRAM-SHA-256", user: "alice", password: "pw" };
-  await logInAt(client.wire, login, systemRandom);
+  await authenticateClient(client.wire, login, systemRandom);
   assertEquals((await requestMetadata(client)).brokers.length, 1);
 });
 
@@ -121,8 +121,8 @@ Deno.test("tls: metrics report the certificate's remaining lifetime and authenti
   using alice = await TlsClient.connect(node, "alice.pem");
   await requestMetadata(alice);
   using untrusted = await TlsClient.connect(node, "stranger.pem");
-  await assertRejects(() => requestMetadata(untrusted), NoAnswerError);
-  const scraped = await Scraped.from(node.broker.httpUrl!);
+  await assertRejects(() => requestMetadata(untrusted), NoResponseError);
+  const scraped = await ScrapedMetrics.from(node.broker.httpUrl!);
   const authentications = (result: string) =>
     scraped.value(
       `kafka_server_socket_server_metrics_${result}_authentication_total` +

@@ -1,6 +1,6 @@
 /** Logic shared by the delegation token APIs (KIP-48). */
-import type { TokenAsker } from "../../cluster/controller/delegation_tokens.ts";
-import type { ControllerContext, Decision } from "../../cluster/controller/operation.ts";
+import type { TokenRequester } from "../../cluster/controller/delegation_tokens.ts";
+import type { ControllerContext, ControllerResult } from "../../cluster/controller/operation.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type {
   RenewDelegationToken,
@@ -14,7 +14,7 @@ import { type ApiHandler, apiHandler, type RequestContext } from "../dispatch/ap
  * Returns the error code if the client is anonymous or has authenticated with a token, and so may
  * not use these APIs. Otherwise returns null.
  */
-export function tokensRefused({ client: { principal } }: RequestContext): number | null {
+export function tokenRequestError({ client: { principal } }: RequestContext): number | null {
   const isAnonymous = principalText(principal) === principalText(ANONYMOUS);
   return isAnonymous || principal.byToken ? ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED : null;
 }
@@ -26,23 +26,23 @@ type ChangeFields = typeof RenewDelegationToken.response.fields;
 const unchanged = (errorCode: number) => ({ errorCode, expiryTimestampMs: -1 });
 
 /** Creates the handler for a request that changes a token's expiry time on the controller. */
-export function tokenChange<Q extends Fields>(
+export function tokenExpiryHandler<Q extends Fields>(
   api: Api<Q, ChangeFields>,
   decide: (
     request: Decoded<Message<Q>>,
-    caller: TokenAsker,
+    caller: TokenRequester,
     state: ControllerContext,
-  ) => Decision<RenewDelegationTokenResponse>,
+  ) => ControllerResult<RenewDelegationTokenResponse>,
 ): ApiHandler {
   return apiHandler({
     api,
     forwards: "all",
     handle(request, context) {
       const { services: { controller, clock }, client: { principal } } = context;
-      const errorCode = tokensRefused(context);
+      const errorCode = tokenRequestError(context);
       if (errorCode !== null) return unchanged(errorCode);
       const caller = { principal, nowMs: clock.now() };
-      return controller.decide((state) => decide(request, caller, state));
+      return controller.submit((state) => decide(request, caller, state));
     },
     failed: ({ code }) => unchanged(code),
   });

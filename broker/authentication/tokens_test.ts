@@ -6,8 +6,8 @@ import { CreateDelegationToken } from "../../protocol/messages/38_create_delegat
 import { RenewDelegationToken } from "../../protocol/messages/39_renew_delegation_token.ts";
 import { ExpireDelegationToken } from "../../protocol/messages/40_expire_delegation_token.ts";
 import { DescribeDelegationToken } from "../../protocol/messages/41_describe_delegation_token.ts";
-import { logInAt } from "../../security/sasl/client_login.ts";
-import { LoginRefusedError } from "../../security/sasl/exchange.ts";
+import { authenticateClient } from "../../security/sasl/client_login.ts";
+import { SaslAuthenticationError } from "../../security/sasl/exchange.ts";
 import { SecuredBroker } from "../../tests/support/secured_broker.ts";
 import { TestBroker } from "../../tests/support/test_broker.ts";
 
@@ -34,7 +34,7 @@ Deno.test("delegation tokens: a token authenticates as its owner until it expire
     isToken: true,
   };
   const bearer = await secured.node.connect();
-  const sessionMs = await logInAt(bearer, login, systemRandom);
+  const sessionMs = await authenticateClient(bearer, login, systemRandom);
   assertEquals(sessionMs > 86_000_000 && sessionMs <= 86_400_000, true, String(sessionMs));
   await bearer.request(Metadata, 12, { topics: [] });
   const again = await bearer.request(CreateDelegationToken, 3, create);
@@ -57,7 +57,7 @@ Deno.test("delegation tokens: a token authenticates as its owner until it expire
   const expired = await alice.request(ExpireDelegationToken, 2, { hmac, expiryTimePeriodMs: -1 });
   assertEquals(expired.errorCode, ErrorCode.NONE);
   const late = await secured.node.connect();
-  await assertRejects(() => logInAt(late, login, systemRandom), LoginRefusedError);
+  await assertRejects(() => authenticateClient(late, login, systemRandom), SaslAuthenticationError);
 });
 
 Deno.test("delegation tokens: creating one for another user requires CREATE_TOKENS", async () => {

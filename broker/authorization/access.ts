@@ -11,7 +11,7 @@ import {
   type ResourceTypeName,
   resourceTypeText,
 } from "../../security/acl.ts";
-import type { Rights } from "../../security/authorizer.ts";
+import type { ClientPermissions } from "../../security/authorizer.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
 
 const AUTHORIZATION_ERRORS: { readonly [Type in ResourceTypeName]?: ErrorName } = {
@@ -30,24 +30,24 @@ export class Access {
   private constructor(
     private readonly api: string,
     readonly context: RequestContext,
-    private readonly rights: Rights,
+    private readonly permissions: ClientPermissions,
   ) {}
 
   /** Returns null if there is no authorizer, or if the client is this node itself. */
   static of(api: string, context: RequestContext): Access | null {
     const { services: { authorizer }, client } = context;
     if (authorizer === null || client.isNode) return null;
-    client.rights ??= authorizer.rightsOf(client.principal, javaAddress(client.host));
-    return new Access(api, context, client.rights);
+    client.permissions ??= authorizer.permissionsOf(client.principal, javaAddress(client.host));
+    return new Access(api, context, client.permissions);
   }
 
   /** Whether the operation is authorized. A denial is logged. */
   permits(operation: OperationName, type: ResourceTypeName, name = CLUSTER_NAME): boolean {
     const codes = [AclOperation[operation], ResourceType[type]] as const;
-    if (this.rights.permits(...codes, name)) return true;
+    if (this.permissions.permits(...codes, name)) return true;
     const action = { api: this.api, operation: codes[0], resourceType: codes[1], name };
     const { services: { accessLog }, client } = this.context;
-    accessLog.refused(client, action, () => this.rights.rulingOn(...codes, name));
+    accessLog.recordDenial(client, action, () => this.permissions.explain(...codes, name));
     return false;
   }
 
@@ -56,11 +56,11 @@ export class Access {
    * such as list elements.
    */
   sees(operation: OperationName, type: ResourceTypeName, name = CLUSTER_NAME): boolean {
-    return this.rights.permits(AclOperation[operation], ResourceType[type], name);
+    return this.permissions.permits(AclOperation[operation], ResourceType[type], name);
   }
 
   permitsAny(operation: OperationName, type: ResourceTypeName): boolean {
-    return this.rights.permitsAny(AclOperation[operation], ResourceType[type]);
+    return this.permissions.permitsAny(AclOperation[operation], ResourceType[type]);
   }
 
   /**
@@ -80,8 +80,8 @@ export class Access {
    * Returns the authorized subset of `operations`. Both are bit fields indexed by `AclOperation`
    * code.
    */
-  limit(operations: number, type: ResourceTypeName, name = CLUSTER_NAME): number {
-    return operations & this.rights.operationsOn(ResourceType[type], name);
+  authorizedOperations(operations: number, type: ResourceTypeName, name = CLUSTER_NAME): number {
+    return operations & this.permissions.operationsOn(ResourceType[type], name);
   }
 
   /** Resolves a topic that is identified by name or by ID. Returns undefined for an unknown ID. */

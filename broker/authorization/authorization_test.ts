@@ -14,7 +14,7 @@ import { DeleteAcls } from "../../protocol/messages/31_delete_acls.ts";
 import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { DescribeTopicPartitions } from "../../protocol/messages/75_describe_topic_partitions.ts";
-import { makeApiKey } from "../../security/api_keys.ts";
+import { createApiKey } from "../../security/api_keys.ts";
 import {
   batchOf,
   fetchPartitions,
@@ -206,7 +206,7 @@ Deno.test("authorization: creating an API key requires ALTER in addition to ALTE
     principal: { type: "User", name: "admin" },
     expiresMs: null,
   } as const;
-  const { value } = makeApiKey("own", grant, 1_700_000_000_000, systemRandom);
+  const { value } = createApiKey("own", grant, 1_700_000_000_000, systemRandom);
   const alice = await secured.as("alice");
   const alter = async (name: string, value: string) => {
     const configs = [{ name, configOperation: 0, value }];

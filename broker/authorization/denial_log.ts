@@ -7,7 +7,7 @@ import type { Clock, Timer } from "../../lib/async/clock.ts";
 import { truncate } from "../../lib/logging/log_limits.ts";
 import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
 import { operationText, resourceTypeText } from "../../security/acl.ts";
-import type { Ruling } from "../../security/authorizer.ts";
+import type { AuthorizationResult } from "../../security/authorizer.ts";
 import { principalText } from "../../security/principal.ts";
 import type { Client } from "../network/client.ts";
 
@@ -26,11 +26,11 @@ const PENDING_MS_MAX = 30_000;
 interface LoggedDenial {
   atMs: number;
   /** How often the denial has recurred since `atMs`. */
-  again: number;
+  repeats: number;
 }
 
 /** An operation that a client attempted on a resource. */
-export interface Wish {
+export interface Action {
   readonly api: string;
   readonly operation: number;
   readonly resourceType: number;
@@ -39,22 +39,22 @@ export interface Wish {
 
 /** The denials of a request in progress. */
 interface Denials {
-  readonly first: Wish;
+  readonly first: Action;
   readonly rule: string;
   readonly resources: string[];
   readonly timer: Timer;
-  last?: Wish;
+  last?: Action;
   count: number;
 }
 
-export class AccessLog {
-  private readonly told = new LRUCache<string, LoggedDenial>({ max: TRACKED_MAX });
+export class DenialLog {
+  private readonly logged = new LRUCache<string, LoggedDenial>({ max: TRACKED_MAX });
   private readonly pending = new Map<Client, Denials>();
 
   constructor(private readonly logger: LogOutput, private readonly clock: Clock) {}
 
   /** Adds a denial to the client's current request. `ruling` is called for the first one only. */
-  refused(client: Client, action: Wish, ruling: () => Ruling): void {
+  recordDenial(client: Client, action: Action, ruling: () => AuthorizationResult): void {
     let denials = this.pending.get(client);
     if (denials?.first.api !== action.api) {
       this.endRequest(client);
@@ -94,12 +94,12 @@ export class AccessLog {
   log(fields: LogFields): void {
     const key = JSON.stringify(fields);
     const nowMs = this.clock.monotonic();
-    const known = this.told.peek(key);
+    const known = this.logged.peek(key);
     if (known !== undefined && nowMs - known.atMs < PERIOD_MS) {
       known.again++;
       return;
     }
-    this.told.set(key, { atMs: nowMs, again: 0 });
+    this.logged.set(key, { atMs: nowMs, again: 0 });
     const repeats = known !== undefined && known.again > 0 ? { timesBefore: known.again } : {};
     this.logger.info("access refused", { ...fields, ...repeats });
   }

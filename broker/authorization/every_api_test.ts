@@ -3,7 +3,7 @@ import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { Api, Draft, Message } from "../../protocol/schema/schema.ts";
-import { logInAt } from "../../security/sasl/client_login.ts";
+import { authenticateClient } from "../../security/sasl/client_login.ts";
 import { API_TABLE } from "../dispatch/api_table.ts";
 import { SECURED, SecuredBroker } from "../../tests/support/secured_broker.ts";
 import { createTopic } from "../../tests/support/test_broker.ts";
@@ -109,7 +109,7 @@ Deno.test("authorization: every API denies a principal without ACLs", async () =
     const onBroker = api.listeners.includes("broker");
     const client = onBroker ? await secured.as("alice") : await WireClient.connect(port);
     const login = { mechanism: "PLAIN", user: "alice", password: "alice-secret" };
-    if (!onBroker) await logInAt(client, login, systemRandom);
+    if (!onBroker) await authenticateClient(client, login, systemRandom);
     const body = (BODIES[api.name] ?? {}) as Draft<Message>;
     const response = await client.request(api as Api, max, body);
     const codes = codesIn(response);

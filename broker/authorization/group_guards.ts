@@ -21,10 +21,10 @@ import {
   ConsumerGroupDescribe,
   type ConsumerGroupDescribeResponse,
 } from "../../protocol/messages/69_consumer_group_describe.ts";
-import { OPERATIONS_NOT_ASKED } from "../handlers/shared/authorized_operations.ts";
+import { AUTHORIZED_OPERATIONS_OMITTED } from "../handlers/shared/authorized_operations.ts";
 import type { Access } from "./access.ts";
 import { offsetFetch } from "./offset_fetch_guard.ts";
-import { authorizeEach, deniedTopic, type Guard, guard, onNamed, withDenied } from "./guard.ts";
+import { authorizeEach, deniedTopic, type Guard, guard, onResource, withDenied } from "./guard.ts";
 
 const { GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED, NONE } = ErrorCode;
 
@@ -35,9 +35,13 @@ const { GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED, NONE } = ErrorCo
 function withAuthorizedOperations<
   T extends { errorCode?: number; authorizedOperations?: number; groupId?: string },
 >(group: T, access: Access): T {
-  const { errorCode = NONE, authorizedOperations = OPERATIONS_NOT_ASKED, groupId = "" } = group;
-  if (errorCode !== NONE || authorizedOperations === OPERATIONS_NOT_ASKED) return group;
-  return { ...group, authorizedOperations: access.limit(authorizedOperations, "GROUP", groupId) };
+  const { errorCode = NONE, authorizedOperations = AUTHORIZED_OPERATIONS_OMITTED, groupId = "" } =
+    group;
+  if (errorCode !== NONE || authorizedOperations === AUTHORIZED_OPERATIONS_OMITTED) return group;
+  return {
+    ...group,
+    authorizedOperations: access.authorizedOperations(authorizedOperations, "GROUP", groupId),
+  };
 }
 
 const deniedGroup = (groupId: string) => ({ groupId, errorCode: GROUP_AUTHORIZATION_FAILED });
@@ -165,10 +169,10 @@ const consumerGroupDescribe = guard(ConsumerGroupDescribe, function* (request, a
 export const GROUP_GUARDS: readonly Guard[] = [
   offsetCommit,
   offsetFetch,
-  onNamed(JoinGroup, "READ", "GROUP", ({ groupId }) => groupId),
-  onNamed(Heartbeat, "READ", "GROUP", ({ groupId }) => groupId),
-  onNamed(LeaveGroup, "READ", "GROUP", ({ groupId }) => groupId),
-  onNamed(SyncGroup, "READ", "GROUP", ({ groupId }) => groupId),
+  onResource(JoinGroup, "READ", "GROUP", ({ groupId }) => groupId),
+  onResource(Heartbeat, "READ", "GROUP", ({ groupId }) => groupId),
+  onResource(LeaveGroup, "READ", "GROUP", ({ groupId }) => groupId),
+  onResource(SyncGroup, "READ", "GROUP", ({ groupId }) => groupId),
   describeGroups,
   listGroups,
   deleteGroups,

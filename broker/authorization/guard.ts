@@ -42,7 +42,7 @@ export function guard<Q extends Fields, S extends Fields>(
 }
 
 /** A guard for an API that needs no permission. */
-export const open = <Q extends Fields, S extends Fields>(api: Api<Q, S>): Guard =>
+export const allowAll = <Q extends Fields, S extends Fields>(api: Api<Q, S>): Guard =>
   guard(api, (request) => ({ request }));
 
 /** A guard that requires one of these operations on the cluster. */
@@ -58,7 +58,7 @@ export const onCluster = <Q extends Fields, S extends Fields>(
   });
 
 /** A guard that requires an operation on the resource that the request names. */
-export const onNamed = <Q extends Fields, S extends Fields>(
+export const onResource = <Q extends Fields, S extends Fields>(
   api: Api<Q, S>,
   operation: OperationName,
   type: ResourceTypeName,

@@ -48,12 +48,12 @@ import { Access } from "./access.ts";
 import { ADMINISTRATION_GUARDS } from "./administration_guards.ts";
 import { GROUP_GUARDS } from "./group_guards.ts";
 import {
+  allowAll,
   authorizeEach,
   type Check,
   type Guard,
   guard,
   onCluster,
-  open,
   type Verdict,
   withDenied,
 } from "./guard.ts";
@@ -107,9 +107,9 @@ const findCoordinator = guard(FindCoordinator, function* (request, access) {
  * Topics are authorized in the handler, because a session adds partitions from earlier requests.
  */
 const fetch = guard(Fetch, (request, access) => {
-  const { client, isElsewhere } = access.context;
+  const { client, isRelayed } = access.context;
   if (client.role === "controller") access.require("CLUSTER_ACTION", "CLUSTER");
-  return isElsewhere ? authorizeRemoteFetch(request, access) : { request };
+  return isRelayed ? authorizeRemoteFetch(request, access) : { request };
 });
 
 function* authorizeRemoteFetch(
@@ -143,16 +143,16 @@ const GUARDS: readonly Guard[] = [
   ...ADMINISTRATION_GUARDS,
   fetch,
   findCoordinator,
-  open(SaslHandshake),
-  open(ApiVersions),
-  open(SaslAuthenticate),
-  open(GetTelemetrySubscriptions),
-  open(PushTelemetry),
+  allowAll(SaslHandshake),
+  allowAll(ApiVersions),
+  allowAll(SaslAuthenticate),
+  allowAll(GetTelemetrySubscriptions),
+  allowAll(PushTelemetry),
   // A token's owner needs no ACL. The handlers authorize other principals.
-  open(CreateDelegationToken),
-  open(RenewDelegationToken),
-  open(ExpireDelegationToken),
-  open(DescribeDelegationToken),
+  allowAll(CreateDelegationToken),
+  allowAll(RenewDelegationToken),
+  allowAll(ExpireDelegationToken),
+  allowAll(DescribeDelegationToken),
   onCluster(DescribeAcls, "DESCRIBE"),
   onCluster(CreateAcls, "ALTER"),
   onCluster(DeleteAcls, "ALTER"),

@@ -6,7 +6,7 @@ import { Metadata, type MetadataRequest } from "../../protocol/messages/03_metad
 import { DescribeCluster } from "../../protocol/messages/60_describe_cluster.ts";
 import { DescribeTopicPartitions } from "../../protocol/messages/75_describe_topic_partitions.ts";
 import { isInternalTopic } from "../../storage/topic_partition.ts";
-import { OPERATIONS_NOT_ASKED } from "../handlers/shared/authorized_operations.ts";
+import { AUTHORIZED_OPERATIONS_OMITTED } from "../handlers/shared/authorized_operations.ts";
 import type { Access } from "./access.ts";
 import { authorizeEach, type Guard, guard } from "./guard.ts";
 
@@ -14,16 +14,18 @@ const { TOPIC_AUTHORIZATION_FAILED } = ErrorCode;
 
 /** Returns the client's authorized operations on the cluster, if it requested them. */
 function clusterOperations(operations: number | undefined, access: Access): number | undefined {
-  if (operations === undefined || operations === OPERATIONS_NOT_ASKED) return operations;
-  return access.permits("DESCRIBE", "CLUSTER") ? access.limit(operations, "CLUSTER") : 0;
+  if (operations === undefined || operations === AUTHORIZED_OPERATIONS_OMITTED) return operations;
+  return access.permits("DESCRIBE", "CLUSTER")
+    ? access.authorizedOperations(operations, "CLUSTER")
+    : 0;
 }
 
 function withAuthorizedOperations<
   T extends { readonly name?: string | null; readonly topicAuthorizedOperations?: number },
 >(topic: T, access: Access): T {
-  const { name, topicAuthorizedOperations = OPERATIONS_NOT_ASKED } = topic;
-  if (topicAuthorizedOperations === OPERATIONS_NOT_ASKED) return topic;
-  const authorized = access.limit(topicAuthorizedOperations, "TOPIC", name ?? "");
+  const { name, topicAuthorizedOperations = AUTHORIZED_OPERATIONS_OMITTED } = topic;
+  if (topicAuthorizedOperations === AUTHORIZED_OPERATIONS_OMITTED) return topic;
+  const authorized = access.authorizedOperations(topicAuthorizedOperations, "TOPIC", name ?? "");
   return { ...topic, topicAuthorizedOperations: authorized };
 }
 

@@ -1,6 +1,6 @@
 /** A regex subscription resolves only to topics that its members may describe. */
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { pause, systemClock } from "../../lib/async/clock.ts";
+import { sleep, systemClock } from "../../lib/async/clock.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
 import { ConsumerGroupHeartbeat } from "../../protocol/messages/68_consumer_group_heartbeat.ts";
@@ -81,7 +81,7 @@ async function start() {
         i++
       ) {
         for (const member of members) await member.heartbeat();
-        await pause(systemClock, 0);
+        await sleep(systemClock, 0);
       }
       assertEquals(members[0].topicIds, idsOf(names));
     },

@@ -29,7 +29,9 @@ Deno.test("replica fetch: a client without CLUSTER_ACTION does not count as a li
   await secured.allow({ name: "t" });
   const alive: number[] = [];
   using cleanup = new DisposableStack();
-  cleanup.defer(patchMethod(ReplicaManager, "followerAsks", () => (id) => void alive.push(id))());
+  cleanup.defer(
+    patchMethod(ReplicaManager, "onFollowerFetch", () => (id) => void alive.push(id))(),
+  );
   const denied = await fetch(await secured.as("alice"), { replicaId: 2 });
   assertEquals(denied.responses[0].partitions[0].errorCode, TOPIC_AUTHORIZATION_FAILED);
   await fetch(secured.admin, { replicaId: 3 });
@@ -72,7 +74,7 @@ Deno.test("DeleteTopics: a topic that is created while the request waits needs D
   await using secured = await SecuredBroker.start();
   await secured.allow({ name: "t", operation: "DESCRIBE" });
   const alice = await secured.as("alice");
-  const undo = patchMethod(Controller, "decide", (original) =>
+  const undo = patchMethod(Controller, "submit", (original) =>
     async function (...args) {
       undo();
       await createTopic(secured.admin, "t");

@@ -19,7 +19,7 @@ import {
   type Guard,
   guard,
   onCluster,
-  onNamed,
+  onResource,
   withDenied,
 } from "./guard.ts";
 
@@ -122,7 +122,7 @@ export const TRANSACTION_GUARDS: readonly Guard[] = [
   initProducerId,
   addPartitionsToTxn,
   addOffsetsToTxn,
-  onNamed(EndTxn, "WRITE", "TRANSACTIONAL_ID", ({ transactionalId }) => transactionalId),
+  onResource(EndTxn, "WRITE", "TRANSACTIONAL_ID", ({ transactionalId }) => transactionalId),
   onCluster(WriteTxnMarkers, "CLUSTER_ACTION", "ALTER"),
   txnOffsetCommit,
   describeTransactions,

@@ -9,7 +9,7 @@ import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
 import { forEachInSteps, mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
-import { hereOrForwarded } from "../dispatch/forwarding.ts";
+import { localOrForwarded } from "../dispatch/forwarding.ts";
 import { inSteps } from "../dispatch/incremental.ts";
 import { checkSecurityChange, type DryRun } from "./security_changes.ts";
 
@@ -20,7 +20,7 @@ export interface AlteredResource {
   readonly configs: readonly { readonly name: string; readonly value: string | null }[];
 }
 
-export interface AlterAnswer {
+export interface AlterResult {
   readonly errorCode: number;
   readonly errorMessage: string | null;
   readonly resourceType: number;
@@ -69,7 +69,7 @@ export function requireStoredType(type: number): void {
  * Applies the changes that remain after `preprocess`, through the local controller or by
  * forwarding.
  */
-export interface Deciders<R> {
+export interface ChangeAppliers<R> {
   /** Set if keys that a resource omits are deleted. */
   readonly replacesAll?: true;
   decide(changes: ResourceChange[]): Promise<ResourceResult[]>;
@@ -83,9 +83,9 @@ export interface Deciders<R> {
 export async function alterResources<R extends AlteredResource>(
   resources: readonly R[],
   preprocess: Preprocess<R>,
-  appliers: Deciders<R>,
+  appliers: ChangeAppliers<R>,
   context: RequestContext,
-): Promise<AlterAnswer[]> {
+): Promise<AlterResult[]> {
   const { done, changes, dryRuns } = await inSteps(
     context,
     prepare(resources, preprocess, appliers.replacesAll ?? false, context),
@@ -119,10 +119,10 @@ export async function alterResources<R extends AlteredResource>(
 
 function applyRemaining<R>(
   changes: ReadonlyMap<R, ResourceChange>,
-  { decide, forward }: Deciders<R>,
+  { decide, forward }: ChangeAppliers<R>,
   context: RequestContext,
 ): Promise<ApiError[]> {
-  return hereOrForwarded(
+  return localOrForwarded(
     context,
     () => decide([...changes.values()]),
     async () => (await forward([...changes.keys()])).responses,
@@ -179,7 +179,7 @@ export function allFailed(
   resources: readonly AlteredResource[],
   errorCode: number,
   errorMessage: string | null,
-): AlterAnswer[] {
+): AlterResult[] {
   return resources.map(({ resourceType, resourceName }) => ({
     errorCode,
     errorMessage,

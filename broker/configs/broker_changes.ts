@@ -166,7 +166,7 @@ export function checkBrokerChange(
   const after = new BrokerConfig(config.given);
   const applicable = applicableValues(values, perBroker);
   if (perBroker) after.setDynamic(config.dynamicDefaults, applicable);
-  else after.setDynamic(applicable, config.dynamicOwn);
+  else after.setDynamic(applicable, config.dynamicPerBroker);
   for (const name of THREAD_KEYS) checkThreads(name, after.number(name), config.number(name));
   rejectAny(
     "These configs must be at least 1",

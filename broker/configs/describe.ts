@@ -62,13 +62,13 @@ type EntriesByName = ReadonlyMap<string, ConfigEntry>;
 
 /** Caches the entries that are identical for many resources of one request. */
 export class SharedEntries {
-  private readonly made = new Map<string, EntriesByName>();
+  private readonly cache = new Map<string, EntriesByName>();
 
   /** Returns the entries cached under `key`, by name, and creates them on first use. */
-  once(key: string, create: () => readonly ConfigEntry[]): EntriesByName {
-    let entries = this.made.get(key);
+  getOrCreate(key: string, create: () => readonly ConfigEntry[]): EntriesByName {
+    let entries = this.cache.get(key);
     if (entries === undefined) {
-      this.made.set(key, entries = new Map(create().map((each) => [each.name!, each])));
+      this.cache.set(key, entries = new Map(create().map((each) => [each.name!, each])));
     }
     return entries;
   }
@@ -85,7 +85,7 @@ function entry(
   const isSensitive = key?.type === "password" || key === undefined;
   return {
     name,
-    value: isSensitive ? value && (key?.shown?.(value) ?? null) : value,
+    value: isSensitive ? value && (key?.redact?.(value) ?? null) : value,
     readOnly,
     configSource: synonyms[0]?.source ?? ConfigSource.DEFAULT_CONFIG,
     isSensitive,
@@ -111,7 +111,7 @@ function topicEntries(topic: string, services: Services, options: DescribeOption
   }
   if (!image.topicsByName.has(topic)) throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION");
   const overrides = configsOf(image, ConfigResourceType.TOPIC, topic);
-  const defaults = options.shared.once("topics", () => defaultTopicEntries(config, options));
+  const defaults = options.shared.getOrCreate("topics", () => defaultTopicEntries(config, options));
   const values = new TopicConfig(overrides, config);
   return TOPIC_CONFIG_NAMES
     .filter((name) => !topicConfigKey(name)!.internal || overrides.has(name))
@@ -140,7 +140,7 @@ function brokerEntries(name: string, services: Services, options: DescribeOption
       return describe(key, value, synonyms);
     });
   }
-  const all = options.shared.once(
+  const all = options.shared.getOrCreate(
     "broker",
     () => brokerKeys(config).map((key) => describe(key, config.value(key), config.synonyms(key))),
   );
@@ -178,7 +178,7 @@ function groupEntries(group: string, services: Services, options: DescribeOption
   if (group === "") throw new KafkaError("INVALID_REQUEST", "Group name must not be empty");
   const { image, config } = services;
   const overrides = configsOf(image, ConfigResourceType.GROUP, group);
-  const defaults = options.shared.once("groups", () => defaultGroupEntries(config, options));
+  const defaults = options.shared.getOrCreate("groups", () => defaultGroupEntries(config, options));
   return GROUP_CONFIG_NAMES.map((name) => {
     if (!overrides.has(name)) return defaults.get(name)!;
     const value = groupConfigText(name, overrides, config);

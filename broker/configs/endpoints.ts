@@ -3,8 +3,8 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { KeyScope } from "../../config/define.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
 import { HTTP_LISTENER, httpsListeners } from "../network/https_listeners.ts";
-import { isOfSeveral } from "../authentication/peer_security.ts";
-import { hasLogins, hasTls, type ListenerSpec, peerListeners } from "../network/listeners.ts";
+import { isMultiNode } from "../authentication/peer_security.ts";
+import { hasSasl, hasTls, type ListenerSpec, peerListeners } from "../network/listeners.ts";
 
 /** A listener with SASL has one endpoint per mechanism. */
 export interface Endpoint extends KeyScope {
@@ -19,8 +19,8 @@ export function endpointsOf(config: BrokerConfig, specs: readonly ListenerSpec[]
   const add = (name: string, protocol: number, isClient: boolean, mechanisms: string[]): void => {
     const own = ListenerConfig.of(config, name);
     const common = { listener: name.toLowerCase(), isClient, usesTls: hasTls(protocol) };
-    if (!hasLogins(protocol)) endpoints.push({ ...common, mechanism: null, config: own });
-    for (const mechanism of hasLogins(protocol) ? mechanisms : []) {
+    if (!hasSasl(protocol)) endpoints.push({ ...common, mechanism: null, config: own });
+    for (const mechanism of hasSasl(protocol) ? mechanisms : []) {
       endpoints.push({ ...common, mechanism, config: own.forMechanism(mechanism) });
     }
   };
@@ -30,7 +30,7 @@ export function endpointsOf(config: BrokerConfig, specs: readonly ListenerSpec[]
   }
   const [https] = httpsListeners(config);
   if (https !== undefined) add(HTTP_LISTENER, https.spec.securityProtocol, false, []);
-  if (!isOfSeveral(config) && config.list("process.roles").includes("controller")) return endpoints;
+  if (!isMultiNode(config) && config.list("process.roles").includes("controller")) return endpoints;
   const { brokers, controllers } = peerListeners(config);
   if (brokers !== null) {
     const mechanism = config.string("sasl.mechanism.inter.broker.protocol");

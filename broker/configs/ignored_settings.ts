@@ -140,7 +140,7 @@ export class IgnoredSettings {
       const protocol = `${mechanism === null ? "" : "sasl_"}${usesTls ? "ssl" : "plaintext"}`;
       if (isClient || (protocol !== prefix && !(prefix === "ssl" && usesTls))) return false;
       if (reader !== null && reader !== mechanism?.toLowerCase()) return false;
-      const own = config.ownText(base) ??
+      const own = config.prefixedValue(base) ??
         this.config.value(listenerKeyName({ listener, mechanism: null, base }));
       // SASL_SSL listeners do not inherit ssl.client.auth.
       const inherits = base !== CLIENT_AUTH || mechanism === null;

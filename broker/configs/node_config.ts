@@ -5,7 +5,7 @@ import { ConfigError } from "../../config/parse.ts";
 import { isSecuritySetting } from "../../config/security_keys.ts";
 import { requireHonored } from "../../config/security_rules.ts";
 import {
-  hasLogins,
+  hasSasl,
   hasTls,
   interBrokerListener,
   type ListenerSpec,
@@ -66,7 +66,7 @@ function requireInterBrokerProtocol(config: BrokerConfig, specs: readonly Listen
   const protocol = config.string(key).toUpperCase();
   const missing = ({ securityProtocol }: ListenerSpec): string | null => {
     if (protocol.endsWith("SSL") && !hasTls(securityProtocol)) return "TLS";
-    return protocol.startsWith("SASL") && !hasLogins(securityProtocol) ? "SASL" : null;
+    return protocol.startsWith("SASL") && !hasSasl(securityProtocol) ? "SASL" : null;
   };
   const named = specs.find(({ name }) => name === interBrokerListener(config));
   const candidates = named === undefined ? specs.filter(({ role }) => role === "broker") : [named];

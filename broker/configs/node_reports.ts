@@ -15,7 +15,7 @@ export type ReportKind = typeof REPORT_KINDS[number];
 /** The source of this node's reports. server/ implements it; the broker only passes them on as JSON. */
 export interface NodeReports {
   /** Resolves to null if the node keeps no reports, because it has no HTTP listener. */
-  own(kind: ReportKind): Promise<object | null>;
+  localReport(kind: ReportKind): Promise<object | null>;
 }
 
 /** A config value holds at most 32,767 bytes, so a longer report is split over several entries. */

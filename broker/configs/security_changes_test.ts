@@ -9,9 +9,9 @@ import { AlterConfigs } from "../../protocol/messages/33_alter_configs.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { Envelope } from "../../protocol/messages/58_envelope.ts";
 import { ANONYMOUS } from "../../security/principal.ts";
-import { logInAt } from "../../security/sasl/client_login.ts";
+import { authenticateClient } from "../../security/sasl/client_login.ts";
 import { unsecuredToken } from "../../security/sasl/token_source.ts";
-import { principalBytes } from "../authentication/principal_serde.ts";
+import { serializePrincipal } from "../authentication/principal_serde.ts";
 import { type Configs, TestBroker } from "../../tests/support/test_broker.ts";
 import { WireClient } from "../../tests/support/wire_client.ts";
 
@@ -67,7 +67,7 @@ async function storeUnchecked(node: TestBroker, values: Configs): Promise<void> 
   using controller = await connectTo(node, "CONTROLLER");
   await controller.request(Envelope, 0, {
     requestData: writer.copy().subarray(4),
-    requestPrincipal: principalBytes(ANONYMOUS),
+    requestPrincipal: serializePrincipal(ANONYMOUS),
     clientHostAddress: new Uint8Array([127, 0, 0, 1]),
   });
 }
@@ -118,7 +118,11 @@ Deno.test("a valid dynamic security setting takes effect, and cannot be deleted 
   assertEquals((await alter(client, { [JAAS]: plain("bob") })).errorCode, 0);
   assertEquals((await alter(client, { "sasl.enabled.mechanisms": "PLAIN" })).errorCode, 0);
   using bob = await connectTo(node, "SASL");
-  await logInAt(bob, { mechanism: "PLAIN", user: "bob", password: "sesame" }, systemRandom);
+  await authenticateClient(
+    bob,
+    { mechanism: "PLAIN", user: "bob", password: "sesame" },
+    systemRandom,
+  );
   assertEquals((await alter(client, { [JAAS]: null })).errorCode, ErrorCode.INVALID_REQUEST);
 });
 
@@ -147,7 +151,11 @@ Deno.test("a dynamic JWKS URL disables unsigned tokens", async () => {
   const authenticate = async () => {
     using connection = await connectTo(node, "SASL");
     const password = unsecuredToken({ sub: "alice" }, systemClock);
-    await logInAt(connection, { mechanism: "OAUTHBEARER", user: "", password }, systemRandom);
+    await authenticateClient(
+      connection,
+      { mechanism: "OAUTHBEARER", user: "", password },
+      systemRandom,
+    );
   };
   await authenticate();
   const jwks = { [`${prefix}.sasl.oauthbearer.jwks.endpoint.url`]: "file:/does/not/exist" };

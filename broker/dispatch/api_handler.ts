@@ -2,7 +2,7 @@
  * The interface of API handlers. Each API has one file in `handlers/` and is listed in
  * `api_table.ts`.
  */
-import { atOnce, type Steps } from "../../lib/async/pacer.ts";
+import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import type { Client } from "../network/client.ts";
 import type { RequestThrottle } from "../quotas/request_throttle.ts";
@@ -12,7 +12,7 @@ import type { Services } from "./services.ts";
  * The maximum number of structs and strings in the arrays of one request, and separately of numbers. It bounds
  * the memory of a request, and the duration of a single pass over one of its arrays.
  */
-export const NAMED_MAX = 200_000;
+export const REQUEST_ELEMENTS_MAX = 200_000;
 
 /** The client and API version of a request. */
 export interface RequestContext {
@@ -30,7 +30,7 @@ export interface RequestContext {
    * Set if the request is relayed to another node under this node's principal, so it is only
    * authorized here.
    */
-  readonly isElsewhere?: true;
+  readonly isRelayed?: true;
 }
 
 /** A request-level error. */
@@ -104,6 +104,6 @@ export function apiHandler<Q extends Fields, S extends Fields>(
 ): ApiHandler {
   const handler: ApiHandler<Q, S> = "failed" in declaration
     ? declaration
-    : { ...declaration, failed: (...args) => atOnce(declaration.failedInSteps(...args)) };
+    : { ...declaration, failed: (...args) => runToCompletion(declaration.failedInSteps(...args)) };
   return handler;
 }

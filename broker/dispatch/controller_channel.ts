@@ -4,7 +4,7 @@
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
-import { PeerGoneError } from "../../peers/peer_gone.ts";
+import { PeerUnreachableError } from "../../peers/peer_gone.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
@@ -17,7 +17,7 @@ const DEFAULT_TIMEOUT_MS = 30_000;
 const RETRY_BACKOFF_MS = 50;
 
 /** Handles a request in this process, as the controller listener would. */
-export type AnswerHere = <Q extends Fields, S extends Fields>(
+export type LocalHandler = <Q extends Fields, S extends Fields>(
   api: Api<Q, S>,
   body: Draft<Message<Q>>,
 ) => Promise<Decoded<Message<S>>>;
@@ -26,8 +26,8 @@ export interface ControllerChannelOptions {
   readonly nodeId: number;
   /** Returns the last known leader of the metadata log. */
   readonly leader: () => LeaderAndEpoch;
-  readonly controllers: Pick<PeerConnections, "ask">;
-  readonly answerHere: AnswerHere;
+  readonly controllers: Pick<PeerConnections, "request">;
+  readonly handleLocally: LocalHandler;
   readonly clock: Clock;
 }
 
@@ -43,7 +43,7 @@ export class ControllerChannel implements RaftListener {
    * the controller is unreachable or not active, so a request may be delivered twice. Rejects with
    * REQUEST_TIMED_OUT if no controller responds within `timeoutMs`.
    */
-  async ask<Q extends Fields, S extends Fields>(
+  async request<Q extends Fields, S extends Fields>(
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
     timeoutMs = DEFAULT_TIMEOUT_MS,
@@ -54,10 +54,10 @@ export class ControllerChannel implements RaftListener {
       const { leaderId } = this.options.leader();
       const response = leaderId < 0
         ? null
-        : await this.unlessReplaced(leaderId, this.askNode(leaderId, api, body), endMs);
+        : await this.unlessReplaced(leaderId, this.sendTo(leaderId, api, body), endMs);
       if (response !== null) return response;
       if (clock.monotonic() >= endMs) break;
-      await this.pause(Math.min(endMs, clock.monotonic() + RETRY_BACKOFF_MS));
+      await this.backOff(Math.min(endMs, clock.monotonic() + RETRY_BACKOFF_MS));
     }
     const reason = this.isClosed
       ? "this node is shutting down"
@@ -68,19 +68,19 @@ export class ControllerChannel implements RaftListener {
   /**
    * Returns the node's response, or null if it is unreachable or no longer the active controller.
    */
-  private async askNode<Q extends Fields, S extends Fields>(
+  private async sendTo<Q extends Fields, S extends Fields>(
     id: number,
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
   ): Promise<Decoded<Message<S>> | null> {
-    const { nodeId, controllers, answerHere: handleLocally } = this.options;
+    const { nodeId, controllers, handleLocally } = this.options;
     try {
       const response = id === nodeId
         ? await handleLocally(api, body)
-        : await controllers.ask(id, api, body);
+        : await controllers.request(id, api, body);
       return hasRequestError(response, formerControllerErrors(api)) ? null : response;
     } catch (error) {
-      if (error instanceof PeerGoneError) return null;
+      if (error instanceof PeerUnreachableError) return null;
       throw error;
     }
   }
@@ -110,7 +110,7 @@ export class ControllerChannel implements RaftListener {
   }
 
   /** Waits until `endMs` or the next leader change. */
-  private pause(endMs: number): Promise<void> {
+  private backOff(endMs: number): Promise<void> {
     return new Promise((resolve) => {
       const stop = this.wakeAt(endMs, () => {
         stop();

@@ -1,7 +1,7 @@
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
-import { inLaterTurn } from "../../lib/async/clock.ts";
+import { inNextIteration } from "../../lib/async/clock.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
-import { PeerGoneError } from "../../peers/peer_gone.ts";
+import { PeerUnreachableError } from "../../peers/peer_gone.ts";
 import { completed } from "../../protocol/codec/complete.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
@@ -17,12 +17,12 @@ class TestNode {
   /** The IDs of the nodes that received a request, in order. */
   readonly recipients: number[] = [];
   /** The response of each node; null if it is unreachable. */
-  readonly answers = new Map<number, unknown>();
+  readonly responses = new Map<number, unknown>();
   readonly channel = new ControllerChannel({
     nodeId: 1,
     leader: () => ({ leaderId: this.leaderId, epoch: 1 }),
-    controllers: { ask: (to, api, body) => this.respond(to, api, body) },
-    answerHere: (api, body) => this.respond(1, api, body),
+    controllers: { request: (to, api, body) => this.respond(to, api, body) },
+    handleLocally: (api, body) => this.respond(1, api, body),
     clock: this.clock,
   });
 
@@ -32,20 +32,20 @@ class TestNode {
     _body: Draft<Message<Q>>,
   ): Promise<Decoded<Message<S>>> {
     this.recipients.push(id);
-    const response = this.answers.get(id);
-    if (response === null) return Promise.reject(new PeerGoneError("connection lost"));
+    const response = this.responses.get(id);
+    if (response === null) return Promise.reject(new PeerUnreachableError("connection lost"));
     return Promise.resolve(completed(api.response, response as Draft<Message<S>>));
   }
 }
 
-const nextIteration = () => new Promise<void>(inLaterTurn);
+const nextIteration = () => new Promise<void>(inNextIteration);
 
 Deno.test("ControllerChannel: sends to the metadata log leader, whether local or remote", async () => {
   const node = new TestNode();
-  node.answers.set(1, { producerIdStart: 1000 }).set(2, { producerIdStart: 2000 });
-  assertEquals((await node.channel.ask(AllocateProducerIds, {})).producerIdStart, 1000);
+  node.responses.set(1, { producerIdStart: 1000 }).set(2, { producerIdStart: 2000 });
+  assertEquals((await node.channel.request(AllocateProducerIds, {})).producerIdStart, 1000);
   node.leaderId = 2;
-  assertEquals((await node.channel.ask(AllocateProducerIds, {})).producerIdStart, 2000);
+  assertEquals((await node.channel.request(AllocateProducerIds, {})).producerIdStart, 2000);
   assertEquals(node.recipients, [1, 2]);
 });
 
@@ -55,8 +55,8 @@ Deno.test("ControllerChannel: retries with the new leader immediately after a fa
   for (const former of [null, notController, diskFailed]) {
     const node = new TestNode();
     node.leaderId = 2;
-    node.answers.set(2, former).set(3, { producerIdStart: 3000 });
-    const pending = node.channel.ask(AllocateProducerIds, {});
+    node.responses.set(2, former).set(3, { producerIdStart: 3000 });
+    const pending = node.channel.request(AllocateProducerIds, {});
     await nextIteration();
     node.leaderId = -1;
     node.channel.handleLeaderChange();
@@ -70,10 +70,10 @@ Deno.test("ControllerChannel: retries with the new leader immediately after a fa
 
 Deno.test("ControllerChannel: retries if an API reports NOT_CONTROLLER per item", async () => {
   const node = new TestNode();
-  node.answers.set(1, { topics: [{ name: "t", errorCode: ErrorCode.NOT_CONTROLLER }] });
-  const pending = node.channel.ask(CreateTopics, {});
+  node.responses.set(1, { topics: [{ name: "t", errorCode: ErrorCode.NOT_CONTROLLER }] });
+  const pending = node.channel.request(CreateTopics, {});
   await nextIteration();
-  node.answers.set(1, { topics: [{ name: "t", errorCode: ErrorCode.TOPIC_ALREADY_EXISTS }] });
+  node.responses.set(1, { topics: [{ name: "t", errorCode: ErrorCode.TOPIC_ALREADY_EXISTS }] });
   node.clock.advance(50);
   assertEquals((await pending).topics[0].errorCode, ErrorCode.TOPIC_ALREADY_EXISTS);
   assertEquals(node.recipients, [1, 1]);
@@ -82,8 +82,8 @@ Deno.test("ControllerChannel: retries if an API reports NOT_CONTROLLER per item"
 Deno.test("ControllerChannel: returns a partition-level NOT_LEADER_OR_FOLLOWER without retrying", async () => {
   const node = new TestNode();
   const partitions = [{ partitionIndex: 0, errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }];
-  node.answers.set(1, { directories: [{ topics: [{ partitions }] }] });
-  const { directories } = await node.channel.ask(AssignReplicasToDirs, {});
+  node.responses.set(1, { directories: [{ topics: [{ partitions }] }] });
+  const { directories } = await node.channel.request(AssignReplicasToDirs, {});
   const [{ errorCode }] = directories[0].topics[0].partitions;
   assertEquals([errorCode, node.recipients.length], [ErrorCode.NOT_LEADER_OR_FOLLOWER, 1]);
 });
@@ -91,7 +91,7 @@ Deno.test("ControllerChannel: returns a partition-level NOT_LEADER_OR_FOLLOWER w
 Deno.test("ControllerChannel: a request fails after the caller's timeout, or immediately on close", async () => {
   const node = new TestNode();
   node.leaderId = -1;
-  const pending = node.channel.ask(AllocateProducerIds, {}, 120);
+  const pending = node.channel.request(AllocateProducerIds, {}, 120);
   const rejected = assertRejects(
     () => pending,
     KafkaError,
@@ -103,7 +103,7 @@ Deno.test("ControllerChannel: a request fails after the caller's timeout, or imm
   }
   await rejected;
   const last = assertRejects(
-    () => node.channel.ask(AllocateProducerIds, {}),
+    () => node.channel.request(AllocateProducerIds, {}),
     KafkaError,
     "this node is shutting down",
   );

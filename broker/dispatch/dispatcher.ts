@@ -13,7 +13,7 @@ import { principalText } from "../../security/principal.ts";
 import { failedInSteps, throttled } from "./handle_request.ts";
 import type { ApiEntry, RequestContext } from "./api_handler.ts";
 import { apiEntry } from "./api_table.ts";
-import { answerOrForward } from "./forwarding.ts";
+import { handleOrForward } from "./forwarding.ts";
 import { holdingFrame, inSteps, inStepsIfLarge } from "./incremental.ts";
 import type { RequestCounts } from "../metrics/request_metrics.ts";
 import type { Client } from "../network/client.ts";
@@ -22,7 +22,7 @@ import {
   type Outcome,
   type RequestProcessor,
 } from "../network/connection.ts";
-import { encodedInSteps, isLongAnswer, type OutgoingResponse } from "../network/response.ts";
+import { encodedInSteps, isLargeResponse, type OutgoingResponse } from "../network/response.ts";
 import { RequestThrottle } from "../quotas/request_throttle.ts";
 import {
   type DecodedRequest,
@@ -45,7 +45,7 @@ const isProduceOrFetch = (key: number) => key === Produce.key || key === Fetch.k
 type DecodingQueues = Map<string, Promise<void>>;
 
 /** Creates the function that connections pass their requests to. */
-export function makeProcessor(services: Services): RequestProcessor {
+export function createProcessor(services: Services): RequestProcessor {
   const queues: DecodingQueues = new Map();
   return (frame, start, end, client) => {
     try {
@@ -142,7 +142,7 @@ function dispatch(
   const respond = (result: Draft<Message> | null): Outcome | Promise<Outcome> => {
     const body = throttle === null ? result : throttled(handler, throttle, result);
     if (body === null) return null;
-    counts.answered(version, body);
+    counts.responded(version, body);
     const response = {
       counts,
       message: api.response,
@@ -151,7 +151,7 @@ function dispatch(
       correlationId,
       body,
     };
-    return isLarge || (!isProduceOrFetch(api.key) && isLongAnswer(body))
+    return isLarge || (!isProduceOrFetch(api.key) && isLargeResponse(body))
       ? inSteps(context, encodedInSteps(response))
       : response;
   };
@@ -161,9 +161,9 @@ function dispatch(
   };
   try {
     const result = handler.forwards === "all"
-      ? answerOrForward(handler, request, context)
+      ? handleOrForward(handler, request, context)
       : handler.handle(request, context);
-    throttle?.handled();
+    throttle?.markHandled();
     return result instanceof Promise ? result.then(respond, respondWithError) : respond(result);
   } catch (error) {
     return respondWithError(error);
@@ -198,6 +198,6 @@ function unsupportedApiVersions(
     apiKeys: [{ apiKey: api.key, minVersion: min, maxVersion: max }],
   } as Draft<Message>;
   counts.received(0);
-  counts.answered(0, body);
+  counts.responded(0, body);
   return { message: api.response, version: 0, headerVersion: 0, correlationId, body, counts };
 }

@@ -25,8 +25,8 @@ import type {
 import { hasVersion, parseVersions } from "../../protocol/schema/versions.ts";
 import type { ApiEntry } from "./api_handler.ts";
 import { API_TABLE } from "./api_table.ts";
-import { makeProcessor } from "./dispatcher.ts";
-import { NodeCounts } from "../metrics/node_counters.ts";
+import { createProcessor } from "./dispatcher.ts";
+import { NodeCounters } from "../metrics/node_counters.ts";
 import { Client } from "../network/client.ts";
 import { CloseConnectionError, type Outcome } from "../network/connection.ts";
 import type { Services } from "./services.ts";
@@ -63,7 +63,7 @@ function brokenServices(logger: LogRecorder, error: unknown): Services {
     clock: systemClock,
     quotas: { areEnabled: false },
     authorizer: null,
-    counts: new NodeCounts(),
+    counts: new NodeCounters(),
     pacer: new Pacer(systemClock, (run) => void setTimeout(run)),
   };
   return new Proxy({} as Services, {
@@ -83,7 +83,7 @@ async function handle<Q extends Fields, S extends Fields>(
 ): Promise<{ outcome: Outcome; response: Decoded<Message<S>> }> {
   const encoder = WireClient.prototype.encode.bind({ correlationId: 0, clientId: "c" });
   const frame = (encoder as WireClient["encode"])(api, version, body);
-  const outcome = await makeProcessor(services)(frame, 0, frame.length, clientOf(api));
+  const outcome = await createProcessor(services)(frame, 0, frame.length, clientOf(api));
   return { outcome, response: outcome?.body as unknown as Decoded<Message<S>> };
 }
 

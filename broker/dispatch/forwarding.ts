@@ -14,20 +14,20 @@ import { Envelope } from "../../protocol/messages/58_envelope.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { isNotController } from "./handle_request.ts";
 import type { ApiHandler, RequestContext } from "./api_handler.ts";
-import { principalBytes } from "../authentication/principal_serde.ts";
+import { serializePrincipal } from "../authentication/principal_serde.ts";
 import { CloseConnectionError } from "../network/connection.ts";
 import { auditChange, forwardingId } from "../audit/audit_requests.ts";
 
 const IPV4_BYTES = 4;
 
 /** Handles a request locally if this node is the active controller, and forwards it otherwise. */
-export async function answerOrForward(
+export async function handleOrForward(
   handler: ApiHandler,
   request: Parameters<ApiHandler["handle"]>[0],
   context: RequestContext,
 ): Promise<Draft<Message> | null> {
   return await auditChange(handler.api.name, request, context, (inner) =>
-    hereOrForwarded(
+    localOrForwarded(
       inner,
       () => handler.handle(request, inner),
       () => forward(handler.api, request, inner),
@@ -35,7 +35,7 @@ export async function answerOrForward(
 }
 
 /** Calls `local` if this node is the active controller, and `forwarded` otherwise. */
-export async function hereOrForwarded<T>(
+export async function localOrForwarded<T>(
   { client, services }: RequestContext,
   local: () => T | Promise<T>,
   forwarded: () => Promise<T>,
@@ -63,7 +63,7 @@ export async function forward<Q extends Fields, S extends Fields>(
 ): Promise<Decoded<Message<S>>> {
   // Inside the process, the node has no principal that the controller would authorize. Without an Envelope, the
   // request has the principal of the node's connection.
-  if (context.client.isNode) return await context.services.controllerChannel.ask(api, body);
+  if (context.client.isNode) return await context.services.controllerChannel.request(api, body);
   return await auditChange(api.name, body, context, (inner) => sendEnvelope(api, body, inner));
 }
 
@@ -100,9 +100,9 @@ async function sendEnvelope<Q extends Fields, S extends Fields>(
 ): Promise<Decoded<Message<S>>> {
   const { services, client, version } = context;
   const requestData = await services.pacer.run(encodeRequest(api, body, context));
-  const { errorCode, responseData } = await services.controllerChannel.ask(Envelope, {
+  const { errorCode, responseData } = await services.controllerChannel.request(Envelope, {
     requestData,
-    requestPrincipal: principalBytes(client.principal),
+    requestPrincipal: serializePrincipal(client.principal),
     clientHostAddress: addressBytes(client.host) ?? new Uint8Array(IPV4_BYTES),
   });
   if (errorCode === ErrorCode.NONE) {

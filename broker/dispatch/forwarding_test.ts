@@ -20,7 +20,7 @@ import { UpdateFeatures } from "../../protocol/messages/57_update_features.ts";
 import { Envelope } from "../../protocol/messages/58_envelope.ts";
 import { UnregisterBroker } from "../../protocol/messages/64_unregister_broker.ts";
 import { ANONYMOUS } from "../../security/principal.ts";
-import { principalBytes } from "../authentication/principal_serde.ts";
+import { serializePrincipal } from "../authentication/principal_serde.ts";
 import { TestCluster } from "../../tests/support/test_cluster.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
@@ -157,7 +157,7 @@ Deno.test("forwarding: an envelope must contain a valid, forwardable request", a
     requestData: Uint8Array,
     clientHostAddress: Uint8Array = new Uint8Array(4),
   ) => {
-    const requestPrincipal = principalBytes(ANONYMOUS);
+    const requestPrincipal = serializePrincipal(ANONYMOUS);
     const envelope = { requestData, requestPrincipal, clientHostAddress };
     return await controller.request(Envelope, 0, envelope);
   };

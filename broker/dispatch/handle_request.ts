@@ -1,5 +1,5 @@
 /** Error handling and throttling, shared by network, forwarded and local requests. */
-import { atOnce, type Steps } from "../../lib/async/pacer.ts";
+import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { Draft, Message } from "../../protocol/schema/schema.ts";
 import type { ApiHandler, Failure, RequestContext } from "./api_handler.ts";
@@ -13,7 +13,7 @@ export function isNotController(error: unknown): boolean {
 
 /** Returns the response for a request-level error. */
 export function failed(...args: Parameters<typeof failedInSteps>): Draft<Message> {
-  return atOnce(failedInSteps(...args));
+  return runToCompletion(failedInSteps(...args));
 }
 
 /** Like `failed`, for a request that may be large. */
@@ -47,7 +47,7 @@ export function throttled(
   throttle: RequestThrottle,
   response: Draft<Message> | null,
 ): Draft<Message> | null {
-  const localMs = handler.throttleMs?.(throttle, response) ?? throttle.request();
+  const localMs = handler.throttleMs?.(throttle, response) ?? throttle.recordRequest();
   // A forwarded response carries the controller's throttle time for the mutation quota.
   const { throttleTimeMs: controllerMs = 0 } = (response ?? {}) as { throttleTimeMs?: number };
   const throttleTimeMs = Math.max(localMs, controllerMs);

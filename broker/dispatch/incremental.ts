@@ -2,7 +2,7 @@
  * Processes requests with thousands of elements incrementally, so that other clients are served in
  * between.
  */
-import { atOnce, mapInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { mapInSteps, runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import type { RequestContext } from "./api_handler.ts";
 import type { Client } from "../network/client.ts";
 
@@ -21,7 +21,7 @@ export function inSteps<R>(
 
 /** Paces the work only for a large request: an ordinary Produce or Fetch must stay synchronous. */
 export function inStepsIfLarge<R>(context: RequestContext, steps: Steps<R>): R | Promise<R> {
-  return context.isLarge ? inSteps(context, steps) : atOnce(steps);
+  return context.isLarge ? inSteps(context, steps) : runToCompletion(steps);
 }
 
 /**
@@ -75,7 +75,7 @@ const CONCURRENT_CALLS_MAX = 1000;
  * Calls `operation` for each item with bounded concurrency, yielding in between, and resolves with
  * all results.
  */
-export async function askInSteps<T, R>(
+export async function mapAsyncInSteps<T, R>(
   context: RequestContext,
   items: readonly T[],
   operation: (item: T) => Promise<R>,

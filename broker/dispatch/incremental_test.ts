@@ -108,7 +108,7 @@ const REQUESTS: Readonly<Record<string, (client: WireClient) => Promise<number>>
 
 /** A clock that ends the time slice on every read, and counts the yields to the event loop. */
 class ShortStepClock implements Clock {
-  pauses = 0;
+  yields = 0;
   private extraMs = 0;
   readonly now = systemClock.now;
 
@@ -117,7 +117,7 @@ class ShortStepClock implements Clock {
   }
 
   schedule(delayMs: number, run: () => void) {
-    if (delayMs === 0) this.pauses++;
+    if (delayMs === 0) this.yields++;
     return systemClock.schedule(delayMs, run);
   }
 }
@@ -139,9 +139,9 @@ Deno.test("requests with many elements are processed incrementally and return al
   await createTopic(client, "t", { partitions: INDEXES.length });
   for (const [name, request] of Object.entries(REQUESTS)) {
     await t.step(name, async () => {
-      const before = clock.pauses;
+      const before = clock.yields;
       assertEquals(await request(client), NAMES.length);
-      assert(clock.pauses > before + 1, `${clock.pauses - before} yields`);
+      assert(clock.yields > before + 1, `${clock.yields - before} yields`);
     });
   }
 });

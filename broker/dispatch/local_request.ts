@@ -20,7 +20,7 @@ export async function handleLocalRequest<Q extends Fields, S extends Fields>(
     throw new KafkaError("UNSUPPORTED_VERSION", `${api.name} is not supported`);
   }
   const { handler, max: version } = entry;
-  const client = Client.ownNode();
+  const client = Client.inProcess();
   client.isNode = true;
   const clientId = nodeClientId(services.nodeId);
   const context: RequestContext = { services, client, clientId, version, throttle: null };

@@ -5,7 +5,7 @@ import { type InputLimits, NO_LIMIT, Reader, WorkLimitError } from "../../protoc
 import { isFlexible } from "../../protocol/codec/shape.ts";
 import { RequestHeader } from "../../protocol/headers.ts";
 import type { Api, Decoded, Message } from "../../protocol/schema/schema.ts";
-import { NAMED_MAX } from "./api_handler.ts";
+import { REQUEST_ELEMENTS_MAX } from "./api_handler.ts";
 
 /** A request is large if it has more array elements than this; 256 bytes of a string count as one. */
 const ORDINARY_WORK_MAX = 2048;
@@ -14,7 +14,7 @@ const ORDINARY_WORK_MAX = 2048;
 const LONG_STRINGS_MAX = 256;
 
 const LARGE: InputLimits = {
-  numbersMax: NAMED_MAX,
+  numbersMax: REQUEST_ELEMENTS_MAX,
   longStringsMax: LONG_STRINGS_MAX,
   workMax: NO_LIMIT,
 };
@@ -27,7 +27,7 @@ export interface DecodedRequest {
 
 /** Creates the reader for `decodeOrdinary`. */
 export function requestReader(bytes: Uint8Array, start: number, end: number): Reader {
-  return new Reader(bytes, start, end, NAMED_MAX, ORDINARY);
+  return new Reader(bytes, start, end, REQUEST_ELEMENTS_MAX, ORDINARY);
 }
 
 const headerVersionOf = (api: Api, version: number) => isFlexible(api.request, version) ? 2 : 1;
@@ -45,7 +45,7 @@ export function decodeOrdinary(api: Api, version: number, reader: Reader): Decod
 
 /** Decodes a request of any size. Throws `DecodeError`. */
 export function* decodeLarge(api: Api, version: number, bytes: Uint8Array): Steps<DecodedRequest> {
-  const reader = new Reader(bytes, 0, bytes.length, NAMED_MAX, LARGE);
+  const reader = new Reader(bytes, 0, bytes.length, REQUEST_ELEMENTS_MAX, LARGE);
   const header = yield* decodeInSteps(RequestHeader, headerVersionOf(api, version), reader);
   return { header, request: yield* decodeInSteps(api.request, version, reader) };
 }

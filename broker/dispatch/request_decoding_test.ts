@@ -1,6 +1,6 @@
 import { assertEquals, assertRejects, assertThrows } from "../../lib/testing/assert.ts";
 import { systemClock } from "../../lib/async/clock.ts";
-import { atOnce, STEP_MS_MAX } from "../../lib/async/pacer.ts";
+import { runToCompletion, STEP_MS_MAX } from "../../lib/async/pacer.ts";
 import { encodeFrame } from "../../peers/frames.ts";
 import { decode, decodeInSteps, encodeBytes, encodeInSteps } from "../../protocol/codec/codec.ts";
 import { DecodeError, Reader } from "../../protocol/codec/reader.ts";
@@ -11,7 +11,7 @@ import { DescribeGroups } from "../../protocol/messages/15_describe_groups.ts";
 import { CreateDelegationToken } from "../../protocol/messages/38_create_delegation_token.ts";
 import { DescribeProducers } from "../../protocol/messages/61_describe_producers.ts";
 import { ControllerRegistration } from "../../protocol/messages/70_controller_registration.ts";
-import { NAMED_MAX } from "./api_handler.ts";
+import { REQUEST_ELEMENTS_MAX } from "./api_handler.ts";
 import { API_TABLE } from "./api_table.ts";
 import { Client } from "../network/client.ts";
 import { CloseConnectionError } from "../network/connection.ts";
@@ -20,7 +20,7 @@ import { largeRequests } from "../../tests/support/load/large_requests.ts";
 import { batchOf, NAMED_VERSION, readValues } from "../../tests/support/wire_records.ts";
 import { SecuredBroker } from "../../tests/support/secured_broker.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
-import { NoAnswerError } from "../../tests/support/wire_client.ts";
+import { NoResponseError } from "../../tests/support/wire_client.ts";
 
 Deno.test("request decoding: incremental decoding gives the same result for every API", () => {
   for (const entry of API_TABLE) {
@@ -28,7 +28,11 @@ Deno.test("request decoding: incremental decoding gives the same result for ever
     for (const { name, version, build } of largeRequests(entry)) {
       const bytes = encodeBytes(request, version, build(16));
       const expected = decode(request, version, new Reader(bytes));
-      assertEquals(atOnce(decodeInSteps(request, version, new Reader(bytes))), expected, name);
+      assertEquals(
+        runToCompletion(decodeInSteps(request, version, new Reader(bytes))),
+        expected,
+        name,
+      );
     }
   }
 });
@@ -36,7 +40,7 @@ Deno.test("request decoding: incremental decoding gives the same result for ever
 Deno.test("incremental encoding: the buffer keeps its content as it grows", () => {
   const request = { groups: Array.from({ length: 5000 }, (_, i) => String(i).padEnd(1000, "g")) };
   const writer = new Writer();
-  atOnce(encodeInSteps(DescribeGroups.request, 5, request, writer));
+  runToCompletion(encodeInSteps(DescribeGroups.request, 5, request, writer));
   assertEquals(
     decode(DescribeGroups.request, 5, new Reader(writer.finish())).groups,
     request.groups,
@@ -52,15 +56,15 @@ Deno.test("request decoding: a negative array length does not raise the element 
 
 Deno.test("request decoding: too many numbers or very long strings close the connection", async () => {
   await using node = await TestBroker.start();
-  const topics = [{ name: "t", partitionIndexes: Array<number>(NAMED_MAX + 1).fill(0) }];
+  const topics = [{ name: "t", partitionIndexes: Array<number>(REQUEST_ELEMENTS_MAX + 1).fill(0) }];
   await assertRejects(
     async () => (await node.connect()).request(DescribeProducers, 0, { topics }),
-    NoAnswerError,
+    NoResponseError,
   );
   const groups = Array<string>(257).fill("g".repeat(16_384));
   await assertRejects(
     async () => (await node.connect()).request(DescribeGroups, 5, { groups }),
-    NoAnswerError,
+    NoResponseError,
   );
   const response = await (await node.connect()).request(DescribeGroups, 5, {
     groups: groups.slice(1),
@@ -98,7 +102,7 @@ Deno.test("paced produce: pipelined requests keep their records and order while 
 
 Deno.test("request decoding: large requests do not queue behind those of another listener", async () => {
   await using node = await TestBroker.start();
-  const { process } = node.broker.surface["options"];
+  const { process } = node.broker.serviceHost["options"];
   const decoded: string[] = [];
   const send = async (listener: string, length: number) => {
     const writer = new Writer();

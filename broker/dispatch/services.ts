@@ -1,6 +1,6 @@
 /** The components of a running node that request handlers use. */
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
-import type { BrokerWatch } from "../../cluster/controller/broker_watch.ts";
+import type { BrokerHeartbeatManager } from "../../cluster/controller/broker_watch.ts";
 import type { Controller } from "../../cluster/controller/controller.ts";
 import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { GroupCoordinator } from "../../coordinator/group/group_coordinator.ts";
@@ -16,14 +16,14 @@ import type { QuotaManagers } from "../../quota/quota_managers.ts";
 import type { RaftNode } from "../../raft/raft_node.ts";
 import type { Authorizer } from "../../security/authorizer.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
-import type { AutoTopics } from "../handlers/shared/auto_topic_creation.ts";
+import type { AutoTopicCreator } from "../handlers/shared/auto_topic_creation.ts";
 import type { ControllerChannel } from "./controller_channel.ts";
 import type { LogArea } from "../configs/loggers.ts";
 import type { NodeReports } from "../configs/node_reports.ts";
 import type { FetchSessions } from "../fetch/fetch_sessions.ts";
 import type { WaitingFetches } from "../fetch/waiting_fetch.ts";
-import type { NodeCounts } from "../metrics/node_counters.ts";
-import type { AccessLog } from "../authorization/denial_log.ts";
+import type { NodeCounters } from "../metrics/node_counters.ts";
+import type { DenialLog } from "../authorization/denial_log.ts";
 import type { AuditLog } from "../audit/audit_log.ts";
 import type { ProducerIds } from "../handlers/shared/producer_ids.ts";
 import type { ValidatedTopics } from "../produce/validated_topics.ts";
@@ -53,7 +53,7 @@ export interface Services {
   /** Usable only while this node is the active controller. Otherwise use `controllerChannel`. */
   readonly controller: Controller;
   readonly controllerChannel: ControllerChannel;
-  readonly brokerWatch: BrokerWatch;
+  readonly brokerWatch: BrokerHeartbeatManager;
   readonly raft: RaftNode;
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
@@ -64,14 +64,14 @@ export interface Services {
   readonly fetchSessions: FetchSessions;
   readonly waitingFetches: WaitingFetches;
   readonly producerIds: ProducerIds;
-  readonly autoTopics: AutoTopics;
+  readonly autoTopics: AutoTopicCreator;
   readonly validatedTopics: ValidatedTopics;
   readonly quotas: QuotaManagers;
   /** Null if authorization is disabled. */
   readonly authorizer: Authorizer | null;
-  readonly accessLog: AccessLog;
+  readonly accessLog: DenialLog;
   readonly audit: AuditLog;
-  readonly counts: NodeCounts;
+  readonly counts: NodeCounters;
   readonly telemetry: ClientTelemetry;
   readonly reports: NodeReports;
   /** Returns the APIs that ApiVersions advertises on listeners with this role. */

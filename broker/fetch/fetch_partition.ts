@@ -64,12 +64,12 @@ export class FetchPartition {
   }
 
   /** Forces the next response to include this partition. */
-  tellAgain(): void {
+  forceResponse(): void {
     this.highWatermark = -1;
   }
 
   /** Caches the offsets that are sent to the client. */
-  remember(data: PartitionData): void {
+  cacheOffsets(data: PartitionData): void {
     this.highWatermark = data.highWatermark ?? 0;
     this.logStartOffset = data.logStartOffset ?? -1;
   }
@@ -80,7 +80,7 @@ export class FetchPartition {
   }
 
   /** Whether an incremental response must include this partition. */
-  hasNews(data: PartitionData): boolean {
+  mustRespond(data: PartitionData): boolean {
     const { highWatermark = 0, logStartOffset = -1, errorCode = 0 } = data;
     return recordBytes(data) > 0 || errorCode !== 0 ||
       highWatermark !== this.highWatermark || logStartOffset !== this.logStartOffset ||
@@ -88,10 +88,10 @@ export class FetchPartition {
   }
 
   /** Like `mustRespond`, but also caches the offsets in `data`. */
-  tellNews(data: PartitionData): boolean {
-    const changed = this.hasNews(data);
-    this.remember(data);
-    if ((data.errorCode ?? 0) !== 0) this.tellAgain(); // Respond again once the error clears.
+  updateResponseData(data: PartitionData): boolean {
+    const changed = this.mustRespond(data);
+    this.cacheOffsets(data);
+    if ((data.errorCode ?? 0) !== 0) this.forceResponse(); // Respond again once the error clears.
     return changed;
   }
 }

@@ -36,7 +36,7 @@ export interface FetchContext {
   readonly partitions: Iterable<FetchPartition>;
   /** The session's other partitions, which need no read until they change. Only incremental fetches have them. */
   readonly idle?: IdlePartitions;
-  answer(results: readonly FetchResult[]): FetchResponse;
+  respond(results: readonly FetchResult[]): FetchResponse;
   /** Responds without keeping a session. An incremental fetch must be repeated as a full one. */
   dropSession(results: readonly FetchResult[]): FetchResponse;
   /** Builds the response without updating the session. */
@@ -121,7 +121,7 @@ export class FetchSessions {
    * that apply to the reads of all partitions, such as the client's permissions: if one differs
    * from the previous request's, idle partitions are read again.
    */
-  *begin(
+  *newContext(
     request: FetchRequest,
     version: number,
     fetcher: Fetcher,
@@ -186,7 +186,7 @@ export class FetchSessions {
   ): FetchContext {
     return {
       partitions: partitions.values(),
-      answer: (results) => {
+      respond: (results) => {
         const sessionId = this.create(results, usesTopicIds, fetcher);
         return fetchResponse(ErrorCode.NONE, sessionId, results);
       },
@@ -213,7 +213,7 @@ export class FetchSessions {
     do id = 1 + Math.floor(random.fraction() * (EPOCH_MAX - 1)); while (this.sessions.has(id));
     const session = new FetchSession(id, usesTopicIds, privileged, now, principal);
     for (const { partition, data } of results) {
-      partition.remember(data);
+      partition.cacheOffsets(data);
       session.partitions.add(partition);
     }
     this.sessions.set(id, session);
@@ -285,7 +285,7 @@ function* updateSession(session: FetchSession, request: FetchRequest, nameOf: Na
       const key = fetchKey(topic.topicId, name, requested.partition);
       const known = partitions.get(key);
       // A follower discards a response that crossed this request, including its high watermark.
-      if (session.privileged) known?.tellAgain();
+      if (session.privileged) known?.forceResponse();
       if (known === undefined) {
         partitions.add(new FetchPartition(topic.topicId, name, requested.partition, requested));
       } else {
@@ -316,7 +316,7 @@ function withoutSession(partitions: Map<string, FetchPartition>): FetchContext {
   const respond = sessionlessResponse;
   return {
     partitions: partitions.values(),
-    answer: respond,
+    respond,
     dropSession: respond,
     preview: respond,
     throttled: emptyResponse,
@@ -327,7 +327,7 @@ function failedContext(errorCode: number): FetchContext {
   const respond = () => fetchResponse(errorCode, NO_SESSION, []);
   return {
     partitions: [],
-    answer: respond,
+    respond,
     dropSession: respond,
     preview: emptyResponse,
     throttled: emptyResponse,
@@ -345,12 +345,12 @@ function incremental(
   return {
     partitions,
     idle: new IdlePartitions(session.partitions),
-    answer(results) {
+    respond(results) {
       if (session.epoch !== epoch) {
         return fetchResponse(ErrorCode.INVALID_FETCH_SESSION_EPOCH, session.id, []);
       }
       const included = results.filter(({ partition, data }) => {
-        if (!partition.tellNews(data)) return false;
+        if (!partition.updateResponseData(data)) return false;
         if (recordBytes(data) > 0) session.partitions.moveToEnd(partition);
         return true;
       });
@@ -362,7 +362,7 @@ function incremental(
     },
     preview(results) {
       const included = session.epoch === epoch
-        ? results.filter(({ partition, data }) => partition.hasNews(data))
+        ? results.filter(({ partition, data }) => partition.mustRespond(data))
         : [];
       return fetchResponse(ErrorCode.NONE, session.id, included);
     },

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertNotEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
-import { atOnce } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/pacer.ts";
 import { userNamed } from "../../security/principal.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { decodeBytes, encodeBytes } from "../../protocol/codec/codec.ts";
@@ -54,7 +54,7 @@ function sessions(slots = 1000) {
         return { ...named(topic), partitions: [Number(partition)] };
       }),
     });
-    const context = atOnce(cache.begin(
+    const context = runToCompletion(cache.newContext(
       decodeBytes(Fetch.request, version, request),
       version,
       { principal: userNamed("alice"), isFollower: spec.follower ?? false },
@@ -85,7 +85,7 @@ function respond(
   }));
   const { errorCode, sessionId, responses = [] } = method === "preview"
     ? context.preview(results)
-    : context.answer(results);
+    : context.respond(results);
   const included = responses.flatMap(({ topic, topicId, partitions = [] }) =>
     partitions.map(({ partitionIndex }) => `${topic || topicId}/${partitionIndex}`)
   );
@@ -245,7 +245,7 @@ Deno.test("fetch sessions: consecutive partitions of a topic share a response en
     partition,
     data: { partitionIndex: partition.index },
   }));
-  const { responses } = context.answer(results);
+  const { responses } = context.respond(results);
   assertEquals(responses!.map(({ topic, partitions }) => [topic, partitions!.length]), [
     ["a", 2],
     ["b", 1],

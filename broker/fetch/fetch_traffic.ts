@@ -1,6 +1,6 @@
 /** Records the traffic metrics of a fetch, per partition. */
 import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
-import type { TopicTraffics } from "../../metrics/topic_traffic.ts";
+import type { TopicTrafficRegistry } from "../../metrics/topic_traffic.ts";
 import type { Client } from "../network/client.ts";
 import type { PartitionRead } from "./read_partitions.ts";
 
@@ -8,7 +8,7 @@ import type { PartitionRead } from "./read_partitions.ts";
  * Counts one fetch request per partition. Repeated reads while the request waits are not counted
  * again.
  */
-export function countReads(reads: readonly PartitionRead[], topics: TopicTraffics): void {
+export function countReads(reads: readonly PartitionRead[], topics: TopicTrafficRegistry): void {
   for (const { partition, source } of reads) {
     (source?.traffic ?? topics.of(partition.topic!)).fetching();
   }

@@ -2,7 +2,7 @@
 import { CorruptBatchError } from "../../protocol/records/batch.ts";
 import { codeOf, ErrorCode } from "../../protocol/errors.ts";
 import { type BatchCipher, KEYLESS } from "../../storage/encryption/batch_cipher.ts";
-import { OpenedSlice } from "../../storage/encryption/opened_slice.ts";
+import { DecryptedSlice } from "../../storage/encryption/opened_slice.ts";
 import type { PartitionRead } from "./read_partitions.ts";
 
 /** The maximum size of the decrypted records in one response, unless a single batch is larger. */
@@ -12,7 +12,7 @@ const DECRYPTED_BYTES_MAX = 8 * 1024 * 1024;
  * Returns the reads with their records decrypted. Partitions beyond the memory limit get no
  * records, and are read first next time. A partition that cannot be decrypted gets an error.
  */
-export function openReads(
+export function decryptReads(
   reads: readonly PartitionRead[],
   cipher: BatchCipher = KEYLESS,
 ): readonly PartitionRead[] {
@@ -22,7 +22,9 @@ export function openReads(
     const { info } = read;
     if (!info?.slice?.isSealed) return read;
     try {
-      const slice = remainingBytes > 0 ? OpenedSlice.of(info.slice, cipher, remainingBytes) : null;
+      const slice = remainingBytes > 0
+        ? DecryptedSlice.of(info.slice, cipher, remainingBytes)
+        : null;
       remainingBytes -= slice?.byteLength ?? 0;
       return { ...read, info: { ...info, slice } };
     } catch (error) {

@@ -61,7 +61,7 @@ export type ReportError = (error: unknown, topic: string) => void;
 
 export interface ReadContext {
   /** Whether this is the request's first read. Only then are a follower's fetch offsets current. */
-  readonly hasArrived?: boolean;
+  readonly isFirstRead?: boolean;
   /** Null unless the fetch is incremental. */
   readonly idle?: IdlePartitions | null;
   /** Whether reading has taken so long that the response must be sent without further records. */
@@ -74,7 +74,7 @@ export function* readPartitions(
   partitions: readonly FetchPartition[],
   params: FetchParams,
   report: ReportError,
-  { hasArrived: isFirstRead = false, idle = null, isOverdue }: ReadContext = {},
+  { isFirstRead = false, idle = null, isOverdue }: ReadContext = {},
 ): Steps<FetchReads> {
   const reads: PartitionRead[] = [];
   let remainingBytes = params.maxBytes;
@@ -148,7 +148,7 @@ function readPartition(
     const partition = replicas.require(requested.topic!, requested.index);
     requireSameTopic(partition, requested);
     if (params.replicaId >= 0) requireFollower(partition, requested, params.replicaId);
-    else partition.requireInTouch();
+    else partition.requireNotIsolated();
     const { fetchOffset } = requested;
     const { changeCount } = partition;
     const preferredReplica = params.preferredReplica?.(partition, fetchOffset) ??
@@ -194,7 +194,7 @@ function readPartition(
 
 function isThrottled(partition: Partition, { throttle, replicaId }: FetchParams): boolean {
   return throttle !== null &&
-    throttle.holds(partition, partition.image!.isr.includes(replicaId));
+    throttle.shouldThrottle(partition, partition.image!.isr.includes(replicaId));
 }
 
 /**

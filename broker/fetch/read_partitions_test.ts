@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { atOnce } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/pacer.ts";
 import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
@@ -221,7 +221,7 @@ Deno.test("fetch: an unexpected error is reported", () => {
     preferredReplica: null,
   } as const;
   const report = (error: unknown) => logger.error(String(error));
-  const { reads, urgent } = atOnce(readPartitions(replicas, [partition], params, report));
+  const { reads, urgent } = runToCompletion(readPartitions(replicas, [partition], params, report));
   assertEquals(reads[0].errorCode, ErrorCode.UNKNOWN_SERVER_ERROR);
   assert(urgent, "an error completes the fetch immediately");
   assertEquals(logger.lines.map(({ message }) => message), ["TypeError: disk on fire"]);

@@ -10,7 +10,7 @@ export const RACK_AWARE_SELECTOR = "org.apache.kafka.common.replica.RackAwareRep
 export const NO_PREFERRED_REPLICA = -1;
 
 /** The properties of a consumer that the selector uses. */
-export interface ReaderPlace {
+export interface ClientMetadata {
   readonly rack: string;
   /** The listener that the consumer connected to. The selected replica must have it too. */
   readonly listener: string;
@@ -23,7 +23,7 @@ export interface ReaderPlace {
 export function preferredReplica(
   partition: Partition,
   offset: number,
-  { rack, listener }: ReaderPlace,
+  { rack, listener }: ClientMetadata,
   image: MetadataImage,
 ): number {
   if (!partition.isLeader || image.brokers.get(partition.leaderId)?.rack === rack) {

@@ -34,7 +34,7 @@ async function read(cluster: ReplicaCluster, node: number, rackId: string, fetch
     maxBytes: 1000,
     topics: [{ topicId, partitions: [{ partition: 0, fetchOffset, partitionMaxBytes: 1000 }] }],
   }, 17);
-  const response = await cluster.nodes.get(node)!.answer(CONSUMER, Fetch, 17, request);
+  const response = await cluster.nodes.get(node)!.handle(CONSUMER, Fetch, 17, request);
   const [{ errorCode = 0, records, preferredReadReplica }] = response.responses![0].partitions!;
   const values = records instanceof Uint8Array ? [] : valuesIn(records as LogSlice);
   return { errorCode, values, preferredReadReplica };

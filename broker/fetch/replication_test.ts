@@ -14,7 +14,7 @@ import { ErrorCode, errorName, KafkaError } from "../../protocol/errors.ts";
 import type { FetchResponse } from "../../protocol/messages/01_fetch.ts";
 import { textBatch } from "../../storage/testing/batches.ts";
 import { valuesIn } from "../../storage/testing/test_log.ts";
-import { deletedEverywhere } from "../handlers/shared/delayed_delete_records.ts";
+import { waitForDeletions } from "../handlers/shared/delayed_delete_records.ts";
 import { ReplicaCluster } from "../../tests/support/replication/replica_cluster.ts";
 import { REPLICATION_BUGS } from "../../tests/sim/bugs/replication_bugs.ts";
 
@@ -59,7 +59,7 @@ class ThreeNodeCluster extends ReplicaCluster {
   depose(id: number): void {
     this.controller.fence(id);
     this.controller.heartbeat(id);
-    this.inform();
+    this.publishMetadata();
   }
 }
 
@@ -146,13 +146,16 @@ Deno.test("replication: an isolated leader returns NOT_LEADER_OR_FOLLOWER", asyn
     null,
     "the leader can still reach the controller",
   );
-  cluster.silent.add(1);
+  cluster.expiredSessions.add(1);
   await cluster.run(1000, 500);
   const code = cluster.of(1).replicationResult(end)!;
   assertEquals(errorName(code), "NOT_LEADER_OR_FOLLOWER");
   assertEquals(errorOf(() => cluster.append(1, "lost, too")), "NOT_LEADER_OR_FOLLOWER");
   const { replicas } = cluster.nodes.get(1)!;
-  assertEquals([replicas.leadsInVain("t", 0), replicas.leadsInVain("alone", 0)], [true, false]);
+  assertEquals([replicas.isIsolatedLeader("t", 0), replicas.isIsolatedLeader("alone", 0)], [
+    true,
+    false,
+  ]);
   cluster.heal();
   await cluster.run(1000);
   assertEquals(cluster.of(1).replicationResult(end), ErrorCode.NONE, "no other leader was elected");
@@ -163,11 +166,11 @@ Deno.test("replication: deleting records completes once all replicas have delete
   const cluster = await ThreeNodeCluster.started();
   cluster.append(1, "a", "b");
   await cluster.run(1000);
-  cluster.cut(1, 3);
+  cluster.blockLink(1, 3);
   const partition = cluster.of(1);
   const offset = partition.deleteRecords(1);
   let isDone = false;
-  const deleted = deletedEverywhere([{ partition, offset }], 5000, cluster.clock)
+  const deleted = waitForDeletions([{ partition, offset }], 5000, cluster.clock)
     .then(() => isDone = true);
   await cluster.run(2000);
   assertEquals([partition.lowWatermark, cluster.of(2).log.logStartOffset, isDone], [0, 1, false]);
@@ -227,15 +230,15 @@ const SCENARIOS: readonly [
       const cluster = await ThreeNodeCluster.started();
       cluster.append(1, "a");
       await cluster.settle();
-      cluster.cut(1, 0); // Delay the leader's AlterPartition request.
+      cluster.blockLink(1, 0); // Delay the leader's AlterPartition request.
       cluster.depose(3);
       await cluster.run(1000);
       assertEquals(cluster.partition.isr, [1, 2]);
       cluster.kill(3);
-      cluster.cut(3, 1);
+      cluster.blockLink(3, 1);
       await cluster.start(3, new MemoryFiles());
       cluster.heal();
-      cluster.cut(3, 1);
+      cluster.blockLink(3, 1);
       await cluster.run(100);
       assertEquals(cluster.partition.isr, [1, 2]);
     },
@@ -279,7 +282,7 @@ const SCENARIOS: readonly [
       // Delay node 2's response with the diverging epoch.
       const late = Promise.withResolvers<void>();
       let held = 0;
-      cluster.holdAnswer = (from, to, response) => {
+      cluster.delayResponse = (from, to, response) => {
         const isHeld = from === 2 && to === 1 && held === 0 && hasDivergingEpoch(response);
         if (!isHeld) return null;
         held++;
@@ -318,7 +321,7 @@ const SCENARIOS: readonly [
       cluster.append(1, "a");
       await cluster.run(500, 100);
       cluster.controller.heartbeat(3, { wantShutDown: true });
-      cluster.inform();
+      cluster.publishMetadata();
       cluster.isolate(3);
       const end = cluster.append(1, "b");
       await cluster.run(500, 100);
@@ -340,9 +343,9 @@ const SCENARIOS: readonly [
       cluster.fence(1);
       assertEquals(cluster.of(2).log.highWatermark, 0);
       cluster.controller.heartbeat(3);
-      cluster.inform();
+      cluster.publishMetadata();
       cluster.heal();
-      cluster.cut(2, 3);
+      cluster.blockLink(2, 3);
       await cluster.run(100);
       assertEquals(cluster.partition.isr, [2]);
     },
@@ -361,7 +364,7 @@ const SCENARIOS: readonly [
       cluster.append(2, "b");
       await cluster.run(100);
       cluster.heal();
-      cluster.cut(2, 1);
+      cluster.blockLink(2, 1);
       await cluster.run(100);
       assertEquals(cluster.partition.isr, [2, 3]);
     },

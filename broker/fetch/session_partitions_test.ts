@@ -40,7 +40,7 @@ class IdleCluster extends ReplicaCluster {
   fetch(fields: Draft<typeof Fetch.request>, connection = CONSUMER) {
     const request = requestOf(Fetch.request, { minBytes: 1, ...fields }, BY_NAME);
     return this.nodes.get(1)!
-      .answer(connection, Fetch, BY_NAME, request as Decoded<typeof Fetch.request>);
+      .handle(connection, Fetch, BY_NAME, request as Decoded<typeof Fetch.request>);
   }
 
   /** Opens a consumer's session in which all partitions are idle. Returns a function that sends its next fetch. */
@@ -108,8 +108,8 @@ Deno.test("idle partitions: a follower stays in the ISR when a write follows a l
   const cluster = await IdleCluster.withPartitions(2);
   await cluster.idle(40_000);
   cluster.append(0);
-  cluster.nodes.get(1)!.endTurn();
-  cluster.replica(1).shrinkInSync();
+  cluster.nodes.get(1)!.endIteration();
+  cluster.replica(1).maybeShrinkIsr();
   await cluster.settle();
   assertEquals(cluster.controller.partition("t").partitionEpoch, 0);
 });
@@ -117,12 +117,12 @@ Deno.test("idle partitions: a follower stays in the ISR when a write follows a l
 Deno.test("idle partitions: a leader without a controller is isolated only if fetches stop", async () => {
   const cluster = await IdleCluster.withPartitions(2, { "min.insync.replicas": "3" });
   await cluster.idle(10_000);
-  cluster.silent.add(1);
+  cluster.expiredSessions.add(1);
   cluster.clock.advance(10);
-  assert(!cluster.replica(1).isCutOff);
+  assert(!cluster.replica(1).isIsolated);
   cluster.isolate(1);
   await cluster.idle(3000);
-  assert(cluster.replica(1).isCutOff);
+  assert(cluster.replica(1).isIsolated);
 });
 
 Deno.test("idle partitions: a fenced follower is skipped, and joins the ISR once it is unfenced", async () => {
@@ -131,7 +131,7 @@ Deno.test("idle partitions: a fenced follower is skipped, and joins the ISR once
   await cluster.idle();
   assertEquals(await countOperations(() => cluster.idle()), 0);
   cluster.controller.heartbeat(3);
-  cluster.inform();
+  cluster.publishMetadata();
   await cluster.idle(1000);
   assertEquals(cluster.controller.partition("t", 2).isr, [1, 2, 3]);
 });
@@ -222,7 +222,7 @@ Deno.test("slow reads: a follower's fetch returns early, and all partitions stil
   let workedMs = 0;
   cluster.clock.monotonic = () => monotonic() + workedMs;
   const counts: number[] = [];
-  cluster.holdAnswer = (_from, _to, response) => {
+  cluster.delayResponse = (_from, _to, response) => {
     const { responses = [] } = response as Draft<typeof Fetch.response>;
     const partitions = responses.flatMap(({ partitions }) => partitions!);
     counts.push(partitions.filter(({ records }) => records!.byteLength > 0).length);
@@ -256,6 +256,6 @@ Deno.test("acknowledgement: a write fails if the leadership was interrupted befo
   partition.applyImage({ ...image, leader: 1, leaderEpoch: 2, partitionEpoch: 2 });
   const { logs } = cluster.nodes.get(1)!;
   const codes = acknowledged([write], ACKS_ALL, 1000, logs.manager, cluster.clock);
-  logs.endTurn();
+  logs.endIteration();
   assertEquals(await codes, [ErrorCode.NOT_LEADER_OR_FOLLOWER]);
 });

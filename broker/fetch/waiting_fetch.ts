@@ -5,7 +5,7 @@
 import type { Clock } from "../../lib/async/clock.ts";
 import type { Partition, PartitionWatcher } from "../../cluster/replicas/partition.ts";
 import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
-import type { Awaited, Client } from "../network/client.ts";
+import type { Client, DelayedOperation } from "../network/client.ts";
 import type { FetchPartition } from "./fetch_partition.ts";
 import { type FetchParams, type FetchReads, probePartition } from "./read_partitions.ts";
 import type { ActivationListener, IdlePartitions } from "./session_partitions.ts";
@@ -25,15 +25,15 @@ export class WaitingFetches {
    * Starts a wait. The deadline, a disconnect and the client's next request end it from now on, even if the first
    * read is still in progress. `idle` is null for a fetch without a session.
    */
-  begin(params: FetchParams, idle: IdlePartitions | null, client: Client): FetchWait {
+  start(params: FetchParams, idle: IdlePartitions | null, client: Client): FetchWait {
     const { promise: completed, resolve } = Promise.withResolvers<void>();
     const fetch = new WaitingFetch(this.replicas, params, idle, completed, () => {
       this.waiting.delete(fetch);
-      client.waitedEnough();
+      client.stopWaiting();
       resolve();
     });
     this.waiting.add(fetch);
-    if (this.stopped || client.hasLeft) fetch.complete();
+    if (this.stopped || client.isDisconnected) fetch.complete();
     else client.waitFor(fetch, params.maxWaitMs, this.clock);
     return fetch;
   }
@@ -60,7 +60,7 @@ interface Watched {
 }
 
 /** Watches only the active partitions; the session watches the idle ones and reports when they change. */
-class WaitingFetch implements FetchWait, PartitionWatcher, ActivationListener, Awaited {
+class WaitingFetch implements FetchWait, PartitionWatcher, ActivationListener, DelayedOperation {
   private readonly watched = new Map<Partition, Watched>();
   private bytes = 0;
   private done = false;

@@ -8,9 +8,9 @@ import {
   batchOfSize,
   type FetchLimits,
   fetchPartitions,
+  type FetchTarget,
   produceBatch,
   valuesIn,
-  type Wanted,
 } from "../../tests/support/wire_records.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
@@ -41,19 +41,19 @@ class ManualClockNode implements AsyncDisposable {
   }
 
   /** Resolves when exactly this many fetches are waiting. */
-  async reaches(waiting: number): Promise<void> {
+  async untilWaiting(waiting: number): Promise<void> {
     await waitUntil(() => this.waiting === waiting, `${waiting} waiting fetches`);
   }
 
   /** Sends a fetch and returns once it is waiting. `response` resolves when it completes. */
   async wait(
-    partitions: readonly Wanted[] = [{ topic: "t" }],
+    partitions: readonly FetchTarget[] = [{ topic: "t" }],
     limits: FetchLimits = {},
     client = this.consumer,
   ) {
     const before = this.waiting;
     const response = fetchPartitions(client, partitions, { maxWaitMs: 30_000, ...limits });
-    await this.reaches(before + 1);
+    await this.untilWaiting(before + 1);
     return { response };
   }
 
@@ -139,7 +139,7 @@ Deno.test("waiting fetch: is removed when its client disconnects", async () => {
   const { response } = await fixture.wait([{ topic: "t" }], {}, leaving);
   const failed = response.then(() => false, () => true);
   leaving.close();
-  await fixture.reaches(0);
+  await fixture.untilWaiting(0);
   assert(await failed);
 });
 
@@ -156,8 +156,8 @@ Deno.test("waiting fetch: completes before the node shuts down", async () => {
 Deno.test("waiting fetch: it does not wait if its client disconnected while it was decoded", async () => {
   await using fixture = await ManualClockNode.start();
   const client = new Client("127.0.0.1", 1, "PLAINTEXT", "broker");
-  client.left();
+  client.markDisconnected();
   const params = { replicaId: -1, maxWaitMs: 60_000 } as FetchParams;
-  fixture.node.broker["waitingFetches"].begin(params, null, client);
+  fixture.node.broker["waitingFetches"].start(params, null, client);
   assertEquals(fixture.waiting, 0);
 });

@@ -15,12 +15,12 @@ import { acknowledged } from "../produce/acknowledgement.ts";
 import {
   appendAll,
   checkWholeRequest,
-  keepRecords,
-  type PartitionAnswer,
+  errorResponse,
   type PartitionAppend,
-  plainAnswer,
-  sortOut,
-  sortOutInSteps,
+  type PartitionResponse,
+  retainRecords,
+  validatePartitions,
+  validatePartitionsInSteps,
 } from "../produce/append_request.ts";
 import type { PartitionRecords } from "../produce/partition_records.ts";
 import {
@@ -34,7 +34,7 @@ const LEADER_HINTS_VERSION = 10;
 interface TopicResponse {
   readonly name: string;
   readonly topicId: string;
-  readonly partitionResponses: PartitionAnswer[];
+  readonly partitionResponses: PartitionResponse[];
 }
 
 /**
@@ -47,8 +47,8 @@ function responseOf(
   if (appends.length !== 1 || hasLeaderChanged(appends[0])) {
     return inStepsIfLarge(context, responseInSteps(appends, context));
   }
-  const [{ topic: name, topicId, answer }] = appends;
-  return { responses: [{ name, topicId, partitionResponses: [answer] }] };
+  const [{ topic: name, topicId, response }] = appends;
+  return { responses: [{ name, topicId, partitionResponses: [response] }] };
 }
 
 function* responseInSteps(
@@ -61,26 +61,26 @@ function* responseInSteps(
   const hints = new LeaderHints(services, client.listener);
   const hinted = appends.map((append) => {
     if (!hasLeaderChanged(append)) return append;
-    const { topic, answer } = append;
+    const { topic, response } = append;
     return {
       ...append,
-      answer: { ...answer, currentLeader: hints.leaderOf(topic, answer.index!) },
+      response: { ...response, currentLeader: hints.leaderOf(topic, response.index!) },
     };
   });
   return { responses: yield* byTopic(hinted), nodeEndpoints: hints.nodeEndpoints };
 }
 
-function hasLeaderChanged({ answer }: PartitionAppend): boolean {
-  return answer.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER;
+function hasLeaderChanged({ response }: PartitionAppend): boolean {
+  return response.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER;
 }
 
 function* byTopic(appends: readonly PartitionAppend[]): Steps<TopicResponse[]> {
   const topics = new Map<string, TopicResponse>();
-  for (const { topic: name, topicId, answer } of appends) {
+  for (const { topic: name, topicId, response } of appends) {
     const key = `${boundedTopicName(name)}/${topicId}`;
     const existing = topics.get(key);
-    if (existing !== undefined) existing.partitionResponses.push(answer);
-    else topics.set(key, { name, topicId, partitionResponses: [answer] });
+    if (existing !== undefined) existing.partitionResponses.push(response);
+    else topics.set(key, { name, topicId, partitionResponses: [response] });
     yield;
   }
   return [...topics.values()];
@@ -88,11 +88,11 @@ function* byTopic(appends: readonly PartitionAppend[]): Steps<TopicResponse[]> {
 
 /** With acks=0, closing the connection is the only way to report an error. */
 function requireNoError(appends: readonly PartitionAppend[]): void {
-  const failed = appends.find(({ answer }) => (answer.errorCode ?? 0) !== ErrorCode.NONE);
+  const failed = appends.find(({ response }) => (response.errorCode ?? 0) !== ErrorCode.NONE);
   if (failed === undefined) return;
-  const { topic, answer } = failed;
+  const { topic, response } = failed;
   throw new CloseConnectionError(
-    `Produce with acks=0 failed for ${topic}-${answer.index} with error ${answer.errorCode}`,
+    `Produce with acks=0 failed for ${topic}-${response.index} with error ${response.errorCode}`,
   );
 }
 
@@ -118,10 +118,10 @@ async function settle(
     if (errorCode === ErrorCode.NONE) return append;
     // The write to disk failed, so nothing was appended. Kafka detects this during the append
     // itself.
-    const answer = errorCode === ErrorCode.KAFKA_STORAGE_ERROR
-      ? plainAnswer(append.answer.index!, errorCode)
-      : { ...append.answer, errorCode };
-    return { ...append, answer };
+    const response = errorCode === ErrorCode.KAFKA_STORAGE_ERROR
+      ? errorResponse(append.response.index!, errorCode)
+      : { ...append.response, errorCode };
+    return { ...append, response };
   });
   return responseOf(settled, context);
 }
@@ -143,7 +143,7 @@ async function verifyAndAppend(
   context: RequestContext,
 ): Promise<PartitionAppend[]> {
   const previousAppend = context.client.appending;
-  const accepted = requested.filter(({ refusal }) => refusal === ErrorCode.NONE);
+  const accepted = requested.filter(({ rejection }) => rejection === ErrorCode.NONE);
   // Pipelined requests look up schemas concurrently, but append in order.
   const schemaCheck = context.services.validatedTopics.verify(accepted);
   await Promise.allSettled([schemaCheck, previousAppend]);
@@ -181,14 +181,14 @@ function append(
   const { client, services: { validatedTopics } } = context;
   if (
     client.appending !== null || needsVerification(requested, context) ||
-    validatedTopics.haveToAsk(requested)
+    validatedTopics.needsLookup(requested)
   ) {
-    keepRecords(requested);
+    retainRecords(requested);
     return finishLater(verifyAndAppend(requested, request, context), request, context);
   }
   const appends = inSteps(context, appendAll(requested, NOTHING_VERIFIED, request, context));
   if (!(appends instanceof Promise)) return finish(appends, request, context);
-  keepRecords(requested);
+  retainRecords(requested);
   return finishLater(appends, request, context);
 }
 
@@ -202,12 +202,12 @@ export const produce = apiHandler({
     return context.isLarge
       ? inStepsThen(
         context,
-        sortOutInSteps(request, context),
+        validatePartitionsInSteps(request, context),
         (requested) => append(requested, request, context),
       )
-      : append(sortOut(request, context), request, context);
+      : append(validatePartitions(request, context), request, context);
   },
-  throttleMs: (throttle, response) => throttle.produced(response !== null),
+  throttleMs: (throttle, response) => throttle.recordProduce(response !== null),
   *failedInSteps({ code: errorCode, message: errorMessage }, request) {
     if (request.acks === 0) throw new CloseConnectionError(errorMessage ?? "Produce failed");
     const topics = new Map<string, TopicResponse & { indexes: Set<number> }>();

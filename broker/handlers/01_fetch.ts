@@ -1,7 +1,7 @@
 /** API 1, Fetch: reads records for consumers and followers (KIP-74, KIP-227, KIP-320, KIP-951). */
 import type { Isolation } from "../../cluster/replicas/partition_reading.ts";
 import { topicNameOf } from "../../cluster/image/metadata_image.ts";
-import { atOnce, type Steps } from "../../lib/async/pacer.ts";
+import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import { encodeInSteps } from "../../protocol/codec/codec.ts";
 import { Writer } from "../../protocol/codec/writer.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
@@ -19,7 +19,7 @@ import {
 import type { FetchPartition, PartitionData } from "../fetch/fetch_partition.ts";
 import type { FetchResult } from "../fetch/fetch_sessions.ts";
 import { countReads, countSent, countThrottled } from "../fetch/fetch_traffic.ts";
-import { openReads } from "../fetch/open_reads.ts";
+import { decryptReads } from "../fetch/open_reads.ts";
 import {
   type FetchParams,
   type FetchReads,
@@ -123,13 +123,13 @@ async function readOrWait(
   const mayWait = params.maxWaitMs > 0;
   const reading = readInSteps(partitions, idle, params, context, true);
   let wait = mayWait && reading instanceof Promise
-    ? waitingFetches.begin(params, idle, client)
+    ? waitingFetches.start(params, idle, client)
     : null;
   try {
     const first = reading instanceof Promise ? await reading : reading;
     countReads(first.reads, counts.topics);
     if (!mayWait || first.urgent || first.bytes >= params.minBytes) return first;
-    wait ??= waitingFetches.begin(params, idle, client);
+    wait ??= waitingFetches.start(params, idle, client);
     wait.watch(first);
     await wait.completed;
     return null;
@@ -143,7 +143,7 @@ function readInSteps(
   idle: IdlePartitions | null,
   params: FetchParams,
   context: RequestContext,
-  hasArrived: boolean,
+  isFirstRead: boolean,
 ): FetchReads | Promise<FetchReads> {
   const { replicas, logger, counts, clock } = context.services;
   const report: ReportError = (error, topic) => {
@@ -157,7 +157,7 @@ function readInSteps(
     return nowMs > (deadlineMs ??= nowMs + REPLICA_READ_MS_MAX);
   };
   const steps = readPartitions(replicas, partitions, params, report, {
-    hasArrived,
+    isFirstRead,
     idle,
     isOverdue,
   });
@@ -175,7 +175,9 @@ async function read(
   if (first !== null) return first;
   let partitions = readable;
   if (idle !== null) {
-    const activated = atOnce(sortPartitions(idle.activated, context, params.replicaId >= 0));
+    const activated = runToCompletion(
+      sortPartitions(idle.activated, context, params.replicaId >= 0),
+    );
     for (const result of activated.failed) failed.push(result);
     partitions = readable.filter((each) => !idle.has(each) && !idle.activated.has(each))
       .concat(activated.readable).sort((a, b) => a.rank - b.rank);
@@ -250,12 +252,12 @@ export const fetch = apiHandler({
     const isReplica = replicaId >= 0;
     const isFollower = isReplica && mayReplicate(context);
     if (isFollower) {
-      services.replicas.followerAsks(replicaId);
-      client.onLeft ??= () => services.replicas.followerLeft(replicaId);
+      services.replicas.onFollowerFetch(replicaId);
+      client.onDisconnected ??= () => services.replicas.onFollowerDisconnected(replicaId);
     }
     const pendingSession = inStepsIfLarge(
       context,
-      services.fetchSessions.begin(
+      services.fetchSessions.newContext(
         request,
         version,
         { principal: client.principal, isFollower },
@@ -273,7 +275,7 @@ export const fetch = apiHandler({
     if (sorted.readable.length > 0 || idle?.isEmpty === false) {
       const params = paramsOf(request, context);
       ({ reads } = await read(sorted, idle, params, context));
-      if (!isReplica) reads = openReads(reads, services.logs.logEnvironment.cipher);
+      if (!isReplica) reads = decryptReads(reads, services.logs.logEnvironment.cipher);
       for (const each of reads) {
         const data = partitionData(each, params, hints, version);
         results.push({ partition: each.partition, data });
@@ -291,16 +293,16 @@ export const fetch = apiHandler({
         const bytes = context.isLarge
           ? await inSteps(context, responseBytesInSteps(preview, version))
           : messageBytes(Fetch.response as Message, version, preview);
-        if (throttle.fetched(bytes) > 0) return { ...session.throttled(), nodeEndpoints };
+        if (throttle.recordFetch(bytes) > 0) return { ...session.throttled(), nodeEndpoints };
       }
     }
-    const response = sessionless ?? session.answer(all);
+    const response = sessionless ?? session.respond(all);
     countSent(reads, client, isReplica);
     if (isReplica) countThrottled(reads, services.replicas);
     // Followers get the other brokers' endpoints from the metadata log.
     return isReplica ? response : { ...response, nodeEndpoints };
   },
-  throttleMs: (throttle) => throttle.decided(),
+  throttleMs: (throttle) => throttle.finalThrottleMs(),
   failed({ code: errorCode }, request, { version }) {
     const responses = version >= TOP_LEVEL_ERROR_VERSION ? [] : request.topics.map((topic) => ({
       topic: topic.topic,

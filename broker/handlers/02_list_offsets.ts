@@ -66,7 +66,7 @@ function find(
 ): TimestampAndOffset {
   const { timestamp, currentLeaderEpoch } = requested;
   partition.requireServing(currentLeaderEpoch, request.replicaId !== DEBUGGING_REPLICA_ID);
-  if (request.replicaId < 0) partition.requireInTouch();
+  if (request.replicaId < 0) partition.requireNotIsolated();
   const isolation = isolationOf(request);
   const { log } = partition;
   const requireCurrentWatermark = () => {

@@ -20,8 +20,8 @@ import { parseVersions } from "../../protocol/schema/versions.ts";
 import { isInternalTopic, topicNameProblem } from "../../storage/topic_partition.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import {
+  AUTHORIZED_OPERATIONS_OMITTED,
   CLUSTER_OPERATIONS,
-  OPERATIONS_NOT_ASKED,
   TOPIC_OPERATIONS,
 } from "./shared/authorized_operations.ts";
 import { forward } from "../dispatch/forwarding.ts";
@@ -79,7 +79,7 @@ function partitionsOf(
   return mapInSteps(topic.partitions.entries(), ([partitionIndex, partition]) => {
     const replicaNodes = visible(partition.replicas);
     const isrNodes = visible(partition.isr);
-    const isIsolated = services.replicas.leadsInVain(topic.name, partitionIndex);
+    const isIsolated = services.replicas.isIsolatedLeader(topic.name, partitionIndex);
     const leaderId = isIsolated ? NO_LEADER : leaderFor(image, partition, listener);
     let errorCode: number = ErrorCode.NONE;
     if (leaderId < 0) {
@@ -145,7 +145,7 @@ class TopicResponses {
     return this.found.length === 0 ? this.failed : this.found.concat(this.failed);
   }
 
-  private told(response: TopicResponse): TopicResponse {
+  private addOperations(response: TopicResponse): TopicResponse {
     return this.withOperations
       ? { ...response, topicAuthorizedOperations: TOPIC_OPERATIONS }
       : response;
@@ -159,14 +159,14 @@ class TopicResponses {
     const errorCode = isValidName
       ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
       : ErrorCode.INVALID_TOPIC_EXCEPTION;
-    this.failed.push(this.told(failedTopic(name, ZERO_UUID, errorCode)));
+    this.failed.push(this.addOperations(failedTopic(name, ZERO_UUID, errorCode)));
   }
 
   *add(topic: TopicImage): Steps<void> {
     const { name, id: topicId } = topic;
     const partitions = yield* partitionsOf(this.image, topic, this.context);
     const isInternal = isInternalTopic(name);
-    this.found.push(this.told({ errorCode: 0, name, topicId, isInternal, partitions }));
+    this.found.push(this.addOperations({ errorCode: 0, name, topicId, isInternal, partitions }));
   }
 }
 
@@ -239,7 +239,7 @@ function* buildResponse(
     clusterId,
     controllerId: alive?.id ?? -1,
     topics,
-    clusterAuthorizedOperations: withCluster ? CLUSTER_OPERATIONS : OPERATIONS_NOT_ASKED,
+    clusterAuthorizedOperations: withCluster ? CLUSTER_OPERATIONS : AUTHORIZED_OPERATIONS_OMITTED,
   };
 }
 

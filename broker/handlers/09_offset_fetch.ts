@@ -15,7 +15,7 @@ import type { Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { OffsetFetch } from "../../protocol/messages/09_offset_fetch.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
-import { askInSteps, inSteps } from "../dispatch/incremental.ts";
+import { inSteps, mapAsyncInSteps } from "../dispatch/incremental.ts";
 import { ResourceCounter } from "./shared/repeated_resources.ts";
 
 function* limitRepeats(groups: readonly RequestedGroup[]): Steps<void> {
@@ -53,7 +53,7 @@ export const offsetFetch = apiHandler({
   async handle(request, context) {
     const groups = requestedGroups(request, context.version);
     await inSteps(context, limitRepeats(groups));
-    const fetched = await askInSteps(
+    const fetched = await mapAsyncInSteps(
       context,
       groups,
       (group) => fetchGroup(group, request.requireStable, context),

@@ -56,7 +56,7 @@ function leaderOf(
   { services: { image, replicas }, client }: RequestContext,
 ): Coordinator {
   // An isolated broker must not return itself, because it would reject the client's next request.
-  if (index === undefined || replicas.leadsInVain(topic, index)) {
+  if (index === undefined || replicas.isIsolatedLeader(topic, index)) {
     return noCoordinator(ErrorCode.COORDINATOR_NOT_AVAILABLE);
   }
   const leader = partitionOf(image, topic, index)?.leader ?? -1;

@@ -5,9 +5,9 @@ import {
   type DescribeGroupsResponse,
 } from "../../protocol/messages/15_describe_groups.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
-import { askInSteps, inSteps } from "../dispatch/incremental.ts";
+import { inSteps, mapAsyncInSteps } from "../dispatch/incremental.ts";
 import { ResourceCounter } from "./shared/repeated_resources.ts";
-import { GROUP_OPERATIONS, OPERATIONS_NOT_ASKED } from "./shared/authorized_operations.ts";
+import { AUTHORIZED_OPERATIONS_OMITTED, GROUP_OPERATIONS } from "./shared/authorized_operations.ts";
 
 type DescribedGroup = NonNullable<DescribeGroupsResponse["groups"]>[number];
 
@@ -32,9 +32,11 @@ export const describeGroups = apiHandler({
   api: DescribeGroups,
   async handle({ groups, includeAuthorizedOperations }, context) {
     await inSteps(context, new ResourceCounter().addAll(groups));
-    const operations = includeAuthorizedOperations ? GROUP_OPERATIONS : OPERATIONS_NOT_ASKED;
+    const operations = includeAuthorizedOperations
+      ? GROUP_OPERATIONS
+      : AUTHORIZED_OPERATIONS_OMITTED;
     return {
-      groups: await askInSteps(context, groups, (id) => describe(id, operations, context)),
+      groups: await mapAsyncInSteps(context, groups, (id) => describe(id, operations, context)),
     };
   },
   failed({ code: errorCode }, { groups }) {

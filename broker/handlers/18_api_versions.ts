@@ -47,7 +47,7 @@ export const apiVersions = apiHandler({
     const { kraftVersionLevel } = services.raft;
     if (kraftVersionLevel > 0) finalized.set(KRAFT_VERSION, kraftVersionLevel);
     return {
-      apiKeys: services.telemetry.isWanted ? apis : apis.filter(isAlwaysAdvertised),
+      apiKeys: services.telemetry.hasSubscriptions ? apis : apis.filter(isAlwaysAdvertised),
       supportedFeatures: supported.map(({ name, min, max }) => ({
         name,
         minVersion: min,

@@ -40,7 +40,7 @@ export const deleteTopics = apiHandler({
     const mayDelete = (topic: string) =>
       access === null || access.sees("DELETE", "CLUSTER") ||
       access.permits("DELETE", "TOPIC", topic);
-    return services.controller.decide(
+    return services.controller.submit(
       (controllerContext) => decide(request, controllerContext, quota, mayDelete),
       request.timeoutMs,
     );

@@ -13,7 +13,7 @@ import {
   partitionDirectoryName,
 } from "../../storage/topic_partition.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
-import { deletedEverywhere, type Deletion } from "./shared/delayed_delete_records.ts";
+import { type Deletion, waitForDeletions } from "./shared/delayed_delete_records.ts";
 import { inSteps } from "../dispatch/incremental.ts";
 
 const NO_LOW_WATERMARK = -1;
@@ -103,7 +103,7 @@ async function handle(
 ): Promise<DeleteRecordsResponse> {
   const deletions: Deletion[] = [];
   const topics = await inSteps(context, deleteAll(request, context, deletions));
-  await deletedEverywhere(deletions, request.timeoutMs, context.services.clock);
+  await waitForDeletions(deletions, request.timeoutMs, context.services.clock);
   return await inSteps(context, settleAll(topics, deletions));
 }
 

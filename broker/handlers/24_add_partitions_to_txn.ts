@@ -17,7 +17,7 @@ import {
   type AddPartitionsToTxnResponse,
 } from "../../protocol/messages/24_add_partitions_to_txn.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
-import { askInSteps } from "../dispatch/incremental.ts";
+import { mapAsyncInSteps } from "../dispatch/incremental.ts";
 import { requireBounded } from "./shared/atomic_change_limits.ts";
 
 /** The first version that supports several transactions per request. */
@@ -135,7 +135,7 @@ export const addPartitionsToTxn = apiHandler({
   async handle(request, context) {
     const transactions = transactionsOf(request, context.version);
     requireBounded(transactions.flatMap(({ topics }) => topics), context);
-    const handled = await askInSteps(context, transactions, async (transaction) => ({
+    const handled = await mapAsyncInSteps(context, transactions, async (transaction) => ({
       transactionalId: transaction.transactionalId,
       topicResults: await handleOne(transaction, context),
     }));

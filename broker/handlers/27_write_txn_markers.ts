@@ -10,7 +10,7 @@ import {
   type WriteTxnMarkersResponse,
 } from "../../protocol/messages/27_write_txn_markers.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";
-import { askInSteps, inSteps } from "../dispatch/incremental.ts";
+import { inSteps, mapAsyncInSteps } from "../dispatch/incremental.ts";
 
 type Marker = WriteTxnMarkersRequest["markers"][number];
 type MarkerResult = NonNullable<WriteTxnMarkersResponse["markers"]>[number];
@@ -90,7 +90,7 @@ export const writeTxnMarkers = apiHandler({
   api: WriteTxnMarkers,
   async handle({ markers }, context) {
     const addressed = await inSteps(context, toAddressedMarkers(markers));
-    const written = await askInSteps(context, addressed, async (marker) => ({
+    const written = await mapAsyncInSteps(context, addressed, async (marker) => ({
       producerId: marker.producerId,
       codes: await context.services.writeMarker(marker),
     }));

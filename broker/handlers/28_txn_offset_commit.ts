@@ -5,7 +5,7 @@
 import { GROUP_METADATA_TOPIC } from "../../coordinator/group/group_coordinator.ts";
 import { transactionalCommitFailure } from "../../coordinator/group/offsets/answers.ts";
 import { resolveTransactionalCommit } from "../../coordinator/group/offsets/topics.ts";
-import { toldAs } from "../../coordinator/runtime/told_error.ts";
+import { toClientError } from "../../coordinator/runtime/told_error.ts";
 import { ErrorCode, errorName, KafkaError } from "../../protocol/errors.ts";
 import {
   TxnOffsetCommit,
@@ -65,7 +65,7 @@ async function verify(
     if (code === ErrorCode.CONCURRENT_TRANSACTIONS) return "busy";
     return code !== ErrorCode.NONE || [null, guard].includes(begin()) ? "final" : "outdated";
   });
-  if (code !== ErrorCode.NONE) throw toldAs(new KafkaError(errorName(code)));
+  if (code !== ErrorCode.NONE) throw toClientError(new KafkaError(errorName(code)));
   return guard;
 }
 

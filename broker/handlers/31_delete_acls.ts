@@ -20,7 +20,7 @@ export const deleteAcls = apiHandler({
     if (authorizer === null) {
       throw new KafkaError("SECURITY_DISABLED", "No authorizer is configured.");
     }
-    return controller.decide((context) => decide(request, context));
+    return controller.submit((context) => decide(request, context));
   },
   failed({ code, message }, { filters }) {
     return { filterResults: filters.map(() => ({ errorCode: code, errorMessage: message })) };

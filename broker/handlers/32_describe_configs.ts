@@ -97,7 +97,9 @@ export const describeConfigs = apiHandler({
     }
     const kind = requestedReport(request);
     if (kind !== undefined && isNode(context)) {
-      return context.services.reports.own(kind).then((report) => reportResponse(request, report));
+      return context.services.reports.localReport(kind).then((report) =>
+        reportResponse(request, report)
+      );
     }
     return inSteps(context, describeAll(request, context));
   },

@@ -30,7 +30,7 @@ export const alterConfigs = apiHandler({
       },
       {
         decide: (changes) =>
-          controller.decide(function* (controllerContext) {
+          controller.submit(function* (controllerContext) {
             const result = yield* legacyAlterConfigs(changes, controllerContext);
             return validateOnly ? { ...result, records: [] } : result;
           }),

@@ -3,7 +3,7 @@
  * each replica.
  */
 import { isCordoningSupported } from "../../cluster/features.ts";
-import { atMost } from "../../lib/async/clock.ts";
+import { awaitWithTimeout } from "../../lib/async/clock.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode } from "../../protocol/errors.ts";
 import {
@@ -104,9 +104,9 @@ function* describeAll(
  * there are thousands.
  */
 async function waitForNewLogs({ services: { replicas, clock } }: RequestContext): Promise<void> {
-  const { allMade } = replicas;
-  if (allMade === undefined) return;
-  await atMost(clock, NEW_LOGS_MS_MAX, allMade);
+  const { allCreated } = replicas;
+  if (allCreated === undefined) return;
+  await awaitWithTimeout(clock, NEW_LOGS_MS_MAX, allCreated);
 }
 
 export const describeLogDirs = apiHandler({

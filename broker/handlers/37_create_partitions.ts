@@ -13,7 +13,7 @@ export const createPartitions = apiHandler({
   handle: (request, context) => {
     if (request.topics.length === 0) return {};
     const quota = mutationQuota(context, STRICT_QUOTA_VERSION);
-    return context.services.controller.decide(
+    return context.services.controller.submit(
       (controllerContext) => decide(request, controllerContext, quota),
       request.timeoutMs,
     );

@@ -8,7 +8,7 @@ import {
 } from "../../protocol/messages/38_create_delegation_token.ts";
 import { principalText } from "../../security/principal.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
-import { tokensRefused } from "../authentication/token_requests.ts";
+import { tokenRequestError } from "../authentication/token_requests.ts";
 import { Access } from "../authorization/access.ts";
 
 /** The first version whose response includes the token requester (KIP-373). */
@@ -47,7 +47,7 @@ export const createDelegationToken = apiHandler({
   forwards: "all",
   async handle(request, context) {
     const { services: { controller, clock }, client: { principal } } = context;
-    const errorCode = tokensRefused(context);
+    const errorCode = tokenRequestError(context);
     if (errorCode !== null) return errorResponse(errorCode, request, context);
     if (request.renewers.length > RENEWERS_MAX) {
       return errorResponse(ErrorCode.INVALID_REQUEST, request, context);
@@ -61,7 +61,7 @@ export const createDelegationToken = apiHandler({
     }
     const caller = { principal, nowMs: clock.now() };
     return forVersion(
-      await controller.decide((state) => createToken(request, caller, state)),
+      await controller.submit((state) => createToken(request, caller, state)),
       context,
     );
   },

@@ -9,7 +9,7 @@ import { ErrorCode } from "../../protocol/errors.ts";
 import { DescribeDelegationToken } from "../../protocol/messages/41_describe_delegation_token.ts";
 import { parsePrincipal, principalText } from "../../security/principal.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";
-import { tokensRefused } from "../authentication/token_requests.ts";
+import { tokenRequestError } from "../authentication/token_requests.ts";
 import { inSteps } from "../dispatch/incremental.ts";
 import { Access } from "../authorization/access.ts";
 
@@ -37,7 +37,7 @@ export const describeDelegationToken = apiHandler({
   api: DescribeDelegationToken,
   async handle({ owners }, context) {
     const { services: { image, config }, client: { principal } } = context;
-    const errorCode = tokensRefused(context);
+    const errorCode = tokenRequestError(context);
     if (errorCode !== null) return { errorCode, tokens: [] };
     const secret = config.text("delegation.token.secret.key");
     if (secret === null) return { errorCode: ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED, tokens: [] };

@@ -3,7 +3,7 @@ import { setInSteps } from "../../lib/async/pacer.ts";
 import { codeOf } from "../../protocol/errors.ts";
 import { DeleteGroups } from "../../protocol/messages/42_delete_groups.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
-import { askInSteps, inSteps } from "../dispatch/incremental.ts";
+import { inSteps, mapAsyncInSteps } from "../dispatch/incremental.ts";
 
 async function deleteGroup(groupId: string, { services }: RequestContext) {
   try {
@@ -18,7 +18,7 @@ export const deleteGroups = apiHandler({
   api: DeleteGroups,
   async handle({ groupsNames }, context) {
     const groupIds = [...await inSteps(context, setInSteps(groupsNames))];
-    return { results: await askInSteps(context, groupIds, (id) => deleteGroup(id, context)) };
+    return { results: await mapAsyncInSteps(context, groupIds, (id) => deleteGroup(id, context)) };
   },
   failed({ code: errorCode }, { groupsNames }) {
     return { results: groupsNames.map((groupId) => ({ groupId, errorCode })) };

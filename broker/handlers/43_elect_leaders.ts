@@ -11,7 +11,7 @@ export const electLeaders = apiHandler({
   forwards: "all",
   handle: (request, { services }) => {
     if (request.topicPartitions?.length === 0) return {};
-    return services.controller.decide((context) => decide(request, context), request.timeoutMs);
+    return services.controller.submit((context) => decide(request, context), request.timeoutMs);
   },
   failed({ code, message }, request, { version }) {
     const replicaElectionResults = (request.topicPartitions ?? []).map(({ topic, partitions }) => ({

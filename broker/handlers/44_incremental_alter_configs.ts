@@ -50,7 +50,7 @@ export const incrementalAlterConfigs = apiHandler({
       (resource) => preprocess(resource, validateOnly, context),
       {
         decide: (changes) =>
-          services.controller.decide(function* (controllerContext) {
+          services.controller.submit(function* (controllerContext) {
             const result = yield* decideChanges(changes, controllerContext);
             return validateOnly ? { ...result, records: [] } : result;
           }),

@@ -10,7 +10,7 @@ export const alterPartitionReassignments = apiHandler({
   forwards: "all",
   handle: (request, { services }) => {
     if (request.topics.length === 0) return {};
-    return services.controller.decide((context) => decide(request, context), request.timeoutMs);
+    return services.controller.submit((context) => decide(request, context), request.timeoutMs);
   },
   failed({ code, message }, request) {
     const responses = request.topics.map(({ name, partitions }) => ({

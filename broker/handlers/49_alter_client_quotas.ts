@@ -8,7 +8,7 @@ export const alterClientQuotas = apiHandler({
   api: AlterClientQuotas,
   forwards: "all",
   handle: (request, { services }) =>
-    services.controller.decide((context) => decide(request, context)),
+    services.controller.submit((context) => decide(request, context)),
   failed({ code }, { entries }) {
     return {
       entries: entries.map(({ entity }) => ({

@@ -9,7 +9,7 @@ export const alterUserScramCredentials = apiHandler({
   api: AlterUserScramCredentials,
   forwards: "all",
   handle: (request, { services }) =>
-    services.controller.decide((context) => alterScramCredentials(request, context)),
+    services.controller.submit((context) => alterScramCredentials(request, context)),
   *failedInSteps({ code, message }, { deletions, upsertions }) {
     const users = yield* setInSteps([...deletions, ...upsertions].map(({ name }) => name));
     const error = { errorCode: code, errorMessage: message ?? errorMessage(code) };

@@ -1,5 +1,5 @@
 /** API 54, EndQuorumEpoch: a leader of the metadata quorum resigns (KIP-595). */
-import { DIALECTS } from "../../raft/transport/peer_messages.ts";
+import { PEER_CODECS } from "../../raft/transport/peer_messages.ts";
 import { quorumHandler } from "./shared/quorum_handler.ts";
 
-export const endQuorumEpoch = quorumHandler(DIALECTS.endEpoch);
+export const endQuorumEpoch = quorumHandler(PEER_CODECS.endEpoch);

@@ -8,6 +8,6 @@ import { apiHandler } from "../dispatch/api_handler.ts";
 export const alterPartition = apiHandler({
   api: AlterPartition,
   handle: (request, { services, version }) =>
-    services.controller.decide((context) => decide(request, version, context)),
+    services.controller.submit((context) => decide(request, version, context)),
   failed: ({ code }) => ({ errorCode: code }),
 });

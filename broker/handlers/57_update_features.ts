@@ -36,7 +36,7 @@ async function upgradeKraftVersion(
     feature === KRAFT_VERSION && level === DYNAMIC_VOTERS && upgradeType === UpgradeType.UPGRADE
   );
   if (!isRequested || kraftVersionLevel > 0 || voterChanges === null) return kraftVersionLevel;
-  if (!validateOnly) await voterChanges.makeDynamic({ timeoutMs: UPGRADE_TIMEOUT_MS });
+  if (!validateOnly) await voterChanges.upgradeToDynamic({ timeoutMs: UPGRADE_TIMEOUT_MS });
   return DYNAMIC_VOTERS;
 }
 
@@ -56,7 +56,7 @@ export const updateFeatures = apiHandler({
       upgradeType,
     }));
     const kraftVersion = await upgradeKraftVersion(raft, updates, validateOnly);
-    await controller.decide((context) => decide(updates, validateOnly, kraftVersion, context));
+    await controller.submit((context) => decide(updates, validateOnly, kraftVersion, context));
     const results = version > RESULTS_VERSION_MAX ? [] : updates.map(({ feature }) => ({
       feature,
       errorCode: ErrorCode.NONE,

@@ -16,7 +16,7 @@ import {
   apiHandler,
   type RequestContext,
 } from "../dispatch/api_handler.ts";
-import { principalFrom } from "../authentication/principal_serde.ts";
+import { deserializePrincipal } from "../authentication/principal_serde.ts";
 import { Client } from "../network/client.ts";
 import { inSteps } from "../dispatch/incremental.ts";
 import { decodeLarge, decodeOrdinary, requestReader } from "../dispatch/request_decoding.ts";
@@ -58,7 +58,7 @@ function* unwrap(
     (yield* decodeLarge(api, version, envelope.requestData));
   const { clientId, correlationId } = header;
   const client = new Client(host, 0, outer.client.listener, "controller");
-  client.identify(principalFrom(envelope.requestPrincipal));
+  client.identify(deserializePrincipal(envelope.requestPrincipal));
   const { quotas, clock } = services;
   const throttle = quotas.areEnabled
     ? new RequestThrottle(quotas, client, clientId, envelope.requestData.length, clock)

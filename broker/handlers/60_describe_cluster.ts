@@ -6,7 +6,10 @@ import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { DescribeCluster } from "../../protocol/messages/60_describe_cluster.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
-import { CLUSTER_OPERATIONS, OPERATIONS_NOT_ASKED } from "./shared/authorized_operations.ts";
+import {
+  AUTHORIZED_OPERATIONS_OMITTED,
+  CLUSTER_OPERATIONS,
+} from "./shared/authorized_operations.ts";
 
 const EndpointType = { BROKER: 1, CONTROLLER: 2 } as const;
 
@@ -75,7 +78,7 @@ export const describeCluster = apiHandler({
       brokers: nodes,
       clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
         ? CLUSTER_OPERATIONS
-        : OPERATIONS_NOT_ASKED,
+        : AUTHORIZED_OPERATIONS_OMITTED,
     };
   },
   failed: ({ code, message }) => ({ errorCode: code, errorMessage: message }),

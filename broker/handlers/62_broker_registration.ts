@@ -11,7 +11,7 @@ export const brokerRegistration = apiHandler({
     // This node holds the lock on its data directory, so no earlier incarnation of it is still
     // running.
     const isAlive = brokerId === nodeId
-      ? !client.isOwnNode
+      ? !client.isInProcess
       : brokerWatch.isAlive(brokerId, logDirs);
     return controller.registerBroker(request, isAlive);
   },

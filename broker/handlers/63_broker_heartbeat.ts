@@ -9,8 +9,8 @@ export const brokerHeartbeat = apiHandler({
   api: BrokerHeartbeat,
   handle(request, { services: { controller, brokerWatch }, client }) {
     const { brokerId, brokerEpoch } = request;
-    brokerWatch.heard(brokerId, brokerEpoch);
-    client.onLeft ??= () => brokerWatch.connectionLost(brokerId, brokerEpoch);
+    brokerWatch.onHeartbeat(brokerId, brokerEpoch);
+    client.onDisconnected ??= () => brokerWatch.connectionLost(brokerId, brokerEpoch);
     return controller.heartbeat(request);
   },
   failed: ({ code }) => ({ errorCode: code }),

@@ -8,7 +8,7 @@ export const unregisterBroker = apiHandler({
   api: UnregisterBroker,
   forwards: "all",
   async handle({ brokerId }, { services }) {
-    await services.controller.decide((context) => decide(brokerId, context));
+    await services.controller.submit((context) => decide(brokerId, context));
     return {};
   },
   failed: ({ code, message }) => ({

@@ -4,7 +4,7 @@
 import { ErrorCode } from "../../protocol/errors.ts";
 import { DescribeTransactions } from "../../protocol/messages/65_describe_transactions.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";
-import { askInSteps, inSteps } from "../dispatch/incremental.ts";
+import { inSteps, mapAsyncInSteps } from "../dispatch/incremental.ts";
 import { ResourceCounter } from "./shared/repeated_resources.ts";
 
 export const describeTransactions = apiHandler({
@@ -12,7 +12,7 @@ export const describeTransactions = apiHandler({
   async handle({ transactionalIds }, context) {
     const { transactions } = context.services;
     await inSteps(context, new ResourceCounter().addAll(transactionalIds));
-    const transactionStates = await askInSteps(
+    const transactionStates = await mapAsyncInSteps(
       context,
       transactionalIds,
       async (transactionalId) =>

@@ -9,7 +9,7 @@ import { apiHandler } from "../dispatch/api_handler.ts";
 export const allocateProducerIds = apiHandler({
   api: AllocateProducerIds,
   async handle({ brokerId, brokerEpoch }, { services }) {
-    const { first, length } = await services.controller.decide((context) =>
+    const { first, length } = await services.controller.submit((context) =>
       decide(brokerId, brokerEpoch, context)
     );
     return { producerIdStart: first, producerIdLen: length };

@@ -15,7 +15,7 @@ export const consumerGroupHeartbeat = apiHandler({
   api: ConsumerGroupHeartbeat,
   handle(request, context) {
     const { groups } = context.services;
-    if (!groups.speaksConsumerProtocol) throw new KafkaError("UNSUPPORTED_VERSION");
+    if (!groups.isConsumerProtocolEnabled) throw new KafkaError("UNSUPPORTED_VERSION");
     checkConsumerGroupHeartbeat(request, context.version, groups.settings.consumerAssignors);
     if ((request.subscribedTopicNames?.length ?? 0) > SUBSCRIBED_TOPICS_MAX) {
       throw new KafkaError(

@@ -8,9 +8,9 @@ import {
   type ConsumerGroupDescribeResponse,
 } from "../../protocol/messages/69_consumer_group_describe.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
-import { askInSteps, inSteps } from "../dispatch/incremental.ts";
+import { inSteps, mapAsyncInSteps } from "../dispatch/incremental.ts";
 import { ResourceCounter } from "./shared/repeated_resources.ts";
-import { GROUP_OPERATIONS, OPERATIONS_NOT_ASKED } from "./shared/authorized_operations.ts";
+import { AUTHORIZED_OPERATIONS_OMITTED, GROUP_OPERATIONS } from "./shared/authorized_operations.ts";
 
 type DescribedGroup = NonNullable<ConsumerGroupDescribeResponse["groups"]>[number];
 
@@ -32,13 +32,15 @@ async function describe(
 export const consumerGroupDescribe = apiHandler({
   api: ConsumerGroupDescribe,
   async handle({ groupIds, includeAuthorizedOperations }, context) {
-    if (!context.services.groups.speaksConsumerProtocol) {
+    if (!context.services.groups.isConsumerProtocolEnabled) {
       throw new KafkaError("UNSUPPORTED_VERSION");
     }
     await inSteps(context, new ResourceCounter().addAll(groupIds));
-    const operations = includeAuthorizedOperations ? GROUP_OPERATIONS : OPERATIONS_NOT_ASKED;
+    const operations = includeAuthorizedOperations
+      ? GROUP_OPERATIONS
+      : AUTHORIZED_OPERATIONS_OMITTED;
     return {
-      groups: await askInSteps(context, groupIds, (id) => describe(id, operations, context)),
+      groups: await mapAsyncInSteps(context, groupIds, (id) => describe(id, operations, context)),
     };
   },
   failed({ code: errorCode, message: errorMessage }, { groupIds }) {

@@ -19,7 +19,7 @@ export const controllerRegistration = apiHandler({
         `A controller may have at most ${LISTENERS_AND_FEATURES_MAX} listeners and features.`,
       );
     }
-    await services.controller.decide((context) => registerController(request, context));
+    await services.controller.submit((context) => registerController(request, context));
     return {};
   },
   failed: ({ code, message }) => ({ errorCode: code, errorMessage: message }),

@@ -6,6 +6,6 @@ import { apiHandler } from "../dispatch/api_handler.ts";
 export const assignReplicasToDirs = apiHandler({
   api: AssignReplicasToDirs,
   handle: (request, { services }) =>
-    services.controller.decide((context) => decide(request, context)),
+    services.controller.submit((context) => decide(request, context)),
   failed: ({ code }) => ({ errorCode: code }),
 });

@@ -64,7 +64,7 @@ function describe(
 ): TopicResponse {
   const partitions = topic.partitions.slice(from, to).map((partition, i): PartitionResponse => ({
     partitionIndex: from + i,
-    leaderId: services.replicas.leadsInVain(topic.name, from + i)
+    leaderId: services.replicas.isIsolatedLeader(topic.name, from + i)
       ? NO_LEADER
       : leaderFor(image, partition, client.listener),
     leaderEpoch: partition.leaderEpoch,

@@ -1,15 +1,15 @@
 /** API 80, AddRaftVoter: adds a controller to the voters of the metadata quorum (KIP-853). */
 import { AddRaftVoter } from "../../protocol/messages/80_add_raft_voter.ts";
-import { answerAddVoter } from "../../raft/membership/voter_requests.ts";
+import { handleAddVoter } from "../../raft/membership/voter_requests.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";
-import { requireOwnCluster } from "./shared/quorum_handler.ts";
+import { requireSameCluster } from "./shared/quorum_handler.ts";
 
 export const addRaftVoter = apiHandler({
   api: AddRaftVoter,
   forwards: "all",
   handle(request, { services }) {
-    requireOwnCluster(request, services);
-    return answerAddVoter(services.raft, request);
+    requireSameCluster(request, services);
+    return handleAddVoter(services.raft, request);
   },
   failed: ({ code, message }) => ({ errorCode: code, errorMessage: message }),
 });

@@ -22,7 +22,7 @@ Deno.test("DescribeLogDirs: returns each directory's disk space and each replica
   const { errorCode, results } = await client.request(DescribeLogDirs, 4, { topics: null });
   assertEquals([errorCode, results.length], [ErrorCode.NONE, 1]);
   const [{ logDir, topics, totalBytes, usableBytes }] = results;
-  assertEquals([results[0].errorCode, logDir], [ErrorCode.NONE, node.folder]);
+  assertEquals([results[0].errorCode, logDir], [ErrorCode.NONE, node.directory]);
   assert(totalBytes > usableBytes && usableBytes > 0);
   const sizes = topics.map(({ name, partitions }) => [
     name,
@@ -56,11 +56,11 @@ Deno.test("DescribeLogDirs: reports an error for a directory with an I/O failure
   await using node = await TestBroker.start({}, { files });
   const client = await node.connect();
   files.failure = (operation, path) =>
-    operation === "open" && path === node.folder ? new FileSystemError("EIO", path) : null;
+    operation === "open" && path === node.directory ? new FileSystemError("EIO", path) : null;
   const { errorCode, results } = await client.request(DescribeLogDirs, 3, { topics: null });
   assertEquals(errorCode, ErrorCode.NONE);
   assertEquals(results.map(({ logDir, errorCode }) => [logDir, errorCode]), [
-    [node.folder, ErrorCode.UNKNOWN_SERVER_ERROR],
+    [node.directory, ErrorCode.UNKNOWN_SERVER_ERROR],
   ]);
 });
 

@@ -4,10 +4,10 @@
  */
 import { SUPPORTED_FEATURES } from "../../cluster/features.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
-import { silenceMsMax } from "../../cluster/failure_detector.ts";
+import { baseFailureTimeoutMs } from "../../cluster/failure_detector.ts";
 import type { DirectoryAssignment } from "../../cluster/log_dirs/directory_reports.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import { type Clock, every, pause, type Timer } from "../../lib/async/clock.ts";
+import { type Clock, every, sleep, type Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { ErrorCode, errorName, KafkaError } from "../../protocol/errors.ts";
 import { BrokerRegistration } from "../../protocol/messages/62_broker_registration.ts";
@@ -48,7 +48,7 @@ function registrationLost(nodeId: number): Error {
 
 export interface LifecycleOptions {
   readonly config: BrokerConfig;
-  readonly controller: Pick<ControllerChannel, "ask">;
+  readonly controller: Pick<ControllerChannel, "request">;
   /** Returns the ID of the active controller, or -1 if it is unknown. */
   readonly activeController: () => number;
   /** Whether a majority of the controllers appears to be available. */
@@ -64,7 +64,7 @@ export interface LifecycleOptions {
    * Returns the last time at which this node's metadata was known to be current, on the monotonic
    * clock.
    */
-  readonly informedMs: () => number;
+  readonly caughtUpMs: () => number;
   readonly clock: Clock;
   readonly logger: LogOutput;
   /** Called if a failed log directory could not be reported to the controller in time. */
@@ -97,17 +97,17 @@ export class BrokerLifecycle implements RaftListener {
   /** The endpoints of this incarnation's registration. */
   private listeners: RegisteredEndpoint[] = [];
   private heartbeats: Timer | null = null;
-  private isBeating = false;
+  private isHeartbeatInFlight = false;
   /** Whether to send another heartbeat right after the one in flight. */
-  private beatsAgain = false;
+  private isHeartbeatQueued = false;
   /**
    * Whether the last periodic heartbeat failed. Only the first of consecutive failures is logged.
    */
-  private isUnheard = false;
+  private hasHeartbeatFailed = false;
   /** The offline directories that were last reported to the controller. */
-  private toldOffline: readonly string[] = [];
+  private reportedOffline: readonly string[] = [];
   /** The cordoned directories that were last reported to the controller. */
-  private toldCordoned: readonly string[] = [];
+  private reportedCordoned: readonly string[] = [];
 
   constructor(private readonly options: LifecycleOptions) {}
 
@@ -122,15 +122,15 @@ export class BrokerLifecycle implements RaftListener {
    * also responds to a fenced broker.
    */
   get isInSession(): boolean {
-    const { clock, config, informedMs: caughtUpMs } = this.options;
+    const { clock, config, caughtUpMs } = this.options;
     const sessionMs = config.number("broker.session.timeout.ms");
-    return clock.monotonic() - caughtUpMs() < silenceMsMax(sessionMs);
+    return clock.monotonic() - caughtUpMs() < baseFailureTimeoutMs(sessionMs);
   }
 
   async registerController(listeners: RegisteredEndpoint[]): Promise<void> {
     const { controller, nodeId: controllerId, incarnationId } = this.options;
     throwIfError(
-      await controller.ask(ControllerRegistration, {
+      await controller.request(ControllerRegistration, {
         controllerId,
         incarnationId,
         zkMigrationReady: false,
@@ -147,8 +147,8 @@ export class BrokerLifecycle implements RaftListener {
   async registerBroker(listeners: RegisteredEndpoint[]): Promise<void> {
     const { config, controller, nodeId } = this.options;
     this.listeners = listeners;
-    this.epoch = await this.until(this.registrationMs, async () => {
-      const response = await controller.ask(BrokerRegistration, {
+    this.epoch = await this.retryUntil(this.registrationMs, async () => {
+      const response = await controller.request(BrokerRegistration, {
         ...this.description,
         listeners,
         features: FEATURES,
@@ -158,7 +158,11 @@ export class BrokerLifecycle implements RaftListener {
       return response.brokerEpoch;
     }, `another broker with node.id=${nodeId} is running`);
     const intervalMs = config.number("broker.heartbeat.interval.ms");
-    this.heartbeats = every(this.options.clock, intervalMs, () => void this.beat(intervalMs));
+    this.heartbeats = every(
+      this.options.clock,
+      intervalMs,
+      () => void this.sendPeriodicHeartbeat(intervalMs),
+    );
   }
 
   /**
@@ -170,7 +174,7 @@ export class BrokerLifecycle implements RaftListener {
     const { description, listeners, options: { controller } } = this;
     if (description.previousBrokerEpoch < 0) return;
     const request = { ...description, listeners, features: FEATURES, previousBrokerEpoch: -1 };
-    throwIfError(await controller.ask(BrokerRegistration, request, this.registrationMs));
+    throwIfError(await controller.request(BrokerRegistration, request, this.registrationMs));
   }
 
   /** The fields of a registration request, except listeners and features. */
@@ -193,7 +197,7 @@ export class BrokerLifecycle implements RaftListener {
   }
 
   /** Calls `attempt` until it returns a non-null result. Throws `timeoutMessage` after `msMax`. */
-  private async until<T>(
+  private async retryUntil<T>(
     msMax: number,
     attempt: () => Promise<T | null>,
     timeoutMessage: string,
@@ -204,7 +208,7 @@ export class BrokerLifecycle implements RaftListener {
     const first = await attempt() ?? await attempt();
     if (first !== null) return first;
     while (clock.monotonic() < endMs) {
-      await pause(clock, RETRY_BACKOFF_MS);
+      await sleep(clock, RETRY_BACKOFF_MS);
       const response = await attempt();
       if (response !== null) return response;
     }
@@ -215,7 +219,7 @@ export class BrokerLifecycle implements RaftListener {
     { wantFence = false, wantShutDown = false, timeoutMs }: HeartbeatOptions = {},
   ): Promise<HeartbeatResponse> {
     const { offline, cordoned, options: { controller, nodeId, metadataEnd } } = this;
-    const response = await controller.ask(BrokerHeartbeat, {
+    const response = await controller.request(BrokerHeartbeat, {
       brokerId: nodeId,
       brokerEpoch: this.epoch,
       currentMetadataOffset: metadataEnd() - 1,
@@ -225,8 +229,8 @@ export class BrokerLifecycle implements RaftListener {
       cordonedLogDirs: cordoned,
     }, timeoutMs);
     throwIfError(response);
-    this.toldOffline = offline;
-    this.toldCordoned = cordoned;
+    this.reportedOffline = offline;
+    this.reportedCordoned = cordoned;
     return response;
   }
 
@@ -237,41 +241,41 @@ export class BrokerLifecycle implements RaftListener {
   }
 
   handleLeaderChange({ leaderId }: LeaderAndEpoch): void {
-    if (leaderId >= 0) this.beatNow();
+    if (leaderId >= 0) this.heartbeatNow();
   }
 
   /**
    * Sends a heartbeat immediately, after a change that the controller and this broker must agree on
    * soon.
    */
-  beatNow(): void {
+  heartbeatNow(): void {
     if (this.heartbeats === null || !this.isRunning) return;
-    this.beatsAgain = this.isBeating;
-    void this.beat(this.options.config.number("broker.heartbeat.interval.ms"));
+    this.isHeartbeatQueued = this.isHeartbeatInFlight;
+    void this.sendPeriodicHeartbeat(this.options.config.number("broker.heartbeat.interval.ms"));
   }
 
   /** Sends a periodic heartbeat. This also unfences a broker that was fenced by mistake. */
-  private async beat(timeoutMs: number): Promise<void> {
-    if (this.isBeating) return;
-    this.isBeating = true;
+  private async sendPeriodicHeartbeat(timeoutMs: number): Promise<void> {
+    if (this.isHeartbeatInFlight) return;
+    this.isHeartbeatInFlight = true;
     const { logger, clock } = this.options;
     try {
       const { isFenced } = await this.heartbeat({ wantFence: this.wantsFence, timeoutMs });
-      if (isFenced && this.isRunning) clock.schedule(RETRY_BACKOFF_MS, () => this.beatNow());
-      if (this.isUnheard) logger.info("heartbeats to the controller have resumed");
-      this.isUnheard = false;
+      if (isFenced && this.isRunning) clock.schedule(RETRY_BACKOFF_MS, () => this.heartbeatNow());
+      if (this.hasHeartbeatFailed) logger.info("heartbeats to the controller have resumed");
+      this.hasHeartbeatFailed = false;
     } catch (error) {
       if (hasCode(error, ErrorCode.STALE_BROKER_EPOCH) && this.heartbeats !== null) {
         return this.options.onFatal(registrationLost(this.options.nodeId));
       }
-      if (!this.isUnheard && this.heartbeats !== null) {
+      if (!this.hasHeartbeatFailed && this.heartbeats !== null) {
         logger.warn("heartbeat to the controller failed", { error: String(error) });
       }
-      this.isUnheard = true;
+      this.hasHeartbeatFailed = true;
     } finally {
-      this.isBeating = false;
+      this.isHeartbeatInFlight = false;
     }
-    if (this.beatsAgain) this.beatNow();
+    if (this.isHeartbeatQueued) this.heartbeatNow();
   }
 
   /** The IDs of the offline log directories, except those whose ID is unknown. */
@@ -281,19 +285,19 @@ export class BrokerLifecycle implements RaftListener {
       .map(({ id }) => id);
   }
 
-  private get isOfflineTold(): boolean {
-    return this.offline.every((id) => this.toldOffline.includes(id));
+  private get isOfflineReported(): boolean {
+    return this.offline.every((id) => this.reportedOffline.includes(id));
   }
 
   /** Reports newly offline log directories to the controller (KIP-858). */
   reportOffline(): void {
     const { config, clock, logger, onUnreported } = this.options;
     // Before the broker is running, the heartbeats that request unfencing report them.
-    if (!this.isRunning || this.isOfflineTold) return;
+    if (!this.isRunning || this.isOfflineReported) return;
     const timeoutMs = config.number("log.dir.failure.timeout.ms");
     // If this heartbeat fails, a periodic one may still succeed in time.
     clock.schedule(timeoutMs, () => {
-      if (this.isRunning && !this.isOfflineTold) onUnreported(timeoutMs);
+      if (this.isRunning && !this.isOfflineReported) onUnreported(timeoutMs);
     });
     this.heartbeat({ timeoutMs }).catch((error) => {
       logger.error("failed to report offline log directory to the controller", {
@@ -311,7 +315,7 @@ export class BrokerLifecycle implements RaftListener {
 
   /** Reports the cordoned log directories to the controller if they have changed (KIP-1066). */
   reportCordoned(): void {
-    if (!this.isRunning || this.cordoned.join() === this.toldCordoned.join()) return;
+    if (!this.isRunning || this.cordoned.join() === this.reportedCordoned.join()) return;
     this.heartbeat().catch((error) => {
       this.options.logger.error("failed to report cordoned log directories to the controller", {
         error: String(error),
@@ -329,7 +333,7 @@ export class BrokerLifecycle implements RaftListener {
     if (this.offline.length > 0) await this.heartbeat({ wantFence: true });
     // Otherwise a concurrent periodic heartbeat would fence the broker again.
     this.wantsFence = false;
-    await this.until(
+    await this.retryUntil(
       this.registrationMs,
       async () => (await this.heartbeat()).isFenced ? null : true,
       "timed out waiting for the controller to unfence this broker",
@@ -354,7 +358,7 @@ export class BrokerLifecycle implements RaftListener {
     if (this.epoch < 0 || !config.boolean("controlled.shutdown.enable")) return;
     if (isLast && (activeController() < 0 || !hasQuorum())) return;
     try {
-      await this.until(
+      await this.retryUntil(
         CONTROLLED_SHUTDOWN_MS_MAX,
         () => this.requestShutdown(),
         `the broker still leads partitions after ${CONTROLLED_SHUTDOWN_MS_MAX} ms`,
@@ -399,7 +403,7 @@ export class BrokerLifecycle implements RaftListener {
         })),
       })),
     };
-    throwIfError(await this.options.controller.ask(AssignReplicasToDirs, request));
+    throwIfError(await this.options.controller.request(AssignReplicasToDirs, request));
   }
 }
 

@@ -1,24 +1,24 @@
 import { assertEquals, assertMatch, assertRejects } from "../../lib/testing/assert.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
-  type Folder,
+  type DirectoryState,
+  FakeController,
   HEARTBEAT_MS,
   lifecycle,
+  nextIteration,
   Node,
-  NotingController,
   SESSION_MS,
   TIMEOUT_MS,
-  turn,
 } from "../testing/test_lifecycle.ts";
 
 Deno.test("BrokerLifecycle: registers with the previous epoch only if all directories were shut down cleanly", async () => {
-  const cases: [folders: Folder[], previous: number][] = [
+  const cases: [folders: DirectoryState[], previous: number][] = [
     [[{ clean: true, brokerEpoch: 9 }], 9],
     [[{ clean: true, brokerEpoch: 9 }, { clean: true, brokerEpoch: 7 }], 7],
     [[{ clean: true, brokerEpoch: 9 }, { clean: false, brokerEpoch: -1 }], -1],
   ];
   for (const [directoryStates, previous] of cases) {
-    const controller = new NotingController(1);
+    const controller = new FakeController(1);
     const broker = lifecycle(controller, directoryStates);
     assertEquals(broker.brokerEpoch, -1);
     await broker.registerBroker([]);
@@ -31,14 +31,14 @@ Deno.test("BrokerLifecycle: registers with the previous epoch only if all direct
 });
 
 Deno.test("BrokerLifecycle: sends heartbeats with its metadata offset until it is unfenced", async () => {
-  const controller = new NotingController(3);
+  const controller = new FakeController(3);
   const node = new Node(controller, []);
   await node.lifecycle.registerBroker([]);
   node.metadataEnd = 10;
   const unfencing = node.lifecycle.unfence();
-  await turn();
+  await nextIteration();
   node.metadataEnd = 11;
-  await node.within(unfencing);
+  await node.advanceUntil(unfencing);
   assertEquals(
     controller.heartbeats.map((each) => [each.currentMetadataOffset, each.wantShutDown]),
     [[9, false], [9, false], [10, false]],
@@ -47,39 +47,39 @@ Deno.test("BrokerLifecycle: sends heartbeats with its metadata offset until it i
 });
 
 Deno.test("BrokerLifecycle: a periodic heartbeat during unfencing does not request fencing", async () => {
-  const controller = new NotingController(1);
+  const controller = new FakeController(1);
   const node = new Node(controller, []);
   await node.lifecycle.registerBroker([]);
   controller.heartbeats.length = 0;
-  controller.isSilent = true;
+  controller.isUnresponsive = true;
   void node.lifecycle.unfence();
   node.clock.advance(HEARTBEAT_MS);
-  await turn();
+  await nextIteration();
   assertEquals(controller.heartbeats.map(({ wantFence }) => wantFence), [false, false]);
 });
 
 Deno.test("BrokerLifecycle: unfencing times out if the controller never allows it", async () => {
-  const node = new Node(new NotingController(Infinity), []);
+  const node = new Node(new FakeController(Infinity), []);
   await node.lifecycle.registerBroker([]);
-  const unfencing = node.within(node.lifecycle.unfence(), 10_000);
+  const unfencing = node.advanceUntil(node.lifecycle.unfence(), 10_000);
   await assertRejects(() => unfencing, Error, "timed out waiting for the controller to unfence");
 });
 
 Deno.test("BrokerLifecycle: reports cordoned directories at startup and on every change", async () => {
-  const controller = new NotingController(2);
+  const controller = new FakeController(2);
   const clean = { clean: true, brokerEpoch: 1 };
   const node = new Node(controller, [clean, clean]);
   const { lifecycle: broker, directories } = node;
   const reported = () => controller.heartbeats.map(({ cordonedLogDirs }) => cordonedLogDirs);
   const report = async () => {
     broker.reportCordoned();
-    await turn();
+    await nextIteration();
   };
   directories[0].isCordoned = true;
   await broker.registerBroker([]);
   await report();
   assertEquals(reported(), [], "the broker is still fenced");
-  await node.within(broker.unfence());
+  await node.advanceUntil(broker.unfence());
   assertEquals(reported(), [["directory0"], ["directory0"]]);
   await report();
   assertEquals(reported().length, 2, "nothing has changed");
@@ -95,13 +95,13 @@ Deno.test("BrokerLifecycle: reports cordoned directories at startup and on every
 });
 
 Deno.test("BrokerLifecycle: retries a controlled shutdown until it is approved, unless there is no controller", async () => {
-  const controller = new NotingController(2);
+  const controller = new FakeController(2);
   const node = new Node(controller, []);
   const { lifecycle: broker } = node;
   await broker.shutDown();
   assertEquals(controller.heartbeats.length, 0, "the broker is not registered yet");
   await broker.registerBroker([]);
-  await node.within(broker.shutDown());
+  await node.advanceUntil(broker.shutDown());
   assertEquals(controller.heartbeats.map(({ wantShutDown }) => wantShutDown), [true, true]);
   controller.isActive = false;
   await broker.shutDown();
@@ -116,11 +116,11 @@ Deno.test("BrokerLifecycle: retries a controlled shutdown until it is approved, 
   assertEquals(controller.heartbeats.length, 2, "no heartbeat is sent without a quorum");
 });
 
-const CLEAN: Folder = { clean: true, brokerEpoch: 1 };
+const CLEAN: DirectoryState = { clean: true, brokerEpoch: 1 };
 
 /** Returns an unfenced broker with two log directories. */
 async function runningNode() {
-  const controller = new NotingController(1);
+  const controller = new FakeController(1);
   const node = new Node(controller, [CLEAN, CLEAN]);
   await node.lifecycle.registerBroker([]);
   await node.lifecycle.unfence();
@@ -129,7 +129,7 @@ async function runningNode() {
 }
 
 Deno.test("BrokerLifecycle: does not register directories that are offline at startup", async () => {
-  const controller = new NotingController(1);
+  const controller = new FakeController(1);
   const node = new Node(controller, [CLEAN, CLEAN]);
   Object.assign(node.directories[0], { isOffline: true, id: "" });
   await node.lifecycle.registerBroker([]);
@@ -143,7 +143,7 @@ Deno.test("BrokerLifecycle: reports a failed directory immediately, and only onc
   node.directories[1].isOffline = true;
   node.metadataEnd = 8;
   node.lifecycle.reportOffline();
-  await turn();
+  await nextIteration();
   node.lifecycle.reportOffline();
   node.clock.advance(TIMEOUT_MS);
   const reported = controller.heartbeats.map((each) => [
@@ -160,7 +160,7 @@ Deno.test("BrokerLifecycle: reports a failed directory immediately, and only onc
 });
 
 Deno.test("BrokerLifecycle: reports a directory that fails during unfencing right afterward", async () => {
-  const controller = new NotingController(1);
+  const controller = new FakeController(1);
   const node = new Node(controller, [CLEAN, CLEAN]);
   await node.lifecycle.registerBroker([]);
   const unfencing = node.lifecycle.unfence();
@@ -175,11 +175,11 @@ Deno.test("BrokerLifecycle: reports a directory that fails during unfencing righ
 });
 
 Deno.test("BrokerLifecycle: reports a directory that has already failed before unfencing", async () => {
-  const controller = new NotingController(2);
+  const controller = new FakeController(2);
   const node = new Node(controller, [CLEAN, CLEAN]);
   await node.lifecycle.registerBroker([]);
   node.directories[1].isOffline = true;
-  await node.within(node.lifecycle.unfence());
+  await node.advanceUntil(node.lifecycle.unfence());
   const reported = controller.heartbeats.map((each) => [each.wantFence, each.offlineLogDirs]);
   assertEquals(reported, [[true, ["directory1"]], [false, ["directory1"]]]);
 });
@@ -187,11 +187,11 @@ Deno.test("BrokerLifecycle: reports a directory that has already failed before u
 Deno.test("BrokerLifecycle: the broker exits if it cannot report a failed directory in time", async () => {
   for (const cause of ["timeout", "error"]) {
     const { controller, node } = await runningNode();
-    controller.isSilent = cause === "timeout";
+    controller.isUnresponsive = cause === "timeout";
     controller.failure = new Error("no controller");
     node.directories[1].isOffline = true;
     node.lifecycle.reportOffline();
-    await turn();
+    await nextIteration();
     node.clock.advance(TIMEOUT_MS - 1);
     assertEquals(node.unreported, []);
     node.clock.advance(1);
@@ -201,10 +201,10 @@ Deno.test("BrokerLifecycle: the broker exits if it cannot report a failed direct
 
 Deno.test("BrokerLifecycle: reports no directory failures during shutdown", async () => {
   const { controller, node } = await runningNode();
-  controller.isSilent = true;
+  controller.isUnresponsive = true;
   node.directories[1].isOffline = true;
   node.lifecycle.reportOffline();
-  controller.isSilent = false;
+  controller.isUnresponsive = false;
   await node.lifecycle.shutDown();
   const before = controller.heartbeats.length;
   node.directories[0].isOffline = true;
@@ -214,11 +214,11 @@ Deno.test("BrokerLifecycle: reports no directory failures during shutdown", asyn
 });
 
 Deno.test("BrokerLifecycle: a restarted broker waits for the session of its earlier incarnation to expire", async () => {
-  const controller = new NotingController(1);
+  const controller = new FakeController(1);
   const node = new Node(controller, []);
   controller.registrationErrors.push(ErrorCode.DUPLICATE_BROKER_REGISTRATION);
   controller.registrationErrors.push(ErrorCode.DUPLICATE_BROKER_REGISTRATION);
-  await node.within(node.lifecycle.registerBroker([]));
+  await node.advanceUntil(node.lifecycle.registerBroker([]));
   assertEquals([controller.registrations.length, node.lifecycle.brokerEpoch], [3, 42]);
   controller.registrationErrors.push(ErrorCode.INCONSISTENT_CLUSTER_ID);
   await assertRejects(() => node.lifecycle.registerBroker([]), KafkaError);
@@ -239,7 +239,7 @@ Deno.test("BrokerLifecycle: logs heartbeat failures once, and their recovery onc
   const { lifecycle: broker, clock, logger } = node;
   const nextHeartbeat = async () => {
     clock.advance(HEARTBEAT_MS);
-    await turn();
+    await nextIteration();
   };
   await nextHeartbeat();
   assertEquals(controller.heartbeats.map(({ wantFence }) => wantFence), [false]);
@@ -258,7 +258,7 @@ Deno.test("BrokerLifecycle: the broker exits if it loses its registration", asyn
   const { controller, node } = await runningNode();
   controller.failure = new KafkaError("STALE_BROKER_EPOCH");
   node.clock.advance(HEARTBEAT_MS);
-  await turn();
+  await nextIteration();
   assertMatch(
     node.fatal[0].message,
     /unregistered, or another process has registered with node.id=3/,
@@ -270,15 +270,15 @@ Deno.test("BrokerLifecycle: waits for a slow controlled shutdown while the metad
   node.informedMs = Infinity;
   controller.failure = new KafkaError("REQUEST_TIMED_OUT");
   const stopping = node.lifecycle.shutDown();
-  await turn();
+  await nextIteration();
   controller.failure = null;
-  await node.within(stopping);
+  await node.advanceUntil(stopping);
   assertEquals([controller.heartbeats.length, node.logger.lines], [3, []]);
 });
 
 Deno.test("BrokerLifecycle: withdrawing a clean shutdown registers again without the previous epoch", async () => {
   for (const [clean, expected] of [[true, [1, -1]], [false, [-1]]] as const) {
-    const controller = new NotingController(1);
+    const controller = new FakeController(1);
     const broker = lifecycle(controller, [{ clean, brokerEpoch: 1 }]);
     await broker.registerBroker([]);
     await broker.withdrawCleanShutdown();

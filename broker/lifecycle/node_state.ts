@@ -1,6 +1,6 @@
 /** The lifecycle states of a node, numbered as in Kafka's `BrokerState`. */
 import type { Clock } from "../../lib/async/clock.ts";
-import type { RecoveryLeft } from "../../storage/recovery/recover_logs.ts";
+import type { RemainingRecovery } from "../../storage/recovery/recover_logs.ts";
 
 const STATES = { starting: 1, recovering: 2, running: 3, stopping: 6 } as const;
 
@@ -11,7 +11,7 @@ export class NodeState {
   /** When the node entered this state, as Unix time in milliseconds. */
   sinceMs: number;
   /** The remaining log recovery work, by log directory. */
-  readonly toRecover = new Map<string, RecoveryLeft>();
+  readonly toRecover = new Map<string, RemainingRecovery>();
 
   constructor(private readonly clock: Clock) {
     this.sinceMs = clock.now();
@@ -25,7 +25,7 @@ export class NodeState {
     return STATES[this.current];
   }
 
-  become(name: NodeStateName): void {
+  transitionTo(name: NodeStateName): void {
     this.current = name;
     this.sinceMs = this.clock.now();
   }

@@ -1,6 +1,6 @@
 /** Request counts, errors and latencies (Kafka's `RequestMetrics`). */
 import { Durations } from "../../metrics/durations.ts";
-import type { Numbers } from "../../metrics/numbers.ts";
+import type { CounterStore } from "../../metrics/numbers.ts";
 import { ERROR_CODE_MAX } from "../../protocol/errors.ts";
 import { Fetch, type FetchRequest } from "../../protocol/messages/01_fetch.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
@@ -23,32 +23,32 @@ export class RequestCounts {
   };
 
   constructor(
-    private readonly numbers: Numbers,
+    private readonly numbers: CounterStore,
     readonly name: string,
     private readonly response: Message,
     /** The metrics that also include these requests: FetchConsumer is part of Fetch. */
-    readonly also: RequestCounts | null = null,
+    readonly parent: RequestCounts | null = null,
   ) {
-    this.versions = numbers.take(parseVersions(response.versions).max + 1);
-    this.errors = numbers.take(CODES);
+    this.versions = numbers.allocate(parseVersions(response.versions).max + 1);
+    this.errors = numbers.allocate(CODES);
     this.durations = new Durations(numbers);
   }
 
   received(version: number): void {
     this.numbers.values[this.versions + version]++;
-    this.also?.received(version);
+    this.parent?.received(version);
   }
 
   /** Counts every error code in a response. */
-  answered(version: number, body: Draft<Message>): void {
-    if (this.also !== null) return this.also.answered(version, body);
+  responded(version: number, body: Draft<Message>): void {
+    if (this.parent !== null) return this.parent.responded(version, body);
     const count = this.codes[version] ??= codesOf(this.response, version);
     count(body, this.countError);
   }
 
   took(ms: number): void {
     this.durations.record(ms);
-    this.also?.took(ms);
+    this.parent?.took(ms);
   }
 
   /** The request count per API version. */
@@ -82,7 +82,7 @@ export class RequestMetrics {
   /** Exposed because only Produce has requests without a response. */
   readonly produce: RequestCounts;
 
-  constructor(private readonly numbers: Numbers) {
+  constructor(private readonly numbers: CounterStore) {
     const response = Fetch.response as Message;
     const fetch = this.ofApi(Fetch);
     this.fromConsumers = new RequestCounts(numbers, "FetchConsumer", response, fetch);

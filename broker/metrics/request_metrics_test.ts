@@ -1,5 +1,5 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { Numbers } from "../../metrics/numbers.ts";
+import { CounterStore } from "../../metrics/numbers.ts";
 import { decodeBytes, encodeBytes } from "../../protocol/codec/codec.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
@@ -49,13 +49,13 @@ Deno.test("response errors: every API's response has an error code field", () =>
 });
 
 Deno.test("RequestMetrics: a Fetch is counted by caller type and in the Fetch total", () => {
-  const requests = new RequestMetrics(new Numbers());
+  const requests = new RequestMetrics(new CounterStore());
   const fetchFrom = (version: number, body: Draft<typeof Fetch.request>) => {
     const bytes = encodeBytes(Fetch.request, version, body);
     const request = decodeBytes(Fetch.request, version, bytes) as Decoded<Message>;
     const counts = requests.of(Fetch as unknown as Api, request);
     counts.received(version);
-    counts.answered(version, { responses: [{ partitions: [{}] }] } as Draft<Message>);
+    counts.responded(version, { responses: [{ partitions: [{}] }] } as Draft<Message>);
     counts.took(3);
     return counts.name;
   };
@@ -77,13 +77,13 @@ Deno.test("RequestMetrics: a Fetch is counted by caller type and in the Fetch to
 });
 
 Deno.test("RequestMetrics: counts requests by version and responses by error code", () => {
-  const requests = new RequestMetrics(new Numbers());
+  const requests = new RequestMetrics(new CounterStore());
   const counts = requests.of(Heartbeat as unknown as Api);
   counts.received(0);
   counts.received(4);
   counts.received(4);
-  counts.answered(4, { errorCode: -1 } as Draft<Message>);
-  counts.answered(4, {} as Draft<Message>);
+  counts.responded(4, { errorCode: -1 } as Draft<Message>);
+  counts.responded(4, {} as Draft<Message>);
   assertEquals([...counts.byVersion], [1, 0, 0, 0, 2]);
   assertEquals(errorsOf(counts), { [-1]: 1, 0: 1 });
 });

@@ -9,7 +9,7 @@ import { hasVersion, parseVersions } from "../../protocol/schema/versions.ts";
 interface ErrorLayout {
   readonly hasCode: boolean;
   /** The array fields whose elements contain error codes. */
-  readonly arrays: readonly { readonly field: string; readonly places: ErrorLayout }[];
+  readonly arrays: readonly { readonly field: string; readonly layout: ErrorLayout }[];
 }
 
 type Body = Readonly<Record<string, unknown>>;
@@ -25,14 +25,14 @@ function errorLayoutOf({ fields }: Struct, version: number): ErrorLayout | null 
     if (field === "errorCode") hasCode = true;
     if (kind !== "array" || element?.struct === undefined) continue;
     const layout = errorLayoutOf(element.struct, version);
-    if (layout !== null) arrays.push({ field, places: layout });
+    if (layout !== null) arrays.push({ field, layout });
   }
   return hasCode || arrays.length > 0 ? { hasCode, arrays } : null;
 }
 
 function visit(body: Body, { hasCode, arrays }: ErrorLayout, count: (code: number) => void): void {
   if (hasCode) count((body.errorCode as number | undefined) ?? 0);
-  for (const { field, places: layout } of arrays) {
+  for (const { field, layout } of arrays) {
     const elements = body[field] as readonly Body[] | null | undefined;
     if (elements == null) continue;
     for (const element of elements) visit(element, layout, count);

@@ -25,7 +25,7 @@ export class AuthenticationPacer {
       if (this.spentMs < STEP_MS_MAX) return this.timed(() => process(frame, start, end, client));
       const copy = frame.slice(start, end);
       const run = () =>
-        client.hasLeft ? null : this.timed(() => process(copy, 0, copy.length, client));
+        client.isDisconnected ? null : this.timed(() => process(copy, 0, copy.length, client));
       return new Promise<Outcome>((resolve) => this.queue.push(() => resolve(Promise.try(run))));
     };
   }

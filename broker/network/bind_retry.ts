@@ -3,7 +3,7 @@
  * while it is open, and for a minute afterward (TIME_WAIT). A restarting node waits for such a
  * port, but fails if another server is listening on it.
  */
-import { type Clock, pauseAlive } from "../../lib/async/clock.ts";
+import { type Clock, sleepKeepingAlive } from "../../lib/async/clock.ts";
 import { JobAbortedError } from "../../lib/async/jobs.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Connect } from "../../lib/net/sockets.ts";
@@ -24,7 +24,7 @@ const WAIT_MS_MAX = 75_000;
 /** The connect timeout of a probe. */
 const PROBE_MS_MAX = 1_000;
 
-export interface HeldPortsOptions {
+export interface BindRetryOptions {
   readonly clock: Clock;
   readonly logger: LogOutput;
   /** Defaults to `Deno.connect`. */
@@ -40,8 +40,8 @@ function localAddress(host: string): string {
 
 /** Whether a server is listening on the port. A TCP self-connection does not count. */
 async function hasServer(
-  { host, port }: NonNullable<ListenError["taken"]>,
-  { connect = Deno.connect, clock }: HeldPortsOptions,
+  { host, port }: NonNullable<ListenError["addressInUse"]>,
+  { connect = Deno.connect, clock }: BindRetryOptions,
 ): Promise<boolean> {
   const timeout = new AbortController();
   const timer = clock.schedule(
@@ -64,7 +64,7 @@ async function hasServer(
  * Retries `listen` while a connection holds its port. Rethrows the `ListenError` if another server
  * is listening on the port or the wait times out, and any other error immediately.
  */
-export async function listenWhenFree<T>(listen: () => T, options: HeldPortsOptions): Promise<T> {
+export async function listenWhenFree<T>(listen: () => T, options: BindRetryOptions): Promise<T> {
   const { clock, logger, signal } = options;
   const endMs = clock.monotonic() + WAIT_MS_MAX;
   let loggedPort: number | null = null;
@@ -72,17 +72,17 @@ export async function listenWhenFree<T>(listen: () => T, options: HeldPortsOptio
     try {
       return listen();
     } catch (error) {
-      if (!(error instanceof ListenError) || error.taken === null) throw error;
+      if (!(error instanceof ListenError) || error.addressInUse === null) throw error;
       if (clock.monotonic() >= endMs) throw error;
-      const { taken } = error;
-      acceptedProbes = await hasServer(taken, options) ? acceptedProbes + 1 : 0;
+      const { addressInUse } = error;
+      acceptedProbes = await hasServer(addressInUse, options) ? acceptedProbes + 1 : 0;
       if (acceptedProbes === ACCEPTED_PROBES_MAX) throw error;
-      if (acceptedProbes === 0 && loggedPort !== taken.port) {
-        loggedPort = taken.port;
+      if (acceptedProbes === 0 && loggedPort !== addressInUse.port) {
+        loggedPort = addressInUse.port;
         logger.warn("waiting for a port that is in use by a connection", { port: loggedPort });
       }
     }
     if (signal?.aborted) throw new JobAbortedError("startup was aborted");
-    await pauseAlive(clock, RETRY_MS);
+    await sleepKeepingAlive(clock, RETRY_MS);
   }
 }

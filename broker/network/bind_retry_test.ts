@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
-import { inLaterTurn } from "../../lib/async/clock.ts";
+import { inNextIteration } from "../../lib/async/clock.ts";
 import { JobAbortedError } from "../../lib/async/jobs.ts";
-import type { Connect, LimitedSocket } from "../../lib/net/sockets.ts";
+import type { Connect, SessionSocket } from "../../lib/net/sockets.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { listenWhenFree } from "./bind_retry.ts";
 import { ListenError, listenError } from "./server.ts";
@@ -16,7 +16,7 @@ function fastClock() {
     monotonic: () => nowMs,
     schedule(delayMs: number, run: () => void) {
       let isDue = true;
-      inLaterTurn(() => {
+      inNextIteration(() => {
         if (!isDue) return;
         nowMs += delayMs;
         run();
@@ -46,7 +46,7 @@ async function bindWithRetry(failures: number, connect: Connect, signal?: AbortS
 /** A `Connect` that succeeds from the given local port. */
 const from = (port: number): Connect => ({ hostname }) => {
   assertEquals(hostname, "127.0.0.1");
-  return Promise.resolve({ localAddr: { port }, close() {} } as LimitedSocket);
+  return Promise.resolve({ localAddr: { port }, close() {} } as SessionSocket);
 };
 
 const refused: Connect = () => Promise.reject(new Deno.errors.ConnectionRefused());

@@ -26,15 +26,15 @@ export class BufferPool {
   /**
    * While at most `headroomBytes` are lent, borrowers may take more than they need, for throughput.
    */
-  constructor(private readonly comfortableBytes: number) {}
+  constructor(private readonly headroomBytes: number) {}
 
   /** The number of bytes currently lent. */
   get size(): number {
     return this.lentBytes;
   }
 
-  get isComfortable(): boolean {
-    return this.lentBytes <= this.comfortableBytes;
+  get hasHeadroom(): boolean {
+    return this.lentBytes <= this.headroomBytes;
   }
 
   /** Returns a buffer of at least `bytes`. Its contents are arbitrary. */
@@ -51,7 +51,7 @@ export class BufferPool {
   }
 
   /** Returns a borrowed buffer to the pool. The caller must not use it afterward. */
-  giveBack(buffer: Uint8Array): void {
+  release(buffer: Uint8Array): void {
     this.lentBytes -= buffer.length;
     const sizeClass = this.classes.find(({ bytes }) => bytes === buffer.length);
     if (sizeClass === undefined || this.pooledBytes + buffer.length > POOLED_BYTES_MAX) {

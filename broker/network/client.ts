@@ -5,13 +5,13 @@ import type { Clock } from "../../lib/async/clock.ts";
 import { Deadline } from "../../lib/async/deadline.ts";
 import type { ListenerRole } from "../../protocol/schema/schema.ts";
 import type { ClientSensors } from "../../quota/quota_managers.ts";
-import type { Rights } from "../../security/authorizer.ts";
+import type { ClientPermissions } from "../../security/authorizer.ts";
 import { ANONYMOUS, type Principal } from "../../security/principal.ts";
 import { ClientActivity } from "./client_activity.ts";
 import type { PendingAuthentication } from "./unauthenticated.ts";
 
 /** An operation that a client waits for until a deadline, such as a long-polling fetch. */
-export interface Awaited {
+export interface DelayedOperation {
   /** Called when the deadline expires, or when the client disconnects or closes its side. */
   complete(): void;
   /**
@@ -32,7 +32,7 @@ export class Client {
    * An object rather than a closure, because V8 would retain each closure stored here, and
    * everything that it references, until the next full garbage collection.
    */
-  private awaited: Awaited | null = null;
+  private delayedOperation: DelayedOperation | null = null;
   /** Times out `delayedOperation`. One instance is reused for all operations. */
   private deadline: Deadline | null = null;
   /**
@@ -48,14 +48,14 @@ export class Client {
   /** Set during the TLS handshake and the first SASL exchange. */
   pendingAuthentication: PendingAuthentication | null = null;
   /** Whether the client has closed its side, or the connection is closed. */
-  hasLeft = false;
+  isDisconnected = false;
   private identity = ANONYMOUS;
   /** Whether the client is this node itself, which bypasses authorization. */
   isNode = false;
   /**
    * The client's cached permissions. Null until the first check, or if authorization is disabled.
    */
-  rights: Rights | null = null;
+  permissions: ClientPermissions | null = null;
   /** The current maximum request size, and the config key that sets it. */
   requestBytesMax = Infinity;
   requestBytesKey = "socket.request.max.bytes";
@@ -80,7 +80,7 @@ export class Client {
   disconnect: ((reason: string, graceMs: number) => void) | null = null;
 
   /** Called once when the client closes its side or the connection closes. */
-  onLeft: (() => void) | null = null;
+  onDisconnected: (() => void) | null = null;
 
   constructor(
     readonly host: string,
@@ -91,11 +91,11 @@ export class Client {
   ) {}
 
   /** Creates a client for in-process requests, which have no connection. */
-  static ownNode(): Client {
+  static inProcess(): Client {
     return new Client("127.0.0.1", 0, "in the process", "controller");
   }
 
-  get isOwnNode(): boolean {
+  get isInProcess(): boolean {
     return this.port === 0;
   }
 
@@ -111,7 +111,7 @@ export class Client {
   /** Records a successful authentication. */
   identify(principal: Principal): void {
     this.identity = principal;
-    this.rights = null;
+    this.permissions = null;
     this.completeAuthentication();
   }
 
@@ -122,29 +122,29 @@ export class Client {
   }
 
   /** Registers a delayed operation, which is completed after `waitMsMax` at the latest. */
-  waitFor(delayedOperation: Awaited, waitMsMax: number, clock: Clock): void {
-    this.awaited = delayedOperation;
-    this.deadline ??= new Deadline(clock, () => this.awaited?.complete());
+  waitFor(delayedOperation: DelayedOperation, waitMsMax: number, clock: Clock): void {
+    this.delayedOperation = delayedOperation;
+    this.deadline ??= new Deadline(clock, () => this.delayedOperation?.complete());
     this.deadline.set(waitMsMax);
   }
 
   /** Unregisters the delayed operation once it has completed or is no longer needed. */
-  waitedEnough(): void {
-    this.awaited = null;
+  stopWaiting(): void {
+    this.delayedOperation = null;
     this.deadline?.clear();
   }
 
   /** Called when a request has arrived and is queued behind the current one. */
-  asksNext(): void {
-    if (this.awaited?.yieldsToNext === true) this.awaited.complete();
+  onRequestQueued(): void {
+    if (this.delayedOperation?.yieldsToNext === true) this.delayedOperation.complete();
   }
 
   /** Called when the client will send no more requests. */
-  left(): void {
-    this.hasLeft = true;
-    this.awaited?.complete();
-    this.onLeft?.();
-    this.onLeft = null;
-    this.deadline?.end();
+  markDisconnected(): void {
+    this.isDisconnected = true;
+    this.delayedOperation?.complete();
+    this.onDisconnected?.();
+    this.onDisconnected = null;
+    this.deadline?.cancel();
   }
 }

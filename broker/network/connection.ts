@@ -90,16 +90,16 @@ export class Connection implements ResponseWriterOwner {
   }
 
   /** The number of bytes transferred in both directions. */
-  get receivedBytes(): number {
+  get transferredBytes(): number {
     return this.traffic.bytes;
   }
 
   /** Whether the client must send or read more to free memory that other connections wait for. */
-  get isAwaited(): boolean {
+  get isBlockingOthers(): boolean {
     if (this.client.mutedUntilMs > 0) return false;
     return this.isWaiting && this.writer.isWriting
-      ? this.frames.holdsAwaitedMemory
-      : this.frames.isAwaited;
+      ? this.frames.holdsContendedMemory
+      : this.frames.isBlockingOthers;
   }
 
   /**
@@ -113,14 +113,14 @@ export class Connection implements ResponseWriterOwner {
       while (!this.draining) {
         while (!this.draining && frames.next()) {
           this.receivedMs ||= this.options.clock.monotonic();
-          const busy = this.waitForTurn();
+          const busy = this.waitUntilReady();
           if (busy !== null) await busy;
           if (this.closed) return;
           if (this.draining) break;
           try {
             this.handleFrame();
           } catch (error) {
-            await this.answered();
+            await this.flushed();
             throw error;
           } finally {
             while (client.frameInUse !== null) await client.frameInUse;
@@ -128,14 +128,14 @@ export class Connection implements ResponseWriterOwner {
         }
         if (!this.writer.isWriting) this.writer.recordTimes();
         // The outcome of the request decides which budget the next one is charged to.
-        if (client.pendingAuthentication !== null) await this.answered();
+        if (client.pendingAuthentication !== null) await this.flushed();
         if (this.draining || this.closed) break;
         if (client.mutedUntilMs > 0) {
-          frames.rest();
+          frames.shrink();
           await this.unmuted();
           if (this.closed) return;
         }
-        const readBuffer = frames.room();
+        const readBuffer = frames.readBuffer();
         const target = readBuffer instanceof Promise ? await readBuffer : readBuffer;
         this.traffic.record(0);
         this.receivedMs = 0;
@@ -160,10 +160,10 @@ export class Connection implements ResponseWriterOwner {
     if (this.frames.isMidFrame && !this.draining && !this.closed) {
       this.fail(new CloseConnectionError("the client disconnected in the middle of a request"));
     }
-    if (!this.closed) this.options.client.left();
+    if (!this.closed) this.options.client.markDisconnected();
     if (this.writer.isIdle) return;
     const linger = this.options.clock.schedule(LINGER_MS_MAX, () => this.close());
-    await this.answered();
+    await this.flushed();
     linger.cancel();
   }
 
@@ -176,9 +176,9 @@ export class Connection implements ResponseWriterOwner {
    * Returns null if the current request can be handled now, or else a promise that resolves when it
    * can.
    */
-  private waitForTurn(): Promise<void> | null {
+  private waitUntilReady(): Promise<void> | null {
     if (this.mayProceed() && this.client.mutedUntilMs === 0) return null;
-    this.client.asksNext();
+    this.client.onRequestQueued();
     return (async () => {
       while (!this.closed && !this.mayProceed()) {
         await new Promise<void>((resolve) => this.onProgress = resolve);
@@ -230,7 +230,7 @@ export class Connection implements ResponseWriterOwner {
   }
 
   /** Resolves when every accepted request has completed and its response has been sent. */
-  private async answered(): Promise<void> {
+  private async flushed(): Promise<void> {
     while (!this.closed && !this.writer.isIdle) {
       await new Promise<void>((resolve) => this.onProgress = resolve);
     }
@@ -252,7 +252,7 @@ export class Connection implements ResponseWriterOwner {
     this.drain();
     if (this.closed) return;
     this.options.clock.schedule(graceMs, () => this.close());
-    this.client.left();
+    this.client.markDisconnected();
   }
 
   /** Logs the reason and closes immediately. */
@@ -270,7 +270,7 @@ export class Connection implements ResponseWriterOwner {
     if (this.closed) return;
     this.closed = true;
     this.options.transport.close();
-    this.options.client.left();
+    this.options.client.markDisconnected();
     this.progress();
   }
 }

@@ -1,9 +1,9 @@
 /** Enforces `max.connections`, `max.connections.per.ip` and the file descriptor limit. */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { listOf, numberOf } from "../../config/parse.ts";
-import { type Clock, pause } from "../../lib/async/clock.ts";
+import { type Clock, sleep } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { RareWarning } from "../../lib/logging/rate_limited_warning.ts";
+import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import { UnauthenticatedConnections } from "./unauthenticated.ts";
 
 /** How often a new connection checks whether an unauthenticated one can be evicted. */
@@ -14,7 +14,7 @@ export interface ConnectionLimitsOptions {
   /** The number of file descriptors available for connections. */
   readonly descriptors: number;
   /** The number of throttled connections, which are open but not served. */
-  readonly refused: () => number;
+  readonly throttled: () => number;
   readonly clock: Clock;
   readonly logger: LogOutput;
 }
@@ -23,18 +23,22 @@ export class ConnectionLimits {
   private count = 0;
   private readonly countByHost = new Map<string, number>();
   private waiting: (() => void)[] = [];
-  private readonly full: RareWarning;
+  private readonly limitWarning: RateLimitedWarning;
   readonly unauthenticated: UnauthenticatedConnections;
 
   constructor(private readonly options: ConnectionLimitsOptions) {
     const { clock, logger, config, descriptors } = options;
     this.unauthenticated = new UnauthenticatedConnections(descriptors, clock, logger);
-    this.full = new RareWarning("connection limit reached; new clients must wait", logger, clock);
-    config.onChange(() => this.lookAgain());
+    this.limitWarning = new RateLimitedWarning(
+      "connection limit reached; new clients must wait",
+      logger,
+      clock,
+    );
+    config.onChange(() => this.wakeWaiters());
   }
 
   private get isFull(): boolean {
-    const { config, descriptors, refused: throttled } = this.options;
+    const { config, descriptors, throttled } = this.options;
     return this.count >= config.number("max.connections") ||
       this.count + throttled() >= descriptors;
   }
@@ -43,9 +47,9 @@ export class ConnectionLimits {
    * Null if another connection may be accepted and passed to `acquireSlot`. Otherwise, resolves
    * when the caller should check again.
    */
-  roomForAnother(): Promise<void> | null {
+  waitForSlot(): Promise<void> | null {
     if (!this.isFull) return null;
-    this.full.tell({
+    this.limitWarning.log({
       connections: this.count,
       remedy: this.count < this.options.config.number("max.connections")
         ? "raise the open file limit (ulimit -n) and restart the node"
@@ -59,15 +63,15 @@ export class ConnectionLimits {
    * Null if an accepted connection may be served, which can evict an unauthenticated one. Otherwise, resolves when
    * the caller should try again.
    */
-  makeRoom(mustAuthenticate: boolean): Promise<void> | null {
+  acquireSlot(mustAuthenticate: boolean): Promise<void> | null {
     const { unauthenticated } = this;
-    if (unauthenticated.size === 0) return this.roomForAnother();
+    if (unauthenticated.size === 0) return this.waitForSlot();
     if (!this.isFull && !(mustAuthenticate && unauthenticated.isFull)) return null;
-    return unauthenticated.evictOldest() ? null : pause(this.options.clock, EVICTION_RETRY_MS);
+    return unauthenticated.evictOldest() ? null : sleep(this.options.clock, EVICTION_RETRY_MS);
   }
 
   /** Returns the reason to reject another connection from `host`, or null if it is allowed. */
-  refusalOf(host: string): string | null {
+  rejectionReason(host: string): string | null {
     const count = this.countByHost.get(host) ?? 0;
     if (count < this.maxFrom(host)) return null;
     return `too many connections from this address: ${count} (max.connections.per.ip)`;
@@ -88,16 +92,16 @@ export class ConnectionLimits {
     this.countByHost.set(host, (this.countByHost.get(host) ?? 0) + 1);
   }
 
-  ended(host: string): void {
+  closed(host: string): void {
     this.count--;
     const count = this.countByHost.get(host)! - 1;
     if (count > 0) this.countByHost.set(host, count);
     else this.countByHost.delete(host);
-    this.lookAgain();
+    this.wakeWaiters();
   }
 
   /** Wakes the accept loops that are waiting for a free slot, so that they check again. */
-  lookAgain(): void {
+  wakeWaiters(): void {
     for (const resolve of this.waiting.splice(0)) resolve();
   }
 }

@@ -1,13 +1,13 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import type { Draft, Message } from "../../protocol/schema/schema.ts";
 import {
-  answerTo,
   connect,
   ids,
-  largeAnswerTo,
+  largeResponseTo,
   OTHER,
   PRODUCE,
   request,
+  responseTo,
   settle,
 } from "../testing/test_connection.ts";
 import { CloseConnectionError } from "./connection.ts";
@@ -18,13 +18,13 @@ Deno.test("connection: a request starts after the previous response has been sen
   await settle();
   assertEquals(ids(dispatched), [1]);
   wire.stalled = true;
-  dispatched[0].answer();
+  dispatched[0].respond();
   await settle();
   assertEquals(ids(dispatched), [1], "the response has not been sent yet");
   wire.resume();
   await settle();
   assertEquals(ids(dispatched), [1, 2]);
-  assertEquals(wire.answers, [[1]]);
+  assertEquals(wire.responses, [[1]]);
   connection.close();
   await ended;
 });
@@ -34,16 +34,16 @@ Deno.test("connection: Produce requests are pipelined and get their responses in
   wire.deliver(...[1, 2, 3, 4].map((id) => request(PRODUCE, id)));
   await settle();
   assertEquals(ids(dispatched), [1, 2, 3, 4]);
-  dispatched[2].answer();
-  dispatched[1].answer();
+  dispatched[2].respond();
+  dispatched[1].respond();
   await settle();
-  assertEquals(wire.answers, [], "the first response is not ready yet");
-  dispatched[0].answer();
+  assertEquals(wire.responses, [], "the first response is not ready yet");
+  dispatched[0].respond();
   await settle();
-  assertEquals(wire.answers, [[1, 2, 3]], "ready responses share one write");
-  dispatched[3].answer();
+  assertEquals(wire.responses, [[1, 2, 3]], "ready responses share one write");
+  dispatched[3].respond();
   await settle();
-  assertEquals(wire.answers, [[1, 2, 3], [4]]);
+  assertEquals(wire.responses, [[1, 2, 3], [4]]);
   connection.close();
   await ended;
 });
@@ -53,16 +53,16 @@ Deno.test("connection: other requests are not pipelined with Produce requests", 
   wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2), request(OTHER, 3), request(PRODUCE, 4));
   await settle();
   assertEquals(ids(dispatched), [1, 2]);
-  dispatched[0].answer();
+  dispatched[0].respond();
   await settle();
   assertEquals(ids(dispatched), [1, 2]);
-  dispatched[1].answer();
+  dispatched[1].respond();
   await settle();
   assertEquals(ids(dispatched), [1, 2, 3]);
-  dispatched[2].answer();
+  dispatched[2].respond();
   await settle();
   assertEquals(ids(dispatched), [1, 2, 3, 4]);
-  assertEquals(wire.answers.flat(), [1, 2, 3]);
+  assertEquals(wire.responses.flat(), [1, 2, 3]);
   connection.close();
   await ended;
 });
@@ -71,10 +71,10 @@ Deno.test("connection: requests without a response do not block later ones", asy
   const { wire, dispatched, connection, ended } = connect((id) => id === 2 ? null : undefined);
   wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2), request(PRODUCE, 3));
   await settle();
-  dispatched[1].answer();
-  dispatched[0].answer();
+  dispatched[1].respond();
+  dispatched[0].respond();
   await settle();
-  assertEquals(wire.answers.flat(), [1, 3]);
+  assertEquals(wire.responses.flat(), [1, 3]);
   const withoutResponse = request(PRODUCE, 2);
   wire.deliver(withoutResponse, withoutResponse, request(OTHER, 9));
   await settle();
@@ -88,7 +88,7 @@ Deno.test("connection: at most 64 Produce requests wait for acknowledgment", asy
   wire.deliver(...Array.from({ length: 100 }, (_, id) => request(PRODUCE, id)));
   await settle();
   assertEquals(dispatched.length, 64);
-  dispatched[0].answer();
+  dispatched[0].respond();
   await settle();
   assertEquals(dispatched.length, 65);
   connection.close();
@@ -97,11 +97,11 @@ Deno.test("connection: at most 64 Produce requests wait for acknowledgment", asy
 
 Deno.test("connection: stops reading from a client that does not read its responses", async () => {
   const bytes = 100_000;
-  const { wire, connection, outputPool, ended } = connect((id) => largeAnswerTo(id, bytes));
+  const { wire, connection, outputPool, ended } = connect((id) => largeResponseTo(id, bytes));
   wire.stalled = true;
   for (let id = 0; id < 500; id++) wire.deliver(request(OTHER, id));
   await settle();
-  assert(wire.taken <= 2 * 12, `read ${wire.taken} bytes of requests`);
+  assert(wire.bytesRead <= 2 * 12, `read ${wire.bytesRead} bytes of requests`);
   assert(outputPool.size <= 256 * 1024, `buffered ${outputPool.size} bytes of responses`);
   connection.close();
   await ended;
@@ -110,7 +110,7 @@ Deno.test("connection: stops reading from a client that does not read its respon
 
 Deno.test("connection: a large response is sent in bounded chunks", async () => {
   const bytes = 3_000_000;
-  const { wire, connection, outputPool, ended } = connect((id) => largeAnswerTo(id, bytes));
+  const { wire, connection, outputPool, ended } = connect((id) => largeResponseTo(id, bytes));
   wire.deliver(request(OTHER, 1));
   await settle();
   assert(wire.writes.every(({ length }) => length <= 1024 * 1024));
@@ -129,10 +129,10 @@ Deno.test("connection: an invalid request closes it after the earlier responses 
   wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2), request(PRODUCE, 3), request(PRODUCE, 4));
   await settle();
   assert(!wire.closed);
-  dispatched[0].answer();
-  dispatched[1].answer();
+  dispatched[0].respond();
+  dispatched[1].respond();
   await ended;
-  assertEquals(wire.answers.flat(), [1, 2]);
+  assertEquals(wire.responses.flat(), [1, 2]);
   assert(wire.closed);
   assertEquals(logger.lines, [{
     level: "info",
@@ -164,7 +164,7 @@ Deno.test("connection: a handler failure closes it and logs the reason", async (
 Deno.test("connection: a response that cannot be encoded closes it and logs an error", async () => {
   const nameless = { responses: [{ topic: null }] } as unknown as Draft<Message>;
   const { wire, logger, outputPool, ended } = connect((id) => ({
-    ...largeAnswerTo(id, 0)!,
+    ...largeResponseTo(id, 0)!,
     body: nameless,
   }));
   wire.deliver(request(OTHER, 1));
@@ -178,14 +178,14 @@ Deno.test("connection: a response that cannot be encoded closes it and logs an e
 });
 
 Deno.test("connection: a disconnect is logged only in the middle of a request", async () => {
-  const quiet = connect(answerTo);
+  const quiet = connect(responseTo);
   quiet.wire.deliver(request(OTHER, 1));
   quiet.wire.end();
   await quiet.ended;
-  assertEquals(quiet.wire.answers, [[1]], "the response is still sent");
+  assertEquals(quiet.wire.responses, [[1]], "the response is still sent");
   assertEquals(quiet.logger.lines, []);
 
-  const truncated = connect(answerTo);
+  const truncated = connect(responseTo);
   truncated.wire.deliver(request(OTHER, 1), request(OTHER, 2).subarray(0, 7));
   truncated.wire.end();
   await truncated.ended;
@@ -200,17 +200,17 @@ Deno.test("connection: a half-closed client gets its responses for up to 30 seco
   inTime.wire.end();
   await settle();
   inTime.clock.advance(29_000);
-  for (const each of inTime.dispatched) each.answer();
+  for (const each of inTime.dispatched) each.respond();
   await inTime.ended;
-  assertEquals(inTime.wire.answers, [[1, 2]]);
+  assertEquals(inTime.wire.responses, [[1, 2]]);
 
   const waiting = connect();
-  waiting.client.waitFor({ complete: () => waiting.dispatched[0].answer() }, 1000, waiting.clock);
+  waiting.client.waitFor({ complete: () => waiting.dispatched[0].respond() }, 1000, waiting.clock);
   waiting.wire.deliver(request(OTHER, 1));
   await settle();
   waiting.wire.end();
   await waiting.ended;
-  assertEquals(waiting.wire.answers, [[1]], "a delayed operation completes immediately");
+  assertEquals(waiting.wire.responses, [[1]], "a delayed operation completes immediately");
 
   const timedOut = connect();
   timedOut.wire.deliver(request(PRODUCE, 1));
@@ -235,10 +235,10 @@ Deno.test("connection: draining completes in-flight requests and accepts no new 
   busy.connection.drain();
   await settle();
   assert(!busy.wire.closed);
-  for (const each of busy.dispatched) each.answer();
+  for (const each of busy.dispatched) each.respond();
   await busy.ended;
   assertEquals(ids(busy.dispatched), [1, 2], "the third request was not started");
-  assertEquals(busy.wire.answers, [[1, 2]]);
+  assertEquals(busy.wire.responses, [[1, 2]]);
   assertEquals(busy.logger.lines, []);
 });
 
@@ -250,7 +250,7 @@ Deno.test("connection: closing completes the delayed operation and sends nothing
   await settle();
   connection.closeBecause("idle");
   connection.closeBecause("again");
-  dispatched[0].answer();
+  dispatched[0].respond();
   await ended;
   assertEquals(completions, 1);
   assertEquals(wire.writes, []);
@@ -267,7 +267,7 @@ Deno.test("connection: idle time starts when traffic was last observed", async (
   await settle();
   assertEquals(connection.idleSince(start + 20), start + 20);
   assertEquals(connection.idleSince(start + 30), start + 20);
-  dispatched[0].answer();
+  dispatched[0].respond();
   await settle();
   assertEquals(connection.idleSince(start + 40), start + 40);
   assertEquals(connection.idleSince(start + 50), start + 40);
@@ -282,11 +282,11 @@ Deno.test("connection: request time lasts until the entire response is sent", as
   wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2));
   await settle();
   clock.advance(5);
-  dispatched[0].answer({ ...answerTo(1)!, counts });
+  dispatched[0].respond({ ...responseTo(1)!, counts });
   await settle();
   clock.advance(2);
   wire.stalled = true;
-  dispatched[1].answer({ ...largeAnswerTo(2, 100_000)!, counts });
+  dispatched[1].respond({ ...largeResponseTo(2, 100_000)!, counts });
   await settle();
   assertEquals(took, [5]);
   clock.advance(10);
@@ -302,12 +302,12 @@ Deno.test("connection: the time of a request without a response lasts until it i
   const noResponseTimes = { took: (ms: number) => void took.push(ms) };
   const { wire, clock, dispatched, connection, ended } = connect(
     (id) => id === 1 ? null : undefined,
-    { unanswered: noResponseTimes },
+    { noResponseTimes },
   );
   wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2));
   await settle();
   clock.advance(4);
-  dispatched[0].answer(null);
+  dispatched[0].respond(null);
   await settle();
   assertEquals(took, [0, 4]);
   connection.close();

@@ -1,12 +1,12 @@
 /** A throttled connection is muted: it is not read until the throttle time has passed (KIP-219). */
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import {
-  answerTo,
   connect,
   ids,
   OTHER,
   PRODUCE,
   request,
+  responseTo,
   settle,
 } from "../testing/test_connection.ts";
 import { FetchResponse } from "../../protocol/messages/01_fetch.ts";
@@ -27,18 +27,18 @@ Deno.test("throttled connection: the response is sent immediately, and the next 
   const { wire, clock, connection, ended } = connect((id, client) => {
     started.push(id);
     if (id === 1) mute(client);
-    return answerTo(id);
+    return responseTo(id);
   });
   wire.deliver(request(OTHER, 1), request(OTHER, 2));
   await settle();
-  assertEquals(wire.answers, [[1]]);
+  assertEquals(wire.responses, [[1]]);
   assertEquals(started, [1]);
   clock.advance(THROTTLE_MS - 1);
   await settle();
   assertEquals(started, [1]);
   clock.advance(1);
   await settle();
-  assertEquals(wire.answers, [[1], [2]]);
+  assertEquals(wire.responses, [[1], [2]]);
   connection.close();
   await ended;
 });
@@ -46,22 +46,22 @@ Deno.test("throttled connection: the response is sent immediately, and the next 
 Deno.test("throttled connection: is not read and holds no buffer", async () => {
   const { wire, clock, connection, inputPool, ended } = connect((id, client) => {
     mute(client);
-    return answerTo(id);
+    return responseTo(id);
   });
   const large = new Uint8Array(100_000);
   new DataView(large.buffer).setInt32(0, large.length - 4);
   wire.deliver(large);
   await settle();
-  assertEquals(wire.answers.length, 1);
-  const { taken } = wire;
-  assertEquals(taken, large.length);
+  assertEquals(wire.responses.length, 1);
+  const { bytesRead } = wire;
+  assertEquals(bytesRead, large.length);
   assertEquals(inputPool.size, 0);
   wire.deliver(request(OTHER, 2));
   await settle();
-  assertEquals(wire.taken, taken);
+  assertEquals(wire.bytesRead, bytesRead);
   clock.advance(THROTTLE_MS);
   await settle();
-  assert(wire.taken > taken);
+  assert(wire.bytesRead > bytesRead);
   connection.close();
   await ended;
 });
@@ -69,14 +69,14 @@ Deno.test("throttled connection: is not read and holds no buffer", async () => {
 Deno.test("throttled connection: a partially received request is not lost", async () => {
   const { wire, clock, connection, ended } = connect((id, client) => {
     if (id === 1) mute(client);
-    return answerTo(id);
+    return responseTo(id);
   });
   const [first, second] = [request(OTHER, 1), request(OTHER, 2)];
   wire.deliver(Uint8Array.of(...first, ...second.subarray(0, 7)), second.subarray(7));
   await settle();
   clock.advance(THROTTLE_MS);
   await settle();
-  assertEquals(wire.answers, [[1], [2]]);
+  assertEquals(wire.responses, [[1], [2]]);
   connection.close();
   await ended;
 });
@@ -106,9 +106,9 @@ Deno.test("throttled connection: Produce requests are not pipelined if quotas ar
   await settle();
   assertEquals(ids(dispatched), [1]);
   mute(client);
-  dispatched[0].answer();
+  dispatched[0].respond();
   await settle();
-  assertEquals([ids(dispatched), wire.answers], [[1], [[1]]]);
+  assertEquals([ids(dispatched), wire.responses], [[1], [[1]]]);
   clock.advance(THROTTLE_MS);
   await settle();
   assertEquals(ids(dispatched), [1, 2]);
@@ -120,14 +120,14 @@ Deno.test("throttled connection: draining or closing it does not wait for the th
   for (const end of ["drain", "close"] as const) {
     const { wire, connection, logger, ended } = connect((id, client) => {
       mute(client);
-      return answerTo(id);
+      return responseTo(id);
     });
     wire.deliver(request(OTHER, 1), request(OTHER, 2));
     await settle();
     connection[end]();
     await ended;
     assert(wire.closed);
-    assertEquals([wire.answers, logger.lines], [[[1]], []]);
+    assertEquals([wire.responses, logger.lines], [[[1]], []]);
   }
 });
 
@@ -154,7 +154,7 @@ Deno.test("throttled connection: send time counts toward the request quota (KIP-
       return 1;
     },
   };
-  dispatched[0].answer({
+  dispatched[0].respond({
     message: FetchResponse,
     version: 4,
     headerVersion: 0,

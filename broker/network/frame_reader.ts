@@ -45,8 +45,8 @@ export interface RequestLimits {
 }
 
 export class FrameReader {
-  private readonly own = new Uint8Array(IDLE_BUFFER_BYTES);
-  private buffer: Uint8Array = this.own;
+  private readonly idleBuffer = new Uint8Array(IDLE_BUFFER_BYTES);
+  private buffer: Uint8Array = this.idleBuffer;
   private isBorrowed = false;
   /** The size of the last request that did not fit the idle buffer. */
   private previousFrameBytes = 0;
@@ -81,12 +81,12 @@ export class FrameReader {
   }
 
   /** Whether a partially received request holds memory that other connections wait for. */
-  get isAwaited(): boolean {
-    return this.isMidFrame && !this.awaitsMemory && this.holdsAwaitedMemory;
+  get isBlockingOthers(): boolean {
+    return this.isMidFrame && !this.awaitsMemory && this.holdsContendedMemory;
   }
 
-  get holdsAwaitedMemory(): boolean {
-    return this.isBorrowed && this.pool.isAwaited(this.buffer);
+  get holdsContendedMemory(): boolean {
+    return this.isBorrowed && this.pool.isContended(this.buffer);
   }
 
   /**
@@ -129,8 +129,8 @@ export class FrameReader {
    * Returns the buffer for the next read, waiting for memory if necessary. Throws `FrameError` if
    * the size is invalid.
    */
-  room(): Uint8Array | Promise<Uint8Array> {
-    return this.makeRoom()?.then(() => this.free) ?? this.free;
+  readBuffer(): Uint8Array | Promise<Uint8Array> {
+    return this.ensureCapacity()?.then(() => this.free) ?? this.free;
   }
 
   private get free(): Uint8Array {
@@ -143,10 +143,10 @@ export class FrameReader {
     this.end += bytes;
   }
 
-  private makeRoom(): Promise<void> | undefined {
-    if (this.buffer !== this.own && !this.isMidFrame) {
+  private ensureCapacity(): Promise<void> | undefined {
+    if (this.buffer !== this.idleBuffer && !this.isMidFrame) {
       const isBusy = this.isBorrowed && this.lastRead >= IDLE_BUFFER_BYTES &&
-        this.pool.isComfortable;
+        this.pool.hasHeadroom;
       if (!isBusy || this.buffer.length > BUSY_BUFFER_BYTES) this.release();
     }
     const isFull = this.end === this.buffer.length && this.isBorrowed;
@@ -161,7 +161,7 @@ export class FrameReader {
       if (pendingAuthentication) return this.growUnauthenticated(frameBytes, pendingAuthentication);
       if (this.growPartially(frameBytes)) return undefined;
     }
-    const mayBeLarger = isFull && this.pool.isComfortable;
+    const mayBeLarger = isFull && this.pool.hasHeadroom;
     return this.grow(mayBeLarger ? Math.max(frameBytes, BUSY_BUFFER_BYTES) : frameBytes);
   }
 
@@ -215,21 +215,21 @@ export class FrameReader {
   }
 
   private replaceBuffer(buffer: Uint8Array, isBorrowed: boolean): void {
-    if (this.isBorrowed) this.pool.giveBack(this.buffer);
-    else if (this.buffer !== this.own) free(this.buffer);
+    if (this.isBorrowed) this.pool.release(this.buffer);
+    else if (this.buffer !== this.idleBuffer) free(this.buffer);
     this.buffer = buffer;
     this.isBorrowed = isBorrowed;
   }
 
   /** Switches to the idle buffer if the unconsumed bytes fit. Called before reading is paused. */
-  rest(): void {
-    if (this.buffer === this.own || this.end - this.start > IDLE_BUFFER_BYTES) return;
-    this.moveTo(this.own, false);
+  shrink(): void {
+    if (this.buffer === this.idleBuffer || this.end - this.start > IDLE_BUFFER_BYTES) return;
+    this.moveTo(this.idleBuffer, false);
   }
 
   /** Releases a borrowed buffer and discards its contents. */
   release(): void {
-    this.replaceBuffer(this.own, false);
+    this.replaceBuffer(this.idleBuffer, false);
     this.start = 0;
     this.end = 0;
   }

@@ -59,7 +59,7 @@ function bufferedFrames(reader: FrameReader): Uint8Array[] {
 
 /** Reads once. Returns false at the end of the stream. */
 async function fill(reader: FrameReader, source: Chunks): Promise<boolean> {
-  const read = await source.read(await reader.room());
+  const read = await source.read(await reader.readBuffer());
   if (read !== null) reader.received(read);
   return read !== null;
 }
@@ -161,7 +161,7 @@ Deno.test("frame reader: rejects an invalid length that is split across reads", 
   assertEquals(bufferedFrames(reader), [content(5, 1)]);
   await fill(reader, source);
   assertThrows(() => reader.next(), FrameError);
-  assertThrows(() => reader.room(), FrameError);
+  assertThrows(() => reader.readBuffer(), FrameError);
 });
 
 Deno.test("frame reader: accepts a request of exactly the maximum size", async () => {
@@ -181,8 +181,8 @@ Deno.test("frame reader: stops reading a large request until memory is available
   const filling = fill(reader, source);
   await Promise.resolve();
   assertEquals(source.reads, 1);
-  assert(pool.isAwaited(other) && !reader.isAwaited);
-  pool.giveBack(other);
+  assert(pool.isContended(other) && !reader.isBlockingOthers);
+  pool.release(other);
   await filling;
   while (!reader.next()) assert(await fill(reader, source));
   assertEquals(reader.bytes.slice(reader.frameStart, reader.frameEnd), content(bytes, 1));

@@ -3,7 +3,7 @@ import { systemClock } from "../../lib/async/clock.ts";
 import type { Socket } from "../../lib/net/sockets.ts";
 import { TlsServer } from "../../lib/tls/tls_server.ts";
 import type { TlsEngine, TlsSettings } from "../../lib/tls/tls_settings.ts";
-import { Served } from "../testing/test_server.ts";
+import { TestServer } from "../testing/test_server.ts";
 import type { ConnectionSecurity } from "./server.ts";
 import { TlsTransport } from "./tls_transport.ts";
 
@@ -23,10 +23,10 @@ for (const protocol of ["PLAINTEXT", "SSL"]) {
           return protocol === "SSL" ? new TlsTransport(socket, tls.secure(socket)) : socket;
         },
       };
-      await using served = new Served({ security }).start();
+      await using served = new TestServer({ security }).start();
       using peer = await served.connect();
-      assertEquals(await peer.answer(), null);
-      await served.reaches(0);
+      assertEquals(await peer.response(), null);
+      await served.untilConnections(0);
       assertEquals(served.logger.closeReasons, []);
     });
   }

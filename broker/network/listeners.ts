@@ -20,7 +20,7 @@ export const hasTls = (protocol: number) =>
   protocol === SECURITY_PROTOCOLS.SSL || protocol === SECURITY_PROTOCOLS.SASL_SSL;
 
 /** Whether a security protocol uses SASL. */
-export const hasLogins = (protocol: number) =>
+export const hasSasl = (protocol: number) =>
   protocol === SECURITY_PROTOCOLS.SASL_PLAINTEXT || protocol === SECURITY_PROTOCOLS.SASL_SSL;
 
 /** The configuration of one listener. */

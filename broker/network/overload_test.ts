@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { userNamed } from "../../security/principal.ts";
-import { type Peer, request, Served } from "../testing/test_server.ts";
+import { type Peer, request, TestServer } from "../testing/test_server.ts";
 import type { ConnectionSecurity } from "./server.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
 
@@ -37,13 +37,14 @@ const nextIteration = () => new Promise((resolve) => setTimeout(resolve));
 /** A server on a manual clock, and its clients. */
 class Fixture implements AsyncDisposable {
   readonly clock = new ManualClock();
-  readonly served: Served;
+  readonly served: TestServer;
   private readonly peers: Peer[] = [];
 
   constructor(hasSasl: boolean, configs: Record<string, string> = {}, descriptors = 2000) {
     const security = hasSasl ? SECURITY : undefined;
     const all = { ...hasSasl ? SASL : {}, ...configs };
-    this.served = new Served({ clock: this.clock, configs: all, security, descriptors }).start();
+    this.served = new TestServer({ clock: this.clock, configs: all, security, descriptors })
+      .start();
   }
 
   async connect(bytes: Uint8Array = new Uint8Array()): Promise<Peer> {
@@ -56,7 +57,7 @@ class Fixture implements AsyncDisposable {
 
   async authenticated(): Promise<Peer> {
     const peer = await this.connect();
-    assertEquals(await peer.ask(PASSWORD), PASSWORD);
+    assertEquals(await peer.request(PASSWORD), PASSWORD);
     return peer;
   }
 
@@ -68,7 +69,10 @@ class Fixture implements AsyncDisposable {
   /** Resolves with the response to a 200 KB request, or undefined if it takes more than `waitMs` on the clock. */
   async produce(peer: Peer, waitMs = 0): Promise<number | null | undefined> {
     let response: number | null | undefined;
-    peer.send(frameStart(200_000)).then(() => peer.answer()).then((id) => response = id, () => {});
+    peer.send(frameStart(200_000)).then(() => peer.response()).then(
+      (id) => response = id,
+      () => {},
+    );
     for (let i = 0; i < 100 && response === undefined; i++) await nextIteration();
     this.clock.advance(waitMs);
     for (let i = 0; i < 500 && response === undefined; i++) await nextIteration();
@@ -112,7 +116,7 @@ Deno.test("overload: a waiting request is not buried by newer stalled requests o
   };
   await stall(40);
   let response: number | null | undefined;
-  producer.send(frameStart(200_000)).then(() => producer.answer()).then((id) => response = id);
+  producer.send(frameStart(200_000)).then(() => producer.response()).then((id) => response = id);
   await fixture.settle();
   await stall(10);
   fixture.clock.advance(100);
@@ -130,27 +134,27 @@ Deno.test("overload: the largest unauthenticated senders are closed when their b
   assertEquals(await fixture.produce(producer), 0);
   await waitUntil(() => fixture.served.server.connectionCount <= 70);
   await small.send(new Uint8Array(1_004));
-  assertEquals(await small.answer(), 0);
-  assertEquals(await small.ask(PASSWORD), PASSWORD);
+  assertEquals(await small.response(), 0);
+  assertEquals(await small.request(PASSWORD), PASSWORD);
 });
 
 Deno.test("overload: a connection must authenticate within 30 seconds, even if it is active", async () => {
   await using fixture = new Fixture(true);
   const [producer, active] = [await fixture.authenticated(), await fixture.connect()];
   for (let i = 0; i < 3; i++) {
-    assertEquals(await active.ask(i), i);
+    assertEquals(await active.request(i), i);
     fixture.clock.advance(10_000);
   }
   fixture.clock.advance(1_000);
-  assertEquals(await active.ask(3).catch(() => null), null);
-  assertEquals(await producer.ask(4), 4);
+  assertEquals(await active.request(3).catch(() => null), null);
+  assertEquals(await producer.request(4), 4);
 });
 
 Deno.test("overload: a connection may send only a few requests before it authenticates", async () => {
   await using fixture = new Fixture(true);
   const peer = await fixture.connect();
   let responses = 0;
-  while (responses < 100 && await peer.ask(1) === 1) responses++;
+  while (responses < 100 && await peer.request(1) === 1) responses++;
   assertEquals(responses, 32);
 });
 
@@ -165,13 +169,13 @@ for (
     const producer = await fixture.authenticated();
     const idle: Peer[] = [];
     for (let i = 0; i < 10; i++) idle.push(await fixture.connect());
-    await fixture.served.reaches(11);
+    await fixture.served.untilConnections(11);
     fixture.clock.advance(2_000);
     await fixture.authenticated();
     await fixture.settle();
     assertEquals(fixture.served.server.connectionCount, 11);
-    assertEquals(await idle[0].answer(), null);
-    assertEquals([await idle[1].ask(1), await producer.ask(2)], [1, 2]);
+    assertEquals(await idle[0].response(), null);
+    assertEquals([await idle[1].request(1), await producer.request(2)], [1, 2]);
   });
 }
 
@@ -182,7 +186,7 @@ Deno.test("overload: a reconnect storm waits in the backlog, and no client is ev
   // One client authenticates every 100 ms, so the oldest waits much longer than the grace period.
   for (const peer of peers) {
     await peer.send(request(PASSWORD));
-    assertEquals(await peer.answer(), PASSWORD);
+    assertEquals(await peer.response(), PASSWORD);
     fixture.clock.advance(100);
   }
 });

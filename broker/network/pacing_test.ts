@@ -21,7 +21,7 @@ Deno.test("authentication pacer: slow requests yield to the event loop, and only
       return null;
     });
     const outcome = process(frame.fill(id), 0, 1, client);
-    if (id === 2) client.left();
+    if (id === 2) client.markDisconnected();
     return outcome;
   });
   assertEquals(handled, [0, 1, 4]);

@@ -69,7 +69,7 @@ interface Tier extends Budget {
 
 export class RequestBuffers {
   private readonly pool: BufferPool;
-  private readonly rooms: readonly Tier[];
+  private readonly tiers: readonly Tier[];
   private readonly partial: Budget;
   /** The budgets of partial and overflow buffers. All other buffers are charged to their tier. */
   private readonly budgets = new Map<Uint8Array, Budget>();
@@ -83,7 +83,7 @@ export class RequestBuffers {
   constructor(private readonly bytesMax: number, private readonly clock?: Clock) {
     this.partial = { bytesMax: bytesMax * PARTIAL_SHARE, lentBytes: 0 };
     this.pool = new BufferPool(bytesMax * HEADROOM_SHARE);
-    this.rooms = TIERS.map(({ bufferBytesMax, share, overflowShare }) => ({
+    this.tiers = TIERS.map(({ bufferBytesMax, share, overflowShare }) => ({
       bufferBytesMax,
       bytesMax: bytesMax * share,
       lentBytes: 0,
@@ -99,15 +99,15 @@ export class RequestBuffers {
   }
 
   /** Whether there is enough free memory for a connection to keep its buffer between requests. */
-  get isComfortable(): boolean {
-    return this.pool.isComfortable;
+  get hasHeadroom(): boolean {
+    return this.pool.hasHeadroom;
   }
 
   /** Whether other connections need the memory of this buffer. */
-  isAwaited(buffer: Uint8Array): boolean {
+  isContended(buffer: Uint8Array): boolean {
     const { partial } = this;
     if (this.budgets.get(buffer) === partial) return !fits(partial, buffer.length);
-    return this.roomFor(buffer.length).waiting.length > 0;
+    return this.tierFor(buffer.length).waiting.length > 0;
   }
 
   /** A buffer for the start of a request, or null. Never waits, because partial requests would deadlock. */
@@ -127,9 +127,9 @@ export class RequestBuffers {
     outgrown: Uint8Array | null = null,
     borrower?: Borrower,
   ): Uint8Array | Promise<Uint8Array> {
-    const tier = this.roomFor(bytes);
+    const tier = this.tierFor(bytes);
     const isExchange = outgrown !== null && !this.budgets.has(outgrown) &&
-      this.roomFor(outgrown.length) === tier;
+      this.tierFor(outgrown.length) === tier;
     if (isExchange || (tier.waiting.length === 0 && hasSpace(tier, bytes))) {
       return this.lend(tier, bytes);
     }
@@ -143,8 +143,8 @@ export class RequestBuffers {
     this.isOverflowScheduled = true;
     this.clock?.schedule(OVERFLOW_INTERVAL_MS, () => {
       this.isOverflowScheduled = false;
-      for (const tier of this.rooms) this.lendOverflow(tier);
-      if (this.rooms.some(({ waiting }) => waiting.length > 0)) this.scheduleOverflow();
+      for (const tier of this.tiers) this.lendOverflow(tier);
+      if (this.tiers.some(({ waiting }) => waiting.length > 0)) this.scheduleOverflow();
     });
   }
 
@@ -169,8 +169,8 @@ export class RequestBuffers {
     return buffer;
   }
 
-  private roomFor(bytes: number): Tier {
-    return this.rooms.find(({ bufferBytesMax }) => bytes <= bufferBytesMax)!;
+  private tierFor(bytes: number): Tier {
+    return this.tiers.find(({ bufferBytesMax }) => bytes <= bufferBytesMax)!;
   }
 
   private lend(budget: Budget, bytes: number): Uint8Array {
@@ -180,11 +180,11 @@ export class RequestBuffers {
   }
 
   /** Returns a borrowed buffer to the pool. The caller must not use it afterward. */
-  giveBack(buffer: Uint8Array): void {
-    const tier = this.roomFor(buffer.length);
+  release(buffer: Uint8Array): void {
+    const tier = this.tierFor(buffer.length);
     (this.budgets.get(buffer) ?? tier).lentBytes -= buffer.length;
     this.budgets.delete(buffer);
-    this.pool.giveBack(buffer);
+    this.pool.release(buffer);
     if (buffer === tier.lastOverflow) this.lendOverflow(tier);
     while (tier.waiting.length > 0 && hasSpace(tier, tier.waiting[0].bytes)) {
       const { bytes, resolve } = tier.waiting.shift()!;

@@ -39,14 +39,14 @@ Deno.test("request buffers: small buffers stay available while large ones are ex
 Deno.test("request buffers: a tier serves waiters in order, and lends an oversized buffer exclusively", async () => {
   const buffers = new RequestBuffers(64 * MIB);
   const first = borrow(buffers, 50 * MIB);
-  assert(!buffers.isAwaited(first));
+  assert(!buffers.isContended(first));
   const second = borrowLater(buffers, 40 * MIB);
   const third = borrowLater(buffers, 17 * MIB);
-  assert(buffers.isAwaited(first));
-  buffers.giveBack(first);
+  assert(buffers.isContended(first));
+  buffers.release(first);
   await settle();
   assertEquals([second.got?.length, third.got], [40 * MIB, null]);
-  buffers.giveBack(second.got!);
+  buffers.release(second.got!);
   await settle();
   assertEquals(third.got?.length, 17 * MIB);
   assertEquals(buffers.size, 17 * MIB);

@@ -104,7 +104,7 @@ function itemsLeft(struct: object, max: number): number {
 }
 
 /** Whether encoding the response synchronously would noticeably delay other clients. */
-export function isLongAnswer(body: Draft<Message>): boolean {
+export function isLargeResponse(body: Draft<Message>): boolean {
   return itemsLeft(body, LARGE_RESPONSE_ITEMS) === 0;
 }
 
@@ -150,8 +150,8 @@ export interface FileSender {
  * memory is available. A small chunk fits a default producer batch (`batch.size` is 16 KiB) and the
  * fields around it.
  */
-export const SMALL_PIECE_BYTES = 32 * 1024;
-export const LARGE_PIECE_BYTES = 1024 * 1024;
+export const SMALL_CHUNK_BYTES = 32 * 1024;
+export const LARGE_CHUNK_BYTES = 1024 * 1024;
 
 /** The most partitions whose records one call of `fill` copies: each may have to open and read a cold file. */
 const SLOTS_PER_FILL_MAX = 32;
@@ -163,22 +163,22 @@ export class ResponseStream {
    * The position in the current response: the bytes consumed of its encoding, the current slot, and
    * the bytes consumed of that slot.
    */
-  private taken = 0;
+  private position = 0;
   private slot = 0;
-  private slotTaken = 0;
+  private slotPosition = 0;
   private slotsLeft = Infinity;
 
   constructor(private readonly connection: FileSender = {}) {}
 
   /** Encodes a response into one buffer without the size prefix, for in-process clients. */
-  static whole(response: OutgoingResponse): Uint8Array {
+  static toBytes(response: OutgoingResponse): Uint8Array {
     const encoded = encodeResponse(response);
     const { bytes } = encoded;
     const length = new DataView(bytes.buffer, bytes.byteOffset).getInt32(0);
     const chunk = new Uint8Array(LENGTH_BYTES + length);
     const stream = new ResponseStream();
-    stream.begin(encoded);
-    stream.take(chunk, 0);
+    stream.start(encoded);
+    stream.copyInto(chunk, 0);
     return chunk.subarray(LENGTH_BYTES);
   }
 
@@ -190,12 +190,12 @@ export class ResponseStream {
   /** Whether the next bytes are records that can be sent with sendfile. */
   get isAtFile(): boolean {
     const slot = this.current?.slots[this.slot];
-    return slot !== undefined && this.taken === slot.at && this.isOnFile(slot);
+    return slot !== undefined && this.position === slot.at && this.canSendFile(slot);
   }
 
-  private isOnFile({ source }: RecordsSlot): boolean {
+  private canSendFile({ source }: RecordsSlot): boolean {
     return this.connection.sendFile !== undefined && source.sendTo !== undefined &&
-      source.byteLength - this.slotTaken >= FILE_BYTES_MIN;
+      source.byteLength - this.slotPosition >= FILE_BYTES_MIN;
   }
 
   /**
@@ -208,8 +208,8 @@ export class ResponseStream {
     const { source } = this.current!.slots[this.slot];
     const limited: SendFile = (file, position, length) =>
       this.connection.sendFile!(file, position, Math.min(length, FILE_BYTES_MAX));
-    const sent = source.sendTo!(limited, this.slotTaken);
-    this.slotTaken += sent;
+    const sent = source.sendTo!(limited, this.slotPosition);
+    this.slotPosition += sent;
     this.endSlot(source);
     return sent;
   }
@@ -221,12 +221,12 @@ export class ResponseStream {
    */
   fill(chunk: Uint8Array, next: () => OutgoingResponse | null): number {
     this.slotsLeft = SLOTS_PER_FILL_MAX;
-    let at = this.current === null ? 0 : this.take(chunk, 0);
+    let at = this.current === null ? 0 : this.copyInto(chunk, 0);
     while (this.current === null && chunk.length - at >= CHUNK_FREE_BYTES_MIN) {
       const response = next();
       if (response === null) break;
-      this.begin(encodeResponse(response));
-      at = this.take(chunk, at);
+      this.start(encodeResponse(response));
+      at = this.copyInto(chunk, at);
     }
     // The writer is shared, so copy a response that continues in the next chunk.
     const { current } = this;
@@ -236,47 +236,47 @@ export class ResponseStream {
     return at;
   }
 
-  private begin(encoded: Encoded): void {
+  private start(encoded: Encoded): void {
     this.current = encoded;
-    this.taken = 0;
+    this.position = 0;
     this.slot = 0;
-    this.slotTaken = 0;
+    this.slotPosition = 0;
   }
 
-  private take(chunk: Uint8Array, from: number): number {
+  private copyInto(chunk: Uint8Array, from: number): number {
     const { bytes, slots } = this.current!;
     let at = from;
     while (at < chunk.length) {
       const slot = slots[this.slot];
       const until = slot === undefined ? bytes.length : slot.at;
-      const length = Math.min(until - this.taken, chunk.length - at);
-      chunk.set(bytes.subarray(this.taken, this.taken + length), at);
-      this.taken += length;
+      const length = Math.min(until - this.position, chunk.length - at);
+      chunk.set(bytes.subarray(this.position, this.position + length), at);
+      this.position += length;
       at += length;
-      if (this.taken < until) break;
+      if (this.position < until) break;
       if (slot === undefined) {
         this.current = null;
         break;
       }
-      if (at > 0 && (this.slotsLeft <= 0 || this.isOnFile(slot))) break;
+      if (at > 0 && (this.slotsLeft <= 0 || this.canSendFile(slot))) break;
       this.slotsLeft--;
-      at = this.takeSlot(slot, chunk, at);
+      at = this.copySlotInto(slot, chunk, at);
     }
     return at;
   }
 
-  private takeSlot({ source }: RecordsSlot, chunk: Uint8Array, from: number): number {
-    const length = Math.min(source.byteLength - this.slotTaken, chunk.length - from);
-    const copied = source.copyTo(chunk.subarray(from, from + length), this.slotTaken);
+  private copySlotInto({ source }: RecordsSlot, chunk: Uint8Array, from: number): number {
+    const length = Math.min(source.byteLength - this.slotPosition, chunk.length - from);
+    const copied = source.copyTo(chunk.subarray(from, from + length), this.slotPosition);
     if (copied < length) throw new Error("the log was truncated while its records were being sent");
-    this.slotTaken += length;
+    this.slotPosition += length;
     this.endSlot(source);
     return from + length;
   }
 
   private endSlot(source: RecordsSource): void {
-    if (this.slotTaken < source.byteLength) return;
+    if (this.slotPosition < source.byteLength) return;
     this.slot++;
-    this.slotTaken = 0;
+    this.slotPosition = 0;
   }
 }

@@ -7,18 +7,23 @@ import { FetchResponse } from "../../protocol/messages/01_fetch.ts";
 import { MetadataResponse } from "../../protocol/messages/03_metadata.ts";
 import { HeartbeatResponse } from "../../protocol/messages/12_heartbeat.ts";
 import type { RecordsSource, SendFile } from "../../protocol/schema/schema.ts";
-import { encodedInSteps, isLongAnswer, type OutgoingResponse, ResponseStream } from "./response.ts";
+import {
+  encodedInSteps,
+  isLargeResponse,
+  type OutgoingResponse,
+  ResponseStream,
+} from "./response.ts";
 
 /** Records as a log returns them. They may be truncated while they are being sent. */
 class Slice implements RecordsSource {
-  constructor(private readonly bytes: Uint8Array, private readonly there = bytes.length) {}
+  constructor(private readonly bytes: Uint8Array, private readonly availableBytes = bytes.length) {}
 
   get byteLength(): number {
     return this.bytes.length;
   }
 
   copyTo(target: Uint8Array, from: number): number {
-    const part = this.bytes.subarray(from, Math.min(from + target.length, this.there));
+    const part = this.bytes.subarray(from, Math.min(from + target.length, this.availableBytes));
     target.set(part);
     return part.length;
   }
@@ -119,8 +124,8 @@ Deno.test("responses: incremental and synchronous encoding produce the same byte
       })),
     },
   };
-  assert(isLongAnswer(long.body));
-  assert(!isLongAnswer({ topics: [{ partitions: [{}] }] }));
+  assert(isLargeResponse(long.body));
+  assert(!isLargeResponse({ topics: [{ partitions: [{}] }] }));
   const steps = encodedInSteps(long);
   let yields = 0;
   let next = steps.next();

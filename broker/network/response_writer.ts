@@ -1,15 +1,15 @@
 /** Sends the responses of one connection in request order, and records the total time of each request. */
-import { afterSockets, type Clock, inLaterTurn } from "../../lib/async/clock.ts";
+import { afterSockets, type Clock, inNextIteration } from "../../lib/async/clock.ts";
 import { STEP_MS_MAX } from "../../lib/async/pacer.ts";
 import { PERCENT_PER_MS } from "../../quota/quota_managers.ts";
 import type { BufferPool } from "./buffer_pool.ts";
 import type { Client } from "./client.ts";
 import {
-  LARGE_PIECE_BYTES,
+  LARGE_CHUNK_BYTES,
   type OutgoingResponse,
   type RequestTimes,
   ResponseStream,
-  SMALL_PIECE_BYTES,
+  SMALL_CHUNK_BYTES,
 } from "./response.ts";
 import type { Traffic } from "./traffic.ts";
 import type { Transport } from "./transport.ts";
@@ -32,7 +32,7 @@ export interface ResponseWriterOptions {
   readonly client: Client;
   readonly outputPool: BufferPool;
   /** Records the total time of requests that have no response. */
-  readonly unanswered?: RequestTimes;
+  readonly noResponseTimes?: RequestTimes;
   readonly clock: Clock;
 }
 
@@ -94,7 +94,7 @@ export class ResponseWriter {
     const nowMs = this.options.clock.monotonic();
     for (let i = 0; i < count; i++) {
       const { outcome, receivedMs } = this.sending.shift()!;
-      const times = outcome === null ? this.options.unanswered : outcome?.counts;
+      const times = outcome === null ? this.options.noResponseTimes : outcome?.counts;
       times?.took(nowMs - receivedMs);
     }
   }
@@ -119,7 +119,7 @@ export class ResponseWriter {
     let yieldAtMs: number | null = null;
     const next = () => this.nextResponse();
     const fill = () => this.stream.fill(chunk, next);
-    let chunk = outputPool.lend(SMALL_PIECE_BYTES);
+    let chunk = outputPool.lend(SMALL_CHUNK_BYTES);
     try {
       while (!this.owner.isClosed) {
         const length = this.chargeToQuota(fill);
@@ -129,10 +129,10 @@ export class ResponseWriter {
         this.recordTimes();
         this.owner.progress();
         const { isMidResponse, isAtFile } = this.stream;
-        const needsLargerChunk = isMidResponse && !isAtFile && chunk.length < LARGE_PIECE_BYTES;
-        if (needsLargerChunk && outputPool.isComfortable) {
-          outputPool.giveBack(chunk);
-          chunk = outputPool.lend(LARGE_PIECE_BYTES);
+        const needsLargerChunk = isMidResponse && !isAtFile && chunk.length < LARGE_CHUNK_BYTES;
+        if (needsLargerChunk && outputPool.hasHeadroom) {
+          outputPool.release(chunk);
+          chunk = outputPool.lend(LARGE_CHUNK_BYTES);
         }
         if (!isMidResponse) continue;
         // A write to a socket with free buffer space completes without yielding to other sockets.
@@ -142,7 +142,7 @@ export class ResponseWriter {
         yieldAtMs = null;
       }
     } finally {
-      outputPool.giveBack(chunk);
+      outputPool.release(chunk);
       this.recordTimes();
       this.writing = false;
       this.owner.progress();
@@ -191,7 +191,7 @@ export class ResponseWriter {
       await new Promise<void>((resolve) =>
         chunks % FILE_CHUNKS_PER_ITERATION === 0
           ? afterSockets(this.options.clock, resolve)
-          : inLaterTurn(resolve)
+          : inNextIteration(resolve)
       );
     }
   }

@@ -3,10 +3,10 @@
  * and drains them at shutdown.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import { atMost, type Clock, every, type Timer } from "../../lib/async/clock.ts";
+import { awaitWithTimeout, type Clock, every, type Timer } from "../../lib/async/clock.ts";
 import { withoutMapping } from "../../lib/net/ip_address.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { RareWarning } from "../../lib/logging/rate_limited_warning.ts";
+import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import type { ConnectionRates } from "../../quota/connection_rates.ts";
 import { AuthenticationPacer } from "./authentication_pacer.ts";
 import { BufferPool } from "./buffer_pool.ts";
@@ -14,9 +14,9 @@ import { BurstLimiter } from "./burst_limiter.ts";
 import { Client } from "./client.ts";
 import { Connection, type RequestProcessor, type Transport } from "./connection.ts";
 import { ConnectionLimits } from "./connection_limits.ts";
-import { hasLogins, hasTls, type ListenerSpec } from "./listeners.ts";
+import { hasSasl, hasTls, type ListenerSpec } from "./listeners.ts";
 import type { RequestTimes } from "./response.ts";
-import { RefusedConnections } from "./throttled_connections.ts";
+import { ThrottledConnections } from "./throttled_connections.ts";
 import { RequestBuffers } from "./request_buffers.ts";
 import { SlowRequests } from "./slow_requests.ts";
 import type { Listen, ListeningSocket, Socket } from "../../lib/net/sockets.ts";
@@ -52,7 +52,7 @@ interface BindAddress {
 export class ListenError extends Error {
   override name = "ListenError";
   /** `addressInUse` is null if the bind failed for a reason other than EADDRINUSE. */
-  constructor(message: string, readonly taken: BindAddress | null) {
+  constructor(message: string, readonly addressInUse: BindAddress | null) {
     super(message);
   }
 }
@@ -79,7 +79,7 @@ export interface ServerOptions {
   /** Whether Produce requests may be pipelined. */
   readonly mayPipeline: () => boolean;
   /** Records the total time of requests that have no response. */
-  readonly unanswered?: RequestTimes;
+  readonly noResponseTimes?: RequestTimes;
   /** The number of file descriptors available for connections. */
   readonly descriptors: number;
   readonly clock: Clock;
@@ -126,18 +126,18 @@ export class Server {
   /** Called for each connection that has closed. */
   private onEnded: ((connection: Connection) => void) | null = null;
   /** Callbacks that wake sleeping accept loops. */
-  private readonly rests = new Set<() => void>();
-  private readonly refused: RefusedConnections;
+  private readonly sleepers = new Set<() => void>();
+  private readonly throttled: ThrottledConnections;
   /** The number of connections opened and closed, per listener. */
   readonly accepted = new Map<string, { opened: number; ended: number }>();
-  private readonly acceptFailed: RareWarning;
+  private readonly acceptFailed: RateLimitedWarning;
 
   constructor(private readonly options: ServerOptions) {
     const { config, descriptors, clock, logger } = options;
-    this.refused = new RefusedConnections(clock, () => this.limits.lookAgain());
-    const throttled = () => this.refused.size;
-    this.limits = new ConnectionLimits({ config, descriptors, refused: throttled, clock, logger });
-    this.acceptFailed = new RareWarning("failed to accept connection", logger, clock);
+    this.throttled = new ThrottledConnections(clock, () => this.limits.wakeWaiters());
+    const throttled = () => this.throttled.size;
+    this.limits = new ConnectionLimits({ config, descriptors, throttled, clock, logger });
+    this.acceptFailed = new RateLimitedWarning("failed to accept connection", logger, clock);
     const queued = config.number("queued.max.request.bytes");
     this.inputPool = new RequestBuffers(queued > 0 ? queued : REQUEST_BYTES_IN_FLIGHT_MAX, clock);
     this.accepts = new BurstLimiter(clock);
@@ -208,7 +208,7 @@ export class Server {
 
   private async acceptAll(listener: OpenListener): Promise<void> {
     while (this.listeners.includes(listener)) {
-      const slot = this.limits.roomForAnother();
+      const slot = this.limits.waitForSlot();
       if (slot !== null) {
         await slot;
         continue;
@@ -218,22 +218,22 @@ export class Server {
         if (this.connections.size > UNPACED_CONNECTIONS_MAX) await this.accepts.wait();
       } catch (error) {
         if (!this.listeners.includes(listener)) return;
-        this.acceptFailed.tell({ listener: listener.spec.name, error: String(error) });
-        await this.rest(ACCEPT_BACKOFF_MS);
+        this.acceptFailed.log({ listener: listener.spec.name, error: String(error) });
+        await this.sleep(ACCEPT_BACKOFF_MS);
       }
     }
   }
 
   /** Resolves after `ms`, or earlier if the listeners are closed. */
-  private rest(ms: number): Promise<void> {
+  private sleep(ms: number): Promise<void> {
     return new Promise((resolve) => {
       const end = () => {
         timer.cancel();
-        this.rests.delete(end);
+        this.sleepers.delete(end);
         resolve();
       };
       const timer = this.options.clock.schedule(ms, end);
-      this.rests.add(end);
+      this.sleepers.add(end);
     });
   }
 
@@ -246,26 +246,30 @@ export class Server {
     const { name } = listener.spec;
     const delayMs = rates.recordAccepted(name, Math.trunc(clock.monotonic()));
     if (delayMs > 0) {
-      await this.rest(delayMs);
+      await this.sleep(delayMs);
       if (!this.listeners.includes(listener)) return socket.close();
     }
     const client = withoutMapping(socket.remoteAddr.hostname);
     const throttleMs = rates.recordAddress(name, client, Math.trunc(clock.monotonic()));
-    if (throttleMs === 0) return await this.serveWhenRoom(socket, client, listener);
+    if (throttleMs === 0) return await this.serveWhenSlotFree(socket, client, listener);
     logger.debug("connection rejected", {
       reason: "this address exceeded its connection rate quota (connection_creation_rate)",
       client,
       listener: name,
     });
-    this.refused.refuse(socket, throttleMs);
+    this.throttled.closeAfter(socket, throttleMs);
   }
 
-  private async serveWhenRoom(socket: Socket, host: string, listener: OpenListener): Promise<void> {
+  private async serveWhenSlotFree(
+    socket: Socket,
+    host: string,
+    listener: OpenListener,
+  ): Promise<void> {
     const { securityProtocol } = listener.spec;
-    const mustAuthenticate = hasTls(securityProtocol) || hasLogins(securityProtocol);
+    const mustAuthenticate = hasTls(securityProtocol) || hasSasl(securityProtocol);
     // A connection that will be rejected must not evict another.
-    while (this.limits.refusalOf(host) === null) {
-      const slot = this.limits.makeRoom(mustAuthenticate);
+    while (this.limits.rejectionReason(host) === null) {
+      const slot = this.limits.acquireSlot(mustAuthenticate);
       if (slot === null) break;
       await slot;
       if (!this.listeners.includes(listener)) return socket.close();
@@ -274,10 +278,9 @@ export class Server {
   }
 
   private serve(socket: Socket, host: string, { spec }: OpenListener): void {
-    const { config, process, security, mayPipeline, unanswered: noResponseTimes, clock, logger } =
-      this.options;
+    const { config, process, security, mayPipeline, noResponseTimes, clock, logger } = this.options;
     const { port } = socket.remoteAddr;
-    const reason = this.limits.refusalOf(host);
+    const reason = this.limits.rejectionReason(host);
     if (reason !== null) {
       socket.close();
       logger.info("connection rejected", { reason, client: host, listener: spec.name });
@@ -297,7 +300,7 @@ export class Server {
       outputPool: this.outputPool,
       mayPipeline,
       paceClosing: this.paceClosing,
-      unanswered: noResponseTimes,
+      noResponseTimes,
       clock,
       logger,
     });
@@ -317,7 +320,7 @@ export class Server {
     this.connections.delete(connection);
     connection.client.pendingAuthentication?.closed();
     this.accepted.get(connection.client.listener)!.ended++;
-    this.limits.ended(connection.client.host);
+    this.limits.closed(connection.client.host);
     this.onEnded?.(connection);
   }
 
@@ -345,10 +348,10 @@ export class Server {
     const ended = this.listeners.filter(isEnded);
     this.listeners = this.listeners.filter((listener) => !isEnded(listener));
     for (const { socket } of ended) socket.close();
-    this.limits.lookAgain();
-    for (const end of [...this.rests]) end();
+    this.limits.wakeWaiters();
+    for (const end of [...this.sleepers]) end();
     if (this.listeners.length > 0) return;
-    this.refused.closeAll();
+    this.throttled.closeAll();
     this.idleCheck?.cancel();
   }
 
@@ -363,7 +366,7 @@ export class Server {
         if (open.size === 0) resolve();
       };
     });
-    await atMost(this.options.clock, DRAIN_MS_MAX, empty);
+    await awaitWithTimeout(this.options.clock, DRAIN_MS_MAX, empty);
     for (const connection of open) connection.close();
   }
 

@@ -5,31 +5,35 @@ import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { listenerSpecs } from "./listeners.ts";
 import { ListenError, Server } from "./server.ts";
 import {
-  AwaitedClock,
+  createRates,
   heartbeat,
-  newRates,
   Peer,
+  RecordingClock,
   request,
-  Served,
+  TestServer,
 } from "../testing/test_server.ts";
 import { Deadline } from "../../lib/testing/wait.ts";
 
 Deno.test("server: each connection receives its own responses", async () => {
-  await using served = new Served().start();
+  await using served = new TestServer().start();
   using first = await served.connect();
   using second = await served.connect();
-  assertEquals(await Promise.all([first.ask(1), second.ask(2), first.ask(3)]), [1, 2, 3]);
+  assertEquals(await Promise.all([first.request(1), second.request(2), first.request(3)]), [
+    1,
+    2,
+    3,
+  ]);
   assertEquals(served.server.connectionCount, 2);
 });
 
 Deno.test("server: a malformed request closes only its connection", async () => {
-  await using served = new Served().start();
+  await using served = new TestServer().start();
   using good = await served.connect();
   using bad = await served.connect();
-  assertEquals(await good.ask(1), 1);
+  assertEquals(await good.request(1), 1);
   await bad.send(Uint8Array.of(0x7f, 0xff, 0xff, 0xff));
-  assertEquals(await bad.answer(), null);
-  assertEquals(await good.ask(2), 2);
+  assertEquals(await bad.response(), null);
+  assertEquals(await good.request(2), 2);
   assertEquals(served.logger.closeReasons.length, 1);
   const [{ fields }] = served.logger.of("connection closed");
   assertEquals(fields.client, `127.0.0.1:${(bad.socket.localAddr as Deno.NetAddr).port}`);
@@ -47,7 +51,7 @@ Deno.test("server: bind() reports a port that is in use and releases the ports a
     config,
     clock: new ManualClock(),
     logger: new LogRecorder(),
-    rates: newRates(),
+    rates: createRates(),
     descriptors: 1000,
     mayPipeline: () => true,
     process: () => null,
@@ -65,7 +69,7 @@ Deno.test("server: bind() reports an address that is not local", () => {
     config,
     clock: new ManualClock(),
     logger: new LogRecorder(),
-    rates: newRates(),
+    rates: createRates(),
     descriptors: 1000,
     mayPipeline: () => true,
     process: () => null,
@@ -76,12 +80,12 @@ Deno.test("server: bind() reports an address that is not local", () => {
 
 Deno.test("server: accepts nothing before start(), which can start a single role", async () => {
   const seen: string[] = [];
-  await using served = new Served({
+  await using served = new TestServer({
     configs: {
       "listeners": "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0",
       "controller.listener.names": "CONTROLLER",
     },
-    answer: (id, client) => {
+    response: (id, client) => {
       seen.push(`${client.listener} ${client.role} ${client.host}`);
       return heartbeat(id);
     },
@@ -90,26 +94,26 @@ Deno.test("server: accepts nothing before start(), which can start a single role
   await early.send(request(1));
   served.server.start("controller");
   using controller = await Peer.connect(served.ports[1]);
-  assertEquals(await controller.ask(2), 2);
+  assertEquals(await controller.request(2), 2);
   assertEquals(seen, ["CONTROLLER controller 127.0.0.1"]);
   served.server.start("broker");
-  assertEquals(await early.answer(), 1);
+  assertEquals(await early.response(), 1);
   assertEquals(seen[1], "PLAINTEXT broker 127.0.0.1");
 });
 
 Deno.test("server: a connection that is idle for connections.max.idle.ms is closed", async () => {
   const clock = new ManualClock();
   const configs = { "connections.max.idle.ms": "60000" };
-  await using served = new Served({ configs, clock }).start();
+  await using served = new TestServer({ configs, clock }).start();
   using idle = await served.connect();
   using active = await served.connect();
-  assertEquals([await idle.ask(1), await active.ask(2)], [1, 2]);
+  assertEquals([await idle.request(1), await active.request(2)], [1, 2]);
   clock.advance(55_000);
-  assertEquals(await active.ask(3), 3);
+  assertEquals(await active.request(3), 3);
   assertEquals(served.server.connectionCount, 2);
   clock.advance(10_000);
-  assertEquals(await idle.answer(), null);
-  assertEquals(await active.ask(4), 4);
+  assertEquals(await idle.response(), null);
+  assertEquals(await active.request(4), 4);
   const [reason] = served.logger.closeReasons;
   assert(String(reason).includes("connections.max.idle.ms"), String(reason));
 });
@@ -128,13 +132,13 @@ Deno.test("server: closes a stalled request if another is waiting for its memory
     "queued.max.request.bytes": "10000000",
     "connections.max.idle.ms": "600000",
   };
-  await using served = new Served({ configs, clock }).start();
+  await using served = new TestServer({ configs, clock }).start();
   using stalled = await served.connect();
   await stalled.send(partialRequest(5_000_000, 300_000));
   using waiting = await served.connect();
   const sending = waiting.send(partialRequest(4_000_000, 4 + 4_000_000));
   using small = await served.connect();
-  assertEquals(await small.ask(3), 3, "small requests have a separate budget");
+  assertEquals(await small.request(3), 3, "small requests have a separate budget");
   const deadline = new Deadline("a log line");
   while (served.logger.lines.length === 0) {
     deadline.check();
@@ -143,16 +147,16 @@ Deno.test("server: closes a stalled request if another is waiting for its memory
   }
   const reason = "a slow request holds memory that other connections are waiting for";
   assertEquals(served.logger.closeReasons, [reason]);
-  assertEquals(await stalled.answer(), null);
+  assertEquals(await stalled.response(), null);
   await sending;
-  assertEquals(await waiting.answer(), 0);
+  assertEquals(await waiting.response(), 0);
 });
 
 Deno.test("server: draining sends in-flight responses before closing", async () => {
   const pending = Promise.withResolvers<void>();
   const started = Promise.withResolvers<void>();
-  await using served = new Served({
-    answer: async (id) => {
+  await using served = new TestServer({
+    response: async (id) => {
       started.resolve();
       await pending.promise;
       return heartbeat(id);
@@ -162,13 +166,13 @@ Deno.test("server: draining sends in-flight responses before closing", async () 
   using busy = await served.connect();
   await busy.send(request(7));
   await started.promise;
-  await served.reaches(2);
+  await served.untilConnections(2);
   served.server.stopListening();
   const drained = served.server.drain("broker");
-  assertEquals(await idle.answer(), null);
+  assertEquals(await idle.response(), null);
   pending.resolve();
-  assertEquals(await busy.answer(), 7);
-  assertEquals(await busy.answer(), null);
+  assertEquals(await busy.response(), 7);
+  assertEquals(await busy.response(), null);
   await drained;
   assertEquals(served.server.connectionCount, 0);
 });
@@ -176,9 +180,9 @@ Deno.test("server: draining sends in-flight responses before closing", async () 
 Deno.test("server: draining waits at most 10 seconds for a response", async () => {
   const clock = new ManualClock();
   const started = Promise.withResolvers<void>();
-  await using served = new Served({
+  await using served = new TestServer({
     clock,
-    answer: () => {
+    response: () => {
       started.resolve();
       return new Promise(() => {});
     },
@@ -190,11 +194,11 @@ Deno.test("server: draining waits at most 10 seconds for a response", async () =
   const drained = served.server.drain("broker");
   clock.advance(10_000);
   await drained;
-  assertEquals(await busy.answer(), null);
+  assertEquals(await busy.response(), null);
 });
 
 Deno.test("server: connections are refused after stopListening()", async () => {
-  await using served = new Served().start();
+  await using served = new TestServer().start();
   served.server.stopListening();
   const refused = await served.connect().then(() => false, () => true);
   assert(refused);
@@ -204,42 +208,42 @@ Deno.test("server: connections are refused after stopListening()", async () => {
 const DELAY_MS = 1000;
 
 Deno.test("server: a connection that exceeds the listener's rate limit is delayed, then served", async () => {
-  const clock = new AwaitedClock();
-  await using served = new Served({ clock });
+  const clock = new RecordingClock();
+  await using served = new TestServer({ clock });
   served.rates.limitListener("PLAINTEXT", 1, clock.monotonic());
   served.start();
-  await clock.awaited(DELAY_MS, 1); // The idle check schedules a timer of the same length.
+  await clock.untilScheduled(DELAY_MS, 1); // The idle check schedules a timer of the same length.
   using first = await served.connect();
-  assertEquals(await first.ask(1), 1);
+  assertEquals(await first.request(1), 1);
   using second = await served.connect();
   using third = await served.connect();
-  await clock.awaited(DELAY_MS, 2);
+  await clock.untilScheduled(DELAY_MS, 2);
   assertEquals(served.server.connectionCount, 1);
-  const response = second.ask(2);
+  const response = second.request(2);
   clock.advance(DELAY_MS);
   assertEquals(await response, 2);
-  await clock.awaited(DELAY_MS, 4);
+  await clock.untilScheduled(DELAY_MS, 4);
   assertEquals(served.server.connectionCount, 2, "the third connection is still delayed");
-  const last = third.ask(3);
+  const last = third.request(3);
   clock.advance(DELAY_MS);
   assertEquals(await last, 3);
 });
 
 Deno.test("server: a connection that exceeds the per-IP rate limit is closed after a delay", async () => {
-  const clock = new AwaitedClock();
-  await using served = new Served({ clock }).start();
-  await clock.awaited(DELAY_MS, 1);
+  const clock = new RecordingClock();
+  await using served = new TestServer({ clock }).start();
+  await clock.untilScheduled(DELAY_MS, 1);
   served.rates.limitAddresses(new Map([["127.0.0.1", 1]]), Infinity);
   using first = await served.connect();
-  assertEquals(await first.ask(1), 1);
+  assertEquals(await first.request(1), 1);
   using second = await served.connect();
-  await clock.awaited(DELAY_MS, 2);
+  await clock.untilScheduled(DELAY_MS, 2);
   let closed = false;
-  const end = second.answer().then((response) => {
+  const end = second.response().then((response) => {
     closed = true;
     return response;
   });
-  assertEquals(await first.ask(2), 2);
+  assertEquals(await first.request(2), 2);
   assert(!closed);
   clock.advance(DELAY_MS);
   assertEquals(await end, null);
@@ -247,19 +251,19 @@ Deno.test("server: a connection that exceeds the per-IP rate limit is closed aft
 });
 
 Deno.test("server: delayed and throttled connections are closed with the listeners", async () => {
-  const clock = new AwaitedClock();
-  const served = new Served({ clock }).start();
-  await clock.awaited(DELAY_MS, 1);
+  const clock = new RecordingClock();
+  const served = new TestServer({ clock }).start();
+  await clock.untilScheduled(DELAY_MS, 1);
   served.rates.limitAddresses(new Map([["127.0.0.1", 1]]), Infinity);
   using first = await served.connect();
-  assertEquals(await first.ask(1), 1);
+  assertEquals(await first.request(1), 1);
   using refused = await served.connect();
-  await clock.awaited(DELAY_MS, 2);
+  await clock.untilScheduled(DELAY_MS, 2);
   served.rates.limitAddresses(new Map(), Infinity);
   served.rates.limitListener("PLAINTEXT", 1, clock.monotonic());
   using delayed = await served.connect();
   using queued = await served.connect();
-  await clock.awaited(DELAY_MS, 3);
+  await clock.untilScheduled(DELAY_MS, 3);
   await served[Symbol.asyncDispose]();
-  for (const each of [refused, delayed, queued]) assertEquals(await each.answer(), null);
+  for (const each of [refused, delayed, queued]) assertEquals(await each.response(), null);
 });

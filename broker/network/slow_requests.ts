@@ -11,14 +11,14 @@ const PERIOD_BYTES_MIN = 512 * 1024;
 
 interface Sender {
   /** Whether an incomplete request holds memory that other connections wait for. */
-  readonly isAwaited: boolean;
+  readonly isBlockingOthers: boolean;
   /** The total number of bytes transferred. */
-  readonly receivedBytes: number;
+  readonly transferredBytes: number;
 }
 
 interface Mark {
   readonly atMs: number;
-  readonly receivedBytes: number;
+  readonly transferredBytes: number;
 }
 
 export class SlowRequests<S extends Sender> {
@@ -29,12 +29,13 @@ export class SlowRequests<S extends Sender> {
     const marks = new Map<S, Mark>();
     const slow: S[] = [];
     for (const sender of senders) {
-      if (!sender.isAwaited) continue;
-      const { receivedBytes: transferredBytes } = sender;
-      const mark = this.marks.get(sender) ?? { atMs: nowMs, receivedBytes: transferredBytes };
+      if (!sender.isBlockingOthers) continue;
+      const { transferredBytes } = sender;
+      const mark = this.marks.get(sender) ?? { atMs: nowMs, transferredBytes };
       const hasElapsed = nowMs - mark.atMs >= PERIOD_MS;
-      if (hasElapsed && transferredBytes - mark.receivedBytes < PERIOD_BYTES_MIN) slow.push(sender);
-      else marks.set(sender, hasElapsed ? { atMs: nowMs, receivedBytes: transferredBytes } : mark);
+      if (hasElapsed && transferredBytes - mark.transferredBytes < PERIOD_BYTES_MIN) {
+        slow.push(sender);
+      } else marks.set(sender, hasElapsed ? { atMs: nowMs, transferredBytes } : mark);
     }
     this.marks = marks;
     return slow;

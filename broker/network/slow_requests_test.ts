@@ -4,28 +4,28 @@ import { SlowRequests } from "./slow_requests.ts";
 const MIB = 1024 * 1024;
 
 interface FakeSender {
-  isAwaited: boolean;
-  receivedBytes: number;
+  isBlockingOthers: boolean;
+  transferredBytes: number;
 }
 
 const sender = (transferredBytes = 0): FakeSender => ({
-  isAwaited: true,
-  receivedBytes: transferredBytes,
+  isBlockingOthers: true,
+  transferredBytes,
 });
 
 Deno.test("slow requests: reports a sender of less than 512 KiB in 5 seconds only while it blocks others", () => {
   const slowRequests = new SlowRequests<FakeSender>();
   const [paused, trickling, fast, uncontended] = [sender(5 * MIB), sender(), sender(), sender()];
-  uncontended.isAwaited = false;
+  uncontended.isBlockingOthers = false;
   const found: Record<number, unknown[]> = {};
   for (let second = 0; second <= 25; second++) {
     const senders = [paused, trickling, fast, uncontended];
     const slow = slowRequests.find(senders, second * 1000);
     if (slow.length > 0) found[second] = slow;
-    for (const each of slow) each.isAwaited = false;
-    trickling.receivedBytes += 1000;
-    fast.receivedBytes += MIB / 8;
-    if (second === 12) uncontended.isAwaited = true;
+    for (const each of slow) each.isBlockingOthers = false;
+    trickling.transferredBytes += 1000;
+    fast.transferredBytes += MIB / 8;
+    if (second === 12) uncontended.isBlockingOthers = true;
   }
   assertEquals(found, { 5: [paused, trickling], 18: [uncontended] });
 });

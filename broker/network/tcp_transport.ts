@@ -1,7 +1,7 @@
 /** The plaintext transport. */
 import {
   ConnectionDescriptors,
-  type KnownConnection,
+  type TrackedConnection,
 } from "../../lib/net/connection_descriptors.ts";
 import { canSendFiles, sendFile } from "../../lib/net/send_file.ts";
 import type { Transport } from "./connection.ts";
@@ -26,7 +26,7 @@ class TcpTransport implements Transport {
 const descriptors = new ConnectionDescriptors();
 
 class FileSendingTransport extends TcpTransport {
-  private readonly connection: KnownConnection;
+  private readonly connection: TrackedConnection;
 
   constructor(socket: Socket) {
     super(socket);

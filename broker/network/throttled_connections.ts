@@ -5,16 +5,16 @@
 import type { Clock } from "../../lib/async/clock.ts";
 
 /** The maximum number that are held open. Additional connections are closed immediately. */
-export const REFUSED_CONNECTIONS_MAX = 1_000;
+export const THROTTLED_CONNECTIONS_MAX = 1_000;
 
-export class RefusedConnections {
+export class ThrottledConnections {
   private readonly held = new Set<() => void>();
 
   constructor(
     private readonly clock: Clock,
     /** Called after a held connection is closed. */
     private readonly onClosed: () => void = () => {},
-    private readonly connectionsMax = REFUSED_CONNECTIONS_MAX,
+    private readonly connectionsMax = THROTTLED_CONNECTIONS_MAX,
   ) {}
 
   get size(): number {
@@ -22,7 +22,7 @@ export class RefusedConnections {
   }
 
   /** Closes a connection after `delayMs`. */
-  refuse(connection: { close(): void }, delayMs: number): void {
+  closeAfter(connection: { close(): void }, delayMs: number): void {
     if (this.held.size >= this.connectionsMax) return connection.close();
     const end = () => {
       timer.cancel();

@@ -1,6 +1,6 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
-import { RefusedConnections } from "./throttled_connections.ts";
+import { ThrottledConnections } from "./throttled_connections.ts";
 
 class FakeSocket {
   closed = 0;
@@ -12,10 +12,10 @@ class FakeSocket {
 Deno.test("throttled connections: each is closed once, after its delay", () => {
   const clock = new ManualClock();
   let closed = 0;
-  const throttled = new RefusedConnections(clock, () => void closed++);
+  const throttled = new ThrottledConnections(clock, () => void closed++);
   const [first, second] = [new FakeSocket(), new FakeSocket()];
-  throttled.refuse(first, 1000);
-  throttled.refuse(second, 500);
+  throttled.closeAfter(first, 1000);
+  throttled.closeAfter(second, 500);
   clock.advance(999);
   assertEquals([first.closed, second.closed, throttled.size], [0, 1, 1]);
   clock.advance(1);
@@ -25,9 +25,9 @@ Deno.test("throttled connections: each is closed once, after its delay", () => {
 
 Deno.test("throttled connections: excess connections are closed immediately, and closeAll() closes the rest", () => {
   const clock = new ManualClock();
-  const throttled = new RefusedConnections(clock, () => {}, 2);
+  const throttled = new ThrottledConnections(clock, () => {}, 2);
   const sockets = Array.from({ length: 3 }, () => new FakeSocket());
-  for (const socket of sockets) throttled.refuse(socket, 1000);
+  for (const socket of sockets) throttled.closeAfter(socket, 1000);
   assertEquals(sockets.map(({ closed }) => closed), [0, 0, 1]);
   throttled.closeAll();
   assertEquals(sockets.map(({ closed }) => closed), [1, 1, 1]);

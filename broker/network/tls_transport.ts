@@ -13,8 +13,8 @@ export class TlsTransport implements Transport {
   /**
    * `handshake` resolves when the TLS handshake succeeds. Nothing is read or written before that.
    */
-  constructor(private readonly below: Socket, private readonly opening: Promise<Socket>) {
-    opening.then((socket) => {
+  constructor(private readonly rawSocket: Socket, private readonly handshake: Promise<Socket>) {
+    handshake.then((socket) => {
       this.secured = socket;
       if (this.closed) socket.close();
     }, () => {}); // A failure is reported by `read`.
@@ -29,7 +29,7 @@ export class TlsTransport implements Transport {
     try {
       await new Promise((resolve, reject) => {
         this.abortRead = reject;
-        this.opening.then(resolve, reject);
+        this.handshake.then(resolve, reject);
       });
     } catch (error) {
       if (error instanceof NoHandshakeError) return null;
@@ -39,7 +39,7 @@ export class TlsTransport implements Transport {
   }
 
   onEstablished(run: () => void): void {
-    this.opening.then(run, () => {}); // A failure is reported by `read`.
+    this.handshake.then(run, () => {}); // A failure is reported by `read`.
   }
 
   write(bytes: Uint8Array): Promise<number> {
@@ -50,7 +50,7 @@ export class TlsTransport implements Transport {
     this.closed = true;
     this.abortRead?.(new Error("closed during the TLS handshake"));
     try {
-      (this.secured ?? this.below).close();
+      (this.secured ?? this.rawSocket).close();
     } catch {
       // A failed handshake has already closed the socket.
     }

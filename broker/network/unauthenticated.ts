@@ -4,7 +4,7 @@
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { RareWarning } from "../../lib/logging/rate_limited_warning.ts";
+import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import { BurstLimiter } from "./burst_limiter.ts";
 
 /** Kafka clients abort a connection attempt after this time at the latest (`socket.connection.setup.timeout.max.ms`). */
@@ -59,13 +59,13 @@ export class UnauthenticatedConnections {
   private readonly connectionsMax: number;
   private chargedBytes = 0;
   private lastSuccess = { atMs: -Infinity, durationMs: 0 };
-  private readonly warning: RareWarning;
+  private readonly warning: RateLimitedWarning;
   private readonly bursts: BurstLimiter;
 
   constructor(descriptors: number, private readonly clock: Clock, logger: LogOutput) {
     this.connectionsMax = Math.max(CONNECTIONS_MIN, Math.min(CONNECTIONS_MAX, descriptors / 2));
     this.bursts = new BurstLimiter(clock);
-    this.warning = new RareWarning("closed an unauthenticated connection", logger, clock);
+    this.warning = new RateLimitedWarning("closed an unauthenticated connection", logger, clock);
   }
 
   get size(): number {
@@ -139,7 +139,7 @@ export class UnauthenticatedConnections {
   private evict(entry: Entry, reason: string | null): void {
     this.remove(entry);
     const { client, listener } = entry;
-    if (reason !== null) this.warning.tell({ reason, client, listener });
+    if (reason !== null) this.warning.log({ reason, client, listener });
     entry.close();
   }
 

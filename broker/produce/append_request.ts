@@ -32,13 +32,13 @@ const UNPACED_PARTITIONS_MAX = 1000;
 const NO_RECORDS = new Uint8Array(0);
 
 type TopicResponse = NonNullable<ProduceResponse["responses"]>[number];
-export type PartitionAnswer = NonNullable<TopicResponse["partitionResponses"]>[number];
+export type PartitionResponse = NonNullable<TopicResponse["partitionResponses"]>[number];
 
 /** The result for one partition of the request. */
 export interface PartitionAppend {
   readonly topic: string;
   readonly topicId: string;
-  readonly answer: PartitionAnswer;
+  readonly response: PartitionResponse;
   /** The write to acknowledge, or null if nothing was appended. */
   readonly appended: Write | null;
 }
@@ -80,7 +80,7 @@ export function checkWholeRequest({ topicData, transactionalId }: ProduceRequest
 
 function wholeSize(batch: BatchView): number {
   try {
-    return batch.wholeSize();
+    return batch.sizeIfComplete();
   } catch (error) {
     if (!(error instanceof CorruptBatchError)) throw error;
     throw new KafkaError("CORRUPT_MESSAGE", error.message);
@@ -120,7 +120,7 @@ function requireOneBatch(records: Uint8Array, version: number): BatchView {
 }
 
 /** The response for a partition to which nothing was appended. */
-export function plainAnswer(index: number, errorCode: number): PartitionAnswer {
+export function errorResponse(index: number, errorCode: number): PartitionResponse {
   return { index, errorCode, baseOffset: -1 };
 }
 
@@ -135,7 +135,7 @@ export function* appendAll(
   request: ProduceRequest,
   context: RequestContext,
 ): Steps<PartitionAppend[]> {
-  const accepted = requested.filter(({ refusal: rejection }) => rejection === ErrorCode.NONE);
+  const accepted = requested.filter(({ rejection }) => rejection === ErrorCode.NONE);
   const appends: PartitionAppend[] = [];
   for (const each of accepted.length < 2 ? accepted : yield* lastOfEach(accepted)) {
     if (appends.length > 0) yield;
@@ -148,11 +148,11 @@ export function* appendAll(
   }
   if (accepted.length === requested.length) return appends;
   const rejections = yield* mapInSteps(
-    yield* lastOfEach(requested.filter(({ refusal: rejection }) => rejection !== ErrorCode.NONE)),
-    (each) => notAppended(each, plainAnswer(each.index, each.refusal)),
+    yield* lastOfEach(requested.filter(({ rejection }) => rejection !== ErrorCode.NONE)),
+    (each) => notAppended(each, errorResponse(each.index, each.rejection)),
   );
   if (appends.length === 0) return rejections;
-  const keyOf = ({ topic, answer: response }: PartitionAppend) =>
+  const keyOf = ({ topic, response }: PartitionAppend) =>
     `${boundedTopicName(topic)}/${response.index}`;
   const rejected = yield* setInSteps(rejections.values().map(keyOf));
   return (yield* filterInSteps(appends, (append) => !rejected.has(keyOf(append)))).concat(
@@ -162,20 +162,20 @@ export function* appendAll(
 
 function notAppended(
   { topic = "", topicId }: PartitionRecords,
-  response: PartitionAnswer,
+  response: PartitionResponse,
 ): PartitionAppend {
-  return { topic, topicId, answer: response, appended: null };
+  return { topic, topicId, response, appended: null };
 }
 
 /** Copies the records out of the request frame, which is valid only until the handler returns. */
-export function keepRecords(requested: readonly PartitionRecords[]): void {
+export function retainRecords(requested: readonly PartitionRecords[]): void {
   for (const each of requested) {
-    each.records = each.refusal === ErrorCode.NONE ? each.records.slice() : NO_RECORDS;
+    each.records = each.rejection === ErrorCode.NONE ? each.records.slice() : NO_RECORDS;
   }
 }
 
 /** Validates all partitions before any is appended. Throws errors that fail the whole request. */
-export function sortOut(
+export function validatePartitions(
   { topicData }: ProduceRequest,
   { services: { image }, version }: RequestContext,
 ): PartitionRecords[] {
@@ -194,7 +194,7 @@ export function sortOut(
 /**
  * Like `validatePartitions`, for a large request. An ordinary one does not pay for the generator.
  */
-export function* sortOutInSteps(
+export function* validatePartitionsInSteps(
   { topicData }: ProduceRequest,
   { services: { image }, version }: RequestContext,
 ): Steps<PartitionRecords[]> {
@@ -235,7 +235,7 @@ function validatePartition(
       if (rejection === ErrorCode.UNKNOWN_SERVER_ERROR) throw error;
     }
   }
-  return { topic, topicId, index, records: records!, isTransactional, refusal: rejection };
+  return { topic, topicId, index, records: records!, isTransactional, rejection };
 }
 
 function requireOneProducer(producers: ReadonlySet<string>): void {
@@ -273,10 +273,10 @@ function appendPartition(
 ): PartitionAppend {
   const { topicId, index, records } = requested;
   const topic = requested.topic!;
-  const rejected = (code: number) => notAppended(requested, plainAnswer(index, code));
+  const rejected = (code: number) => notAppended(requested, errorResponse(index, code));
   if (verification !== undefined && "rejection" in verification) {
     const { rejection, message: errorMessage } = verification;
-    return notAppended(requested, { ...plainAnswer(index, rejection), errorMessage });
+    return notAppended(requested, { ...errorResponse(index, rejection), errorMessage });
   }
   if (acks < -1 || acks > 1) return rejected(ErrorCode.INVALID_REQUIRED_ACKS);
   if (isInternalTopic(topic) && clientId !== ADMIN_CLIENT_ID) {
@@ -292,7 +292,7 @@ function appendPartition(
     if (verification !== undefined && "error" in verification) throw verification.error;
     const transaction = verification && { guard: verification.guard, markerVersion: 0 };
     const info = partition.append(records, "client", acks, transaction);
-    const response: PartitionAnswer = {
+    const response: PartitionResponse = {
       index,
       baseOffset: info.firstOffset,
       logAppendTimeMs: info.logAppendTimeMs,
@@ -300,7 +300,7 @@ function appendPartition(
     };
     const { leaderEpoch } = partition;
     const appended = { partition, endOffset: info.lastOffset + 1, leaderEpoch };
-    return { topic, topicId, answer: response, appended };
+    return { topic, topicId, response, appended };
   } catch (error) {
     if (codeOf(error) === ErrorCode.UNKNOWN_SERVER_ERROR) {
       const level = error instanceof KafkaError ? "warn" : "error";
@@ -330,8 +330,8 @@ function failureResponse(
   index: number,
   error: unknown,
   partition: Partition | undefined,
-): PartitionAnswer {
-  const response = plainAnswer(index, codeOf(error));
+): PartitionResponse {
+  const response = errorResponse(index, codeOf(error));
   if (error instanceof KafkaError && EXPECTED_ERRORS.has(error.errorName)) return response;
   const logStartOffset = partition?.log.logStartOffset ?? -1;
   if (!(error instanceof RecordValidationError)) {

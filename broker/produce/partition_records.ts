@@ -13,7 +13,7 @@ export interface PartitionRecords {
   /** Whether the batch is transactional and has a producer ID. */
   readonly isTransactional: boolean;
   /** The error code from validation, or NONE if the records may be appended. */
-  readonly refusal: number;
+  readonly rejection: number;
 }
 
 /** The result of verifying one partition's records before the append. */

@@ -12,12 +12,12 @@ import {
 } from "../../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { TopicConfig } from "../../config/topic/topic_config.ts";
-import { atMost, type Clock } from "../../lib/async/clock.ts";
+import { awaitWithTimeout, type Clock } from "../../lib/async/clock.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { RecordValidationError } from "../../storage/log/record_validator.ts";
 import type {
-  RefusedRecord,
+  RejectedRecord,
   SchemaRules,
   SchemaValidator,
   SubjectNameStrategy,
@@ -42,7 +42,7 @@ export class ValidatedTopics {
   constructor(private readonly options: ValidatedTopicsOptions) {}
 
   /** Must be called for every metadata image. */
-  follow(image: MetadataImage, { configs }: Pick<ImageChanges, "configs">): void {
+  onImage(image: MetadataImage, { configs }: Pick<ImageChanges, "configs">): void {
     for (const key of configs) {
       const { type, name } = configResourceOf(key);
       if (type !== ConfigResourceType.TOPIC) continue;
@@ -53,12 +53,12 @@ export class ValidatedTopics {
   }
 
   /** Whether any of the records need an asynchronous schema lookup. */
-  haveToAsk(requested: readonly PartitionRecords[]): boolean {
+  needsLookup(requested: readonly PartitionRecords[]): boolean {
     return this.rules.size > 0 && requested.some((each) => this.rulesFor(each) !== null);
   }
 
   /** Returns null if these records need no further validation. */
-  private rulesFor({ topic, records, refusal: rejection }: PartitionRecords): SchemaRules | null {
+  private rulesFor({ topic, records, rejection }: PartitionRecords): SchemaRules | null {
     const rules = rejection === ErrorCode.NONE ? this.rules.get(topic!) : undefined;
     if (rules === undefined) return null;
     return this.validator?.accepts(new BatchView(records), topic!, rules) ? null : rules;
@@ -74,13 +74,13 @@ export class ValidatedTopics {
     // partition.
     await Promise.all(requested.map(async (each) => {
       const rules = this.rulesFor(each);
-      const rejection = rules && await this.refusalOf(each, rules);
+      const rejection = rules && await this.validate(each, rules);
       if (rejection !== null) rejected.set(each, rejection);
     }));
     return rejected;
   }
 
-  private async refusalOf(
+  private async validate(
     { topic, records }: PartitionRecords,
     rules: SchemaRules,
   ): Promise<Verification | null> {
@@ -93,10 +93,10 @@ export class ValidatedTopics {
     }
     const lookUp = async () => {
       this.validator = await this.opening!;
-      return await this.validator.refusals(new BatchView(records), topic!, rules);
+      return await this.validator.rejections(new BatchView(records), topic!, rules);
     };
     try {
-      return toVerification(await atMost(this.options.clock, LOOKUP_MS_MAX, lookUp()));
+      return toVerification(await awaitWithTimeout(this.options.clock, LOOKUP_MS_MAX, lookUp()));
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
       return { rejection: codeOf(error), message: error.message };
@@ -105,7 +105,7 @@ export class ValidatedTopics {
 }
 
 /** Null means that the lookup timed out. Nothing was appended, so the error is retriable. */
-function toVerification(rejected: readonly RefusedRecord[] | null): Verification | null {
+function toVerification(rejected: readonly RejectedRecord[] | null): Verification | null {
   if (rejected === null) {
     const message = `Schema lookup timed out after ${LOOKUP_MS_MAX} ms`;
     return { rejection: ErrorCode.NOT_ENOUGH_REPLICAS, message };

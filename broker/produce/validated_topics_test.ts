@@ -21,11 +21,11 @@ Deno.test("schema validation: the lookup timeout applies once per request, not p
   const topics = new ValidatedTopics({
     config: new BrokerConfig(new Map()),
     clock,
-    open: () => Promise.resolve({ accepts: () => false, refusals: () => never }),
+    open: () => Promise.resolve({ accepts: () => false, rejections: () => never }),
   });
   const key = configResourceKey(ConfigResourceType.TOPIC, "t");
   const configs = new Map([[key, new Map([["confluent.value.schema.validation", "true"]])]]);
-  topics.follow({ ...EMPTY_IMAGE, configs }, { configs: new Set([key]) });
+  topics.onImage({ ...EMPTY_IMAGE, configs }, { configs: new Set([key]) });
   const records = buildBatch([{ timestamp: 0, key: null, value: Uint8Array.of(0, 0, 0, 0, 1) }]);
   const requested = Array.from({ length: 12 }, (_, index): PartitionRecords => ({
     topic: "t",
@@ -33,9 +33,9 @@ Deno.test("schema validation: the lookup timeout applies once per request, not p
     index,
     records,
     isTransactional: false,
-    refusal: ErrorCode.NONE,
+    rejection: ErrorCode.NONE,
   }));
-  assertEquals(topics.haveToAsk(requested), true);
+  assertEquals(topics.needsLookup(requested), true);
 
   const verifying = topics.verify(requested);
   clock.advance(10_000);
@@ -52,7 +52,7 @@ Deno.test("schema validation: pipelined requests look up schemas concurrently an
   let lookups = 0;
   const validator = {
     accepts: () => false,
-    async refusals() {
+    async rejections() {
       if (++lookups === 3) all.resolve();
       await all.promise;
       return [];

@@ -108,7 +108,7 @@ function startVerification(
   try {
     const partition = replicas.require(topic!, index);
     // A failed verification is retried on the same broker, so an isolated leader must redirect first.
-    partition.requireInTouch();
+    partition.requireNotIsolated();
     return { guard: partition.beginVerification(new BatchView(records), bumpsEpoch(support)) };
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;

@@ -21,9 +21,9 @@ import type { Client } from "../network/client.ts";
 
 export class RequestThrottle {
   private readonly sensors: ClientSensors;
-  private readonly beganMs: number;
-  private workedMs: number | null = null;
-  private decidedMs: number | null = null;
+  private readonly startMs: number;
+  private requestTimeMs: number | null = null;
+  private fetchThrottleMs: number | null = null;
   private mutations: ControllerMutationQuota = UNBOUNDED_MUTATIONS;
 
   constructor(
@@ -36,7 +36,7 @@ export class RequestThrottle {
     /** Time that was spent on the request before its client ID was known. */
     earlierMs = 0,
   ) {
-    this.beganMs = clock.monotonic() - earlierMs;
+    this.startMs = clock.monotonic() - earlierMs;
     const { name } = client.principal;
     client.sensors = quotas.sensorsOf(client.sensors, name, clientId, this.nowMs);
     this.sensors = client.sensors;
@@ -49,15 +49,15 @@ export class RequestThrottle {
   /**
    * Marks the end of the handler's synchronous work. Time spent waiting after that does not count.
    */
-  handled(): void {
-    this.workedMs ??= this.clock.monotonic() - this.beganMs;
+  markHandled(): void {
+    this.requestTimeMs ??= this.clock.monotonic() - this.startMs;
   }
 
   /** Runs work that follows a wait, and adds its duration to the request time. */
   measure<T>(work: () => T): T {
     const startMs = this.clock.monotonic();
     const result = work();
-    this.workedMs = (this.workedMs ?? 0) + this.clock.monotonic() - startMs;
+    this.requestTimeMs = (this.requestTimeMs ?? 0) + this.clock.monotonic() - startMs;
     return result;
   }
 
@@ -86,36 +86,36 @@ export class RequestThrottle {
   }
 
   /** Records the request time, and returns the throttle time. */
-  request(): number {
-    return Math.max(this.countRequest(), this.mutations.throttleMs(this.nowMs));
+  recordRequest(): number {
+    return Math.max(this.recordRequestTime(), this.mutations.throttleMs(this.nowMs));
   }
 
-  private countRequest(): number {
-    this.handled();
-    return this.sensors.request?.record(this.workedMs! * PERCENT_PER_MS, this.nowMs) ?? 0;
+  private recordRequestTime(): number {
+    this.markHandled();
+    return this.sensors.request?.record(this.requestTimeMs! * PERCENT_PER_MS, this.nowMs) ?? 0;
   }
 
   /**
    * Records the produced bytes, and the request time if there is a response. Returns the throttle
    * time.
    */
-  produced(hasResponse: boolean): number {
+  recordProduce(hasResponse: boolean): number {
     const producedMs = this.sensors.produce?.record(this.requestBytes, this.nowMs) ?? 0;
-    return Math.max(producedMs, hasResponse ? this.countRequest() : 0);
+    return Math.max(producedMs, hasResponse ? this.recordRequestTime() : 0);
   }
 
   /**
    * Records the size of a fetch response, and returns the throttle time. A throttled client gets an
    * empty response, so the bytes are then unrecorded.
    */
-  fetched(bytes: number): number {
+  recordFetch(bytes: number): number {
     const { fetch } = this.sensors;
     const { nowMs } = this;
-    const requestMs = this.countRequest();
+    const requestMs = this.recordRequestTime();
     const fetchedMs = fetch?.record(bytes, nowMs) ?? 0;
     const throttleMs = Math.max(requestMs, fetchedMs);
     if (throttleMs > 0) fetch?.count(-bytes, nowMs);
-    this.decidedMs = throttleMs;
+    this.fetchThrottleMs = throttleMs;
     return throttleMs;
   }
 
@@ -123,22 +123,22 @@ export class RequestThrottle {
    * Like `recordFetch`, for a response from another node: the client receives the data and is
    * throttled afterward.
    */
-  fetchedElsewhere(bytes: number): void {
+  recordRemoteFetch(bytes: number): void {
     const fetchedMs = this.sensors.fetch?.record(bytes, this.nowMs) ?? 0;
-    this.decidedMs = Math.max(this.countRequest(), fetchedMs);
+    this.fetchThrottleMs = Math.max(this.recordRequestTime(), fetchedMs);
   }
 
   /** Exempts an inter-broker request from all quotas. */
   exempt(): void {
-    this.decidedMs = 0;
+    this.fetchThrottleMs = 0;
   }
 
   /**
    * Returns the throttle time that `recordFetch` or `exempt` set, or else that of the request time
    * quota.
    */
-  decided(): number {
-    return this.decidedMs ?? this.request();
+  finalThrottleMs(): number {
+    return this.fetchThrottleMs ?? this.recordRequest();
   }
 
   /** Stops reading from the client's connection for `throttleMs`. */

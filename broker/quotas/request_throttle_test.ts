@@ -26,7 +26,7 @@ function setUp(limits: Partial<Record<ClientQuotaKey, number>>) {
   const handledIn = (ms: number) => {
     const throttle = start();
     clock.advance(ms);
-    throttle.handled();
+    throttle.markHandled();
     return throttle;
   };
   return { clock, client, begin: start, worked: handledIn };
@@ -35,17 +35,17 @@ function setUp(limits: Partial<Record<ClientQuotaKey, number>>) {
 Deno.test("RequestThrottle: request time is recorded as a percentage of a second (KIP-124)", () => {
   // 1% allows 100 ms in ten seconds.
   const { worked: handledIn } = setUp({ request_percentage: 1 });
-  assertEquals(handledIn(100).request(), 0);
+  assertEquals(handledIn(100).recordRequest(), 0);
   // 11 percentage points in 10.01 s exceed the quota of 1 per second by about 10%.
-  assertEquals(handledIn(10).request(), Math.round((11 / 10.01 - 1) * 10_010));
-  assertEquals(handledIn(900).request(), 1000, "one window at most");
+  assertEquals(handledIn(10).recordRequest(), Math.round((11 / 10.01 - 1) * 10_010));
+  assertEquals(handledIn(900).recordRequest(), 1000, "one window at most");
 });
 
 Deno.test("RequestThrottle: waiting time does not count", () => {
   const { worked: handledIn, clock } = setUp({ request_percentage: 1 });
   const waiting = handledIn(1);
   clock.advance(60_000);
-  assertEquals(waiting.request(), 0);
+  assertEquals(waiting.recordRequest(), 0);
 });
 
 Deno.test("RequestThrottle: work after a wait counts", () => {
@@ -54,15 +54,15 @@ Deno.test("RequestThrottle: work after a wait counts", () => {
   clock.advance(60_000);
   assertEquals(waiting.measure(() => clock.advance(150)), undefined);
   // 20 percentage points in ten seconds are twice the quota.
-  assertEquals(waiting.request(), 1000);
+  assertEquals(waiting.recordRequest(), 1000);
 });
 
 Deno.test("RequestThrottle: a Produce counts bytes and time, or only bytes if it has no response", () => {
   const both = setUp({ producer_byte_rate: 1000, request_percentage: 0.001 });
-  assertEquals(both.begin().produced(true), 10_000);
+  assertEquals(both.begin().recordProduce(true), 10_000);
   const time = setUp({ request_percentage: 0.001 });
-  assertEquals(time.worked(500).produced(false), 0);
-  assertEquals(time.worked(500).produced(true), 1000);
+  assertEquals(time.worked(500).recordProduce(false), 0);
+  assertEquals(time.worked(500).recordProduce(true), 1000);
 });
 
 Deno.test("RequestThrottle: a fetch that is throttled for request time does not count its bytes", () => {
@@ -70,21 +70,21 @@ Deno.test("RequestThrottle: a fetch that is throttled for request time does not 
     consumer_byte_rate: 100,
     request_percentage: 1,
   });
-  assertEquals(handledIn(900).fetched(1000), 1000);
+  assertEquals(handledIn(900).recordFetch(1000), 1000);
   clock.advance(60_000);
-  assertEquals(start().fetched(1000), 0);
+  assertEquals(start().recordFetch(1000), 0);
   const throttle = start();
-  const throttleMs = throttle.fetched(500);
+  const throttleMs = throttle.recordFetch(500);
   assertEquals(throttleMs, 5000);
-  assertEquals(throttle.decided(), throttleMs, "the fetch is recorded once");
+  assertEquals(throttle.finalThrottleMs(), throttleMs, "the fetch is recorded once");
 });
 
 Deno.test("RequestThrottle: inter-broker requests are exempt", () => {
   const { worked: handledIn } = setUp({ request_percentage: 1 });
   const throttle = handledIn(900);
   throttle.exempt();
-  assertEquals(throttle.decided(), 0);
-  assertEquals(handledIn(1).request(), 0, "the exempt request was not recorded");
+  assertEquals(throttle.finalThrottleMs(), 0);
+  assertEquals(handledIn(1).recordRequest(), 0, "the exempt request was not recorded");
 });
 
 Deno.test("RequestThrottle: the longer of the request and mutation throttle times applies", () => {
@@ -94,12 +94,12 @@ Deno.test("RequestThrottle: the longer of the request and mutation throttle time
   });
   const first = handledIn(900);
   first.mutationQuota(6, 6)(20);
-  assertEquals(first.request(), 1000);
+  assertEquals(first.recordRequest(), 1000);
   const second = handledIn(0);
   const error = assertThrows(() => second.mutationQuota(6, 6)(1), KafkaError);
   assertEquals(error.code, ErrorCode.THROTTLING_QUOTA_EXCEEDED);
   clock.advance(500);
-  assertEquals(second.request(), 8500, "elapsed time is subtracted");
+  assertEquals(second.recordRequest(), 8500, "elapsed time is subtracted");
 });
 
 Deno.test("RequestThrottle: muting starts at the current time", () => {

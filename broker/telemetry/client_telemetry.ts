@@ -19,9 +19,9 @@ import {
   MAX_COMPRESSION_ID,
 } from "../../protocol/records/compression/compression.ts";
 import type { Client } from "../network/client.ts";
-import { type KeptName, keptNameOf } from "./kept_numbers.ts";
+import { type TrackedMetricName, trackedMetricName } from "./kept_numbers.ts";
 import { OtlpError, readMetrics } from "./otlp_metrics.ts";
-import { TelemetrySubscriptions, type Wanted } from "./subscriptions.ts";
+import { type ClientSubscription, TelemetrySubscriptions } from "./subscriptions.ts";
 
 /** The maximum number of client instances. The least recently active one is evicted first. */
 const INSTANCES_MAX = 1_000;
@@ -40,13 +40,13 @@ export interface ClientInstance {
   readonly id: string;
   readonly clientId: string | null;
   readonly client: Client;
-  readonly wanted: Wanted;
+  readonly subscription: ClientSubscription;
   /** On the monotonic clock. */
-  lastAskedMs: number;
+  lastSubscribedMs: number;
   lastPushedMs: number;
   /** Set if the client's last push had the terminating flag. */
   isTerminating: boolean;
-  numbers: ReadonlyMap<KeptName, number>;
+  numbers: ReadonlyMap<TrackedMetricName, number>;
 }
 
 export interface ClientTelemetryOptions {
@@ -61,7 +61,7 @@ export class ClientTelemetry {
   /** Ordered from least to most recently active. */
   private readonly instances = new Map<string, ClientInstance>();
   private configs: MetadataImage["configs"] | null = null;
-  private known = TelemetrySubscriptions.NONE;
+  private cached = TelemetrySubscriptions.NONE;
 
   constructor(private readonly options: ClientTelemetryOptions) {}
 
@@ -70,14 +70,14 @@ export class ClientTelemetry {
     const image = this.options.image();
     if (image.configs !== this.configs) {
       this.configs = image.configs;
-      this.known = TelemetrySubscriptions.of(image);
+      this.cached = TelemetrySubscriptions.of(image);
     }
-    return this.known;
+    return this.cached;
   }
 
   /** Whether any subscription exists. If not, the telemetry APIs are not advertised. */
-  get isWanted(): boolean {
-    return !this.subscriptions.areNone;
+  get hasSubscriptions(): boolean {
+    return !this.subscriptions.isEmpty;
   }
 
   private instanceOf(id: string, clientId: string | null, client: Client): ClientInstance {
@@ -92,15 +92,15 @@ export class ClientTelemetry {
       ["client_source_address", client.host],
       ["client_source_port", String(client.port)],
     ]);
-    const subscription = subscriptions.wantedOf(id, attributes);
+    const subscription = subscriptions.forClient(id, attributes);
     const isSame = cached?.client === client &&
-      cached.wanted.subscriptionId === subscription.subscriptionId;
+      cached.subscription.subscriptionId === subscription.subscriptionId;
     const instance = isSame ? cached : {
       id,
       clientId,
       client,
-      wanted: subscription,
-      lastAskedMs: -Infinity,
+      subscription,
+      lastSubscribedMs: -Infinity,
       lastPushedMs: -Infinity,
       isTerminating: false,
       numbers: cached?.numbers ?? new Map(),
@@ -125,12 +125,12 @@ export class ClientTelemetry {
     const { clock, random, bytesMax } = this.options;
     const id = instanceId === ZERO_UUID ? randomUuid(random) : instanceId;
     const instance = this.instanceOf(id, clientId, client);
-    const { wanted: subscription, lastAskedMs: lastSubscribedMs, lastPushedMs } = instance;
+    const { subscription, lastSubscribedMs, lastPushedMs } = instance;
     const nowMs = clock.monotonic();
     if (nowMs - Math.max(lastSubscribedMs, lastPushedMs) < subscription.intervalMs) {
       throw throttledError(id);
     }
-    instance.lastAskedMs = nowMs;
+    instance.lastSubscribedMs = nowMs;
     return {
       clientInstanceId: id,
       subscriptionId: subscription.subscriptionId,
@@ -169,11 +169,11 @@ export class ClientTelemetry {
     const nowMs = clock.monotonic();
     // Clients add jitter to the first push after a subscription request, so it may arrive before a
     // full interval.
-    const isFirst = instance.lastAskedMs > instance.lastPushedMs;
-    const isDue = isFirst || nowMs - instance.lastPushedMs >= instance.wanted.intervalMs;
+    const isFirst = instance.lastSubscribedMs > instance.lastPushedMs;
+    const isDue = isFirst || nowMs - instance.lastPushedMs >= instance.subscription.intervalMs;
     if (isDue) instance.lastPushedMs = nowMs;
     else if (!terminating) throw throttledError(instance.id);
-    if (subscriptionId !== instance.wanted.subscriptionId) {
+    if (subscriptionId !== instance.subscription.subscriptionId) {
       throw new KafkaError("UNKNOWN_SUBSCRIPTION_ID");
     }
     if (compressionType < 0 || compressionType > MAX_COMPRESSION_ID) {
@@ -186,7 +186,7 @@ export class ClientTelemetry {
   get all(): ClientInstance[] {
     const nowMs = this.options.clock.monotonic();
     for (
-      const [id, { lastAskedMs: lastSubscribedMs, lastPushedMs, wanted: subscription }] of this
+      const [id, { lastSubscribedMs, lastPushedMs, subscription }] of this
         .instances
     ) {
       const expiryMs = Math.max(EXPIRY_MS_MIN, subscription.intervalMs * EXPIRY_INTERVALS);
@@ -209,12 +209,12 @@ function throttledError(id: string): KafkaError {
  */
 function parseTrackedMetrics(
   { metrics, compressionType }: PushTelemetryRequest,
-): Map<KeptName, number> {
-  const numbers = new Map<KeptName, number>();
+): Map<TrackedMetricName, number> {
+  const numbers = new Map<TrackedMetricName, number>();
   try {
     const bytes = decompress(compressionType as CompressionId, metrics, METRICS_BYTES_MAX);
     readMetrics(bytes, (metric, value) => {
-      const name = keptNameOf(metric);
+      const name = trackedMetricName(metric);
       if (name !== null) numbers.set(name, Math.max(value, numbers.get(name) ?? -Infinity));
     });
   } catch (error) {

@@ -8,7 +8,7 @@ import {
 } from "../../protocol/messages/71_get_telemetry_subscriptions.ts";
 import { PushTelemetry } from "../../protocol/messages/72_push_telemetry.ts";
 import { compress, Compression } from "../../protocol/records/compression/compression.ts";
-import { Scraped } from "../../tests/support/scraped_metrics.ts";
+import { ScrapedMetrics } from "../../tests/support/scraped_metrics.ts";
 import { TestBroker } from "../../tests/support/test_broker.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
 import { OtlpError, readMetrics } from "./otlp_metrics.ts";
@@ -131,7 +131,7 @@ Deno.test("telemetry: pushed metrics are exposed per client and per client softw
     fetched: { bytes: 0, topics: [] },
     metrics: { requestLatencyMs: 7.25, recordsLag: 120 },
   }]);
-  const scraped = await Scraped.from(node.broker.httpUrl!);
+  const scraped = await ScrapedMetrics.from(node.broker.httpUrl!);
   const labels = '{clientSoftwareName="test-client",metric="recordsLag"}';
   assertEquals(scraped.value(`takhin_client_values${labels}`), 120);
   assertEquals(scraped.value(`takhin_client_pushing${labels}`), 1);

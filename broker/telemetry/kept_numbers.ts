@@ -7,7 +7,7 @@ interface TrackedMetric {
   readonly meaning: string;
 }
 
-export const KEPT_NUMBERS = {
+export const TRACKED_METRICS = {
   requestLatencyMs: {
     pattern: /\.node\.request\.latency\.avg$/,
     meaning: "request latency of the slowest broker",
@@ -35,11 +35,11 @@ export const KEPT_NUMBERS = {
   },
 } as const satisfies Record<string, TrackedMetric>;
 
-export type KeptName = keyof typeof KEPT_NUMBERS;
+export type TrackedMetricName = keyof typeof TRACKED_METRICS;
 
-const ENTRIES = Object.entries(KEPT_NUMBERS) as [KeptName, TrackedMetric][];
+const ENTRIES = Object.entries(TRACKED_METRICS) as [TrackedMetricName, TrackedMetric][];
 
 /** Returns the tracked metric that a KIP-714 name matches, or null. */
-export function keptNameOf(metric: string): KeptName | null {
+export function trackedMetricName(metric: string): TrackedMetricName | null {
   return ENTRIES.find(([, { pattern }]) => pattern.test(metric))?.[0] ?? null;
 }

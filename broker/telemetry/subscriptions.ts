@@ -15,7 +15,7 @@ interface Subscription {
 }
 
 /** The combined subscription of one client. */
-export interface Wanted {
+export interface ClientSubscription {
   /** Changes whenever the metrics or the interval change. */
   readonly subscriptionId: number;
   /** Metric name prefixes, or only `*`. */
@@ -63,14 +63,14 @@ export class TelemetrySubscriptions {
     return new TelemetrySubscriptions(all);
   }
 
-  get areNone(): boolean {
+  get isEmpty(): boolean {
     return this.all.length === 0;
   }
 
   /**
    * Combines all subscriptions that match a client (`ClientMetricsManager.createClientInstance`).
    */
-  wantedOf(instanceId: string, attributes: ClientAttributes): Wanted {
+  forClient(instanceId: string, attributes: ClientAttributes): ClientSubscription {
     const matching = this.all.filter(({ match }) =>
       match.every(([attribute, pattern]) => {
         const value = attributes.get(attribute) ?? null;

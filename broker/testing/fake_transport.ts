@@ -15,7 +15,7 @@ export class FakeTransport implements Transport {
   private onRead: (() => void) | null = null;
   private onWrite: (() => void) | null = null;
   /** The number of bytes that the server has read. */
-  taken = 0;
+  bytesRead = 0;
 
   /** Sends bytes from the client. */
   deliver(...chunks: Uint8Array[]): void {
@@ -46,7 +46,7 @@ export class FakeTransport implements Transport {
     target.set(chunk.subarray(0, length));
     if (length === chunk.length) this.incoming.shift();
     else this.incoming[0] = chunk.subarray(length);
-    this.taken += length;
+    this.bytesRead += length;
     return length;
   }
 
@@ -66,7 +66,7 @@ export class FakeTransport implements Transport {
   }
 
   /** The correlation IDs of the responses in each write. No response may span writes. */
-  get answers(): number[][] {
+  get responses(): number[][] {
     return this.writes.map((bytes) => {
       const ids: number[] = [];
       const view = new DataView(bytes.buffer);

@@ -23,7 +23,7 @@ export function request(key: number, correlationId: number): Uint8Array {
   return bytes;
 }
 
-export function answerTo(correlationId: number): Outcome {
+export function responseTo(correlationId: number): Outcome {
   return {
     message: HeartbeatResponse,
     version: 0,
@@ -34,7 +34,7 @@ export function answerTo(correlationId: number): Outcome {
 }
 
 /** Builds a response with `bytes` of records. */
-export function largeAnswerTo(correlationId: number, bytes: number): Outcome {
+export function largeResponseTo(correlationId: number, bytes: number): Outcome {
   const records = new Uint8Array(bytes);
   return {
     message: FetchResponse,
@@ -48,7 +48,7 @@ export function largeAnswerTo(correlationId: number, bytes: number): Outcome {
 /** A request that the connection has dispatched, and that the test must complete. */
 interface DispatchedRequest {
   readonly id: number;
-  answer(outcome?: Outcome): void;
+  respond(outcome?: Outcome): void;
   fail(error: Error): void;
 }
 
@@ -58,9 +58,9 @@ interface DispatchedRequest {
  */
 export function connect(
   process?: (id: number, client: Client) => Outcome | Promise<Outcome> | undefined,
-  { mayPipeline = true, unanswered: noResponseTimes }: {
+  { mayPipeline = true, noResponseTimes }: {
     mayPipeline?: boolean;
-    unanswered?: RequestTimes;
+    noResponseTimes?: RequestTimes;
   } = {},
 ) {
   const wire = new FakeTransport();
@@ -79,14 +79,14 @@ export function connect(
       const outcome = process?.(id, client);
       if (outcome !== undefined) return outcome;
       return new Promise((resolve, reject) => {
-        const respond = (outcome: Outcome = answerTo(id)) => resolve(outcome);
-        dispatched.push({ id, answer: respond, fail: reject });
+        const respond = (outcome: Outcome = responseTo(id)) => resolve(outcome);
+        dispatched.push({ id, respond, fail: reject });
       });
     },
     inputPool,
     outputPool,
     mayPipeline: () => mayPipeline,
-    unanswered: noResponseTimes,
+    noResponseTimes,
     clock,
     logger,
   });

@@ -1,6 +1,6 @@
 /** A broker's lifecycle with a fake controller, on a manual clock. */
 import { Deadline } from "../../lib/testing/wait.ts";
-import { inLaterTurn } from "../../lib/async/clock.ts";
+import { inNextIteration } from "../../lib/async/clock.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { completed } from "../../protocol/codec/complete.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
@@ -22,14 +22,14 @@ import { LogRecorder } from "../../lib/testing/log_recorder.ts";
  * A fake controller that records requests, and unfences the broker or lets it shut down after a
  * number of heartbeats.
  */
-export class NotingController {
+export class FakeController {
   id = 1;
   /** Whether there is an active controller. */
   isActive = true;
   /** If set, heartbeats fail with this error. */
   failure: Error | null = null;
   /** If set, heartbeats get no response. */
-  isSilent = false;
+  isUnresponsive = false;
   readonly registrations: BrokerRegistrationRequest[] = [];
   /** The error codes for the next registrations. */
   readonly registrationErrors: number[] = [];
@@ -37,16 +37,16 @@ export class NotingController {
 
   constructor(private readonly heartbeatsUntilDone: number) {}
 
-  async ask<Q extends Fields, S extends Fields>(
+  async request<Q extends Fields, S extends Fields>(
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
   ): Promise<Decoded<Message<S>>> {
     const request = completed(api.request, body) as unknown;
-    const respond = await this.answer(api.key, request);
+    const respond = await this.respond(api.key, request);
     return completed(api.response, respond as Draft<Message<S>>);
   }
 
-  private answer(key: number, request: unknown): unknown {
+  private respond(key: number, request: unknown): unknown {
     if (!this.isActive) throw new KafkaError("REQUEST_TIMED_OUT");
     if (key === BrokerHeartbeat.key) return this.heartbeat(request as BrokerHeartbeatRequest);
     if (key !== BrokerRegistration.key) return {};
@@ -56,14 +56,14 @@ export class NotingController {
 
   private heartbeat(request: BrokerHeartbeatRequest): unknown {
     this.heartbeats.push(request);
-    if (this.isSilent) return new Promise<never>(() => {});
+    if (this.isUnresponsive) return new Promise<never>(() => {});
     if (this.failure !== null) throw this.failure;
     const done = this.heartbeats.length >= this.heartbeatsUntilDone;
     return { isFenced: !done, shouldShutDown: done, isCaughtUp: true };
   }
 }
 
-export interface Folder {
+export interface DirectoryState {
   readonly clean: boolean;
   readonly brokerEpoch: number;
 }
@@ -75,11 +75,11 @@ export const SESSION_MS = 9_000;
 /** Long enough that no periodic heartbeat is sent unless a test advances the clock for it. */
 export const HEARTBEAT_MS = 100_000;
 
-export const turn = () => new Promise<void>((resolve) => inLaterTurn(resolve));
+export const nextIteration = () => new Promise<void>((resolve) => inNextIteration(resolve));
 
 export function lifecycle(
-  controller: NotingController,
-  directoryStates: readonly Folder[] = [],
+  controller: FakeController,
+  directoryStates: readonly DirectoryState[] = [],
 ): BrokerLifecycle {
   return new Node(controller, directoryStates).lifecycle;
 }
@@ -95,12 +95,12 @@ export class Node {
   readonly lifecycle: BrokerLifecycle;
 
   /** Advances the clock until `work` settles. */
-  async within<T>(work: Promise<T>, stepMs = 10): Promise<T> {
+  async advanceUntil<T>(work: Promise<T>, stepMs = 10): Promise<T> {
     let isDone = false;
     const end = () => void (isDone = true);
     work.then(end, end);
     const deadline = new Deadline("the lifecycle operation to end");
-    for (await turn(); !isDone; await turn()) {
+    for (await nextIteration(); !isDone; await nextIteration()) {
       deadline.check();
       this.clock.advance(stepMs);
     }
@@ -110,7 +110,7 @@ export class Node {
   hasQuorum = true;
   informedMs = -Infinity;
 
-  constructor(controller: NotingController, directoryStates: readonly Folder[]) {
+  constructor(controller: FakeController, directoryStates: readonly DirectoryState[]) {
     this.directories = directoryStates.map((state, i) => ({
       id: `directory${i}`,
       isOffline: false,
@@ -129,7 +129,7 @@ export class Node {
       clusterId: "cluster",
       incarnationId: "incarnation",
       directories: this.directories as unknown as LogDirectory[],
-      informedMs: () => this.informedMs,
+      caughtUpMs: () => this.informedMs,
       metadataEnd: () => this.metadataEnd,
       clock: this.clock,
       logger: this.logger,

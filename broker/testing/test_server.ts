@@ -36,7 +36,7 @@ export class Peer implements Disposable {
   /**
    * Returns the correlation ID of the next response, or null if the server closes the connection.
    */
-  async answer(): Promise<number | null> {
+  async response(): Promise<number | null> {
     const bytes = new Uint8Array(10);
     for (let at = 0; at < bytes.length;) {
       const read = await this.socket.read(bytes.subarray(at)).catch(() => null);
@@ -46,9 +46,9 @@ export class Peer implements Disposable {
     return new DataView(bytes.buffer).getInt32(4);
   }
 
-  async ask(correlationId: number): Promise<number | null> {
+  async request(correlationId: number): Promise<number | null> {
     await this.send(request(correlationId));
-    return await this.answer();
+    return await this.response();
   }
 
   [Symbol.dispose](): void {
@@ -61,7 +61,7 @@ interface Settings {
   readonly clock?: Clock;
   readonly descriptors?: number;
   readonly security?: ConnectionSecurity;
-  readonly answer?: (id: number, client: Client) => Outcome | Promise<Outcome>;
+  readonly response?: (id: number, client: Client) => Outcome | Promise<Outcome>;
 }
 
 const ONE_LISTENER = { listeners: "PLAINTEXT://127.0.0.1:0" };
@@ -71,13 +71,13 @@ export function heartbeat(correlationId: number): Outcome {
 }
 
 /** Creates connection rate limits with a two-second window. */
-export function newRates(): ConnectionRates {
+export function createRates(): ConnectionRates {
   const windows = { windows: 2, windowMs: 1000 };
   return new ConnectionRates({ windows, protectedListener: null }, 0);
 }
 
 /** A manual clock that records the delay of each timer. */
-export class AwaitedClock extends ManualClock {
+export class RecordingClock extends ManualClock {
   private readonly delaysMs: number[] = [];
 
   override schedule(delayMs: number, run: () => void): Timer {
@@ -86,7 +86,7 @@ export class AwaitedClock extends ManualClock {
   }
 
   /** Resolves once `times` timers with this delay have been scheduled. */
-  async awaited(delayMs: number, times: number): Promise<void> {
+  async untilScheduled(delayMs: number, times: number): Promise<void> {
     await waitUntil(
       () => this.delaysMs.filter((each) => each === delayMs).length >= times,
       `${times} timers of ${delayMs} ms`,
@@ -95,15 +95,15 @@ export class AwaitedClock extends ManualClock {
 }
 
 /** A bound server that stops when it is disposed. */
-export class Served implements AsyncDisposable {
+export class TestServer implements AsyncDisposable {
   readonly logger = new LogRecorder();
   readonly config: BrokerConfig;
   readonly server: Server;
   readonly ports: number[];
-  readonly rates = newRates();
+  readonly rates = createRates();
 
   constructor(settings: Settings = {}) {
-    const { configs = {}, clock = systemClock, descriptors = 1000, answer: response = heartbeat } =
+    const { configs = {}, clock = systemClock, descriptors = 1000, response = heartbeat } =
       settings;
     const entries = Object.entries({ ...ONE_LISTENER, ...configs });
     this.config = new BrokerConfig(checkBrokerConfigs(entries));
@@ -131,7 +131,7 @@ export class Served implements AsyncDisposable {
   }
 
   /** Resolves when exactly this many connections are open. */
-  async reaches(connections: number): Promise<void> {
+  async untilConnections(connections: number): Promise<void> {
     await waitUntil(
       () => this.server.connectionCount === connections,
       `${connections} connections`,
@@ -141,6 +141,6 @@ export class Served implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.server.stopListening();
     this.server.closeAll();
-    await this.reaches(0);
+    await this.untilConnections(0);
   }
 }

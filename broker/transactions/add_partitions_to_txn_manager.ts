@@ -20,7 +20,7 @@ import {
   AddPartitionsToTxn,
   type AddPartitionsToTxnRequest,
 } from "../../protocol/messages/24_add_partitions_to_txn.ts";
-import { type Asked, GatheredRequests } from "./gathered_requests.ts";
+import { type BatchEntry, RequestBatcher } from "./gathered_requests.ts";
 
 /** The transaction features that a client's request version supports. */
 export type TransactionSupport =
@@ -42,7 +42,7 @@ export type PartitionCodes = (topic: string, partition: number) => number;
 export interface AddPartitionsToTxnManagerOptions {
   readonly nodeId: number;
   readonly image: () => MetadataImage;
-  readonly brokers: Pick<PeerConnections, "ask">;
+  readonly brokers: Pick<PeerConnections, "request">;
   /** This broker's transaction coordinator. */
   readonly transactions: TransactionCoordinator;
   /** Runs a callback in a later event loop iteration. */
@@ -51,16 +51,16 @@ export interface AddPartitionsToTxnManagerOptions {
 }
 
 /** A queued request to a remote coordinator, keyed by transactional ID. */
-interface RemoteTransaction extends Asked {
+interface RemoteTransaction extends BatchEntry {
   readonly transaction: AddPartitionsToTxnRequest["transactions"][number];
   readonly done: (codes: PartitionCodes) => void;
 }
 
 export class AddPartitionsToTxnManager {
-  private readonly requests: GatheredRequests<RemoteTransaction>;
+  private readonly requests: RequestBatcher<RemoteTransaction>;
 
   constructor(private readonly options: AddPartitionsToTxnManagerOptions) {
-    this.requests = new GatheredRequests({
+    this.requests = new RequestBatcher({
       ...options,
       send: (brokerId, entries) => this.send(brokerId, entries),
       onFailed: ({ done }) => done(() => ErrorCode.NETWORK_EXCEPTION),
@@ -78,8 +78,8 @@ export class AddPartitionsToTxnManager {
     const coordinator = this.coordinatorOf(transactionalId);
     if (coordinator < 0) return () => ErrorCode.COORDINATOR_NOT_AVAILABLE;
     const codes = coordinator === this.options.nodeId
-      ? await this.askHere(transactionalId, producer, partitions, support)
-      : await this.askThere(coordinator, transactionalId, producer, partitions, support);
+      ? await this.addOrVerifyLocally(transactionalId, producer, partitions, support)
+      : await this.addOrVerifyRemotely(coordinator, transactionalId, producer, partitions, support);
     return (topic, partition) => toProducerError(codes(topic, partition), support);
   }
 
@@ -91,7 +91,7 @@ export class AddPartitionsToTxnManager {
     return partitionOf(image(), TRANSACTION_STATE_TOPIC, partition)?.leader ?? -1;
   }
 
-  private async askHere(
+  private async addOrVerifyLocally(
     transactionalId: string,
     producer: ProducerIdAndEpoch,
     partitions: TopicPartitions,
@@ -114,7 +114,7 @@ export class AddPartitionsToTxnManager {
     }
   }
 
-  private askThere(
+  private addOrVerifyRemotely(
     coordinator: number,
     transactionalId: string,
     { producerId, producerEpoch }: ProducerIdAndEpoch,
@@ -135,7 +135,7 @@ export class AddPartitionsToTxnManager {
   }
 
   private async send(brokerId: number, entries: readonly RemoteTransaction[]): Promise<void> {
-    const response = await this.options.brokers.ask(brokerId, AddPartitionsToTxn, {
+    const response = await this.options.brokers.request(brokerId, AddPartitionsToTxn, {
       transactions: entries.map(({ transaction }) => transaction),
     });
     const byId = new Map(

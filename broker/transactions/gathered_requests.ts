@@ -3,20 +3,20 @@
  * that arrive in the meantime go into the next one (`InterBrokerSendThread`).
  */
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { PeerGoneError } from "../../peers/peer_gone.ts";
+import { PeerUnreachableError } from "../../peers/peer_gone.ts";
 
 /** The maximum number of partitions per request, unless a single entry has more. */
 const PARTITIONS_PER_REQUEST_MAX = 10_000;
 
 /** One entry of a batched request. */
-export interface Asked {
+export interface BatchEntry {
   /** Unique within a request, and identifies the entry's result in the response. */
   readonly key: string | number;
   /** The number of partitions in the entry. */
   readonly size: number;
 }
 
-export interface GatheredRequestsOptions<E> {
+export interface RequestBatcherOptions<E> {
   /** Sends one request for all entries, and completes each with its result. */
   readonly send: (brokerId: number, entries: readonly E[]) => Promise<void>;
   /** Called for each entry of a failed request. */
@@ -30,27 +30,27 @@ export interface GatheredRequestsOptions<E> {
  * The queues are bounded by the callers' in-flight operations, because each caller waits for its
  * result.
  */
-export class GatheredRequests<E extends Asked> {
+export class RequestBatcher<E extends BatchEntry> {
   private readonly queues = new Map<number, E[]>();
 
-  constructor(private readonly options: GatheredRequestsOptions<E>) {}
+  constructor(private readonly options: RequestBatcherOptions<E>) {}
 
   add(brokerId: number, entry: E): void {
     const queue = this.queues.get(brokerId);
     if (queue !== undefined) return void queue.push(entry);
     const waiting = [entry];
     this.queues.set(brokerId, waiting);
-    this.options.defer(() => void this.workOff(brokerId, waiting));
+    this.options.defer(() => void this.drain(brokerId, waiting));
   }
 
-  private async workOff(brokerId: number, waiting: E[]): Promise<void> {
+  private async drain(brokerId: number, waiting: E[]): Promise<void> {
     const { send, onFailed, logger } = this.options;
     while (waiting.length > 0) {
       const entries = takeBatch(waiting);
       try {
         await send(brokerId, entries);
       } catch (error) {
-        const level = error instanceof PeerGoneError ? "debug" : "warn";
+        const level = error instanceof PeerUnreachableError ? "debug" : "warn";
         logger[level]("inter-broker request failed", { broker: brokerId, error: String(error) });
         entries.forEach(onFailed);
       }
@@ -60,7 +60,7 @@ export class GatheredRequests<E extends Asked> {
 }
 
 /** Removes and returns the entries for the next request, at least one. */
-function takeBatch<E extends Asked>(waiting: E[]): readonly E[] {
+function takeBatch<E extends BatchEntry>(waiting: E[]): readonly E[] {
   const taken = new Map<string | number, E>();
   const remaining: E[] = [];
   let size = 0;

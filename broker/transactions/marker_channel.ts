@@ -21,30 +21,30 @@ import {
   type WriteTxnMarkersRequest,
 } from "../../protocol/messages/27_write_txn_markers.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
-import { type Asked, GatheredRequests } from "./gathered_requests.ts";
+import { type BatchEntry, RequestBatcher } from "./gathered_requests.ts";
 
 export interface MarkerChannelOptions {
   readonly nodeId: number;
   readonly image: () => MetadataImage;
-  readonly brokers: Pick<PeerConnections, "ask">;
+  readonly brokers: Pick<PeerConnections, "request">;
   /** Writes markers to partitions that this broker leads. */
-  readonly writeHere: WriteMarker;
+  readonly writeLocally: WriteMarker;
   /** Runs a callback in a later event loop iteration. */
   readonly defer: (run: () => void) => void;
   readonly logger: LogOutput;
 }
 
 /** The part of a marker that goes to one remote broker. */
-interface RemoteMarker extends Asked {
+interface RemoteMarker extends BatchEntry {
   readonly marker: AddressedMarker;
   readonly done: (results: readonly MarkerResult[]) => void;
 }
 
 export class MarkerChannel {
-  private readonly requests: GatheredRequests<RemoteMarker>;
+  private readonly requests: RequestBatcher<RemoteMarker>;
 
   constructor(private readonly options: MarkerChannelOptions) {
-    this.requests = new GatheredRequests({
+    this.requests = new RequestBatcher({
       ...options,
       send: (brokerId, markers) => this.send(brokerId, markers),
       onFailed: ({ marker, done }) => done(resultsOf(marker, () => ErrorCode.NETWORK_EXCEPTION)),
@@ -53,11 +53,11 @@ export class MarkerChannel {
 
   /** Writes a marker to the leaders of its partitions. Never rejects. */
   readonly write: WriteMarker = async (marker) => {
-    const { nodeId, writeHere: writeLocally } = this.options;
+    const { nodeId, writeLocally } = this.options;
     const written = Array.from(this.byLeader(marker), ([leader, part]) => {
       if (leader === nodeId) return writeLocally(part);
       if (leader < 0) return resultsOf(part, () => ErrorCode.LEADER_NOT_AVAILABLE);
-      return this.writeThere(leader, part);
+      return this.writeRemotely(leader, part);
     });
     return (await Promise.all(written)).flat();
   };
@@ -80,7 +80,7 @@ export class MarkerChannel {
     );
   }
 
-  private writeThere(leader: number, marker: AddressedMarker): Promise<readonly MarkerResult[]> {
+  private writeRemotely(leader: number, marker: AddressedMarker): Promise<readonly MarkerResult[]> {
     const { producerId: key, partitions } = marker;
     return new Promise((done) =>
       this.requests.add(leader, { key, size: countPartitions(partitions), marker, done })
@@ -93,7 +93,7 @@ export class MarkerChannel {
       marker.transactionVersion >= EPOCH_BUMP_VERSION
     );
     const body = { markers: entries.map(({ marker }) => requestOf(marker)) };
-    const { markers } = await this.options.brokers.ask(
+    const { markers } = await this.options.brokers.request(
       brokerId,
       WriteTxnMarkers,
       body,

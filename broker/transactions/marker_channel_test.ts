@@ -5,12 +5,12 @@ import type {
 } from "../../coordinator/transaction/transaction_markers.ts";
 import { partitionsByTopic } from "../../coordinator/transaction/transaction_metadata.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { inLaterTurn } from "../../lib/async/clock.ts";
+import { inNextIteration } from "../../lib/async/clock.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
 import { ErrorCode, errorName } from "../../protocol/errors.ts";
 import { WriteTxnMarkers } from "../../protocol/messages/27_write_txn_markers.ts";
 import { MarkerChannel } from "./marker_channel.ts";
-import { AskedBrokers, turn } from "./testing/asked_brokers.ts";
+import { FakeBrokers, nextIteration } from "./testing/asked_brokers.ts";
 
 /**
  * The channel of broker 0. Brokers 0, 1 and 2 lead partitions 0, 1 and 2 of a topic; partition 3
@@ -19,17 +19,17 @@ import { AskedBrokers, turn } from "./testing/asked_brokers.ts";
 class Fixture {
   image = imageOf([topicImage("a", "id of a", [[0], [1], [2], []])], [null, null, null]);
   transactionVersion = 2;
-  readonly others = new AskedBrokers(WriteTxnMarkers);
-  readonly writtenHere: AddressedMarker[] = [];
+  readonly peers = new FakeBrokers(WriteTxnMarkers);
+  readonly localWrites: AddressedMarker[] = [];
   readonly channel = new MarkerChannel({
     nodeId: 0,
     image: () => this.image,
-    brokers: this.others,
-    writeHere: (marker) => {
-      this.writtenHere.push(marker);
+    brokers: this.peers,
+    writeLocally: (marker) => {
+      this.localWrites.push(marker);
       return Promise.resolve(results(marker));
     },
-    defer: inLaterTurn,
+    defer: inNextIteration,
     logger: silentLog,
   });
 
@@ -46,8 +46,8 @@ class Fixture {
   }
 
   /** The requests sent to other brokers, formatted as `broker: producer@partitions ...`. */
-  get asked(): string[] {
-    return this.others.questions.map(({ to, body }) => {
+  get sent(): string[] {
+    return this.peers.requests.map(({ to, body }) => {
       const markers = (body.markers ?? []).map(({ producerId, topics }) =>
         `${producerId}@${(topics ?? []).flatMap(({ partitionIndexes }) => partitionIndexes ?? [])}`
       );
@@ -57,7 +57,7 @@ class Fixture {
 
   /** Responds to a request with the same error code for every partition. */
   respond(index: number, errorCode: number = ErrorCode.NONE): void {
-    const { body, respond } = this.others.questions[index];
+    const { body, respond } = this.peers.requests[index];
     respond({
       markers: (body.markers ?? []).map(({ producerId, topics }) => ({
         producerId: producerId!,
@@ -85,12 +85,12 @@ const summarize = (results: readonly MarkerResult[]) =>
 Deno.test("MarkerChannel: sends each marker unchanged to the leaders of its partitions", async () => {
   const test = new Fixture();
   const written = test.write(1000, 0, 1, 2, 3);
-  await turn();
-  assertEquals(test.writtenHere.map(({ partitions }) => partitions), [
+  await nextIteration();
+  assertEquals(test.localWrites.map(({ partitions }) => partitions), [
     new Map([["a", new Set([0])]]),
   ]);
-  assertEquals(test.asked, ["1: 1000@1", "2: 1000@2"]);
-  assertEquals(test.others.questions[0].body.markers, [{
+  assertEquals(test.sent, ["1: 1000@1", "2: 1000@2"]);
+  assertEquals(test.peers.requests[0].body.markers, [{
     producerId: 1000,
     producerEpoch: 7,
     transactionResult: true,
@@ -111,13 +111,13 @@ Deno.test("MarkerChannel: sends each marker unchanged to the leaders of its part
 Deno.test("MarkerChannel: has one request in flight per broker, and batches waiting markers into the next", async () => {
   const test = new Fixture();
   const written = [test.write(1000, 1), test.write(1001, 1)];
-  await turn();
+  await nextIteration();
   written.push(test.write(1002, 1), test.write(1003, 1, 2));
-  await turn();
-  assertEquals(test.asked, ["1: 1000@1 1001@1", "2: 1003@2"]);
+  await nextIteration();
+  assertEquals(test.sent, ["1: 1000@1 1001@1", "2: 1003@2"]);
   test.respond(0);
-  await turn();
-  assertEquals(test.asked.slice(2), ["1: 1002@1 1003@1"]);
+  await nextIteration();
+  assertEquals(test.sent.slice(2), ["1: 1002@1 1003@1"]);
   test.respond(1);
   test.respond(2);
   assertEquals((await Promise.all(written)).map(summarize), [
@@ -131,12 +131,12 @@ Deno.test("MarkerChannel: has one request in flight per broker, and batches wait
 Deno.test("MarkerChannel: a lost connection fails the in-flight markers, and queued ones are still sent", async () => {
   const test = new Fixture();
   const first = test.write(1000, 1);
-  await turn();
+  await nextIteration();
   const second = test.write(1001, 1);
-  test.others.questions[0].breakOff();
+  test.peers.requests[0].disconnect();
   assertEquals(summarize(await first), ["1 NETWORK_EXCEPTION"]);
-  await turn();
-  assertEquals(test.asked, ["1: 1000@1", "1: 1001@1"]);
+  await nextIteration();
+  assertEquals(test.sent, ["1: 1000@1", "1: 1001@1"]);
   test.respond(1);
   assertEquals(summarize(await second), ["1 NONE"]);
 });
@@ -149,11 +149,11 @@ Deno.test("MarkerChannel: limits the number of partitions per request", async ()
   );
   const all = Array.from({ length: 6000 }, (_, i) => i);
   const written = [test.write(1000, ...all), test.write(1001, ...all), test.write(1002, 0)];
-  await turn();
-  assertEquals(test.others.questions.map(({ body }) => body.markers!.length), [2]);
+  await nextIteration();
+  assertEquals(test.peers.requests.map(({ body }) => body.markers!.length), [2]);
   test.respond(0);
-  await turn();
-  assertEquals(test.others.questions.map(({ body }) => body.markers!.length), [2, 1]);
+  await nextIteration();
+  assertEquals(test.peers.requests.map(({ body }) => body.markers!.length), [2, 1]);
   test.respond(1);
   assertEquals((await Promise.all(written)).map(({ length }) => length), [6000, 6000, 1]);
 });
@@ -161,11 +161,11 @@ Deno.test("MarkerChannel: limits the number of partitions per request", async ()
 Deno.test("MarkerChannel: never retries a marker early if it could end the producer's next transaction", async () => {
   const test = new Fixture();
   const written = [test.write(1000, 1)];
-  await turn();
+  await nextIteration();
   test.transactionVersion = 0;
   written.push(test.write(1001, 2));
-  await turn();
-  assertEquals(test.others.questions.map(({ isPrompt }) => isPrompt), [true, false]);
+  await nextIteration();
+  assertEquals(test.peers.requests.map(({ isPrompt }) => isPrompt), [true, false]);
   test.respond(0);
   test.respond(1);
   await Promise.all(written);

@@ -7,7 +7,7 @@
  * records of an earlier one. Without epoch bumps there is only one attempt.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import { type Clock, pause } from "../../lib/async/clock.ts";
+import { type Clock, sleep } from "../../lib/async/clock.ts";
 import { bumpsEpoch, type TransactionSupport } from "./add_partitions_to_txn_manager.ts";
 
 /** The outcome of one verification attempt. */
@@ -27,7 +27,7 @@ export async function verifyInRounds(
   while (round !== "final") {
     if (round === "busy") {
       if (clock.monotonic() >= deadline) return;
-      await pause(clock, config.number("add.partitions.to.txn.retry.backoff.ms"));
+      await sleep(clock, config.number("add.partitions.to.txn.retry.backoff.ms"));
     }
     round = await attempt(); // No backoff after a marker, because each transaction has only one.
   }

@@ -15,7 +15,7 @@ import {
   ResourceType,
   resourceTypeText,
 } from "../../security/acl.ts";
-import { pieces } from "../chunks.ts";
+import { chunks } from "../chunks.ts";
 import { type Command, ExitCode, JSON_OPTION, noArguments } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { counted, printLine } from "../format/output.ts";
@@ -97,7 +97,7 @@ function aclsFrom(args: Arguments): AclBinding[] {
 }
 
 async function describe(cluster: ClusterClient): Promise<AclBinding[]> {
-  const { errorCode, errorMessage, resources } = await cluster.ask(DescribeAcls, {
+  const { errorCode, errorMessage, resources } = await cluster.request(DescribeAcls, {
     resourceTypeFilter: ResourceType.ANY,
     resourceNameFilter: null,
     patternTypeFilter: PatternType.ANY,
@@ -143,7 +143,7 @@ const OPERATIONS_PER_LINE = 5;
 const NOTES = [
   "USER is a username or a principal such as User:alice. OPERATION is one of:",
   ...Array.from(
-    pieces(OPERATIONS.map(toKebabCase), OPERATIONS_PER_LINE),
+    chunks(OPERATIONS.map(toKebabCase), OPERATIONS_PER_LINE),
     (names) => `  ${names.join(", ")}`,
   ),
 ].join("\n");
@@ -160,7 +160,7 @@ export const aclAdd: Command = {
       resourcePatternType: patternType,
     }));
     return withCluster(args, async (cluster) => {
-      const { results } = await cluster.ask(CreateAcls, { creations });
+      const { results } = await cluster.request(CreateAcls, { creations });
       for (const { errorCode, errorMessage } of results) requireNoError(errorCode, errorMessage);
       printLine(`Added ${counted(creations.length, "ACL")}.`);
       return ExitCode.OK;
@@ -185,7 +185,7 @@ export const aclRemove: Command = {
       permissionType: binding.permissionType,
     }));
     return withCluster(args, async (cluster) => {
-      const { filterResults } = await cluster.ask(DeleteAcls, { filters });
+      const { filterResults } = await cluster.request(DeleteAcls, { filters });
       for (const { errorCode, errorMessage } of filterResults) {
         requireNoError(errorCode, errorMessage);
       }

@@ -3,18 +3,18 @@ import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
 import {
   API_KEY_NAME_RULE,
   apiKeyConfig,
-  type ApiKeyFacts,
+  type ApiKeyInfo,
   apiKeyNameOf,
   isApiKeyName,
   type Role,
   ROLES,
 } from "../../config/api_keys.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
-import { pause, systemClock } from "../../lib/async/clock.ts";
+import { sleep, systemClock } from "../../lib/async/clock.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
-import { looksLikeApiKey, makeApiKey } from "../../security/api_keys.ts";
+import { createApiKey, looksLikeApiKey } from "../../security/api_keys.ts";
 import { parsePrincipal, type Principal } from "../../security/principal.ts";
 import { redactSecrets } from "../../security/redact.ts";
 import {
@@ -27,7 +27,7 @@ import {
   timestamp,
 } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
-import { complain, printLine } from "../format/output.ts";
+import { printError, printLine } from "../format/output.ts";
 import { table } from "../format/table.ts";
 
 /** The cluster-wide broker config resource. */
@@ -41,16 +41,19 @@ const DAY_MS = 24 * 60 * 60 * 1000;
 const LOOKUPS_MAX = 10;
 const LOOKUP_BACKOFF_MS = 100;
 
-type NamedKey = ApiKeyFacts & { readonly name: string };
+type NamedKey = ApiKeyInfo & { readonly name: string };
 
 async function describe(cluster: ClusterClient): Promise<NamedKey[]> {
-  const { results: [{ errorCode, errorMessage, configs }] } = await cluster.ask(DescribeConfigs, {
-    resources: [{ ...ALL_BROKERS, configurationKeys: null }],
-  });
+  const { results: [{ errorCode, errorMessage, configs }] } = await cluster.request(
+    DescribeConfigs,
+    {
+      resources: [{ ...ALL_BROKERS, configurationKeys: null }],
+    },
+  );
   requireNoError(errorCode, errorMessage);
   return configs.flatMap(({ name: config, value }) => {
     const name = apiKeyNameOf(config);
-    return name === null || value === null ? [] : [{ name, ...JSON.parse(value) as ApiKeyFacts }];
+    return name === null || value === null ? [] : [{ name, ...JSON.parse(value) as ApiKeyInfo }];
   });
 }
 
@@ -59,7 +62,7 @@ async function exists(cluster: ClusterClient, name: string, expected: boolean): 
   for (let lookups = 1;; lookups++) {
     const isListed = (await describe(cluster)).some((each) => each.name === name);
     if (isListed === expected || lookups === LOOKUPS_MAX) return isListed;
-    await pause(systemClock, LOOKUP_BACKOFF_MS);
+    await sleep(systemClock, LOOKUP_BACKOFF_MS);
   }
 }
 
@@ -70,9 +73,12 @@ async function alter(
   value: string | null,
 ): Promise<void> {
   const configs = [{ name: apiKeyConfig(name), configOperation, value }];
-  const { responses: [{ errorCode, errorMessage }] } = await cluster.ask(IncrementalAlterConfigs, {
-    resources: [{ ...ALL_BROKERS, configs }],
-  });
+  const { responses: [{ errorCode, errorMessage }] } = await cluster.request(
+    IncrementalAlterConfigs,
+    {
+      resources: [{ ...ALL_BROKERS, configs }],
+    },
+  );
   requireNoError(errorCode, errorMessage);
 }
 
@@ -137,7 +143,7 @@ export const apiKeyCreate: Command = {
   run(args) {
     const name = nameFrom(args);
     const nowMs = Date.now();
-    const { key, value } = makeApiKey(
+    const { key, value } = createApiKey(
       name,
       {
         role: roleFrom(args.text("role")),
@@ -153,7 +159,7 @@ export const apiKeyCreate: Command = {
       }
       await alter(cluster, name, SET, JSON.stringify(value));
       printLine(key);
-      complain("Save this key now. The cluster stores only its hash and cannot show it again.");
+      printError("Save this key now. The cluster stores only its hash and cannot show it again.");
       return ExitCode.OK;
     });
   },

@@ -86,7 +86,7 @@ Deno.test("api-key: a key is revoked even if the broker's metadata does not have
   patches.defer(
     patchMethod(
       ClusterClient,
-      "ask",
+      "request",
       (ask) =>
         async function (this: ClusterClient, api: Api, body: Draft<Message>) {
           if (api.key !== DescribeConfigs.key || staleResponses-- <= 0) {

@@ -2,7 +2,7 @@
 import type { ClientReport } from "../../services/host.ts";
 import { type HttpRequest, httpRequest } from "../../lib/net/http_client.ts";
 import { type Command, ExitCode, InputError, JSON_OPTION, noArguments } from "../command.ts";
-import { HTTP_LOGIN_OPTIONS, httpLogin, httpUrl } from "../connection/http_credentials.ts";
+import { HTTP_AUTH_OPTIONS, httpCredentials, httpUrl } from "../connection/http_credentials.ts";
 import { printLine } from "../format/output.ts";
 import { table } from "../format/table.ts";
 
@@ -37,7 +37,7 @@ export const clientList: Command = {
   usage: "client list [--http HOST:PORT] [--api-key-file FILE] [--ca-file FILE] [--json]",
   options: {
     http: { value: "HOST:PORT", summary: `HTTP address of the node (default: ${DEFAULT_ADDRESS})` },
-    ...HTTP_LOGIN_OPTIONS,
+    ...HTTP_AUTH_OPTIONS,
     json: JSON_OPTION,
   },
   notes: "Clients report latency and lag themselves (KIP-714). To subscribe to these metrics, " +
@@ -45,7 +45,7 @@ export const clientList: Command = {
     "--add-config interval.ms=60000,metrics='*'",
   async run(args) {
     noArguments(args);
-    const clients = await fetchClients(args.text("http") ?? DEFAULT_ADDRESS, httpLogin(args));
+    const clients = await fetchClients(args.text("http") ?? DEFAULT_ADDRESS, httpCredentials(args));
     if (args.has("json")) {
       for (const client of clients) printLine(JSON.stringify(client));
       return ExitCode.OK;

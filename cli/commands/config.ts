@@ -6,7 +6,7 @@ import { type Command, ExitCode, JSON_OPTION, noArguments } from "../command.ts"
 import { environmentName } from "../config/keys.ts";
 import { CONFIG_OPTIONS, givenConfig, requireUsable } from "../config/options.ts";
 import { type GivenConfig, type Origin, originText, valuesOf } from "../config/sources.ts";
-import { complain, counted, printLine } from "../format/output.ts";
+import { counted, printError, printLine } from "../format/output.ts";
 import { table } from "../format/table.ts";
 
 export const configCheck: Command = {
@@ -17,7 +17,7 @@ export const configCheck: Command = {
   async run(args) {
     const given = givenConfig(args);
     for (const { key, reason } of await requireUsable(given)) {
-      complain(`${key} has no effect: ${reason}`);
+      printError(`${key} has no effect: ${reason}`);
     }
     printLine(`The configuration is valid: ${counted(given.size, "key is", "keys are")} set.`);
     return ExitCode.OK;

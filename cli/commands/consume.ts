@@ -8,15 +8,15 @@ import {
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { type Command, ExitCode, onlyArgument, PROGRAM, timestamp } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
-import { BufferedOutput, complain, counted, Progress } from "../format/output.ts";
+import { BufferedOutput, counted, printError, Progress } from "../format/output.ts";
 import type { Serdes } from "../../services/registry/serdes.ts";
 import {
-  chosenPartitions,
   ISOLATION_OPTION,
   isolationFrom,
   openTransactionWarning,
+  selectedPartitions,
 } from "../records/read_options.ts";
-import { Reading } from "../records/reading.ts";
+import { TopicReader } from "../records/reading.ts";
 import { displayText, separatorFrom } from "../format/record_text.ts";
 
 function positionFrom(args: Arguments): StartPosition {
@@ -114,10 +114,10 @@ async function read(args: Arguments, serdes?: Serdes): Promise<number> {
     (await import("../records/decode_records.ts")).recordDecoder(serdes, topic);
   const write = recordWriter(args, output);
   return await withCluster(args, async (cluster, config) => {
-    const partitions = chosenPartitions(args, await cluster.topic(topic));
+    const partitions = selectedPartitions(args, await cluster.topic(topic));
     const progress = new Progress(() => `${counted(reader.count, "record")} read`);
-    const warn = (message: string) => complain(`${PROGRAM}: ${message}`);
-    const reader = new Reading(cluster, topic, {
+    const warn = (message: string) => printError(`${PROGRAM}: ${message}`);
+    const reader = new TopicReader(cluster, topic, {
       max,
       isolation: isolationFrom(args, config),
       onRecord: (partition, record) => write(topic, partition, record),
@@ -137,7 +137,7 @@ async function read(args: Arguments, serdes?: Serdes): Promise<number> {
       progress.end();
     }
     if (reader.blocked.length > 0) warn(openTransactionWarning(reader.blocked));
-    if (Deno.stderr.isTerminal()) complain(`${counted(reader.count, "record")} read.`);
+    if (Deno.stderr.isTerminal()) printError(`${counted(reader.count, "record")} read.`);
     return ExitCode.OK;
   });
 }

@@ -6,15 +6,15 @@ import { type HttpRequest, httpRequest } from "../../lib/net/http_client.ts";
 import { VERSION } from "../../lib/version.ts";
 import { Anonymizer } from "../debug_bundle/anonymizer.ts";
 import { Bundle, type Part } from "../debug_bundle/bundle.ts";
-import { folderParts } from "../debug_bundle/directory_parts.ts";
+import { directoryParts } from "../debug_bundle/directory_parts.ts";
 import { kafkaParts } from "../debug_bundle/kafka_parts.ts";
 import { machineParts } from "../debug_bundle/machine_parts.ts";
 import { type Command, ExitCode } from "../command.ts";
 import { CONFIG_OPTIONS, givenConfig } from "../config/options.ts";
 import { valuesOf } from "../config/sources.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
-import { HTTP_LOGIN_OPTIONS, httpLogin, httpUrl } from "../connection/http_credentials.ts";
-import { complain, counted, printLine } from "../format/output.ts";
+import { HTTP_AUTH_OPTIONS, httpCredentials, httpUrl } from "../connection/http_credentials.ts";
+import { counted, printError, printLine } from "../format/output.ts";
 
 const MIB = 1024 * 1024;
 
@@ -101,7 +101,7 @@ export const debugBundle: Command = {
     anonymize: { summary: "Replace topic, group, client and host names with numbers" },
     ...CONFIG_OPTIONS,
     ...CONNECT_OPTIONS,
-    ...HTTP_LOGIN_OPTIONS,
+    ...HTTP_AUTH_OPTIONS,
   },
   notes:
     "Run this on the node's machine with the node's configuration. It also works if the node " +
@@ -113,7 +113,7 @@ export const debugBundle: Command = {
     const config = new BrokerConfig(new Map(Object.entries(valuesOf(given))));
     const path = args.text("to") ?? defaultPath();
     if (systemFiles.exists(path)) throw new ArgumentError(`--to: ${path} already exists`);
-    const credentials = httpLogin(args);
+    const credentials = httpCredentials(args);
     const isAnonymous = args.has("anonymize");
     const anonymizer = new Anonymizer();
     anonymizer.learn("host", [Deno.hostname()]);
@@ -131,7 +131,7 @@ export const debugBundle: Command = {
       // text.
       const parts = [
         ...kafkaParts(cluster),
-        ...folderParts(systemFiles, config, sinceMs),
+        ...directoryParts(systemFiles, config, sinceMs),
         httpPart(config, "health.json", "/health", credentials),
         ...machineParts(given),
         httpPart(config, "metrics-2.txt", "/metrics", credentials, later),
@@ -142,7 +142,7 @@ export const debugBundle: Command = {
     await bundle.end({ made, takhin: VERSION, anonymized: isAnonymous });
     await target.close();
     for (const { name, incomplete } of bundle.reports) {
-      if (incomplete !== null) complain(`${name} is incomplete: ${incomplete}`);
+      if (incomplete !== null) printError(`${name} is incomplete: ${incomplete}`);
     }
     printLine(`Wrote ${path} (${counted(bundle.reports.length, "part")}).`);
     return ExitCode.OK;

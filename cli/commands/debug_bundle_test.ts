@@ -38,7 +38,7 @@ async function observedNode() {
   };
   await Deno.writeTextFile(log, `{"time":"2001-01-01T00:00:00.000Z"}\n${JSON.stringify(line)}\n`);
   const settings = {
-    "log.dirs": node.folder,
+    "log.dirs": node.directory,
     "listeners": `PLAINTEXT://127.0.0.1:${node.port}`,
     "takhin.http.address": new URL(node.broker.httpUrl!).host,
     "takhin.log.file": log,

@@ -30,7 +30,7 @@ import { type BatchBytes, scanBatches } from "../../storage/segment/segment_scan
 import { TIME_ENTRY_BYTES } from "../../storage/segment/time_index.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { type Command, ExitCode } from "../command.ts";
-import { BufferedOutput, complain } from "../format/output.ts";
+import { BufferedOutput, printError } from "../format/output.ts";
 import { displayText } from "../format/record_text.ts";
 
 /** Opens a segment for reading in chunks. */
@@ -81,7 +81,7 @@ class Dump {
   private problem(path: string, message: string): void {
     this.problems++;
     this.output.flush();
-    complain(`${path}: ${message}`);
+    printError(`${path}: ${message}`);
   }
 
   private batches(path: string): void {
@@ -344,11 +344,11 @@ export const dumpLog: Command = {
       const suffix = suffixOf(path);
       // A glob over a partition directory also matches other files.
       if (suffix === undefined) {
-        complain(`${path} is ignored: its extension is not one of ${SUFFIXES.join(", ")}`);
+        printError(`${path} is ignored: its extension is not one of ${SUFFIXES.join(", ")}`);
       } else problems += dump.file(path, suffix);
     }
     if (problems === 0) return ExitCode.OK;
-    complain(`${problems} problems found.`);
+    printError(`${problems} problems found.`);
     return ExitCode.FAILED;
   },
 };

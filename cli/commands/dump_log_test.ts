@@ -106,10 +106,10 @@ Deno.test("dump-log: finds no problems in files written by Kafka", async () => {
 Deno.test("dump-log: finds no problems in files written by Takhin", async () => {
   await using node = await TestBroker.start();
   await node.broker.close();
-  const directory = `${node.folder}/__cluster_metadata-0`;
+  const directory = `${node.directory}/__cluster_metadata-0`;
   const paths = [...Deno.readDirSync(directory)].map(({ name }) => `${directory}/${name}`)
     .filter((path) => /\.(log|index|timeindex|snapshot|checkpoint)$/.test(path));
-  paths.push(`${node.folder}/bootstrap.checkpoint`);
+  paths.push(`${node.directory}/bootstrap.checkpoint`);
   assertEquals(await run("dump-log", "--check", ...paths), { code: 0, out: "", err: "" });
 });
 

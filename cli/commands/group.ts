@@ -35,7 +35,7 @@ import {
 } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster, withMonitoredCluster } from "../connection/connect.ts";
 import { printable } from "../../lib/text/printable.ts";
-import { complain, printLine } from "../format/output.ts";
+import { printError, printLine } from "../format/output.ts";
 import { type Cell, table } from "../format/table.ts";
 
 /**
@@ -56,7 +56,7 @@ function printTable(header: readonly string[], rows: readonly (readonly Cell[])[
 
 /** Reports why the output is incomplete, and returns the exit code. */
 function reportIncomplete(errors: readonly KafkaError[]): number {
-  for (const { errorName, message } of errors) complain(`${PROGRAM}: ${errorName}: ${message}`);
+  for (const { errorName, message } of errors) printError(`${PROGRAM}: ${errorName}: ${message}`);
   return errors.length === 0 ? ExitCode.OK : ExitCode.FAILED;
 }
 
@@ -71,7 +71,7 @@ async function warnOfFencedBrokers({ cluster }: MonitoredCluster): Promise<void>
   });
   const fenced = nodes.filter(({ isUp }) => !isUp).map(({ id }) => id);
   if (fenced.length > 0) {
-    complain(`The list may be incomplete: broker ${fenced.join(", ")} is down.`);
+    printError(`The list may be incomplete: broker ${fenced.join(", ")} is down.`);
   }
 }
 
@@ -320,7 +320,7 @@ export const groupMembers: Command = {
       if (args.has("json")) {
         for (const member of group.members) printLine(memberJson(groupId, member));
       } else printMembers(group);
-      if (group.members.length === 0) complain(`Group ${groupId} has no members.`);
+      if (group.members.length === 0) printError(`Group ${groupId} has no members.`);
       return ExitCode.OK;
     });
   },
@@ -343,7 +343,7 @@ export const groupDelete: Command = {
           printLine(`Deleted group ${groupId}.`);
         } catch (error) {
           if (!(error instanceof KafkaError)) throw error;
-          complain(`${PROGRAM}: ${error.errorName}: ${groupId}: ${error.message}`);
+          printError(`${PROGRAM}: ${error.errorName}: ${groupId}: ${error.message}`);
           exitCode = ExitCode.FAILED;
         }
       }

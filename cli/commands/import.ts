@@ -19,7 +19,7 @@ import {
   WRITE_OPTIONS,
 } from "../records/import_run.ts";
 import { InputFile } from "../format/input_file.ts";
-import { complain, counted, printLine } from "../format/output.ts";
+import { counted, printError, printLine } from "../format/output.ts";
 import { choice } from "../records/read_options.ts";
 
 const OPTION_NAMES = {
@@ -156,7 +156,7 @@ export const importCommand: Command = {
         const check = { ...options, dryRun: true, predictsRejections: false };
         const { failure } = await runPass(check, input.chunks());
         if (failure !== null) {
-          complain(`0 records written to ${topic}.`);
+          printError(`0 records written to ${topic}.`);
           throw failure;
         }
       }
@@ -165,7 +165,7 @@ export const importCommand: Command = {
       const { report, failure } = pass;
       if (failure !== null) throw failure;
       if (report.rejected > 0) {
-        complain(
+        printError(
           `${counted(report.rejected, "record")} rejected. To write only those, fix them in ` +
             `place and repeat this with --resume ${report.resumeToken}`,
         );

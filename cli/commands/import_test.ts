@@ -13,7 +13,7 @@ async function start() {
   const node = await TestBroker.start();
   const client = await node.connect();
   await createTopic(client, "t");
-  const path = `${node.folder}.input`;
+  const path = `${node.directory}.input`;
   /** Runs a command whose argument FILE has the given content. */
   const withFile = async (content: string | Uint8Array, ...args: string[]) => {
     const bytes = typeof content === "string" ? new TextEncoder().encode(content) : content;
@@ -41,7 +41,7 @@ async function start() {
     },
     values: () => readValues(client, "t"),
     async records() {
-      using cluster = node.broker.surface.ownClient("test");
+      using cluster = node.broker.serviceHost.internalClient("test");
       return (await fetchRecords(cluster, "t", 0, 0)).records;
     },
     [Symbol.asyncDispose]: () => node[Symbol.asyncDispose](),

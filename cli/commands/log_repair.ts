@@ -7,7 +7,7 @@ import { LOCK_FILE } from "../../storage/manager/log_directory.ts";
 import { describeFault } from "../../storage/recovery/batch_check.ts";
 import { describeOffsets } from "../../storage/recovery/damage.ts";
 import {
-  damagedSegments,
+  corruptSegments,
   inspectLog,
   type LogInspection,
 } from "../../storage/recovery/inspect_log.ts";
@@ -38,8 +38,8 @@ function printCorruption({ segments, files, ...inspection }: LogInspection): num
   );
   let bytes = 0;
   let regions = 0;
-  for (const { path, damaged } of segments) {
-    for (const { kind, position, end, firstOffset, lastOffset } of damaged) {
+  for (const { path, corrupt } of segments) {
+    for (const { kind, position, end, firstOffset, lastOffset } of corrupt) {
       printLine(
         `${path}: bytes ${position} to ${end - 1} are corrupt: the batch there ` +
           `${describeFault(kind)}; ${describeOffsets(firstOffset, lastOffset)}`,
@@ -93,7 +93,7 @@ export const logRepair: Command = {
       for (const path of repairLog(systemFiles, systemClock, inspection)) {
         printLine(`Saved corrupt data to ${path}`);
       }
-      const written = counted(damagedSegments(inspection).length, "segment was", "segments were");
+      const written = counted(corruptSegments(inspection).length, "segment was", "segments were");
       printLine(`${written} rewritten. You can start the node now.`);
       return ExitCode.OK;
     } finally {

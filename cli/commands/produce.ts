@@ -93,7 +93,7 @@ function jsonReader(args: Arguments): Read {
 
 /** Creates the topic if the cluster creates topics automatically. */
 function findOrCreate(cluster: ClusterClient, topic: string): Promise<ImportTarget> {
-  return cluster.retrying(async () => {
+  return cluster.withRetries(async () => {
     await cluster.metadata([topic], true);
     return await findTarget(cluster, topic);
   });

@@ -34,7 +34,7 @@ class Fixture implements AsyncDisposable {
 
   /** Produces the text through a temporary file. */
   async produce(text: string | Uint8Array, ...args: string[]) {
-    const path = `${this.node.folder}.lines`;
+    const path = `${this.node.directory}.lines`;
     await Deno.writeFile(path, typeof text === "string" ? new TextEncoder().encode(text) : text);
     try {
       return await run("produce", "t", "-b", this.server, "--file", path, ...args);
@@ -174,7 +174,7 @@ Deno.test("produce: reports records that the broker rejects and writes the other
   await using fixture = await Fixture.open();
   const configs = { "cleanup.policy": "compact", "max.message.bytes": "1000" };
   await createTopic(fixture.client, "compacted", { configs });
-  const path = `${fixture.node.folder}.lines`;
+  const path = `${fixture.node.directory}.lines`;
   const records = [{ key: "a", value: null }, { value: "no key" }, {
     key: "b",
     value: "x".repeat(2000),
@@ -196,7 +196,7 @@ Deno.test("produce: reports records that the broker rejects and writes the other
 
 Deno.test("produce: prints the record count on a terminal", async () => {
   await using fixture = await Fixture.open();
-  const path = `${fixture.node.folder}.lines`;
+  const path = `${fixture.node.directory}.lines`;
   await Deno.writeTextFile(path, "a\n");
   const args = ["produce", "t", "-b", `127.0.0.1:${fixture.node.port}`, "-f", path];
   const { code, err } = await runWith({ isTerminal: true }, ...args);

@@ -27,7 +27,7 @@ import {
 } from "../command.ts";
 import { CONNECT_OPTIONS, withMonitoredCluster } from "../connection/connect.ts";
 import { formatOffset, parseOffsets } from "../format/offset_file.ts";
-import { complain, counted, printLine } from "../format/output.ts";
+import { counted, printError, printLine } from "../format/output.ts";
 import { table } from "../format/table.ts";
 
 /** The position to reset to. */
@@ -146,7 +146,7 @@ async function requireNoMembers(monitored: MonitoredCluster, groupId: string): P
     // Only the coordinator that has just responded can have this group.
     const { groups } = await listAvailableGroups(cluster, { states: [], types: [] }, monitor);
     if (groups.some((group) => group.groupId === groupId)) throw error;
-    complain(`Group ${groupId} does not exist yet; committing offsets creates it.`);
+    printError(`Group ${groupId} does not exist yet; committing offsets creates it.`);
   }
 }
 
@@ -214,7 +214,7 @@ async function planTopic(
         case "time": {
           const offset = found!.get(partition)!;
           if (offset >= 0) return offset;
-          complain(`${name}: no record at or after that time; using the latest offset ${end}.`);
+          printError(`${name}: no record at or after that time; using the latest offset ${end}.`);
           return end;
         }
       }
@@ -225,11 +225,11 @@ async function planTopic(
 
 function clampToLog(offset: number, start: number, end: number, name: string): number {
   if (offset > end) {
-    complain(`${name}: offset ${offset} is higher than the latest offset; using ${end}.`);
+    printError(`${name}: offset ${offset} is higher than the latest offset; using ${end}.`);
     return end;
   }
   if (offset < start) {
-    complain(`${name}: offset ${offset} is lower than the earliest offset; using ${start}.`);
+    printError(`${name}: offset ${offset} is lower than the earliest offset; using ${start}.`);
     return start;
   }
   return offset;
@@ -247,7 +247,7 @@ async function execute(
     failed.add(name);
     const joined = errorCode === ErrorCode.UNKNOWN_MEMBER_ID;
     const reason = joined ? "A member has joined the group." : errorMessage(errorCode);
-    complain(`${PROGRAM}: ${errorName(errorCode)}: failed to reset ${name}: ${reason}`);
+    printError(`${PROGRAM}: ${errorName(errorCode)}: failed to reset ${name}: ${reason}`);
   }
   return resets.filter(({ topic, partition }) => !failed.has(partitionName(topic, partition)));
 }
@@ -318,13 +318,13 @@ export const groupResetOffsets: Command = {
       const asFile = args.has("export");
       if (!args.has("execute")) {
         printResets(resets, asFile);
-        complain("Dry run: nothing was changed. Add --execute to commit these offsets.");
+        printError("Dry run: nothing was changed. Add --execute to commit these offsets.");
         return ExitCode.OK;
       }
       const done = await execute(cluster, groupId, resets);
       printResets(done, asFile);
       if (done.length < resets.length) return ExitCode.FAILED;
-      complain(
+      printError(
         `Reset the offsets of ${counted(done.length, "partition")}.`,
       );
       return ExitCode.OK;

@@ -53,10 +53,10 @@ export const schemaList: Command = {
       }
       const [prefix = ""] = args.positional;
       const withDeleted = args.has("deleted");
-      const subjects = await registry.readAll(({ state }) => {
+      const subjects = await registry.readLatest(({ state }) => {
         const names = listSubjects(state, ALL_CONTEXTS + prefix, withDeleted ? "with" : "without");
         return names.map((name) =>
-          state.listed(name).filter((each) => withDeleted || !each.isDeleted)
+          state.sortedVersions(name).filter((each) => withDeleted || !each.isDeleted)
         );
       });
       if (args.has("json")) {
@@ -91,7 +91,7 @@ export const schemaShow: Command = {
     withRegistry(args, async (registry) => {
       const name = onlyArgument(args, "subject or schema ID");
       const version = versionFrom(args);
-      const schema = await registry.readAll(({ state }) => findSchema(state, name, version));
+      const schema = await registry.readLatest(({ state }) => findSchema(state, name, version));
       if (args.has("json")) printLine(asJson(schema));
       else if (Deno.stdout.isTerminal()) printLine(schema.text.replaceAll("\r\n", "\n"));
       else print(`${schema.text}\n`); // A file must receive the exact schema.
@@ -150,9 +150,9 @@ export const schemaCheck: Command = {
   run: async (args) => {
     const [subject, request] = await schemaFrom(args);
     return await withRegistry(args, async (registry) => {
-      const [level, reasons] = await registry.readAll(({ state, parser }) => {
+      const [level, reasons] = await registry.readLatest(({ state, parser }) => {
         const { compatibilityLevel, normalize = false } = state.config(subject);
-        const previous = state.listed(subject).filter(({ isDeleted }) => !isDeleted);
+        const previous = state.sortedVersions(subject).filter(({ isDeleted }) => !isDeleted);
         return [
           compatibilityLevel,
           new Registration(state, parser).check(subject, request, previous, normalize),

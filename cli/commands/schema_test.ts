@@ -11,7 +11,7 @@ async function withSchemas() {
   const node = await TestBroker.start();
   const schema = (...args: string[]) => run("schema", ...args, "-b", `127.0.0.1:${node.port}`);
   const file = async (name: string, content: string | Uint8Array) => {
-    const path = `${node.folder}/${name}`;
+    const path = `${node.directory}/${name}`;
     await Deno.writeFile(path, typeof content === "string" ? Buffer.from(content) : content);
     return path;
   };

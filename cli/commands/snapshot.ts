@@ -15,13 +15,13 @@ import { MalformedFileError } from "../../storage/text_formats.ts";
 import { DirectoryUnusableError, lockDirectory } from "../../storage/manager/log_directory.ts";
 import { type MetaProperties, readMetaProperties } from "../../storage/manager/meta_properties.ts";
 import { createSnapshot, SnapshotError, type SnapshotSource } from "../../storage/backup/create.ts";
-import { DamagedPartitionError } from "../../storage/backup/trim_partition.ts";
+import { CorruptPartitionError } from "../../storage/backup/trim_partition.ts";
 import type { SnapshotTopic } from "../../storage/backup/manifest.ts";
 import { verifySnapshot } from "../../storage/backup/verify.ts";
 import { type Command, ExitCode, onlyArgument, PROGRAM } from "../command.ts";
 import { CONFIG_OPTIONS, configFrom } from "../config/options.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
-import { complain, printLine, Progress } from "../format/output.ts";
+import { printError, printLine, Progress } from "../format/output.ts";
 import { BrokerSource } from "../connection/snapshot_source.ts";
 import { VERSION } from "../../lib/version.ts";
 
@@ -33,7 +33,7 @@ const DEFAULT_NODE_ID = 1;
 
 const EXPECTED_ERRORS = [
   SnapshotError,
-  DamagedPartitionError,
+  CorruptPartitionError,
   MalformedFileError,
   DirectoryUnusableError,
 ];
@@ -44,12 +44,12 @@ async function reportingFailures(run: () => Promise<number>): Promise<number> {
     return await run();
   } catch (error) {
     if (error instanceof ConfigError) {
-      complain(`${PROGRAM}: ${error.message}`);
+      printError(`${PROGRAM}: ${error.message}`);
       return ExitCode.USAGE;
     }
     const isExpected = EXPECTED_ERRORS.some((expected) => error instanceof expected);
     if (!isExpected && errorCodeOf(error) === "") throw error;
-    complain(`${PROGRAM}: ${(error as Error).message}`);
+    printError(`${PROGRAM}: ${(error as Error).message}`);
     return ExitCode.FAILED;
   }
 }
@@ -176,7 +176,7 @@ async function create(args: Arguments): Promise<number> {
     });
   }
   try {
-    complain("The node is stopped; reading end offsets from its log directories.");
+    printError("The node is stopped; reading end offsets from its log directories.");
     const node = new StoppedNode({ ...settings, files: systemFiles, nodeId, chosen });
     return await takeFrom(node, settings, owner, directory);
   } finally {
@@ -196,9 +196,9 @@ async function takeFrom(
       files: systemFiles,
       source,
       logDirs,
-      folder: directory,
+      directory,
       about: { createdAt, clusterId, nodeId, programVersion: VERSION },
-      pause: () => new Promise((resolve) => setTimeout(resolve, BACKOFF_MS)),
+      backoff: () => new Promise((resolve) => setTimeout(resolve, BACKOFF_MS)),
       onStep,
     })
   );
@@ -239,7 +239,7 @@ function verifyAndReport(directory: string, onPartition: (line: string) => void)
     const bounds = `offsets ${startOffset} to ${endOffset}`;
     onPartition(`${name}-${partition.partition}  ${bounds}  ${records} records`);
   });
-  for (const problem of snapshot.problems) complain(problem);
+  for (const problem of snapshot.problems) printError(problem);
   return snapshot.problems.length === 0 ? snapshot : null;
 }
 
@@ -276,10 +276,10 @@ async function restore(args: Arguments): Promise<number> {
       files: systemFiles,
       clock: systemClock,
       random: systemRandom,
-      snapshotFolder: snapshotDirectory,
+      snapshotDirectory,
       topics,
       nextProducerId: Math.max(snapshot.manifest.nextProducerId, snapshot.producerIdMax + 1),
-      dataFolder: dataDirectory,
+      dataDirectory,
       nodeId,
       clusterId,
       onStep,

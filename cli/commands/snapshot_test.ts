@@ -21,7 +21,7 @@ async function withTopics(configs: Configs = {}) {
   await createTopic(client, "audit");
   await produceBatch(client, "orders", batchOf(["one", "two"]), { partition: 1 });
   await produceBatch(client, "audit", batchOf(["three"]));
-  const address = ["--bootstrap-server", `127.0.0.1:${node.port}`, "--log-dirs", node.folder];
+  const address = ["--bootstrap-server", `127.0.0.1:${node.port}`, "--log-dirs", node.directory];
   return {
     node,
     address,
@@ -101,11 +101,11 @@ Deno.test("snapshot: a failure prints one line and leaves no files behind", asyn
     [["create", ...fixture.address, "--topics", "none"], "topic none not found"],
     [["create", "--log-dirs", fixture.path("none"), "--all-topics"], "is not a data directory"],
     [
-      ["create", ...elsewhere, fixture.node.folder, "--all-topics"],
+      ["create", ...elsewhere, fixture.node.directory, "--all-topics"],
       "the broker belongs to cluster",
     ],
     [
-      ["create", "--offline", "--log-dirs", fixture.node.folder, "--all-topics"],
+      ["create", "--offline", "--log-dirs", fixture.node.directory, "--all-topics"],
       "in use by a running node",
     ],
   ];
@@ -116,7 +116,7 @@ Deno.test("snapshot: a failure prints one line and leaves no files behind", asyn
     const left = await Array.fromAsync(Deno.readDir(fixture.path("."))).then((all) => all.length);
     assert(left === 0 || (await Array.fromAsync(Deno.readDir(to))).length === 0);
   }
-  const within = await fixture.create("--all-topics", "--to", `${fixture.node.folder}/snapshot`);
+  const within = await fixture.create("--all-topics", "--to", `${fixture.node.directory}/snapshot`);
   assertEquals(within.code, 1);
   assertStringIncludes(within.err, "is inside the log directory");
   const none = await run("snapshot", "verify", fixture.path("."));

@@ -17,7 +17,7 @@ import {
   PROGRAM,
 } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
-import { complain, counted, printLine } from "../format/output.ts";
+import { counted, printError, printLine } from "../format/output.ts";
 
 const TIMEOUT_MS = 30_000;
 
@@ -62,7 +62,7 @@ export const topicCreate: Command = {
   run: (args) =>
     withCluster(args, async (cluster) => {
       const name = onlyArgument(args, "topic name");
-      const response = await cluster.ask(CreateTopics, {
+      const response = await cluster.request(CreateTopics, {
         topics: [{
           name,
           numPartitions: args.integer("partitions", 1) ?? BROKER_DEFAULT,
@@ -108,7 +108,7 @@ export const topicList: Command = {
 };
 
 /** Returns the topic-level overrides in a DescribeConfigs result. */
-export function ownConfigsOf(
+export function configOverridesOf(
   configs: readonly { name: string; value: string | null; configSource: number }[],
 ): Record<string, string> {
   return Object.fromEntries(
@@ -121,12 +121,12 @@ async function describeOverrides(
   cluster: ClusterClient,
   name: string,
 ): Promise<Record<string, string>> {
-  const response = await cluster.ask(DescribeConfigs, {
+  const response = await cluster.request(DescribeConfigs, {
     resources: [{ resourceType: TOPIC_RESOURCE, resourceName: name, configurationKeys: null }],
   });
   const [{ errorCode, errorMessage, configs }] = response.results;
   requireNoError(errorCode, errorMessage);
-  return ownConfigsOf(configs);
+  return configOverridesOf(configs);
 }
 
 function printTopic(topic: TopicMetadata, configs: Record<string, string>, asJson: boolean): void {
@@ -163,7 +163,7 @@ async function forEach<T extends { readonly name: string | null }>(
       await run(topic);
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
-      complain(`${PROGRAM}: ${error.errorName}: topic ${topic.name}: ${error.message}`);
+      printError(`${PROGRAM}: ${error.errorName}: topic ${topic.name}: ${error.message}`);
       exitCode = ExitCode.FAILED;
     }
   }
@@ -197,7 +197,7 @@ export const topicDelete: Command = {
   run: (args) =>
     withCluster(args, async (cluster) => {
       if (args.positional.length === 0) throw new ArgumentError("missing argument: topic name");
-      const response = await cluster.ask(DeleteTopics, {
+      const response = await cluster.request(DeleteTopics, {
         topics: args.positional.map((name) => ({ name })),
         topicNames: [],
         timeoutMs: TIMEOUT_MS,
@@ -217,7 +217,7 @@ async function alterConfigs(cluster: ClusterClient, name: string, args: Argument
     .map((name) => ({ name, value: null, configOperation: DELETE }));
   const configs = [...set, ...deleted];
   if (configs.length === 0) return;
-  const response = await cluster.ask(IncrementalAlterConfigs, {
+  const response = await cluster.request(IncrementalAlterConfigs, {
     resources: [{ resourceType: TOPIC_RESOURCE, resourceName: name, configs }],
   });
   requireNoError(response.responses[0].errorCode, response.responses[0].errorMessage);
@@ -250,7 +250,7 @@ export const topicAlter: Command = {
       }
       await alterConfigs(cluster, name, args);
       if (count !== undefined) {
-        const response = await cluster.ask(CreatePartitions, {
+        const response = await cluster.request(CreatePartitions, {
           topics: [{ name, count, assignments: null }],
           timeoutMs: TIMEOUT_MS,
         });

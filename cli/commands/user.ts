@@ -50,7 +50,7 @@ export const userList: Command = {
   run(args) {
     noArguments(args);
     return withCluster(args, async (cluster) => {
-      const { errorCode, errorMessage, results } = await cluster.ask(
+      const { errorCode, errorMessage, results } = await cluster.request(
         DescribeUserScramCredentials,
         { users: null },
       );

@@ -6,9 +6,9 @@ import { ConfigError } from "../../config/parse.ts";
 import type { Arguments, Options } from "../../lib/text/args.ts";
 import { type RootLog, silentLog } from "../../lib/logging/log_output.ts";
 import { keyValue, noArguments } from "../command.ts";
-import { gatherConfig, type GivenConfig, placed, valuesOf } from "./sources.ts";
+import { gatherConfig, type GivenConfig, valuesOf, withOrigin } from "./sources.ts";
 import { checkKafkaVariables } from "./kafka_variables.ts";
-import { complain } from "../format/output.ts";
+import { printError } from "../format/output.ts";
 
 export const CONFIG_OPTIONS = {
   config: {
@@ -34,7 +34,7 @@ export function givenConfig(args: Arguments): GivenConfig {
     file: args.text("config"),
     settings: args.texts("set").map((text) => keyValue(text, "set")),
     environment: Deno.env.toObject(),
-    warn: complain,
+    warn: printError,
   });
 }
 
@@ -55,7 +55,7 @@ export function usableConfig(
     checkKafkaVariables(
       Deno.env.toObject(),
       new BrokerConfig(new Map(Object.entries(valuesOf(given)))),
-      complain,
+      printError,
     );
     return checkNodeConfig(valuesOf(given), addedListeners).config;
   } catch (error) {
@@ -65,7 +65,7 @@ export function usableConfig(
 
 function locateError(error: unknown, given: GivenConfig): unknown {
   const origin = error instanceof ConfigError ? given.get(error.key)?.origin : undefined;
-  return origin === undefined ? error : placed(origin, error as ConfigError);
+  return origin === undefined ? error : withOrigin(origin, error as ConfigError);
 }
 
 /**
@@ -75,7 +75,7 @@ function locateError(error: unknown, given: GivenConfig): unknown {
 export async function requireUsable(given: GivenConfig): Promise<readonly IgnoredKey[]> {
   usableConfig(given);
   const warn: RootLog["warn"] = (message, fields) =>
-    complain(fields === undefined ? message : `${message} ${JSON.stringify(fields)}`);
+    printError(fields === undefined ? message : `${message} ${JSON.stringify(fields)}`);
   const logger: RootLog = { ...silentLog, level: "warn", warn };
   try {
     return await checkStart({ config: valuesOf(given), logger });

@@ -5,7 +5,7 @@
 import { brokerConfigKey } from "../../config/broker_config.ts";
 import { canonicalValue, ConfigError } from "../../config/parse.ts";
 import { isUnknownSecurityKey } from "../../config/security_keys.ts";
-import { expandHome, NoHomeFolderError } from "../../lib/fs/home_directory.ts";
+import { expandHome, NoHomeDirectoryError } from "../../lib/fs/home_directory.ts";
 import { checkDuplicates } from "./duplicates.ts";
 import { isListenerVariable, keyOfVariable, LISTENER_KEYS } from "./environment.ts";
 import { readConfigFile } from "./file.ts";
@@ -64,7 +64,7 @@ export function gatherConfig(sources: ConfigSources): GivenConfig {
   for (const entry of entries) {
     if (brokerConfigKey(entry.key) === undefined && !isProviderKey(entry.key)) {
       const hint = `${suggestion(entry.key)} (\`config list\` shows all keys)`;
-      throw placed(entry.origin, new ConfigError(entry.key, `unknown key ${entry.key}${hint}`));
+      throw withOrigin(entry.origin, new ConfigError(entry.key, `unknown key ${entry.key}${hint}`));
     }
     given.set(entry.key, entry);
   }
@@ -82,7 +82,7 @@ export function valuesOf(given: GivenConfig): Record<string, string> {
 }
 
 /** Returns a copy of the error with the value's origin prefixed to its message. */
-export function placed(origin: Origin, error: ConfigError): ConfigError {
+export function withOrigin(origin: Origin, error: ConfigError): ConfigError {
   return new ConfigError(error.key, `${originText(origin)}: ${error.message}`);
 }
 
@@ -98,7 +98,7 @@ function fromFile({ file, warn }: ConfigSources): GivenEntry[] {
     if (isUnknownSecurityKey(key, value)) {
       const problem = `unknown key ${key} looks like a security setting, which Takhin does not ` +
         `ignore${suggestion(key) || "; correct or remove it"}`;
-      throw placed(origin, new ConfigError(key, problem));
+      throw withOrigin(origin, new ConfigError(key, problem));
     }
     // Kafka also ignores unknown keys, because other programs may read the same file.
     warn(`${originText(origin)}: unknown key ${key} is ignored${suggestion(key)}`);
@@ -113,7 +113,7 @@ function resolvedValue(
   try {
     return resolve(key, value);
   } catch (error) {
-    throw error instanceof ConfigError ? placed(origin, error) : error;
+    throw error instanceof ConfigError ? withOrigin(origin, error) : error;
   }
 }
 
@@ -167,7 +167,7 @@ function acceptedValue(
 ): GivenValue {
   const key = brokerConfigKey(name)!;
   const fail = (problem: string): never => {
-    throw placed(origin, new ConfigError(name, `${name}: ${problem}`));
+    throw withOrigin(origin, new ConfigError(name, `${name}: ${problem}`));
   };
   const cause = syntaxHint(given);
   let value = given;
@@ -175,10 +175,10 @@ function acceptedValue(
     if (key.isPath) value = expandHome(given, home);
     canonicalValue(name, key, value);
   } catch (error) {
-    if (error instanceof NoHomeFolderError) fail(error.message);
+    if (error instanceof NoHomeDirectoryError) fail(error.message);
     if (!(error instanceof ConfigError)) throw error;
     const hint = cause === null ? "" : ` (${cause})`;
-    throw placed(origin, new ConfigError(name, `${error.message}${hint}`));
+    throw withOrigin(origin, new ConfigError(name, `${error.message}${hint}`));
   }
   if (cause !== null) {
     if (key.isPath && QUOTED.test(given)) fail(cause);

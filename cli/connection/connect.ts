@@ -5,7 +5,7 @@ import { ClusterClient } from "../../client/cluster.ts";
 import type { Arguments, Options } from "../../lib/text/args.ts";
 import { type ClientConfig, readClientConfig } from "./client_config.ts";
 import { securedConnect } from "./client_security.ts";
-import { complain } from "../format/output.ts";
+import { printError } from "../format/output.ts";
 
 export const CONNECT_OPTIONS = {
   "bootstrap-server": {
@@ -33,7 +33,7 @@ export async function clusterOpener(
   bootstrapServers = BOOTSTRAP_SERVERS,
 ): Promise<ClusterOpener> {
   const file = args.text("command-config");
-  const config = file === undefined ? {} : readClientConfig(file, complain);
+  const config = file === undefined ? {} : readClientConfig(file, printError);
   const connect = config.security && await securedConnect(config.security);
   const open = () =>
     new ClusterClient({

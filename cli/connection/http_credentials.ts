@@ -5,7 +5,7 @@ import type { HttpRequest } from "../../lib/net/http_client.ts";
 /** Enough for the metrics of a node with very many partitions. */
 const RESPONSE_BYTES_MAX = 256 * 1024 * 1024;
 
-export const HTTP_LOGIN_OPTIONS = {
+export const HTTP_AUTH_OPTIONS = {
   "api-key-file": {
     value: "FILE",
     summary: "File with an API key, if the node requires authentication",
@@ -20,7 +20,7 @@ export const HTTP_LOGIN_OPTIONS = {
 export const httpUrl = (address: string) =>
   /^https?:/.test(address) ? address : `http://${address}`;
 
-function readOption(args: Arguments, option: keyof typeof HTTP_LOGIN_OPTIONS): string | null {
+function readOption(args: Arguments, option: keyof typeof HTTP_AUTH_OPTIONS): string | null {
   const path = args.text(option);
   try {
     return path === undefined ? null : Deno.readTextFileSync(path).trim();
@@ -30,7 +30,7 @@ function readOption(args: Arguments, option: keyof typeof HTTP_LOGIN_OPTIONS): s
 }
 
 /** The parts of a request that authenticate the command and the node to each other. */
-export function httpLogin(args: Arguments): HttpRequest {
+export function httpCredentials(args: Arguments): HttpRequest {
   const key = readOption(args, "api-key-file");
   // The runtime's error for an invalid header would print the key.
   if (key !== null && /[^\x21-\x7e]/.test(key)) {

@@ -10,7 +10,7 @@ import { Registry } from "../../services/registry/registry.ts";
 import { Serdes } from "../../services/registry/serdes.ts";
 import { InputError, PROGRAM } from "../command.ts";
 import { clusterOpener } from "./connect.ts";
-import { complain } from "../format/output.ts";
+import { printError } from "../format/output.ts";
 
 /** Selects the cluster's default replication factor. */
 const BROKER_DEFAULT = -1;
@@ -19,9 +19,9 @@ const log = {
   debug() {},
   info() {},
   warn: (message: string, fields = {}) =>
-    complain(`${PROGRAM}: ${message} ${JSON.stringify(fields)}`),
+    printError(`${PROGRAM}: ${message} ${JSON.stringify(fields)}`),
   error: (message: string, fields = {}) =>
-    complain(`${PROGRAM}: ${message} ${JSON.stringify(fields)}`),
+    printError(`${PROGRAM}: ${message} ${JSON.stringify(fields)}`),
 };
 
 /** Calls `run` with the registry. Converts a `RegistryError` to an `InputError`. */

@@ -11,8 +11,8 @@ import {
   type SnapshotSource,
   type SourceTopic,
 } from "../../storage/backup/create.ts";
-import { ChangedMeanwhileError } from "../../storage/backup/pinned_partition.ts";
-import { ownConfigsOf, TOPIC_RESOURCE } from "../commands/topic.ts";
+import { ConcurrentChangeError } from "../../storage/backup/pinned_partition.ts";
+import { configOverridesOf, TOPIC_RESOURCE } from "../commands/topic.ts";
 
 const CONSUMER_REPLICA_ID = -1;
 const READ_COMMITTED = 1;
@@ -22,11 +22,11 @@ export class BrokerSource implements SnapshotSource {
   constructor(
     private readonly cluster: ClusterClient,
     private readonly nodeId: number,
-    private readonly chosen: readonly string[] | null,
+    private readonly selectedTopics: readonly string[] | null,
   ) {}
 
   async topics(): Promise<SourceTopic[]> {
-    const { topics } = await this.cluster.metadata(this.chosen);
+    const { topics } = await this.cluster.metadata(this.selectedTopics);
     const configs = await this.configs(topics.map(({ name }) => name!));
     return topics.map((topic) => ({
       name: topic.name!,
@@ -43,7 +43,7 @@ export class BrokerSource implements SnapshotSource {
     requireNoError(errorCode, `topic ${name}: ${errorMessage(errorCode)}`);
     const epochs: number[] = [];
     for (const { partitionIndex, leaderId, leaderEpoch } of partitions) {
-      if (leaderId < 0) throw new ChangedMeanwhileError(`${name}-${partitionIndex} has no leader`);
+      if (leaderId < 0) throw new ConcurrentChangeError(`${name}-${partitionIndex} has no leader`);
       if (leaderId !== this.nodeId) {
         const elsewhere = `${name}-${partitionIndex} is led by broker ${leaderId}`;
         throw new SnapshotError(
@@ -57,7 +57,7 @@ export class BrokerSource implements SnapshotSource {
 
   private async configs(names: readonly string[]): Promise<Map<string, Record<string, string>>> {
     if (names.length === 0) return new Map();
-    const { results } = await this.cluster.ask(DescribeConfigs, {
+    const { results } = await this.cluster.request(DescribeConfigs, {
       resources: names.map((resourceName) => ({
         resourceType: TOPIC_RESOURCE,
         resourceName,
@@ -67,7 +67,7 @@ export class BrokerSource implements SnapshotSource {
     return new Map(results.map(({ resourceName, errorCode, errorMessage, configs }) => {
       if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return [resourceName, {}];
       requireNoError(errorCode, errorMessage);
-      return [resourceName, ownConfigsOf(configs)];
+      return [resourceName, configOverridesOf(configs)];
     }));
   }
 
@@ -80,7 +80,7 @@ export class BrokerSource implements SnapshotSource {
   }
 
   async nextProducerId(): Promise<number> {
-    const response = await this.cluster.ask(InitProducerId, {
+    const response = await this.cluster.request(InitProducerId, {
       transactionalId: null,
       transactionTimeoutMs: 0,
     });
@@ -98,9 +98,9 @@ export class BrokerSource implements SnapshotSource {
   ): Promise<PartitionOffsets> {
     const node = (await this.cluster.nodes()).find(({ id }) => id === this.nodeId);
     if (node === undefined) {
-      throw new ChangedMeanwhileError(`broker ${this.nodeId} is not available`);
+      throw new ConcurrentChangeError(`broker ${this.nodeId} is not available`);
     }
-    const response = await this.cluster.askNode(node, ListOffsets, {
+    const response = await this.cluster.sendToNode(node, ListOffsets, {
       replicaId: CONSUMER_REPLICA_ID,
       isolationLevel: READ_COMMITTED,
       topics: topics.map(({ name, leaderEpochs }) => ({
@@ -113,7 +113,7 @@ export class BrokerSource implements SnapshotSource {
       for (const { partitionIndex, errorCode, offset } of partitions) {
         const partition = `${name}-${partitionIndex}`;
         const reason = `${partition}: ${errorMessage(errorCode)}`;
-        if (isRetriable(errorCode)) throw new ChangedMeanwhileError(reason);
+        if (isRetriable(errorCode)) throw new ConcurrentChangeError(reason);
         requireNoError(errorCode, reason);
         offsets.set(partition, offset);
       }

@@ -45,7 +45,7 @@ const PARTITION = /^(.+)(-\d+(?:\.\w+-(?:delete|stray|future))?)$/;
 export class Anonymizer {
   private readonly words = new Map<string, string>();
   /** Names that contain other characters, longest first. */
-  private readonly others: (readonly [name: string, number: string])[] = [];
+  private readonly phrases: (readonly [name: string, number: string])[] = [];
   private readonly counts = new Map<string, number>();
 
   /** Registers the names in a text, recognizing them by the preceding field name. */
@@ -59,9 +59,9 @@ export class Anonymizer {
     for (const name of names) {
       if (COMMON.test(name) || this.words.has(name)) continue;
       if (ONE_WORD.test(name)) this.words.set(name, this.next(kind));
-      else if (this.others.every(([known]) => known !== name)) {
-        this.others.push([name, this.next(kind)]);
-        this.others.sort(([a], [b]) => b.length - a.length);
+      else if (this.phrases.every(([known]) => known !== name)) {
+        this.phrases.push([name, this.next(kind)]);
+        this.phrases.sort(([a], [b]) => b.length - a.length);
       }
     }
   }
@@ -72,17 +72,17 @@ export class Anonymizer {
     return `${kind}-${count}`;
   }
 
-  private ofWord(word: string): string {
+  private wordAlias(word: string): string {
     const known = this.words.get(word);
     if (known !== undefined) return known;
     const [, topic = "", rest = ""] = PARTITION.exec(word) ?? [];
     const topicAlias = this.words.get(topic);
     if (topicAlias !== undefined) return topicAlias + rest;
     // The period may end a sentence.
-    return word.endsWith(".") ? `${this.ofWord(word.slice(0, -1))}.` : word;
+    return word.endsWith(".") ? `${this.wordAlias(word.slice(0, -1))}.` : word;
   }
 
-  private ofAddress(address: string): string {
+  private addressAlias(address: string): string {
     if (LOCAL_ADDRESSES.test(address)) return address;
     let known = this.words.get(address);
     if (known === undefined) this.words.set(address, known = this.next("address"));
@@ -91,10 +91,10 @@ export class Anonymizer {
 
   /** Replaces all addresses and all names learned so far. */
   text(text: string): string {
-    const rest = this.others.reduce(
+    const rest = this.phrases.reduce(
       (changed, [name, number]) => changed.replaceAll(name, number),
-      text.replace(ADDRESS, (address) => this.ofAddress(address)),
+      text.replace(ADDRESS, (address) => this.addressAlias(address)),
     );
-    return rest.replace(WORD, (word) => this.ofWord(word));
+    return rest.replace(WORD, (word) => this.wordAlias(word));
   }
 }

@@ -32,13 +32,13 @@ export class Bundle {
   /** `transform` is applied to the text of each part before it is written. */
   constructor(
     private readonly write: (bytes: Uint8Array) => Promise<void>,
-    private readonly change: (text: string) => string,
+    private readonly transform: (text: string) => string,
     private readonly now: () => number,
   ) {}
 
   async add(part: Part): Promise<void> {
     const { text, incomplete } = await collectPart(part);
-    const content = encoder.encode(this.change(text));
+    const content = encoder.encode(this.transform(text));
     this.reports.push({ name: part.name, bytes: content.length, incomplete });
     if (content.length > 0) await this.put(part.name, content);
   }

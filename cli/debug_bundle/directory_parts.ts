@@ -46,7 +46,7 @@ function* linesOf(files: FileSystem, path: string, sinceMs: number): Generator<s
   }
 }
 
-export function folderParts(files: FileSystem, config: BrokerConfig, sinceMs: number): Part[] {
+export function directoryParts(files: FileSystem, config: BrokerConfig, sinceMs: number): Part[] {
   const directories = config.logDirs;
   const metadata = joinPath(
     config.text("metadata.log.dir") ?? directories[0],

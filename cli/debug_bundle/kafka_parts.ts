@@ -11,7 +11,7 @@ import { DescribeCluster } from "../../protocol/messages/60_describe_cluster.ts"
 import { DescribeProducers } from "../../protocol/messages/61_describe_producers.ts";
 import { ListTransactions } from "../../protocol/messages/66_list_transactions.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
-import { pieces } from "../chunks.ts";
+import { chunks } from "../chunks.ts";
 import type { Part } from "./bundle.ts";
 
 const BYTES_MAX = 20 * 1024 * 1024;
@@ -29,12 +29,12 @@ function line(value: unknown): string {
 
 async function* topicConfigs(cluster: ClusterClient): AsyncGenerator<string> {
   const { topics } = await cluster.metadata(null);
-  for (const chunk of pieces(topics, TOPICS_PER_REQUEST)) {
+  for (const chunk of chunks(topics, TOPICS_PER_REQUEST)) {
     const resources = chunk.map(({ name }) => ({
       resourceType: ConfigResourceType.TOPIC,
       resourceName: name!,
     }));
-    const { results } = await cluster.ask(DescribeConfigs, { resources });
+    const { results } = await cluster.request(DescribeConfigs, { resources });
     for (const { resourceName: topic, configs } of results) {
       // Topic configs contain no secrets, and the broker returns no value for an unknown key.
       const overrides = configs.filter(({ configSource }) =>
@@ -52,7 +52,7 @@ async function* activeProducers(cluster: ClusterClient): AsyncGenerator<string> 
     const indexes = partitions.map(({ partitionIndex }) => partitionIndex);
     for (const [, led] of await cluster.leaders(name!, indexes)) {
       const topics = [{ name: name!, partitionIndexes: led }];
-      const response = await cluster.askLeader(name!, led[0], DescribeProducers, { topics });
+      const response = await cluster.sendToLeader(name!, led[0], DescribeProducers, { topics });
       for (const partition of response.topics.flatMap((topic) => topic.partitions)) {
         if (partition.activeProducers.length > 0) yield line({ topic: name, ...partition });
       }
@@ -91,9 +91,9 @@ export function kafkaParts(cluster: ClusterClient): Part[] {
   };
   return [
     part("cluster", async function* () {
-      yield line(await cluster.ask(DescribeCluster, {}));
+      yield line(await cluster.request(DescribeCluster, {}));
       const topics = [{ topicName: CLUSTER_METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }];
-      yield line(await cluster.ask(DescribeQuorum, { topics }));
+      yield line(await cluster.request(DescribeQuorum, { topics }));
     }),
     part("topics", async function* () {
       for (const { name: topic, ...rest } of (await cluster.metadata(null)).topics) {
@@ -103,11 +103,11 @@ export function kafkaParts(cluster: ClusterClient): Part[] {
     part("topic_configs", () => topicConfigs(cluster)),
     part(
       "log_dirs",
-      () => queryAllNodes((node) => cluster.askNode(node, DescribeLogDirs, { topics: null })),
+      () => queryAllNodes((node) => cluster.sendToNode(node, DescribeLogDirs, { topics: null })),
     ),
     part(
       "transactions",
-      () => queryAllNodes((node) => cluster.askNode(node, ListTransactions, {})),
+      () => queryAllNodes((node) => cluster.sendToNode(node, ListTransactions, {})),
     ),
     part("producers", () => activeProducers(cluster)),
     part("groups", () => groupDescriptions(cluster)),

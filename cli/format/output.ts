@@ -27,7 +27,7 @@ export function printLine(text: string): void {
 }
 
 /** Prints a line to standard error. */
-export function complain(text: string): void {
+export function printError(text: string): void {
   writeAll(Deno.stderr, encoder.encode(`${printableLines(text)}\n`));
 }
 

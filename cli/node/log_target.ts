@@ -4,7 +4,7 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import type { LogLevel } from "../../lib/logging/log_output.ts";
 import { RotatingFile } from "../../lib/fs/rotating_file.ts";
-import { complain, print } from "../format/output.ts";
+import { print, printError } from "../format/output.ts";
 
 export type WriteLine = (line: string, level: LogLevel) => void;
 
@@ -41,7 +41,7 @@ export function logTarget(config: BrokerConfig, hasPriorities = isJournal()): Wr
     path,
     bytesMax: config.number("takhin.log.file.bytes.max"),
     filesMax: config.number("takhin.log.files.max"),
-    onFailure: ({ message }) => complain(`takhin: failed to write takhin.log.file: ${message}`),
+    onFailure: ({ message }) => printError(`takhin: failed to write takhin.log.file: ${message}`),
   });
   return (line, level) => {
     writeStdout(line, level);

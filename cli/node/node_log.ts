@@ -1,6 +1,6 @@
 /** The logger of a node or a local cluster. */
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import { type LogLevel, makeLogOutput, type RootLog } from "../../lib/logging/log_output.ts";
+import { createLogOutput, type LogLevel, type RootLog } from "../../lib/logging/log_output.ts";
 import { logTarget, type WriteLine } from "./log_target.ts";
 
 export interface NodeLog {
@@ -18,5 +18,5 @@ export function nodeLog(config: BrokerConfig): NodeLog {
   const format = text ? "text" : "json";
   const level = config.text("takhin.log.level") as LogLevel;
   const write = logTarget(config);
-  return { logger: makeLogOutput({ level, format, write }), level, format, write };
+  return { logger: createLogOutput({ level, format, write }), level, format, write };
 }

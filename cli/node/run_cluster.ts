@@ -7,7 +7,7 @@ import { systemFiles } from "../../lib/fs/files.ts";
 import { LOG_LEVELS, type LogLevel, logsAt, textLine } from "../../lib/logging/log_output.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { notifyServiceManager } from "../../lib/os/service_manager.ts";
-import { launchBy } from "../../server/local_cluster/child_node.ts";
+import { createLauncher } from "../../server/local_cluster/child_node.ts";
 import { writeConfigs } from "../../server/local_cluster/cluster_directory.ts";
 import { type ClusterPlan, planCluster } from "../../server/local_cluster/cluster_plan.ts";
 import { isFree } from "../../server/local_cluster/free_ports.ts";
@@ -21,9 +21,9 @@ import { ENVIRONMENT_PREFIX } from "../config/keys.ts";
 import { isKafkaVariable } from "../config/kafka_variables.ts";
 import type { NodeLog } from "./node_log.ts";
 import { splitSecrets } from "./node_secrets.ts";
-import { complain } from "../format/output.ts";
-import { ownProgram } from "./self_command.ts";
-import { onRenewalAsked } from "./signals.ts";
+import { printError } from "../format/output.ts";
+import { selfCommand } from "./self_command.ts";
+import { onReloadRequested } from "./signals.ts";
 
 /**
  * Nodes signal readiness with a log line at this level, so they must log it regardless of the
@@ -39,7 +39,7 @@ const rank = (level: LogLevel) => LOG_LEVELS.indexOf(level);
 
 /** Forwards a node's log line, tagged with its node ID. */
 function relay({ level, format, write }: NodeLog, nodeId: number, line: string): void {
-  if (!line.startsWith("{")) return complain(`node ${nodeId}: ${line}`);
+  if (!line.startsWith("{")) return printError(`node ${nodeId}: ${line}`);
   const lineLevel = JSON.parse(line).level as LogLevel;
   if (!logsAt(level, lineLevel)) return;
   const tagged = `{"node":${nodeId},${line.slice(1)}`;
@@ -99,7 +99,7 @@ export async function runNodes(
     for (const key of replacedSettings(common, plan.nodes[0].configs)) {
       log.logger.warn("a setting has no effect", { key, reason: REPLACED_REASON });
     }
-    const lock = lockDirectory(systemFiles, lockFile, plan.folder);
+    const lock = lockDirectory(systemFiles, lockFile, plan.directory);
     try {
       await supervise(plan, log, stop, () => code = ExitCode.FAILED);
     } finally {
@@ -110,13 +110,13 @@ export async function runNodes(
     const isOperatorError = error instanceof ClusterFailedError || error instanceof ConfigError ||
       error instanceof DirectoryUnusableError || error instanceof MalformedFileError;
     if (!isOperatorError) throw error;
-    complain(`takhin: ${error.message}`);
+    printError(`takhin: ${error.message}`);
     return code;
   }
 }
 
 async function supervise(
-  { folder, nodes, bootstrapServers }: ClusterPlan,
+  { directory, nodes, bootstrapServers }: ClusterPlan,
   log: NodeLog,
   stop: Promise<string>,
   onReady: () => void,
@@ -126,23 +126,23 @@ async function supervise(
   const secrets = splitSecrets(nodes[0].configs).environment;
   const configFiles = new Map(nodes.map(({ id, configs }) => {
     const node = { id, configs: splitSecrets(configs).configs };
-    return [id, writeConfigs(folder, node)];
+    return [id, writeConfigs(directory, node)];
   }));
   const supervisor = new Supervisor({
     configFiles,
-    launch: launchBy(ownProgram(), { ...nodeEnvironment(), ...secrets }),
+    launch: createLauncher(selfCommand(), { ...nodeEnvironment(), ...secrets }),
     clock: systemClock,
     logger,
     onLog: (nodeId, line) => relay(log, nodeId, line),
-    onError: (nodeId, line) => complain(`node ${nodeId}: ${line}`),
+    onError: (nodeId, line) => printError(`node ${nodeId}: ${line}`),
   });
-  onRenewalAsked(() => supervisor.renew());
+  onReloadRequested(() => supervisor.reload());
   // A second stop signal exits this process immediately, and the nodes must not outlive it.
   addEventListener("unload", () => void supervisor.kill());
   try {
     const ready = supervisor.start().then(() => {
       onReady();
-      logger.info("the cluster is ready", { bootstrapServers, data: folder, pid: Deno.pid });
+      logger.info("the cluster is ready", { bootstrapServers, data: directory, pid: Deno.pid });
       notifyServiceManager("READY=1");
       return stop;
     });

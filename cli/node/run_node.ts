@@ -8,18 +8,21 @@ import { systemFiles } from "../../lib/fs/files.ts";
 import { JobAbortedError } from "../../lib/async/jobs.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { notifyServiceManager } from "../../lib/os/service_manager.ts";
-import { isOfSingleNode, knownCluster } from "../../server/local_cluster/cluster_directory.ts";
+import {
+  isSingleNodeDirectory,
+  readExistingCluster,
+} from "../../server/local_cluster/cluster_directory.ts";
 import { startNode, type StartOptions } from "../../server/start_node.ts";
 import { MalformedFileError } from "../../storage/text_formats.ts";
 import { DirectoryUnusableError } from "../../storage/manager/log_directory.ts";
-import { DamagedLogError } from "../../storage/recovery/damage.ts";
+import { CorruptLogError } from "../../storage/recovery/damage.ts";
 import { ExitCode } from "../command.ts";
 import { usableConfig } from "../config/options.ts";
 import { warnIfChanged } from "../config/reload.ts";
 import { type GivenConfig, valuesOf } from "../config/sources.ts";
 import { nodeLog } from "./node_log.ts";
-import { complain } from "../format/output.ts";
-import { onRenewalAsked } from "./signals.ts";
+import { printError } from "../format/output.ts";
+import { onReloadRequested } from "./signals.ts";
 import { VERSION } from "../../lib/version.ts";
 
 /** The default address for metrics and health checks. */
@@ -47,8 +50,8 @@ async function startUnlessStopped(
   const abort = new AbortController();
   stop.then(() => abort.abort());
   let broker: Broker | null = null;
-  onRenewalAsked(() => {
-    broker?.renewKeys();
+  onReloadRequested(() => {
+    broker?.reloadKeys();
     onReload();
   });
   try {
@@ -63,7 +66,7 @@ async function startUnlessStopped(
 function isOperatorError(error: unknown): error is Error {
   return error instanceof ConfigError || error instanceof DirectoryUnusableError ||
     error instanceof MalformedFileError || error instanceof ListenError ||
-    error instanceof DamagedLogError || error instanceof NoQuorumError;
+    error instanceof CorruptLogError || error instanceof NoQuorumError;
 }
 
 /**
@@ -72,8 +75,8 @@ function isOperatorError(error: unknown): error is Error {
  */
 function requireNoCluster(config: BrokerConfig): void {
   for (const directory of config.logDirs) {
-    const known = knownCluster(systemFiles, directory);
-    if (known === null || isOfSingleNode(systemFiles, directory)) continue;
+    const known = readExistingCluster(systemFiles, directory);
+    if (known === null || isSingleNodeDirectory(systemFiles, directory)) continue;
     const problem = `${directory} belongs to a cluster of ${known.count} nodes`;
     throw new ConfigError("log.dirs", `log.dirs: ${problem}; start it with --nodes ${known.count}`);
   }
@@ -110,7 +113,7 @@ export async function runNode(
     return ExitCode.OK;
   } catch (error) {
     if (!isOperatorError(error)) throw error;
-    complain(`takhin: ${error.message}`);
+    printError(`takhin: ${error.message}`);
     return code;
   }
 }

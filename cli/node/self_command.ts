@@ -18,7 +18,7 @@ function denoFlags(): string[] {
 }
 
 /** Returns the executable and its arguments. The caller appends a command and its options. */
-export function ownProgram(): string[] {
+export function selfCommand(): string[] {
   if (Deno.build.standalone) return [Deno.execPath()];
   return [Deno.execPath(), "run", ...denoFlags(), Deno.mainModule];
 }

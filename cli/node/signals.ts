@@ -1,6 +1,6 @@
 /** Handles the signals that stop or reload a long-running process. */
 import { systemClock } from "../../lib/async/clock.ts";
-import { onLauncherGone } from "../../lib/os/launcher.ts";
+import { onLauncherExit } from "../../lib/os/launcher.ts";
 
 /**
  * Ctrl-C arrives twice under `npx`, which forwards it. Signals within this interval count as one.
@@ -15,7 +15,7 @@ const HANGUP: Deno.Signal = "SIGHUP";
 const isOnTerminal = () => Deno.build.os !== "windows" && Deno.stdin.isTerminal();
 
 /** Calls `run` each time SIGHUP requests a reload. */
-export function onRenewalAsked(run: () => void): void {
+export function onReloadRequested(run: () => void): void {
   if (Deno.build.os !== "windows" && !isOnTerminal()) Deno.addSignalListener(HANGUP, run);
 }
 
@@ -35,7 +35,7 @@ export function onInterrupt(run: () => void): Disposable {
 export function stopRequested(exitNow: () => void): Promise<string> {
   return new Promise((resolve) => {
     let requestedMs = Infinity;
-    onLauncherGone(Deno.ppid, () => resolve("npx exited"), systemClock);
+    onLauncherExit(Deno.ppid, () => resolve("npx exited"), systemClock);
     const signals = isOnTerminal() ? [...STOP_SIGNALS, HANGUP] : STOP_SIGNALS;
     for (const signal of signals) {
       Deno.addSignalListener(signal, () => {

@@ -6,7 +6,7 @@ import {
   type ExportOptions,
   ExportText,
 } from "../../services/console/search/export_text.ts";
-import { searchPiece, type SearchSpec } from "../../services/console/search/piece.ts";
+import { searchChunk, type SearchSpec } from "../../services/console/search/piece.ts";
 import { type RangeRequest, rangesOf } from "../../services/console/search/ranges.ts";
 import { TopicScan } from "../../services/console/search/topic_scan.ts";
 import { withSchemas } from "../../services/console/search/with_schemas.ts";
@@ -14,9 +14,9 @@ import type { Arguments } from "../../lib/text/args.ts";
 import type { Serdes } from "../../services/registry/serdes.ts";
 import { ExitCode, PROGRAM } from "../command.ts";
 import { withCluster } from "../connection/connect.ts";
-import { complain, counted, print, Progress } from "../format/output.ts";
+import { counted, print, printError, Progress } from "../format/output.ts";
 import { writeFileAtomically } from "../format/output_file.ts";
-import { chosenPartitions, isolationFrom, openTransactionWarning } from "./read_options.ts";
+import { isolationFrom, openTransactionWarning, selectedPartitions } from "./read_options.ts";
 import { withSerdes } from "../connection/schema_registry.ts";
 
 export interface ExportRequest extends ExportOptions, Pick<RangeRequest, "from" | "to"> {
@@ -32,15 +32,15 @@ export function exportTopic(args: Arguments, request: ExportRequest): Promise<nu
   return withSerdes(args, (serdes) =>
     withCluster(args, async (cluster, config) => {
       const isolation = isolationFrom(args, config);
-      const partitions = chosenPartitions(args, await cluster.topic(topic));
+      const partitions = selectedPartitions(args, await cluster.topic(topic));
       const range = { partitions, from, to, isolation };
       const text = new ExportText(await openScan(cluster, serdes, request, range), request);
       const blocked = await blockedPartitions(cluster, topic, range);
       if (file === undefined) await writeAll(text, print);
       else await writeFileAtomically(file, (write) => writeAll(text, write));
-      if (blocked.length > 0) complain(`${PROGRAM}: ${openTransactionWarning(blocked)}`);
+      if (blocked.length > 0) printError(`${PROGRAM}: ${openTransactionWarning(blocked)}`);
       if (file !== undefined || Deno.stderr.isTerminal()) {
-        complain(`${counted(text.records, "record")} exported.`);
+        printError(`${counted(text.records, "record")} exported.`);
       }
       return ExitCode.OK;
     }));
@@ -67,7 +67,7 @@ async function openScan(
     const encoding = isKey ? keyFormat : valueFormat;
     return Promise.resolve(encoding === "auto" || encoding === "schema" ? serdes : null);
   };
-  const search = withSchemas(registryFor, searchPiece);
+  const search = withSchemas(registryFor, searchChunk);
   return new TopicScan(
     { client, spec, search },
     await rangesOf(client, topic, range, null),

@@ -8,14 +8,14 @@ import { ArgumentError, type Arguments, type Options } from "../../lib/text/args
 import { afterSockets, systemClock } from "../../lib/async/clock.ts";
 import { Pacer } from "../../lib/async/pacer.ts";
 import { encodingNamed, TextEncodingError } from "../../lib/text/text_encoding.ts";
-import { Turns } from "../../lib/async/event_loop_yield.ts";
+import { EventLoopYielder } from "../../lib/async/event_loop_yield.ts";
 import {
   type CompressionId,
   compressionId,
 } from "../../protocol/records/compression/compression.ts";
 import { ExitCode, InputError, PROGRAM } from "../command.ts";
 import { withCluster } from "../connection/connect.ts";
-import { complain, counted, OutputClosedError, Progress } from "../format/output.ts";
+import { counted, OutputClosedError, printError, Progress } from "../format/output.ts";
 import { choice } from "./read_options.ts";
 import { onInterrupt } from "../node/signals.ts";
 
@@ -115,7 +115,7 @@ export interface Pass {
 }
 
 export function printProblem({ line, message }: { line: number; message: string }): void {
-  complain(`${PROGRAM}: line ${line}: ${message}`);
+  printError(`${PROGRAM}: line ${line}: ${message}`);
 }
 
 function asInputError(error: unknown): unknown {
@@ -127,12 +127,12 @@ function asInputError(error: unknown): unknown {
 
 /** Reads the input once. SIGINT and SIGTERM stop it as a failure. Throws only if it cannot start. */
 export async function runPass(
-  options: Omit<ImportOptions, "clock" | "turns" | "onProgress">,
+  options: Omit<ImportOptions, "clock" | "yielder" | "onProgress">,
   input: AsyncIterable<Uint8Array>,
 ): Promise<Pass> {
   const clock = systemClock;
   const pacer = new Pacer(clock, (run) => afterSockets(clock, run));
-  const turns = new Turns({ clock, pacer }, EVENT_LOOP_HELD_MS_MAX);
+  const yielder = new EventLoopYielder({ clock, pacer }, EVENT_LOOP_HELD_MS_MAX);
   const progress = new Progress(() =>
     options.dryRun
       ? `${counted(job.report.records, "record")} checked`
@@ -140,7 +140,7 @@ export async function runPass(
   );
   let job: RecordImport;
   try {
-    job = new RecordImport({ ...options, clock, turns, onProgress: () => progress.tick() });
+    job = new RecordImport({ ...options, clock, yielder, onProgress: () => progress.tick() });
   } catch (error) {
     throw error instanceof ResumeError ? new ArgumentError(`--resume: ${error.message}`) : error;
   }
@@ -158,24 +158,24 @@ export async function runPass(
 /** Prints the warnings and the counts of records that are omitted on purpose. */
 export function printNotes({ warnings, skipped, alreadyWritten }: ImportReport): void {
   for (const { line, message } of warnings) {
-    complain(`${PROGRAM}: warning: ${line === null ? "" : `line ${line}: `}${message}`);
+    printError(`${PROGRAM}: warning: ${line === null ? "" : `line ${line}: `}${message}`);
   }
-  if (skipped > 0) complain(`${counted(skipped, "aborted, pending or control record")} skipped.`);
-  if (alreadyWritten > 0) complain(`${counted(alreadyWritten, "record")} skipped by --resume.`);
+  if (skipped > 0) printError(`${counted(skipped, "aborted, pending or control record")} skipped.`);
+  if (alreadyWritten > 0) printError(`${counted(alreadyWritten, "record")} skipped by --resume.`);
 }
 
 /** Prints what was written and, after a failure, how to continue. */
 export function printOutcome({ report, failure }: Pass, topic: string): void {
   printNotes(report);
-  complain(`${counted(report.written, "record")} written to ${topic}.`);
+  printError(`${counted(report.written, "record")} written to ${topic}.`);
   for (const { partition, records, firstLine, lastLine } of report.unconfirmed) {
-    complain(
+    printError(
       `Unconfirmed: ${counted(records, "record")} for partition ${partition}, from lines ` +
         `${firstLine} to ${lastLine}. They may be in the topic, and resuming sends them again.`,
     );
   }
   if (failure !== null && report.written + report.alreadyWritten > 0) {
-    complain(
+    printError(
       `To write the rest, repeat this with the same input and --resume ${report.resumeToken}`,
     );
   }

@@ -39,7 +39,7 @@ export function openTransactionWarning(partitions: readonly number[]): string {
  * Returns the partitions selected by `--partition`, or all. Throws `ArgumentError` for an unknown
  * partition.
  */
-export function chosenPartitions(args: Arguments, { name, partitions }: TopicMetadata): number[] {
+export function selectedPartitions(args: Arguments, { name, partitions }: TopicMetadata): number[] {
   const all = partitions.map(({ partitionIndex }) => partitionIndex).sort((a, b) => a - b);
   const selected = args.texts("partition");
   if (selected.length === 0) return all;

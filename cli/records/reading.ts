@@ -1,5 +1,5 @@
 /** Reads the partitions of a topic, either to their current end or continuously. */
-import { type ClusterClient, mayPass } from "../../client/cluster.ts";
+import { type ClusterClient, isRetriableError } from "../../client/cluster.ts";
 import type { FetchedBatches, FetchPosition, Isolation } from "../../client/consumer/fetch.ts";
 import { Fetcher } from "../../client/consumer/fetcher.ts";
 import {
@@ -17,7 +17,7 @@ import { MAX_DECOMPRESSED_BATCH_BYTES } from "../../protocol/records/read.ts";
 /** An outage is reported after this many consecutive failures, so that a leader change causes no warning. */
 const FAILURES_BEFORE_WARNING = 20;
 
-export interface ReadingOptions {
+export interface TopicReaderOptions {
   /** The maximum number of records, over all partitions. */
   readonly max: number;
   readonly isolation: Isolation;
@@ -30,7 +30,7 @@ export interface ReadingOptions {
 }
 
 /** Reads partitions of a topic until the total record limit is reached. */
-export class Reading {
+export class TopicReader {
   count = 0;
   /** The partitions in which `read` stopped at an open transaction. */
   readonly blocked: number[] = [];
@@ -39,10 +39,10 @@ export class Reading {
   constructor(
     private readonly cluster: ClusterClient,
     private readonly topic: string,
-    private readonly options: ReadingOptions,
+    private readonly options: TopicReaderOptions,
   ) {}
 
-  private get isEnough(): boolean {
+  private get isLimitReached(): boolean {
     return this.count >= this.options.max;
   }
 
@@ -74,10 +74,10 @@ export class Reading {
     const { isolation, prepare, onRecord } = this.options;
     let next = offset;
     for (const batch of storedBatches(fetched, offset, null, MAX_DECOMPRESSED_BATCH_BYTES)) {
-      if (this.isEnough || next >= end) break;
+      if (this.isLimitReached || next >= end) break;
       if (batch.unreadable !== null) throw unreadableError(this.topic, partition, batch.unreadable);
       for (const record of batch.records) {
-        if (this.isEnough || record.offset >= end) break;
+        if (this.isLimitReached || record.offset >= end) break;
         if (record.control !== null) continue;
         if (isolation === "committed" && record.transaction === "aborted") continue;
         this.count++;
@@ -85,20 +85,20 @@ export class Reading {
       }
       next = batch.nextOffset;
     }
-    if (next > offset || fetched.bytes.length === 0 || this.isEnough) return next;
+    if (next > offset || fetched.bytes.length === 0 || this.isLimitReached) return next;
     const reason = "The batch is incomplete or has invalid offsets";
     throw unreadableError(this.topic, partition, { offset, lastOffset: offset, reason });
   }
 
   /** Reads one partition up to its current end. Throws if any record before that cannot be read. */
   async read(partition: number, position: StartPosition): Promise<void> {
-    if (this.isEnough) return;
+    if (this.isLimitReached) return;
     const { cluster, topic, options: { isolation, onProgress } } = this;
     const { topicId } = await cluster.topic(topic);
     const range = await this.range(partition, position);
     const visible = await listOffsets(cluster, topic, [partition], LATEST, isolation);
     const end = Math.min(range.end, visible.get(partition)!);
-    for (let offset = range.start; offset < end && !this.isEnough;) {
+    for (let offset = range.start; offset < end && !this.isLimitReached;) {
       const at = { topic, topicId, partition, offset };
       offset = await this.emit(
         partition,
@@ -108,7 +108,7 @@ export class Reading {
       );
       onProgress();
     }
-    if (end < range.end && !this.isEnough) this.blocked.push(partition);
+    if (end < range.end && !this.isLimitReached) this.blocked.push(partition);
   }
 
   /**
@@ -130,7 +130,7 @@ export class Reading {
       positions.push({ topic, partition, offset: (await this.range(partition, position)).start });
     }
     fetcher.assign(positions);
-    while (!this.isEnough) {
+    while (!this.isLimitReached) {
       const { fetched, outOfRange } = await fetcher.poll();
       if (this.isOutageReported && !fetcher.isRetrying) {
         this.isOutageReported = false;
@@ -162,7 +162,7 @@ export class Reading {
       fetcher.seek(position, start);
     } catch (error) {
       // The fetcher reports the position again once the leader is back.
-      if (!mayPass(error)) throw error;
+      if (!isRetriableError(error)) throw error;
       this.reportOutage(error);
     }
   }

@@ -7,7 +7,7 @@ import { ErrorCode } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
-import { Reading } from "./reading.ts";
+import { TopicReader } from "./reading.ts";
 
 /** Creates a client without retry backoff. */
 function clientWithoutBackoff(bootstrapServers: string): ClusterClient {
@@ -36,7 +36,7 @@ async function follow(broker: FakeBroker, max: number) {
   using cluster = clientWithoutBackoff(broker.address);
   const values: string[] = [];
   const warnings: string[] = [];
-  const reader = new Reading(
+  const reader = new TopicReader(
     cluster,
     "t",
     {

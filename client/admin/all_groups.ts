@@ -14,7 +14,7 @@ import {
   classicDescription,
   consumerDescription,
   type GroupDescription,
-  isNoGroup,
+  isGroupNotFound,
 } from "./groups.ts";
 
 const GROUPS_PER_REQUEST = 200;
@@ -32,7 +32,7 @@ function* inBatches(ids: readonly string[]): Generator<string[]> {
 }
 
 async function groupsOf(cluster: ClusterClient, node: Node): Promise<GroupDescription[]> {
-  const listed = await cluster.askNode(node, ListGroups, { statesFilter: [], typesFilter: [] });
+  const listed = await cluster.sendToNode(node, ListGroups, { statesFilter: [], typesFilter: [] });
   requireNoError(listed.errorCode);
   const ids = Map.groupBy(
     listed.groups.filter(({ protocolType }) => PROTOCOL_TYPES.includes(protocolType)),
@@ -41,13 +41,13 @@ async function groupsOf(cluster: ClusterClient, node: Node): Promise<GroupDescri
   const idsOf = (type: string) => inBatches((ids.get(type) ?? []).map(({ groupId }) => groupId));
   const groups: GroupDescription[] = [];
   for (const groupIds of idsOf("consumer")) {
-    const response = await cluster.askNode(node, ConsumerGroupDescribe, { groupIds });
+    const response = await cluster.sendToNode(node, ConsumerGroupDescribe, { groupIds });
     const found = response.groups.filter(isDescribed);
     groups.push(...found.map((group) => consumerDescription(group, node)));
   }
   for (const classicIds of idsOf("classic")) {
-    const response = await cluster.askNode(node, DescribeGroups, { groups: classicIds });
-    const found = response.groups.filter((group) => isDescribed(group) && !isNoGroup(group));
+    const response = await cluster.sendToNode(node, DescribeGroups, { groups: classicIds });
+    const found = response.groups.filter((group) => isDescribed(group) && !isGroupNotFound(group));
     groups.push(...found.map((group) => classicDescription(group, node)));
   }
   return groups;

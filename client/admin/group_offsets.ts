@@ -43,8 +43,8 @@ export function committedOffsets(
   cluster: ClusterClient,
   groupId: string,
 ): Promise<Map<string, CommittedOffset>> {
-  return cluster.retrying(async () => {
-    const response = await cluster.askCoordinator(
+  return cluster.withRetries(async () => {
+    const response = await cluster.sendToCoordinator(
       groupId,
       OffsetFetch,
       { groups: [{ groupId, topics: null }] },
@@ -82,7 +82,7 @@ const COORDINATOR_ERRORS: readonly number[] = [
 ];
 
 /** An offset to commit, with optional metadata. */
-export interface NotedOffset extends PartitionOffset {
+export interface OffsetAndMetadata extends PartitionOffset {
   readonly metadata?: string;
 }
 
@@ -94,7 +94,7 @@ export interface NotedOffset extends PartitionOffset {
 export function commitOffsets(
   cluster: ClusterClient,
   groupId: string,
-  offsets: readonly NotedOffset[],
+  offsets: readonly OffsetAndMetadata[],
   member: { readonly memberId: string; readonly epoch: number } = { memberId: "", epoch: -1 },
 ): Promise<FailedCommit[]> {
   const topics = [...Map.groupBy(offsets, ({ topic }) => topic)].map(([name, topicOffsets]) => ({
@@ -105,8 +105,8 @@ export function commitOffsets(
       committedMetadata: metadata,
     })),
   }));
-  return cluster.retrying(async () => {
-    const response = await cluster.askCoordinator(
+  return cluster.withRetries(async () => {
+    const response = await cluster.sendToCoordinator(
       groupId,
       OffsetCommit,
       { groupId, generationIdOrMemberEpoch: member.epoch, memberId: member.memberId, topics },

@@ -106,13 +106,13 @@ export async function listAvailableGroups(
   monitor?: BrokerMonitor,
 ): Promise<GroupListing> {
   // Naming the offsets topic would log a denial for every caller that may not describe it.
-  const { brokers, topics } = await cluster.retrying(() => cluster.metadata(null));
+  const { brokers, topics } = await cluster.withRetries(() => cluster.metadata(null));
   const responded = new Set<number>();
   const lists = await Promise.all(brokers.map(async ({ nodeId: id, host, port }) => {
     const node = { id, host, port };
     const list = () =>
-      cluster.retrying(async () => {
-        const response = await cluster.askNode(node, ListGroups, {
+      cluster.withRetries(async () => {
+        const response = await cluster.sendToNode(node, ListGroups, {
           statesFilter: states,
           typesFilter: types,
         });
@@ -169,7 +169,7 @@ function merged(lists: readonly Decoded<typeof ListGroups.response>["groups"][])
  * not exist or has another type.
  */
 export function describeGroup(cluster: ClusterClient, groupId: string): Promise<GroupDescription> {
-  return cluster.retrying(async () => {
+  return cluster.withRetries(async () => {
     try {
       return await describeConsumerGroup(cluster, groupId);
     } catch (error) {
@@ -186,7 +186,7 @@ async function describeConsumerGroup(
   groupId: string,
 ): Promise<GroupDescription> {
   const coordinator = await cluster.coordinator(groupId);
-  const response = await cluster.askCoordinator(groupId, ConsumerGroupDescribe, {
+  const response = await cluster.sendToCoordinator(groupId, ConsumerGroupDescribe, {
     groupIds: [groupId],
   });
   const [group] = response.groups;
@@ -238,10 +238,10 @@ async function describeClassicGroup(
   consumerError: KafkaError,
 ): Promise<GroupDescription> {
   const coordinator = await cluster.coordinator(groupId);
-  const response = await cluster.askCoordinator(groupId, DescribeGroups, { groups: [groupId] });
+  const response = await cluster.sendToCoordinator(groupId, DescribeGroups, { groups: [groupId] });
   const [group] = response.groups;
   const { errorCode, errorMessage } = group;
-  if (isNoGroup(group)) {
+  if (isGroupNotFound(group)) {
     if (consumerError.errorName === "GROUP_ID_NOT_FOUND") throw consumerError;
     throw new KafkaError("GROUP_ID_NOT_FOUND", errorMessage ?? `Group ${groupId} not found.`);
   }
@@ -252,7 +252,7 @@ async function describeClassicGroup(
 type ClassicGroup = Decoded<typeof DescribeGroups.response>["groups"][number];
 
 /** Before version 6 (KIP-1043), a nonexistent group was described as Dead. */
-export function isNoGroup({ errorCode, groupState }: ClassicGroup): boolean {
+export function isGroupNotFound({ errorCode, groupState }: ClassicGroup): boolean {
   return errorCode === ErrorCode.GROUP_ID_NOT_FOUND || groupState === "Dead";
 }
 
@@ -328,8 +328,8 @@ function decodeAssignment(bytes: Uint8Array): Assignment | null {
 
 /** Deletes an empty group. Throws `KafkaError`: NON_EMPTY_GROUP, GROUP_ID_NOT_FOUND. */
 export function deleteGroup(cluster: ClusterClient, groupId: string): Promise<void> {
-  return cluster.retrying(async () => {
-    const response = await cluster.askCoordinator(groupId, DeleteGroups, {
+  return cluster.withRetries(async () => {
+    const response = await cluster.sendToCoordinator(groupId, DeleteGroups, {
       groupsNames: [groupId],
     });
     requireNoError(response.results[0].errorCode);

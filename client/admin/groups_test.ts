@@ -42,7 +42,7 @@ Deno.test("groups: brokers apply the filters, and one that is too old causes UNS
   assertEquals(listed.map(({ groupId }) => groupId), ["b"]);
   broker.disconnectAll();
   broker.on(ListGroups, () => ({ groups: [{ groupId: "a" }] }), { min: 0, max: 4 });
-  const old = await client.retrying(() => listGroups(client, { states: ["Empty"], types: [] }));
+  const old = await client.withRetries(() => listGroups(client, { states: ["Empty"], types: [] }));
   assertEquals(old, [{ groupId: "a", type: "", protocolType: "", state: "" }]);
   const error = await assertRejects(
     () => listGroups(client, { states: [], types: ["Classic"] }),
@@ -101,7 +101,7 @@ Deno.test("groups: FindCoordinator is retried a limited number of times", async 
   await describeGroup(client, "g");
   assertEquals(backoffs.length, 3);
   missing = 1000;
-  await client.retrying(() => Promise.resolve()); // The cached coordinator is retained.
+  await client.withRetries(() => Promise.resolve()); // The cached coordinator is retained.
   await describeGroup(client, "g");
   assertEquals(backoffs.length, 3);
   const other = await assertRejects(() => describeGroup(client, "h"), KafkaError);

@@ -35,7 +35,7 @@ export async function readMinIsr(
 ): Promise<Map<string, number>> {
   const values = new Map<string, number>();
   for (let start = 0; start < topics.length; start += TOPICS_PER_REQUEST) {
-    const { results } = await cluster.ask(DescribeConfigs, {
+    const { results } = await cluster.request(DescribeConfigs, {
       resources: topics.slice(start, start + TOPICS_PER_REQUEST).map((resourceName) => ({
         resourceType: ResourceType.TOPIC,
         resourceName,
@@ -67,7 +67,7 @@ interface BrokerMinIsr {
 }
 
 async function readBroker(cluster: ClusterClient, node: Node): Promise<BrokerMinIsr> {
-  const { results: [{ errorCode, errorMessage, configs }] } = await cluster.askNode(
+  const { results: [{ errorCode, errorMessage, configs }] } = await cluster.sendToNode(
     node,
     DescribeConfigs,
     {
@@ -135,7 +135,7 @@ export async function applyMinIsr(
   changes: readonly MinIsrChange[],
 ): Promise<void> {
   if (changes.length === 0) return;
-  const { responses } = await cluster.ask(IncrementalAlterConfigs, {
+  const { responses } = await cluster.request(IncrementalAlterConfigs, {
     resources: changes.map(({ topic, to }) => ({
       resourceType: topic === null ? ResourceType.BROKER : ResourceType.TOPIC,
       resourceName: topic ?? "",

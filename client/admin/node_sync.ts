@@ -26,7 +26,7 @@ export class NodeSyncCheck {
   /** Why the nodes are not in sync yet, or null if they are. Call it repeatedly. Throws if a request fails. */
   async pendingReason(): Promise<string | null> {
     const { voterIds, caughtUpIds } = await this.readQuorum();
-    const { errorCode, errorMessage, brokers } = await this.cluster.ask(DescribeCluster, {
+    const { errorCode, errorMessage, brokers } = await this.cluster.request(DescribeCluster, {
       includeFencedBrokers: true,
     });
     requireNoError(errorCode, errorMessage);
@@ -44,7 +44,7 @@ export class NodeSyncCheck {
   }
 
   private async readQuorum(): Promise<{ voterIds: number[]; caughtUpIds: Set<number> }> {
-    const response = await this.cluster.ask(DescribeQuorum, {
+    const response = await this.cluster.request(DescribeQuorum, {
       topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }],
     });
     requireNoError(response.errorCode, response.errorMessage);
@@ -67,7 +67,7 @@ export class NodeSyncCheck {
   /** Queries the node itself: another broker may still list it in the ISRs that it had before its restart. */
   private async partitionsReason(node: Node): Promise<string | null> {
     // Reassignments come second, so that one that starts in between is not mistaken for a lagging replica.
-    const { brokers, topics } = await this.cluster.askNode(node, Metadata, {
+    const { brokers, topics } = await this.cluster.sendToNode(node, Metadata, {
       topics: null,
       allowAutoTopicCreation: false,
     });
@@ -91,9 +91,12 @@ export class NodeSyncCheck {
 
   /** Partitions that a reassignment is still copying to the node. They do not depend on it yet. */
   private async partitionsAdding(nodeId: number): Promise<Set<string>> {
-    const { errorCode, errorMessage, topics } = await this.cluster.ask(ListPartitionReassignments, {
-      timeoutMs: CONTROLLER_TIMEOUT_MS,
-    });
+    const { errorCode, errorMessage, topics } = await this.cluster.request(
+      ListPartitionReassignments,
+      {
+        timeoutMs: CONTROLLER_TIMEOUT_MS,
+      },
+    );
     requireNoError(errorCode, errorMessage);
     return new Set(topics.flatMap(({ name, partitions }) =>
       partitions

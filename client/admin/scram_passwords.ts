@@ -40,9 +40,12 @@ async function deleteCredential(
   name: string,
   { code: mechanism }: ScramMechanism,
 ): Promise<boolean> {
-  const { results: [{ errorCode, errorMessage }] } = await cluster.ask(AlterUserScramCredentials, {
-    deletions: [{ name, mechanism }],
-  });
+  const { results: [{ errorCode, errorMessage }] } = await cluster.request(
+    AlterUserScramCredentials,
+    {
+      deletions: [{ name, mechanism }],
+    },
+  );
   if (errorCode === ErrorCode.RESOURCE_NOT_FOUND) return false;
   requireNoError(errorCode, errorMessage);
   return true;
@@ -50,7 +53,7 @@ async function deleteCredential(
 
 /** The codes of the user's mechanisms, according to a broker. */
 async function describedMechanisms(cluster: ClusterClient, name: string): Promise<number[]> {
-  const { errorCode, errorMessage, results } = await cluster.ask(DescribeUserScramCredentials, {
+  const { errorCode, errorMessage, results } = await cluster.request(DescribeUserScramCredentials, {
     users: [{ name }],
   });
   requireNoError(errorCode, errorMessage);
@@ -75,7 +78,7 @@ export async function setPassword(
     if (!isWanted && !await deleteCredential(cluster, name, mechanism)) continue;
     const salt = systemRandom.bytes(SALT_BYTES);
     const saltedPassword = await saltPassword(mechanism, password, salt, iterations);
-    const { results: [{ errorCode, errorMessage }] } = await cluster.ask(
+    const { results: [{ errorCode, errorMessage }] } = await cluster.request(
       AlterUserScramCredentials,
       { upsertions: [{ name, mechanism: mechanism.code, iterations, salt, saltedPassword }] },
     );

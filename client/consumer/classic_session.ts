@@ -16,7 +16,7 @@ import { requireNoError } from "../cluster.ts";
 import {
   type Assigned,
   type MemberIdentity,
-  NOTHING,
+  NO_PARTITIONS,
   REBALANCE_TIMEOUT_MS,
   type Session,
   type SessionOptions,
@@ -94,8 +94,8 @@ export class ClassicSession implements Session {
     if (!this.hasJoined) return await this.join();
     const { cluster, groupId } = this.options;
     const { memberId, generation: generationId } = this;
-    const response = await cluster.retrying(async () => {
-      const response = await cluster.askCoordinator(groupId, Heartbeat, {
+    const response = await cluster.withRetries(async () => {
+      const response = await cluster.sendToCoordinator(groupId, Heartbeat, {
         groupId,
         memberId,
         generationId,
@@ -108,10 +108,10 @@ export class ClassicSession implements Session {
 
   private async join(): Promise<number> {
     // Rebalancing is eager: the member revokes all its partitions before it joins.
-    await this.options.onAssignment(NOTHING);
+    await this.options.onAssignment(NO_PARTITIONS);
     const { cluster, groupId } = this.options;
-    const joined = await cluster.retrying(async () => {
-      const response = await cluster.askCoordinator(groupId, JoinGroup, {
+    const joined = await cluster.withRetries(async () => {
+      const response = await cluster.sendToCoordinator(groupId, JoinGroup, {
         groupId,
         sessionTimeoutMs: SESSION_TIMEOUT_MS,
         rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS,
@@ -141,7 +141,7 @@ export class ClassicSession implements Session {
   private async sync(joined: Decoded<typeof JoinGroup.response>): Promise<Assigned | null> {
     const { cluster, groupId } = this.options;
     const isLeader = joined.leader === joined.memberId;
-    const response = await cluster.askCoordinator(groupId, SyncGroup, {
+    const response = await cluster.sendToCoordinator(groupId, SyncGroup, {
       groupId,
       generationId: this.generation,
       memberId: this.memberId,
@@ -150,7 +150,7 @@ export class ClassicSession implements Session {
       assignments: isLeader ? await this.assign(joined.members) : [],
     });
     if (this.mustRejoin(response.errorCode)) return null;
-    if (response.assignment.length === 0) return NOTHING;
+    if (response.assignment.length === 0) return NO_PARTITIONS;
     const { assignedPartitions } = decode(
       ConsumerProtocolAssignment,
       0,
@@ -182,7 +182,7 @@ export class ClassicSession implements Session {
     if (this.memberId === "") return;
     const { cluster, groupId } = this.options;
     const { memberId } = this;
-    await cluster.askCoordinator(groupId, LeaveGroup, { groupId, members: [{ memberId }] });
+    await cluster.sendToCoordinator(groupId, LeaveGroup, { groupId, members: [{ memberId }] });
   }
 }
 

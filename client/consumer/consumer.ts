@@ -2,7 +2,7 @@
  * A group consumer. It reads the partitions that the coordinator or the caller assigns, and commits
  * offsets.
  */
-import { type Clock, pause, systemClock } from "../../lib/async/clock.ts";
+import { type Clock, sleep, systemClock } from "../../lib/async/clock.ts";
 import type { Pattern } from "../../lib/text/re2.ts";
 import { ErrorCode, type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import type { Record } from "../../protocol/records/read.ts";
@@ -11,13 +11,13 @@ import {
   commitOffsets,
   type CommittedOffset,
   committedOffsets,
-  type NotedOffset,
+  type OffsetAndMetadata,
   partitionName,
 } from "../admin/group_offsets.ts";
 import { ClassicSession } from "./classic_session.ts";
 import type { FetchPosition, Isolation, TopicPartition } from "./fetch.ts";
 import { type FetchedPartition, Fetcher } from "./fetcher.ts";
-import { type Assigned, ConsumerSession, NOTHING, type Session } from "./group_session.ts";
+import { type Assigned, ConsumerSession, NO_PARTITIONS, type Session } from "./group_session.ts";
 import { decodeRecords, resolvePosition, type StartPosition } from "./reader.ts";
 
 export type { Assigned };
@@ -63,7 +63,7 @@ export interface ConsumerOptions {
 }
 
 /** A record with its topic and partition. */
-export interface Polled {
+export interface ConsumerRecord {
   readonly topic: string;
   readonly partition: number;
   readonly record: Record;
@@ -92,19 +92,19 @@ function includes(assigned: Assigned, { topic, partition }: TopicPartition): boo
 }
 
 export class Consumer implements AsyncDisposable {
-  private wanted: Subscription = { kind: "none" };
+  private mode: Subscription = { kind: "none" };
   private topics: readonly string[] = [];
   private matchedMs = -Infinity;
   private session: Session | null = null;
-  private exchanging: Promise<void> | null = null;
+  private heartbeatLoop: Promise<void> | null = null;
   private wake: (() => void) | null = null;
   private failure: Error | null = null;
-  private assigned: Assigned = NOTHING;
+  private assigned: Assigned = NO_PARTITIONS;
   /**
    * Partitions whose position was out of range. They are reset without consulting the committed
    * offset.
    */
-  private readonly lost = new Set<string>();
+  private readonly needsReset = new Set<string>();
   /** Tracks the assigned partitions whose position is known. */
   private readonly fetcher: Fetcher;
   private readonly clock: Clock;
@@ -131,12 +131,12 @@ export class Consumer implements AsyncDisposable {
   }
 
   /** The next offset to fetch in each partition whose position is known. */
-  get fetchedTo(): readonly FetchPosition[] {
+  get positions(): readonly FetchPosition[] {
     return this.fetcher.positions;
   }
 
-  private choose(kind: Subscription["kind"]): void {
-    if (this.wanted.kind === "none" || this.wanted.kind === kind) return;
+  private requireMode(kind: Subscription["kind"]): void {
+    if (this.mode.kind === "none" || this.mode.kind === kind) return;
     throw new SubscriptionError(
       "Subscription to topics, partitions and pattern are mutually exclusive",
     );
@@ -147,8 +147,8 @@ export class Consumer implements AsyncDisposable {
    * `SubscriptionError`.
    */
   subscribe(topics: readonly string[]): void {
-    this.choose("topics");
-    this.wanted = { kind: "topics", topics };
+    this.requireMode("topics");
+    this.mode = { kind: "topics", topics };
     this.setTopics([...new Set(topics)]);
   }
 
@@ -156,8 +156,8 @@ export class Consumer implements AsyncDisposable {
    * Subscribes to all current and future topics that match a pattern. Throws `SubscriptionError`.
    */
   subscribePattern(pattern: Pattern): void {
-    this.choose("pattern");
-    this.wanted = { kind: "pattern", pattern };
+    this.requireMode("pattern");
+    this.mode = { kind: "pattern", pattern };
     this.matchedMs = -Infinity;
   }
 
@@ -169,14 +169,14 @@ export class Consumer implements AsyncDisposable {
 
   /** Assigns partitions manually, without group membership. Throws `SubscriptionError`. */
   assign(partitions: Assigned): void {
-    this.choose("partitions");
-    this.wanted = { kind: "partitions" };
-    this.take(partitions);
+    this.requireMode("partitions");
+    this.mode = { kind: "partitions" };
+    this.setAssignment(partitions);
   }
 
-  private take(assigned: Assigned): void {
+  private setAssignment(assigned: Assigned): void {
     this.assigned = assigned;
-    this.lost.clear();
+    this.needsReset.clear();
     for (const position of this.fetcher.positions) {
       if (!includes(assigned, position)) this.fetcher.unassign(position);
     }
@@ -185,17 +185,17 @@ export class Consumer implements AsyncDisposable {
   /** Leaves the group and clears the assignment. */
   async unsubscribe(): Promise<void> {
     const { session } = this;
-    this.wanted = { kind: "none" };
+    this.mode = { kind: "none" };
     this.topics = [];
     if (session !== null) {
-      if (this.assigned.size > 0) await this.options.onRevoked?.(NOTHING);
+      if (this.assigned.size > 0) await this.options.onRevoked?.(NO_PARTITIONS);
       this.session = null;
       this.wake?.();
       // Abandon a request that is still waiting for other members.
-      await Promise.race([this.exchanging, pause(this.clock, RETRY_BACKOFF_MS)]);
+      await Promise.race([this.heartbeatLoop, sleep(this.clock, RETRY_BACKOFF_MS)]);
       await session.leave();
     }
-    this.take(NOTHING);
+    this.setAssignment(NO_PARTITIONS);
   }
 
   private async matchTopics(pattern: Pattern): Promise<void> {
@@ -212,7 +212,7 @@ export class Consumer implements AsyncDisposable {
    * counts against the poll's timeout.
    */
   async join(): Promise<void> {
-    if (this.wanted.kind === "pattern") await this.matchTopics(this.wanted.pattern);
+    if (this.mode.kind === "pattern") await this.matchTopics(this.mode.pattern);
     if (this.session !== null || this.topics.length === 0) return;
     const onAssignment = async (assigned: Assigned) => {
       const revoked = partitionsIn(this.assigned).filter((each) => !includes(assigned, each));
@@ -222,7 +222,7 @@ export class Consumer implements AsyncDisposable {
         await this.options.onRevoked?.(assigned).catch((error) => this.failure = error);
         for (const partition of revoked) this.fetcher.resume(partition);
       }
-      this.take(assigned);
+      this.setAssignment(assigned);
     };
     const { cluster, groupId } = this.options;
     let session: Session = new ConsumerSession({ cluster, groupId, onAssignment });
@@ -237,11 +237,11 @@ export class Consumer implements AsyncDisposable {
       session.subscribe(this.topics);
       this.session = session;
     }
-    this.exchanging = this.talk(session);
+    this.heartbeatLoop = this.sendHeartbeats(session);
   }
 
   /** Sends heartbeats until the session is replaced or closed. */
-  private async talk(session: Session): Promise<void> {
+  private async sendHeartbeats(session: Session): Promise<void> {
     while (this.session === session) {
       let waitMs = RETRY_BACKOFF_MS;
       try {
@@ -272,9 +272,9 @@ export class Consumer implements AsyncDisposable {
    * the positions but does not commit them. Throws non-retriable errors, such as an authorization
    * failure.
    */
-  async poll(waitMs: number): Promise<Polled[]> {
+  async poll(waitMs: number): Promise<ConsumerRecord[]> {
     this.throwFailure();
-    if (this.wanted.kind === "none") {
+    if (this.mode.kind === "none") {
       throw new SubscriptionError(
         "Consumer is not subscribed to any topics or assigned any partitions",
       );
@@ -289,7 +289,7 @@ export class Consumer implements AsyncDisposable {
         // A seek may have replaced the position meanwhile.
         if (this.fetcher.position(position) !== position.offset) continue;
         this.fetcher.unassign(position);
-        this.lost.add(partitionName(position.topic, position.partition));
+        this.needsReset.add(partitionName(position.topic, position.partition));
       }
       const records = await this.consume(fetched);
       // After an empty response, polling again sends the next request, even if no time is left.
@@ -298,7 +298,7 @@ export class Consumer implements AsyncDisposable {
   }
 
   /** Decodes fetched batches, and advances the positions of the partitions that are still assigned afterward. */
-  private async consume(fetched: readonly FetchedPartition[]): Promise<Polled[]> {
+  private async consume(fetched: readonly FetchedPartition[]): Promise<ConsumerRecord[]> {
     const decoded = [];
     for (const { batches, offset } of fetched) decoded.push(await decodeRecords(batches, offset));
     this.throwFailure();
@@ -317,7 +317,7 @@ export class Consumer implements AsyncDisposable {
     const committed = await this.committed();
     const found = await Promise.all(missing.map(async ({ topic, partition }) => {
       const name = partitionName(topic, partition);
-      const known = this.lost.has(name) ? undefined : committed.get(name)?.offset;
+      const known = this.needsReset.has(name) ? undefined : committed.get(name)?.offset;
       return { topic, partition, offset: known ?? await this.initialOffset(topic, partition) };
     }));
     for (const position of found) {
@@ -360,7 +360,7 @@ export class Consumer implements AsyncDisposable {
   }
 
   /** Commits the next offsets to consume. Throws `KafkaError`. */
-  async commit(offsets: readonly NotedOffset[]): Promise<void> {
+  async commit(offsets: readonly OffsetAndMetadata[]): Promise<void> {
     if (offsets.length === 0) return;
     const { cluster, groupId } = this.options;
     for (let attempt = 1;; attempt++) {
@@ -371,7 +371,7 @@ export class Consumer implements AsyncDisposable {
       if (isStale && attempt < COMMIT_ATTEMPTS_MAX) {
         // The new epoch has already arrived, or will with the next heartbeat.
         this.wake?.();
-        await pause(this.clock, RETRY_BACKOFF_MS / 10);
+        await sleep(this.clock, RETRY_BACKOFF_MS / 10);
         continue;
       }
       const name = errorName(errorCode);

@@ -1,5 +1,5 @@
 /** Fetches raw record batches, with each partition's offsets and aborted transactions. */
-import { pause } from "../../lib/async/clock.ts";
+import { sleep } from "../../lib/async/clock.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
@@ -74,7 +74,7 @@ export async function sendFetch(
   );
   const [{ topic, partition }] = positions;
   for (;;) {
-    const { errorCode, responses, throttleTimeMs } = await cluster.askLeader(
+    const { errorCode, responses, throttleTimeMs } = await cluster.sendToLeader(
       topic,
       partition,
       Fetch,
@@ -89,7 +89,7 @@ export async function sendFetch(
     requireNoError(errorCode);
     // A client that exceeds its quota gets a response without any partition (KIP-219).
     if (responses.length > 0 || throttleTimeMs <= 0) return responses;
-    await pause(cluster.clock, throttleTimeMs);
+    await sleep(cluster.clock, throttleTimeMs);
   }
 }
 

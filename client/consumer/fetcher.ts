@@ -6,7 +6,7 @@
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 import { ErrorCode, errorMessage, errorName, KafkaError } from "../../protocol/errors.ts";
 import { partitionName } from "../admin/group_offsets.ts";
-import { type ClusterClient, mayPass, type TopicMetadata } from "../cluster.ts";
+import { type ClusterClient, isRetriableError, type TopicMetadata } from "../cluster.ts";
 import {
   batchesIn,
   type FetchedBatches,
@@ -297,7 +297,7 @@ export class Fetcher implements Disposable {
     const { cluster, shouldRetry = () => true, retryBackoffMs = RETRY_BACKOFF_MS } = this.options;
     let failures = 0;
     for (const state of states) {
-      cluster.forget(state.topic);
+      cluster.invalidateTopic(state.topic);
       state.isBusy = true;
       failures = Math.max(failures, ++state.failures);
     }
@@ -308,7 +308,7 @@ export class Fetcher implements Disposable {
       }
       this.changed.resolve();
     };
-    if (!mayPass(error) || !shouldRetry(error, failures)) return release({ error });
+    if (!isRetriableError(error) || !shouldRetry(error, failures)) return release({ error });
     const timer = this.clock.schedule(retryBackoffMs, () => {
       this.backoffs.delete(timer);
       release(null);

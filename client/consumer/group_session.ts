@@ -8,7 +8,7 @@ import { type ClusterClient, requireNoError } from "../cluster.ts";
 /** Partitions by topic. */
 export type Assigned = ReadonlyMap<string, readonly number[]>;
 
-export const NOTHING: Assigned = new Map();
+export const NO_PARTITIONS: Assigned = new Map();
 
 /** How long a member may take to revoke its partitions. */
 export const REBALANCE_TIMEOUT_MS = 60_000;
@@ -63,8 +63,8 @@ export class ConsumerSession implements Session {
   private topics: readonly string[] = [];
   private owned: OwnedPartitions[] = [];
   /** Whether the next heartbeat must include the subscription or the owned partitions. */
-  private tellsTopics = false;
-  private tellsOwned = false;
+  private mustSendTopics = false;
+  private mustSendOwned = false;
 
   constructor(private readonly options: SessionOptions) {}
 
@@ -74,7 +74,7 @@ export class ConsumerSession implements Session {
 
   subscribe(topics: readonly string[]): void {
     this.topics = topics;
-    this.tellsTopics = true;
+    this.mustSendTopics = true;
   }
 
   private heartbeat() {
@@ -85,21 +85,21 @@ export class ConsumerSession implements Session {
       memberId: this.memberId,
       memberEpoch: this.epoch,
       rebalanceTimeoutMs: isJoining ? REBALANCE_TIMEOUT_MS : -1,
-      subscribedTopicNames: isJoining || this.tellsTopics ? [...this.topics] : null,
-      topicPartitions: isJoining || this.tellsOwned ? this.owned : null,
+      subscribedTopicNames: isJoining || this.mustSendTopics ? [...this.topics] : null,
+      topicPartitions: isJoining || this.mustSendOwned ? this.owned : null,
     };
-    const [topics, owned] = [this.tellsTopics, this.tellsOwned];
-    [this.tellsTopics, this.tellsOwned] = [false, false];
-    return cluster.retrying(async () => {
-      const response = await cluster.askCoordinator(groupId, ConsumerGroupHeartbeat, request);
+    const [topics, owned] = [this.mustSendTopics, this.mustSendOwned];
+    [this.mustSendTopics, this.mustSendOwned] = [false, false];
+    return cluster.withRetries(async () => {
+      const response = await cluster.sendToCoordinator(groupId, ConsumerGroupHeartbeat, request);
       if (!REJOIN_ERRORS.includes(errorName(response.errorCode))) {
         requireNoError(response.errorCode, response.errorMessage);
       }
       return response;
     }).catch((error) => {
       // The coordinator may not have received these fields, so send them again.
-      this.tellsTopics ||= topics;
-      this.tellsOwned ||= owned;
+      this.mustSendTopics ||= topics;
+      this.mustSendOwned ||= owned;
       throw error;
     });
   }
@@ -109,19 +109,19 @@ export class ConsumerSession implements Session {
     if (errorCode !== 0) {
       this.epoch = JOIN_EPOCH;
       this.owned = [];
-      await this.options.onAssignment(NOTHING);
+      await this.options.onAssignment(NO_PARTITIONS);
       return 0;
     }
     this.epoch = memberEpoch;
     if (assignment === null) return heartbeatIntervalMs;
-    await this.options.onAssignment(await this.named(assignment.topicPartitions));
+    await this.options.onAssignment(await this.resolveTopicNames(assignment.topicPartitions));
     this.owned = assignment.topicPartitions;
-    this.tellsOwned = true;
+    this.mustSendOwned = true;
     return 0;
   }
 
-  private async named(owned: readonly OwnedPartitions[]): Promise<Assigned> {
-    if (owned.length === 0) return NOTHING;
+  private async resolveTopicNames(owned: readonly OwnedPartitions[]): Promise<Assigned> {
+    if (owned.length === 0) return NO_PARTITIONS;
     const { topics } = await this.options.cluster.metadata(this.topics);
     const names = new Map(topics.map(({ topicId, name }) => [topicId, name!]));
     // Skip topics that have been deleted.

@@ -67,11 +67,11 @@ export function listOffsets(
   timestamp: number,
   isolation: Isolation = "uncommitted",
 ): Promise<Map<number, number>> {
-  return cluster.retrying(async () => {
+  return cluster.withRetries(async () => {
     const leaders = await cluster.leaders(topic, partitions);
     const responses = await Promise.all(
       [...leaders.values()].map((led) =>
-        cluster.askLeader(topic, led[0], ListOffsets, {
+        cluster.sendToLeader(topic, led[0], ListOffsets, {
           replicaId: CONSUMER_REPLICA_ID,
           isolationLevel: ISOLATION[isolation],
           topics: [{
@@ -115,7 +115,7 @@ export function fetchPartitions(
   topic: string,
   offsets: ReadonlyMap<number, number>,
 ): Promise<Map<number, FetchedRecords>> {
-  return cluster.retrying(async () => {
+  return cluster.withRetries(async () => {
     const leaders = await cluster.leaders(topic, [...offsets.keys()]);
     const fetched = await Promise.all(
       [...leaders.values()].map((partitions) =>

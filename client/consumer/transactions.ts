@@ -12,16 +12,16 @@ import { batchesOf } from "../../protocol/records/read.ts";
 
 /** Determines the outcome of each batch's transaction (KIP-98). Pass every batch of a response, in order. */
 export class TransactionOutcomes {
-  private readonly left: AbortedTransaction[];
+  private readonly upcoming: AbortedTransaction[];
   private readonly aborted = new Set<number>();
 
   constructor(aborted: readonly AbortedTransaction[], private readonly stableOffset: number) {
-    this.left = aborted.toSorted((a, b) => a.firstOffset - b.firstOffset);
+    this.upcoming = aborted.toSorted((a, b) => a.firstOffset - b.firstOffset);
   }
 
   of(batch: BatchView): "committed" | "aborted" | "pending" | null {
-    while (this.left.length > 0 && this.left[0].firstOffset <= batch.lastOffset) {
-      this.aborted.add(this.left.shift()!.producerId);
+    while (this.upcoming.length > 0 && this.upcoming[0].firstOffset <= batch.lastOffset) {
+      this.aborted.add(this.upcoming.shift()!.producerId);
     }
     if (!batch.isTransactional) return null;
     const { producerId } = batch;

@@ -45,7 +45,7 @@ export interface BatchOutcome<R extends RecordInput> {
    */
   written(records: readonly R[], baseOffset: number, logAppendTimeMs: number): void;
   /** The broker rejected this record permanently. The rest of the batch is sent again. */
-  refused(record: R, error: KafkaError): void;
+  rejected(record: R, error: KafkaError): void;
   /** Called with true before the records are sent, and with false if no attempt so far can have written them. */
   inDoubt?(records: readonly R[], isInDoubt: boolean): void;
 }
@@ -73,11 +73,11 @@ export class BatchWriter {
     const result = await this.produce(partition, records, outcome);
     if (result.errorCode === ErrorCode.NONE) {
       const { topic, identity } = this.options;
-      identity.wrote(topic, partition, count);
+      identity.advanceSequence(topic, partition, count);
       return outcome.written(records, result.baseOffset, result.logAppendTimeMs);
     }
     const error = new KafkaError(errorName(result.errorCode), result.errorMessage || undefined);
-    if (PRODUCER_STATE_ERRORS.includes(error.code)) this.options.identity.isSpoilt = true;
+    if (PRODUCER_STATE_ERRORS.includes(error.code)) this.options.identity.isInvalid = true;
     if (count > 1 && TOO_LARGE.includes(error.code)) {
       const half = count >> 1;
       await this.write(partition, records.slice(0, half), outcome);
@@ -90,7 +90,7 @@ export class BatchWriter {
     const remaining = records.filter((_, i) => !causes.has(i));
     if (remaining.length === count) throw error; // The error applies to the whole batch.
     for (const [i, cause] of causes) {
-      outcome.refused(records[i], new KafkaError(error.errorName, cause || error.message));
+      outcome.rejected(records[i], new KafkaError(error.errorName, cause || error.message));
     }
     if (remaining.length > 0) await this.write(partition, remaining, outcome);
   }
@@ -116,11 +116,11 @@ export class BatchWriter {
       if (NOT_APPENDED.includes(code) && --attemptsInDoubt === 0) outcome.inDoubt?.(records, false);
     };
     try {
-      return await cluster.retrying(async () => {
+      return await cluster.withRetries(async () => {
         const { topicId } = await cluster.topic(topic);
         attemptsInDoubt++;
         outcome.inDoubt?.(records, true);
-        const response = await cluster.askLeader(topic, partition, Produce, {
+        const response = await cluster.sendToLeader(topic, partition, Produce, {
           acks: ACKS_ALL,
           timeoutMs: PRODUCE_TIMEOUT_MS,
           topicData: [{
@@ -138,7 +138,7 @@ export class BatchWriter {
         return result;
       });
     } catch (error) {
-      identity.isSpoilt = true;
+      identity.isInvalid = true;
       throw error;
     }
   }

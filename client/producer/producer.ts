@@ -118,8 +118,8 @@ export class Producer implements AsyncDisposable {
       return await cluster.topic(topic);
     };
     const { partitions } =
-      await (allowAutoTopicCreation ? cluster.retrying(findOrCreate) : cluster.topic(topic));
-    this.identity = await this.identities.take();
+      await (allowAutoTopicCreation ? cluster.withRetries(findOrCreate) : cluster.topic(topic));
+    this.identity = await this.identities.acquire();
     this.queues = partitions.map(() => ({ batches: [], isDraining: false }));
     this.stickyPartition = Math.floor((random?.() ?? 0) * partitions.length);
   }
@@ -175,7 +175,7 @@ export class Producer implements AsyncDisposable {
   /** Flushes, and returns the producer ID to its pool. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.flush();
-    if (this.identity !== null) this.identities.giveBack(this.identity);
+    if (this.identity !== null) this.identities.release(this.identity);
     this.identity = null;
   }
 
@@ -269,7 +269,7 @@ export class Producer implements AsyncDisposable {
     this.throwIfFailed();
     const { cluster, options: { topic, compression, onRejected } } = this;
     // The next sequence number is unknown after a batch whose outcome is unknown.
-    if (this.identity!.isSpoilt) this.identity = await this.identities.take();
+    if (this.identity!.isInvalid) this.identity = await this.identities.acquire();
     const writer = new BatchWriter({ cluster, topic, compression, identity: this.identity! });
     await writer.write(partition, batch, {
       written: (records, baseOffset, logAppendTimeMs) => {
@@ -282,7 +282,7 @@ export class Producer implements AsyncDisposable {
           offset++;
         }
       },
-      refused(record, error) {
+      rejected(record, error) {
         if (record.callback === null && onRejected === undefined) throw error;
         record.isComplete = true;
         if (record.callback === null) onRejected!(record.original, error);

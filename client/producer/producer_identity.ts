@@ -16,14 +16,14 @@ export class ProducerIdentity {
   /**
    * Set if the outcome of a batch is unknown, because the next sequence number is then unknown too.
    */
-  isSpoilt = false;
+  isInvalid = false;
 
   constructor(readonly producerId: number, readonly producerEpoch: number) {}
 
   /** Requests a new producer ID. Throws `KafkaError`. */
   static create(cluster: ClusterClient): Promise<ProducerIdentity> {
-    return cluster.retrying(async () => {
-      const response = await cluster.ask(InitProducerId, {
+    return cluster.withRetries(async () => {
+      const response = await cluster.request(InitProducerId, {
         transactionalId: null,
         transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
       });
@@ -37,13 +37,13 @@ export class ProducerIdentity {
     return this.sequences.get(`${topic}-${partition}`) ?? 0;
   }
 
-  wrote(topic: string, partition: number, count: number): void {
+  advanceSequence(topic: string, partition: number, count: number): void {
     const next = incrementSequence(this.sequence(topic, partition), count);
     this.sequences.set(`${topic}-${partition}`, next);
   }
 
-  get isWorn(): boolean {
-    return this.isSpoilt || this.sequences.size >= PARTITIONS_MAX;
+  get shouldRetire(): boolean {
+    return this.isInvalid || this.sequences.size >= PARTITIONS_MAX;
   }
 }
 
@@ -57,11 +57,11 @@ export class ProducerIdentities {
   constructor(private readonly cluster: ClusterClient) {}
 
   /** Returns an identity for exclusive use until it is released. */
-  async take(): Promise<ProducerIdentity> {
+  async acquire(): Promise<ProducerIdentity> {
     return this.idle.pop() ?? await ProducerIdentity.create(this.cluster);
   }
 
-  giveBack(identity: ProducerIdentity): void {
-    if (!identity.isWorn && this.idle.length < IDLE_MAX) this.idle.push(identity);
+  release(identity: ProducerIdentity): void {
+    if (!identity.shouldRetire && this.idle.length < IDLE_MAX) this.idle.push(identity);
   }
 }

@@ -16,7 +16,7 @@ import { DeleteGroups } from "../../protocol/messages/42_delete_groups.ts";
 import { ConsumerGroupDescribe } from "../../protocol/messages/69_consumer_group_describe.ts";
 import { ClusterClient } from "../cluster.ts";
 import { FakeBroker } from "../../peers/testing/fake_broker.ts";
-import { hurriedClock } from "./hurried_clock.ts";
+import { noBackoffClock } from "./hurried_clock.ts";
 
 const LATEST = -1;
 const EARLIEST = -2;
@@ -280,7 +280,7 @@ export class FakeCluster implements AsyncDisposable {
 /** Starts a fake cluster and a client that retries without backoff. */
 export function clusterOf(options: FakeClusterOptions) {
   const fake = new FakeCluster(options);
-  const { clock, backoffs } = hurriedClock();
+  const { clock, backoffs } = noBackoffClock();
   const client = new ClusterClient({ bootstrapServers: fake.address, clock });
   return {
     fake,

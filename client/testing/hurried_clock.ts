@@ -5,7 +5,7 @@ import { type Clock, systemClock } from "../../lib/async/clock.ts";
 const BACKOFF_MS_MAX = 1000;
 
 /** Returns a clock that skips retry backoffs and records their durations. */
-export function hurriedClock(): { readonly clock: Clock; readonly backoffs: number[] } {
+export function noBackoffClock(): { readonly clock: Clock; readonly backoffs: number[] } {
   const backoffs: number[] = [];
   const clock: Clock = {
     ...systemClock,

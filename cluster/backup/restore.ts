@@ -17,7 +17,7 @@ import { BOOTSTRAP_FILE, snapshotBytes } from "../../raft/log/snapshot.ts";
 import { writeCleanShutdown } from "../../storage/text_formats.ts";
 import { logConfigOf } from "../../storage/log/log_config.ts";
 import { writeMetaProperties } from "../../storage/manager/meta_properties.ts";
-import { environmentOfOneLog } from "../../storage/log/standalone_log.ts";
+import { createStandaloneLogEnvironment } from "../../storage/log/standalone_log.ts";
 import { SnapshotError } from "../../storage/backup/create.ts";
 import type { SnapshotTopic } from "../../storage/backup/manifest.ts";
 import { type RestoredBytes, restoreLogs } from "../../storage/backup/restore_logs.ts";
@@ -34,13 +34,13 @@ export interface RestoreOptions {
   readonly files: FileSystem;
   readonly clock: Clock;
   readonly random: Random;
-  readonly snapshotFolder: string;
+  readonly snapshotDirectory: string;
   /** The topics to restore. The snapshot must have been verified. */
   readonly topics: readonly SnapshotTopic[];
   /** A producer ID greater than every ID in these topics. */
   readonly nextProducerId: number;
   /** The target directory, which must be empty or not exist. */
-  readonly dataFolder: string;
+  readonly dataDirectory: string;
   readonly nodeId: number;
   readonly clusterId: string;
   /** Called with a description of each step before it starts. */
@@ -52,13 +52,13 @@ export interface RestoreOptions {
  * If the restore fails, removes everything it wrote and rethrows the error.
  */
 export async function restoreSnapshot(options: RestoreOptions): Promise<RestoredBytes> {
-  const { files, dataFolder: dataDirectory } = options;
+  const { files, dataDirectory } = options;
   if (files.exists(dataDirectory) && files.list(dataDirectory).length > 0) {
     throw new SnapshotError(
       `${dataDirectory} is not empty; restore the snapshot to a new or empty directory`,
     );
   }
-  files.makeDirectory(dataDirectory);
+  files.createDirectory(dataDirectory);
   try {
     return await populateDirectory(options);
   } catch (error) {
@@ -68,7 +68,7 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
 }
 
 async function populateDirectory(options: RestoreOptions): Promise<RestoredBytes> {
-  const { files, clock, random, dataFolder: dataDirectory, nodeId, clusterId } = options;
+  const { files, clock, random, dataDirectory, nodeId, clusterId } = options;
   const directoryId = randomUuid(random);
   const defaults = new BrokerConfig(new Map());
   const restored = await restoreLogs({
@@ -93,7 +93,7 @@ async function writeMetadata(
   config: BrokerConfig,
   directoryId: string,
 ): Promise<number> {
-  const { files, clock, random, dataFolder: dataDirectory, nodeId, clusterId } = options;
+  const { files, clock, random, dataDirectory, nodeId, clusterId } = options;
   const failures: unknown[] = [];
   const raft = new RaftNode({
     nodeId,
@@ -101,7 +101,7 @@ async function writeMetadata(
     directory: joinPath(dataDirectory, `${CLUSTER_METADATA_TOPIC}-0`),
     files,
     clock,
-    logEnvironment: environmentOfOneLog(options, failures),
+    logEnvironment: createStandaloneLogEnvironment(options, failures),
     config: DEFAULT_METADATA_LOG_CONFIG,
     logger: silentLog,
   });
@@ -132,12 +132,12 @@ async function writeMetadata(
     logDirs: [directoryId],
     previousBrokerEpoch: -1,
   }, false);
-  const records = controller.ask(({ image }) =>
+  const records = controller.inspect(({ image }) =>
     restoredRecords({ ...options, directoryId, brokerEpoch, image })
   );
   for (let at = 0; at < records.length; at += RECORDS_PER_BATCH_MAX) {
     const batch = records.slice(at, at + RECORDS_PER_BATCH_MAX);
-    await controller.decide(() => ({ records: batch, response: undefined }));
+    await controller.submit(() => ({ records: batch, response: undefined }));
   }
   await raft.close();
   if (failures.length > 0) throw failures[0];

@@ -6,7 +6,7 @@ import {
   assertThrows,
 } from "../../lib/testing/assert.ts";
 import { FileSystemError, MemoryFiles } from "../../lib/testing/memory_files.ts";
-import { atOnce } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/pacer.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { readCleanShutdown, removeCleanShutdown } from "../../storage/text_formats.ts";
 import { readMetaProperties } from "../../storage/manager/meta_properties.ts";
@@ -15,7 +15,7 @@ import { createSnapshot, SnapshotError } from "../../storage/backup/create.ts";
 import { readManifest } from "../../storage/backup/manifest.ts";
 import { verifySnapshot } from "../../storage/backup/verify.ts";
 import { CompactedLog } from "../../storage/testing/cleaning.ts";
-import { LogSource, SNAPSHOT_FOLDER, takeSnapshot } from "../../storage/testing/snapshots.ts";
+import { LogSource, SNAPSHOT_DIRECTORY, takeSnapshot } from "../../storage/testing/snapshots.ts";
 import { TEST_TOPIC_ID } from "../../storage/testing/test_log.ts";
 import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";
 import { registerBroker } from "../controller/brokers.ts";
@@ -36,16 +36,16 @@ async function snapshot(prepare = (_: LogSource) => {}) {
   source.leaderEpoch = 3;
   prepare(source);
   await takeSnapshot(files, source);
-  const { topics, nextProducerId } = readManifest(files, SNAPSHOT_FOLDER);
+  const { topics, nextProducerId } = readManifest(files, SNAPSHOT_DIRECTORY);
   const restore = () =>
     restoreSnapshot({
       files,
       clock,
       random: new SeededRandom(1),
-      snapshotFolder: SNAPSHOT_FOLDER,
+      snapshotDirectory: SNAPSHOT_DIRECTORY,
       topics,
       nextProducerId,
-      dataFolder: DATA,
+      dataDirectory: DATA,
       nodeId: NODE,
       clusterId: "the-cluster",
       onStep() {},
@@ -84,7 +84,7 @@ Deno.test("restore: the node starts as if after a clean shutdown", async () => {
   const { clean, brokerEpoch } = readCleanShutdown(files, DATA);
   assertEquals(clean, true);
   const image = imageOf(files);
-  const { records } = atOnce(registerBroker(
+  const { records } = runToCompletion(registerBroker(
     {
       brokerId: NODE,
       clusterId: "the-cluster",
@@ -142,9 +142,9 @@ Deno.test("restore: a snapshot of a restored directory equals the original snaps
     files,
     source: stopped(files, null),
     logDirs: [DATA],
-    folder: directory,
+    directory,
     about: { createdAt: "now", clusterId: "the-cluster", nodeId: NODE, programVersion: "test" },
-    pause: () => Promise.resolve(),
+    backoff: () => Promise.resolve(),
     onStep() {},
   });
   assertEquals(verifySnapshot(files, directory).problems, []);

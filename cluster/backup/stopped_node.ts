@@ -95,7 +95,7 @@ export class StoppedNode implements SnapshotSource {
       if (end === undefined) {
         throw new SnapshotError(`${RECOVERY_POINT_CHECKPOINT} has no entry for ${name}`);
       }
-      return Math.min(end, this.firstUndecided(topic, partition));
+      return Math.min(end, this.firstUnstableOffset(topic, partition));
     });
   }
 
@@ -132,7 +132,7 @@ export class StoppedNode implements SnapshotSource {
   }
 
   /** Returns the first offset of the oldest transaction that was open at shutdown, or Infinity. */
-  private firstUndecided(topic: SourceTopic, partition: number): number {
+  private firstUnstableOffset(topic: SourceTopic, partition: number): number {
     const { files } = this.options;
     const { path } = this.segments(topic, partition)[0];
     const directory = path.slice(0, path.lastIndexOf("/"));

@@ -24,7 +24,7 @@ import {
   type ApiError,
   apiError,
   type ControllerContext,
-  type Decision,
+  type ControllerResult,
   NO_ERROR,
   requireBounded,
 } from "./operation.ts";
@@ -81,7 +81,7 @@ const CREATED: ApiError = { errorCode: 0, errorMessage: "" };
 export function* createAcls(
   { creations }: CreateAclsRequest,
   { image, random }: ControllerContext,
-): Steps<Decision<CreateAclsResponse>> {
+): Steps<ControllerResult<CreateAclsResponse>> {
   const records: MetadataRecord[] = [];
   const existing = yield* setInSteps(yield* mapInSteps(image.acls.values(), bindingKey));
   const results = yield* mapInSteps(creations, (creation): ApiError => {
@@ -131,7 +131,7 @@ const MATCHES_PER_REQUEST_MAX = 200_000;
 export function* deleteAcls(
   { filters }: DeleteAclsRequest,
   { image }: ControllerContext,
-): Steps<Decision<DeleteAclsResponse>> {
+): Steps<ControllerResult<DeleteAclsResponse>> {
   const deleted = new Set<string>();
   const filterResults = [];
   let matches = 0;

@@ -2,7 +2,7 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { errorName } from "../../protocol/errors.ts";
 import { CreateAclsRequest } from "../../protocol/messages/30_create_acls.ts";
 import { DeleteAclsRequest } from "../../protocol/messages/31_delete_acls.ts";
-import { makeAcl } from "../../security/testing/acls.ts";
+import { createAcl } from "../../security/testing/acls.ts";
 import { requestOf, TestCluster } from "../testing/test_cluster.ts";
 import { createAcls, deleteAcls } from "./acls.ts";
 
@@ -13,7 +13,7 @@ const ANY = { resourceTypeFilter: 1, patternTypeFilter: 1, operation: 1, permiss
 
 Deno.test("CreateAcls: rejects ACLs with unknown codes and creates the valid ones", () => {
   const cluster = new TestCluster();
-  const { id: _, patternType: resourcePatternType, ...acl } = makeAcl("", {});
+  const { id: _, patternType: resourcePatternType, ...acl } = createAcl("", {});
   const valid = { ...acl, resourcePatternType };
   const creations = [
     valid,
@@ -22,7 +22,7 @@ Deno.test("CreateAcls: rejects ACLs with unknown codes and creates the valid one
       ...Object.fromEntries([invalid]),
     })),
   ];
-  const { results } = cluster.decide((context) =>
+  const { results } = cluster.submit((context) =>
     createAcls(requestOf(CreateAclsRequest, { creations }), context)
   );
   const rejected = "INVALID_REQUEST";
@@ -35,9 +35,9 @@ Deno.test("CreateAcls: rejects ACLs with unknown codes and creates the valid one
 
 Deno.test("DeleteAcls: rejects filters with unknown codes and applies the valid ones", () => {
   const cluster = new TestCluster();
-  const { id: _, patternType: resourcePatternType, ...acl } = makeAcl("", {});
+  const { id: _, patternType: resourcePatternType, ...acl } = createAcl("", {});
   const creations = [{ ...acl, resourcePatternType }];
-  cluster.decide((context) => createAcls(requestOf(CreateAclsRequest, { creations }), context));
+  cluster.submit((context) => createAcls(requestOf(CreateAclsRequest, { creations }), context));
   const filters = [{ ...ANY, patternTypeFilter: 5 }, { ...ANY, operation: 16 }, ANY].map((
     each,
   ) => ({
@@ -46,7 +46,7 @@ Deno.test("DeleteAcls: rejects filters with unknown codes and applies the valid 
     principalFilter: null,
     hostFilter: null,
   }));
-  const { filterResults } = cluster.decide((context) =>
+  const { filterResults } = cluster.submit((context) =>
     deleteAcls(requestOf(DeleteAclsRequest, { filters }), context)
   );
   assertEquals(

@@ -13,8 +13,8 @@ import type {
 import { isInOnlineDirectory } from "../directory_ids.ts";
 import {
   candidatesOf,
+  isEligibleForIsr,
   LeaderRecoveryState,
-  mayBeInSync,
   type MetadataImage,
   type PartitionImage,
   type TopicImage,
@@ -22,7 +22,7 @@ import {
 import { changedPartition } from "../image/partition_image.ts";
 import { changePartition } from "../partition_change.ts";
 import { requireBroker } from "./brokers.ts";
-import type { ControllerContext, Decision } from "./operation.ts";
+import type { ControllerContext, ControllerResult } from "./operation.ts";
 import { changeContext } from "./partition_updates.ts";
 import { isUncleanElectionEnabled } from "./topic_config_values.ts";
 
@@ -50,7 +50,7 @@ export function* alterPartition(
   request: AlterPartitionRequest,
   version: number,
   context: ControllerContext,
-): Steps<Decision<AlterPartitionResponse>> {
+): Steps<ControllerResult<AlterPartitionResponse>> {
   const { brokerId } = request;
   requireBroker(brokerId, request.brokerEpoch, context);
   const records: MetadataRecord[] = [];
@@ -139,7 +139,7 @@ function validateProposal(
     if (!mayRecover || ids.size > 1) return ErrorCode.INVALID_REQUEST;
   }
   // The follower that the leader saw fetching must be the currently registered, active incarnation.
-  return members.every((member) => mayBeInSync(image, member.brokerId, member.brokerEpoch))
+  return members.every((member) => isEligibleForIsr(image, member.brokerId, member.brokerEpoch))
     ? ErrorCode.NONE
     : ErrorCode.INELIGIBLE_REPLICA;
 }

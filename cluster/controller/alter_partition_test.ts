@@ -12,7 +12,7 @@ import { alterPartitionReassignments, electLeaders } from "./partitions.ts";
 
 interface Proposal {
   /** The sender (default: the leader). */
-  readonly by?: number;
+  readonly sender?: number;
   readonly brokerEpoch?: number;
   readonly leaderEpoch?: number;
   readonly partitionEpoch?: number;
@@ -25,7 +25,7 @@ interface Proposal {
 /** Proposes an ISR for t-0. Returns the error name and the other response fields. */
 function propose(cluster: TestCluster, isr: readonly number[], proposal: Proposal = {}) {
   const { leader, leaderEpoch, partitionEpoch } = cluster.partition("t");
-  const { by: sender = leader, epochs = {}, recovery = 0, version = 3 } = proposal;
+  const { sender = leader, epochs = {}, recovery = 0, version = 3 } = proposal;
   const epochOf = (id: number) => epochs[id] ?? cluster.image.brokers.get(id)?.epoch ?? -1;
   const members = version >= 3
     ? { newIsrWithEpochs: isr.map((id) => ({ brokerId: id, brokerEpoch: epochOf(id) })) }
@@ -44,7 +44,7 @@ function propose(cluster: TestCluster, isr: readonly number[], proposal: Proposa
       }],
     }],
   }, version);
-  const { topics } = cluster.decide((context) => alterPartition(request, version, context));
+  const { topics } = cluster.submit((context) => alterPartition(request, version, context));
   const [{ errorCode = 0, ...response }] = topics![0].partitions!;
   return { error: errorName(errorCode), response };
 }
@@ -98,7 +98,7 @@ Deno.test("AlterPartition: rejects mismatched epochs and non-leaders", () => {
     [{ partitionEpoch: 5 }, "NOT_CONTROLLER"],
     [{ leaderEpoch: 0 }, "FENCED_LEADER_EPOCH"],
     [{ partitionEpoch: 1 }, "INVALID_UPDATE_VERSION"],
-    [{ by: 2 }, "INVALID_REQUEST"],
+    [{ sender: 2 }, "INVALID_REQUEST"],
   ];
   const cluster = clusterOf();
   // Leadership moves from 1 to 2 and back.
@@ -162,7 +162,7 @@ Deno.test("AlterPartition: an uncleanly elected leader reports that it has recov
     electionType: 1,
     topicPartitions: [{ topic: "t", partitions: [0] }],
   });
-  cluster.decide((context) => electLeaders(unclean, context));
+  cluster.submit((context) => electLeaders(unclean, context));
   assertEquals(cluster.partition("t").leaderRecoveryState, LeaderRecoveryState.RECOVERING);
   const recovery = LeaderRecoveryState.RECOVERING;
   assertEquals(propose(cluster, [2, 3], { recovery }).error, "INVALID_REQUEST");
@@ -175,7 +175,7 @@ Deno.test("AlterPartition: a reassignment completes once the adding replicas joi
   const request = requestOf(AlterPartitionReassignmentsRequest, {
     topics: [{ name: "t", partitions: [{ partitionIndex: 0, replicas: [4, 2] }] }],
   });
-  cluster.decide((context) => alterPartitionReassignments(request, context));
+  cluster.submit((context) => alterPartitionReassignments(request, context));
   assertEquals(cluster.partition("t").addingReplicas, [4]);
   assertEquals(propose(cluster, [1, 2, 3, 4]).error, "NEW_LEADER_ELECTED");
   const { replicas, isr, leader, addingReplicas, removingReplicas } = cluster.partition("t");

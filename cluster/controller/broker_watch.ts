@@ -7,12 +7,12 @@
  * - If a broker sends nothing and does not respond to probes, it is hung or isolated and is fenced
  *   after a short timeout.
  */
-import { type Clock, every, pause, type Timer } from "../../lib/async/clock.ts";
+import { type Clock, every, sleep, type Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
-import type { HeardLeader, LeaderAndEpoch, RaftListener } from "../../raft/raft_listener.ts";
+import type { LeaderAndEpoch, LeaderContact, RaftListener } from "../../raft/raft_listener.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
-import { Silence, silenceMsMax } from "../failure_detector.ts";
+import { baseFailureTimeoutMs, FailureDetector } from "../failure_detector.ts";
 import { fenceBroker } from "./brokers.ts";
 import type { Controller } from "./controller.ts";
 
@@ -31,44 +31,44 @@ const RETRY_BACKOFF_MS = 1_000;
 interface Session {
   readonly epoch: number;
   /** Monotonic time of the last heartbeat. */
-  heardMs: number;
+  lastHeartbeatMs: number;
   /** Whether the broker's heartbeat connection to this controller is open. */
   isConnected: boolean;
   /** Whether this controller has received a heartbeat from the broker. */
-  isKnown: boolean;
+  hasSentHeartbeat: boolean;
   /** Whether the broker fetches the metadata log from this node. */
   isFollowing: boolean;
 }
 
-export interface BrokerWatchOptions {
+export interface BrokerHeartbeatManagerOptions {
   readonly nodeId: number;
-  readonly controller: Pick<Controller, "ask" | "decide" | "isActive">;
+  readonly controller: Pick<Controller, "inspect" | "submit" | "isActive">;
   readonly clock: Clock;
   readonly logger: LogOutput;
   /** `broker.session.timeout.ms`. */
   readonly sessionMs: () => number;
   /** Resolves to true if the broker's address refuses connections. */
-  readonly isRefused: (brokerId: number) => Promise<boolean>;
+  readonly isConnectionRefused: (brokerId: number) => Promise<boolean>;
   /** Sends a request to which a healthy broker responds immediately. */
-  readonly askBroker: (brokerId: number) => Promise<unknown>;
+  readonly probeBroker: (brokerId: number) => Promise<unknown>;
   /**
    * Returns the previous metadata log leader and the time of its last contact, or null if there was
    * none.
    */
-  readonly lastLeader: () => HeardLeader | null;
+  readonly lastLeader: () => LeaderContact | null;
 }
 
-export class BrokerWatch implements RaftListener {
+export class BrokerHeartbeatManager implements RaftListener {
   private readonly sessions = new Map<number, Session>();
   private timer: Timer | null = null;
   /** Time of the last session check. */
-  private checkedMs = 0;
-  private readonly silence: Silence;
+  private lastCheckMs = 0;
+  private readonly failureDetector: FailureDetector;
 
-  constructor(private readonly options: BrokerWatchOptions) {
-    const { sessionMs, clock, askBroker: probe } = options;
-    const onUnresponsive = (id: number) => this.fenceSilent(id);
-    this.silence = new Silence({ sessionMs, clock, ask: probe, onSilent: onUnresponsive });
+  constructor(private readonly options: BrokerHeartbeatManagerOptions) {
+    const { sessionMs, clock, probeBroker: probe } = options;
+    const onUnresponsive = (id: number) => this.fenceUnresponsive(id);
+    this.failureDetector = new FailureDetector({ sessionMs, clock, probe, onUnresponsive });
   }
 
   private get nowMs(): number {
@@ -76,7 +76,7 @@ export class BrokerWatch implements RaftListener {
   }
 
   private get image(): MetadataImage {
-    return this.options.controller.ask(({ image }) => image);
+    return this.options.controller.inspect(({ image }) => image);
   }
 
   /**
@@ -90,9 +90,9 @@ export class BrokerWatch implements RaftListener {
     const last = this.options.lastLeader();
     for (const { id, epoch, fenced } of this.image.brokers.values()) {
       if (fenced || id === this.options.nodeId) continue;
-      this.begin(id, epoch, false);
-      this.silence.heard(id, id === last?.leaderId ? last.heardMs : undefined);
-      void this.lookFor(id);
+      this.startSession(id, epoch, false);
+      this.failureDetector.onMessage(id, id === last?.leaderId ? last.contactMs : undefined);
+      void this.probeDisconnected(id);
     }
   }
 
@@ -100,7 +100,7 @@ export class BrokerWatch implements RaftListener {
    * Records a heartbeat. The local broker needs no session, because it runs in the controller's
    * process.
    */
-  heard(id: number, epoch: number): void {
+  onHeartbeat(id: number, epoch: number): void {
     const { nodeId, controller } = this.options;
     if (!controller.isActive || id === nodeId || this.image.brokers.get(id)?.epoch !== epoch) {
       return;
@@ -108,22 +108,22 @@ export class BrokerWatch implements RaftListener {
     const session = this.sessions.get(id);
     // A broker that can no longer receive still sends its next heartbeat. A fetch is stronger
     // evidence, because it follows a response.
-    if (session?.epoch !== epoch || !session.isFollowing) this.silence.heard(id);
+    if (session?.epoch !== epoch || !session.isFollowing) this.failureDetector.onMessage(id);
     if (session?.epoch === epoch) {
-      session.heardMs = this.nowMs;
+      session.lastHeartbeatMs = this.nowMs;
       session.isConnected = true;
-      session.isKnown = true;
+      session.hasSentHeartbeat = true;
       return;
     }
-    this.begin(id, epoch, true);
+    this.startSession(id, epoch, true);
   }
 
   /** Records a metadata fetch. It shows that the broker is alive but does not renew its session. */
-  fetched(id: number): void {
+  onFetch(id: number): void {
     const session = this.sessions.get(id);
     if (session === undefined) return;
     session.isFollowing = true;
-    this.silence.heard(id);
+    this.failureDetector.onMessage(id);
   }
 
   /** Handles the loss of a broker's heartbeat connection. */
@@ -131,7 +131,7 @@ export class BrokerWatch implements RaftListener {
     const session = this.sessions.get(id);
     if (session?.epoch !== epoch) return;
     session.isConnected = false;
-    void this.lookFor(id);
+    void this.probeDisconnected(id);
   }
 
   /**
@@ -144,11 +144,11 @@ export class BrokerWatch implements RaftListener {
     const session = this.sessions.get(id);
     if (session === undefined) return false;
     const sessionMs = this.options.sessionMs();
-    if (session.isConnected) return this.nowMs < session.heardMs + sessionMs;
+    if (session.isConnected) return this.nowMs < session.lastHeartbeatMs + sessionMs;
     const registered = this.image.brokers.get(id)?.directories ?? [];
     const hasOtherDisks = logDirs.length > 0 && registered.length > 0 &&
       !logDirs.some((directory) => registered.includes(directory));
-    return hasOtherDisks && this.nowMs < session.heardMs + silenceMsMax(sessionMs);
+    return hasOtherDisks && this.nowMs < session.lastHeartbeatMs + baseFailureTimeoutMs(sessionMs);
   }
 
   /**
@@ -156,24 +156,26 @@ export class BrokerWatch implements RaftListener {
    * broker, because one of them may have lost data that the unresponsive broker still has, and not
    * have reported it yet.
    */
-  private fenceSilent(id: number): boolean {
+  private fenceUnresponsive(id: number): boolean {
     const session = this.sessions.get(id);
     if (session === undefined) return true;
-    const areOthersKnown = this.sessions.values().every((each) => each === session || each.isKnown);
+    const areOthersKnown = this.sessions.values().every((each) =>
+      each === session || each.hasSentHeartbeat
+    );
     if (areOthersKnown) void this.fence(id, session, "broker is unresponsive");
     return areOthersKnown;
   }
 
   /** Probes a disconnected broker until it reconnects, is found dead, or the attempts run out. */
-  private async lookFor(id: number): Promise<void> {
+  private async probeDisconnected(id: number): Promise<void> {
     const session = this.sessions.get(id);
     const isStillDisconnected = () =>
       session !== undefined && this.sessions.get(id) === session &&
       !session.isConnected;
     for (const delayMs of PROBE_DELAYS_MS) {
-      if (delayMs > 0) await pause(this.options.clock, delayMs);
+      if (delayMs > 0) await sleep(this.options.clock, delayMs);
       if (!isStillDisconnected()) return;
-      const isDead = await this.options.isRefused(id);
+      const isDead = await this.options.isConnectionRefused(id);
       if (!isStillDisconnected()) return;
       if (isDead) {
         return await this.fence(id, session!, "broker process is dead (connection refused)");
@@ -186,30 +188,30 @@ export class BrokerWatch implements RaftListener {
     const { sessions, nowMs } = this;
     // Exclude time during which this process was paused: heartbeats sent in that time have not been
     // read yet.
-    const pausedMs = nowMs - this.checkedMs - CHECK_INTERVAL_MS;
+    const pausedMs = nowMs - this.lastCheckMs - CHECK_INTERVAL_MS;
     if (pausedMs > CHECK_INTERVAL_MS) {
-      for (const session of sessions.values()) session.heardMs += pausedMs;
+      for (const session of sessions.values()) session.lastHeartbeatMs += pausedMs;
     }
-    this.checkedMs = nowMs;
+    this.lastCheckMs = nowMs;
     const endMs = nowMs - this.options.sessionMs();
     for (const [id, session] of sessions) {
-      if (session.heardMs > endMs) continue;
+      if (session.lastHeartbeatMs > endMs) continue;
       void this.fence(id, session, "broker session timed out");
     }
     if (sessions.size === 0) this.stop();
   }
 
-  private begin(id: number, epoch: number, isConnected: boolean): void {
+  private startSession(id: number, epoch: number, isConnected: boolean): void {
     const lastHeartbeatMs = this.nowMs;
     this.sessions.set(id, {
       epoch,
-      heardMs: lastHeartbeatMs,
+      lastHeartbeatMs,
       isConnected,
-      isKnown: isConnected,
+      hasSentHeartbeat: isConnected,
       isFollowing: false,
     });
     if (this.timer !== null) return;
-    this.checkedMs = this.nowMs;
+    this.lastCheckMs = this.nowMs;
     this.timer = every(this.options.clock, CHECK_INTERVAL_MS, () => this.check());
   }
 
@@ -217,9 +219,9 @@ export class BrokerWatch implements RaftListener {
     const { controller, clock, logger } = this.options;
     const { epoch } = session;
     this.sessions.delete(id);
-    this.silence.forget(id);
+    this.failureDetector.remove(id);
     try {
-      const wasFenced = await controller.decide((context) => fenceBroker(id, epoch, context));
+      const wasFenced = await controller.submit((context) => fenceBroker(id, epoch, context));
       if (wasFenced) logger.warn("fenced broker", { broker: id, epoch, why });
     } catch (error) {
       // The next controller starts new sessions.
@@ -235,6 +237,6 @@ export class BrokerWatch implements RaftListener {
     this.timer?.cancel();
     this.timer = null;
     this.sessions.clear();
-    this.silence.stop();
+    this.failureDetector.stop();
   }
 }

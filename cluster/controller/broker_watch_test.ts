@@ -1,12 +1,12 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { inLaterTurn } from "../../lib/async/clock.ts";
+import { inNextIteration } from "../../lib/async/clock.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
 import { KafkaError } from "../../protocol/errors.ts";
-import type { HeardLeader } from "../../raft/raft_listener.ts";
+import type { LeaderContact } from "../../raft/raft_listener.ts";
 import { TestCluster } from "../testing/test_cluster.ts";
-import { BrokerWatch } from "./broker_watch.ts";
-import type { Decide } from "./operation.ts";
+import { BrokerHeartbeatManager } from "./broker_watch.ts";
+import type { ControllerOperation } from "./operation.ts";
 
 const SESSION_MS = 9_000;
 
@@ -15,41 +15,41 @@ class Fixture {
   readonly clock = new ManualClock();
   readonly cluster = new TestCluster({ brokers: [1, 2, 3] });
   /** Brokers whose addresses refuse connections. */
-  readonly refused = new Set<number>();
+  readonly notListening = new Set<number>();
   /** Brokers that never respond. */
   readonly hanging = new Set<number>();
-  lastLeader: HeardLeader | null = null;
+  lastLeader: LeaderContact | null = null;
   /** If set, controller operations fail with this error. */
   failure: Error | null = null;
-  readonly watch = new BrokerWatch({
+  readonly manager = new BrokerHeartbeatManager({
     nodeId: 1,
     controller: {
       isActive: true,
-      ask: (query) => query(this.cluster.context),
-      decide: (operation) => this.decide(operation),
+      inspect: (query) => query(this.cluster.context),
+      submit: (operation) => this.decide(operation),
     },
     clock: this.clock,
     logger: silentLog,
     sessionMs: () => SESSION_MS,
-    isRefused: (id) => Promise.resolve(this.refused.has(id)),
-    askBroker: (id) => this.hanging.has(id) ? new Promise(() => {}) : Promise.resolve(),
+    isConnectionRefused: (id) => Promise.resolve(this.notListening.has(id)),
+    probeBroker: (id) => this.hanging.has(id) ? new Promise(() => {}) : Promise.resolve(),
     lastLeader: () => this.lastLeader,
   });
 
-  private decide<R>(operation: Decide<R>): Promise<R> {
+  private decide<R>(operation: ControllerOperation<R>): Promise<R> {
     if (this.failure !== null) return Promise.reject(this.failure);
-    return Promise.resolve(this.cluster.decide(operation));
+    return Promise.resolve(this.cluster.submit(operation));
   }
 
   /** Makes this node the active controller. */
-  async begin(): Promise<this> {
-    this.watch.handleLeaderChange({ leaderId: 1, epoch: 1 });
-    await this.pass(800);
+  async activate(): Promise<this> {
+    this.manager.handleLeaderChange({ leaderId: 1, epoch: 1 });
+    await this.advance(800);
     return this;
   }
 
-  hear(id: number): void {
-    this.watch.heard(id, this.epochOf(id));
+  heartbeat(id: number): void {
+    this.manager.onHeartbeat(id, this.epochOf(id));
   }
 
   epochOf(id: number): number {
@@ -57,10 +57,10 @@ class Fixture {
   }
 
   /** Advances the clock in small increments and runs pending callbacks. */
-  async pass(ms: number): Promise<void> {
+  async advance(ms: number): Promise<void> {
     for (let passed = 0; passed < ms; passed += 100) {
       this.clock.advance(Math.min(100, ms - passed));
-      await new Promise<void>(inLaterTurn);
+      await new Promise<void>(inNextIteration);
     }
   }
 
@@ -70,136 +70,136 @@ class Fixture {
 }
 
 Deno.test("BrokerHeartbeatManager: fences only brokers whose session timed out", async () => {
-  const fixture = await new Fixture().begin();
+  const fixture = await new Fixture().activate();
   fixture.cluster.createTopic("t", [[2, 3]]);
   for (let i = 0; i < 6; i++) {
-    fixture.hear(3);
-    await fixture.pass(2_000);
+    fixture.heartbeat(3);
+    await fixture.advance(2_000);
   }
   assertEquals(fixture.fenced, [2]);
   assertEquals(fixture.cluster.partition("t").leader, 3);
-  await fixture.pass(SESSION_MS);
+  await fixture.advance(SESSION_MS);
   assertEquals(fixture.fenced, [2, 3], "the controller's local broker needs no session");
 });
 
 Deno.test("BrokerHeartbeatManager: a fenced broker gets a new session with its next heartbeat", async () => {
-  const fixture = await new Fixture().begin();
-  await fixture.pass(SESSION_MS);
+  const fixture = await new Fixture().activate();
+  await fixture.advance(SESSION_MS);
   assertEquals(fixture.fenced, [2, 3]);
-  fixture.hear(2);
+  fixture.heartbeat(2);
   fixture.cluster.heartbeat(2);
   assertEquals(fixture.fenced, [3]);
-  await fixture.pass(SESSION_MS);
+  await fixture.advance(SESSION_MS);
   assertEquals(fixture.fenced, [2, 3]);
 });
 
 Deno.test("BrokerHeartbeatManager: fences a dead process as soon as its connection closes", async () => {
-  const fixture = await new Fixture().begin();
-  fixture.hear(2);
-  fixture.hear(3);
-  fixture.watch.connectionLost(3, fixture.epochOf(3));
+  const fixture = await new Fixture().activate();
+  fixture.heartbeat(2);
+  fixture.heartbeat(3);
+  fixture.manager.connectionLost(3, fixture.epochOf(3));
   // The listener closes shortly after the connection.
-  await fixture.pass(100);
-  fixture.refused.add(3);
-  await fixture.pass(300);
+  await fixture.advance(100);
+  fixture.notListening.add(3);
+  await fixture.advance(300);
   assertEquals(fixture.fenced, [3]);
 });
 
 Deno.test("BrokerHeartbeatManager: a broker that still listens or reconnects keeps its session", async () => {
-  const fixture = await new Fixture().begin();
-  fixture.hear(2);
-  fixture.hear(3);
-  for (const id of [2, 3]) fixture.watch.connectionLost(id, fixture.epochOf(id));
-  await fixture.pass(100);
-  fixture.hear(3);
-  fixture.refused.add(3);
-  await fixture.pass(1_000);
+  const fixture = await new Fixture().activate();
+  fixture.heartbeat(2);
+  fixture.heartbeat(3);
+  for (const id of [2, 3]) fixture.manager.connectionLost(id, fixture.epochOf(id));
+  await fixture.advance(100);
+  fixture.heartbeat(3);
+  fixture.notListening.add(3);
+  await fixture.advance(1_000);
   assertEquals(fixture.fenced, []);
-  fixture.watch.connectionLost(3, fixture.epochOf(3) - 1);
-  await fixture.pass(1_000);
+  fixture.manager.connectionLost(3, fixture.epochOf(3) - 1);
+  await fixture.advance(1_000);
   assertEquals(fixture.fenced, [], "a previous incarnation's connection is ignored");
 });
 
 Deno.test("BrokerHeartbeatManager: a new controller immediately fences a broker that died with the old one", async () => {
   const fixture = new Fixture();
-  fixture.refused.add(2);
-  await fixture.begin();
+  fixture.notListening.add(2);
+  await fixture.activate();
   assertEquals(fixture.fenced, [2]);
 });
 
 Deno.test("BrokerHeartbeatManager: a controller pause does not count against sessions", async () => {
-  const fixture = await new Fixture().begin();
-  fixture.hear(2);
-  fixture.hear(3);
+  const fixture = await new Fixture().activate();
+  fixture.heartbeat(2);
+  fixture.heartbeat(3);
   fixture.clock.jump(60_000);
-  await fixture.pass(1_000);
+  await fixture.advance(1_000);
   assertEquals(fixture.fenced, []);
-  await fixture.pass(SESSION_MS);
+  await fixture.advance(SESSION_MS);
   assertEquals(fixture.fenced, [2, 3]);
 });
 
 Deno.test("BrokerHeartbeatManager: a broker is alive while it is connected and its session is valid", async () => {
-  const fixture = await new Fixture().begin();
-  assertEquals(fixture.watch.isAlive(2), false, "no heartbeat received yet");
-  fixture.hear(2);
-  assertEquals(fixture.watch.isAlive(2), true);
-  fixture.watch.connectionLost(2, fixture.epochOf(2));
-  assertEquals(fixture.watch.isAlive(2), false);
-  fixture.hear(2);
-  await fixture.pass(SESSION_MS);
-  assertEquals(fixture.watch.isAlive(2), false);
+  const fixture = await new Fixture().activate();
+  assertEquals(fixture.manager.isAlive(2), false, "no heartbeat received yet");
+  fixture.heartbeat(2);
+  assertEquals(fixture.manager.isAlive(2), true);
+  fixture.manager.connectionLost(2, fixture.epochOf(2));
+  assertEquals(fixture.manager.isAlive(2), false);
+  fixture.heartbeat(2);
+  await fixture.advance(SESSION_MS);
+  assertEquals(fixture.manager.isAlive(2), false);
 });
 
 Deno.test("BrokerHeartbeatManager: retries failed fencing unless leadership was lost", async () => {
-  const fixture = await new Fixture().begin();
+  const fixture = await new Fixture().activate();
   fixture.failure = new Error("no space");
-  await fixture.pass(SESSION_MS);
+  await fixture.advance(SESSION_MS);
   assertEquals(fixture.fenced, []);
   fixture.failure = null;
-  await fixture.pass(1_000);
+  await fixture.advance(1_000);
   assertEquals(fixture.fenced, [2, 3]);
 
-  const former = await new Fixture().begin();
+  const former = await new Fixture().activate();
   former.failure = new KafkaError("NOT_CONTROLLER");
-  await former.pass(SESSION_MS);
+  await former.advance(SESSION_MS);
   former.failure = null;
-  await former.pass(SESSION_MS);
+  await former.advance(SESSION_MS);
   assertEquals(former.fenced, []);
 });
 
 Deno.test("BrokerHeartbeatManager: fences an unresponsive broker before its session times out", async () => {
-  const fixture = await new Fixture().begin();
+  const fixture = await new Fixture().activate();
   for (const id of [2, 3]) {
-    fixture.hear(id);
+    fixture.heartbeat(id);
     fixture.hanging.add(id);
   }
   for (let i = 0; i < 5; i++) {
-    fixture.watch.fetched(3);
-    await fixture.pass(500);
+    fixture.manager.onFetch(3);
+    await fixture.advance(500);
   }
   assertEquals(fixture.fenced, [2]);
 });
 
 Deno.test("BrokerHeartbeatManager: a heartbeat from a broker that cannot receive does not delay fencing", async () => {
-  const fixture = await new Fixture().begin();
+  const fixture = await new Fixture().activate();
   for (const id of [2, 3]) {
-    fixture.hear(id);
-    fixture.watch.fetched(id);
+    fixture.heartbeat(id);
+    fixture.manager.onFetch(id);
   }
   fixture.hanging.add(2);
-  await fixture.pass(1_200);
-  fixture.hear(2);
-  await fixture.pass(1_000);
+  await fixture.advance(1_200);
+  fixture.heartbeat(2);
+  await fixture.advance(1_000);
   assertEquals(fixture.fenced, [2]);
 });
 
 Deno.test("BrokerHeartbeatManager: a hung former leader's timeout counts from its last contact", async () => {
   const fixture = new Fixture();
   fixture.hanging.add(2);
-  fixture.lastLeader = { leaderId: 2, heardMs: fixture.clock.monotonic() - 2_000 };
-  await fixture.begin();
+  fixture.lastLeader = { leaderId: 2, contactMs: fixture.clock.monotonic() - 2_000 };
+  await fixture.activate();
   assertEquals(fixture.fenced, [], "3 may have lost data that 2 has");
-  fixture.hear(3);
-  await fixture.pass(300);
+  fixture.heartbeat(3);
+  await fixture.advance(300);
   assertEquals(fixture.fenced, [2]);
 });

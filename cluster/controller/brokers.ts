@@ -18,7 +18,7 @@ import {
   registerBrokerRecordVersion,
 } from "../features.ts";
 import { type BrokerImage, NO_LEADER, type PartitionImage } from "../image/metadata_image.ts";
-import type { ControllerContext, Decision } from "./operation.ts";
+import type { ControllerContext, ControllerResult } from "./operation.ts";
 import { isReservedDirectory, LOST_DIRECTORY } from "../directory_ids.ts";
 import { offlineDirectoryRecords } from "./offline_directories.ts";
 import { type BrokerTransition, partitionsOf, partitionUpdates } from "./partition_updates.ts";
@@ -36,7 +36,7 @@ export function* registerBroker(
   brokerEpoch: number,
   hasSession: boolean,
   context: ControllerContext,
-): Steps<Decision<{ brokerEpoch: number }>> {
+): Steps<ControllerResult<{ brokerEpoch: number }>> {
   const { image } = context;
   const { brokerId, incarnationId } = request;
   if (request.clusterId !== clusterId) {
@@ -166,7 +166,7 @@ export interface BrokerProgress {
    * During controlled shutdown, returns true once the other brokers have fetched the leadership
    * changes.
    */
-  readonly isSucceeded: () => boolean;
+  readonly isHandoffComplete: () => boolean;
 }
 
 /**
@@ -175,12 +175,12 @@ export interface BrokerProgress {
  */
 export function* processHeartbeat(
   request: BrokerHeartbeatRequest,
-  { registrationOffset, isSucceeded: isHandoffComplete }: BrokerProgress,
+  { registrationOffset, isHandoffComplete }: BrokerProgress,
   context: ControllerContext,
-): Steps<Decision<HeartbeatReply>> {
+): Steps<ControllerResult<HeartbeatReply>> {
   const broker = requireBroker(request.brokerId, request.brokerEpoch, context);
   const isCaughtUp = request.currentMetadataOffset >= registrationOffset;
-  const state = nextState(broker, request, { isCaughtUp, isSucceeded: isHandoffComplete }, context);
+  const state = nextState(broker, request, { isCaughtUp, isHandoffComplete }, context);
   const records: MetadataRecord[] = [];
   if (state.becomes === "unfenced") records.push(...yield* unfence(broker, context));
   else if (state.becomes === "fenced") records.push(...yield* fence(broker, context));
@@ -222,9 +222,9 @@ interface NextState {
 function nextState(
   broker: BrokerImage,
   request: BrokerHeartbeatRequest,
-  { isCaughtUp, isSucceeded: isHandoffComplete }: {
+  { isCaughtUp, isHandoffComplete }: {
     isCaughtUp: boolean;
-    isSucceeded: () => boolean;
+    isHandoffComplete: () => boolean;
   },
   { image }: ControllerContext,
 ): NextState {
@@ -308,7 +308,7 @@ export function* fenceBroker(
   brokerId: number,
   brokerEpoch: number,
   context: ControllerContext,
-): Steps<Decision<boolean>> {
+): Steps<ControllerResult<boolean>> {
   const broker = context.image.brokers.get(brokerId);
   const shouldFence = broker?.epoch === brokerEpoch && !broker.fenced;
   return { records: shouldFence ? yield* fence(broker, context) : [], response: shouldFence };
@@ -329,7 +329,7 @@ function* startControlledShutdown(
 export function* unregisterBroker(
   brokerId: number,
   context: ControllerContext,
-): Steps<Decision<null>> {
+): Steps<ControllerResult<null>> {
   const broker = context.image.brokers.get(brokerId);
   if (broker === undefined) {
     throw new KafkaError(
@@ -350,7 +350,7 @@ export function* unregisterBroker(
 export function registerController(
   request: ControllerRegistrationRequest,
   { image }: ControllerContext,
-): Decision<null> {
+): ControllerResult<null> {
   const version = image.features.get(METADATA_VERSION) ?? 0;
   if (version < CONTROLLER_REGISTRATION_VERSION) return { records: [], response: null };
   const record = metadataRecord("RegisterControllerRecord", 0, {

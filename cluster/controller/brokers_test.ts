@@ -176,8 +176,8 @@ Deno.test("heartbeat: a broker is unfenced once it has replayed its registration
       currentMetadataOffset,
       cordonedLogDirs: [],
     });
-    const progress = { registrationOffset: offset, isSucceeded: () => true };
-    return cluster.decide((context) => processHeartbeat(request, progress, context));
+    const progress = { registrationOffset: offset, isHandoffComplete: () => true };
+    return cluster.submit((context) => processHeartbeat(request, progress, context));
   };
   assertEquals(heartbeat(offset - 1), { isCaughtUp: false, isFenced: true, shouldShutDown: false });
   assertEquals(heartbeat(offset), { isCaughtUp: true, isFenced: false, shouldShutDown: false });
@@ -276,9 +276,9 @@ Deno.test("shutdown: waits until the new leaders have fetched the change", () =>
   const cluster = new TestCluster({ brokers: [1, 2] });
   cluster.createTopic("t", [[1, 2]]);
   cluster.heartbeat(1, { wantShutDown: true });
-  cluster.isSucceeded = false;
+  cluster.isHandoffComplete = false;
   assertEquals(cluster.heartbeat(1, { wantShutDown: true }).shouldShutDown, false);
-  cluster.isSucceeded = true;
+  cluster.isHandoffComplete = true;
   assertEquals(cluster.heartbeat(1, { wantShutDown: true }).shouldShutDown, true);
 });
 
@@ -342,7 +342,7 @@ Deno.test("UnregisterBroker: removes the broker from the ISR and deletes its reg
   assertEquals(typesOf(records), ["PartitionChangeRecord", "UnregisterBrokerRecord"]);
   assertEquals(cluster.image.brokers.has(2), false);
   assertEquals(cluster.partition("t").isr, [1]);
-  const again = () => cluster.decide((context) => unregisterBroker(2, context));
+  const again = () => cluster.submit((context) => unregisterBroker(2, context));
   assertEquals(errorOf(again), "BROKER_ID_NOT_REGISTERED");
 });
 
@@ -355,7 +355,7 @@ Deno.test("ControllerRegistration: is recorded from metadata.version 3.7", () =>
   });
   const register = (metadataVersion: number) => {
     const cluster = new TestCluster({ metadataVersion, elr: false });
-    cluster.decide((context) => registerController(request, context));
+    cluster.submit((context) => registerController(request, context));
     return cluster.image.controllers.get(3);
   };
   assertEquals(register(14), undefined);

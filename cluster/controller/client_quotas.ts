@@ -12,7 +12,7 @@ import type { MetadataImage } from "../image/metadata_image.ts";
 import {
   apiErrorOf,
   type ControllerContext,
-  type Decision,
+  type ControllerResult,
   NO_ERROR,
   requireBounded,
 } from "./operation.ts";
@@ -48,7 +48,7 @@ function reject(message: string): never {
 export function* alterClientQuotas(
   { entries, validateOnly }: AlterClientQuotasRequest,
   { image }: ControllerContext,
-): Steps<Decision<AlterClientQuotasResponse>> {
+): Steps<ControllerResult<AlterClientQuotasResponse>> {
   const records: MetadataRecord[] = [];
   const results = new Map<string, EntryResult>();
   for (const { entity: requested, ops } of entries) {

@@ -29,7 +29,7 @@ function alterAll(
   validateOnly = false,
 ): [ErrorName, string | null][] {
   const request = requestOf(AlterClientQuotasRequest, { entries, validateOnly });
-  const response = cluster.decide((context) => alterClientQuotas(request, context));
+  const response = cluster.submit((context) => alterClientQuotas(request, context));
   return response.entries!.map(({ errorCode, errorMessage }) => [
     errorName(errorCode!),
     errorMessage!,

@@ -11,17 +11,17 @@ import { type TestMember, TestQuorum } from "../../raft/testing/test_quorum.ts";
 import { CLUSTER_ID, directoryOf, FEATURES, idOf, requestOf } from "../testing/test_cluster.ts";
 import { bootstrapRecords } from "./bootstrap.ts";
 import { Controller } from "./controller.ts";
-import type { Decide } from "./operation.ts";
+import type { ControllerOperation } from "./operation.ts";
 
 /** Like a config change, this writes no record if the value is already set. */
-const setValue = (nextProducerId: number): Decide<string> => ({ image }) => ({
+const setValue = (nextProducerId: number): ControllerOperation<string> => ({ image }) => ({
   records: image.nextProducerId === nextProducerId
     ? []
     : [metadataRecord("ProducerIdsRecord", 0, { brokerId: -1, brokerEpoch: -1, nextProducerId })],
   response: "success",
 });
 
-const rejectIfValueIs = (value: number): Decide<string> => ({ image }) => {
+const rejectIfValueIs = (value: number): ControllerOperation<string> => ({ image }) => {
   if (image.nextProducerId === value) throw new KafkaError("TOPIC_ALREADY_EXISTS");
   return { records: [], response: "success" };
 };
@@ -48,7 +48,7 @@ class Controllers implements Disposable {
     };
     for (const member of test.quorum.members) await test.quorum.start(member);
     await test.quorum.elected();
-    await test.outcomes(test.active.decide(setValue(2)));
+    await test.outcomes(test.active.submit(setValue(2)));
     return test;
   }
 
@@ -88,9 +88,9 @@ Deno.test("controller: no success, error or read is based on a change that never
   const { active, quorum } = test;
   quorum.isolate(quorum.leader!);
   const outcomes = await test.outcomes<unknown>(
-    active.decide(setValue(3)),
-    active.decide(setValue(3)),
-    active.decide(rejectIfValueIs(3)),
+    active.submit(setValue(3)),
+    active.submit(setValue(3)),
+    active.submit(rejectIfValueIs(3)),
     active.read(({ image }) => image.nextProducerId),
   );
   assertEquals(outcomes, Array(4).fill("NOT_CONTROLLER"));
@@ -112,12 +112,12 @@ Deno.test("controller: a deposed controller does not respond from its stale stat
   // The followers see a broken connection and elect a new leader before the former one resigns.
   for (const connection of former.connections) connection.end();
   quorum.isolate(former);
-  const successor = () => quorum.members.find((member) => member !== former && member.leads);
+  const successor = () => quorum.members.find((member) => member !== former && member.isLeader);
   await quorum.until("a successor is elected", () => successor() !== undefined);
   assertEquals(deposed.isActive, true);
   const outcomes = await test.outcomes(
-    deposed.decide(setValue(2)),
-    deposed.decide(rejectIfValueIs(2)),
+    deposed.submit(setValue(2)),
+    deposed.submit(rejectIfValueIs(2)),
   );
   assertEquals(outcomes, ["NOT_CONTROLLER", "NOT_CONTROLLER"]);
 });
@@ -132,9 +132,9 @@ Deno.test("controller: concurrent requests without records share one NoOpRecord,
   await test.outcomes(active.heartbeat(heartbeat));
   assertEquals(raft.logEndOffset, endOffset);
   const outcomes = await test.outcomes(
-    active.decide(setValue(2)),
-    active.decide(setValue(2)),
-    active.decide(rejectIfValueIs(2)),
+    active.submit(setValue(2)),
+    active.submit(setValue(2)),
+    active.submit(rejectIfValueIs(2)),
   );
   assertEquals(outcomes, ["success", "success", "TOPIC_ALREADY_EXISTS"]);
   assertEquals(raft.logEndOffset, endOffset + 1);
@@ -152,7 +152,7 @@ Deno.test("controller: the stale progress of a replaced disk does not stall a co
   const { brokerId, brokerEpoch } = leaving;
   const change = { brokerId, brokerEpoch, inControlledShutdown: 1 };
   const records = [metadataRecord("BrokerRegistrationChangeRecord", 1, change)];
-  await test.outcomes(active.decide(() => ({ records, response: null })));
+  await test.outcomes(active.submit(() => ({ records, response: null })));
   const shutDown = () => active.heartbeat({ ...leaving, wantShutDown: true });
   await test.outcomes(shutDown());
   await quorum.run(1000);

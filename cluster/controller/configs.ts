@@ -18,7 +18,7 @@ import {
   type ApiError,
   apiErrorOf,
   type ControllerContext,
-  type Decision,
+  type ControllerResult,
   NO_ERROR,
   requireBounded,
 } from "./operation.ts";
@@ -56,11 +56,11 @@ const CORDONED_LOG_DIRS = "cordoned.log.dirs";
 export function incrementalAlterConfigs(
   changes: readonly ResourceChange[],
   context: ControllerContext,
-): Steps<Decision<ResourceResult[]>> {
+): Steps<ControllerResult<ResourceResult[]>> {
   return alterResources(
     changes,
     context,
-    ({ resource, operations }) => decideConfigChange(resource, operations, [], context, false),
+    ({ resource, operations }) => configChangeRecords(resource, operations, [], context, false),
   );
 }
 
@@ -68,11 +68,11 @@ export function incrementalAlterConfigs(
 export function legacyAlterConfigs(
   changes: readonly ResourceChange[],
   context: ControllerContext,
-): Steps<Decision<ResourceResult[]>> {
+): Steps<ControllerResult<ResourceResult[]>> {
   return alterResources(changes, context, ({ resource, operations }) => {
     const existing = configsOf(context.image, resource.type, resource.name);
     const removed = [...existing.keys()].filter((name) => !operations.has(name));
-    return decideConfigChange(resource, operations, removed, context, false);
+    return configChangeRecords(resource, operations, removed, context, false);
   });
 }
 
@@ -80,7 +80,7 @@ function* alterResources(
   changes: readonly ResourceChange[],
   context: ControllerContext,
   alterResource: (change: ResourceChange) => MetadataRecord[],
-): Steps<Decision<ResourceResult[]>> {
+): Steps<ControllerResult<ResourceResult[]>> {
   const records: MetadataRecord[] = [];
   const response = yield* mapInSteps(changes, (change): ResourceResult => {
     try {
@@ -99,7 +99,7 @@ function* alterResources(
  * Returns the records for one resource. Throws `KafkaError` or `ConfigError` if the change or the
  * resulting configuration is invalid. `isNew` is true for a topic that is being created.
  */
-export function decideConfigChange(
+export function configChangeRecords(
   resource: ConfigResource,
   operations: ReadonlyMap<string, ConfigOperation>,
   removed: readonly string[],

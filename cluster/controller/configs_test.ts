@@ -26,14 +26,14 @@ const errorOf = ({ errorCode, errorMessage }: ResourceResult): [ErrorName, strin
 /** Sends IncrementalAlterConfigs for one resource. */
 function alter(cluster: TestCluster, resource: ConfigResource, operations: Operations) {
   const change = { resource, operations: new Map(Object.entries(operations)) };
-  return errorOf(cluster.decide((context) => incrementalAlterConfigs([change], context))[0]);
+  return errorOf(cluster.submit((context) => incrementalAlterConfigs([change], context))[0]);
 }
 
 /** Sends AlterConfigs for one resource. */
 function replace(cluster: TestCluster, resource: ConfigResource, values: Record<string, string>) {
   const operations = new Map(Object.entries(values).map(([name, set]) => [name, { set }]));
   const change = { resource, operations };
-  return errorOf(cluster.decide((context) => legacyAlterConfigs([change], context))[0]);
+  return errorOf(cluster.submit((context) => legacyAlterConfigs([change], context))[0]);
 }
 
 function assertRejected(
@@ -149,7 +149,7 @@ Deno.test("configs: resources succeed or fail independently", () => {
   const cluster = clusterWithTopic();
   const operations = new Map([["retention.ms", { set: "1" }]]);
   const changes = ["none", "t", "bad name"].map((name) => ({ resource: topic(name), operations }));
-  const results = cluster.decide((context) => incrementalAlterConfigs(changes, context));
+  const results = cluster.submit((context) => incrementalAlterConfigs(changes, context));
   assertEquals(results.map(({ resource, errorCode }) => [resource.name, errorName(errorCode)]), [
     ["none", "UNKNOWN_TOPIC_OR_PARTITION"],
     ["t", "NONE"],
@@ -304,6 +304,6 @@ Deno.test("configs: rejects a request that produces more than 10,000 records", (
     Array.from({ length: 5001 }, (_, i) => [`listener.name.l${i}.max.connections`, { set: "1" }]),
   );
   const changes = ["", "1"].map((name) => ({ resource: broker(name), operations }));
-  const alterAll = () => cluster.decide((context) => incrementalAlterConfigs(changes, context));
+  const alterAll = () => cluster.submit((context) => incrementalAlterConfigs(changes, context));
   assertEquals(assertThrows(alterAll, KafkaError).errorName, "POLICY_VIOLATION");
 });

@@ -11,7 +11,7 @@
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { atOnce, mapInSteps, type Pacer, type Steps } from "../../lib/async/pacer.ts";
+import { mapInSteps, type Pacer, runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import type { Random } from "../../lib/random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import {
@@ -30,7 +30,12 @@ import { EMPTY_IMAGE, isActive, type MetadataImage } from "../image/metadata_ima
 import { MetadataTransaction } from "../metadata/metadata_transaction.ts";
 import { activationRecords } from "./bootstrap.ts";
 import { type HeartbeatReply, processHeartbeat, registerBroker } from "./brokers.ts";
-import { type ControllerContext, type Decide, decideInSteps, type Decision } from "./operation.ts";
+import {
+  type ControllerContext,
+  type ControllerOperation,
+  type ControllerResult,
+  runOperationInSteps,
+} from "./operation.ts";
 
 export interface ControllerOptions {
   readonly raft: Pick<
@@ -83,16 +88,16 @@ const EMPTY_STATE: ControllerState = { image: EMPTY_IMAGE, registrationOffsets: 
 export class Controller implements RaftListener {
   private committed = EMPTY_STATE;
   /** The state after each appended but uncommitted batch, in log order. */
-  private decided: ControllerState[] = [];
+  private uncommitted: ControllerState[] = [];
   /** Tracks the open metadata transaction in the committed log. */
   private transaction = new MetadataTransaction();
   private active = false;
   /**
    * For each broker in controlled shutdown, the log end offset after its leaderships were moved.
    */
-  private readonly farewells = new Map<number, number>();
+  private readonly controlledShutdownOffsets = new Map<number, number>();
   /** Settles once the current incremental operation has been appended or has failed. */
-  private underWay: Promise<void> | null = null;
+  private inProgress: Promise<void> | null = null;
   /** Resolves once the last batch appended in this epoch is committed. */
   private lastCommit = Promise.resolve();
   /** The number of batches that this controller has appended. */
@@ -107,28 +112,28 @@ export class Controller implements RaftListener {
 
   /** The latest state, including uncommitted records. */
   private get latest(): ControllerState {
-    return this.decided.at(-1) ?? this.committed;
+    return this.uncommitted.at(-1) ?? this.committed;
   }
 
   handleSnapshot(id: SnapshotId, values: readonly Uint8Array[]): void {
     this.committed = EMPTY_STATE;
     this.transaction = new MetadataTransaction();
-    this.follow(values.map(decodeMetadataRecord), id.endOffset - 1, id.epoch);
+    this.replay(values.map(decodeMetadataRecord), id.endOffset - 1, id.epoch);
   }
 
   handleCommit({ lastOffset, epoch, values }: CommittedBatch): void {
-    const [next] = this.decided;
+    const [next] = this.uncommitted;
     if (next?.image.offset !== lastOffset) {
-      return this.follow(values.map(decodeMetadataRecord), lastOffset, epoch);
+      return this.replay(values.map(decodeMetadataRecord), lastOffset, epoch);
     }
     this.committed = next;
-    this.decided.shift();
+    this.uncommitted.shift();
     // A new controller's first batch aborts any transaction that its predecessor left open.
     if (this.transaction.isOpen) this.transaction = new MetadataTransaction();
   }
 
   /** Replays committed records that this controller did not write in the current epoch. */
-  private follow(records: readonly MetadataRecord[], lastOffset: number, epoch: number): void {
+  private replay(records: readonly MetadataRecord[], lastOffset: number, epoch: number): void {
     const { image, registrationOffsets } = this.committed;
     const settled = this.transaction.settle(records);
     this.committed = {
@@ -138,19 +143,19 @@ export class Controller implements RaftListener {
   }
 
   handleLeaderChange({ leaderId }: LeaderAndEpoch): void {
-    this.decided = [];
+    this.uncommitted = [];
     this.lastCommit = Promise.resolve();
-    this.farewells.clear();
+    this.controlledShutdownOffsets.clear();
     this.active = leaderId === this.options.nodeId;
     if (!this.active) return;
-    this.takeOver().catch((error) => {
+    this.activate().catch((error) => {
       this.options.logger.error("failed to activate controller", { error: String(error) });
       const hasLostLeadership = error instanceof KafkaError && error.errorName === "NOT_CONTROLLER";
       if (!hasLostLeadership) this.options.onFatal?.(error);
     });
   }
 
-  private async takeOver(): Promise<void> {
+  private async activate(): Promise<void> {
     const { config, bootstrap } = this.options;
     const records: MetadataRecord[] = [];
     // Abort the previous controller's open transaction so that new records do not become part of
@@ -162,7 +167,7 @@ export class Controller implements RaftListener {
     if (this.committed.image.features.size === 0) {
       records.push(...activationRecords(bootstrap, config.number("min.insync.replicas")));
     }
-    if (records.length > 0) await atOnce(this.append(records, this.basis));
+    if (records.length > 0) await runToCompletion(this.append(records, this.baseState));
   }
 
   private get context(): ControllerContext {
@@ -170,7 +175,7 @@ export class Controller implements RaftListener {
     return { image: this.latest.image, config, nodeId, random };
   }
 
-  private get basis(): BaseState {
+  private get baseState(): BaseState {
     return { latest: this.latest, epoch: this.options.raft.leaderAndEpoch.epoch };
   }
 
@@ -186,24 +191,24 @@ export class Controller implements RaftListener {
     const { raft } = this.options;
     const values = yield* mapInSteps(records, encodeMetadataRecord);
     const { image } = yield* applyInSteps(latest.image, records, latest.image.offset, epoch);
-    const now = this.basis;
+    const now = this.baseState;
     if (now.latest !== latest || now.epoch !== epoch) throw new KafkaError("NOT_CONTROLLER");
     // The offset is only known now, because a voter change may have been appended between two steps.
     const { baseOffset, committed } = raft.append(values);
     const offset = baseOffset + records.length - 1;
     const registrationOffsets = withRegistrations(latest.registrationOffsets, records, offset);
-    this.decided.push({ image: { ...image, offset }, registrationOffsets });
+    this.uncommitted.push({ image: { ...image, offset }, registrationOffsets });
     this.appendCount++;
     return this.lastCommit = committed;
   }
 
   /** Runs an operation, then appends and applies its records. */
-  private *take<R>(operation: Decide<R>): Steps<Outcome<R>> {
-    const { basis: baseState, basis: { epoch }, lastCommit } = this;
+  private *runOperation<R>(operation: ControllerOperation<R>): Steps<Outcome<R>> {
+    const { baseState, baseState: { epoch }, lastCommit } = this;
     const withoutRecords = { epoch, hasRecords: false, committed: lastCommit };
-    let operationResult: Decision<R>;
+    let operationResult: ControllerResult<R>;
     try {
-      operationResult = yield* decideInSteps(operation, this.context);
+      operationResult = yield* runOperationInSteps(operation, this.context);
     } catch (error) {
       const result = () => {
         throw error;
@@ -225,7 +230,7 @@ export class Controller implements RaftListener {
    * REQUEST_TIMED_OUT if `timeoutMs` is not positive, because Kafka's controller does not start an
    * event after its deadline. A positive timeout is not enforced.
    */
-  async decide<R>(operation: Decide<R>, timeoutMs = Infinity): Promise<R> {
+  async submit<R>(operation: ControllerOperation<R>, timeoutMs = Infinity): Promise<R> {
     this.requireActive();
     if (timeoutMs <= 0) throw new KafkaError("REQUEST_TIMED_OUT");
     const { appendCount } = this;
@@ -235,15 +240,15 @@ export class Controller implements RaftListener {
   }
 
   /** Runs an operation after all earlier ones, and waits until the state it was based on is committed. */
-  private async execute<R>(operation: Decide<R>): Promise<Outcome<R>> {
-    while (this.underWay !== null) await this.underWay;
+  private async execute<R>(operation: ControllerOperation<R>): Promise<Outcome<R>> {
+    while (this.inProgress !== null) await this.inProgress;
     this.requireActive();
     const { pacer } = this.options;
-    const steps = this.take(operation);
-    const pending = pacer === undefined ? atOnce(steps) : pacer.run(steps);
+    const steps = this.runOperation(operation);
+    const pending = pacer === undefined ? runToCompletion(steps) : pacer.run(steps);
     if (pending instanceof Promise) {
-      const end = () => void (this.underWay = null);
-      this.underWay = pending.then(end, end);
+      const end = () => void (this.inProgress = null);
+      this.inProgress = pending.then(end, end);
     }
     const outcome = await pending;
     await this.awaitCommit(outcome);
@@ -271,14 +276,14 @@ export class Controller implements RaftListener {
 
   /** Runs a client's query against committed, current metadata. Throws NOT_CONTROLLER. */
   read<R>(query: (context: ControllerContext) => R): Promise<R> {
-    return this.decide((context) => ({ records: [], response: query(context) }));
+    return this.submit((context) => ({ records: [], response: query(context) }));
   }
 
   /**
    * Inspects the latest image, which may be uncommitted or stale, so the result must not reach a
    * client: use `read` for that. Throws NOT_CONTROLLER.
    */
-  ask<R>(query: (context: ControllerContext) => R): R {
+  inspect<R>(query: (context: ControllerContext) => R): R {
     this.requireActive();
     return query(this.context);
   }
@@ -292,7 +297,7 @@ export class Controller implements RaftListener {
     hasSession: boolean,
   ): Promise<{ brokerEpoch: number }> {
     const { raft, clusterId } = this.options;
-    return await this.decide((context) =>
+    return await this.submit((context) =>
       registerBroker(request, clusterId, raft.logEndOffset, hasSession, context)
     );
   }
@@ -301,16 +306,17 @@ export class Controller implements RaftListener {
   async heartbeat(request: BrokerHeartbeatRequest): Promise<HeartbeatReply> {
     const { brokerId } = request;
     const registrationOffset = this.latest.registrationOffsets.get(brokerId) ?? Infinity;
-    const isSucceeded = () => this.isKnown(this.farewells.get(brokerId) ?? 0, brokerId);
+    const isHandoffComplete = () =>
+      this.haveBrokersFetched(this.controlledShutdownOffsets.get(brokerId) ?? 0, brokerId);
     // Leadership is not confirmed: a broker learns from the metadata log whether its session is valid.
     const outcome = await this.execute((context) =>
-      processHeartbeat(request, { registrationOffset, isSucceeded }, context)
+      processHeartbeat(request, { registrationOffset, isHandoffComplete }, context)
     );
     const reply = outcome.result();
     const isShuttingDown = this.latest.image.brokers.get(brokerId)?.inControlledShutdown === true;
-    if (!isShuttingDown) this.farewells.delete(brokerId);
-    else if (!this.farewells.has(brokerId)) {
-      this.farewells.set(brokerId, this.options.raft.logEndOffset);
+    if (!isShuttingDown) this.controlledShutdownOffsets.delete(brokerId);
+    else if (!this.controlledShutdownOffsets.has(brokerId)) {
+      this.controlledShutdownOffsets.set(brokerId, this.options.raft.logEndOffset);
     }
     return reply;
   }
@@ -319,7 +325,7 @@ export class Controller implements RaftListener {
    * Returns true if every active broker other than `except` has fetched the metadata log up to
    * `endOffset`.
    */
-  private isKnown(endOffset: number, except: number): boolean {
+  private haveBrokersFetched(endOffset: number, except: number): boolean {
     const { raft, nodeId } = this.options;
     const { voters = [], observers = [] } = raft.describe() ?? {};
     const replicas = [...voters, ...observers];

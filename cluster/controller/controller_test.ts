@@ -19,7 +19,7 @@ import { MetadataLoader } from "../metadata/metadata_loader.ts";
 import { CLUSTER_ID, directoryOf, FEATURES, idOf, requestOf } from "../testing/test_cluster.ts";
 import { bootstrapRecords } from "./bootstrap.ts";
 import { Controller } from "./controller.ts";
-import type { Decision } from "./operation.ts";
+import type { ControllerResult } from "./operation.ts";
 
 /** A controller on a single-voter quorum, with a loader for the committed image. */
 class TestController {
@@ -54,7 +54,7 @@ class TestController {
     const test = new TestController(files, pacer);
     await test.voter.node.start();
     // The activation records precede this one.
-    await test.controller.decide(() => resultOf(metadataRecord("NoOpRecord", 0, {})));
+    await test.controller.submit(() => resultOf(metadataRecord("NoOpRecord", 0, {})));
     return test;
   }
 
@@ -77,7 +77,7 @@ class TestController {
 
   /** The types of the committed records. */
   get types(): string[] {
-    return this.voter.told.flatMap((each) =>
+    return this.voter.events.flatMap((each) =>
       "commit" in each ? each.values.map((value) => TYPES.get(value.charCodeAt(1)) ?? "?") : []
     );
   }
@@ -99,7 +99,7 @@ const TYPES = new Map([
   [25, "Abort"],
 ]);
 
-const resultOf = (...records: MetadataRecord[]): Decision<string> => ({
+const resultOf = (...records: MetadataRecord[]): ControllerResult<string> => ({
   records,
   response: "done",
 });
@@ -131,15 +131,15 @@ Deno.test("controller: a long operation yields to the event loop and blocks the 
     undefined,
     (clock) => new Pacer(clock, (run) => void later.push(run)),
   );
-  function* long(): Steps<Decision<string>> {
+  function* long(): Steps<ControllerResult<string>> {
     for (let ms = 0; ms < 100; ms++) {
       voter.clock.advance(1);
       yield;
     }
     return resultOf(feature(0));
   }
-  const first = controller.decide(long);
-  const second = controller.decide(({ image }) => ({
+  const first = controller.submit(long);
+  const second = controller.submit(({ image }) => ({
     records: [],
     response: image.features.get("group.version"),
   }));
@@ -161,7 +161,7 @@ Deno.test("controller: responds after the records are committed", async () => {
     handleCommit: () => void order.push("committed"),
     handleLeaderChange() {},
   });
-  const response = controller.decide(() => resultOf(feature(1)));
+  const response = controller.submit(() => resultOf(feature(1)));
   response.then(() => order.push("answered"));
   assertEquals(await response, "done");
   assertEquals(order, ["committed", "answered"]);
@@ -173,14 +173,14 @@ Deno.test("controller: an operation sees earlier uncommitted changes", async () 
   const test = await TestController.started();
   const seen: (number | undefined)[] = [];
   const setLevel = (level: number) =>
-    test.controller.decide(({ image }) => {
+    test.controller.submit(({ image }) => {
       seen.push(image.features.get("group.version"), test.level());
       return resultOf(feature(level));
     });
   await Promise.all([setLevel(5), setLevel(6), setLevel(7)]);
   assertEquals(seen, [1, 1, 5, 1, 6, 1]);
   assertEquals(test.level(), 7);
-  const inspected = test.controller.ask(({ image }) => image.features.get("group.version"));
+  const inspected = test.controller.inspect(({ image }) => image.features.get("group.version"));
   assertEquals(inspected, 7);
   test.voter.node.abandon();
 });
@@ -189,14 +189,14 @@ Deno.test("controller: its image equals the committed image", async () => {
   const test = await TestController.started();
   const { brokerEpoch } = await test.register();
   await test.heartbeat(brokerEpoch, test.voter.node.highWatermark - 1);
-  test.controller.ask(({ image }) => assertEquals(image, test.loader.image));
+  test.controller.inspect(({ image }) => assertEquals(image, test.loader.image));
   test.voter.node.abandon();
 });
 
 Deno.test("controller: an operation without records responds without writing", async () => {
   const { controller, voter } = await TestController.started();
   const end = voter.node.logEndOffset;
-  assertEquals(await controller.decide(() => resultOf()), "done");
+  assertEquals(await controller.submit(() => resultOf()), "done");
   assertEquals(voter.node.logEndOffset, end);
   voter.node.abandon();
 });
@@ -207,7 +207,7 @@ Deno.test("controller: a rejected operation changes nothing", async () => {
   const reject = () => {
     throw new KafkaError("POLICY_VIOLATION");
   };
-  const error = await assertRejects(() => controller.decide(reject), KafkaError);
+  const error = await assertRejects(() => controller.submit(reject), KafkaError);
   assertEquals(error.errorName, "POLICY_VIOLATION");
   assertEquals(voter.node.logEndOffset, end);
   voter.node.abandon();
@@ -215,9 +215,9 @@ Deno.test("controller: a rejected operation changes nothing", async () => {
 
 Deno.test("controller: a zero timeout fails with REQUEST_TIMED_OUT", async () => {
   const { controller, voter } = await TestController.started();
-  const late = () => controller.decide(() => resultOf(feature(5)), 0);
+  const late = () => controller.submit(() => resultOf(feature(5)), 0);
   assertEquals((await assertRejects(late, KafkaError)).errorName, "REQUEST_TIMED_OUT");
-  assertEquals(await controller.decide(() => resultOf(), 1), "done");
+  assertEquals(await controller.submit(() => resultOf(), 1), "done");
   voter.node.abandon();
 });
 
@@ -227,8 +227,8 @@ Deno.test("controller: a non-leader rejects every operation", async () => {
   const assertNotController = async () => {
     assertEquals(controller.isActive, false);
     const errors = [
-      assertThrows(() => controller.ask(() => 0), KafkaError),
-      await assertRejects(() => controller.decide(() => resultOf()), KafkaError),
+      assertThrows(() => controller.inspect(() => 0), KafkaError),
+      await assertRejects(() => controller.submit(() => resultOf()), KafkaError),
       await assertRejects(() => test.register(), KafkaError),
       await assertRejects(() => test.heartbeat(0, 0), KafkaError),
     ];
@@ -247,7 +247,7 @@ Deno.test("controller: a non-leader rejects every operation", async () => {
   });
   await Promise.allSettled([test.voter.node.start()]);
   assertEquals(wasActive, true);
-  await assertRejects(() => controller.decide(() => resultOf(feature(5))), KafkaError);
+  await assertRejects(() => controller.submit(() => resultOf(feature(5))), KafkaError);
   await assertNotController();
   assertEquals(test.level(), undefined);
   assertEquals(test.errors, ["failed to activate controller"]);
@@ -290,14 +290,14 @@ Deno.test("controller: registrations survive a failover", async () => {
 
 Deno.test("controller: activation aborts the previous controller's open transaction", async () => {
   const first = await TestController.started();
-  await first.controller.decide(() => resultOf(BEGIN, feature(9)));
+  await first.controller.submit(() => resultOf(BEGIN, feature(9)));
   assertEquals(first.level(), 1);
   await first.voter.node.close();
   const second = await TestController.started(first.files);
   assertEquals(second.types.slice(-4), ["Begin", "FeatureLevel", "Abort", "NoOp"]);
   assertEquals(second.level(), 1);
-  second.controller.ask(({ image }) => assertEquals(image.features.get("group.version"), 1));
-  await second.controller.decide(() => resultOf(feature(2)));
+  second.controller.inspect(({ image }) => assertEquals(image.features.get("group.version"), 1));
+  await second.controller.submit(() => resultOf(feature(2)));
   assertEquals(second.level(), 2);
   second.voter.node.abandon();
 });
@@ -320,7 +320,7 @@ Deno.test("controller: loads its state from a snapshot", async () => {
   const path = snapshotPath(METADATA_DIRECTORY, { endOffset: 50, epoch: 3 });
   files.put(path, snapshotBytes(values, 0));
   const test = await TestController.started(files);
-  test.controller.ask(({ image }) => {
+  test.controller.inspect(({ image }) => {
     assertEquals(image.features.get("group.version"), 4);
     assert(image.offset >= 50);
   });

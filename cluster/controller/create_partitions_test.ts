@@ -19,7 +19,7 @@ function add(cluster: TestCluster, topics: TopicRequest[], validateOnly = false)
       assignments: assignments?.map((brokerIds) => ({ brokerIds })) ?? null,
     })),
   });
-  return cluster.decide((context) => createPartitions(request, context)).results!;
+  return cluster.submit((context) => createPartitions(request, context)).results!;
 }
 
 function errorFor(cluster: TestCluster, requested: TopicRequest): [ErrorName, string | null] {

@@ -33,7 +33,7 @@ const assigned = (...replicas: number[][]) =>
 
 function create(cluster: TestCluster, topics: Topic[], validateOnly = false) {
   const request = requestOf(CreateTopicsRequest, { topics, validateOnly });
-  return cluster.decide((context) => createTopics(request, context)).topics!;
+  return cluster.submit((context) => createTopics(request, context)).topics!;
 }
 
 /** Creates one topic and returns the error name and message. */

@@ -17,10 +17,10 @@ import type {
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { type Principal, principalText } from "../../security/principal.ts";
 import type { DelegationToken } from "../image/access.ts";
-import type { ControllerContext, Decision } from "./operation.ts";
+import type { ControllerContext, ControllerResult } from "./operation.ts";
 
 /** The requesting principal and the current Unix time in milliseconds. */
-export interface TokenAsker {
+export interface TokenRequester {
   readonly principal: Principal;
   readonly nowMs: number;
 }
@@ -48,9 +48,9 @@ export function tokenOwner(
 
 export function createToken(
   request: CreateDelegationTokenRequest,
-  { principal, nowMs }: TokenAsker,
+  { principal, nowMs }: TokenRequester,
   { config, random }: ControllerContext,
-): Decision<CreateDelegationTokenResponse> {
+): ControllerResult<CreateDelegationTokenResponse> {
   const owner = tokenOwner(request, principal);
   const principals = {
     principalType: owner.type,
@@ -115,7 +115,7 @@ export const noToken = {
  */
 function findToken(
   hmac: Uint8Array,
-  { principal }: TokenAsker,
+  { principal }: TokenRequester,
   { image, config }: ControllerContext,
 ): DelegationToken | number {
   const secret = config.text("delegation.token.secret.key");
@@ -147,9 +147,9 @@ function withExpiry(token: DelegationToken, expiryMs: number) {
 
 export function renewToken(
   { hmac, renewPeriodMs }: RenewDelegationTokenRequest,
-  requester: TokenAsker,
+  requester: TokenRequester,
   context: ControllerContext,
-): Decision<RenewDelegationTokenResponse> {
+): ControllerResult<RenewDelegationTokenResponse> {
   const token = findToken(hmac, requester, context);
   if (typeof token === "number") return errorResult(token);
   if (isExpired(token, requester.nowMs)) return errorResult(ErrorCode.DELEGATION_TOKEN_EXPIRED);
@@ -160,9 +160,9 @@ export function renewToken(
 
 export function expireToken(
   { hmac, expiryTimePeriodMs }: ExpireDelegationTokenRequest,
-  requester: TokenAsker,
+  requester: TokenRequester,
   context: ControllerContext,
-): Decision<ExpireDelegationTokenResponse> {
+): ControllerResult<ExpireDelegationTokenResponse> {
   const token = findToken(hmac, requester, context);
   if (typeof token === "number") return errorResult(token);
   const { nowMs } = requester;
@@ -178,7 +178,7 @@ export function expireToken(
 }
 
 /** Removes tokens that have expired. */
-export function sweepTokens(nowMs: number, { image }: ControllerContext): Decision<void> {
+export function sweepTokens(nowMs: number, { image }: ControllerContext): ControllerResult<void> {
   const records: MetadataRecord[] = [];
   for (const token of image.delegationTokens.values()) {
     const { tokenId } = token;

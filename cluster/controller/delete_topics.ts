@@ -11,7 +11,7 @@ import {
   apiError,
   apiErrorOf,
   type ControllerContext,
-  type Decision,
+  type ControllerResult,
   type MutationQuota,
   NO_ERROR,
   requireBounded,
@@ -30,7 +30,7 @@ export function* deleteTopics(
   context: ControllerContext,
   quota: MutationQuota = UNLIMITED,
   mayDelete: (topic: string) => boolean = () => true,
-): Steps<Decision<DeleteTopicsResponse>> {
+): Steps<ControllerResult<DeleteTopicsResponse>> {
   const { image } = context;
   const results: DeletedTopic[] = [];
   const addResult = (name: string | null, topicId: string, error: ApiError) =>

@@ -18,7 +18,7 @@ function remove(cluster: TestCluster, ...topics: TopicRef[]): Result[] {
   const request = requestOf(DeleteTopicsRequest, {
     topics: topics.map(({ name = null, topicId = ZERO_UUID }) => ({ name, topicId })),
   });
-  const { responses } = cluster.decide((context) => deleteTopics(request, context));
+  const { responses } = cluster.submit((context) => deleteTopics(request, context));
   return responses!.map(({ name, topicId, errorCode }): Result => [
     name ?? null,
     topicId ?? ZERO_UUID,
@@ -49,7 +49,7 @@ Deno.test("DeleteTopics: older request versions contain only names", () => {
   const cluster = new TestCluster();
   const a = cluster.createTopic("a");
   const request = requestOf(DeleteTopicsRequest, { topicNames: ["a", "b"] }, 5);
-  const { responses } = cluster.decide((context) => deleteTopics(request, context));
+  const { responses } = cluster.submit((context) => deleteTopics(request, context));
   assertEquals(responses!.map(({ name, topicId, errorCode }) => [name, topicId, errorCode]), [
     ["b", ZERO_UUID, 3],
     ["a", a, 0],

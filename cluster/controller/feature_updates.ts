@@ -13,7 +13,7 @@ import {
   SUPPORTED_FEATURES,
 } from "../features.ts";
 import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";
-import type { ControllerContext, Decision } from "./operation.ts";
+import type { ControllerContext, ControllerResult } from "./operation.ts";
 
 /** Mirrors `FeatureUpdate.UpgradeType`. */
 export const UpgradeType = { UPGRADE: 1, SAFE_DOWNGRADE: 2, UNSAFE_DOWNGRADE: 3 } as const;
@@ -35,7 +35,7 @@ export function updateFeatures(
   validateOnly: boolean,
   kraftVersion: number,
   context: ControllerContext,
-): Decision<void> {
+): ControllerResult<void> {
   const { image } = context;
   const requested = new Map(updates.map((update) => [update.feature, update]));
   const proposed = new Map(image.features);

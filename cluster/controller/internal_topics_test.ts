@@ -30,7 +30,7 @@ function create(cluster: TestCluster, name: string, numPartitions = -1, policy?:
     topics: [{ name, numPartitions, replicationFactor: -1, configs }],
   });
   return errorName(
-    cluster.decide((context) => createTopics(request, context)).topics![0].errorCode!,
+    cluster.submit((context) => createTopics(request, context)).topics![0].errorCode!,
   );
 }
 
@@ -44,7 +44,7 @@ function alter(
     resource: { type: TOPIC, name },
     operations: new Map(Object.entries(operations)),
   };
-  return errorName(cluster.decide((context) => decide([change], context))[0].errorCode);
+  return errorName(cluster.submit((context) => decide([change], context))[0].errorCode);
 }
 
 /** The partition count, the replication factor and the topic-level policy. */
@@ -100,7 +100,7 @@ Deno.test("internal topics: no later request makes _schemas unsafe", () => {
   const request = requestOf(CreatePartitionsRequest, {
     topics: [{ name: "_schemas", count: 2, assignments: null }],
   });
-  const { results } = cluster.decide((context) => createPartitions(request, context));
+  const { results } = cluster.submit((context) => createPartitions(request, context));
   assertEquals(errorName(results![0].errorCode!), "INVALID_PARTITIONS");
   assertEquals(describe(cluster, "_schemas"), [1, 3, "compact"]);
 });

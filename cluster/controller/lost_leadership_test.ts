@@ -12,9 +12,9 @@ import {
 import { CLUSTER_ID } from "../testing/test_cluster.ts";
 import { bootstrapRecords } from "./bootstrap.ts";
 import { Controller } from "./controller.ts";
-import type { Decision } from "./operation.ts";
+import type { ControllerResult } from "./operation.ts";
 
-const resultOf = (...records: MetadataRecord[]): Decision<string> => ({
+const resultOf = (...records: MetadataRecord[]): ControllerResult<string> => ({
   records,
   response: "done",
 });
@@ -70,7 +70,7 @@ class FakeRaftLog {
   }
 
   get level(): number | undefined {
-    return this.controller.ask(({ image }) => image.features.get("group.version"));
+    return this.controller.inspect(({ image }) => image.features.get("group.version"));
   }
 }
 
@@ -79,7 +79,7 @@ Deno.test("controller: discards uncommitted changes when it loses leadership", (
   log.commit(0, ...bootstrapRecords(), feature(1));
   const end = log.logEndOffset;
   log.lead(1, end + 1);
-  void log.controller.decide(() => resultOf(feature(5)));
+  void log.controller.submit(() => resultOf(feature(5)));
   assertEquals(log.level, 5);
   log.lead(2, end + 1);
   log.lead(1, end + 2);
@@ -91,7 +91,7 @@ Deno.test("controller: another leader's records replace uncommitted changes", ()
   log.commit(0, ...bootstrapRecords(), feature(1));
   const end = log.logEndOffset;
   log.lead(1, end + 1);
-  void log.controller.decide(() => resultOf(feature(5), feature(6), feature(7)));
+  void log.controller.submit(() => resultOf(feature(5), feature(6), feature(7)));
   log.lead(2, end + 1);
   log.commit(end + 1, feature(2));
   log.lead(1, end + 3);
@@ -103,7 +103,7 @@ Deno.test("controller: a long operation fails if leadership was lost while it ra
   log.commit(0, ...bootstrapRecords());
   const end = log.logEndOffset;
   log.lead(1, end + 1);
-  const late = log.controller.decide(function* (): Steps<Decision<string>> {
+  const late = log.controller.submit(function* (): Steps<ControllerResult<string>> {
     log.lead(2, end + 2);
     log.lead(1, end + 3);
     yield;

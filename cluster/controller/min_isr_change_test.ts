@@ -17,7 +17,7 @@ function setMinIsr(cluster: TestCluster, ...values: [ConfigResource, number | nu
     const operation = value === null ? { delete: true } as const : { set: String(value) };
     return { resource, operations: new Map([[MIN_ISR, operation]]) };
   });
-  const results = cluster.decide((context) => incrementalAlterConfigs(changes, context));
+  const results = cluster.submit((context) => incrementalAlterConfigs(changes, context));
   assertEquals(results.map(({ errorMessage }) => errorMessage), values.map(() => null));
 }
 
@@ -37,7 +37,7 @@ const CHANGES: Record<string, (cluster: TestCluster) => void> = {
   "changing both in one request": (cluster) => setMinIsr(cluster, [TOPIC, null], [CLUSTER, 3]),
   "replacing all topic configs": (cluster) => {
     const changes = [{ resource: TOPIC, operations: new Map() }];
-    cluster.decide((context) => legacyAlterConfigs(changes, context));
+    cluster.submit((context) => legacyAlterConfigs(changes, context));
   },
 };
 
@@ -97,7 +97,7 @@ Deno.test("min ISR: a leader that has not seen a raised minimum cannot change th
         partitions: [{ partitionIndex: 0, leaderEpoch, partitionEpoch, newIsr: [1] }],
       }],
     }, 2);
-    const { topics } = cluster.decide((context) => alterPartition(request, 2, context));
+    const { topics } = cluster.submit((context) => alterPartition(request, 2, context));
     assertEquals(topics![0].partitions![0].errorCode, ErrorCode.INVALID_UPDATE_VERSION);
     assertEquals(cluster.partition("t").leaderEpoch, leaderEpoch);
   }

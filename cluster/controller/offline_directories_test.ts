@@ -25,7 +25,7 @@ function clusterWith(
       topics: [{ topicId, partitions: [{ partitionIndex: 0 }] }],
     })),
   });
-  cluster.decide((context) => assignReplicasToDirs(request, context));
+  cluster.submit((context) => assignReplicasToDirs(request, context));
   return cluster;
 }
 
@@ -141,7 +141,7 @@ Deno.test("offline directory: a leader cannot add its replicas back to the ISR",
       partitions: [{ partitionIndex: 0, leaderEpoch, partitionEpoch, newIsr: [2, 1] }],
     }],
   }, 2);
-  const { topics } = cluster.decide((context) => alterPartition(request, 2, context));
+  const { topics } = cluster.submit((context) => alterPartition(request, 2, context));
   assertEquals(topics![0].partitions![0].errorCode, ErrorCode.INELIGIBLE_REPLICA);
   assertEquals(cluster.partition("t").isr, [2]);
 });

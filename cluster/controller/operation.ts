@@ -20,7 +20,7 @@ export interface ControllerContext {
 }
 
 /** Records to append as one batch, and the response to return once they are committed. */
-export interface Decision<R> {
+export interface ControllerResult<R> {
   readonly records: MetadataRecord[];
   readonly response: R;
 }
@@ -28,12 +28,14 @@ export interface Decision<R> {
 /**
  * A controller operation. Long operations run incrementally, but never concurrently with another.
  */
-export type Decide<R> = (context: ControllerContext) => Decision<R> | Steps<Decision<R>>;
-
-export function* decideInSteps<R>(
-  operation: Decide<R>,
+export type ControllerOperation<R> = (
   context: ControllerContext,
-): Steps<Decision<R>> {
+) => ControllerResult<R> | Steps<ControllerResult<R>>;
+
+export function* runOperationInSteps<R>(
+  operation: ControllerOperation<R>,
+  context: ControllerContext,
+): Steps<ControllerResult<R>> {
   const result = operation(context);
   return "records" in result ? result : yield* result;
 }

@@ -31,7 +31,7 @@ import {
   apiError,
   apiErrorOf,
   type ControllerContext,
-  type Decision,
+  type ControllerResult,
   NO_ERROR,
   requireBounded,
 } from "./operation.ts";
@@ -45,7 +45,7 @@ const ElectionType = { PREFERRED: 0, UNCLEAN: 1 } as const;
 export function* electLeaders(
   request: ElectLeadersRequest,
   context: ControllerContext,
-): Steps<Decision<ElectLeadersResponse>> {
+): Steps<ControllerResult<ElectLeadersResponse>> {
   const { electionType } = request;
   if (electionType !== ElectionType.PREFERRED && electionType !== ElectionType.UNCLEAN) {
     throw new KafkaError("INVALID_REQUEST", `Unknown election type ${electionType}`);
@@ -109,7 +109,7 @@ type ReassignablePartition =
 export function* alterPartitionReassignments(
   request: AlterPartitionReassignmentsRequest,
   context: ControllerContext,
-): Steps<Decision<AlterPartitionReassignmentsResponse>> {
+): Steps<ControllerResult<AlterPartitionReassignmentsResponse>> {
   const { allowReplicationFactorChange } = request;
   const records: MetadataRecord[] = [];
   const changed = new Set<PartitionImage>();
@@ -267,7 +267,10 @@ export function listPartitionReassignments(
 /**
  * Marks a broker's uncleanly elected leaders as RECOVERED, which makes their logs authoritative.
  */
-export function markRecovered(brokerId: number, context: ControllerContext): Decision<null> {
+export function markRecovered(
+  brokerId: number,
+  context: ControllerContext,
+): ControllerResult<null> {
   const records: MetadataRecord[] = [];
   for (const [topic, partitionId, partition] of partitionsOf(context.image)) {
     const recovering = partition.leaderRecoveryState === LeaderRecoveryState.RECOVERING;

@@ -9,7 +9,7 @@ import {
   ListPartitionReassignmentsRequest,
 } from "../../protocol/messages/46_list_partition_reassignments.ts";
 import { LeaderRecoveryState } from "../image/metadata_image.ts";
-import { forgetsWhoLives } from "../testing/controller_faults.ts";
+import { ignoreFencing } from "../testing/controller_faults.ts";
 import { requestOf, TestCluster } from "../testing/test_cluster.ts";
 import {
   alterPartitionReassignments,
@@ -31,7 +31,7 @@ function elect(cluster: TestCluster, electionType: number, partitions: Partition
       ? null
       : Object.entries(partitions).map(([topic, of]) => ({ topic, partitions: of })),
   });
-  const response = cluster.decide((context) => electLeaders(request, context));
+  const response = cluster.submit((context) => electLeaders(request, context));
   return Object.fromEntries(
     response.replicaElectionResults!.flatMap(({ topic, partitionResult }) =>
       partitionResult!.map(({ partitionId, errorCode }): [string, ErrorName] => [
@@ -133,7 +133,7 @@ function reassign(
     allowReplicationFactorChange,
     topics: [{ name: topic, partitions: [{ partitionIndex: partition, replicas }] }],
   });
-  const response = cluster.decide((context) => alterPartitionReassignments(request, context));
+  const response = cluster.submit((context) => alterPartitionReassignments(request, context));
   assertEquals(response.allowReplicationFactorChange, allowReplicationFactorChange);
   const { errorCode, errorMessage } = response.responses![0].partitions![0];
   return [errorName(errorCode!), errorMessage ?? null];
@@ -238,7 +238,7 @@ function cancelWithDeadReplicas(): void {
 Deno.test("reassignments: canceling never leaves a partition leaderless", cancelWithDeadReplicas);
 
 Deno.test("reassignments: the test detects a revert to dead replicas (KAFKA-14424)", () => {
-  const undo = forgetsWhoLives();
+  const undo = ignoreFencing();
   try {
     assertThrows(cancelWithDeadReplicas);
   } finally {

@@ -7,7 +7,7 @@ import type { Steps } from "../../lib/async/pacer.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { NO_LEADER, type PartitionImage, type TopicImage } from "../image/metadata_image.ts";
 import { changePartition, type Election } from "../partition_change.ts";
-import type { ControllerContext, Decision } from "./operation.ts";
+import type { ControllerContext, ControllerResult } from "./operation.ts";
 import { changeContext, partitionsOf } from "./partition_updates.ts";
 import { isUncleanElectionEnabled } from "./topic_config_values.ts";
 
@@ -15,7 +15,7 @@ import { isUncleanElectionEnabled } from "./topic_config_values.ts";
 const ELECTIONS_MAX = 1_000;
 
 /** An operation whose response is the number of leaders elected. */
-export type Elections = Steps<Decision<number>>;
+export type Elections = Steps<ControllerResult<number>>;
 
 /** Returns true if the operation reached the limit, so more elections may be needed. */
 export const isUnfinished = (elected: number) => elected >= ELECTIONS_MAX;

@@ -1,11 +1,11 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { inLaterTurn } from "../../lib/async/clock.ts";
+import { inNextIteration } from "../../lib/async/clock.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { TestCluster } from "../testing/test_cluster.ts";
 import { electPreferredLeaders, electUncleanLeaders } from "./periodic_elections.ts";
-import { RegularWork } from "./periodic_work.ts";
+import { PeriodicWork } from "./periodic_work.ts";
 
 /**
  * Broker 1 is the preferred leader of all three partitions of `t`. It was fenced and has rejoined
@@ -30,9 +30,9 @@ const leadersOf = ({ image }: TestCluster) =>
 Deno.test("periodic elections: preferred replicas regain leadership once they are in the ISR", () => {
   const cluster = imbalancedCluster();
   assertEquals(leadersOf(cluster), [2, 2, 2]);
-  assertEquals(cluster.decide(electPreferredLeaders), 2);
+  assertEquals(cluster.submit(electPreferredLeaders), 2);
   assertEquals(leadersOf(cluster), [1, 1, 2]);
-  assertEquals(cluster.decide(electPreferredLeaders), 0);
+  assertEquals(cluster.submit(electPreferredLeaders), 0);
 });
 
 Deno.test("periodic elections: an out-of-sync replica is elected only if the topic enables it", () => {
@@ -41,14 +41,14 @@ Deno.test("periodic elections: an out-of-sync replica is elected only if the top
   cluster.fence(2);
   cluster.fence(1);
   cluster.heartbeat(2);
-  assertEquals(cluster.decide(electUncleanLeaders), 0);
+  assertEquals(cluster.submit(electUncleanLeaders), 0);
   cluster.apply([metadataRecord("ConfigRecord", 0, {
     resourceType: 2,
     resourceName: "t",
     name: "unclean.leader.election.enable",
     value: "true",
   })]);
-  assertEquals(cluster.decide(electUncleanLeaders), 1);
+  assertEquals(cluster.submit(electUncleanLeaders), 1);
   assertEquals(leadersOf(cluster), [2]);
 });
 
@@ -57,15 +57,15 @@ Deno.test("PeriodicWork: runs only on the active controller", async () => {
   const clock = new ManualClock();
   const controller = {
     isActive: false,
-    decide: <R>(operation: Parameters<typeof cluster.decide<R>>[0]) =>
-      Promise.resolve(cluster.decide(operation)),
+    submit: <R>(operation: Parameters<typeof cluster.submit<R>>[0]) =>
+      Promise.resolve(cluster.submit(operation)),
   };
-  const work = new RegularWork({ controller, config: cluster.config, clock, logger: silentLog });
+  const work = new PeriodicWork({ controller, config: cluster.config, clock, logger: silentLog });
   const advance = async (isActive: boolean) => {
     controller.isActive = isActive;
     work.handleLeaderChange();
     clock.advance(300_000);
-    await new Promise<void>(inLaterTurn);
+    await new Promise<void>(inNextIteration);
   };
   await advance(false);
   assertEquals(leadersOf(cluster), [2, 2, 2]);

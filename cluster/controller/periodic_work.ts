@@ -12,17 +12,17 @@ import {
   isUnfinished,
 } from "./periodic_elections.ts";
 
-export interface RegularWorkOptions {
-  readonly controller: Pick<Controller, "decide" | "isActive">;
+export interface PeriodicWorkOptions {
+  readonly controller: Pick<Controller, "submit" | "isActive">;
   readonly config: BrokerConfig;
   readonly clock: Clock;
   readonly logger: LogOutput;
 }
 
-export class RegularWork implements RaftListener {
+export class PeriodicWork implements RaftListener {
   private timers: readonly Timer[] = [];
 
-  constructor(private readonly options: RegularWorkOptions) {}
+  constructor(private readonly options: PeriodicWorkOptions) {}
 
   /** Must be called after the controller's own listener. */
   handleLeaderChange(): void {
@@ -30,7 +30,7 @@ export class RegularWork implements RaftListener {
     const { controller, config, clock } = this.options;
     if (!controller.isActive) return;
     const schedule = (periodMs: number, work: (context: ControllerContext) => Elections) =>
-      every(clock, periodMs, () => void this.hold(work));
+      every(clock, periodMs, () => void this.runElections(work));
     const timers = [
       schedule(config.number("unclean.leader.election.interval.ms"), electUncleanLeaders),
     ];
@@ -41,12 +41,12 @@ export class RegularWork implements RaftListener {
     this.timers = timers;
   }
 
-  private async hold(elections: (context: ControllerContext) => Elections): Promise<void> {
+  private async runElections(elections: (context: ControllerContext) => Elections): Promise<void> {
     const { controller, logger } = this.options;
     try {
       let elected: number;
       do {
-        elected = await controller.decide(elections);
+        elected = await controller.submit(elections);
         if (elected > 0) {
           logger.info("elected partition leaders", { elections: elections.name, elected });
         }

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
-import { atOnce } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/pacer.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../image/metadata_image.ts";
@@ -41,7 +41,7 @@ function imageOf(brokers: readonly Broker[]): MetadataImage {
 }
 
 const place = (brokers: readonly Broker[], count: number, factor: number, seed = 1) =>
-  atOnce(placeReplicas(imageOf(brokers), count, factor, new SeededRandom(seed)));
+  runToCompletion(placeReplicas(imageOf(brokers), count, factor, new SeededRandom(seed)));
 
 const idsUpTo = (count: number): Broker[] => Array.from({ length: count }, (_, id) => ({ id }));
 
@@ -65,7 +65,7 @@ Deno.test("placement: the first partitions of several topics do not all go to on
   const image = imageOf(idsUpTo(4));
   const leaders = Array.from(
     { length: 40 },
-    () => atOnce(placeReplicas(image, 1, 1, random))[0][0],
+    () => runToCompletion(placeReplicas(image, 1, 1, random))[0][0],
   );
   assertEquals(new Set(leaders).size, 4);
 });

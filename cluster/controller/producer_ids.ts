@@ -2,7 +2,7 @@
 import { KafkaError } from "../../protocol/errors.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { requireBroker } from "./brokers.ts";
-import type { ControllerContext, Decision } from "./operation.ts";
+import type { ControllerContext, ControllerResult } from "./operation.ts";
 
 /** Matches `ProducerIdsBlock.PRODUCER_ID_BLOCK_SIZE`. */
 const PRODUCER_IDS_PER_BLOCK = 1000;
@@ -17,7 +17,7 @@ export function allocateProducerIds(
   brokerId: number,
   brokerEpoch: number,
   context: ControllerContext,
-): Decision<ProducerIdBlock> {
+): ControllerResult<ProducerIdBlock> {
   requireBroker(brokerId, brokerEpoch, context);
   const first = context.image.nextProducerId;
   const nextProducerId = first + PRODUCER_IDS_PER_BLOCK;

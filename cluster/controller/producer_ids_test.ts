@@ -8,7 +8,7 @@ const epochOf = (cluster: TestCluster, brokerId: number) =>
   cluster.image.brokers.get(brokerId)!.epoch;
 
 function allocate(cluster: TestCluster, brokerId = 1, epoch = epochOf(cluster, brokerId)) {
-  return cluster.decide((context) => allocateProducerIds(brokerId, epoch, context));
+  return cluster.submit((context) => allocateProducerIds(brokerId, epoch, context));
 }
 
 Deno.test("producer IDs: each allocation returns a new block", () => {

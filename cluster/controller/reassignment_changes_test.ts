@@ -24,7 +24,7 @@ function reassign(cluster: TestCluster, ...targets: (number[] | null)[]): ErrorN
   const request = requestOf(AlterPartitionReassignmentsRequest, {
     topics: [{ name: "t", partitions }],
   });
-  const { responses } = cluster.decide((context) => alterPartitionReassignments(request, context));
+  const { responses } = cluster.submit((context) => alterPartitionReassignments(request, context));
   return responses![0].partitions!.map(({ errorCode }) => errorName(errorCode!));
 }
 
@@ -40,7 +40,7 @@ function catchUp(cluster: TestCluster, replica: number): void {
       partitions: [{ partitionIndex: 0, leaderEpoch, partitionEpoch, newIsr: [...isr, replica] }],
     }],
   }, 2);
-  cluster.decide((context) => alterPartition(request, 2, context));
+  cluster.submit((context) => alterPartition(request, 2, context));
 }
 
 function assignmentOf(cluster: TestCluster) {

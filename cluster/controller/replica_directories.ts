@@ -10,7 +10,7 @@ import { isOnlineDirectory } from "../directory_ids.ts";
 import type { PartitionImage } from "../image/metadata_image.ts";
 import { changePartition } from "../partition_change.ts";
 import { requireBroker } from "./brokers.ts";
-import type { ControllerContext, Decision } from "./operation.ts";
+import type { ControllerContext, ControllerResult } from "./operation.ts";
 import { changeContext, partitionUpdates } from "./partition_updates.ts";
 
 /**
@@ -20,7 +20,7 @@ import { changeContext, partitionUpdates } from "./partition_updates.ts";
 export function* assignReplicasToDirs(
   request: AssignReplicasToDirsRequest,
   context: ControllerContext,
-): Steps<Decision<AssignReplicasToDirsResponse>> {
+): Steps<ControllerResult<AssignReplicasToDirsResponse>> {
   const { brokerId } = request;
   const broker = requireBroker(brokerId, request.brokerEpoch, context);
   const records: MetadataRecord[] = [];

@@ -28,7 +28,7 @@ function assign(
       topics: [{ topicId, partitions: [{ partitionIndex }] }],
     })),
   });
-  const { directories } = cluster.decide((context) => assignReplicasToDirs(request, context));
+  const { directories } = cluster.submit((context) => assignReplicasToDirs(request, context));
   return directories!.map(({ topics }) => errorName(topics![0].partitions![0].errorCode!));
 }
 

@@ -16,7 +16,7 @@ import {
   type ApiError,
   apiError,
   type ControllerContext,
-  type Decision,
+  type ControllerResult,
   NO_ERROR,
   requireBounded,
 } from "./operation.ts";
@@ -65,7 +65,7 @@ function credentialRecord(upsertion: Upsertion): MetadataRecord {
 export function* alterScramCredentials(
   { deletions, upsertions }: AlterUserScramCredentialsRequest,
   { image }: ControllerContext,
-): Steps<Decision<AlterUserScramCredentialsResponse>> {
+): Steps<ControllerResult<AlterUserScramCredentialsResponse>> {
   const changes = new Map<string, { error: ApiError | null; record: () => MetadataRecord }>();
   const add = (name: string, error: ApiError | null, record: () => MetadataRecord) => {
     const existing = changes.get(name);

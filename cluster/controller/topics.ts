@@ -14,12 +14,12 @@ import type {
 import { CLUSTER_METADATA_TOPIC, topicNameProblem } from "../../storage/topic_partition.ts";
 import { areDirectoriesAssigned, partitionRecordVersion } from "../features.ts";
 import { isActive, type MetadataImage } from "../image/metadata_image.ts";
-import { decideConfigChange } from "./configs.ts";
+import { configChangeRecords } from "./configs.ts";
 import {
   apiError,
   apiErrorOf,
   type ControllerContext,
-  type Decision,
+  type ControllerResult,
   type MutationQuota,
   NO_ERROR,
   requireBounded,
@@ -42,7 +42,7 @@ export function* createTopics(
   request: CreateTopicsRequest,
   context: ControllerContext,
   quota: MutationQuota = UNLIMITED,
-): Steps<Decision<CreateTopicsResponse>> {
+): Steps<ControllerResult<CreateTopicsResponse>> {
   const { config } = context;
   const defaultPartitions = config.number("num.partitions");
   requirePartitionCount(request.topics, defaultPartitions);
@@ -113,7 +113,7 @@ function* createTopic(
   for (const { name, value } of topic.configs) configs.set(name, value!);
   const changes = new Map([...configs].map(([name, value]) => [name, { set: value }]));
   const resource = { type: ConfigResourceType.TOPIC, name: topic.name };
-  const configRecords = decideConfigChange(resource, changes, [], context, true);
+  const configRecords = configChangeRecords(resource, changes, [], context, true);
   const assignments = topic.assignments.length > 0
     ? manualAssignments(topic, context)
     : yield* placedAssignments(topic, context);
@@ -302,7 +302,7 @@ export function* createPartitions(
   request: CreatePartitionsRequest,
   context: ControllerContext,
   quota: MutationQuota = UNLIMITED,
-): Steps<Decision<CreatePartitionsResponse>> {
+): Steps<ControllerResult<CreatePartitionsResponse>> {
   const counts = yield* countNames(request.topics.map(({ name }) => name));
   const results: NonNullable<CreatePartitionsResponse["results"]>[number][] = [];
   for (const [name, count] of counts) {

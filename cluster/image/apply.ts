@@ -2,7 +2,7 @@
 import { clientMetricsConfigKey } from "../../config/client_metrics_config.ts";
 import { groupConfigKey } from "../../config/group_config.ts";
 import { topicConfigKey } from "../../config/topic/topic_config.ts";
-import { atOnce, type Steps } from "../../lib/async/pacer.ts";
+import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import { type MapEdit, VersionedMap } from "../../lib/collections/versioned_map.ts";
 import type { MetadataRecord, MetadataRecordData } from "../../protocol/metadata_records/mod.ts";
 import { KRAFT_VERSION } from "../features.ts";
@@ -38,7 +38,7 @@ export class InconsistentRecordError extends Error {
   override name = "InconsistentRecordError";
 }
 
-export interface Applied {
+export interface ApplyResult {
   readonly image: MetadataImage;
   readonly changes: ImageChanges;
 }
@@ -49,7 +49,7 @@ export function* applyInSteps(
   records: Iterable<MetadataRecord>,
   offset: number,
   epoch: number,
-): Steps<Applied> {
+): Steps<ApplyResult> {
   const builder = new ImageBuilder(image);
   for (const record of records) {
     builder.apply(record);
@@ -59,8 +59,8 @@ export function* applyInSteps(
 }
 
 /** Synchronous version of `applyInSteps`. */
-export const applyRecords = (...args: Parameters<typeof applyInSteps>): Applied =>
-  atOnce(applyInSteps(...args));
+export const applyRecords = (...args: Parameters<typeof applyInSteps>): ApplyResult =>
+  runToCompletion(applyInSteps(...args));
 
 class ImageBuilder {
   readonly changes = {
@@ -80,7 +80,7 @@ class ImageBuilder {
   private access: AccessBuilder | null = null;
   private nextProducerId: number;
   /** Partition arrays that this builder has copied and may mutate, by topic ID. */
-  private readonly ownPartitions = new Map<string, PartitionImage[]>();
+  private readonly mutablePartitions = new Map<string, PartitionImage[]>();
 
   constructor(private readonly base: MetadataImage) {
     this.nextProducerId = base.nextProducerId;
@@ -233,10 +233,10 @@ class ImageBuilder {
 
   private setPartition(topicId: string, index: number, partition: PartitionImage): void {
     const topic = this.requireTopic(topicId);
-    let partitions = this.ownPartitions.get(topicId);
+    let partitions = this.mutablePartitions.get(topicId);
     if (partitions === undefined) {
       partitions = topic.partitions.slice();
-      this.ownPartitions.set(topicId, partitions);
+      this.mutablePartitions.set(topicId, partitions);
       this.putTopic({ ...topic, partitions });
     }
     partitions[index] = compacted(partition);
@@ -274,7 +274,7 @@ class ImageBuilder {
     this.topicsById ??= VersionedMap.edit(this.base.topicsById);
     this.topicsByName.delete(topic.name);
     this.topicsById.delete(id);
-    this.ownPartitions.delete(id);
+    this.mutablePartitions.delete(id);
     this.changes.topics.delete(id);
     this.changes.removedTopics.set(id, topic);
     const key = configResourceKey(ConfigResourceType.TOPIC, topic.name);
@@ -291,7 +291,7 @@ class ImageBuilder {
         continue;
       }
       const partitions = topic.partitions.map((p) => ({ ...p, elr: [], lastKnownElr: [] }));
-      this.ownPartitions.set(topic.id, partitions);
+      this.mutablePartitions.set(topic.id, partitions);
       this.putTopic({ ...topic, partitions });
     }
   }

@@ -1,5 +1,5 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { atOnce } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/pacer.ts";
 import { errorName } from "../../protocol/errors.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { applyRecords } from "./apply.ts";
@@ -27,7 +27,9 @@ const { image } = applyRecords(
 );
 
 function describe(...names: string[]) {
-  return atOnce(describeScramCredentials({ users: names.map((name) => ({ name })) }, image))
+  return runToCompletion(
+    describeScramCredentials({ users: names.map((name) => ({ name })) }, image),
+  )
     .results!
     .map(({ user, errorCode, credentialInfos }) => [
       user,
@@ -40,8 +42,11 @@ Deno.test("describeScramCredentials: describes the requested users, or all users
   const alice = ["alice", "NONE", [[SHA_256, 4096], [SHA_512, 8192]]];
   assertEquals(describe("alice", "bob"), [alice, ["bob", "RESOURCE_NOT_FOUND", []]]);
   assertEquals(describe(), [alice]);
-  assertEquals(atOnce(describeScramCredentials({ users: null }, image)).results!.length, 1);
-  assertEquals(atOnce(describeScramCredentials({ users: null }, EMPTY_IMAGE)).results, []);
+  assertEquals(
+    runToCompletion(describeScramCredentials({ users: null }, image)).results!.length,
+    1,
+  );
+  assertEquals(runToCompletion(describeScramCredentials({ users: null }, EMPTY_IMAGE)).results, []);
 });
 
 Deno.test("describeScramCredentials: rejects a duplicate user", () => {

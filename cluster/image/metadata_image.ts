@@ -171,7 +171,11 @@ const ANY_BROKER_EPOCH = -1;
  * Whether a broker may join the ISR: it must be active (KIP-841) and registered with this epoch
  * (KIP-903). An epoch of -1 matches any registration.
  */
-export function mayBeInSync(image: MetadataImage, brokerId: number, brokerEpoch: number): boolean {
+export function isEligibleForIsr(
+  image: MetadataImage,
+  brokerId: number,
+  brokerEpoch: number,
+): boolean {
   return isActive(image, brokerId) &&
     (brokerEpoch === ANY_BROKER_EPOCH || image.brokers.get(brokerId)!.epoch === brokerEpoch);
 }

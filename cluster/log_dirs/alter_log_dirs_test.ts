@@ -9,12 +9,12 @@ import {
   DELETED,
   errorOf,
   fill,
-  foldersOf,
   FUTURE,
   isMoved,
   logOf,
   move,
   nodeWith,
+  partitionDirsOf,
   placed,
 } from "../testing/test_moves.ts";
 import { partition, removal, topic } from "../testing/test_replicas.ts";
@@ -28,7 +28,7 @@ Deno.test("moves: copy a bounded number of bytes per event loop iteration", asyn
   move(node, "/b");
   const future = node.logs.manager.futures.of({ topic: "t", partition: 0 })!.log;
   for (let copied = 0; future.logEndOffset < count;) {
-    await node.endTurn();
+    await node.runIteration();
     const { size: now } = future;
     assert(now > copied && now - copied <= STEP_BYTES_MAX + Math.max(size, COPY_BYTES_MAX));
     copied = now;
@@ -61,7 +61,7 @@ Deno.test("moves: the throttle is enforced and can be changed during a move", as
   const future = node.logs.manager.futures.of({ topic: "t", partition: 0 })!.log;
   const copied: number[] = [];
   for (let second = 0; second < 12; second++) {
-    await node.endTurn();
+    await node.runIteration();
     copied.push(future.logEndOffset);
     node.logs.clock.advance(1000);
   }
@@ -76,13 +76,13 @@ Deno.test("moves: a repeated request is a no-op, and a new target deletes the fi
   const node = nodeWith();
   fill(node, 20, 500_000);
   move(node, "/b");
-  await node.endTurn();
-  const [future] = node.folders("/b");
+  await node.runIteration();
+  const [future] = node.partitionDirs("/b");
   move(node, "/b");
-  assertEquals(node.folders("/b"), [future]);
+  assertEquals(node.partitionDirs("/b"), [future]);
   move(node, "/c");
-  assertMatch(node.folders("/b")[0], DELETED);
-  assertMatch(node.folders("/c")[0], FUTURE);
+  assertMatch(node.partitionDirs("/b")[0], DELETED);
+  assertMatch(node.partitionDirs("/c")[0], FUTURE);
   await node.until(isMoved(node, "/c"));
   assertEquals(logOf(node).logEndOffset, 20);
   assertEquals(node.assigned.flat().map(({ directoryId }) => directoryId), ["id-of-/c"]);
@@ -93,14 +93,14 @@ Deno.test("moves: targeting the current directory cancels the move and reverts t
   node.append("t", "a");
   const log = logOf(node);
   move(node, "/a");
-  assertEquals(foldersOf(node), [["t-0"], [], []]);
+  assertEquals(partitionDirsOf(node), [["t-0"], [], []]);
   let requests = 0;
   node.beforeAssignment = () => {
     if (requests++ === 0) move(node, "/a");
   };
   move(node, "/b");
   await node.until(() => requests === 2);
-  for (let i = 0; i < 5; i++) await node.endTurn();
+  for (let i = 0; i < 5; i++) await node.runIteration();
   assert(logOf(node) === log);
   assertEquals(node.assignedDirectory, "id-of-/a");
   assertEquals(node.assigned.flat().map(({ directoryId }) => directoryId), [
@@ -108,7 +108,7 @@ Deno.test("moves: targeting the current directory cancels the move and reverts t
     "id-of-/a",
   ]);
   node.logs.clock.advance(60_000);
-  assertEquals(foldersOf(node), [["t-0"], [], []]);
+  assertEquals(partitionDirsOf(node), [["t-0"], [], []]);
 });
 
 Deno.test("moves: a failed assignment request is retried", async () => {
@@ -119,14 +119,14 @@ Deno.test("moves: a failed assignment request is retried", async () => {
     if (attempts++ < 2) throw new Error("controller unavailable");
   };
   move(node, "/b");
-  for (let i = 0; i < 5; i++) await node.endTurn();
+  for (let i = 0; i < 5; i++) await node.runIteration();
   assertEquals(attempts, 1);
   node.logs.clock.advance(1000);
   await node.until(() => attempts === 2);
-  await node.endTurn();
+  await node.runIteration();
   node.logs.clock.advance(1000);
   await node.until(isMoved(node, "/b"));
-  const problems = node.said.filter((line) => line.includes("failed to report"));
+  const problems = node.logged.filter((line) => line.includes("failed to report"));
   assertEquals(problems.length, 1, "a repeated error is logged once");
 });
 
@@ -134,13 +134,13 @@ Deno.test("moves: deleting the topic deletes the future log", async () => {
   const node = nodeWith();
   fill(node, 20, 500_000);
   move(node, "/b");
-  await node.endTurn();
+  await node.runIteration();
   node.commit(removal());
-  for (let i = 0; i < 5; i++) await node.endTurn();
-  assertMatch(node.folders("/a")[0], DELETED);
-  assertMatch(node.folders("/b")[0], DELETED);
+  for (let i = 0; i < 5; i++) await node.runIteration();
+  assertMatch(node.partitionDirs("/a")[0], DELETED);
+  assertMatch(node.partitionDirs("/b")[0], DELETED);
   node.logs.clock.advance(60_000);
-  assertEquals(foldersOf(node), [[], [], []]);
+  assertEquals(partitionDirsOf(node), [[], [], []]);
   assertEquals(node.files.openHandles, 0);
 });
 
@@ -148,16 +148,16 @@ Deno.test("moves: a failure of the target directory does not affect the current 
   for (const operation of ["write", "rename", "sync"] as const) {
     const node = nodeWith({ "flush.messages": "1" });
     node.append("t", "a");
-    await node.endTurn();
+    await node.runIteration();
     move(node, "/b");
     node.logs.failOn(operation, "-future");
     await node.until(() => node.logs.manager.directories[1].isOffline);
-    for (let i = 0; i < 5; i++) await node.endTurn();
+    for (let i = 0; i < 5; i++) await node.runIteration();
     node.files.failure = () => null;
     assertEquals(node.logs.manager.futures.of({ topic: "t", partition: 0 }), undefined);
     node.append("t", "b");
     node.logs.clock.advance(10_000);
-    for (let i = 0; i < 5; i++) await node.endTurn();
+    for (let i = 0; i < 5; i++) await node.runIteration();
     assertEquals([node.values("t"), logOf(node).directory], [["a", "b"], "/a/t-0"], operation);
     assertEquals(node.assignedDirectory, "id-of-/a", "even if the target was already reported");
     const later = node.crashed().start(...node.committed);
@@ -172,10 +172,10 @@ Deno.test("moves: a failure of the source directory suspends the move until a re
   node.logs.failOn("rename", "/a/t-0");
   move(node, "/b");
   await node.until(() => node.logs.manager.directories[0].isOffline);
-  for (let i = 0; i < 5; i++) await node.endTurn();
+  for (let i = 0; i < 5; i++) await node.runIteration();
   node.files.failure = () => null;
   assertEquals(node.errorOf("t"), "KAFKA_STORAGE_ERROR");
-  assertMatch(node.folders("/b")[0], FUTURE);
+  assertMatch(node.partitionDirs("/b")[0], FUTURE);
   assertEquals(errorOf(() => move(node, "/c")), "KAFKA_STORAGE_ERROR");
   const later = node.crashed().start(...node.committed);
   await later.until(isMoved(later, "/b"));
@@ -191,9 +191,9 @@ Deno.test("moves: corrupt batches are not copied", async () => {
   file.writeAt(new Uint8Array([1, 2, 3]), 65);
   file.close();
   move(node, "/b");
-  for (let i = 0; i < 5; i++) await node.endTurn();
+  for (let i = 0; i < 5; i++) await node.runIteration();
   assert(logOf(node) === log);
-  assert(node.said.some((line) => line.includes("failed to move replica")));
+  assert(node.logged.some((line) => line.includes("failed to move replica")));
 });
 
 Deno.test("moves: compaction is paused during a move and resumes afterward", async () => {
@@ -205,13 +205,13 @@ Deno.test("moves: compaction is paused during a move and resumes afterward", asy
   for (let i = 0; i < 9; i++) {
     const record = textRecord("x".repeat(300_000), undefined, "key");
     node.replicas.require("t", 0).append(buildBatch([record]), "client", 1);
-    node.logs.endTurn();
+    node.logs.endIteration();
   }
   const compacted = () =>
     node.logs.lines.filter(({ message }) => message === "log compacted").length;
   const runCleaner = async () => {
     node.logs.clock.advance(CLEANER_BACKOFF_MS);
-    for (let i = 0; i < 5; i++) await node.endTurn();
+    for (let i = 0; i < 5; i++) await node.runIteration();
   };
   node.logs.manager.start();
   move(node, "/b");
@@ -260,8 +260,8 @@ Deno.test("AlterReplicaLogDirs: a replica assigned later is created in the reque
   const node = nodeWith();
   assertEquals(errorOf(() => move(node, "/c", 1)), "UNKNOWN_TOPIC_OR_PARTITION");
   node.commit(placed("/b", 1));
-  assertEquals(node.folders("/c"), ["t-1"]);
+  assertEquals(node.partitionDirs("/c"), ["t-1"]);
   assertEquals(node.assigned, [[{ topicId: idOf(1), partition: 1, directoryId: "id-of-/c" }]]);
   node.commit(removal(), topic("t", 2), partition(1, 2, { directory: "id-of-/b" }));
-  assertEquals(node.folders("/b"), ["t-1"], "a preferred directory applies only once");
+  assertEquals(node.partitionDirs("/b"), ["t-1"], "a preferred directory applies only once");
 });

@@ -10,14 +10,17 @@
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import type { LogDirectory } from "../../storage/manager/log_directory.ts";
-import type { LogFolder, LogFolders } from "../../storage/manager/partition_directories.ts";
+import type {
+  PartitionDirectories,
+  PartitionDirectory,
+} from "../../storage/manager/partition_directories.ts";
 import { parsePartitionDirectoryName } from "../../storage/topic_partition.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 
 /** The partition directories of this broker's replicas, keyed by `TOPIC-N`. */
-export interface ClaimedFolders {
-  readonly current: ReadonlyMap<string, LogFolder>;
-  readonly future: ReadonlyMap<string, LogFolder>;
+export interface ClaimedDirectories {
+  readonly current: ReadonlyMap<string, PartitionDirectory>;
+  readonly future: ReadonlyMap<string, PartitionDirectory>;
   /** Future logs that became current. They lack whatever the source received after the last copy. */
   readonly promoted: ReadonlySet<string>;
   /** Partitions with only a future log, whose source may be in an offline directory. */
@@ -25,7 +28,7 @@ export interface ClaimedFolders {
 }
 
 export interface ClaimOptions {
-  readonly folders: LogFolders;
+  readonly folders: PartitionDirectories;
   readonly directories: readonly LogDirectory[];
   readonly image: MetadataImage;
   readonly nodeId: number;
@@ -33,18 +36,18 @@ export interface ClaimOptions {
 }
 
 /** Matches partition directories to replicas. Renames strays and promoted future logs. */
-export function claimFolders(options: ClaimOptions): Steps<ClaimedFolders> {
+export function claimDirectories(options: ClaimOptions): Steps<ClaimedDirectories> {
   return new Claim(options).result();
 }
 
 class Claim {
   constructor(private readonly options: ClaimOptions) {}
 
-  *result(): Steps<ClaimedFolders> {
+  *result(): Steps<ClaimedDirectories> {
     const { folders, directories } = this.options;
-    for (const partitionDir of folders.ofKind("unknown")) this.leaveAlone(partitionDir);
-    const current = new Map<string, LogFolder>();
-    const future = new Map<string, LogFolder>();
+    for (const partitionDir of folders.ofKind("unknown")) this.warnUnknown(partitionDir);
+    const current = new Map<string, PartitionDirectory>();
+    const future = new Map<string, PartitionDirectory>();
     for (const partitionDir of folders.current()) {
       if (this.isOurs(partitionDir)) this.claim(partitionDir, current);
       yield;
@@ -67,7 +70,7 @@ class Claim {
           directory: partitionDir.directory.path,
         });
       } else if (!this.mayBeOffline(name)) {
-        this.putAside(partitionDir, "future log has no current log");
+        this.markStray(partitionDir, "future log has no current log");
       }
     }
     return { current, future, promoted, unreachable };
@@ -90,13 +93,13 @@ class Claim {
   }
 
   /** A directory may belong to a deleted topic or to an earlier topic with the same name. */
-  private isOurs(partitionDir: LogFolder): boolean {
+  private isOurs(partitionDir: PartitionDirectory): boolean {
     const { folders, image } = this.options;
     const parsed = parsePartitionDirectoryName(partitionDir.partition);
     const topic = parsed === null ? undefined : image.topicsByName.get(parsed.topic);
     const isReplica = this.directoryOf(partitionDir.partition) !== undefined;
     if (isReplica && folders.belongsTo(partitionDir, topic!.id)) return true;
-    this.putAside(partitionDir, "directory does not belong to any replica on this broker");
+    this.markStray(partitionDir, "directory does not belong to any replica on this broker");
     return false;
   }
 
@@ -105,17 +108,17 @@ class Claim {
    * other is left over from an interrupted move, or was created while the first one's log directory
    * was missing.
    */
-  private claim(partitionDir: LogFolder, claimed: Map<string, LogFolder>): void {
+  private claim(partitionDir: PartitionDirectory, claimed: Map<string, PartitionDirectory>): void {
     const { partition: name, directory } = partitionDir;
     const other = claimed.get(name);
     const wins = other === undefined || directory.id === this.directoryOf(name);
     if (wins) claimed.set(name, partitionDir);
     const loser = wins ? other : partitionDir;
-    if (loser !== undefined) this.putAside(loser, "replica is assigned to another log directory");
+    if (loser !== undefined) this.markStray(loser, "replica is assigned to another log directory");
   }
 
-  private putAside(partitionDir: LogFolder, reason: string): void {
-    const keptAs = this.options.folders.putAside(partitionDir);
+  private markStray(partitionDir: PartitionDirectory, reason: string): void {
+    const keptAs = this.options.folders.markStray(partitionDir);
     this.options.logger.warn(`${reason}; renamed it as a stray log`, {
       folder: partitionDir.name,
       directory: partitionDir.directory.path,
@@ -124,7 +127,7 @@ class Claim {
   }
 
   /** Directories that are not named like partitions are never renamed. */
-  private leaveAlone({ name: partitionDir, directory }: LogFolder): void {
+  private warnUnknown({ name: partitionDir, directory }: PartitionDirectory): void {
     const message =
       "ignoring directory that is not in the form topic-partition; Apache Kafka would fail to " +
       "start with it";

@@ -58,7 +58,7 @@ export class DirectoryReports {
 
   /** Sends the queued assignments, unless a request is in flight or waits for its retry. */
   send(): void {
-    const isBusy = this.inFlight !== null || this.backoff.isResting;
+    const isBusy = this.inFlight !== null || this.backoff.isWaiting;
     if (isBusy || this.isStopped || this.pending.size === 0) return;
     this.inFlight = this.sendNext().then(() => {
       this.inFlight = null;

@@ -18,7 +18,7 @@ Deno.test("an incomplete copy does not replace a log whose directory is offline 
   const degraded = node.crashed();
   degraded.logs.manager.directories[0].fail(new FileSystemError("EIO", "/a"));
   degraded.start(...node.committed);
-  await degraded.endTurn();
+  await degraded.runIteration();
   assertEquals(degraded.count("t"), undefined);
 
   const repaired = degraded.crashed().start(...degraded.committed);

@@ -6,7 +6,10 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { LogDirectory } from "../../storage/manager/log_directory.ts";
-import { folderPath, type LogFolder } from "../../storage/manager/partition_directories.ts";
+import {
+  type PartitionDirectory,
+  partitionDirectoryPath,
+} from "../../storage/manager/partition_directories.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
 import {
   canHaveFuture,
@@ -135,7 +138,7 @@ export class ReplicaDirectories {
         `Cannot move replicas while log directory ${offline.path} is offline`,
       );
     }
-    this.moves.begin(log, directory);
+    this.moves.start(log, directory);
   }
 
   /**
@@ -144,24 +147,24 @@ export class ReplicaDirectories {
    */
   resumeMoves(
     recovered: readonly PartitionLog[],
-    futures: ReadonlyMap<string, LogFolder>,
+    futures: ReadonlyMap<string, PartitionDirectory>,
     isHosted: (log: PartitionLog) => boolean,
   ): void {
     for (const log of recovered) {
       const future = futures.get(log.name);
       if (future === undefined) continue;
       if (isHosted(log)) this.resumeMove(log, future);
-      else this.options.logs.folders.giveUp(future);
+      else this.options.logs.partitionDirectories.discard(future);
     }
   }
 
-  private resumeMove(log: PartitionLog, futureDir: LogFolder): void {
+  private resumeMove(log: PartitionLog, futureDir: PartitionDirectory): void {
     try {
       this.moves.resume(log, futureDir);
     } catch (error) {
       this.options.logger.error("failed to resume replica move", {
         log: log.name,
-        folder: folderPath(futureDir),
+        folder: partitionDirectoryPath(futureDir),
         error: error instanceof Error ? error.message : String(error),
       });
     }

@@ -9,10 +9,13 @@ import type { Clock, Timer } from "../../lib/async/clock.ts";
 import { isDiskFailure } from "../../lib/fs/files.ts";
 import { LoopShare } from "../../lib/async/loop_share.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { copyPiece, copyStart, isPrefixOf } from "../../storage/manager/future_log.ts";
+import { copyChunk, copyStart, isPrefixOf } from "../../storage/manager/future_log.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { LogDirectory } from "../../storage/manager/log_directory.ts";
-import { folderPath, type LogFolder } from "../../storage/manager/partition_directories.ts";
+import {
+  type PartitionDirectory,
+  partitionDirectoryPath,
+} from "../../storage/manager/partition_directories.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
 import type { DirectoryAssignment } from "./directory_reports.ts";
 import type { ReplicationQuota } from "../replication/replication_quota.ts";
@@ -47,19 +50,19 @@ interface Move {
   readonly directory: LogDirectory;
   /** The id of the directory that the log is in. It is no longer known once that directory fails. */
   readonly sourceId: string;
-  told: AssignmentState;
+  assignmentState: AssignmentState;
   /** True once an assignment was sent. A request that failed may still have been committed. */
   mayBeAssigned: boolean;
-  isOver: boolean;
-  pause: Timer | null;
+  isEnded: boolean;
+  backoffTimer: Timer | null;
   /** The last error message, used to avoid logging it repeatedly. */
-  problem: string;
+  errorMessage: string;
 }
 
 export class ReplicaMoves {
   /** Keyed by `TOPIC-N`. */
   private readonly moves = new Map<string, Move>();
-  private readonly underWay = new Set<Move>();
+  private readonly inProgress = new Set<Move>();
   /** Round-robin queue of the moves that can make progress. */
   private ready: Move[] = [];
   private isScheduled = false;
@@ -78,7 +81,7 @@ export class ReplicaMoves {
   /**
    * Starts moving a log. Throws file system errors, and KAFKA_STORAGE_ERROR if the log is offline.
    */
-  begin(log: PartitionLog, directory: LogDirectory): void {
+  start(log: PartitionLog, directory: LogDirectory): void {
     const { logs, logger } = this.options;
     logs.futures.create(log, directory, copyStart(log));
     logger.info("started moving replica", { log: log.name, to: directory.path });
@@ -89,15 +92,15 @@ export class ReplicaMoves {
    * Resumes a move after a restart. Starts over if the future log is corrupt or has diverged from
    * the current log. Throws file system errors.
    */
-  resume(log: PartitionLog, futureDir: LogFolder): void {
+  resume(log: PartitionLog, futureDir: PartitionDirectory): void {
     const { logs, logger } = this.options;
     const { directory } = futureDir;
     const copy = this.openCopy(log, futureDir);
     // Check now, before new appends reuse any offsets that the current log lost in a crash.
     if (copy === null || !isPrefixOf(copy, log) || this.mayMissCompaction(copy, log)) {
-      if (copy === null) logs.folders.giveUp(futureDir);
+      if (copy === null) logs.partitionDirectories.discard(futureDir);
       else logs.futures.drop(log.partition);
-      return this.begin(log, directory);
+      return this.start(log, directory);
     }
     logger.info("resumed moving replica", {
       log: log.name,
@@ -117,7 +120,7 @@ export class ReplicaMoves {
   }
 
   /** Opens the future log, or returns null if it is corrupt. Throws on a disk failure. */
-  private openCopy(log: PartitionLog, futureDir: LogFolder): PartitionLog | null {
+  private openCopy(log: PartitionLog, futureDir: PartitionDirectory): PartitionLog | null {
     const { logs, logger } = this.options;
     try {
       return logs.futures.open(log, futureDir);
@@ -125,7 +128,7 @@ export class ReplicaMoves {
       if (isDiskFailure(error)) throw error;
       logger.warn("future log is corrupt; restarting the move", {
         log: log.name,
-        folder: folderPath(futureDir),
+        folder: partitionDirectoryPath(futureDir),
         error: error instanceof Error ? error.message : String(error),
       });
       return null;
@@ -138,13 +141,13 @@ export class ReplicaMoves {
       log,
       directory,
       sourceId,
-      told: "unsent",
+      assignmentState: "unsent",
       mayBeAssigned: false,
-      isOver: false,
-      pause: null,
-      problem: "",
+      isEnded: false,
+      backoffTimer: null,
+      errorMessage: "",
     });
-    this.fill();
+    this.startWaiting();
   }
 
   /** Cancels a move, and reverts the directory assignment if it may have reached the controller. */
@@ -174,7 +177,7 @@ export class ReplicaMoves {
   }
 
   /** Ends the move of a partition that is being removed from this broker. */
-  forget(log: PartitionLog): void {
+  remove(log: PartitionLog): void {
     const move = this.moves.get(log.name);
     if (move !== undefined) this.end(move);
     // The log manager no longer knows a log whose directory has failed, and would leave its copy.
@@ -188,21 +191,21 @@ export class ReplicaMoves {
   }
 
   private end(move: Move): void {
-    move.isOver = true;
-    move.pause?.cancel();
+    move.isEnded = true;
+    move.backoffTimer?.cancel();
     this.moves.delete(move.log.name);
-    this.underWay.delete(move);
-    this.fill();
+    this.inProgress.delete(move);
+    this.startWaiting();
   }
 
   /** Starts waiting moves up to the concurrency limit, in partition order as in Kafka. */
-  private fill(): void {
+  private startWaiting(): void {
     if (this.stopped) return;
-    const free = Math.max(1, this.options.movesMax()) - this.underWay.size;
+    const free = Math.max(1, this.options.movesMax()) - this.inProgress.size;
     if (free <= 0) return;
-    const waiting = [...this.moves.values()].filter((move) => !this.underWay.has(move));
+    const waiting = [...this.moves.values()].filter((move) => !this.inProgress.has(move));
     for (const move of waiting.sort(byPartition).slice(0, free)) {
-      this.underWay.add(move);
+      this.inProgress.add(move);
       this.continue(move);
     }
   }
@@ -214,8 +217,8 @@ export class ReplicaMoves {
 
   private continueLater(move: Move): void {
     const { clock, backoffMs } = this.options;
-    move.pause = clock.schedule(backoffMs(), () => {
-      move.pause = null;
+    move.backoffTimer = clock.schedule(backoffMs(), () => {
+      move.backoffTimer = null;
       this.continue(move);
     });
   }
@@ -231,13 +234,13 @@ export class ReplicaMoves {
   }
 
   private step(move: Move): void {
-    if (move.isOver) return;
-    this.share.beginStep();
+    if (move.isEnded) return;
+    this.share.startStep();
     try {
       this.advance(move);
     } catch (error) {
-      this.noteProblem(move, error);
-      if (!move.isOver) this.continueLater(move);
+      this.logError(move, error);
+      if (!move.isEnded) this.continueLater(move);
     }
     this.share.endStep(() => this.recordsLeft());
   }
@@ -245,7 +248,7 @@ export class ReplicaMoves {
   /** Returns the number of records that the running moves have left to copy. */
   private recordsLeft(): number {
     let left = 0;
-    for (const { log, pause: backoffTimer } of this.underWay) {
+    for (const { log, backoffTimer } of this.inProgress) {
       if (backoffTimer !== null) continue;
       const copy = this.options.logs.futures.of(log.partition)?.log;
       if (copy !== undefined) left += log.logEndOffset - copy.logEndOffset;
@@ -258,15 +261,15 @@ export class ReplicaMoves {
     const { log, directory } = move;
     const { log: copy } = logs.futures.of(log.partition)!;
     // The copy takes over the log's producer state, which is incomplete during a truncation.
-    if (move.told === "committed") log.finishTruncation();
+    if (move.assignmentState === "committed") log.finishTruncation();
     if (!isPrefixOf(copy, log)) {
       this.cancel(log);
-      return this.begin(log, directory);
+      return this.start(log, directory);
     }
     for (let bytes = 0; bytes < STEP_BYTES_MAX && !this.share.isStepOver;) {
       const isBehind = copy.logEndOffset < log.logEndOffset;
       if (isBehind && quota.isExceeded) return this.continueLater(move);
-      const copied = copyPiece(log, copy);
+      const copied = copyChunk(log, copy);
       quota.record(copied);
       bytes += copied;
       if (copy.logEndOffset === log.logEndOffset) return this.caughtUp(move, copy);
@@ -275,28 +278,28 @@ export class ReplicaMoves {
   }
 
   private caughtUp(move: Move, copy: PartitionLog): void {
-    if (move.told === "unsent") this.tell(move, copy);
-    else if (move.told === "committed") this.replace(move);
+    if (move.assignmentState === "unsent") this.sendAssignment(move, copy);
+    else if (move.assignmentState === "committed") this.replace(move);
   }
 
   /** Fsyncs the bulk of the future log, then reports the target directory to the controller. */
-  private tell(move: Move, copy: PartitionLog): void {
-    move.told = "inFlight";
+  private sendAssignment(move: Move, copy: PartitionLog): void {
+    move.assignmentState = "inFlight";
     copy.sync()
       .then(() => {
-        if (move.isOver) return;
+        if (move.isEnded) return;
         move.mayBeAssigned = true;
         return this.options.assign(assignment(move.log, move.directory.id));
       })
       .then(
         () => {
-          move.told = "committed";
+          move.assignmentState = "committed";
           this.continue(move);
         },
         (error) => {
-          if (move.isOver) return;
-          move.told = "unsent";
-          this.noteProblem(move, error);
+          if (move.isEnded) return;
+          move.assignmentState = "unsent";
+          this.logError(move, error);
           this.continueLater(move);
         },
       );
@@ -305,8 +308,8 @@ export class ReplicaMoves {
   /** The next step runs while the log's own fsyncs are still delayed, so that the copy keeps up. */
   private syncCopy(move: Move): void {
     this.options.logs.futures.syncCopy(move.log, () => this.step(move)).catch((error) => {
-      if (move.isOver) return;
-      this.noteProblem(move, error);
+      if (move.isEnded) return;
+      this.logError(move, error);
       this.continueLater(move);
     });
   }
@@ -322,10 +325,10 @@ export class ReplicaMoves {
     logger.info("replica moved", { log: log.name, from, to: directory.path });
   }
 
-  private noteProblem(move: Move, error: unknown): void {
+  private logError(move: Move, error: unknown): void {
     const errorMessage = error instanceof Error ? error.message : String(error);
-    if (move.problem === errorMessage) return;
-    move.problem = errorMessage;
+    if (move.errorMessage === errorMessage) return;
+    move.errorMessage = errorMessage;
     this.options.logger.error("failed to move replica", {
       log: move.log.name,
       to: move.directory.path,

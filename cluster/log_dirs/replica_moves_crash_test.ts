@@ -56,7 +56,7 @@ class Producer {
     this.sent++;
   }
 
-  look(): void {
+  pollAcks(): void {
     const replica = this.node.replicas.require("t", 0);
     const isDone = (count: number) =>
       replica.replicationResult(count * RECORDS_PER_BATCH) === ErrorCode.NONE;
@@ -80,10 +80,10 @@ async function runUntilCrash(
   const producer = new Producer(node);
   for (let i = 0; i < BATCHES_BEFORE; i++) {
     producer.send();
-    await node.endTurn();
+    await node.runIteration();
     if (i % 2 === 1) node.logs.clock.advance(60_000);
   }
-  producer.look();
+  producer.pollAcks();
   let remaining = operations;
   let died: CrashState | null = null;
   node.files.failure = () => {
@@ -101,8 +101,8 @@ async function runUntilCrash(
     node.replicas.alterLogDirectory("t", 0, "/b");
     for (let iteration = 0; iteration < 8 && died === null; iteration++) {
       producer.send();
-      await node.endTurn();
-      if (died === null) producer.look();
+      await node.runIteration();
+      if (died === null) producer.pollAcks();
       if (iteration === 5) node.logs.clock.advance(60_000);
     }
   } catch (error) {
@@ -124,7 +124,7 @@ async function runUntilCrash(
 async function check(remaining: CrashState, operations: number): Promise<string> {
   const node = new TestReplicas(remaining.files, DIRECTORIES, new BrokerConfig(new Map()));
   const partitionDirs = () =>
-    DIRECTORIES.flatMap((path) => node.folders(path).map((name) => [path, name]));
+    DIRECTORIES.flatMap((path) => node.partitionDirs(path).map((name) => [path, name]));
   const found = partitionDirs().map(([path, name]) => `${path}/${name.replace(/\.[0-9a-f]+/, "")}`)
     .join(" ");
   node.start(...remaining.committed);
@@ -141,7 +141,7 @@ async function check(remaining: CrashState, operations: number): Promise<string>
   const replica = node.replicas.require("t", 0);
   const next = producerBatch(PRODUCER, 0, before.length, { count: 1 });
   assertEquals(replica.append(next.bytes, "client", 1).firstOffset, before.length, where);
-  await node.endTurn();
+  await node.runIteration();
   assertEquals(node.assignedDirectory, `id-of-${to}`, where);
   node.logs.clock.advance(60_000);
   assertEquals(partitionDirs(), [[to, "t-0"]], where);

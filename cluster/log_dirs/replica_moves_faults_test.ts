@@ -19,7 +19,7 @@ const COMPACTED = {
 function put(node: TestReplicas, key: string, value: string | null): void {
   const record = { ...textRecord("", undefined, key), value: value === null ? null : bytes(value) };
   node.replicas.require("t", 0).append(buildBatch([record]), "client", 1);
-  node.logs.endTurn();
+  node.logs.endIteration();
   logOf(node).skipTo(logOf(node).logEndOffset);
 }
 
@@ -46,7 +46,7 @@ function liveKeys(node: TestReplicas): string[] {
 }
 
 async function runIterations(node: TestReplicas, count = 20): Promise<void> {
-  for (let i = 0; i < count; i++) await node.endTurn();
+  for (let i = 0; i < count; i++) await node.runIteration();
 }
 
 async function compact(node: TestReplicas): Promise<void> {
@@ -110,7 +110,7 @@ Deno.test("if the source directory fails during a move, the assignment reverts t
   await node.until(() => node.assigned.length > 0);
   node.logs.failOn("write", "/a/");
   node.append("t", "b");
-  await node.endTurn();
+  await node.runIteration();
   assertEquals(node.errorOf("t"), "KAFKA_STORAGE_ERROR");
   release();
   await runIterations(node);
@@ -138,7 +138,7 @@ Deno.test("a copy does not replace a log whose truncation is still rebuilding th
   const replica = node.replicas.require("t", 0);
   for (let i = 0; i < 200; i++) replica.append(textBatch(["filler"]), "client", 1);
   replica.append(producerBatch(7, 0, 0).bytes, "client", 1);
-  node.logs.endTurn();
+  node.logs.endIteration();
   const { log, log: { logEndOffset } } = replica;
   const release = holdAssignments(node);
   move(node, "/b");
@@ -153,7 +153,7 @@ Deno.test("a copy does not replace a log whose truncation is still rebuilding th
   let elapsedMs = 0;
   clock.monotonic = () => monotonic() + (elapsedMs += 10);
   let isTruncated = false;
-  const truncation = replica.cutBy(() => node.logs.manager.truncateTo(log, logEndOffset));
+  const truncation = replica.runTruncation(() => node.logs.manager.truncateTo(log, logEndOffset));
   truncation.then(() => isTruncated = true);
   clock.monotonic = () => monotonic() + elapsedMs;
   assert(!isTruncated);
@@ -168,8 +168,8 @@ Deno.test("the copy of a log whose directory has failed is deleted with its topi
   move(node, "/b");
   node.logs.failOn("write", "/a/");
   node.append("t", "a");
-  await node.endTurn();
+  await node.runIteration();
   node.commit(removal());
-  await node.endTurn();
-  assertMatch(node.folders("/b")[0], DELETED);
+  await node.runIteration();
+  assertMatch(node.partitionDirs("/b")[0], DELETED);
 });

@@ -11,12 +11,12 @@ import {
   DIRECTORIES,
   errorOf,
   fill,
-  foldersOf,
   FUTURE,
   isMoved,
   logOf,
   move,
   nodeWith,
+  partitionDirsOf,
   placed,
   topicConfig,
 } from "../testing/test_moves.ts";
@@ -29,17 +29,17 @@ Deno.test("moves: a log moves to another directory with all of its records", asy
   node.append("t", "c");
   const wakes = node.wakes("t");
   move(node, "/b");
-  assertMatch(node.folders("/b")[0], FUTURE);
+  assertMatch(node.partitionDirs("/b")[0], FUTURE);
   await node.until(isMoved(node, "/b"));
   assertEquals(node.values("t"), ["a", "b", "c"]);
   assertEquals(logOf(node).highWatermark, 3);
   assert(wakes.count > 0);
   assertEquals(node.assigned, [[{ topicId: idOf(1), partition: 0, directoryId: "id-of-/b" }]]);
-  const [[old], [now]] = foldersOf(node);
+  const [[old], [now]] = partitionDirsOf(node);
   assertMatch(old, DELETED);
   assertMatch(now, CURRENT);
   node.logs.clock.advance(60_000);
-  assertEquals(foldersOf(node), [[], ["t-0"], []]);
+  assertEquals(partitionDirsOf(node), [[], ["t-0"], []]);
   node.append("t", "d");
   assertEquals(node.values("t"), ["a", "b", "c", "d"]);
   const again = node.crashed().start(...node.committed);
@@ -51,10 +51,10 @@ Deno.test("moves: update the checkpoints of both directories", async () => {
   const node = nodeWith();
   node.append("t", "a", "b", "c");
   node.replicas.require("t", 0).deleteRecords(2);
-  node.logs.manager.directories[0].noteCleaned(logOf(node), 1);
+  node.logs.manager.directories[0].setCleanedOffset(logOf(node), 1);
   move(node, "/b");
   await node.until(isMoved(node, "/b"));
-  await node.endTurn();
+  await node.runIteration();
   const read = (path: string, file: string) => node.files.readText(`${path}/${file}`).split("\n");
   for (
     const [file, offset] of [
@@ -82,7 +82,7 @@ Deno.test("moves: concurrent appends are copied and acknowledged", async () => {
     partition.append(textBatch([String(values.length)]), "client", 1);
     values.push(String(values.length));
     waiting.push(values.length);
-    await node.endTurn();
+    await node.runIteration();
   }
   assert(values.length > 1);
   assertEquals(node.values("t"), values);
@@ -111,19 +111,19 @@ Deno.test("moves: a write that awaits the old log's fsync is acknowledged by the
     ...topicConfig({ "flush.messages": "1" }),
   );
   node.append("t", "a");
-  await node.endTurn();
+  await node.runIteration();
   const { promise, resolve } = Promise.withResolvers<void>();
   files.allowed = promise;
   const replica = node.replicas.require("t", 0);
   replica.append(textBatch(["b"]), "client", 1);
-  await node.endTurn();
+  await node.runIteration();
   assertEquals(replica.localResult(2), null);
   move(node, "/b");
   await node.until(isMoved(node, "/b"));
-  await node.endTurn();
+  await node.runIteration();
   assertEquals(replica.localResult(2), 0);
   resolve();
-  await node.endTurn();
+  await node.runIteration();
   assertEquals([replica.log.isOffline, node.values("t")], [false, ["a", "b"]]);
 });
 
@@ -147,7 +147,7 @@ Deno.test("moves: with flush.messages=1, acknowledged records are fsynced in the
   let acknowledged: number | null = null;
   node.beforeAssignment = async () => {
     replica.append(textBatch(["b"]), "client", 1);
-    node.logs.endTurn();
+    node.logs.endIteration();
     await replica.log.sync();
   };
   move(node, "/b");
@@ -196,7 +196,7 @@ Deno.test("moves: the new log detects duplicates, even of deleted records", asyn
   const replica = node.replicas.require("t", 0);
   for (let i = 0; i < 4; i++) replica.append(producerBatch(7, 0, i).bytes, "client", 1);
   replica.append(producerBatch(8, 0, 0).bytes, "client", 1);
-  node.logs.endTurn();
+  node.logs.endIteration();
   fill(node, 2, 700_000);
   replica.deleteRecords(6);
   assertEquals(logOf(node).segments.first.baseOffset, 6);
@@ -206,7 +206,7 @@ Deno.test("moves: the new log detects duplicates, even of deleted records", asyn
   assertEquals([again.duplicate, again.firstOffset], [true, 2]);
   const next = replica.append(producerBatch(7, 0, 4).bytes, "client", 1);
   assertEquals([next.duplicate, next.firstOffset], [false, 7]);
-  node.logs.endTurn();
+  node.logs.endIteration();
   const killed = node.crashed().start(...node.committed);
   const last = killed.replicas.require("t", 0).append(producerBatch(8, 0, 0).bytes, "client", 1);
   assertEquals([last.duplicate, last.firstOffset], [true, 4]);
@@ -248,7 +248,7 @@ Deno.test("moves: records deleted during the move are not in the new log", async
   const node = nodeWith({ "segment.bytes": "1048576" });
   fill(node, 12, 1_000_000);
   move(node, "/b");
-  await node.endTurn();
+  await node.runIteration();
   const future = () => node.logs.manager.futures.of({ topic: "t", partition: 0 })!.log;
   assert(future().logEndOffset > 0 && future().logEndOffset < 9);
   node.replicas.require("t", 0).deleteRecords(10);

@@ -2,7 +2,7 @@
  * Replays the committed metadata log and maintains the current image. The records of a metadata
  * transaction (KIP-868) are applied together when it ends.
  */
-import { atOnce, mapInSteps, type Pacer, type Steps } from "../../lib/async/pacer.ts";
+import { mapInSteps, type Pacer, runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import { decodeMetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import type { CommittedBatch, RaftListener } from "../../raft/raft_listener.ts";
 import type { SnapshotId } from "../../raft/log/snapshot.ts";
@@ -63,11 +63,11 @@ export class MetadataLoader implements RaftListener {
   }
 
   handleCommit(batch: CommittedBatch): void | Promise<void> {
-    const steps = this.follow(batch);
-    return this.pacer === undefined ? atOnce(steps) : this.pacer.run(steps);
+    const steps = this.replay(batch);
+    return this.pacer === undefined ? runToCompletion(steps) : this.pacer.run(steps);
   }
 
-  private *follow(
+  private *replay(
     { values, lastOffset, epoch, sizeBytes, timestampMs }: CommittedBatch,
   ): Steps<void> {
     const records = yield* mapInSteps(values, decodeMetadataRecord);

@@ -20,7 +20,7 @@ const feature = (featureLevel: number) =>
 class TestLoader {
   readonly loader = new MetadataLoader();
   /** The feature level and offset of every published image. */
-  readonly told: [level: number | undefined, offset: number][] = [];
+  readonly published: [level: number | undefined, offset: number][] = [];
   readonly origins: ImageOrigin[] = [];
   private offset = 0;
 
@@ -29,7 +29,7 @@ class TestLoader {
       this.origins.push(origin);
       assertStrictEquals(image, this.loader.image);
       assertEquals(before.offset < image.offset, true);
-      this.told.push([image.features.get("group.version"), image.offset]);
+      this.published.push([image.features.get("group.version"), image.offset]);
     });
   }
 
@@ -71,22 +71,22 @@ Deno.test("MetadataLoader: publishes one image per committed batch, in order", (
   test.commit(feature(1), feature(2));
   test.commit(metadataRecord("NoOpRecord", 0, {}));
   test.commit(feature(3));
-  assertEquals(test.told, [[2, 1], [2, 2], [3, 3]]);
+  assertEquals(test.published, [[2, 1], [2, 2], [3, 3]]);
   test.loader.handleLeaderChange();
-  assertEquals(test.told.length, 3);
+  assertEquals(test.published.length, 3);
 });
 
 Deno.test("MetadataLoader: publishes a metadata transaction as one image when it ends", () => {
   const test = new TestLoader();
   test.commit(feature(1), metadataRecord("BeginTransactionRecord", 0, {}), feature(2));
-  assertEquals(test.told, [[1, 2]]);
+  assertEquals(test.published, [[1, 2]]);
   test.commit(feature(3));
-  assertEquals(test.told, [[1, 2]]);
+  assertEquals(test.published, [[1, 2]]);
   test.commit(metadataRecord("EndTransactionRecord", 0, {}));
-  assertEquals(test.told, [[1, 2], [3, 4]]);
+  assertEquals(test.published, [[1, 2], [3, 4]]);
   test.commit(metadataRecord("BeginTransactionRecord", 0, {}), feature(4));
   test.commit(metadataRecord("AbortTransactionRecord", 0, {}));
-  assertEquals(test.told.at(-1), [3, 7]);
+  assertEquals(test.published.at(-1), [3, 7]);
 });
 
 Deno.test("MetadataLoader: reports each image's origin and whether it is complete", () => {
@@ -109,7 +109,7 @@ Deno.test("MetadataLoader: reports each image's origin and whether it is complet
 });
 
 Deno.test("MetadataLoader: loads an image from a snapshot", () => {
-  const { loader, told: published } = new TestLoader();
+  const { loader, published } = new TestLoader();
   const values = [feature(1), feature(2)].map(encodeMetadataRecord);
   loader.handleSnapshot({ endOffset: 100, epoch: 4 }, values);
   assertEquals(published, [[2, 99]]);
@@ -139,7 +139,7 @@ Deno.test("MetadataLoader: a snapshot discards an open transaction", () => {
   test.commit(metadataRecord("BeginTransactionRecord", 0, {}), feature(9));
   test.loader.handleSnapshot({ endOffset: 2, epoch: 1 }, [feature(1)].map(encodeMetadataRecord));
   test.commit(feature(3));
-  assertEquals(test.told.at(-1), [3, 2]);
+  assertEquals(test.published.at(-1), [3, 2]);
 });
 
 Deno.test("MetadataLoader: throws on unknown and corrupt records", () => {

@@ -7,12 +7,12 @@
  */
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { joinPath } from "../../lib/fs/files.ts";
-import { atOnce } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/pacer.ts";
 import { encodeMetadataRecord, type MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { type KnownQuorum, StoppedMember } from "../../raft/membership/sole_voter.ts";
 import { DirectoryUnusableError } from "../../storage/manager/log_directory.ts";
 import { type MetaProperties, readMetaProperties } from "../../storage/manager/meta_properties.ts";
-import type { OneLogOptions } from "../../storage/log/standalone_log.ts";
+import type { StandaloneLogOptions } from "../../storage/log/standalone_log.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { fenceBroker } from "../controller/brokers.ts";
 import { applyRecords } from "../image/apply.ts";
@@ -76,16 +76,16 @@ export class MetadataRecovery {
   private readonly member: StoppedMember;
 
   /** Throws `DirectoryUnusableError` if there is no metadata log, and `MalformedFileError` if it is corrupt. */
-  constructor(private readonly world: OneLogOptions, dataDirectory: string) {
-    const properties = readMetaProperties(world.files, dataDirectory);
+  constructor(private readonly environment: StandaloneLogOptions, dataDirectory: string) {
+    const properties = readMetaProperties(environment.files, dataDirectory);
     this.metadataLog = joinPath(dataDirectory, `${CLUSTER_METADATA_TOPIC}-0`);
-    if (properties === null || !world.files.exists(this.metadataLog)) {
+    if (properties === null || !environment.files.exists(this.metadataLog)) {
       throw new DirectoryUnusableError(
         `${dataDirectory} has no metadata log; specify metadata.log.dir, or the first of log.dirs`,
       );
     }
     this.properties = properties;
-    this.member = new StoppedMember({ ...world, directory: this.metadataLog });
+    this.member = new StoppedMember({ ...environment, directory: this.metadataLog });
   }
 
   get nodeId(): number {
@@ -123,12 +123,12 @@ export class MetadataRecovery {
     const gaps = this.gaps();
     const image = this.otherVoterIds().reduce(
       (image, brokerId) => this.fence(image, brokerId),
-      readStoredImage(this.world.files, this.metadataLog),
+      readStoredImage(this.environment.files, this.metadataLog),
     );
     const values = Array.from(advancedRecords(image, gaps), encodeMetadataRecord);
     const epoch = advanceEpoch(member.highestEpoch, gaps.raftEpoch);
     await member.restartAt({ epoch, endOffset: member.known.endOffset + gaps.offset }, values);
-    await member.leaveOnly({ id, directoryId: directoryId ?? "" });
+    await member.makeOnlyVoter({ id, directoryId: directoryId ?? "" });
   }
 
   /**
@@ -138,9 +138,9 @@ export class MetadataRecovery {
   private fence(image: MetadataImage, brokerId: number): MetadataImage {
     const broker = image.brokers.get(brokerId);
     if (broker === undefined) return image;
-    const { nodeId, world: { random } } = this;
+    const { nodeId, environment: { random } } = this;
     const context = { image, nodeId, config: new BrokerConfig(new Map()), random };
-    const { records } = atOnce(fenceBroker(brokerId, broker.epoch, context));
+    const { records } = runToCompletion(fenceBroker(brokerId, broker.epoch, context));
     return applyRecords(image, records, image.offset, image.epoch).image;
   }
 
@@ -151,7 +151,7 @@ export class MetadataRecovery {
 
 /** Equivalent to `cluster recover --apply`, but does not lock the directory. */
 export async function recoverMetadata(
-  environment: OneLogOptions,
+  environment: StandaloneLogOptions,
   dataDirectory: string,
 ): Promise<void> {
   const recovery = new MetadataRecovery(environment, dataDirectory);

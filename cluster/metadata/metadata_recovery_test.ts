@@ -55,7 +55,7 @@ Deno.test("recovery can be repeated after it failed at any disk operation", asyn
     });
     assertEquals(levelIn(survivor.files), FEATURE.featureLevel, `${healthyOperations} operations`);
     await quorum.start(survivor);
-    assertEquals(survivor.leads, true, `${healthyOperations} operations`);
+    assertEquals(survivor.isLeader, true, `${healthyOperations} operations`);
     quorum.crash(survivor);
   }
 });
@@ -67,7 +67,7 @@ Deno.test("recovery on a replaced disk registers the voter with the new director
   format(survivor);
   await recover(survivor.files);
   await quorum.start(survivor);
-  assertEquals(survivor.leads, true);
+  assertEquals(survivor.isLeader, true);
 });
 
 Deno.test("recovery of a static quorum keeps kraft.version 0 and rejects a non-voter", async () => {

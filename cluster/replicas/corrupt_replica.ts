@@ -3,7 +3,7 @@
  * until another replica leads the partition, and is then replicated again (ADR 6).
  */
 import { MalformedFileError } from "../../storage/text_formats.ts";
-import { DamagedLogError, RepairedLogError } from "../../storage/recovery/damage.ts";
+import { CorruptLogError, RepairedLogError } from "../../storage/recovery/damage.ts";
 import { NO_LEADER, type PartitionImage } from "../image/metadata_image.ts";
 import type { EpochEnd } from "./partition_reading.ts";
 import type { ComparedReplica } from "../replication/log_comparison.ts";
@@ -15,7 +15,7 @@ import type { ComparedReplica } from "../replication/log_comparison.ts";
 const UNKNOWN_END: EpochEnd = { epoch: 2 ** 31 - 1, endOffset: Infinity };
 
 export function isCorruption(error: unknown): boolean {
-  return [DamagedLogError, RepairedLogError, MalformedFileError].some((kind) =>
+  return [CorruptLogError, RepairedLogError, MalformedFileError].some((kind) =>
     error instanceof kind
   );
 }

@@ -28,13 +28,13 @@ function slowNode(): TestReplicas {
 Deno.test("replicas: logs are created incrementally, and immediately if they are requested", async () => {
   const node = slowNode();
   node.commit(topic("t"), ...MANY.map((i) => partition(i)));
-  const created = node.folders().length;
+  const created = node.partitionDirs().length;
   assert(created <= 3 * STEP_MS_MAX, `${created} directories`);
   node.replicas.require("t", 49).append(textBatch(["a"]), "client", 1);
-  assertEquals([node.folders().length, node.count("t", 49)], [created + 1, 1]);
-  await node.endTurn();
-  assert(node.folders().length <= created + 1 + 3 * STEP_MS_MAX);
-  await node.until(() => node.folders().length === MANY.length);
+  assertEquals([node.partitionDirs().length, node.count("t", 49)], [created + 1, 1]);
+  await node.runIteration();
+  assert(node.partitionDirs().length <= created + 1 + 3 * STEP_MS_MAX);
+  await node.until(() => node.partitionDirs().length === MANY.length);
   assertEquals(MANY.map((i) => node.count("t", i)), MANY.map((i) => i === 49 ? 1 : 0));
 });
 
@@ -45,7 +45,7 @@ Deno.test("replicas: logs are deleted incrementally, and immediately if their na
     if (operation === "rename") node.logs.clock.advance(1);
     return null;
   };
-  const remaining = () => node.folders().filter((name) => /^t-\d+$/.test(name));
+  const remaining = () => node.partitionDirs().filter((name) => /^t-\d+$/.test(name));
   node.commit(removal());
   assertEquals(MANY.map((i) => node.errorOf("t", i)), MANY.map(() => "UNKNOWN_TOPIC_OR_PARTITION"));
   assert(remaining().length >= MANY.length - 3 * STEP_MS_MAX, `${remaining()}`);
@@ -60,10 +60,10 @@ Deno.test("replicas: metadata changes apply to replicas whose logs are not creat
   node.commit(topic("t"), topic("u", 2), ...MANY.flatMap((i) => [partition(i), partition(i, 2)]));
   node.commit(removal(2), config("retention.ms", "42"), change({ partitionId: 7, replicas: [2] }));
   await node.until(() =>
-    node.folders().filter((name) => /^t-\d+$/.test(name)).length === MANY.length - 1
+    node.partitionDirs().filter((name) => /^t-\d+$/.test(name)).length === MANY.length - 1
   );
-  for (let iteration = 0; iteration < MANY.length; iteration++) await node.endTurn();
-  assertEquals(node.folders().filter((name) => /^u-\d+$/.test(name)), []);
+  for (let iteration = 0; iteration < MANY.length; iteration++) await node.runIteration();
+  assertEquals(node.partitionDirs().filter((name) => /^u-\d+$/.test(name)), []);
   assertEquals(node.errorOf("t", 7), "NOT_LEADER_OR_FOLLOWER");
   assertEquals(node.replicas.require("t", 8).log.config.retentionMs, 42);
 });
@@ -71,17 +71,17 @@ Deno.test("replicas: metadata changes apply to replicas whose logs are not creat
 Deno.test("replicas: logs still queued at shutdown are created at the next startup", async () => {
   const node = slowNode();
   node.commit(topic("t"), ...MANY.map((i) => partition(i)));
-  const created = node.folders();
+  const created = node.partitionDirs();
   node.replicas.stop();
-  await node.endTurn();
-  assertEquals(node.folders(), created);
+  await node.runIteration();
+  assertEquals(node.partitionDirs(), created);
   const next = node.crashed().start(...node.committed);
-  assertEquals(next.folders().length, MANY.length);
+  assertEquals(next.partitionDirs().length, MANY.length);
 });
 
 Deno.test("replicas: metadata that arrives during shutdown creates and deletes no log", () => {
   const node = new TestReplicas().start(topic("t"), partition(0));
   node.replicas.close();
   node.commit(removal(), topic("u", 2), partition(0, 2));
-  assertEquals(node.folders(), ["t-0"]);
+  assertEquals(node.partitionDirs(), ["t-0"]);
 });

@@ -9,7 +9,7 @@ import { type TopicTraffic, UNCOUNTED } from "../../metrics/topic_traffic.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { AppendInfo } from "../../storage/log/log_environment.ts";
-import type { ProducedBy, TransactionContext } from "../../storage/producer/producer_checks.ts";
+import type { ProducerFields, TransactionContext } from "../../storage/producer/producer_checks.ts";
 import type { AppendOrigin } from "../../storage/log/record_validator.ts";
 import type { VerificationGuard } from "../../storage/producer/transaction_verification.ts";
 import { deleteRecordsBefore } from "./delete_records.ts";
@@ -56,7 +56,7 @@ export class Partition extends Watchable {
   private flushedOffset: number;
   private state: PartitionImage | null = null;
   /** Set while a follower's log is being truncated. Nothing may be appended until it resolves. */
-  cut: Promise<void> | null = null;
+  truncation: Promise<void> | null = null;
   /** The leader's follower state, or null if this broker is not the leader or has no followers. */
   private leadership: Leadership | null = null;
   /** The first epoch of this node's uninterrupted leadership; infinite if it is not the leader. */
@@ -103,18 +103,18 @@ export class Partition extends Watchable {
     return this.leaderId === this.host.nodeId;
   }
 
-  get inSyncCount(): number {
+  get isrSize(): number {
     return this.state?.isr.length ?? 0;
   }
 
   /** The minimum ISR size for a write with acks=all. */
-  get minInSync(): number {
+  get minIsr(): number {
     return Math.min(this.log.config.minInsyncReplicas, this.state?.replicas.length ?? 1);
   }
 
   /** Whether the ISR is large enough for a write with acks=all. */
-  get takesAcksAll(): boolean {
-    return this.inSyncCount >= this.minInSync;
+  get hasMinIsr(): boolean {
+    return this.isrSize >= this.minIsr;
   }
 
   /**
@@ -124,15 +124,15 @@ export class Partition extends Watchable {
   applyImage(image: PartitionImage): void {
     if (this.log.isOffline) return this.leadership?.dropProposal();
     if (image.partitionEpoch < (this.state?.partitionEpoch ?? -1)) return;
-    if (image.leader === this.host.nodeId && !this.isWhole()) {
-      this.cut!.then(() => this.applyImage(image));
+    if (image.leader === this.host.nodeId && !this.tryFinishTruncation()) {
+      this.truncation!.then(() => this.applyImage(image));
       return;
     }
     const isNewEpoch = image.leaderEpoch > this.epoch;
     this.state = image;
     this.epoch = image.leaderEpoch;
     this.leaderSinceEpoch = this.isLeader ? Math.min(this.leaderSinceEpoch, this.epoch) : Infinity;
-    if (image.replicas.length > 1) this.log.producerState.keepJournal();
+    if (image.replicas.length > 1) this.log.producerState.enableJournal();
     if (this.isLeader && isNewEpoch) {
       this.flushedOffset = Math.min(this.flushedOffset, this.log.logEndOffset);
       this.epochStartOffset = this.log.logEndOffset;
@@ -164,9 +164,9 @@ export class Partition extends Watchable {
   /**
    * Finishes any truncation in progress so that a leader can append. Returns false if that fails.
    */
-  private isWhole(): boolean {
+  private tryFinishTruncation(): boolean {
     try {
-      if (this.cut !== null) this.log.finishTruncation();
+      if (this.truncation !== null) this.log.finishTruncation();
       return true;
     } catch {
       return false; // Out of file descriptors.
@@ -190,16 +190,17 @@ export class Partition extends Watchable {
    * Whether this leader has lost contact with the controller and all followers. Leadership has
    * probably moved, so clients should refresh their metadata.
    */
-  get isCutOff(): boolean {
-    return this.leadership !== null && this.host.isOutOfSession && !this.leadership.isHeard;
+  get isIsolated(): boolean {
+    return this.leadership !== null && this.host.isOutOfSession &&
+      !this.leadership.hasFollowerContact;
   }
 
   /**
    * Throws NOT_LEADER_OR_FOLLOWER if the leader is isolated. Follower fetches skip this check so
    * that they can reconnect.
    */
-  requireInTouch(): void {
-    if (!this.isCutOff) return;
+  requireNotIsolated(): void {
+    if (!this.isIsolated) return;
     throw new KafkaError(
       "NOT_LEADER_OR_FOLLOWER",
       `Broker ${this.host.nodeId} cannot reach the controller or any follower of ` +
@@ -217,19 +218,19 @@ export class Partition extends Watchable {
   }
 
   /** Runs `work`, which truncates the log, and blocks appends until it settles. */
-  cutBy(work: () => Promise<unknown>): Promise<void> {
+  runTruncation(work: () => Promise<unknown>): Promise<void> {
     const truncation = work().then(() => {}).finally(() => {
       this.flushedOffset = Math.min(this.flushedOffset, this.log.logEndOffset);
-      this.cut = null;
+      this.truncation = null;
       this.notify();
     });
-    this.cut = truncation.catch(() => {});
+    this.truncation = truncation.catch(() => {});
     return truncation;
   }
 
   /** Without followers, the high watermark is the flushed offset. */
   private raiseHighWatermark(): boolean {
-    if (!this.isLeader || this.inSyncCount < this.minInSync) return false;
+    if (!this.isLeader || this.isrSize < this.minIsr) return false;
     const { log, leadership, flushedOffset } = this;
     return log.raiseHighWatermark(
       leadership?.committedOffset(flushedOffset, log.logEndOffset) ?? flushedOffset,
@@ -243,7 +244,7 @@ export class Partition extends Watchable {
   followerFetched(replica: number, fetch: FollowerFetch): void {
     const { leadership, log } = this;
     const follower = leadership?.find(replica);
-    if (!leadership || !follower || this.host.isReplaced(replica, fetch.brokerEpoch)) {
+    if (!leadership || !follower || this.host.isStaleBrokerEpoch(replica, fetch.brokerEpoch)) {
       throw new KafkaError(
         "NOT_LEADER_OR_FOLLOWER",
         `Replica ${replica} with broker epoch ${fetch.brokerEpoch} is not a recognized ` +
@@ -252,7 +253,7 @@ export class Partition extends Watchable {
     }
     // If another session skips this partition as idle, its next request must correct what a stale fetch reports.
     const { logStartOffset, hasSession } = follower;
-    const hasProgressed = leadership.fetched(follower, fetch, log.logEndOffset);
+    const hasProgressed = leadership.onFetch(follower, fetch, log.logEndOffset);
     const expanded = leadership.expandedBy(follower, log.highWatermark);
     if (expanded !== null) this.propose(expanded);
     const isRaised = hasProgressed && this.raiseHighWatermark();
@@ -274,13 +275,13 @@ export class Partition extends Watchable {
    * Returns the in-sync followers that can serve `offset`. Empty if this broker is not the leader.
    */
   followersWith(offset: number): readonly Follower[] {
-    return this.leadership?.with(offset) ?? [];
+    return this.leadership?.followersWith(offset) ?? [];
   }
 
   /** Removes a dead follower from the ISR without waiting for `replica.lag.time.max.ms`. */
   followerLost(replica: number): void {
-    this.follower(replica)?.lost();
-    this.shrinkInSync();
+    this.follower(replica)?.markDead();
+    this.maybeShrinkIsr();
     this.followersChanged();
   }
 
@@ -290,7 +291,7 @@ export class Partition extends Watchable {
   }
 
   /** Proposes an ISR without the followers that have lagged for too long. */
-  shrinkInSync(): void {
+  maybeShrinkIsr(): void {
     const shrunk = this.leadership?.shrunk(this.log.logEndOffset) ?? null;
     if (shrunk !== null && !this.log.isOffline) this.propose(shrunk);
   }
@@ -338,12 +339,12 @@ export class Partition extends Watchable {
       throw new KafkaError("NOT_LEADER_OR_FOLLOWER", "The broker is shutting down");
     }
     // A coordinator makes this check itself, before it changes its state.
-    if (origin === "client" || acks === ACKS_ALL) this.requireInTouch();
-    if (acks === ACKS_ALL && !this.takesAcksAll) {
+    if (origin === "client" || acks === ACKS_ALL) this.requireNotIsolated();
+    if (acks === ACKS_ALL && !this.hasMinIsr) {
       throw new KafkaError(
         "NOT_ENOUGH_REPLICAS",
-        `The size of the current ISR (${this.inSyncCount}) is insufficient to satisfy the ` +
-          `min.isr requirement of ${this.minInSync} for partition ${this.log.name}`,
+        `The size of the current ISR (${this.isrSize}) is insufficient to satisfy the ` +
+          `min.isr requirement of ${this.minIsr} for partition ${this.log.name}`,
       );
     }
     const info = this.log.appendAsLeader(bytes, this.epoch, origin, transaction);
@@ -352,7 +353,7 @@ export class Partition extends Watchable {
   }
 
   /** See `PartitionLog.beginVerification`. Throws `KafkaError` if this broker is not the leader. */
-  beginVerification(batch: ProducedBy, bumpsEpoch: boolean): VerificationGuard | null {
+  beginVerification(batch: ProducerFields, bumpsEpoch: boolean): VerificationGuard | null {
     this.requireServing(NO_LEADER_EPOCH, true);
     return this.log.beginVerification(batch, bumpsEpoch);
   }
@@ -374,11 +375,11 @@ export class Partition extends Watchable {
     if (this.log.isOffline) return ErrorCode.KAFKA_STORAGE_ERROR;
     if (!this.isLeader) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
     if (this.log.highWatermark < offset) {
-      return this.host.isLongAway && this.isCutOff ? ErrorCode.NOT_LEADER_OR_FOLLOWER : null;
+      return this.host.isSessionLossConfirmed && this.isIsolated
+        ? ErrorCode.NOT_LEADER_OR_FOLLOWER
+        : null;
     }
-    return this.inSyncCount < this.minInSync
-      ? ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
-      : ErrorCode.NONE;
+    return this.isrSize < this.minIsr ? ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND : ErrorCode.NONE;
   }
 
   /** Returns the exclusive upper bound for reads at this isolation level. */

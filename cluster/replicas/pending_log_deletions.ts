@@ -2,30 +2,30 @@
  * A queue of the logs of removed replicas. Deleting a log closes its files and renames its
  * directory, so deleting a thousand in one go would block the event loop.
  */
-import { atOnce, type Pacer, type Steps } from "../../lib/async/pacer.ts";
+import { type Pacer, runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import { partitionDirectoryName, type TopicPartition } from "../../storage/topic_partition.ts";
 
-export class GivenUpLogs {
-  private readonly waiting = new Map<string, TopicPartition>();
+export class PendingLogDeletions {
+  private readonly queue = new Map<string, TopicPartition>();
   private isWorking = false;
 
   constructor(private readonly deleteLog: (partition: TopicPartition) => void) {}
 
   add(partition: TopicPartition): void {
-    this.waiting.set(partitionDirectoryName(partition), partition);
+    this.queue.set(partitionDirectoryName(partition), partition);
   }
 
   /** Deletes a queued log immediately so that its name can be reused. */
-  makeWay(name: string): void {
-    const partition = this.waiting.get(name);
+  deleteNow(name: string): void {
+    const partition = this.queue.get(name);
     if (partition === undefined) return;
-    this.waiting.delete(name);
+    this.queue.delete(name);
     this.deleteLog(partition);
   }
 
   private *deleteEach(): Steps<void> {
-    for (const name of this.waiting.keys()) {
-      this.makeWay(name);
+    for (const name of this.queue.keys()) {
+      this.deleteNow(name);
       yield;
     }
     this.isWorking = false;
@@ -38,6 +38,6 @@ export class GivenUpLogs {
   }
 
   deleteAll(): void {
-    atOnce(this.deleteEach());
+    runToCompletion(this.deleteEach());
   }
 }

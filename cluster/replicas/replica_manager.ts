@@ -2,12 +2,12 @@
  * Manages this broker's replicas. Applies each metadata image by opening and deleting logs,
  * switching between leader and follower, and updating log configs.
  */
-import type { TopicTraffics } from "../../metrics/topic_traffic.ts";
-import { atOnce, type Pacer, type Steps } from "../../lib/async/pacer.ts";
+import type { TopicTrafficRegistry } from "../../metrics/topic_traffic.ts";
+import { type Pacer, runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import { partitionDirectoryName } from "../../storage/topic_partition.ts";
-import { claimFolders } from "../log_dirs/claimed_directories.ts";
+import { claimDirectories } from "../log_dirs/claimed_directories.ts";
 import { CorruptReplica } from "./corrupt_replica.ts";
 import type { ImageChanges } from "../image/apply.ts";
 import { compareImages } from "../image/compare.ts";
@@ -20,7 +20,7 @@ import {
   partitionOf,
   type TopicImage,
 } from "../image/metadata_image.ts";
-import { GivenUpLogs } from "./pending_log_deletions.ts";
+import { PendingLogDeletions } from "./pending_log_deletions.ts";
 import { NewReplicas } from "./new_replicas.ts";
 import { Partition } from "./partition.ts";
 import {
@@ -36,7 +36,7 @@ import { TopicLogConfigs } from "./topic_log_configs.ts";
 export interface ReplicaManagerOptions extends ReplicationOptions, ReplicaDirectoriesOptions {
   readonly pacer: Pacer;
   /** Per-topic traffic metrics. If omitted, traffic is not recorded. */
-  readonly traffic?: TopicTraffics;
+  readonly traffic?: TopicTrafficRegistry;
 }
 
 /** A new replica whose log will be created on first use or shortly in the background. */
@@ -54,7 +54,7 @@ export class ReplicaManager {
   /** Keyed by topic name and indexed by partition. The arrays are sparse. */
   private readonly replicas = new Map<string, Slot[]>();
   private readonly newReplicas: NewReplicas;
-  private readonly givenUp: GivenUpLogs;
+  private readonly pendingDeletions: PendingLogDeletions;
   private readonly byLog = new Map<PartitionLog, Partition>();
   private readonly logConfigs: TopicLogConfigs;
   private readonly opener: ReplicaOpener;
@@ -82,7 +82,7 @@ export class ReplicaManager {
       placement: this.directories,
       configOf,
     });
-    this.givenUp = new GivenUpLogs((partition) => logs.delete(partition));
+    this.pendingDeletions = new PendingLogDeletions((partition) => logs.delete(partition));
     this.newReplicas = new NewReplicas(
       (topic, index) => void this.replicaOf(topic, index),
       () => {
@@ -111,8 +111,8 @@ export class ReplicaManager {
 
   /** Starts replication. The metadata may have changed in any way since `recover`. */
   start(image: MetadataImage): void {
-    if (this.startup === null) atOnce(this.openAll(atOnce(this.findLogs(image))));
-    const { future } = this.startup!.folders;
+    if (this.startup === null) runToCompletion(this.openAll(runToCompletion(this.findLogs(image))));
+    const { future } = this.startup!.partitionDirs;
     this.startup = null;
     const changes = compareImages(this.image, image);
     const recovered = [...this.byLog.keys()];
@@ -128,10 +128,15 @@ export class ReplicaManager {
 
   private *findLogs(image: MetadataImage): Steps<StartupLogs> {
     const { logs, config } = this.options;
-    const { folders, directories } = logs;
+    const { partitionDirectories, directories } = logs;
     this.setImage(image);
-    logs.removeDeletedFolders(config.number("log.segment.delete.delay.ms"));
-    const claimed = yield* claimFolders({ ...this.options, folders, directories, image });
+    logs.removeDeletedDirectories(config.number("log.segment.delete.delay.ms"));
+    const claimed = yield* claimDirectories({
+      ...this.options,
+      folders: partitionDirectories,
+      directories,
+      image,
+    });
     const configOf = (topic: string) => this.logConfigs.of(topic);
     return this.startup = new StartupLogs({ ...this.options, configOf }, image, claimed);
   }
@@ -170,21 +175,21 @@ export class ReplicaManager {
       if (topic !== undefined) this.applyTopic(topic);
     }
     if (changes.brokers) this.replication.brokersChanged();
-    this.givenUp.deleteInSteps(this.options.pacer);
-    this.newReplicas.makeInSteps(this.options.pacer);
+    this.pendingDeletions.deleteInSteps(this.options.pacer);
+    this.newReplicas.createInSteps(this.options.pacer);
     this.directories.reports.send();
   }
 
   /** Resolves once the logs of all new replicas are created. Undefined if none are pending. */
-  get allMade(): Promise<void> | undefined {
-    return this.newReplicas.allMade;
+  get allCreated(): Promise<void> | undefined {
+    return this.newReplicas.allCreated;
   }
 
   private applyTopic(topic: TopicImage): void {
     const { nodeId } = this.options;
     const slots = this.replicas.get(topic.name) ?? [];
     topic.partitions.forEach((image, index) => {
-      if (!image.replicas.includes(nodeId)) return this.giveUp(slots, topic.name, index);
+      if (!image.replicas.includes(nodeId)) return this.removeReplica(slots, topic.name, index);
       const replica = slots[index];
       if (replica instanceof Partition) this.applyPartition(replica, image);
       else if (replica instanceof CorruptReplica) this.applyCorrupt(slots, replica, image);
@@ -217,7 +222,7 @@ export class ReplicaManager {
         leader: image.leader,
       },
     );
-    this.giveUp(slots, replica.topic, replica.index);
+    this.removeReplica(slots, replica.topic, replica.index);
   }
 
   /** Returns the local replica, creating its log first if that is pending. */
@@ -232,22 +237,24 @@ export class ReplicaManager {
   }
 
   private open(topic: TopicImage, index: number, startup: StartupLogs | null): Replica {
-    this.givenUp.makeWay(partitionDirectoryName({ topic: topic.name, partition: index }));
+    this.pendingDeletions.deleteNow(
+      partitionDirectoryName({ topic: topic.name, partition: index }),
+    );
     const replica = this.opener.open(topic, index, startup);
     if (replica instanceof Partition) this.byLog.set(replica.log, replica);
     return replica;
   }
 
-  private giveUp(slots: Slot[], topic: string, index: number): void {
+  private removeReplica(slots: Slot[], topic: string, index: number): void {
     const replica = slots[index];
     slots[index] = undefined;
     if (replica === undefined || replica === PENDING) return;
-    this.givenUp.add({ topic, partition: index });
+    this.pendingDeletions.add({ topic, partition: index });
     if (replica === OFFLINE) return;
-    if (replica instanceof CorruptReplica) return this.replication.comparison.forget(replica);
-    this.directories.moves.forget(replica.log);
+    if (replica instanceof CorruptReplica) return this.replication.comparison.remove(replica);
+    this.directories.moves.remove(replica.log);
     this.byLog.delete(replica.log);
-    this.replication.forget(replica);
+    this.replication.remove(replica);
     replica.notify();
   }
 
@@ -255,8 +262,8 @@ export class ReplicaManager {
     const slots = this.replicas.get(name);
     if (slots === undefined) return;
     this.replicas.delete(name);
-    this.options.traffic?.forget(name);
-    slots.forEach((_, index) => this.giveUp(slots, name, index));
+    this.options.traffic?.remove(name);
+    slots.forEach((_, index) => this.removeReplica(slots, name, index));
   }
 
   private reconfigure(topic: string): void {
@@ -302,8 +309,8 @@ export class ReplicaManager {
    * Whether this broker is an isolated leader that has probably been replaced
    * (`Partition.isIsolated`).
    */
-  leadsInVain(topic: string, index: number): boolean {
-    return this.replication.isOutOfSession && this.find(topic, index)?.isCutOff === true;
+  isIsolatedLeader(topic: string, index: number): boolean {
+    return this.replication.isOutOfSession && this.find(topic, index)?.isIsolated === true;
   }
 
   /** The leader-side replication throttle. */
@@ -312,18 +319,18 @@ export class ReplicaManager {
   }
 
   /** Records a follower's fetch as a sign of liveness. */
-  followerAsks(brokerId: number): void {
-    this.replication.followerAsks(brokerId);
+  onFollowerFetch(brokerId: number): void {
+    this.replication.onFollowerFetch(brokerId);
   }
 
   /** Handles a follower's disconnect. If its process is dead, partitions stop waiting for it. */
-  followerLeft(brokerId: number): void {
-    this.replication.followerLeft(brokerId);
+  onFollowerDisconnected(brokerId: number): void {
+    this.replication.onFollowerDisconnected(brokerId);
   }
 
   /** Shuts down gracefully, completing pending log deletions first. */
   close(): void {
-    this.givenUp.deleteAll();
+    this.pendingDeletions.deleteAll();
     this.stop();
   }
 

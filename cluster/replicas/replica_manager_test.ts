@@ -20,7 +20,7 @@ Deno.test("ReplicaManager: opens only the replicas assigned to this broker", () 
     partition(1, 1, { replicas: [2] }),
     partition(2, 1, { replicas: [2, 1] }),
   );
-  assertEquals(node.folders(), ["t-0", "t-2"]);
+  assertEquals(node.partitionDirs(), ["t-0", "t-2"]);
   assert(node.replicas.require("t", 0).isLeader);
   const follower = node.replicas.require("t", 2);
   assertEquals([follower.isLeader, follower.leaderId], [false, 2]);
@@ -35,7 +35,7 @@ Deno.test("ReplicaManager: opens new topics and partitions when they are committ
   node.commit(topic("t"), partition(0));
   const { log } = node.replicas.require("t", 0);
   node.commit(partition(1), topic("u", 2), partition(0, 2));
-  assertEquals(node.folders(), ["t-0", "t-1", "u-0"]);
+  assertEquals(node.partitionDirs(), ["t-0", "t-1", "u-0"]);
   assertStrictEquals(node.replicas.require("t", 0).log, log);
   const metadata = node.files.readText("/data/u-0/partition.metadata");
   assertEquals(metadata, `version: 0\ntopic_id: ${idOf(2)}`);
@@ -64,10 +64,10 @@ Deno.test("ReplicaManager: deletes a removed topic's directories after the delay
   node.commit(removal());
   assertEquals(wakes, 1);
   assertEquals(node.errorOf("t"), "UNKNOWN_TOPIC_OR_PARTITION");
-  for (const name of node.folders()) assert(/^t-[01]\.[0-9a-f]{32}-delete$/.test(name), name);
-  assertEquals(node.folders().length, 2);
+  for (const name of node.partitionDirs()) assert(/^t-[01]\.[0-9a-f]{32}-delete$/.test(name), name);
+  assertEquals(node.partitionDirs().length, 2);
   node.logs.clock.advance(60_000);
-  assertEquals(node.folders(), []);
+  assertEquals(node.partitionDirs(), []);
 });
 
 Deno.test("ReplicaManager: deletes a replica that is reassigned to other brokers", () => {
@@ -80,7 +80,7 @@ Deno.test("ReplicaManager: deletes a replica that is reassigned to other brokers
   assertEquals(node.errorOf("t", 0), "NOT_LEADER_OR_FOLLOWER");
   assertEquals(node.count("t", 1), 0);
   node.logs.clock.advance(60_000);
-  assertEquals(node.folders(), ["t-1"]);
+  assertEquals(node.partitionDirs(), ["t-1"]);
   node.commit(change({ replicas: [2, 1] }));
   assertEquals(node.count("t", 0), 0);
 });
@@ -93,7 +93,7 @@ Deno.test("ReplicaManager: a recreated topic starts empty", () => {
   assertEquals(node.replicas.require("t", 0).topicId, idOf(2));
   node.append("t", "c");
   node.logs.clock.advance(60_000);
-  assertEquals(node.folders(), ["t-0"]);
+  assertEquals(node.partitionDirs(), ["t-0"]);
   assertEquals(node.count("t"), 1);
 });
 
@@ -107,7 +107,7 @@ Deno.test("ReplicaManager: logs survive a crash and a clean restart", async () =
   await node.logs.manager.close(1);
   const stopped = new TestReplicas(node.files).start(...records);
   assertEquals([stopped.count("t"), stopped.count("u")], [2, 1]);
-  assertEquals(stopped.said, []);
+  assertEquals(stopped.logged, []);
 });
 
 Deno.test("ReplicaManager: directories of a deleted topic become strays at startup", () => {
@@ -115,32 +115,32 @@ Deno.test("ReplicaManager: directories of a deleted topic become strays at start
   node.append("t", "a");
   const later = node.crashed().start(topic("t", 2), partition(0, 2));
   assertEquals(later.count("t"), 0);
-  const [current, ...strays] = later.folders();
+  const [current, ...strays] = later.partitionDirs();
   assertEquals(current, "t-0");
   assertEquals(strays.length, 2);
   for (const name of strays) assert(/^t-[01]\.[0-9a-f]{32}-stray$/.test(name), name);
-  assertEquals(later.said.length, 2);
+  assertEquals(later.logged.length, 2);
   // Stray directories are ignored at later startups.
   const again = later.crashed().start(topic("t", 2), partition(0, 2));
-  assertEquals(again.folders().length, 3);
-  assertEquals(again.said, []);
+  assertEquals(again.partitionDirs().length, 3);
+  assertEquals(again.logged, []);
 });
 
 Deno.test("ReplicaManager: directories of reassigned replicas become strays at startup", () => {
   const node = new TestReplicas().start(topic("t"), partition(0));
   const later = node.crashed().start(topic("t"), partition(0, 1, { replicas: [2] }));
   assertEquals(later.errorOf("t"), "NOT_LEADER_OR_FOLLOWER");
-  assertEquals(later.folders().map((name) => name.endsWith("-stray")), [true]);
+  assertEquals(later.partitionDirs().map((name) => name.endsWith("-stray")), [true]);
 });
 
 Deno.test("ReplicaManager: finishes interrupted deletions after a restart", () => {
   const node = new TestReplicas().start(topic("t"), partition(0));
   node.commit(removal());
-  assertEquals(node.folders().length, 1);
+  assertEquals(node.partitionDirs().length, 1);
   const later = node.crashed().start();
-  assertEquals(later.folders().length, 1);
+  assertEquals(later.partitionDirs().length, 1);
   later.logs.clock.advance(60_000);
-  assertEquals(later.folders(), []);
+  assertEquals(later.partitionDirs(), []);
 });
 
 Deno.test("ReplicaManager: a directory without partition.metadata becomes a stray", () => {
@@ -150,8 +150,8 @@ Deno.test("ReplicaManager: a directory without partition.metadata becomes a stra
   later.files.remove("/data/t-0/partition.metadata");
   later.start(topic("t"), partition(0));
   assertEquals(later.count("t"), 0);
-  assertEquals(later.folders().length, 2);
-  assertEquals(later.said, [
+  assertEquals(later.partitionDirs().length, 2);
+  assertEquals(later.logged, [
     "directory does not belong to any replica on this broker; renamed it as a stray log",
   ]);
 });
@@ -164,7 +164,7 @@ Deno.test("ReplicaManager: a log that fails to open is offline and does not affe
   assertEquals(later.errorOf("t", 0), "KAFKA_STORAGE_ERROR");
   assertEquals(later.replicas.find("t", 0), undefined);
   assertEquals(later.count("t", 1), 0);
-  assertEquals(later.said, ["failed to open log; the partition is offline"]);
+  assertEquals(later.logged, ["failed to open log; the partition is offline"]);
   // State changes, config changes and deletion are safe for an offline replica.
   later.commit(change({ leader: 1 }));
   assertEquals(later.errorOf("t", 0), "KAFKA_STORAGE_ERROR");
@@ -208,8 +208,8 @@ Deno.test("ReplicaManager: creates a replica in its assigned directory", async (
     partition(1, 1, at("/b")),
     partition(2, 1, at("/a")),
   );
-  await node.until(() => node.folders("/a").length > 0);
-  assertEquals([node.folders("/a"), node.folders("/b")], [["t-2"], ["t-0", "t-1"]]);
+  await node.until(() => node.partitionDirs("/a").length > 0);
+  assertEquals([node.partitionDirs("/a"), node.partitionDirs("/b")], [["t-2"], ["t-0", "t-1"]]);
   assertEquals(node.assigned, []);
 });
 
@@ -217,12 +217,12 @@ Deno.test("ReplicaManager: places an unassigned replica in the least used direct
   const node = new TestReplicas(undefined, ["/a", "/b"]).start();
   node.commit(topic("t"), ...[0, 1, 2, 3].map((i) => partition(i, 1, { directory: "unassigned" })));
   await node.until(() => node.assigned.length > 0);
-  assertEquals([node.folders("/a").length, node.folders("/b").length], [2, 2]);
+  assertEquals([node.partitionDirs("/a").length, node.partitionDirs("/b").length], [2, 2]);
   assertEquals(node.assigned.length, 1);
   for (const { topicId, partition: index, directoryId } of node.assigned[0]) {
     assertEquals(topicId, idOf(1));
     const path = directoryId.slice("id-of-".length);
-    assert(node.folders(path).includes(`t-${index}`));
+    assert(node.partitionDirs(path).includes(`t-${index}`));
   }
   node.commit(partition(4, 1, { directory: "id-of-/a" }));
   assertEquals(node.assigned.length, 1);
@@ -246,8 +246,8 @@ Deno.test("ReplicaManager: a duplicate directory with another topic ID becomes a
   const later = node.crashed(["/a", "/b"]);
   later.files.putText("/b/t-0/partition.metadata", `version: 0\ntopic_id: ${idOf(2)}`);
   later.start(...records);
-  assertEquals([later.count("t"), later.folders("/a")], [1, ["t-0"]]);
-  assertEquals(later.folders("/b").map((name) => name.endsWith("-stray")), [true]);
+  assertEquals([later.count("t"), later.partitionDirs("/a")], [1, ["t-0"]]);
+  assertEquals(later.partitionDirs("/b").map((name) => name.endsWith("-stray")), [true]);
   assertEquals(later.assigned, []);
 });
 
@@ -255,8 +255,8 @@ Deno.test("ReplicaManager: logs non-partition directories and leaves them untouc
   const node = new TestReplicas();
   node.files.putText("/data/lost+found/file", "x");
   node.start(topic("t"), partition(0));
-  assertEquals(node.folders(), ["lost+found", "t-0"]);
-  assertEquals(node.said, [
+  assertEquals(node.partitionDirs(), ["lost+found", "t-0"]);
+  assertEquals(node.logged, [
     "ignoring directory that is not in the form topic-partition; Apache Kafka would fail to " +
     "start with it",
   ]);
@@ -269,7 +269,7 @@ Deno.test("ReplicaManager: records become readable once they are flushed", () =>
   replica.watch({ partitionChanged: () => wakes++ });
   replica.append(textBatch(["a"]), "client", 1);
   assertEquals([replica.log.highWatermark, wakes], [0, 0]);
-  node.logs.endTurn();
+  node.logs.endIteration();
   assertEquals([replica.log.highWatermark, wakes], [1, 1]);
 });
 
@@ -289,7 +289,7 @@ Deno.test("ReplicaManager: of two directories for one partition, the assigned on
     later.files.putText("/b/t-0/partition.metadata", `version: 0\ntopic_id: ${idOf(1)}`);
     later.start(topic("t"), partition(0, 1, { directory: `id-of-${path}` }));
     assertEquals(later.count("t"), path === "/a" ? 1 : 0);
-    const other = later.folders(path === "/a" ? "/b" : "/a");
+    const other = later.partitionDirs(path === "/a" ? "/b" : "/a");
     assertEquals(other.map((name) => name.endsWith("-stray")), [true]);
     assertEquals(later.assigned, []);
   }
@@ -299,15 +299,15 @@ Deno.test("ReplicaManager: if neither directory is the assigned one, the first w
   const later = killedWithLog();
   later.files.putText("/b/t-0/partition.metadata", `version: 0\ntopic_id: ${idOf(1)}`);
   later.start(topic("t"), partition(0, 1, { directory: "id-of-/c" }));
-  assertEquals([later.count("t"), later.folders("/a")], [1, ["t-0"]]);
-  assertEquals(later.folders("/b").map((name) => name.endsWith("-stray")), [true]);
+  assertEquals([later.count("t"), later.partitionDirs("/a")], [1, ["t-0"]]);
+  assertEquals(later.partitionDirs("/b").map((name) => name.endsWith("-stray")), [true]);
 });
 
 Deno.test("ReplicaManager: a lone future log in the assigned directory is promoted", () => {
   const later = killedWithLog();
   later.files.rename("/a/t-0", `/b/${future}`);
   later.start(topic("t"), partition(0, 1, { directory: "id-of-/b" }));
-  assertEquals([later.folders("/b"), later.count("t")], [["t-0"], 1]);
+  assertEquals([later.partitionDirs("/b"), later.count("t")], [["t-0"], 1]);
   assertEquals(later.assigned, []);
 });
 
@@ -316,14 +316,16 @@ Deno.test("ReplicaManager: a lone future log outside the assigned directory beco
   later.files.rename("/a/t-0", `/b/${future}`);
   later.start(topic("t"), partition(0, 1, A));
   assertEquals(later.count("t"), 0);
-  assertEquals(later.folders("/b").map((name) => /^t-0\.[0-9a-f]{32}-stray$/.test(name)), [true]);
+  assertEquals(later.partitionDirs("/b").map((name) => /^t-0\.[0-9a-f]{32}-stray$/.test(name)), [
+    true,
+  ]);
 });
 
 Deno.test("ReplicaManager: a future log of a deleted topic becomes a stray", () => {
   const later = killedWithLog();
   later.files.rename("/a/t-0", `/b/${future}`);
   later.start(topic("t", 2), partition(0, 2, A));
-  assertEquals(later.folders("/b").map((name) => name.endsWith("-stray")), [true]);
+  assertEquals(later.partitionDirs("/b").map((name) => name.endsWith("-stray")), [true]);
 });
 
 Deno.test("ReplicaManager: a move starts over if the future log is corrupt or ahead of the current log", async () => {

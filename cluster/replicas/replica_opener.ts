@@ -3,7 +3,7 @@
  * detects replicas that lost records while the broker was stopped.
  */
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import type { TopicTraffics } from "../../metrics/topic_traffic.ts";
+import type { TopicTrafficRegistry } from "../../metrics/topic_traffic.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { LogConfig } from "../../storage/log/log_config.ts";
@@ -33,7 +33,7 @@ export interface ReplicaOpenerOptions {
   readonly nodeId: number;
   readonly logs: LogManager;
   readonly logger: LogOutput;
-  readonly traffic?: TopicTraffics;
+  readonly traffic?: TopicTrafficRegistry;
   readonly replication: Replication;
   readonly placement: Pick<ReplicaDirectories, "directoryFor" | "logOpened">;
   readonly configOf: (topic: string) => LogConfig;
@@ -61,7 +61,7 @@ export class ReplicaOpener {
       const counts = traffic?.of(topic.name);
       replica = new Partition(topic.name, topic.id, index, log, replication, counts);
       if (!isChecked) return replica;
-      if (!this.rememberLoss(replica, expectedEnd) && !recovered?.isTruncated) return replica;
+      if (!this.recordLoss(replica, expectedEnd) && !recovered?.isTruncated) return replica;
     } catch (error) {
       const canHeal = isChecked && isCorruption(error);
       this.logFailure(name, error, canHeal);
@@ -79,8 +79,8 @@ export class ReplicaOpener {
     const { logs, placement, configOf } = this.options;
     const topicPartition = { topic: topic.name, partition: index };
     const name = partitionDirectoryName(topicPartition);
-    if (startup?.folders.unreachable.has(name)) throw new KafkaError("KAFKA_STORAGE_ERROR");
-    const directory = startup?.folders.current.get(name)?.directory ??
+    if (startup?.partitionDirs.unreachable.has(name)) throw new KafkaError("KAFKA_STORAGE_ERROR");
+    const directory = startup?.partitionDirs.current.get(name)?.directory ??
       placement.directoryFor(name, topic.partitions[index]);
     const log = logs.open(topicPartition, topic.id, configOf(topic.name), directory);
     placement.logOpened(name);
@@ -88,24 +88,24 @@ export class ReplicaOpener {
   }
 
   /** Returns whether the log ends before an offset that it once reached. */
-  private rememberLoss(partition: Partition, checkpointedEnd: number): boolean {
+  private recordLoss(partition: Partition, checkpointedEnd: number): boolean {
     const { logs: { logEnvironment: { files } }, replication } = this.options;
     const { log } = partition;
     let expectedEnd = checkpointedEnd;
-    this.onDisk(log, () => {
+    this.withDiskErrorHandling(log, () => {
       expectedEnd = Math.max(expectedEnd, readExpectedEnd(files, log.directory));
       if (log.logEndOffset < expectedEnd) writeExpectedEnd(files, log.directory, expectedEnd);
     });
     if (log.logEndOffset >= expectedEnd) return false;
     replication.comparison.expectEnd(partition, expectedEnd, () => {
       const { log } = partition;
-      this.onDisk(log, () => removeExpectedEnd(files, log.directory));
+      this.withDiskErrorHandling(log, () => removeExpectedEnd(files, log.directory));
     });
     return true;
   }
 
   /** Takes the log offline if `run` fails. */
-  private onDisk(log: PartitionLog, run: () => void): void {
+  private withDiskErrorHandling(log: PartitionLog, run: () => void): void {
     try {
       run();
     } catch (error) {

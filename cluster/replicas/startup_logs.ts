@@ -3,13 +3,16 @@
  * recovery, and determines the offset that each log had reached before the shutdown.
  */
 import type { LogConfig } from "../../storage/log/log_config.ts";
-import { folderPath, type LogFolder } from "../../storage/manager/partition_directories.ts";
+import {
+  type PartitionDirectory,
+  partitionDirectoryPath,
+} from "../../storage/manager/partition_directories.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
 import type { LogToOpen } from "../../storage/manager/log_opener.ts";
 import type { RecoveryOutcome } from "../../storage/recovery/recover_logs.ts";
 import type { RecoveryResult } from "../../storage/recovery/recovery.ts";
 import { parsePartitionDirectoryName } from "../../storage/topic_partition.ts";
-import type { ClaimedFolders } from "../log_dirs/claimed_directories.ts";
+import type { ClaimedDirectories } from "../log_dirs/claimed_directories.ts";
 import { hasOtherCopy, type MetadataImage, type PartitionImage } from "../image/metadata_image.ts";
 
 export interface StartupLogsOptions {
@@ -24,19 +27,19 @@ export class StartupLogs {
   constructor(
     private readonly options: StartupLogsOptions,
     private readonly image: MetadataImage,
-    readonly folders: ClaimedFolders,
+    readonly partitionDirs: ClaimedDirectories,
   ) {}
 
   /** Throws `JobAbortedError` if recovery was stopped. */
   async recover(): Promise<void> {
-    const { current, future } = this.folders;
+    const { current, future } = this.partitionDirs;
     const logs = [...current.values(), ...future.values()].map((partitionDir) =>
       this.logIn(partitionDir)
     );
     this.outcomes = await this.options.logs.recover(logs);
   }
 
-  private logIn(partitionDir: LogFolder): LogToOpen {
+  private logIn(partitionDir: PartitionDirectory): LogToOpen {
     const partition = parsePartitionDirectoryName(partitionDir.partition)!;
     const { id: topicId, partitions } = this.image.topicsByName.get(partition.topic)!;
     const state = partitions[partition.partition];
@@ -45,7 +48,7 @@ export class StartupLogs {
       topicId,
       config: this.options.configOf(partition.topic),
       directory: partitionDir.directory,
-      path: folderPath(partitionDir),
+      path: partitionDirectoryPath(partitionDir),
       hasCopies: hasOtherCopy(state, this.options.nodeId),
       isReplicated: state.replicas.length > 1,
     };
@@ -53,17 +56,17 @@ export class StartupLogs {
 
   /** The result of recovering a partition's log (`TOPIC-N`), if it needed recovery. */
   resultOf(name: string): RecoveryResult | undefined {
-    const partitionDir = this.folders.current.get(name);
+    const partitionDir = this.partitionDirs.current.get(name);
     const outcome = partitionDir === undefined
       ? undefined
-      : this.outcomes.get(folderPath(partitionDir));
+      : this.outcomes.get(partitionDirectoryPath(partitionDir));
     return outcome instanceof Error ? undefined : outcome;
   }
 
   /** The offset up to which a log was fsynced or committed. Call it before the log is opened. */
   expectedEndOf(name: string, { isr, elr, lastKnownElr }: PartitionImage): number {
-    const partitionDir = this.folders.current.get(name);
-    if (partitionDir === undefined || this.folders.promoted.has(name)) {
+    const partitionDir = this.partitionDirs.current.get(name);
+    if (partitionDir === undefined || this.partitionDirs.promoted.has(name)) {
       // The log was deleted, or its directory removed from log.dirs, so its end is unknown.
       return [...isr, ...elr, ...lastKnownElr].includes(this.options.nodeId) ? Infinity : 0;
     }

@@ -12,17 +12,17 @@ export class Backoff {
   constructor(
     private readonly clock: Clock,
     private readonly msMax: () => number,
-    private readonly onOver: () => void,
+    private readonly onExpired: () => void,
   ) {}
 
-  get isResting(): boolean {
+  get isWaiting(): boolean {
     return this.timer !== null;
   }
 
   /**
    * Whether the delay has reached its maximum, which suggests that the failure is not transient.
    */
-  get isLong(): boolean {
+  get isAtMax(): boolean {
     return this.nextMs >= this.msMax();
   }
 
@@ -31,7 +31,7 @@ export class Backoff {
     if (this.timer !== null) return;
     this.timer = this.clock.schedule(Math.min(this.nextMs, this.msMax()), () => {
       this.timer = null;
-      this.onOver();
+      this.onExpired();
     });
     this.nextMs = Math.min(this.nextMs * 2, Math.max(INITIAL_MS, this.msMax()));
   }

@@ -9,12 +9,12 @@ type RequestedPartition = FetchRequest["topics"][number]["partitions"][number];
 const NOT_REQUESTED = -1;
 
 export class FollowedPartition {
-  private askedOffset = NOT_REQUESTED;
-  private askedEpoch = NOT_REQUESTED;
+  private requestedOffset = NOT_REQUESTED;
+  private requestedEpoch = NOT_REQUESTED;
   /** True if the log was reset to the leader's offset range and no fetch has succeeded since. */
-  hasMoved = false;
+  wasReset = false;
   /** The sequence number of the last request that included this partition. */
-  private askedIn = 0;
+  private lastRequest = 0;
 
   /** The partition's key in a fetch session. */
   readonly key: string;
@@ -23,28 +23,32 @@ export class FollowedPartition {
     this.key = `${partition.topicId}/${partition.index}`;
   }
 
-  get isAsked(): boolean {
-    return this.askedOffset !== NOT_REQUESTED;
+  get isRequested(): boolean {
+    return this.requestedOffset !== NOT_REQUESTED;
   }
 
-  forgetAsked(): void {
-    this.askedOffset = NOT_REQUESTED;
+  clearRequested(): void {
+    this.requestedOffset = NOT_REQUESTED;
   }
 
   /**
    * Builds this partition's entry for the given request, fetching from the log end offset. If
    * `hasReaders`, also requests a response as soon as the high watermark advances (KIP-1166).
    */
-  ask(request: number, partitionMaxBytes: number, hasReaders: boolean): RequestedPartition {
+  buildRequest(
+    request: number,
+    partitionMaxBytes: number,
+    hasReaders: boolean,
+  ): RequestedPartition {
     const { index, log } = this.partition;
-    this.askedOffset = log.logEndOffset;
-    this.askedEpoch = log.leaderEpochs.latestEpoch;
-    this.askedIn = request;
+    this.requestedOffset = log.logEndOffset;
+    this.requestedEpoch = log.leaderEpochs.latestEpoch;
+    this.lastRequest = request;
     return {
       partition: index,
       currentLeaderEpoch: this.leaderEpoch,
-      fetchOffset: this.askedOffset,
-      lastFetchedEpoch: this.askedEpoch,
+      fetchOffset: this.requestedOffset,
+      lastFetchedEpoch: this.requestedEpoch,
       logStartOffset: log.logStartOffset,
       partitionMaxBytes,
       replicaDirectoryId: ZERO_UUID,
@@ -56,9 +60,10 @@ export class FollowedPartition {
    * Whether the response to this request still applies. It is stale if the log was truncated or
    * appended to since, or if the leader has changed (KAFKA-18991).
    */
-  isAnsweredBy(request: number): boolean {
+  isResponseCurrent(request: number): boolean {
     const { log, leaderEpoch } = this.partition;
-    return this.isAsked && this.askedIn <= request && leaderEpoch === this.leaderEpoch &&
-      log.logEndOffset === this.askedOffset && log.leaderEpochs.latestEpoch === this.askedEpoch;
+    return this.isRequested && this.lastRequest <= request && leaderEpoch === this.leaderEpoch &&
+      log.logEndOffset === this.requestedOffset &&
+      log.leaderEpochs.latestEpoch === this.requestedEpoch;
   }
 }

@@ -32,16 +32,16 @@ export class Follower {
   brokerEpoch: number | null = null;
   /** The log directory of the follower's replica, according to the metadata. */
   directoryId: string = UNASSIGNED_DIRECTORY;
-  private fetchedMs = -Infinity;
+  private lastFetchMs = -Infinity;
   /**
    * Time of the second-to-last fetch. The follower was alive after it, because it fetches again
    * only after receiving a response.
    */
-  private livedMs = -Infinity;
+  private previousFetchMs = -Infinity;
   /** The leader's log end offset at the time of the last fetch. */
   private leaderEndOffset = UNKNOWN_OFFSET;
   /** The last time at which the follower had all of the leader's records. */
-  private caughtUpMs = -Infinity;
+  private lastCaughtUpMs = -Infinity;
   /** Set while the follower is caught up and its fetch session skips the partition as idle. */
   private session: FetchTimes | null = null;
 
@@ -68,21 +68,21 @@ export class Follower {
   private catchUpWithSession(): void {
     const { session } = this;
     if (session === null) return;
-    this.caughtUpMs = Math.max(this.caughtUpMs, session.lastMs);
-    this.fetchedMs = Math.max(this.fetchedMs, session.lastMs);
-    this.livedMs = Math.max(this.livedMs, session.previousMs);
+    this.lastCaughtUpMs = Math.max(this.lastCaughtUpMs, session.lastMs);
+    this.lastFetchMs = Math.max(this.lastFetchMs, session.lastMs);
+    this.previousFetchMs = Math.max(this.previousFetchMs, session.previousMs);
   }
 
   /**
    * Resets the state for a new leader epoch that starts at `epochStartOffset`. ISR members count as
    * caught up; other followers must first prove it by fetching.
    */
-  begin(isInSync: boolean, epochStartOffset: number, nowMs: number): void {
+  resetForEpoch(isInSync: boolean, epochStartOffset: number, nowMs: number): void {
     this.detachSession();
     const sinceMs = isInSync ? nowMs : -Infinity;
-    this.caughtUpMs = sinceMs;
-    this.fetchedMs = sinceMs;
-    this.livedMs = sinceMs;
+    this.lastCaughtUpMs = sinceMs;
+    this.lastFetchMs = sinceMs;
+    this.previousFetchMs = sinceMs;
     this.leaderEndOffset = this.endOffset === UNKNOWN_OFFSET ? UNKNOWN_OFFSET : epochStartOffset;
   }
 
@@ -90,18 +90,18 @@ export class Follower {
    * Records a fetch. A follower that has reached the leader's end offset as of its previous fetch
    * was caught up at that time. Without this rule it would never be caught up under load.
    */
-  fetched(fetch: FollowerFetch, leaderEndOffset: number, nowMs: number): void {
+  onFetch(fetch: FollowerFetch, leaderEndOffset: number, nowMs: number): void {
     this.detachSession();
-    if (fetch.offset >= leaderEndOffset) this.caughtUpMs = nowMs;
+    if (fetch.offset >= leaderEndOffset) this.lastCaughtUpMs = nowMs;
     else if (fetch.offset >= this.leaderEndOffset) {
-      this.caughtUpMs = Math.max(this.caughtUpMs, this.fetchedMs);
+      this.lastCaughtUpMs = Math.max(this.lastCaughtUpMs, this.lastFetchMs);
     }
     this.endOffset = fetch.offset;
     this.logStartOffset = fetch.logStartOffset;
     this.brokerEpoch = fetch.brokerEpoch;
     this.leaderEndOffset = Math.max(this.leaderEndOffset, leaderEndOffset);
-    this.livedMs = this.fetchedMs;
-    this.fetchedMs = nowMs;
+    this.previousFetchMs = this.lastFetchMs;
+    this.lastFetchMs = nowMs;
   }
 
   /** Orders followers for follower fetching: by log end offset, then by last caught-up time. */
@@ -109,41 +109,41 @@ export class Follower {
     this.catchUpWithSession();
     other.catchUpWithSession();
     return this.endOffset > other.endOffset ||
-      (this.endOffset === other.endOffset && this.caughtUpMs > other.caughtUpMs);
+      (this.endOffset === other.endOffset && this.lastCaughtUpMs > other.lastCaughtUpMs);
   }
 
   /**
    * Handles removal from the ISR by the controller, for example after a disk failure. The high
    * watermark does not wait for the follower until it has caught up again (KAFKA-15021).
    */
-  leftSync(): void {
+  onRemovedFromIsr(): void {
     this.detachSession();
-    this.caughtUpMs = -Infinity;
+    this.lastCaughtUpMs = -Infinity;
   }
 
   /**
    * Resets the state of a follower whose process has died, so that it no longer counts as caught
    * up.
    */
-  lost(): void {
+  markDead(): void {
     this.detachSession();
     this.endOffset = UNKNOWN_OFFSET;
-    this.caughtUpMs = -Infinity;
-    this.fetchedMs = -Infinity;
-    this.livedMs = -Infinity;
+    this.lastCaughtUpMs = -Infinity;
+    this.lastFetchMs = -Infinity;
+    this.previousFetchMs = -Infinity;
   }
 
   isCaughtUp(leaderEndOffset: number, nowMs: number, lagMsMax: number): boolean {
     this.catchUpWithSession();
-    return this.endOffset === leaderEndOffset || nowMs - this.caughtUpMs <= lagMsMax;
+    return this.endOffset === leaderEndOffset || nowMs - this.lastCaughtUpMs <= lagMsMax;
   }
 
   /**
    * Whether the follower was certainly alive within the last `ms`. The latest fetch is no proof,
    * because it may have been sent long before it was read.
    */
-  hasLivedWithin(ms: number, nowMs: number): boolean {
+  wasAliveWithin(ms: number, nowMs: number): boolean {
     this.catchUpWithSession();
-    return nowMs - this.livedMs <= ms;
+    return nowMs - this.previousFetchMs <= ms;
   }
 }

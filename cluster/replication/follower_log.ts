@@ -43,7 +43,7 @@ function validLength(log: PartitionLog, records: Uint8Array, leaderEpoch: number
 
 function sizeAt(batch: BatchView, log: PartitionLog): number {
   try {
-    return batch.wholeSize();
+    return batch.sizeIfComplete();
   } catch (error) {
     if (!(error instanceof CorruptBatchError)) throw error;
     throw corruptionError(log, error.message);

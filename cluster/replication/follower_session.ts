@@ -22,7 +22,7 @@ export class FollowerSession {
   /** The sequence number of the last request. */
   private requests = 0;
   /** Responses to requests up to this sequence number are stale. */
-  private overtaken = 0;
+  private lastStaleRequest = 0;
   private wasDenied = false;
   private readonly members = new Map<string, FollowedPartition>();
   private readonly changed = new Set<FollowedPartition>();
@@ -34,12 +34,12 @@ export class FollowerSession {
   }
 
   /** Whether there are changes to send to the leader. */
-  get hasNews(): boolean {
+  get hasChanges(): boolean {
     return this.changed.size > 0 || this.forgotten.size > 0;
   }
 
   /** Whether the leader has created the session. Only then may requests be pipelined. */
-  get isKept(): boolean {
+  get isEstablished(): boolean {
     return this.epoch !== FIRST_EPOCH;
   }
 
@@ -50,7 +50,7 @@ export class FollowerSession {
 
   /** Returns false if the session was restarted after this request was sent. */
   isCurrent(request: number): boolean {
-    return request > this.overtaken;
+    return request > this.lastStaleRequest;
   }
 
   find(topicId: string, index: number): FollowedPartition | undefined {
@@ -73,8 +73,8 @@ export class FollowerSession {
     if (this.members.get(key) !== followed) return;
     this.members.delete(key);
     this.changed.delete(followed);
-    if (followed.isAsked) this.forgotten.set(key, followed);
-    followed.forgetAsked();
+    if (followed.isRequested) this.forgotten.set(key, followed);
+    followed.clearRequested();
   }
 
   /**
@@ -83,23 +83,23 @@ export class FollowerSession {
    */
   next(bytesMax: number, hasReaders: boolean): { number: number; request: SessionRequest } {
     const number = ++this.requests;
-    const toSend = this.isKept ? this.changed : this.members.values();
-    const forgotten = this.isKept ? this.forgotten.values() : [];
+    const toSend = this.isEstablished ? this.changed : this.members.values();
+    const forgotten = this.isEstablished ? this.forgotten.values() : [];
     const request = {
       sessionId: this.id,
       sessionEpoch: this.epoch,
-      topics: byTopic(toSend, (followed) => followed.ask(number, bytesMax, hasReaders)),
+      topics: byTopic(toSend, (followed) => followed.buildRequest(number, bytesMax, hasReaders)),
       forgottenTopicsData: byTopic(forgotten, ({ partition }) => partition.index),
     };
     this.changed.clear();
     this.forgotten.clear();
-    if (this.isKept) this.epoch = this.epoch === EPOCH_MAX ? 1 : this.epoch + 1;
+    if (this.isEstablished) this.epoch = this.epoch === EPOCH_MAX ? 1 : this.epoch + 1;
     return { number, request };
   }
 
   /** Handles the session ID in the response to a full fetch request. */
-  begun(id: number): void {
-    if (this.isKept) return;
+  onSessionId(id: number): void {
+    if (this.isEstablished) return;
     this.wasDenied = id === NO_SESSION;
     if (this.wasDenied) return;
     this.id = id;
@@ -112,7 +112,7 @@ export class FollowerSession {
    */
   restart(): void {
     this.epoch = FIRST_EPOCH;
-    this.overtaken = this.requests;
+    this.lastStaleRequest = this.requests;
     this.forgotten.clear();
   }
 }

@@ -8,34 +8,34 @@
 import type { PartitionImage } from "../image/metadata_image.ts";
 
 /** An ISR member and its broker epoch (KIP-903), which is -1 if unknown. */
-export interface ReplicaInSync {
+export interface IsrMember {
   readonly brokerId: number;
   readonly brokerEpoch: number;
 }
 
 /** An ISR change that a leader requests from the controller. */
-export interface InSyncProposal {
+export interface IsrProposal {
   readonly topicId: string;
   readonly partition: number;
   readonly leaderEpoch: number;
   /** The partition epoch on which the proposal is based. */
   readonly partitionEpoch: number;
-  readonly isr: readonly ReplicaInSync[];
+  readonly isr: readonly IsrMember[];
   /** False once newer metadata has superseded the proposal, after which its response is ignored. */
   readonly isOpen: boolean;
   /** Called with the new partition state if the controller commits the change. */
-  committed(state: CommittedSet): void;
+  committed(state: CommittedIsr): void;
   /** Called if the controller rejects the change. */
-  refused(): void;
+  rejected(): void;
 }
 
 /** The partition state in a successful AlterPartition response. */
-export type CommittedSet = Pick<
+export type CommittedIsr = Pick<
   PartitionImage,
   "isr" | "leader" | "leaderEpoch" | "leaderRecoveryState" | "partitionEpoch"
 >;
 
-export class InSyncSet {
+export class Isr {
   private committedSet: readonly number[] = [];
   private maximalSet: readonly number[] = [];
   private pending = false;

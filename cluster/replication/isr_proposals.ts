@@ -11,7 +11,7 @@ import type {
 } from "../../protocol/messages/56_alter_partition.ts";
 import type { Decoded, Draft } from "../../protocol/schema/schema.ts";
 import { LeaderRecoveryState } from "../image/metadata_image.ts";
-import type { InSyncProposal } from "./isr.ts";
+import type { IsrProposal } from "./isr.ts";
 
 /** Backoff after a failed request. */
 const RETRY_MS = 50;
@@ -37,7 +37,7 @@ const DEFINITE_REJECTIONS: ReadonlySet<ErrorName> = new Set([
   "OPERATION_NOT_ATTEMPTED",
 ]);
 
-export interface InSyncProposalsOptions {
+export interface IsrProposalsOptions {
   readonly nodeId: number;
   readonly brokerEpoch: () => number;
   readonly clock: Clock;
@@ -48,34 +48,34 @@ export interface InSyncProposalsOptions {
 
 const keyOf = (topicId: string, partition: number) => `${topicId}/${partition}`;
 
-export class InSyncProposals {
+export class IsrProposals {
   /** The latest proposal for each partition, until the controller responds. */
-  private readonly unanswered = new Map<string, InSyncProposal>();
-  private isAsking = false;
+  private readonly pending = new Map<string, IsrProposal>();
+  private isInFlight = false;
   private readonly timers = new Set<Timer>();
   private isStopped = false;
 
-  constructor(private readonly options: InSyncProposalsOptions) {}
+  constructor(private readonly options: IsrProposalsOptions) {}
 
   /** Queues a proposal, replacing any earlier one for the same partition. */
-  add(proposal: InSyncProposal): void {
-    this.unanswered.set(keyOf(proposal.topicId, proposal.partition), proposal);
+  add(proposal: IsrProposal): void {
+    this.pending.set(keyOf(proposal.topicId, proposal.partition), proposal);
     this.send();
   }
 
   private send(): void {
-    if (this.isAsking || this.isStopped) return;
+    if (this.isInFlight || this.isStopped) return;
     const batch = this.takeOpen();
     if (batch.length === 0) return;
-    this.isAsking = true;
-    this.ask(batch).then((succeeded) => {
-      if (succeeded) this.goOn();
-      else this.later(RETRY_MS, () => this.goOn());
+    this.isInFlight = true;
+    this.sendRequest(batch).then((succeeded) => {
+      if (succeeded) this.sendNext();
+      else this.later(RETRY_MS, () => this.sendNext());
     });
   }
 
-  private goOn(): void {
-    this.isAsking = false;
+  private sendNext(): void {
+    this.isInFlight = false;
     this.send();
   }
 
@@ -88,17 +88,17 @@ export class InSyncProposals {
     this.timers.add(timer);
   }
 
-  private takeOpen(): InSyncProposal[] {
-    const open: InSyncProposal[] = [];
-    for (const [key, proposal] of this.unanswered) {
-      if (!proposal.isOpen) this.unanswered.delete(key);
+  private takeOpen(): IsrProposal[] {
+    const open: IsrProposal[] = [];
+    for (const [key, proposal] of this.pending) {
+      if (!proposal.isOpen) this.pending.delete(key);
       else if (open.length < PARTITIONS_MAX) open.push(proposal);
     }
     return open;
   }
 
   /** Sends one request. Returns false if it failed and must be retried. */
-  private async ask(batch: readonly InSyncProposal[]): Promise<boolean> {
+  private async sendRequest(batch: readonly IsrProposal[]): Promise<boolean> {
     const { alterPartition, logger } = this.options;
     let response: Response;
     try {
@@ -114,11 +114,11 @@ export class InSyncProposals {
       logger.warn("controller rejected the ISR update (AlterPartition)", { error });
       return false;
     }
-    this.settle(batch, response);
+    this.handleResponse(batch, response);
     return true;
   }
 
-  private requestOf(batch: readonly InSyncProposal[]): Request {
+  private requestOf(batch: readonly IsrProposal[]): Request {
     const topics = Map.groupBy(batch, ({ topicId }) => topicId);
     return {
       brokerId: this.options.nodeId,
@@ -136,29 +136,31 @@ export class InSyncProposals {
     };
   }
 
-  private settle(batch: readonly InSyncProposal[], { topics }: Response): void {
+  private handleResponse(batch: readonly IsrProposal[], { topics }: Response): void {
     const results = new Map<string, PartitionResponse>();
     for (const { topicId, partitions } of topics) {
       for (const result of partitions) results.set(keyOf(topicId, result.partitionIndex), result);
     }
-    const stale: InSyncProposal[] = [];
+    const stale: IsrProposal[] = [];
     for (const proposal of batch) {
       const key = keyOf(proposal.topicId, proposal.partition);
-      if (this.unanswered.get(key) === proposal) this.unanswered.delete(key);
+      if (this.pending.get(key) === proposal) this.pending.delete(key);
       const result = results.get(key);
-      if (result === undefined || !this.settleOne(proposal, result)) stale.push(proposal);
+      if (result === undefined || !this.handlePartitionResponse(proposal, result)) {
+        stale.push(proposal);
+      }
     }
     if (stale.length === 0) return;
     this.later(STALE_RETRY_MS, () => {
       for (const proposal of stale) {
         // Do not replace a newer proposal that the leader is waiting for.
-        if (!this.unanswered.has(keyOf(proposal.topicId, proposal.partition))) this.add(proposal);
+        if (!this.pending.has(keyOf(proposal.topicId, proposal.partition))) this.add(proposal);
       }
     });
   }
 
   /** Returns false if the proposal must be retried. */
-  private settleOne(proposal: InSyncProposal, result: PartitionResponse): boolean {
+  private handlePartitionResponse(proposal: IsrProposal, result: PartitionResponse): boolean {
     const { errorCode, isr, leaderId: leader, leaderEpoch, leaderRecoveryState } = result;
     if (errorCode === ErrorCode.NONE) {
       const { partitionEpoch } = result;
@@ -173,7 +175,7 @@ export class InSyncProposals {
       error,
     });
     if (!DEFINITE_REJECTIONS.has(error)) return false;
-    proposal.refused();
+    proposal.rejected();
     return true;
   }
 
@@ -182,6 +184,6 @@ export class InSyncProposals {
     this.isStopped = true;
     for (const timer of this.timers) timer.cancel();
     this.timers.clear();
-    this.unanswered.clear();
+    this.pending.clear();
   }
 }

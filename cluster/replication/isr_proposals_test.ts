@@ -9,8 +9,8 @@ import {
 import type { Decoded } from "../../protocol/schema/schema.ts";
 import { settle } from "../../storage/testing/settle.ts";
 import { idOf, requestOf } from "../testing/test_cluster.ts";
-import { InSyncProposals } from "./isr_proposals.ts";
-import type { InSyncProposal } from "./isr.ts";
+import { IsrProposals } from "./isr_proposals.ts";
+import type { IsrProposal } from "./isr.ts";
 
 type Response = Decoded<typeof AlterPartitionResponse>;
 
@@ -19,22 +19,22 @@ class Fixture {
   readonly clock = new ManualClock();
   readonly requests: Decoded<typeof AlterPartitionRequest>[] = [];
   readonly outcomes: string[] = [];
-  private answer = Promise.withResolvers<Response>();
-  readonly proposals = new InSyncProposals({
+  private response = Promise.withResolvers<Response>();
+  readonly proposals = new IsrProposals({
     nodeId: 1,
     brokerEpoch: () => 11,
     clock: this.clock,
     logger: { debug() {}, info() {}, warn() {}, error() {} },
     alterPartition: (request) => {
       this.requests.push(requestOf(AlterPartitionRequest, request));
-      this.answer = Promise.withResolvers();
-      return this.answer.promise;
+      this.response = Promise.withResolvers();
+      return this.response.promise;
     },
   });
 
   propose(partition: number, isr: number[], isWanted = () => true): void {
     const name = `${partition}:${isr}`;
-    const proposal: InSyncProposal = {
+    const proposal: IsrProposal = {
       topicId: idOf(1),
       partition,
       leaderEpoch: 3,
@@ -45,7 +45,7 @@ class Fixture {
       },
       committed: ({ isr, partitionEpoch }) =>
         void this.outcomes.push(`${name} committed ${isr} ${partitionEpoch}`),
-      refused: () => void this.outcomes.push(`${name} rejected`),
+      rejected: () => void this.outcomes.push(`${name} rejected`),
     };
     this.proposals.add(proposal);
   }
@@ -63,17 +63,17 @@ class Fixture {
         partitionEpoch: 5,
       })),
     }));
-    this.answer.resolve(requestOf(AlterPartitionResponse, { errorCode, topics }));
+    this.response.resolve(requestOf(AlterPartitionResponse, { errorCode, topics }));
     await settle();
   }
 
   async fail(): Promise<void> {
-    this.answer.reject(new Error("no controller"));
+    this.response.reject(new Error("no controller"));
     await settle();
   }
 
   /** The partitions of each request. */
-  get asked(): number[][] {
+  get requested(): number[][] {
     return this.requests.map(({ topics }) =>
       topics.flatMap(({ partitions }) => partitions.map(({ partitionIndex }) => partitionIndex))
     );
@@ -83,11 +83,11 @@ class Fixture {
 Deno.test("IsrProposals: proposals queued during a request are batched in the next one", async () => {
   const test = new Fixture();
   for (const partition of [0, 1, 2]) test.propose(partition, [1, 2]);
-  assertEquals(test.asked, [[0]]);
+  assertEquals(test.requested, [[0]]);
   await test.reply();
-  assertEquals(test.asked, [[0], [1, 2]]);
+  assertEquals(test.requested, [[0], [1, 2]]);
   await test.reply();
-  assertEquals(test.asked.length, 2);
+  assertEquals(test.requested.length, 2);
   assertEquals(test.outcomes, [
     "0:1,2 committed 1,2 5",
     "1:1,2 committed 1,2 5",
@@ -105,13 +105,13 @@ Deno.test("IsrProposals: a failed request is retried without superseded proposal
   test.propose(0, [1], () => isWanted);
   await test.fail();
   test.propose(1, [1]);
-  assertEquals(test.asked, [[0]]);
+  assertEquals(test.requested, [[0]]);
   isWanted = false;
   test.clock.advance(50);
-  assertEquals(test.asked, [[0], [1]]);
+  assertEquals(test.requested, [[0], [1]]);
   await test.reply({}, ErrorCode.STALE_BROKER_EPOCH);
   test.clock.advance(50);
-  assertEquals(test.asked, [[0], [1], [1]]);
+  assertEquals(test.requested, [[0], [1], [1]]);
   await test.reply();
   assertEquals(test.outcomes, ["1:1 committed 1 5"]);
 });
@@ -124,10 +124,10 @@ Deno.test("IsrProposals: a rejection is reported, and a stale proposal does not 
   await test.reply({ 0: "INELIGIBLE_REPLICA", 1: "INVALID_UPDATE_VERSION" });
   assertEquals(test.outcomes, ["9:1 committed 1 5", "0:1,2 rejected"]);
   test.propose(2, [1]);
-  assertEquals(test.asked.at(-1), [2]);
+  assertEquals(test.requested.at(-1), [2]);
   await test.reply();
   test.clock.advance(1000);
-  assertEquals(test.asked.at(-1), [1]);
+  assertEquals(test.requested.at(-1), [1]);
   await test.reply();
   assertEquals(test.outcomes.at(-1), "1:1,2 committed 1,2 5");
 });
@@ -140,7 +140,7 @@ Deno.test("IsrProposals: a newer proposal replaces an older one for the same par
   test.propose(0, [1, 2]);
   await test.reply();
   await test.reply();
-  assertEquals(test.asked, [[0], [0]]);
+  assertEquals(test.requested, [[0], [0]]);
   assertEquals(test.outcomes.at(-1), "0:1,2 committed 1,2 5");
 });
 
@@ -163,5 +163,5 @@ Deno.test("IsrProposals: sends nothing after stop()", async () => {
   test.proposals.stop();
   test.clock.advance(10_000);
   test.propose(1, [1]);
-  assertEquals(test.asked, [[0]]);
+  assertEquals(test.requested, [[0]]);
 });

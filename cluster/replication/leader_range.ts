@@ -2,7 +2,7 @@
 import { ErrorCode } from "../../protocol/errors.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
 import type { FollowedPartition } from "./followed_partition.ts";
-import type { AskLeader } from "./replica_fetcher.ts";
+import type { SendToLeader } from "./replica_fetcher.ts";
 
 /** ListOffsets timestamps for the log end and log start offsets. */
 const LATEST = -1;
@@ -19,7 +19,7 @@ export interface LeaderRange {
  * @param replicaId This broker's ID. Replicas get the log end offset instead of the high watermark.
  */
 export async function findRanges(
-  send: AskLeader,
+  send: SendToLeader,
   replicaId: number,
   all: readonly FollowedPartition[],
 ): Promise<Map<FollowedPartition, LeaderRange>> {
@@ -38,7 +38,7 @@ export async function findRanges(
 }
 
 async function findOffsets(
-  send: AskLeader,
+  send: SendToLeader,
   replicaId: number,
   all: readonly FollowedPartition[],
   timestamp: number,

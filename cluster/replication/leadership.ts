@@ -4,31 +4,31 @@
  */
 import type { PartitionImage } from "../image/metadata_image.ts";
 import { Follower, type FollowerFetch } from "./follower.ts";
-import { type CommittedSet, type InSyncProposal, InSyncSet, type ReplicaInSync } from "./isr.ts";
+import { type CommittedIsr, Isr, type IsrMember, type IsrProposal } from "./isr.ts";
 
 /** The cluster state and services that a leader depends on. */
 export interface LeadershipHost {
   readonly nodeId: number;
   /** Whether the broker's session has been lost for longer than a local pause would explain. */
-  readonly isLongAway: boolean;
+  readonly isSessionLossConfirmed: boolean;
   /** Returns the monotonic time. */
   nowMs(): number;
   /** How long a follower may lag and stay in the ISR (`replica.lag.time.max.ms`). */
   lagMsMax(): number;
   /** How long a broker may be unresponsive before it is considered failed. */
-  silenceMsMax(): number;
+  failureTimeoutMs(): number;
   /** This broker's epoch. */
   brokerEpoch(): number;
   /**
    * Whether the broker may join the ISR with this epoch. An epoch of -1 matches any registration.
    */
-  mayBeInSync(brokerId: number, brokerEpoch: number): boolean;
+  isEligibleForIsr(brokerId: number, brokerEpoch: number): boolean;
   /** Returns true unless the broker's log directory is known to be offline. */
   isDirectoryOnline(brokerId: number, directoryId: string): boolean;
   /** Whether the broker has since registered with a newer epoch. */
-  isReplaced(brokerId: number, brokerEpoch: number): boolean;
+  isStaleBrokerEpoch(brokerId: number, brokerEpoch: number): boolean;
   /** Sends an ISR proposal to the controller. */
-  propose(proposal: InSyncProposal): void;
+  propose(proposal: IsrProposal): void;
 }
 
 interface LedPartition {
@@ -39,13 +39,13 @@ interface LedPartition {
 
 export class Leadership {
   private followers: readonly Follower[] = [];
-  readonly inSync = new InSyncSet();
+  readonly isrState = new Isr();
   /** The log end offset when this broker became leader in the current epoch. */
   private epochStartOffset = 0;
   /** The eligible leader replicas (KIP-966). */
   private eligible: readonly number[] = [];
   /** The proposal in flight. */
-  private proposal: InSyncProposal | null = null;
+  private proposal: IsrProposal | null = null;
 
   constructor(private readonly host: LeadershipHost) {}
 
@@ -63,17 +63,17 @@ export class Leadership {
     }
     this.proposal = null;
     for (const follower of this.followers) {
-      if (this.inSync.committed.includes(follower.id) && !isr.includes(follower.id)) {
-        follower.leftSync();
+      if (this.isrState.committed.includes(follower.id) && !isr.includes(follower.id)) {
+        follower.onRemovedFromIsr();
       }
     }
-    this.inSync.commit(isr);
+    this.isrState.commit(isr);
     this.eligible = elr;
     if (epochStartOffset === null) return;
     this.epochStartOffset = epochStartOffset;
     const now = host.nowMs();
     for (const follower of this.followers) {
-      follower.begin(isr.includes(follower.id), epochStartOffset, now);
+      follower.resetForEpoch(isr.includes(follower.id), epochStartOffset, now);
     }
   }
 
@@ -88,7 +88,7 @@ export class Leadership {
   lowWatermark(logStartOffset: number): number {
     let lowest = logStartOffset;
     for (const follower of this.followers) {
-      if (follower.logStartOffset < lowest && this.host.mayBeInSync(follower.id, -1)) {
+      if (follower.logStartOffset < lowest && this.host.isEligibleForIsr(follower.id, -1)) {
         lowest = follower.logStartOffset;
       }
     }
@@ -96,16 +96,16 @@ export class Leadership {
   }
 
   /** Returns the in-sync followers that can serve `offset`. */
-  with(offset: number): Follower[] {
+  followersWith(offset: number): Follower[] {
     return this.followers.filter(({ id, logStartOffset, endOffset }) =>
-      this.inSync.committed.includes(id) && logStartOffset <= offset && offset <= endOffset
+      this.isrState.committed.includes(id) && logStartOffset <= offset && offset <= endOffset
     );
   }
 
   /** Records a follower's fetch. Returns true if its log end offset changed. */
-  fetched(follower: Follower, fetch: FollowerFetch, leaderEndOffset: number): boolean {
+  onFetch(follower: Follower, fetch: FollowerFetch, leaderEndOffset: number): boolean {
     const before = follower.endOffset;
-    follower.fetched(fetch, leaderEndOffset, this.host.nowMs());
+    follower.onFetch(fetch, leaderEndOffset, this.host.nowMs());
     return follower.endOffset !== before;
   }
 
@@ -118,7 +118,7 @@ export class Leadership {
     let committed = flushedOffset;
     for (const follower of this.followers) {
       if (follower.endOffset >= committed) continue;
-      const counts = this.inSync.maximal.includes(follower.id) ||
+      const counts = this.isrState.maximal.includes(follower.id) ||
         this.mayJoinSoon(follower, leaderEndOffset);
       if (counts) committed = follower.endOffset;
     }
@@ -137,7 +137,7 @@ export class Leadership {
    * `replica.lag.time.max.ms`.
    */
   private isEligible({ id, brokerEpoch, directoryId }: Follower): boolean {
-    return brokerEpoch !== null && this.host.mayBeInSync(id, brokerEpoch) &&
+    return brokerEpoch !== null && this.host.isEligibleForIsr(id, brokerEpoch) &&
       this.host.isDirectoryOnline(id, directoryId);
   }
 
@@ -147,7 +147,7 @@ export class Leadership {
    * committed records up to that offset.
    */
   expandedBy(follower: Follower, highWatermark: number): readonly number[] | null {
-    const { inSync: isrState, epochStartOffset } = this;
+    const { isrState, epochStartOffset } = this;
     const isReady = !isrState.isPending && !isrState.committed.includes(follower.id) &&
       follower.endOffset >= highWatermark && follower.endOffset >= epochStartOffset &&
       this.isEligible(follower);
@@ -156,7 +156,7 @@ export class Leadership {
 
   /** Returns the ISR without lagging followers, or null if it does not change. */
   shrunk(leaderEndOffset: number): readonly number[] | null {
-    const { inSync: isrState, host } = this;
+    const { isrState, host } = this;
     if (isrState.isPending) return null;
     const now = host.nowMs();
     const lagMsMax = host.lagMsMax();
@@ -173,10 +173,10 @@ export class Leadership {
   propose(
     isr: readonly number[],
     { topicId, index: partition, image: { leaderEpoch, partitionEpoch } }: LedPartition,
-    onSettled: (committed: CommittedSet | null) => void,
+    onSettled: (committed: CommittedIsr | null) => void,
   ): void {
     const isOpen = () => this.proposal === proposal;
-    const proposal: InSyncProposal = {
+    const proposal: IsrProposal = {
       topicId,
       partition,
       leaderEpoch,
@@ -186,14 +186,14 @@ export class Leadership {
         return isOpen();
       },
       committed: (committed) => isOpen() && onSettled(committed),
-      refused: () => {
+      rejected: () => {
         if (!isOpen()) return;
         this.proposal = null;
-        this.inSync.withdraw();
+        this.isrState.withdraw();
         onSettled(null);
       },
     };
-    this.inSync.propose(isr);
+    this.isrState.propose(isr);
     this.proposal = proposal;
     this.host.propose(proposal);
   }
@@ -204,18 +204,20 @@ export class Leadership {
   }
 
   /** Whether another ISR or ELR member has fetched recently, or there is no other member. */
-  get isHeard(): boolean {
+  get hasFollowerContact(): boolean {
     const now = this.host.nowMs();
-    const all = [...this.inSync.committed, ...this.eligible];
+    const all = [...this.isrState.committed, ...this.eligible];
     const others = all.filter((id) => id !== this.host.nodeId);
     return others.length === 0 ||
-      others.some((id) => this.find(id)?.hasLivedWithin(this.host.silenceMsMax(), now) === true);
+      others.some((id) =>
+        this.find(id)?.wasAliveWithin(this.host.failureTimeoutMs(), now) === true
+      );
   }
 
   /**
    * Adds the broker epochs seen in fetches, so that the controller rejects any other incarnation.
    */
-  withEpochs(isr: readonly number[]): ReplicaInSync[] {
+  withEpochs(isr: readonly number[]): IsrMember[] {
     const { host } = this;
     return isr.map((brokerId) => ({
       brokerId,

@@ -25,7 +25,7 @@ class TestLeader {
   fetch(id: number, offset: number, brokerEpoch = -1): void {
     const follower = this.leadership.find(id)!;
     const fetch = { offset, logStartOffset: 0, brokerEpoch };
-    this.leadership.fetched(follower, fetch, this.endOffset);
+    this.leadership.onFetch(follower, fetch, this.endOffset);
   }
 
   get committed(): number {
@@ -88,14 +88,14 @@ Deno.test("Leadership: a joining replica counts immediately and a leaving one un
   leader.endOffset = 10;
   leader.fetch(2, 10);
   leader.fetch(3, 10);
-  leader.leadership.inSync.propose([1, 2, 3]);
+  leader.leadership.isrState.propose([1, 2, 3]);
   leader.nowMs += LAG_MS_MAX + 1;
   leader.endOffset = 12;
   leader.fetch(2, 12);
   assertEquals(leader.committed, 10);
-  leader.leadership.inSync.withdraw();
+  leader.leadership.isrState.withdraw();
   assertEquals(leader.committed, 12);
-  leader.leadership.inSync.propose([1]);
+  leader.leadership.isrState.propose([1]);
   leader.endOffset = 13;
   assertEquals(leader.committed, 12);
   leader.apply([1]);
@@ -110,7 +110,7 @@ Deno.test("Leadership: a follower joins once it has every record that may be com
   leader.fetch(2, 10);
   assertEquals(leader.expandedBy(2, 11), null, "2 is below the high watermark");
   assertEquals(leader.expandedBy(2, 10), [1, 2]);
-  leader.leadership.inSync.propose([1, 2]);
+  leader.leadership.isrState.propose([1, 2]);
   leader.fetch(3, 10);
   assertEquals(leader.expandedBy(3, 10), null, "one proposal at a time");
   leader.apply([1, 2]);
@@ -149,7 +149,7 @@ Deno.test("Leadership: the ISR shrinks if a follower lags for too long", () => {
   assertEquals(leader.shrunk, [1, 2], "an idle follower at the log end stays in sync");
   leader.endOffset = 6;
   assertEquals(leader.shrunk, [1]);
-  leader.leadership.inSync.propose([1]);
+  leader.leadership.isrState.propose([1]);
   assertEquals(leader.shrunk, null);
 });
 
@@ -169,7 +169,7 @@ Deno.test("Leadership: a dead follower leaves the ISR immediately", () => {
   leader.endOffset = 5;
   leader.fetch(2, 5);
   leader.fetch(3, 5);
-  leader.leadership.find(3)!.lost();
+  leader.leadership.find(3)!.markDead();
   assertEquals(leader.shrunk, [1, 2]);
   leader.apply([1, 2]);
   leader.endOffset = 6;
@@ -185,9 +185,9 @@ Deno.test("Leadership: ISR members get a full lag period in a new epoch", () => 
   leader.nowMs += LAG_MS_MAX + 1;
   leader.apply([1, 2], 5);
   assertEquals(leader.shrunk, null);
-  assertEquals([leader.leadership.isHeard, leader.committed], [true, 3]);
+  assertEquals([leader.leadership.hasFollowerContact, leader.committed], [true, 3]);
   leader.nowMs += LAG_MS_MAX + 1;
-  assertEquals([leader.shrunk, leader.leadership.isHeard], [[1], false]);
+  assertEquals([leader.shrunk, leader.leadership.hasFollowerContact], [[1], false]);
 });
 
 Deno.test("Leadership: a late fetch from a replica in an offline directory is ignored", () => {

@@ -7,7 +7,7 @@
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { RareWarning } from "../../lib/logging/rate_limited_warning.ts";
+import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import { ErrorCode, errorName } from "../../protocol/errors.ts";
 import { OffsetForLeaderEpoch } from "../../protocol/messages/23_offset_for_leader_epoch.ts";
@@ -20,7 +20,7 @@ import {
 } from "../image/metadata_image.ts";
 import type { EpochEnd } from "../replicas/partition_reading.ts";
 import { Backoff } from "./backoff.ts";
-import type { InSyncProposal, ReplicaInSync } from "./isr.ts";
+import type { IsrMember, IsrProposal } from "./isr.ts";
 import { byRecency, contains, isLongest } from "./log_ends.ts";
 
 /** The maximum number of partitions in one request. */
@@ -40,8 +40,8 @@ export interface LogComparisonOptions {
   readonly config: BrokerConfig;
   readonly clock: Clock;
   readonly logger: LogOutput;
-  readonly brokers: Pick<PeerConnections, "ask">;
-  readonly propose: (proposal: InSyncProposal) => void;
+  readonly brokers: Pick<PeerConnections, "request">;
+  readonly propose: (proposal: IsrProposal) => void;
   readonly image: () => MetadataImage;
 }
 
@@ -57,17 +57,17 @@ export interface ComparedReplica {
 }
 
 /** Another replica's reported log end. It is valid while that broker keeps its epoch. */
-interface PeerLog extends ReplicaInSync {
+interface PeerLog extends IsrMember {
   readonly end: EpochEnd;
   /** Whether it has every record of this broker's log. */
-  readonly containsOwn: boolean;
+  readonly containsLocal: boolean;
 }
 
 /** The comparison for one state of a partition. */
 interface Comparison {
   readonly replica: ComparedReplica;
   readonly image: PartitionImage;
-  readonly own: EpochEnd;
+  readonly local: EpochEnd;
   readonly startMs: number;
   readonly peers: Map<number, PeerLog>;
 }
@@ -86,15 +86,15 @@ export class LogComparison {
   /** Each broker is polled separately, so that an unresponsive one delays only its own partitions. */
   private readonly polling = new Set<number>();
   private readonly backoff: Backoff;
-  private readonly missing: RareWarning;
-  private readonly uncovered: RareWarning;
+  private readonly missing: RateLimitedWarning;
+  private readonly uncovered: RateLimitedWarning;
 
   constructor(private readonly options: LogComparisonOptions) {
     const { clock, config, logger } = options;
     const backoffMsMax = () => config.number("replica.fetch.backoff.ms");
     this.backoff = new Backoff(clock, backoffMsMax, () => this.compare());
-    this.missing = new RareWarning(MISSING_REPLICA_WARNING, logger, clock);
-    this.uncovered = new RareWarning(CORRUPT_LOG_WARNING, logger, clock);
+    this.missing = new RateLimitedWarning(MISSING_REPLICA_WARNING, logger, clock);
+    this.uncovered = new RateLimitedWarning(CORRUPT_LOG_WARNING, logger, clock);
   }
 
   /**
@@ -113,19 +113,19 @@ export class LogComparison {
         this.expectedEnds.get(replica)?.onLeader?.();
         this.expectedEnds.delete(replica);
       }
-      return this.forget(replica);
+      return this.remove(replica);
     }
     const startMs = this.options.clock.monotonic();
-    this.waiting.set(replica, { replica, image, own: replica.logEnd, startMs, peers: new Map() });
-    this.hurry();
+    this.waiting.set(replica, { replica, image, local: replica.logEnd, startMs, peers: new Map() });
+    this.resetBackoff();
   }
 
-  forget(replica: ComparedReplica): void {
+  remove(replica: ComparedReplica): void {
     this.waiting.delete(replica);
   }
 
   /** Resets the backoff, because something has changed that a response may depend on. */
-  hurry(): void {
+  resetBackoff(): void {
     if (this.waiting.size === 0) return;
     this.backoff.stop();
     this.backoff.succeed();
@@ -136,12 +136,12 @@ export class LogComparison {
   private compare(): void {
     const brokers = new Set<number>();
     for (const { replica, image } of this.waiting.values()) {
-      if (replica.log?.isOffline) this.forget(replica);
+      if (replica.log?.isOffline) this.remove(replica);
       else for (const brokerId of image.replicas) brokers.add(brokerId);
     }
     brokers.delete(this.options.nodeId);
     for (const brokerId of brokers) void this.poll(brokerId);
-    this.decide(this.waiting.values());
+    this.nominate(this.waiting.values());
     if (this.waiting.size > 0) this.backoff.fail();
   }
 
@@ -153,12 +153,12 @@ export class LogComparison {
       for (let from = 0; from < all.length; from += PARTITIONS_MAX) {
         const comparisons = all.slice(from, from + PARTITIONS_MAX);
         await this.fetchPeerLogs(brokerId, comparisons);
-        this.decide(comparisons);
+        this.nominate(comparisons);
       }
     } catch (error) {
       // A broker that has stopped since it responded cannot be elected.
       for (const { peers } of all) peers.delete(brokerId);
-      this.noteMissing(brokerId, nameOf(all[0].replica), String(error));
+      this.warnMissing(brokerId, nameOf(all[0].replica), String(error));
     } finally {
       this.polling.delete(brokerId);
     }
@@ -169,15 +169,15 @@ export class LogComparison {
     const ends = await this.request(brokerId, comparisons, ({ image }) => image.leaderEpoch);
     // A log with a later epoch may have diverged before this one's end.
     const later = comparisons.filter((each) =>
-      each.own.epoch >= 0 && (ends.get(each)?.epoch ?? -1) > each.own.epoch
+      each.local.epoch >= 0 && (ends.get(each)?.epoch ?? -1) > each.local.epoch
     );
-    const epochEnds = await this.request(brokerId, later, ({ own: local }) => local.epoch);
+    const epochEnds = await this.request(brokerId, later, ({ local }) => local.epoch);
     const isLater = new Set(later);
     for (const [each, end] of ends) {
       const epochEnd = isLater.has(each) ? epochEnds.get(each) : end;
       if (epochEnd === undefined) continue;
-      const containsLocal = contains(epochEnd, each.own);
-      each.peers.set(brokerId, { brokerId, brokerEpoch, end, containsOwn: containsLocal });
+      const containsLocal = contains(epochEnd, each.local);
+      each.peers.set(brokerId, { brokerId, brokerEpoch, end, containsLocal });
     }
   }
 
@@ -203,14 +203,14 @@ export class LogComparison {
         leaderEpoch: epochOf(each),
       })),
     }));
-    const response = await brokers.ask(brokerId, OffsetForLeaderEpoch, { replicaId, topics });
+    const response = await brokers.request(brokerId, OffsetForLeaderEpoch, { replicaId, topics });
     for (const { topic, partitions } of response.topics) {
       for (const { partition, errorCode, leaderEpoch: epoch, endOffset } of partitions) {
         const name = `${topic}-${partition}`;
         const comparison = byName.get(name);
         if (comparison === undefined) continue;
         if (errorCode === ErrorCode.NONE) ends.set(comparison, { epoch, endOffset });
-        else this.noteMissing(brokerId, name, errorName(errorCode));
+        else this.warnMissing(brokerId, name, errorName(errorCode));
       }
     }
     return ends;
@@ -220,12 +220,12 @@ export class LogComparison {
     return this.options.image().brokers.get(brokerId)?.epoch ?? -1;
   }
 
-  private noteMissing(broker: number, log: string, error: string): void {
-    if (!this.backoff.isLong || this.waiting.size === 0) return; // Brokers start at different times.
-    this.missing.tell({ broker, log, error });
+  private warnMissing(broker: number, log: string, error: string): void {
+    if (!this.backoff.isAtMax || this.waiting.size === 0) return; // Brokers start at different times.
+    this.missing.log({ broker, log, error });
   }
 
-  private decide(comparisons: Iterable<Comparison>): void {
+  private nominate(comparisons: Iterable<Comparison>): void {
     for (const comparison of comparisons) {
       const { replica, image } = comparison;
       const isOpen = () => this.waiting.get(replica) === comparison;
@@ -242,15 +242,15 @@ export class LogComparison {
         },
         // The metadata log delivers the result, and the comparison repeats until then.
         committed() {},
-        refused() {},
+        rejected() {},
       });
     }
   }
 
   /** Null if responses are missing, or if another candidate has a longer log and nominates. */
-  private nominee(comparison: Comparison): ReplicaInSync | null {
+  private nominee(comparison: Comparison): IsrMember | null {
     const { nodeId, brokerEpoch } = this.options;
-    const { replica, image, own: local } = comparison;
+    const { replica, image, local } = comparison;
     const peers = [...comparison.peers.values()]
       .filter((peer) => peer.brokerEpoch === this.brokerEpochOf(peer.brokerId));
     const candidates = candidatesOf(image);
@@ -259,7 +259,7 @@ export class LogComparison {
     if (!isLongest(local, otherCandidates.map(({ end }) => end))) return null;
     const isCorrupt = replica.log === null;
     const [better] = peers
-      .filter(({ containsOwn: containsLocal, end }) =>
+      .filter(({ containsLocal, end }) =>
         containsLocal && (isCorrupt || end.endOffset > local.endOffset)
       )
       .sort((a, b) => byRecency(a.end, b.end));
@@ -268,7 +268,7 @@ export class LogComparison {
     if (this.mustWaitFor(unresponsive, comparison, better?.end ?? local)) return null;
     if (better !== undefined) return better;
     if (!isCorrupt) return { brokerId: nodeId, brokerEpoch: brokerEpoch() };
-    this.uncovered.tell({ log: nameOf(replica) });
+    this.uncovered.log({ log: nameOf(replica) });
     return null;
   }
 

@@ -9,9 +9,9 @@
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { OneAtATime } from "../../lib/async/serial_queue.ts";
+import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import type { Pacer, Steps } from "../../lib/async/pacer.ts";
-import { RareWarning } from "../../lib/logging/rate_limited_warning.ts";
+import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import { ErrorCode, type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
@@ -37,7 +37,7 @@ const TRANSIENT_ERRORS: ReadonlySet<string> = new Set<ErrorName>([
 ]);
 
 /** Sends a request to the leader in the latest API version. Rejects if there is no response. */
-export type AskLeader = <Q extends Fields, S extends Fields>(
+export type SendToLeader = <Q extends Fields, S extends Fields>(
   api: Api<Q, S>,
   body: Draft<Message<Q>>,
 ) => Promise<Decoded<Message<S>>>;
@@ -53,7 +53,7 @@ export interface ReplicaFetcherOptions {
   readonly logs: LogManager;
   /** The follower-side replication throttle. */
   readonly throttle: ReplicationThrottle;
-  readonly ask: AskLeader;
+  readonly send: SendToLeader;
 }
 
 type Response = Decoded<typeof Fetch.response>;
@@ -62,59 +62,63 @@ type PartitionData = Response["responses"][number]["partitions"][number];
 export class ReplicaFetcher implements PartitionWatcher {
   private readonly followed = new Map<Partition, FollowedPartition>();
   private readonly session = new FollowerSession();
-  private readonly answers = new OneAtATime();
-  private underWay = 0;
+  private readonly responseQueue = new SerialQueue();
+  private inFlight = 0;
   private isScheduled = false;
   private isStopped = false;
   /** Partitions with appends that may not have reached their required durability. */
-  private readonly unsafe = new Set<Partition>();
+  private readonly unflushed = new Set<Partition>();
   /** Delays the next request after a request fails. */
-  private readonly leaderRests: Backoff;
+  private readonly leaderBackoff: Backoff;
   /** Partitions that are backing off after an error or because they are throttled. */
-  private readonly resting = new Set<FollowedPartition>();
-  private readonly rests: Backoff;
-  private readonly warning: RareWarning;
+  private readonly delayed = new Set<FollowedPartition>();
+  private readonly partitionBackoff: Backoff;
+  private readonly warning: RateLimitedWarning;
 
   constructor(private readonly options: ReplicaFetcherOptions) {
     const { clock, logger, config } = options;
     const msMax = () => config.number("replica.fetch.backoff.ms");
-    this.leaderRests = new Backoff(clock, msMax, () => this.schedule());
-    this.rests = new Backoff(clock, msMax, () => this.retryResting());
-    this.warning = new RareWarning("failed to fetch partitions from the leader", logger, clock);
+    this.leaderBackoff = new Backoff(clock, msMax, () => this.schedule());
+    this.partitionBackoff = new Backoff(clock, msMax, () => this.retryDelayed());
+    this.warning = new RateLimitedWarning(
+      "failed to fetch partitions from the leader",
+      logger,
+      clock,
+    );
   }
 
   /** Starts fetching a partition in its current leader epoch, after any truncation in progress. */
   follow(partition: Partition): void {
     const { leaderEpoch } = partition;
     if (this.followed.get(partition)?.leaderEpoch === leaderEpoch) return;
-    this.forget(partition);
+    this.remove(partition);
     const followed = new FollowedPartition(partition, leaderEpoch);
     this.followed.set(partition, followed);
-    if (partition.cut === null) this.fetch(followed);
-    else partition.cut.then(() => this.fetch(followed));
+    if (partition.truncation === null) this.fetch(followed);
+    else partition.truncation.then(() => this.fetch(followed));
   }
 
-  forget(partition: Partition): void {
+  remove(partition: Partition): void {
     const followed = this.followed.get(partition);
     if (followed === undefined) return;
     this.followed.delete(partition);
-    this.resting.delete(followed);
+    this.delayed.delete(followed);
     this.session.remove(followed);
   }
 
   stop(): void {
     this.isStopped = true;
-    this.leaderRests.stop();
-    this.rests.stop();
+    this.leaderBackoff.stop();
+    this.partitionBackoff.stop();
   }
 
-  private isWanted(followed: FollowedPartition): boolean {
+  private isFollowing(followed: FollowedPartition): boolean {
     return this.followed.get(followed.partition) === followed && !followed.partition.log.isOffline;
   }
 
   /** Adds the partition to the next request, at its current log end offset. */
   private fetch(followed: FollowedPartition): void {
-    if (!this.isWanted(followed)) return;
+    if (!this.isFollowing(followed)) return;
     this.session.put(followed);
     this.schedule();
   }
@@ -125,7 +129,7 @@ export class ReplicaFetcher implements PartitionWatcher {
     this.isScheduled = true;
     this.options.logs.whenFlushed(() => {
       this.isScheduled = false;
-      if (!this.waitsForDevice() && this.mayAsk()) this.ask();
+      if (!this.isAwaitingFlush() && this.canSend()) this.send();
     });
   }
 
@@ -133,12 +137,12 @@ export class ReplicaFetcher implements PartitionWatcher {
    * Returns true while any append is not durable yet. A fetch offset acknowledges the records
    * before it, so it must not be sent earlier.
    */
-  private waitsForDevice(): boolean {
-    for (const partition of this.unsafe) {
-      if (partition.isFlushed || partition.log.isOffline) this.unsafe.delete(partition);
+  private isAwaitingFlush(): boolean {
+    for (const partition of this.unflushed) {
+      if (partition.isFlushed || partition.log.isOffline) this.unflushed.delete(partition);
       else partition.watch(this);
     }
-    return this.unsafe.size > 0;
+    return this.unflushed.size > 0;
   }
 
   partitionChanged(partition: Partition): void {
@@ -151,21 +155,21 @@ export class ReplicaFetcher implements PartitionWatcher {
     return this.options.config.text("replica.selector.class") !== null;
   }
 
-  private mayAsk(): boolean {
-    const { session, underWay: inFlight } = this;
-    if (this.isStopped || this.leaderRests.isResting) return false;
+  private canSend(): boolean {
+    const { session, inFlight } = this;
+    if (this.isStopped || this.leaderBackoff.isWaiting) return false;
     if (inFlight === 0) return !session.isEmpty;
-    return inFlight < REQUESTS_MAX && session.isKept && session.hasNews;
+    return inFlight < REQUESTS_MAX && session.isEstablished && session.hasChanges;
   }
 
-  private async ask(): Promise<void> {
-    const { config, nodeId, brokerEpoch, ask: send } = this.options;
+  private async send(): Promise<void> {
+    const { config, nodeId, brokerEpoch, send } = this.options;
     const { session } = this;
     // The first request must not be delayed, because its response establishes the session.
-    const isFirst = !session.isKept && !session.isDenied;
+    const isFirst = !session.isEstablished && !session.isDenied;
     const bytesMax = config.number("replica.fetch.max.bytes");
     const { number, request } = session.next(bytesMax, this.hasReaders);
-    this.underWay++;
+    this.inFlight++;
     try {
       const response = await send(Fetch, {
         replicaState: { replicaId: nodeId, replicaEpoch: brokerEpoch() },
@@ -174,11 +178,11 @@ export class ReplicaFetcher implements PartitionWatcher {
         maxBytes: config.number("replica.fetch.response.max.bytes"),
         ...request,
       });
-      await this.answers.run(() => this.take(response, number));
+      await this.responseQueue.run(() => this.handleResponse(response, number));
     } catch (error) {
       this.leaderFailed(error, number);
     }
-    this.underWay--;
+    this.inFlight--;
     this.schedule();
   }
 
@@ -190,24 +194,24 @@ export class ReplicaFetcher implements PartitionWatcher {
     if (!this.session.isCurrent(request)) return;
     this.session.restart();
     if (this.isStopped) return;
-    this.leaderRests.fail();
+    this.leaderBackoff.fail();
     this.options.logger.debug("fetch request to the leader failed", {
       leader: this.options.leaderId,
       error: error instanceof Error ? error.message : String(error),
     });
   }
 
-  private async take(response: Response, request: number): Promise<void> {
+  private async handleResponse(response: Response, request: number): Promise<void> {
     if (this.isStopped || !this.session.isCurrent(request)) return;
     if (response.errorCode !== ErrorCode.NONE) throw new KafkaError(errorName(response.errorCode));
-    this.leaderRests.succeed();
-    this.session.begun(response.sessionId);
+    this.leaderBackoff.succeed();
+    this.session.onSessionId(response.sessionId);
     const outOfRange: FollowedPartition[] = [];
-    await this.options.pacer.run(this.takeAll(response, request, outOfRange));
-    if (outOfRange.length > 0) this.meetLeader(outOfRange);
+    await this.options.pacer.run(this.processPartitions(response, request, outOfRange));
+    if (outOfRange.length > 0) this.handleOutOfRange(outOfRange);
   }
 
-  private *takeAll(
+  private *processPartitions(
     { responses }: Response,
     request: number,
     outOfRange: FollowedPartition[],
@@ -216,16 +220,16 @@ export class ReplicaFetcher implements PartitionWatcher {
       for (const data of partitions) {
         if (this.isStopped) return;
         const followed = this.session.find(topicId, data.partitionIndex);
-        if (followed?.isAnsweredBy(request) !== true) continue;
+        if (followed?.isResponseCurrent(request) !== true) continue;
         if (data.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) outOfRange.push(followed);
-        else this.takeOne(followed, data);
+        else this.processPartition(followed, data);
         yield;
       }
     }
-    if (this.resting.size === 0) this.rests.succeed();
+    if (this.delayed.size === 0) this.partitionBackoff.succeed();
   }
 
-  private takeOne(followed: FollowedPartition, data: PartitionData): void {
+  private processPartition(followed: FollowedPartition, data: PartitionData): void {
     const { logs } = this.options;
     const { partition } = followed;
     const { log } = partition;
@@ -235,26 +239,26 @@ export class ReplicaFetcher implements PartitionWatcher {
       // Ignore the rest of the response until the log has been truncated (KAFKA-14704).
       if (divergingEpoch.epoch >= 0) {
         const offset = truncationOffset(log, divergingEpoch);
-        return this.cut(followed, offset, () => logs.cuts.truncateReplica(log, offset));
+        return this.truncate(followed, offset, () => logs.truncation.truncateReplica(log, offset));
       }
       const start = earlierStart(log, records);
       if (start !== null) {
-        return this.cut(followed, start, async () => {
+        return this.truncate(followed, start, async () => {
           await logs.truncateFullyAndStartAt(log, start);
           // Append this batch now: its base offset is below the leader's log start offset, so it
           // cannot be fetched again.
-          if (this.isWanted(followed)) partition.appendFetched(data);
+          if (this.isFollowing(followed)) partition.appendFetched(data);
         });
       }
-      followed.hasMoved = false;
+      followed.wasReset = false;
       const { highWatermark, logStartOffset } = log;
       this.options.throttle.record(partition, records?.length ?? 0);
-      if (partition.appendFetched(data)) this.unsafe.add(partition);
+      if (partition.appendFetched(data)) this.unflushed.add(partition);
       else if (log.logStartOffset === logStartOffset) {
         if (log.highWatermark === highWatermark || !this.hasReaders) return;
       }
       const isInSync = log.logEndOffset >= data.highWatermark;
-      if (this.options.throttle.holds(partition, isInSync)) this.rest(followed);
+      if (this.options.throttle.shouldThrottle(partition, isInSync)) this.delay(followed);
       else this.session.put(followed);
     } catch (error) {
       this.fail(followed, error);
@@ -262,7 +266,11 @@ export class ReplicaFetcher implements PartitionWatcher {
   }
 
   /** Suspends fetching the partition while its log is truncated. */
-  private cut(followed: FollowedPartition, offset: number, work: () => Promise<unknown>): void {
+  private truncate(
+    followed: FollowedPartition,
+    offset: number,
+    work: () => Promise<unknown>,
+  ): void {
     const { partition } = followed;
     const { log } = partition;
     this.session.remove(followed);
@@ -273,15 +281,15 @@ export class ReplicaFetcher implements PartitionWatcher {
         : "truncating log",
       { log: log.name, offset, endOffset: log.logEndOffset, highWatermark: log.highWatermark },
     );
-    partition.cutBy(work).then(
+    partition.runTruncation(work).then(
       () => this.fetch(followed),
       (error) => this.fail(followed, error),
     );
   }
 
   /** Handles OFFSET_OUT_OF_RANGE by resetting the logs to the leader's offset range. */
-  private async meetLeader(all: readonly FollowedPartition[]): Promise<void> {
-    const { ask: send, nodeId } = this.options;
+  private async handleOutOfRange(all: readonly FollowedPartition[]): Promise<void> {
+    const { send, nodeId } = this.options;
     for (const followed of all) this.session.remove(followed);
     let ranges: ReadonlyMap<FollowedPartition, LeaderRange>;
     try {
@@ -290,56 +298,56 @@ export class ReplicaFetcher implements PartitionWatcher {
       for (const followed of all) this.fail(followed, error);
       return;
     }
-    await this.options.pacer.run(this.moveAllInto(ranges, all));
+    await this.options.pacer.run(this.resetAllToRange(ranges, all));
   }
 
-  private *moveAllInto(
+  private *resetAllToRange(
     ranges: ReadonlyMap<FollowedPartition, LeaderRange>,
     all: readonly FollowedPartition[],
   ): Steps<void> {
     for (const followed of all) {
       if (this.isStopped) return;
       const range = ranges.get(followed);
-      if (!this.isWanted(followed)) continue;
+      if (!this.isFollowing(followed)) continue;
       // If a log is out of range again right after a reset, back off before the next reset.
-      if (range === undefined || followed.hasMoved) this.fail(followed, "OFFSET_OUT_OF_RANGE");
-      else this.moveInto(range, followed);
-      followed.hasMoved = !followed.hasMoved;
+      if (range === undefined || followed.wasReset) this.fail(followed, "OFFSET_OUT_OF_RANGE");
+      else this.resetToRange(range, followed);
+      followed.wasReset = !followed.wasReset;
       yield;
     }
   }
 
-  private moveInto({ startOffset, endOffset }: LeaderRange, followed: FollowedPartition): void {
+  private resetToRange({ startOffset, endOffset }: LeaderRange, followed: FollowedPartition): void {
     const { logs } = this.options;
     const { log } = followed.partition;
     if (endOffset < log.logEndOffset) {
-      this.cut(followed, endOffset, () => logs.truncateTo(log, endOffset));
+      this.truncate(followed, endOffset, () => logs.truncateTo(log, endOffset));
     } else if (startOffset > log.logEndOffset) {
-      this.cut(followed, startOffset, () => logs.truncateFullyAndStartAt(log, startOffset));
+      this.truncate(followed, startOffset, () => logs.truncateFullyAndStartAt(log, startOffset));
     } else this.fail(followed, "OFFSET_OUT_OF_RANGE");
   }
 
   private fail(followed: FollowedPartition, error: unknown): void {
     // The leader may learn of a metadata change later than this broker.
-    const isTransient = TRANSIENT_ERRORS.has(String(error)) && !this.rests.isLong;
-    if (this.isWanted(followed) && !this.isStopped && !isTransient) {
+    const isTransient = TRANSIENT_ERRORS.has(String(error)) && !this.partitionBackoff.isAtMax;
+    if (this.isFollowing(followed) && !this.isStopped && !isTransient) {
       const { leaderId } = this.options;
       const message = error instanceof Error ? error.message : String(error);
-      this.warning.tell({ leader: leaderId, log: followed.partition.log.name, error: message });
+      this.warning.log({ leader: leaderId, log: followed.partition.log.name, error: message });
     }
-    this.rest(followed);
+    this.delay(followed);
   }
 
   /** Suspends fetching the partition until the backoff ends. */
-  private rest(followed: FollowedPartition): void {
+  private delay(followed: FollowedPartition): void {
     this.session.remove(followed);
-    if (!this.isWanted(followed) || this.isStopped) return;
-    this.resting.add(followed);
-    this.rests.fail();
+    if (!this.isFollowing(followed) || this.isStopped) return;
+    this.delayed.add(followed);
+    this.partitionBackoff.fail();
   }
 
-  private retryResting(): void {
-    const { resting: delayed } = this;
+  private retryDelayed(): void {
+    const { delayed } = this;
     const all = [...delayed];
     delayed.clear();
     for (const followed of all) this.fetch(followed);

@@ -6,9 +6,9 @@ import { NO_LEADER } from "../image/metadata_image.ts";
 import type { Partition } from "../replicas/partition.ts";
 import { ReplicaFetcher, type ReplicaFetcherOptions } from "./replica_fetcher.ts";
 
-export interface ReplicaFetchersOptions extends Omit<ReplicaFetcherOptions, "leaderId" | "ask"> {
+export interface ReplicaFetchersOptions extends Omit<ReplicaFetcherOptions, "leaderId" | "send"> {
   /** Connections to the other brokers. */
-  readonly brokers: Pick<PeerConnections, "ask">;
+  readonly brokers: Pick<PeerConnections, "request">;
 }
 
 export class ReplicaFetchers {
@@ -27,7 +27,7 @@ export class ReplicaFetchers {
     const follows = !isLeader && leaderId !== NO_LEADER && !partition.log.isOffline;
     const source = follows ? this.fetcherOf(leaderId) : undefined;
     const current = this.sources.get(partition);
-    if (current !== source) current?.forget(partition);
+    if (current !== source) current?.remove(partition);
     if (source === undefined) this.sources.delete(partition);
     else {
       this.sources.set(partition, source);
@@ -36,8 +36,8 @@ export class ReplicaFetchers {
   }
 
   /** Stops fetching a partition that was removed from this broker. */
-  forget(partition: Partition): void {
-    this.sources.get(partition)?.forget(partition);
+  remove(partition: Partition): void {
+    this.sources.get(partition)?.remove(partition);
     this.sources.delete(partition);
   }
 
@@ -48,7 +48,7 @@ export class ReplicaFetchers {
       fetcher = new ReplicaFetcher({
         ...this.options,
         leaderId,
-        ask: (api, body) => brokers.ask(leaderId, api, body),
+        send: (api, body) => brokers.request(leaderId, api, body),
       });
       this.fetchers.set(leaderId, fetcher);
     }

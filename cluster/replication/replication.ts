@@ -4,14 +4,18 @@
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { every, type Timer } from "../../lib/async/clock.ts";
-import { PeerGoneError } from "../../peers/peer_gone.ts";
+import { PeerUnreachableError } from "../../peers/peer_gone.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
 import { isOnlineDirectory } from "../directory_ids.ts";
-import { mayBeInSync, type MetadataImage, type PartitionImage } from "../image/metadata_image.ts";
+import {
+  isEligibleForIsr,
+  type MetadataImage,
+  type PartitionImage,
+} from "../image/metadata_image.ts";
 import type { Partition, PartitionHost } from "../replicas/partition.ts";
-import { Silence, silenceMsMax } from "../failure_detector.ts";
-import { InSyncProposals, type InSyncProposalsOptions } from "./isr_proposals.ts";
-import type { InSyncProposal } from "./isr.ts";
+import { baseFailureTimeoutMs, FailureDetector } from "../failure_detector.ts";
+import { IsrProposals, type IsrProposalsOptions } from "./isr_proposals.ts";
+import type { IsrProposal } from "./isr.ts";
 import { LogComparison } from "./log_comparison.ts";
 import { PartitionScans } from "./partition_scans.ts";
 import { ReplicaFetchers, type ReplicaFetchersOptions } from "./replica_fetchers.ts";
@@ -30,14 +34,14 @@ const SESSION_CACHE_MS = 10;
 const FETCH_WAITS_PER_TIMEOUT = 3;
 
 /** Returns the failure detection timeout between leaders and followers. */
-export function brokerSilenceMsMax(config: BrokerConfig): number {
+export function brokerFailureTimeoutMs(config: BrokerConfig): number {
   return Math.max(
-    silenceMsMax(config.number("broker.session.timeout.ms")),
+    baseFailureTimeoutMs(config.number("broker.session.timeout.ms")),
     FETCH_WAITS_PER_TIMEOUT * config.number("replica.fetch.wait.max.ms"),
   );
 }
 
-type ComponentOptions = InSyncProposalsOptions & Omit<ReplicaFetchersOptions, "throttle">;
+type ComponentOptions = IsrProposalsOptions & Omit<ReplicaFetchersOptions, "throttle">;
 
 export interface ReplicationOptions extends ComponentOptions {
   /** Whether the broker's session with the controller is certainly still valid. */
@@ -46,20 +50,20 @@ export interface ReplicationOptions extends ComponentOptions {
 
 export class Replication implements PartitionHost {
   readonly nodeId: number;
-  private readonly proposals: InSyncProposals;
+  private readonly proposals: IsrProposals;
   private readonly scans: PartitionScans;
   private readonly fetchers: ReplicaFetchers;
   readonly comparison: LogComparison;
   /** Detects unresponsive followers. */
-  private readonly silence: Silence;
+  private readonly failureDetector: FailureDetector;
   /** Throttles replication traffic that this broker sends as a leader. */
   readonly leaderThrottle: ReplicationThrottle;
   isStopped = false;
   private timers: readonly Timer[] = [];
   private wasOutOfSession = false;
-  isLongAway = false;
-  private lookedMs = -Infinity;
-  private isAway = false;
+  isSessionLossConfirmed = false;
+  private sessionCheckedMs = -Infinity;
+  private cachedOutOfSession = false;
 
   /** @param partitions Returns all partitions with an open local log. */
   constructor(
@@ -69,7 +73,7 @@ export class Replication implements PartitionHost {
   ) {
     this.nodeId = options.nodeId;
     this.scans = new PartitionScans(options.pacer, partitions);
-    this.proposals = new InSyncProposals(options);
+    this.proposals = new IsrProposals(options);
     this.leaderThrottle = new ReplicationThrottle("leader", options, image);
     const throttle = new ReplicationThrottle("follower", options, image);
     this.fetchers = new ReplicaFetchers({ ...options, throttle });
@@ -78,11 +82,11 @@ export class Replication implements PartitionHost {
       image,
       propose: (each) => this.propose(each),
     });
-    this.silence = new Silence({
+    this.failureDetector = new FailureDetector({
       clock: options.clock,
       sessionMs: () => this.sessionMs,
-      ask: (id) => options.brokers.ask(id, ApiVersions, {}),
-      onSilent: (id) => this.brokerSilent(id),
+      probe: (id) => options.brokers.request(id, ApiVersions, {}),
+      onUnresponsive: (id) => this.onFollowerUnresponsive(id),
     });
   }
 
@@ -90,8 +94,8 @@ export class Replication implements PartitionHost {
     return this.options.config.number("broker.session.timeout.ms");
   }
 
-  silenceMsMax(): number {
-    return brokerSilenceMsMax(this.options.config);
+  failureTimeoutMs(): number {
+    return brokerFailureTimeoutMs(this.options.config);
   }
 
   nowMs(): number {
@@ -106,19 +110,19 @@ export class Replication implements PartitionHost {
     return this.options.brokerEpoch();
   }
 
-  mayBeInSync(brokerId: number, brokerEpoch: number): boolean {
-    return mayBeInSync(this.image(), brokerId, brokerEpoch);
+  isEligibleForIsr(brokerId: number, brokerEpoch: number): boolean {
+    return isEligibleForIsr(this.image(), brokerId, brokerEpoch);
   }
 
   isDirectoryOnline(brokerId: number, directoryId: string): boolean {
     return isOnlineDirectory(this.image().brokers.get(brokerId), directoryId);
   }
 
-  isReplaced(brokerId: number, brokerEpoch: number): boolean {
+  isStaleBrokerEpoch(brokerId: number, brokerEpoch: number): boolean {
     return brokerEpoch !== -1 && (this.image().brokers.get(brokerId)?.epoch ?? -1) > brokerEpoch;
   }
 
-  propose(proposal: InSyncProposal): void {
+  propose(proposal: IsrProposal): void {
     this.proposals.add(proposal);
   }
 
@@ -127,7 +131,7 @@ export class Replication implements PartitionHost {
     const { clock } = this.options;
     this.timers = [
       every(clock, this.lagMsMax() / 2, () => {
-        this.scans.run("shrink ISRs", (partition) => partition.shrinkInSync());
+        this.scans.run("shrink ISRs", (partition) => partition.maybeShrinkIsr());
       }),
       every(clock, SESSION_CHECK_MS, () => this.checkSession()),
     ];
@@ -138,18 +142,18 @@ export class Replication implements PartitionHost {
    */
   get isOutOfSession(): boolean {
     const nowMs = this.nowMs();
-    if (nowMs - this.lookedMs >= SESSION_CACHE_MS) {
-      this.lookedMs = nowMs;
-      this.isAway = !this.options.isInSession();
+    if (nowMs - this.sessionCheckedMs >= SESSION_CACHE_MS) {
+      this.sessionCheckedMs = nowMs;
+      this.cachedOutOfSession = !this.options.isInSession();
     }
-    return this.isAway;
+    return this.cachedOutOfSession;
   }
 
   private checkSession(): void {
     const { isOutOfSession, wasOutOfSession } = this;
     this.wasOutOfSession = isOutOfSession;
     // Require two consecutive checks, so that responses delayed by a local pause have been read.
-    this.isLongAway = isOutOfSession && wasOutOfSession;
+    this.isSessionLossConfirmed = isOutOfSession && wasOutOfSession;
     if (!isOutOfSession && !wasOutOfSession) return;
     // Wake delayed operations so that they fail or continue.
     this.scans.run("session changed", (partition) => {
@@ -165,7 +169,7 @@ export class Replication implements PartitionHost {
     this.scans.run("brokers changed", (partition) => {
       if (partition.isLeader) partition.followersChanged();
     });
-    this.comparison.hurry();
+    this.comparison.resetBackoff();
   }
 
   /** Applies partition state from the controller. */
@@ -176,23 +180,25 @@ export class Replication implements PartitionHost {
   }
 
   /** Stops replicating a partition that was removed from this broker. */
-  forget(partition: Partition): void {
+  remove(partition: Partition): void {
     partition.markRemoved();
-    this.fetchers.forget(partition);
-    this.comparison.forget(partition);
+    this.fetchers.remove(partition);
+    this.comparison.remove(partition);
   }
 
   /** Records a follower's fetch as a sign of liveness. */
-  followerAsks(brokerId: number): void {
-    if (!this.isStopped && this.image().brokers.has(brokerId)) this.silence.heard(brokerId);
+  onFollowerFetch(brokerId: number): void {
+    if (!this.isStopped && this.image().brokers.has(brokerId)) {
+      this.failureDetector.onMessage(brokerId);
+    }
   }
 
-  private brokerSilent(brokerId: number): boolean {
+  private onFollowerUnresponsive(brokerId: number): boolean {
     this.options.logger.info("follower is unresponsive", { broker: brokerId });
     this.scans.run(`follower ${brokerId} unresponsive`, (partition) => {
       // The follower may return soon, so keep it if removing it would take the ISR below the
       // minimum.
-      const isNeeded = partition.inSyncCount <= partition.minInSync;
+      const isNeeded = partition.isrSize <= partition.minIsr;
       if (!isNeeded || !partition.image?.isr.includes(brokerId)) partition.followerLost(brokerId);
     });
     return true;
@@ -202,16 +208,16 @@ export class Replication implements PartitionHost {
    * Probes a follower that has disconnected. If its process is dead, partitions stop waiting for
    * it.
    */
-  followerLeft(brokerId: number): void {
+  onFollowerDisconnected(brokerId: number): void {
     if (this.isStopped) return;
-    this.options.brokers.ask(brokerId, ApiVersions, {}).catch((error) => {
-      if (error instanceof PeerGoneError && !this.isStopped) this.brokerLost(brokerId);
+    this.options.brokers.request(brokerId, ApiVersions, {}).catch((error) => {
+      if (error instanceof PeerUnreachableError && !this.isStopped) this.onFollowerDead(brokerId);
     });
   }
 
-  private brokerLost(brokerId: number): void {
+  private onFollowerDead(brokerId: number): void {
     this.options.logger.info("follower process is dead", { broker: brokerId });
-    this.silence.forget(brokerId); // Otherwise all partitions would be scanned again.
+    this.failureDetector.remove(brokerId); // Otherwise all partitions would be scanned again.
     this.scans.run(`follower ${brokerId} lost`, (partition) => partition.followerLost(brokerId));
   }
 
@@ -219,7 +225,7 @@ export class Replication implements PartitionHost {
     this.isStopped = true;
     for (const timer of this.timers) timer.cancel();
     this.scans.stop();
-    this.silence.stop();
+    this.failureDetector.stop();
     this.fetchers.stop();
     this.comparison.stop();
     this.proposals.stop();

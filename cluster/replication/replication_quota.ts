@@ -41,7 +41,7 @@ export class ReplicationQuota {
   get isExceeded(): boolean {
     const { bytesPerSecond, windowMs } = this.settings();
     if (bytesPerSecond === Infinity) return false;
-    this.forgetOld();
+    this.purgeExpiredWindows();
     const [oldest] = this.windows;
     if (oldest === undefined) return false;
     const elapsedMs = Math.max(this.clock.monotonic() - oldest.startMs, windowMs);
@@ -52,13 +52,13 @@ export class ReplicationQuota {
   record(bytes: number): void {
     const { windowMs } = this.settings();
     const nowMs = this.clock.monotonic();
-    this.forgetOld();
+    this.purgeExpiredWindows();
     const current = this.windows.at(-1);
     if (current !== undefined && nowMs - current.startMs < windowMs) current.bytes += bytes;
     else this.windows.push({ startMs: nowMs, bytes });
   }
 
-  private forgetOld(): void {
+  private purgeExpiredWindows(): void {
     const { windows, windowMs } = this.settings();
     const sinceMs = this.clock.monotonic() - windows * windowMs;
     this.windows = this.windows.filter(({ startMs }) => startMs > sinceMs);

@@ -54,7 +54,7 @@ export class ReplicationThrottle {
   }
 
   /** Whether the local replica is in the topic's throttled replica list. */
-  private names({ topic, index }: Partition): boolean {
+  private isThrottledReplica({ topic, index }: Partition): boolean {
     const name = `${this.side}.replication.throttled.replicas`;
     const text = configsOf(this.image(), ConfigResourceType.TOPIC, topic).get(name) ?? "";
     if (text === "" || text === "*") return text === "*";
@@ -67,12 +67,13 @@ export class ReplicationThrottle {
   }
 
   /** Whether replication of the partition must be delayed now. */
-  holds(partition: Partition, isInSync: boolean): boolean {
-    return !isInSync && this.isActive && this.names(partition) && this.quota.isExceeded;
+  shouldThrottle(partition: Partition, isInSync: boolean): boolean {
+    return !isInSync && this.isActive && this.isThrottledReplica(partition) &&
+      this.quota.isExceeded;
   }
 
   /** Records bytes sent or received for a throttled replica. */
   record(partition: Partition, bytes: number): void {
-    if (bytes > 0 && this.isActive && this.names(partition)) this.quota.record(bytes);
+    if (bytes > 0 && this.isActive && this.isThrottledReplica(partition)) this.quota.record(bytes);
   }
 }

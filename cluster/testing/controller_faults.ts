@@ -4,7 +4,7 @@ import type { ControllerContext } from "../controller/operation.ts";
 import { TestCluster } from "./test_cluster.ts";
 
 /** Makes the controller treat every broker as active. */
-export const forgetsWhoLives: Patch = () => {
+export const ignoreFencing: Patch = () => {
   const { prototype } = TestCluster;
   const { get } = Object.getOwnPropertyDescriptor(prototype, "context")!;
   return replace(prototype, "context", {

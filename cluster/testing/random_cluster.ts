@@ -47,8 +47,8 @@ export class RandomCluster extends TestCluster {
   }
 
   private readonly steps: (() => unknown)[] = [
-    () => this.makeTopic(),
-    () => this.makeTopic(),
+    () => this.createRandomTopic(),
+    () => this.createRandomTopic(),
     () => this.removeTopic(),
     () => this.addPartitions(),
     () => this.configure(),
@@ -56,15 +56,15 @@ export class RandomCluster extends TestCluster {
     () => this.heartbeat(this.pick(BROKERS), { wantFence: this.choices.fraction() < 0.4 }),
     () => this.heartbeat(this.pick(BROKERS), { wantShutDown: this.choices.fraction() < 0.3 }),
     () => this.register(this.pick(BROKERS)),
-    () => this.decide((context) => unregisterBroker(this.pick(BROKERS), context)),
+    () => this.submit((context) => unregisterBroker(this.pick(BROKERS), context)),
     () => this.reassign(),
     () => this.reassign(),
     () => this.electLeaders(),
-    () => this.leaderReports(),
-    () => this.leaderReports(),
+    () => this.alterIsr(),
+    () => this.alterIsr(),
     () => this.allocateIds(),
-    () => this.grantAccess(),
-    () => this.grantAccess(),
+    () => this.alterAccess(),
+    () => this.alterAccess(),
   ];
 
   /** Runs a random operation, and asserts that a rejected one changes nothing. */
@@ -78,7 +78,7 @@ export class RandomCluster extends TestCluster {
     }
   }
 
-  private makeTopic(): void {
+  private createRandomTopic(): void {
     const request = requestOf(CreateTopicsRequest, {
       topics: [{
         name: this.pick(NAMES),
@@ -87,12 +87,12 @@ export class RandomCluster extends TestCluster {
         configs: [{ name: "min.insync.replicas", value: this.pick(["1", "2"]) }],
       }],
     });
-    this.decide((context) => createTopics(request, context));
+    this.submit((context) => createTopics(request, context));
   }
 
   private removeTopic(): void {
     const request = requestOf(DeleteTopicsRequest, { topics: [{ name: this.pick(NAMES) }] });
-    this.decide((context) => deleteTopics(request, context));
+    this.submit((context) => deleteTopics(request, context));
   }
 
   private addPartitions(): void {
@@ -101,7 +101,7 @@ export class RandomCluster extends TestCluster {
     const count = topic.partitions.length + 1;
     const topics = [{ name: topic.name, count, assignments: null }];
     const request = requestOf(CreatePartitionsRequest, { topics });
-    this.decide((context) => createPartitions(request, context));
+    this.submit((context) => createPartitions(request, context));
   }
 
   private configure(): void {
@@ -116,7 +116,7 @@ export class RandomCluster extends TestCluster {
     const set = key.endsWith(".enable") ? this.pick(["true", "false"]) : this.pick(["1", "2"]);
     const operation = this.choices.fraction() < 0.3 ? { delete: true } as const : { set };
     const change = { resource: { type, name }, operations: new Map([[key, operation]]) };
-    this.decide((context) => incrementalAlterConfigs([change], context));
+    this.submit((context) => incrementalAlterConfigs([change], context));
   }
 
   private reassign(): void {
@@ -127,7 +127,7 @@ export class RandomCluster extends TestCluster {
     const request = requestOf(AlterPartitionReassignmentsRequest, {
       topics: [{ name: topic.name, partitions: [{ partitionIndex, replicas }] }],
     });
-    this.decide((context) => alterPartitionReassignments(request, context));
+    this.submit((context) => alterPartitionReassignments(request, context));
   }
 
   private electLeaders(): void {
@@ -135,11 +135,11 @@ export class RandomCluster extends TestCluster {
       electionType: this.pick([0, 1]),
       topicPartitions: null,
     });
-    this.decide((context) => electLeaders(request, context));
+    this.submit((context) => electLeaders(request, context));
   }
 
   /** Sends AlterPartition with a random ISR. */
-  private leaderReports(): void {
+  private alterIsr(): void {
     const { topic } = this;
     if (topic === undefined) return;
     const partitionId = this.pick([...topic.partitions.keys()]);
@@ -159,17 +159,17 @@ export class RandomCluster extends TestCluster {
         }],
       }],
     });
-    this.decide((context) => alterPartition(request, 3, context));
+    this.submit((context) => alterPartition(request, 3, context));
   }
 
   private allocateIds(): void {
     const brokerId = this.pick(BROKERS);
     const epoch = this.image.brokers.get(brokerId)?.epoch ?? -1;
-    this.decide((context) => allocateProducerIds(brokerId, epoch, context));
+    this.submit((context) => allocateProducerIds(brokerId, epoch, context));
   }
 
   /** Adds or removes a random ACL, SCRAM credential, delegation token or quota. */
-  private grantAccess(): void {
+  private alterAccess(): void {
     const user = this.pick(["alice", "bob"]);
     const id = idOf(this.pick([1, 2, 3]));
     const number = this.pick([1, 2, 1e9]);

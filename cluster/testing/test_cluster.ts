@@ -4,7 +4,7 @@
  */
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { atOnce } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/pacer.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { decodeBytes, encodeBytes } from "../../protocol/codec/codec.ts";
 import { uuidText } from "../../protocol/codec/uuid.ts";
@@ -22,7 +22,11 @@ import { BrokerHeartbeatRequest } from "../../protocol/messages/63_broker_heartb
 import type { Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { bootstrapRecords } from "../controller/bootstrap.ts";
 import { processHeartbeat, registerBroker } from "../controller/brokers.ts";
-import { type ControllerContext, type Decide, decideInSteps } from "../controller/operation.ts";
+import {
+  type ControllerContext,
+  type ControllerOperation,
+  runOperationInSteps,
+} from "../controller/operation.ts";
 import { createTopics } from "../controller/topics.ts";
 import { ELR_VERSION, METADATA_VERSION, SUPPORTED_FEATURES } from "../features.ts";
 import { applyRecords } from "../image/apply.ts";
@@ -74,7 +78,7 @@ export class TestCluster {
   readonly records: MetadataRecord[] = [];
   readonly config: BrokerConfig;
   /** Whether the new leaders have fetched the changes of a controlled shutdown. */
-  isSucceeded = true;
+  isHandoffComplete = true;
   private readonly random = new SeededRandom(1);
   private incarnations = 0;
 
@@ -109,16 +113,16 @@ export class TestCluster {
   }
 
   /** Runs an operation, applies its records and returns its response. */
-  decide<R>(operation: Decide<R>): R {
-    const { records, response } = atOnce(decideInSteps(operation, this.context));
+  submit<R>(operation: ControllerOperation<R>): R {
+    const { records, response } = runToCompletion(runOperationInSteps(operation, this.context));
     this.apply(records);
     return response;
   }
 
   /** Runs an operation and returns its records. */
-  recordsOf(operation: Decide<unknown>): MetadataRecord[] {
+  recordsOf(operation: ControllerOperation<unknown>): MetadataRecord[] {
     const before = this.records.length;
-    this.decide(operation);
+    this.submit(operation);
     return this.records.slice(before);
   }
 
@@ -138,7 +142,7 @@ export class TestCluster {
       ...fields,
     });
     const epoch = this.records.length;
-    return this.decide((context) => registerBroker(request, CLUSTER_ID, epoch, hasSession, context))
+    return this.submit((context) => registerBroker(request, CLUSTER_ID, epoch, hasSession, context))
       .brokerEpoch;
   }
 
@@ -151,8 +155,8 @@ export class TestCluster {
       cordonedLogDirs: [],
       ...fields,
     });
-    const progress = { registrationOffset: 0, isSucceeded: () => this.isSucceeded };
-    return this.decide((context) => processHeartbeat(request, progress, context));
+    const progress = { registrationOffset: 0, isHandoffComplete: () => this.isHandoffComplete };
+    return this.submit((context) => processHeartbeat(request, progress, context));
   }
 
   /** Registers and unfences a broker. */
@@ -183,7 +187,7 @@ export class TestCluster {
         configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
       }],
     });
-    const [result] = this.decide((context) => createTopics(request, context)).topics!;
+    const [result] = this.submit((context) => createTopics(request, context)).topics!;
     assertEquals([result.errorCode, result.errorMessage], [0, null], `topic ${name}`);
     return result.topicId!;
   }

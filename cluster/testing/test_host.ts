@@ -2,18 +2,18 @@
  * A `PartitionHost` for tests. It collects ISR proposals, and every broker is eligible by default.
  */
 import type { PartitionHost } from "../replicas/partition.ts";
-import type { InSyncProposal } from "../replication/isr.ts";
+import type { IsrProposal } from "../replication/isr.ts";
 
 /** The `replica.lag.time.max.ms` used in tests. */
 export const LAG_MS_MAX = 30_000;
 
 export class TestHost implements PartitionHost {
-  readonly proposed: InSyncProposal[] = [];
+  readonly proposed: IsrProposal[] = [];
   /** Brokers that cannot join the ISR. */
   readonly fenced = new Set<number>();
   readonly offlineDirectories = new Set<string>();
   isOutOfSession = false;
-  get isLongAway(): boolean {
+  get isSessionLossConfirmed(): boolean {
     return this.isOutOfSession;
   }
   /** Broker epochs, for tests that set them. */
@@ -25,7 +25,7 @@ export class TestHost implements PartitionHost {
     return this.clock();
   }
 
-  silenceMsMax(): number {
+  failureTimeoutMs(): number {
     return 1_500;
   }
 
@@ -37,7 +37,7 @@ export class TestHost implements PartitionHost {
     return this.epochs.get(this.nodeId) ?? -1;
   }
 
-  mayBeInSync(brokerId: number, brokerEpoch: number): boolean {
+  isEligibleForIsr(brokerId: number, brokerEpoch: number): boolean {
     return !this.fenced.has(brokerId) &&
       (brokerEpoch === -1 || brokerEpoch === (this.epochs.get(brokerId) ?? brokerEpoch));
   }
@@ -46,11 +46,11 @@ export class TestHost implements PartitionHost {
     return !this.offlineDirectories.has(directoryId);
   }
 
-  isReplaced(brokerId: number, brokerEpoch: number): boolean {
+  isStaleBrokerEpoch(brokerId: number, brokerEpoch: number): boolean {
     return brokerEpoch !== -1 && (this.epochs.get(brokerId) ?? -1) > brokerEpoch;
   }
 
-  propose(proposal: InSyncProposal): void {
+  propose(proposal: IsrProposal): void {
     this.proposed.push(proposal);
   }
 }

@@ -36,7 +36,8 @@ export function nodeWith(
 }
 
 /** Returns the partition directories in each log directory. */
-export const foldersOf = (node: TestReplicas) => DIRECTORIES.map((path) => node.folders(path));
+export const partitionDirsOf = (node: TestReplicas) =>
+  DIRECTORIES.map((path) => node.partitionDirs(path));
 
 export const logOf = (node: TestReplicas) => node.replicas.require("t", 0).log;
 
@@ -58,6 +59,6 @@ export const errorOf = (run: () => void): string | undefined => {
 export function fill(node: TestReplicas, batches: number, size = 1000): void {
   for (let i = 0; i < batches; i++) {
     node.replicas.require("t", 0).append(batchOfSize(size), "client", 1);
-    node.logs.endTurn();
+    node.logs.endIteration();
   }
 }

@@ -28,7 +28,7 @@ export class TestReplicas {
   readonly logs: TestManager;
   readonly replicas: ReplicaManager;
   readonly assigned: DirectoryAssignment[][] = [];
-  readonly said: string[] = [];
+  readonly logged: string[] = [];
   /** All committed metadata records, for use in a restart. */
   readonly committed: MetadataRecord[] = [];
   /** Called before an assignment is committed. Throw to fail the request. */
@@ -42,7 +42,7 @@ export class TestReplicas {
     readonly config = new BrokerConfig(new Map()),
   ) {
     this.logs = new TestManager(files, paths);
-    const note = (message: string) => void this.said.push(message);
+    const note = (message: string) => void this.logged.push(message);
     const later = (run: () => void) => void this.waiting.push(run);
     this.replicas = new ReplicaManager({
       nodeId: NODE,
@@ -55,7 +55,7 @@ export class TestReplicas {
       assign: (assignments) => this.assign(assignments),
       brokerEpoch: () => -1,
       isInSession: () => true,
-      brokers: { ask: () => Promise.reject(new Error("no other brokers in this test")) },
+      brokers: { request: () => Promise.reject(new Error("no other brokers in this test")) },
       alterPartition: () => Promise.reject(new Error("no replicated partitions in this test")),
     });
   }
@@ -99,13 +99,13 @@ export class TestReplicas {
   }
 
   /** Ends the current event loop iteration and runs the callbacks deferred to the next. */
-  async endTurn(): Promise<void> {
-    this.logs.endTurn();
+  async runIteration(): Promise<void> {
+    this.logs.endIteration();
     const { waiting } = this;
     this.waiting = [];
     for (const run of waiting) run();
     await settle();
-    this.logs.endTurn();
+    this.logs.endIteration();
   }
 
   /** Runs event loop iterations until `done` returns true. */
@@ -114,13 +114,13 @@ export class TestReplicas {
       if (iterations === ITERATIONS_MAX) {
         throw new Error(`condition not met after ${ITERATIONS_MAX} event loop iterations`);
       }
-      await this.endTurn();
+      await this.runIteration();
     }
   }
 
   append(topic: string, ...values: string[]): void {
     this.replicas.require(topic, 0).append(textBatch(values), "client", 1);
-    this.logs.endTurn();
+    this.logs.endIteration();
   }
 
   /** Returns a partition's record values in order. */
@@ -153,8 +153,8 @@ export class TestReplicas {
     return assertThrows(() => this.replicas.require(topic, index), KafkaError).errorName;
   }
 
-  folders(path = "/data"): string[] {
-    return this.logs.folderNames(path);
+  partitionDirs(path = "/data"): string[] {
+    return this.logs.directoryNames(path);
   }
 
   /** Returns a new node with the files that a kill would leave. */

@@ -14,7 +14,7 @@ import { LOG_DIR_CONFIGS } from "./log_dirs.ts";
 import { METADATA_CONFIGS } from "./metadata.ts";
 import { NETWORK_CONFIGS } from "./network.ts";
 import { NODE_CONFIGS } from "./node.ts";
-import { ALONE_ONLY, ONE_NODE_DEFAULTS } from "./one_node_defaults.ts";
+import { ONE_NODE_DEFAULTS, SINGLE_NODE_ONLY } from "./one_node_defaults.ts";
 import { QUORUM_CONFIGS } from "./quorum.ts";
 import { QUOTA_CONFIGS } from "./quota.ts";
 import { REMOTE_STORAGE_CONFIGS } from "./remote_storage.ts";
@@ -79,7 +79,7 @@ export const DEFAULTS = defaultValues(BROKER_CONFIGS);
 export const CLUSTER_DEFAULTS = new Map([
   ...DEFAULTS,
   ...defaultValues(
-    Object.fromEntries(ALONE_ONLY.map((name) => [name, KAFKA_BROKER_CONFIGS[name]])),
+    Object.fromEntries(SINGLE_NODE_ONLY.map((name) => [name, KAFKA_BROKER_CONFIGS[name]])),
   ),
 ]);
 

@@ -25,7 +25,7 @@ export const ONE_NODE_DEFAULTS = {
  * The defaults that apply only to a single node. A multi-node cluster uses Kafka's, which assume
  * three replicas.
  */
-export const ALONE_ONLY = [
+export const SINGLE_NODE_ONLY = [
   "offsets.topic.replication.factor",
   "transaction.state.log.replication.factor",
   "transaction.state.log.min.isr",

@@ -48,7 +48,7 @@ export interface OffsetExpiry {
    */
   readonly baseMs: (commitTimeMs: number) => number;
   /** Whether offsets of this topic are retained regardless of age. */
-  readonly keeps: (topic: string) => boolean;
+  readonly retains: (topic: string) => boolean;
 }
 
 export interface Group {

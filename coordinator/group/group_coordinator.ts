@@ -14,14 +14,14 @@ import type { Random } from "../../lib/random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { type GroupRecord, groupRecords } from "../../protocol/group_records/mod.ts";
 import type { CompressionId } from "../../protocol/records/compression/compression.ts";
-import type { ProducedBy } from "../../storage/producer/producer_checks.ts";
+import type { ProducerFields } from "../../storage/producer/producer_checks.ts";
 import type { VerificationGuard } from "../../storage/producer/transaction_verification.ts";
-import { ledLog } from "../runtime/coordinator_log.ts";
+import { leaderLog } from "../runtime/coordinator_log.ts";
 import { CoordinatorRuntime } from "../runtime/coordinator_runtime.ts";
 import type { CoordinatorResult, ProducerIdAndEpoch, TransactionMarker } from "../runtime/shard.ts";
 import { GroupSettings } from "./group_settings.ts";
 import { GroupShard } from "./group_shard.ts";
-import { toldAs } from "../runtime/told_error.ts";
+import { toClientError } from "../runtime/told_error.ts";
 
 export { GROUP_METADATA_TOPIC };
 
@@ -29,7 +29,7 @@ export { GROUP_METADATA_TOPIC };
 const CONSUMER_PROTOCOL_LEVEL = 1;
 
 function translateError(error: unknown): unknown {
-  return error instanceof KafkaError ? toldAs(error) : error;
+  return error instanceof KafkaError ? toClientError(error) : error;
 }
 
 export interface GroupCoordinatorOptions {
@@ -54,9 +54,9 @@ export class GroupCoordinator {
     this.runtime = new CoordinatorRuntime<GroupRecord, GroupShard>({
       ...options,
       topic: GROUP_METADATA_TOPIC,
-      ledLog: (partition) => ledLog(replicas.find(GROUP_METADATA_TOPIC, partition)),
+      leaderLog: (partition) => leaderLog(replicas.find(GROUP_METADATA_TOPIC, partition)),
       format: groupRecords,
-      makeShard: (context) => new GroupShard(context, this.settings),
+      createShard: (context) => new GroupShard(context, this.settings),
       appendLingerMs: () => config.number("group.coordinator.append.linger.ms"),
       compression: () => config.number("offsets.topic.compression.codec") as CompressionId,
       commitTimeoutMs: () => config.number("offsets.commit.timeout.ms"),
@@ -65,7 +65,7 @@ export class GroupCoordinator {
   }
 
   /** Whether the consumer protocol (KIP-848) is enabled. */
-  get speaksConsumerProtocol(): boolean {
+  get isConsumerProtocolEnabled(): boolean {
     const { config, image } = this.options;
     return config.list("group.coordinator.rebalance.protocols").includes("consumer") &&
       (image().features.get("group.version") ?? 0) >= CONSUMER_PROTOCOL_LEVEL;
@@ -105,7 +105,7 @@ export class GroupCoordinator {
   /** Starts verifying a producer's transaction. See `PartitionLog.beginVerification`. */
   beginVerification(
     groupId: string,
-    producer: ProducedBy,
+    producer: ProducerFields,
     bumpsEpoch: boolean,
   ): VerificationGuard | null {
     try {

@@ -65,18 +65,18 @@ export class GroupSettings {
   }
 
   consumerSessionTimeoutMs(groupId: string): number {
-    return this.ofGroup(groupId, "consumer.session.timeout.ms");
+    return this.groupConfig(groupId, "consumer.session.timeout.ms");
   }
 
   consumerHeartbeatIntervalMs(groupId: string): number {
-    return this.ofGroup(groupId, "consumer.heartbeat.interval.ms");
+    return this.groupConfig(groupId, "consumer.heartbeat.interval.ms");
   }
 
   consumerAssignmentIntervalMs(groupId: string): number {
-    return this.ofGroup(groupId, "consumer.assignment.interval.ms");
+    return this.groupConfig(groupId, "consumer.assignment.interval.ms");
   }
 
-  private ofGroup(groupId: string, name: GroupConfigName): number {
+  private groupConfig(groupId: string, name: GroupConfigName): number {
     const overrides = configsOf(this.image(), ConfigResourceType.GROUP, groupId);
     return numberOf(groupConfigText(name, overrides, this.config)!);
   }

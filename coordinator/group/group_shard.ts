@@ -99,7 +99,7 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
     if (changes.removedTopics.size === 0) return;
     this.removals.push({ topics: changes.removedTopics, endOffset: this.offsets.endOffset });
     this.context.timers.scheduleIfAbsent(DELETED_TOPICS_TIMER, 0, () => {
-      this.context.workOff(this.offsets.deleteOfTopics(this.takeRemoved()));
+      this.context.writeInBackground(this.offsets.deleteOfTopics(this.drainRemovedTopics()));
       return EMPTY_RESULT;
     });
   }
@@ -108,7 +108,7 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
    * Iterates lazily, because there may be thousands of topics and all shards are notified in the
    * same event loop iteration.
    */
-  private *takeRemoved(): Generator<DeletedTopic, void> {
+  private *drainRemovedTopics(): Generator<DeletedTopic, void> {
     for (const { topics, endOffset } of this.removals.splice(0)) {
       for (const [id, { name }] of topics) yield { id, name, endOffset };
     }
@@ -118,20 +118,20 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
     const { timers } = this.context;
     timers.schedule(EXPIRATION_TIMER, this.settings.offsetsRetentionCheckIntervalMs, () => {
       this.scheduleExpiration();
-      this.context.workOff(this.expire());
+      this.context.writeInBackground(this.expire());
       return EMPTY_RESULT;
     });
   }
 
   /** Deletes expired offsets, and empty groups that have no offsets left. */
   private *expire(): Generator<GroupRecord[], void> {
-    for (const { group, records, isEmptied } of this.offsets.expire()) {
-      if (isEmptied) records.push(...this.takeBack(group));
+    for (const { group, records, isDeletable } of this.offsets.expire()) {
+      if (isDeletable) records.push(...this.deleteGroup(group));
       yield records;
     }
   }
 
-  private takeBack(group: Group): GroupRecord[] {
+  private deleteGroup(group: Group): GroupRecord[] {
     group.cancelTimers(this.context.timers);
     return group.tombstones();
   }
@@ -160,13 +160,13 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
         group.checkDelete();
         // Do not spread: a large group has more records than a call can take arguments.
         for (const record of this.offsets.deleteAll(groupId)) records.push(record);
-        records.push(...this.takeBack(group));
+        records.push(...this.deleteGroup(group));
         return { groupId, errorCode: ErrorCode.NONE };
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error;
         return { groupId, errorCode: codeOf(error) };
       }
     });
-    return { records, response, separable: true };
+    return { records, response, nonAtomic: true };
   }
 }

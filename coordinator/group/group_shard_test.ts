@@ -2,7 +2,7 @@ import { applyRecords } from "../../cluster/image/apply.ts";
 import { EMPTY_IMAGE } from "../../cluster/image/metadata_image.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { atOnce } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/pacer.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { type GroupRecord, groupRecords } from "../../protocol/group_records/mod.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
@@ -46,7 +46,7 @@ function setUp() {
       }],
     }));
   const groupIds = () =>
-    atOnce(shard.list(atOnce(groupFilter([], [])))).map(({ groupId }) => groupId);
+    runToCompletion(shard.list(runToCompletion(groupFilter([], [])))).map(({ groupId }) => groupId);
   return { runtime, shard, commit, groupIds };
 }
 
@@ -76,7 +76,7 @@ Deno.test("group shard: filters groups by state and type, ignoring case", () => 
   const { shard, commit } = setUp();
   commit("a");
   const found = (states: string[], kinds: string[]) =>
-    atOnce(shard.list(atOnce(groupFilter(states, kinds)))).length;
+    runToCompletion(shard.list(runToCompletion(groupFilter(states, kinds)))).length;
   assertEquals(found([], []), 1);
   assertEquals(found([" EMPTY ", "Stable"], ["Classic"]), 1);
   assertEquals([found(["Stable"], []), found([], ["consumer"]), found([], ["nonsense"])], [
@@ -114,7 +114,7 @@ Deno.test("group shard: can delete a group with 200,000 offsets", () => {
     );
   }
   const result = shard.delete(["a"]);
-  assertEquals([result.records.length, result.separable], [count + 1, true]);
+  assertEquals([result.records.length, result.nonAtomic], [count + 1, true]);
   runtime.run(result);
   assertEquals([groupIds(), shard.offsets.size], [[], 0]);
 });

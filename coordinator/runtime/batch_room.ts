@@ -19,7 +19,7 @@ const GROWTH_BYTES = 64;
 const COMMAND_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Returns how many bytes of records always fit in a batch, however badly they compress. */
-export function certainRoom(batchBytesMax: number, compression: CompressionId): number {
+export function guaranteedCapacity(batchBytesMax: number, compression: CompressionId): number {
   const capacity = batchBytesMax - BATCH_HEADER_BYTES;
   return compression === Compression.NONE
     ? capacity
@@ -27,7 +27,7 @@ export function certainRoom(batchBytesMax: number, compression: CompressionId): 
 }
 
 /** Encoded records, and an upper bound on their uncompressed size in a batch. */
-export interface EncodedTogether {
+export interface EncodedRecords {
   readonly encoded: readonly EncodedRecord[];
   readonly bytes: number;
 }
@@ -36,12 +36,12 @@ export interface EncodedTogether {
  * Encodes records that must share a batch. Throws MESSAGE_TOO_LARGE once their keys and values
  * exceed the batch size or, with compression, `COMMAND_BYTES_MAX`.
  */
-export function encodeTogether<T>(
+export function encodeAtomic<T>(
   records: readonly T[],
   format: RecordFormat<T>,
   batchBytesMax: number,
   compression: CompressionId,
-): EncodedTogether {
+): EncodedRecords {
   const contentMax = compression === Compression.NONE ? batchBytesMax : COMMAND_BYTES_MAX;
   const encoded: EncodedRecord[] = [];
   let content = 0;
@@ -64,12 +64,12 @@ function contentOf({ key, value }: EncodedRecord): number {
 }
 
 /** Encodes records starting at index `from`, up to `bytesMax` bytes but at least one record. */
-export function encodeSome<T>(
+export function encodeUpTo<T>(
   records: readonly T[],
   from: number,
   format: RecordFormat<T>,
   bytesMax: number,
-): EncodedTogether {
+): EncodedRecords {
   const encoded: EncodedRecord[] = [];
   let bytes = 0;
   for (let i = from; i < records.length; i++) {

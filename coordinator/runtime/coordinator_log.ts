@@ -2,7 +2,7 @@
 import type { Partition, PartitionWatcher } from "../../cluster/replicas/partition.ts";
 import { NO_LEADER_EPOCH } from "../../cluster/replicas/partition.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
-import type { ProducedBy, TransactionContext } from "../../storage/producer/producer_checks.ts";
+import type { ProducerFields, TransactionContext } from "../../storage/producer/producer_checks.ts";
 import type { VerificationGuard } from "../../storage/producer/transaction_verification.ts";
 
 /**
@@ -27,7 +27,7 @@ export interface CoordinatorLog {
    */
   readonly isWritable: boolean;
   /** Whether another broker may have become the leader without this one knowing. */
-  readonly isCutOff: boolean;
+  readonly mayBeStale: boolean;
   /** True once the node has been isolated for so long that pending writes should fail. */
   readonly isIsolated: boolean;
   /**
@@ -36,7 +36,7 @@ export interface CoordinatorLog {
    */
   append(batch: Uint8Array, transaction?: TransactionContext): number;
   /** See `PartitionLog.beginVerification`. */
-  beginVerification(producer: ProducedBy, bumpsEpoch: boolean): VerificationGuard | null;
+  beginVerification(producer: ProducerFields, bumpsEpoch: boolean): VerificationGuard | null;
   /**
    * Reads about `bytesMax` bytes of complete batches, starting with the one that contains `offset`.
    * The result is empty at the log end.
@@ -50,7 +50,7 @@ export interface CoordinatorLog {
 }
 
 /** Returns the log of a coordinator partition, or undefined if this broker is not its leader. */
-export function ledLog(partition: Partition | undefined): CoordinatorLog | undefined {
+export function leaderLog(partition: Partition | undefined): CoordinatorLog | undefined {
   if (partition === undefined || !partition.isLeader || partition.log.isOffline) return undefined;
   return new LeaderLog(partition);
 }
@@ -88,11 +88,11 @@ class LeaderLog implements CoordinatorLog {
   }
 
   get isWritable(): boolean {
-    return this.isCurrent && this.partition.takesAcksAll && !this.isCutOff;
+    return this.isCurrent && this.partition.hasMinIsr && !this.mayBeStale;
   }
 
-  get isCutOff(): boolean {
-    return this.partition.isCutOff;
+  get mayBeStale(): boolean {
+    return this.partition.isIsolated;
   }
 
   get isIsolated(): boolean {
@@ -107,7 +107,7 @@ class LeaderLog implements CoordinatorLog {
     return this.partition.append(batch, "coordinator", ACKS, transaction).lastOffset + 1;
   }
 
-  beginVerification(producer: ProducedBy, bumpsEpoch: boolean): VerificationGuard | null {
+  beginVerification(producer: ProducerFields, bumpsEpoch: boolean): VerificationGuard | null {
     return this.partition.beginVerification(producer, bumpsEpoch);
   }
 

@@ -10,7 +10,7 @@ import { KafkaError } from "../../protocol/errors.ts";
 import type { CoordinatorLog } from "./coordinator_log.ts";
 import { PartitionRuntime } from "./partition_runtime.ts";
 import type { RuntimeEnvironment } from "./runtime_environment.ts";
-import type { ProducedBy } from "../../storage/producer/producer_checks.ts";
+import type { ProducerFields } from "../../storage/producer/producer_checks.ts";
 import type { VerificationGuard } from "../../storage/producer/transaction_verification.ts";
 import type {
   CoordinatorResult,
@@ -24,7 +24,7 @@ export interface CoordinatorRuntimeOptions<T, S extends CoordinatorShard<T>>
   /** The internal topic that stores the state. */
   readonly topic: string;
   /** Returns a partition's log, or undefined if this broker is not its leader. */
-  readonly ledLog: (partition: number) => CoordinatorLog | undefined;
+  readonly leaderLog: (partition: number) => CoordinatorLog | undefined;
 }
 
 export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
@@ -47,32 +47,32 @@ export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
 
   /** Loads the partitions that this broker leads at startup. */
   start(): void {
-    this.followLeaders();
+    this.syncLeadership();
   }
 
   /** Applies a new metadata image. The replica manager must have applied it first. */
   onImage(image: MetadataImage, changes: ImageChanges): void {
-    this.followLeaders();
+    this.syncLeadership();
     for (const runtime of this.runtimes.values()) runtime.onImage(image, changes);
   }
 
-  private followLeaders(): void {
+  private syncLeadership(): void {
     const count = this.partitionCount(this.options.image());
     for (const partition of [...this.runtimes.keys()]) {
-      if (partition >= count) this.giveUp(partition);
+      if (partition >= count) this.unload(partition);
     }
-    for (let partition = 0; partition < count; partition++) this.followLeader(partition);
+    for (let partition = 0; partition < count; partition++) this.syncPartition(partition);
   }
 
-  private followLeader(partition: number): void {
-    const log = this.options.ledLog(partition);
+  private syncPartition(partition: number): void {
+    const log = this.options.leaderLog(partition);
     const known = this.runtimes.get(partition);
     if (log !== undefined && known?.tryContinueWith(log) === true) return;
-    if (known !== undefined) this.giveUp(partition);
+    if (known !== undefined) this.unload(partition);
     if (log !== undefined) this.load(partition, log);
   }
 
-  private giveUp(partition: number): void {
+  private unload(partition: number): void {
     this.runtimes.get(partition)?.unload(new KafkaError("NOT_COORDINATOR"));
     this.runtimes.delete(partition);
   }
@@ -85,7 +85,7 @@ export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
       // Defer the reload, because a metadata image that explains the failure may be about to
       // arrive.
       this.options.defer(() => {
-        if (!this.closed && !this.runtimes.has(partition)) this.followLeader(partition);
+        if (!this.closed && !this.runtimes.has(partition)) this.syncPartition(partition);
       });
     });
     this.runtimes.set(partition, runtime);
@@ -98,7 +98,7 @@ export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
    */
   private runtimeOf(partition: number | undefined): PartitionRuntime<T, S> {
     const runtime = partition === undefined ? undefined : this.runtimes.get(partition);
-    if (runtime === undefined || runtime.isCutOff) throw new KafkaError("NOT_COORDINATOR");
+    if (runtime === undefined || runtime.mayBeStale) throw new KafkaError("NOT_COORDINATOR");
     return runtime;
   }
 
@@ -110,7 +110,7 @@ export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
   /** Starts verifying a producer's transaction. See `PartitionRuntime.beginVerification`. */
   beginVerification(
     key: string,
-    producer: ProducedBy,
+    producer: ProducerFields,
     bumpsEpoch: boolean,
   ): VerificationGuard | null {
     return this.runtimeOf(this.partitionOf(key)).beginVerification(producer, bumpsEpoch);
@@ -172,6 +172,6 @@ export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
   /** Unloads all shards immediately. */
   abandon(): void {
     this.closed = true;
-    for (const partition of [...this.runtimes.keys()]) this.giveUp(partition);
+    for (const partition of [...this.runtimes.keys()]) this.unload(partition);
   }
 }

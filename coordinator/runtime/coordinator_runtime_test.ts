@@ -8,7 +8,7 @@ import type { Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { TestLog } from "../../storage/testing/test_log.ts";
-import { ledLog } from "./coordinator_log.ts";
+import { leaderLog } from "./coordinator_log.ts";
 import { CoordinatorRuntime } from "./coordinator_runtime.ts";
 import { type Entry, RegisterShard, set, TestEnvironment } from "./testing/register_shard.ts";
 
@@ -28,14 +28,14 @@ class Node {
       ...this.environment,
       image: () => this.image,
       clock: this.environment.clock,
-      makeShard: this.environment.makeShard,
+      createShard: this.environment.createShard,
       topic: TOPIC,
-      ledLog: (index) => ledLog(this.partitions[index]),
+      leaderLog: (index) => leaderLog(this.partitions[index]),
     });
   }
 
   /** Applies a metadata image with the given partition leaders and leader epoch. */
-  decide(leaders: readonly number[], leaderEpoch: number, topicId = TOPIC_ID): void {
+  setLeaders(leaders: readonly number[], leaderEpoch: number, topicId = TOPIC_ID): void {
     const topic = metadataRecord("TopicRecord", 0, { name: TOPIC, topicId });
     const records = leaders.map((leader, partitionId) =>
       metadataRecord("PartitionRecord", 1, {
@@ -109,7 +109,7 @@ Deno.test("coordinator runtime: without the topic, keys have no partition and re
 
 Deno.test("coordinator runtime: each partition that this broker leads has a separate shard", async () => {
   const node = new Node();
-  node.decide([NODE, NODE, 2], 0);
+  node.setLeaders([NODE, NODE, 2], 0);
   await node.settle();
   assertEquals(["c", "a", "b"].map((key) => node.runtime.partitionOf(key)), [0, 1, 2]);
   const responses = ["a", "c"].map((key) => node.runtime.write(key, set(key, 1)));
@@ -123,15 +123,15 @@ Deno.test("coordinator runtime: each partition that this broker leads has a sepa
 
 Deno.test("coordinator runtime: a shard is unloaded on losing leadership and reloaded on regaining it", async () => {
   const node = new Node();
-  node.decide([NODE], 0);
+  node.setLeaders([NODE], 0);
   await node.settle();
   const written = node.runtime.write("a", set("a", 1));
   await node.settle();
   await written;
-  node.decide([2], 1);
+  node.setLeaders([2], 1);
   assertEquals(node.environment.shards[0].unloadedWith?.errorName, "NOT_COORDINATOR");
   assertEquals(await errorOf(node.runtime.read("a", () => 1)), "NOT_COORDINATOR");
-  node.decide([NODE], 2);
+  node.setLeaders([NODE], 2);
   assertEquals(await errorOf(node.runtime.read("a", () => 1)), "COORDINATOR_LOAD_IN_PROGRESS");
   await node.settle();
   assertEquals(await node.runtime.read("a", (shard) => shard.values.get("a")), 1);
@@ -140,50 +140,50 @@ Deno.test("coordinator runtime: a shard is unloaded on losing leadership and rel
 
 Deno.test("coordinator runtime: a shard is not reloaded if the broker stays leader in the next epoch", async () => {
   const node = new Node();
-  node.decide([NODE], 0);
+  node.setLeaders([NODE], 0);
   await node.settle();
   const written = node.runtime.write("a", set("a", 1));
   await node.environment.settle();
-  node.decide([NODE], 1);
+  node.setLeaders([NODE], 1);
   await node.settle();
   assertEquals(await written, undefined);
   assertEquals(node.environment.shards.map(({ context }) => context.leaderEpoch), [1]);
-  node.decide([NODE], 3);
+  node.setLeaders([NODE], 3);
   await node.settle();
   assertEquals(node.environment.shards.map(({ context }) => context.leaderEpoch), [1, 3]);
 });
 
 Deno.test("coordinator runtime: a recreated topic gets new shards", async () => {
   const node = new Node();
-  node.decide([NODE], 0);
+  node.setLeaders([NODE], 0);
   await node.settle();
   const written = node.runtime.write("a", set("a", 1));
   await node.settle();
   await written;
-  node.decide([NODE], 0, "SBPLDKBhRv-bnLLGkySCcg");
+  node.setLeaders([NODE], 0, "SBPLDKBhRv-bnLLGkySCcg");
   await node.settle();
   assertEquals(await node.runtime.read("a", (shard) => shard.values.size), 0);
 });
 
 Deno.test("coordinator runtime: shards receive new metadata images", async () => {
   const node = new Node();
-  node.decide([NODE], 0);
+  node.setLeaders([NODE], 0);
   await node.settle();
-  node.decide([NODE], 0);
+  node.setLeaders([NODE], 0);
   assertEquals(node.environment.shards[0].images.length, 1);
 });
 
 Deno.test("coordinator runtime: deleting the topic unloads its shards", async () => {
   const node = new Node();
-  node.decide([NODE], 0);
+  node.setLeaders([NODE], 0);
   await node.settle();
-  node.decide([], 1);
+  node.setLeaders([], 1);
   assertEquals(node.environment.shards[0].unloadedWith?.errorName, "NOT_COORDINATOR");
 });
 
 Deno.test("coordinator runtime: a failed append reloads the state from the log", async () => {
   const node = new Node();
-  node.decide([NODE], 0);
+  node.setLeaders([NODE], 0);
   await node.settle();
   const committed = node.runtime.write("a", set("a", 1));
   await node.settle();
@@ -202,7 +202,7 @@ Deno.test("coordinator runtime: a failed append reloads the state from the log",
 
 Deno.test("coordinator runtime: an ISR shrink between a command and its append does not unload the shard", async () => {
   const node = new Node();
-  node.decide([NODE], 0);
+  node.setLeaders([NODE], 0);
   await node.settle();
   const written = node.runtime.write("a", set("a", 1));
   Object.defineProperty(node.partitions[0], "takesAcksAll", { value: false });
@@ -214,7 +214,7 @@ Deno.test("coordinator runtime: an ISR shrink between a command and its append d
 
 Deno.test("coordinator runtime: close completes pending writes and rejects new requests", async () => {
   const node = new Node();
-  node.decide([NODE], 0);
+  node.setLeaders([NODE], 0);
   await node.settle();
   const response = node.runtime.write("a", set("a", 1));
   const closed = node.runtime.close();

@@ -15,7 +15,7 @@ import { LogReplay } from "./loader.ts";
 import { PartitionRuntime } from "./partition_runtime.ts";
 import { type Entry, RegisterShard, set, TestEnvironment } from "./testing/register_shard.ts";
 import { SimulatedReplicas } from "./testing/simulated_replicas.ts";
-import { WaitingAnswers } from "./waiting_answers.ts";
+import { DeferredResponses } from "./waiting_answers.ts";
 
 const NODES = 3;
 const TOPIC = "__registers";
@@ -78,7 +78,7 @@ class Node {
     this.runtime = new CoordinatorRuntime({
       ...environment,
       topic: TOPIC,
-      ledLog: () => this.replicas.ledLog(this.id),
+      leaderLog: () => this.replicas.leaderLog(this.id),
     });
     this.learn();
   }
@@ -110,7 +110,7 @@ class Node {
       onUnknown: (error) => {
         throw error;
       },
-    }).piece(replicas.bytesOf(id), 0);
+    }).replayChunk(replicas.bytesOf(id), 0);
     return shard.values;
   }
 }
@@ -119,7 +119,7 @@ class Model {
   private readonly replicas = new SimulatedReplicas(NODES);
   private readonly nodes = Array.from({ length: NODES }, (_, id) => new Node(id, this.replicas));
   /** The names that a client has written or read, which must never be lost. */
-  private readonly lasting = new Set<string>();
+  private readonly durable = new Set<string>();
   private written = 0;
   private open = 0;
 
@@ -139,14 +139,14 @@ class Model {
 
   private apply(event: Event): void {
     if (event.kind === "advance time") return this.pass(event.ms);
-    const { decided } = this.replicas;
-    const id = event.node === LEADER ? decided.leader : event.node;
+    const { elected } = this.replicas;
+    const id = event.node === LEADER ? elected.leader : event.node;
     const node = this.nodes[id];
     switch (event.kind) {
       case "write":
         return this.write(node);
       case "read":
-        return this.ask(node, decided.leader === id && this.replicas.knowsLeader(id));
+        return this.read(node, elected.leader === id && this.replicas.knowsLeader(id));
       case "fetch":
         return this.replicas.fetch(id, 2);
       case "learn":
@@ -154,7 +154,7 @@ class Model {
       case "elect":
         return this.replicas.elect(id);
       case "crash":
-        if (decided.leader === id) this.replicas.elect((id + 1) % NODES);
+        if (elected.leader === id) this.replicas.elect((id + 1) % NODES);
         return node.crash();
     }
   }
@@ -165,20 +165,20 @@ class Model {
 
   private write({ runtime }: Node): void {
     const name = `n${this.written++}`;
-    this.follow(
+    this.track(
       runtime.write(KEY, set(name, 1)).then(() => {
-        this.lasting.add(name);
+        this.durable.add(name);
         this.count("written");
       }),
     );
   }
 
-  private ask({ runtime }: Node, isLeader: boolean): void {
-    const before = isLeader ? [...this.lasting] : [];
-    this.follow(
+  private read({ runtime }: Node, isLeader: boolean): void {
+    const before = isLeader ? [...this.durable] : [];
+    this.track(
       runtime.read(KEY, (shard) => [...shard.values.keys()]).then((names) => {
         for (const name of before) assert(names.includes(name), `the leader is missing ${name}`);
-        for (const name of names) this.lasting.add(name);
+        for (const name of names) this.durable.add(name);
         this.count("read");
       }),
     );
@@ -186,7 +186,7 @@ class Model {
 
   private failure: unknown = null;
 
-  private follow(response: Promise<void>): void {
+  private track(response: Promise<void>): void {
     this.open++;
     response.catch((error) => {
       const name = error instanceof KafkaError ? error.errorName : null;
@@ -211,7 +211,7 @@ class Model {
     assertEquals(this.open, 0, "a request never completed");
     const states = this.nodes.map((node) => node.replay());
     for (const state of states) {
-      for (const name of this.lasting) assert(state.has(name), `${name} is lost`);
+      for (const name of this.durable) assert(state.has(name), `${name} is lost`);
       assertEquals(state, states[0]);
     }
     if (this.replicas.dropped > 0) this.count("batch dropped");
@@ -267,7 +267,7 @@ const FAULTS = {
     },
   ),
   "responses do not wait for the commit": injected(
-    WaitingAnswers.prototype,
+    DeferredResponses.prototype,
     "add",
     (_offset, done) => done(null),
   ),
@@ -277,9 +277,9 @@ const FAULTS = {
     () => true,
   ),
   "a former leader treats its pending writes as committed": injected(
-    WaitingAnswers.prototype,
+    DeferredResponses.prototype,
     "end",
-    function (this: WaitingAnswers) {
+    function (this: DeferredResponses) {
       this.settle(Infinity);
     },
   ),

@@ -2,7 +2,7 @@
  * Loads a shard by replaying its log from the start, in chunks, yielding to the event loop between
  * them.
  */
-import { atOnce, type Steps } from "../../lib/async/pacer.ts";
+import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import { Reader } from "../../protocol/codec/reader.ts";
 import { ControlType } from "../../protocol/control_records/mod.ts";
 import {
@@ -54,7 +54,7 @@ export function* loadShard<T>(options: LoadOptions<T>): Steps<number | null> {
   for (let offset = log.startOffset; offset < log.endOffset;) {
     const bytes = log.read(offset, bufferBytes);
     if (bytes.length === 0) break;
-    const next = yield* replay.pieceInSteps(bytes, offset);
+    const next = yield* replay.replayChunkInSteps(bytes, offset);
     if (next === offset) throw new Error(`Failed to read a complete batch at offset ${offset}`);
     offset = next;
     yield;
@@ -70,7 +70,7 @@ export function* loadShard<T>(options: LoadOptions<T>): Steps<number | null> {
 export class LogReplay<T> {
   /** The number of records so far. */
   records = 0;
-  private unbroken = 0;
+  private recordsSinceYield = 0;
   private readonly cursor = new RecordCursor();
   private reader = new Reader(new Uint8Array(0));
 
@@ -80,15 +80,15 @@ export class LogReplay<T> {
    * Replays the complete batches in `bytes`, skipping records below offset `from`. Returns the
    * offset after them, or `from` if there is no complete batch.
    */
-  piece(bytes: Uint8Array, from: number): number {
-    return atOnce(this.pieceInSteps(bytes, from));
+  replayChunk(bytes: Uint8Array, from: number): number {
+    return runToCompletion(this.replayChunkInSteps(bytes, from));
   }
 
   /** Like `replayChunk`, but yields periodically. */
-  *pieceInSteps(bytes: Uint8Array, from: number): Steps<number> {
+  *replayChunkInSteps(bytes: Uint8Array, from: number): Steps<number> {
     const batch = new BatchView(bytes);
     let next = from;
-    for (let size = batch.wholeSize(); size >= 0; size = batch.wholeSize()) {
+    for (let size = batch.sizeIfComplete(); size >= 0; size = batch.sizeIfComplete()) {
       this.enter(batch);
       if (batch.isControl) this.replayMarker(batch.producerId);
       else {
@@ -96,8 +96,8 @@ export class LogReplay<T> {
         while (this.cursor.next()) {
           const offset = batch.baseOffset + this.cursor.offsetDelta;
           if (offset >= from) this.replayRecord(offset, producerId);
-          if (++this.unbroken < RECORDS_PER_STEP) continue;
-          this.unbroken = 0;
+          if (++this.recordsSinceYield < RECORDS_PER_STEP) continue;
+          this.recordsSinceYield = 0;
           yield;
         }
       }

@@ -11,7 +11,7 @@ import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { endTxnMarkerBatch } from "../../protocol/records/end_txn_marker.ts";
-import type { ProducedBy } from "../../storage/producer/producer_checks.ts";
+import type { ProducerFields } from "../../storage/producer/producer_checks.ts";
 import type { VerificationGuard } from "../../storage/producer/transaction_verification.ts";
 import type { CoordinatorLog } from "./coordinator_log.ts";
 import { loadShard } from "./loader.ts";
@@ -24,7 +24,7 @@ import {
   type TransactionMarker,
 } from "./shard.ts";
 import { CoordinatorTimers } from "./timers.ts";
-import { type OnCommitted, WaitingAnswers } from "./waiting_answers.ts";
+import { DeferredResponses, type OnCommitted } from "./waiting_answers.ts";
 
 /** How long a timer is postponed while the log is not writable, in milliseconds. */
 const TIMER_RETRY_MS = 500;
@@ -46,7 +46,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
   private readonly timers: CoordinatorTimers<T>;
   private unwatch: () => void = () => {};
   private readonly writer: RecordWriter<T, S>;
-  private readonly waiting: WaitingAnswers;
+  private readonly waiting: DeferredResponses;
 
   constructor(
     readonly partition: number,
@@ -57,9 +57,9 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
      */
     private readonly onFailed: (runtime: PartitionRuntime<T, S>) => void,
   ) {
-    const { clock, random, logger, image, makeShard, commitTimeoutMs } = environment;
+    const { clock, random, logger, image, createShard, commitTimeoutMs } = environment;
     const currentLog = () => this.log;
-    this.waiting = new WaitingAnswers(clock, commitTimeoutMs);
+    this.waiting = new DeferredResponses(clock, commitTimeoutMs);
     this.timers = new CoordinatorTimers(clock, (key, command) => {
       if (!this.log.isWritable) return this.timers.schedule(key, TIMER_RETRY_MS, command);
       this.write(() => command()).catch((error) => {
@@ -68,7 +68,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
         logger.warn("coordinator timer failed", { partition, key, error: String(error) });
       });
     });
-    this.shard = makeShard({
+    this.shard = createShard({
       partition,
       get leaderEpoch() {
         return currentLog().leaderEpoch;
@@ -79,7 +79,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
       logger,
       timers: this.timers,
       whenCommitted: (done) => this.whenCommitted(done),
-      workOff: (parts) => void this.workOff(parts),
+      writeInBackground: (parts) => void this.writeInBackground(parts),
     });
     this.writer = new RecordWriter({
       get log() {
@@ -104,11 +104,11 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
     if (log.topicId !== this.log.topicId) return false;
     if (log.leaderEpoch === this.leaderEpoch) return true;
     if (this.state !== "active" || log.leaderEpoch !== this.leaderEpoch + 1) return false;
-    this.follow(log);
+    this.attach(log);
     return true;
   }
 
-  private follow(log: CoordinatorLog): void {
+  private attach(log: CoordinatorLog): void {
     this.unwatch();
     this.log = log;
     this.unwatch = log.watch(() => {
@@ -128,8 +128,8 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
   }
 
   /** Whether another broker may be the leader by now, so that this state may be stale. */
-  get isCutOff(): boolean {
-    return this.log.isCutOff;
+  get mayBeStale(): boolean {
+    return this.log.mayBeStale;
   }
 
   get isActive(): boolean {
@@ -160,7 +160,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
       }));
       if (records === null || this.state !== "loading") return;
       this.writer.nextOffset = log.endOffset;
-      this.follow(log);
+      this.attach(log);
       this.state = "active";
       shard.onLoaded();
       if (records > 0) {
@@ -188,7 +188,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
    * Runs `operation` on the state and passes its result to `onResult`. An error may depend on
    * uncommitted state just like a response, so it also waits for the commit.
    */
-  private asked<A, R>(
+  private execute<A, R>(
     operation: (shard: S) => A,
     onResult: (
       outcome: A,
@@ -214,11 +214,11 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
    * append error.
    */
   write<R>(command: (shard: S) => CoordinatorResult<T, R>): Promise<R> {
-    return this.asked(command, (result, resolve, reject) => {
-      const { records, response, onCommitted, separable, fleeting } = result;
-      if (fleeting === true && records.length === 0) return resolve(response);
+    return this.execute(command, (result, resolve, reject) => {
+      const { records, response, onCommitted, nonAtomic, ephemeral } = result;
+      if (ephemeral === true && records.length === 0) return resolve(response);
       try {
-        if (separable === true) this.writer.appendSeparably(records);
+        if (nonAtomic === true) this.writer.appendNonAtomic(records);
         else this.writer.append(records);
       } catch (error) {
         onCommitted?.(asKafkaError(error));
@@ -233,7 +233,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
   }
 
   /** See `PartitionLog.beginVerification`. Throws like `write`. */
-  beginVerification(producer: ProducedBy, bumpsEpoch: boolean): VerificationGuard | null {
+  beginVerification(producer: ProducerFields, bumpsEpoch: boolean): VerificationGuard | null {
     this.requireActive();
     return this.log.beginVerification(producer, bumpsEpoch);
   }
@@ -248,7 +248,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
     guard: VerificationGuard | null,
     command: (shard: S) => CoordinatorResult<T, R>,
   ): Promise<R> {
-    return this.asked(command, ({ records, response }, resolve, reject) => {
+    return this.execute(command, ({ records, response }, resolve, reject) => {
       this.writer.appendTransactional(records, producer, { guard, markerVersion: 0 });
       this.whenCommitted((error) => error === null ? resolve(response) : reject(error));
     });
@@ -267,16 +267,20 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
         producerId,
         producerEpoch,
       );
-      this.writer.appendAtOnce(batch, { guard: null, markerVersion: transactionVersion }, () => {
-        this.shard.replayEndTransaction(producerId, committed);
-      });
+      this.writer.appendImmediately(
+        batch,
+        { guard: null, markerVersion: transactionVersion },
+        () => {
+          this.shard.replayEndTransaction(producerId, committed);
+        },
+      );
       this.whenCommitted((error) => error === null ? resolve() : reject(error));
     });
   }
 
   /** Runs a query and resolves once all records that it may have seen are committed. */
   read<R>(query: (shard: S) => R): Promise<R> {
-    return this.asked(query, (outcome, resolve, reject) => {
+    return this.execute(query, (outcome, resolve, reject) => {
       this.whenCommitted((error) => error === null ? resolve(outcome) : reject(error));
     });
   }
@@ -302,7 +306,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
   }
 
   /** See `ShardContext.writeInBackground`. */
-  private async workOff(parts: Iterable<readonly T[]>): Promise<void> {
+  private async writeInBackground(parts: Iterable<readonly T[]>): Promise<void> {
     try {
       // All shards may start at the same time.
       await this.environment.pacer.runLater(this.appendParts(parts));
@@ -315,7 +319,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
   private *appendParts(parts: Iterable<readonly T[]>): Steps<void> {
     for (const records of parts) {
       if (this.state !== "active") return;
-      this.writer.appendSeparably(records);
+      this.writer.appendNonAtomic(records);
       yield;
     }
   }
@@ -333,7 +337,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
 
   private whenCommitted(done: OnCommitted): void {
     const offset = this.writer.nextOffset;
-    if (this.waiting.areNone && offset <= this.log.committedOffset) return done(null);
+    if (this.waiting.isEmpty && offset <= this.log.committedOffset) return done(null);
     this.waiting.add(offset, done);
   }
 

@@ -43,7 +43,7 @@ Deno.test("runtime: an ephemeral response does not wait for earlier commits", as
   log.autoCommit = false;
   runtime.write(set("a", 1));
   await environment.settle();
-  assertEquals(await runtime.write(() => ({ records: [], response: 5, fleeting: true })), 5);
+  assertEquals(await runtime.write(() => ({ records: [], response: 5, ephemeral: true })), 5);
 });
 
 Deno.test("runtime: below the minimum ISR, writes are rejected, reads succeed and timers wait", async () => {
@@ -141,7 +141,7 @@ Deno.test("runtime: loading replays the entire log in chunks", async () => {
   }
   await Promise.all(results);
   const second = load(first.log);
-  second.environment.endTurn();
+  second.environment.runDeferred();
   await Promise.resolve();
   assert(second.shard.replayed.length < 30);
   assertEquals(
@@ -302,7 +302,7 @@ function* parts(): Generator<Entry[], void> {
 
 Deno.test("runtime: commands run between the chunks of a background write", async () => {
   const { runtime, environment, shard, log } = await loaded();
-  shard.context.workOff(parts());
+  shard.context.writeInBackground(parts());
   const result = runtime.write(set("between", 1));
   await environment.settle();
   await result;
@@ -313,7 +313,7 @@ Deno.test("runtime: commands run between the chunks of a background write", asyn
 
 Deno.test("runtime: a background write starts in a later event loop iteration", async () => {
   const { environment, shard } = await loaded();
-  shard.context.workOff(parts());
+  shard.context.writeInBackground(parts());
   assertEquals(shard.replayed.length, 0);
   await environment.settle();
   assertEquals(shard.replayed.length, 20);
@@ -321,7 +321,7 @@ Deno.test("runtime: a background write starts in a later event loop iteration", 
 
 Deno.test("runtime: a background write stops on unload", async () => {
   const { runtime, environment, shard } = await loaded();
-  shard.context.workOff(parts());
+  shard.context.writeInBackground(parts());
   runtime.unload(new KafkaError("NOT_COORDINATOR"));
   await environment.settle();
   assert(shard.replayed.length < 20);

@@ -6,13 +6,13 @@ import type { EncodedRecord } from "../../protocol/coordinator_record.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { BatchBuilder, type BatchOptions } from "../../protocol/records/builder.ts";
 import type { TransactionContext } from "../../storage/producer/producer_checks.ts";
-import { certainRoom, type EncodedTogether, encodeSome, encodeTogether } from "./batch_room.ts";
+import { encodeAtomic, type EncodedRecords, encodeUpTo, guaranteedCapacity } from "./batch_room.ts";
 import type { CoordinatorLog } from "./coordinator_log.ts";
 import type { RuntimeEnvironment } from "./runtime_environment.ts";
 import { type CoordinatorShard, NO_PRODUCER_ID, type ProducerIdAndEpoch } from "./shard.ts";
 
 /** The shard and log that a `RecordWriter` writes to. */
-export interface WrittenShard<T> {
+export interface WriteTarget<T> {
   readonly log: CoordinatorLog;
   readonly shard: CoordinatorShard<T>;
   /** Throws if the shard is not active. */
@@ -28,7 +28,7 @@ export class RecordWriter<T, S extends CoordinatorShard<T>> {
   private flushScheduled = false;
 
   constructor(
-    private readonly written: WrittenShard<T>,
+    private readonly target: WriteTarget<T>,
     private readonly environment: RuntimeEnvironment<T, S>,
   ) {}
 
@@ -39,42 +39,42 @@ export class RecordWriter<T, S extends CoordinatorShard<T>> {
   append(records: readonly T[]): void {
     if (records.length === 0) return;
     this.requireWritable();
-    this.appendTogether(records, this.encodeTogether(records));
+    this.appendAtomic(records, this.encodeAtomic(records));
   }
 
   /** Check before replaying, because an append that fails afterward forces a reload. */
   private requireWritable(): void {
-    if (!this.written.log.isWritable) throw new KafkaError("NOT_ENOUGH_REPLICAS");
+    if (!this.target.log.isWritable) throw new KafkaError("NOT_ENOUGH_REPLICAS");
   }
 
-  private encodeTogether(records: readonly T[]): EncodedTogether {
+  private encodeAtomic(records: readonly T[]): EncodedRecords {
     const { format, compression } = this.environment;
-    return encodeTogether(records, format, this.written.log.batchBytesMax, compression());
+    return encodeAtomic(records, format, this.target.log.batchBytesMax, compression());
   }
 
   /**
    * Like `append`, but splits the records across batches as needed. If it throws, some may have
    * been written.
    */
-  appendSeparably(records: readonly T[]): void {
+  appendNonAtomic(records: readonly T[]): void {
     for (let from = 0; from < records.length;) {
       this.requireWritable();
-      const chunk = encodeSome(records, from, this.environment.format, this.certainRoom);
+      const chunk = encodeUpTo(records, from, this.environment.format, this.capacity);
       const to = from + chunk.encoded.length;
-      this.appendTogether(records.slice(from, to), chunk);
+      this.appendAtomic(records.slice(from, to), chunk);
       from = to;
     }
   }
 
-  private get certainRoom(): number {
-    return certainRoom(this.written.log.batchBytesMax, this.environment.compression());
+  private get capacity(): number {
+    return guaranteedCapacity(this.target.log.batchBytesMax, this.environment.compression());
   }
 
   /** Records that might not fit in a shared batch get a separate one. */
-  private appendTogether(records: readonly T[], { encoded, bytes }: EncodedTogether): void {
-    const { written: { shard, requireActive, onFailed }, environment } = this;
-    const capacity = this.certainRoom;
-    if (bytes > capacity) return this.appendApart(records, encoded);
+  private appendAtomic(records: readonly T[], { encoded, bytes }: EncodedRecords): void {
+    const { target: { shard, requireActive, onFailed }, environment } = this;
+    const capacity = this.capacity;
+    if (bytes > capacity) return this.appendSeparateBatch(records, encoded);
     if (this.batch !== null && this.batch.recordBytes + bytes > capacity) this.flush();
     requireActive(); // The flush may have failed.
     const timestamp = environment.clock.now();
@@ -100,13 +100,13 @@ export class RecordWriter<T, S extends CoordinatorShard<T>> {
   ): void {
     if (records.length === 0) return;
     const { producerId, producerEpoch } = producer;
-    const { encoded } = this.encodeTogether(records);
+    const { encoded } = this.encodeAtomic(records);
     const options = { producerId, producerEpoch, transactional: true };
-    this.appendApart(records, encoded, options, transaction);
+    this.appendSeparateBatch(records, encoded, options, transaction);
   }
 
   /** Appends records as a separate batch. The state is unchanged if the log rejects it. */
-  private appendApart(
+  private appendSeparateBatch(
     records: readonly T[],
     encoded: readonly EncodedRecord[],
     options: BatchOptions = {},
@@ -116,20 +116,20 @@ export class RecordWriter<T, S extends CoordinatorShard<T>> {
     const builder = new BatchBuilder({ compression: compression(), ...options });
     const timestamp = clock.now();
     for (const { key, value } of encoded) builder.append({ key, value, timestamp });
-    this.appendAtOnce(builder.build(), transaction, () => {
-      const { shard } = this.written;
+    this.appendImmediately(builder.build(), transaction, () => {
+      const { shard } = this.target;
       const { producerId = NO_PRODUCER_ID } = options;
       records.forEach((record, i) => shard.replay(record, this.nextOffset + i, producerId));
     });
   }
 
   /** Appends a batch after the pending records, and replays it once the log has accepted it. */
-  appendAtOnce(
+  appendImmediately(
     batch: Uint8Array,
     transaction: TransactionContext | undefined,
     replay: () => void,
   ): void {
-    const { log, requireActive, onFailed } = this.written;
+    const { log, requireActive, onFailed } = this.target;
     this.requireWritable();
     this.flush();
     requireActive(); // The flush may have failed.
@@ -158,7 +158,7 @@ export class RecordWriter<T, S extends CoordinatorShard<T>> {
 
   /** Appends the pending records as one batch. */
   flush(): void {
-    const { batch, written: { log, onFailed } } = this;
+    const { batch, target: { log, onFailed } } = this;
     if (batch === null) return;
     this.batch = null;
     try {

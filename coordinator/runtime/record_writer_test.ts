@@ -95,7 +95,7 @@ Deno.test("runtime: non-atomic records are split across batches", async () => {
   const result = runtime.write(() => ({
     records: entries(20, 1000),
     response: "done",
-    separable: true,
+    nonAtomic: true,
   }));
   await environment.settle();
   assertEquals(await result, "done");

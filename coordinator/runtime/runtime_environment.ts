@@ -19,7 +19,7 @@ export interface RecordFormat<T> {
 /** Shared by all partitions of one coordinator. */
 export interface RuntimeEnvironment<T, S extends CoordinatorShard<T>> {
   readonly format: RecordFormat<T>;
-  readonly makeShard: (context: ShardContext<T>) => S;
+  readonly createShard: (context: ShardContext<T>) => S;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: LogOutput;

@@ -28,12 +28,12 @@ export interface CoordinatorResult<T, R = void> {
    * Allows the records to be split across batches. Set it if they are independent, such as expired
    * offsets.
    */
-  readonly separable?: true;
+  readonly nonAtomic?: true;
   /**
    * Marks a response that needs no durability, such as a heartbeat's. If there are no records, it
    * is sent without waiting for earlier commits.
    */
-  readonly fleeting?: true;
+  readonly ephemeral?: true;
 }
 
 /** The services that the runtime provides to a shard. */
@@ -58,7 +58,7 @@ export interface ShardContext<T> {
    * and other commands may run in between. Nothing waits for the commit, and failures are only
    * logged.
    */
-  readonly workOff: (parts: Iterable<readonly T[]>) => void;
+  readonly writeInBackground: (parts: Iterable<readonly T[]>) => void;
 }
 
 /** The state machine of one partition. */

@@ -48,12 +48,12 @@ export class CoordinatorTimers<T> {
   }
 
   cancel(key: string): void {
-    this.pending.get(key)?.deadline.end();
+    this.pending.get(key)?.deadline.cancel();
     this.pending.delete(key);
   }
 
   cancelAll(): void {
-    for (const { deadline } of this.pending.values()) deadline.end();
+    for (const { deadline } of this.pending.values()) deadline.cancel();
     this.pending.clear();
   }
 

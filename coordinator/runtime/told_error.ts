@@ -16,7 +16,7 @@ const CLIENT_ERRORS: Partial<Record<ErrorName, ErrorName>> = {
 };
 
 /** Returns the client error for a log error. Other errors are returned unchanged. */
-export function toldAs(error: KafkaError): KafkaError {
+export function toClientError(error: KafkaError): KafkaError {
   const name = CLIENT_ERRORS[error.errorName];
   return name === undefined ? error : new KafkaError(name);
 }

@@ -12,7 +12,7 @@ interface Waiter {
   readonly done: OnCommitted;
 }
 
-export class WaitingAnswers {
+export class DeferredResponses {
   /** In ascending offset order. Entries before `first` are complete. */
   private waiting: Waiter[] = [];
   private first = 0;
@@ -24,7 +24,7 @@ export class WaitingAnswers {
     private readonly timeoutMs: () => number,
   ) {}
 
-  get areNone(): boolean {
+  get isEmpty(): boolean {
     return this.first === this.waiting.length;
   }
 
@@ -35,25 +35,25 @@ export class WaitingAnswers {
 
   /** Completes the waiters up to the high watermark `offset`. */
   settle(offset: number): void {
-    this.answer(null, (waiting) => waiting.offset <= offset);
+    this.complete(null, (waiting) => waiting.offset <= offset);
   }
 
-  private answer(error: KafkaError | null, isDue: (waiting: Waiter) => boolean): void {
-    while (!this.areNone && isDue(this.waiting[this.first])) this.waiting[this.first++].done(error);
+  private complete(error: KafkaError | null, isDue: (waiting: Waiter) => boolean): void {
+    while (!this.isEmpty && isDue(this.waiting[this.first])) this.waiting[this.first++].done(error);
     if (this.first <= this.waiting.length / 2) return;
     this.waiting.splice(0, this.first); // Done rarely, because it moves all remaining entries.
     this.first = 0;
   }
 
   private scheduleTimeout(): void {
-    if (this.areNone) {
+    if (this.isEmpty) {
       this.timer = null;
       return;
     }
     const leftMs = this.waiting[this.first].deadline - this.clock.monotonic();
     this.timer = this.clock.schedule(Math.max(0, leftMs), () => {
       const nowMs = this.clock.monotonic();
-      this.answer(new KafkaError("REQUEST_TIMED_OUT"), ({ deadline }) => deadline <= nowMs);
+      this.complete(new KafkaError("REQUEST_TIMED_OUT"), ({ deadline }) => deadline <= nowMs);
       this.scheduleTimeout();
     });
   }
@@ -61,12 +61,12 @@ export class WaitingAnswers {
   /** Fails the current waiters. A callback may start to wait again, and is not failed twice. */
   failPending(error: KafkaError): void {
     let left = this.waiting.length - this.first;
-    this.answer(error, () => left-- > 0);
+    this.complete(error, () => left-- > 0);
   }
 
   /** Fails all waiters and cancels the timer. */
   end(error: KafkaError): void {
     this.timer?.cancel();
-    this.answer(error, () => true);
+    this.complete(error, () => true);
   }
 }

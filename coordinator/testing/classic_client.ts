@@ -9,7 +9,7 @@ import { ConsumerProtocolSubscription } from "../../protocol/data/consumer_proto
 import { type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import type { JoinGroupRequest, JoinGroupResponse } from "../../protocol/messages/11_join_group.ts";
 import type { SyncGroupRequest, SyncGroupResponse } from "../../protocol/messages/14_sync_group.ts";
-import { Asked } from "../group/classic/testing/test_classic_groups.ts";
+import { PendingCall } from "../group/classic/testing/test_classic_groups.ts";
 import { readAssignment } from "../group/embedded_protocol.ts";
 import type { RequestOrigin } from "../group/group.ts";
 import { GROUP_ID, type TestConsumerGroups } from "./test_consumer_groups.ts";
@@ -17,7 +17,7 @@ import { GROUP_ID, type TestConsumerGroups } from "./test_consumer_groups.ts";
 /** Partitions by topic name. */
 export type Partitions = Readonly<Record<string, readonly number[]>>;
 
-export interface ClassicTraits {
+export interface ClassicClientOptions {
   readonly memberId?: string;
   readonly instanceId?: string | null;
   /** Assignors, in order of preference. */
@@ -73,21 +73,24 @@ export class ClassicClient {
   /** The partitions that it is consuming. */
   owned: Partitions = {};
 
-  constructor(private readonly test: TestConsumerGroups, readonly traits: ClassicTraits = {}) {
-    this.memberId = traits.memberId ?? "";
+  constructor(
+    private readonly test: TestConsumerGroups,
+    readonly options: ClassicClientOptions = {},
+  ) {
+    this.memberId = options.memberId ?? "";
   }
 
   private get origin(): RequestOrigin {
-    const { joinVersion = 9 } = this.traits;
+    const { joinVersion = 9 } = this.options;
     return { clientId: "classic", clientHost: "/127.0.0.1", version: joinVersion };
   }
 
   /** Sends one JoinGroup request. Propagates the coordinator's errors. */
-  ask(fields: Partial<JoinGroupRequest> = {}): Asked<JoinGroupResponse> {
-    const { traits: options } = this;
+  sendJoin(fields: Partial<JoinGroupRequest> = {}): PendingCall<JoinGroupResponse> {
+    const { options } = this;
     const { topics = ["topic"], protocols = ["range"], subscriptionVersion = 3 } = options;
     const metadata = subscriptionBytes(topics, this.owned, subscriptionVersion, options.rackId);
-    const pending = new Asked<JoinGroupResponse>();
+    const pending = new PendingCall<JoinGroupResponse>();
     const request: JoinGroupRequest = {
       groupId: GROUP_ID,
       memberId: this.memberId,
@@ -99,46 +102,46 @@ export class ClassicClient {
       reason: null,
       ...fields,
     };
-    this.test.runtime.run(this.test.classic.join(this.origin, request, pending.answer));
+    this.test.runtime.run(this.test.classic.join(this.origin, request, pending.respond));
     return pending;
   }
 
   /** Joins, retrying once on MEMBER_ID_REQUIRED. The response may still be pending. */
-  join(fields: Partial<JoinGroupRequest> = {}): Asked<JoinGroupResponse> {
-    const first = this.ask(fields);
+  join(fields: Partial<JoinGroupRequest> = {}): PendingCall<JoinGroupResponse> {
+    const first = this.sendJoin(fields);
     if (first.isWaiting || errorName(first.response.errorCode!) !== "MEMBER_ID_REQUIRED") {
       return first;
     }
     this.memberId = first.response.memberId!;
-    return this.ask(fields);
+    return this.sendJoin(fields);
   }
 
   /** Joins a group that responds immediately, and adopts the generation. */
   joined(fields: Partial<JoinGroupRequest> = {}): JoinGroupResponse {
-    return this.take(this.join(fields).response);
+    return this.adopt(this.join(fields).response);
   }
 
-  take(response: JoinGroupResponse): JoinGroupResponse {
+  adopt(response: JoinGroupResponse): JoinGroupResponse {
     this.memberId = response.memberId ?? this.memberId;
     this.generation = response.generationId ?? this.generation;
     return response;
   }
 
   /** Sends a SyncGroup request. Propagates the coordinator's errors. */
-  sync(fields: Partial<SyncGroupRequest> = {}): Asked<SyncGroupResponse> {
-    const pending = new Asked<SyncGroupResponse>();
+  sync(fields: Partial<SyncGroupRequest> = {}): PendingCall<SyncGroupResponse> {
+    const pending = new PendingCall<SyncGroupResponse>();
     const request: SyncGroupRequest = {
       groupId: GROUP_ID,
       memberId: this.memberId,
       generationId: this.generation,
-      groupInstanceId: this.traits.instanceId ?? null,
+      groupInstanceId: this.options.instanceId ?? null,
       protocolType: null,
       protocolName: null,
       assignments: [],
       ...fields,
     };
     const origin = { ...this.origin, version: 5 };
-    this.test.runtime.run(this.test.classic.sync(origin, request, pending.answer));
+    this.test.runtime.run(this.test.classic.sync(origin, request, pending.respond));
     return pending;
   }
 
@@ -153,7 +156,7 @@ export class ClassicClient {
       groupId: GROUP_ID,
       memberId: this.memberId,
       generationId: this.generation,
-      groupInstanceId: this.traits.instanceId ?? null,
+      groupInstanceId: this.options.instanceId ?? null,
       ...fields,
     };
     try {
@@ -168,7 +171,7 @@ export class ClassicClient {
   /** Leaves the group or removes other members. Returns each member's error, in order. */
   leave(
     members: readonly (readonly [memberId: string, instanceId: string | null])[] = [
-      [this.memberId, this.traits.instanceId ?? null],
+      [this.memberId, this.options.instanceId ?? null],
     ],
   ): ErrorName[] {
     const result = this.test.classic.leave({ ...this.origin, version: 5 }, {

@@ -10,7 +10,7 @@ export interface ConsumerFault {
   /** Describes the bug in the test name. */
   readonly name: string;
   /** Called whenever the groups are created, before they have any state. */
-  readonly plant: (test: TestConsumerGroups) => void;
+  readonly inject: (test: TestConsumerGroups) => void;
 }
 
 /** Replaces or drops records during replay. */
@@ -52,20 +52,20 @@ function changingGroups(
 export const CONSUMER_FAULTS: readonly ConsumerFault[] = [
   {
     name: "partitions pending revocation are treated as unowned",
-    plant: changingGroups((group) => {
+    inject: changingGroups((group) => {
       group.isOwned = (topicId, partition) =>
         [...group.members.values()].some((m) => m.assigned.get(topicId)?.has(partition) === true);
     }),
   },
   {
     name: "every partition is treated as unowned",
-    plant: changingGroups((group) => {
+    inject: changingGroups((group) => {
       group.isOwned = () => false;
     }),
   },
   {
     name: "revocations are acknowledged before members release the partitions",
-    plant({ groups }) {
+    inject({ groups }) {
       const heartbeat = groups.heartbeat.bind(groups);
       groups.heartbeat = (origin, request) =>
         heartbeat(origin, { ...request, topicPartitions: [] });
@@ -73,34 +73,34 @@ export const CONSUMER_FAULTS: readonly ConsumerFault[] = [
   },
   {
     name: "sessions never expire",
-    plant: withoutTimers("consumer-session"),
+    inject: withoutTimers("consumer-session"),
   },
   {
     name: "regular expressions are never resolved",
-    plant: withoutTimers("consumer-patterns"),
+    inject: withoutTimers("consumer-patterns"),
   },
   {
     name: "groups are not notified of new topics and partitions",
-    plant({ groups }) {
+    inject({ groups }) {
       groups.onImage = () => {};
     },
   },
   {
     name: "the group epoch stops increasing",
-    plant: changingRecords((record) => {
+    inject: changingRecords((record) => {
       if (record.type !== "ConsumerGroupMetadata" || record.value === null) return record;
       return { ...record, value: { ...record.value, epoch: Math.min(record.value.epoch, 4) } };
     }),
   },
   {
     name: "members that left are not removed",
-    plant: changingRecords((record) =>
+    inject: changingRecords((record) =>
       record.type === "ConsumerGroupMemberMetadata" && record.value === null ? null : record
     ),
   },
   {
     name: "the target assignment gives one partition to two members",
-    plant: changingRecords((record) => {
+    inject: changingRecords((record) => {
       if (record.type !== "ConsumerGroupTargetAssignmentMember" || record.value === null) {
         return record;
       }
@@ -113,7 +113,7 @@ export const CONSUMER_FAULTS: readonly ConsumerFault[] = [
   },
   {
     name: "subscriptions are not restored from the log",
-    plant(test) {
+    inject(test) {
       const { compact } = test;
       test.compact = () => {
         compact.call(test);
@@ -136,7 +136,7 @@ export const CONSUMER_FAULTS: readonly ConsumerFault[] = [
   },
   {
     name: "members are marked stable before they have all their partitions",
-    plant: changingRecords((record) => {
+    inject: changingRecords((record) => {
       if (record.type !== "ConsumerGroupCurrentMemberAssignment" || record.value === null) {
         return record;
       }

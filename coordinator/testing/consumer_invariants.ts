@@ -11,7 +11,7 @@ export interface Worker {
   readonly memberId: string;
   /** The partitions that it is consuming, by topic id. */
   readonly owned: ReadonlyMap<string, ReadonlySet<number>>;
-  wantsTopic(name: string): boolean;
+  subscribesTo(name: string): boolean;
 }
 
 /**
@@ -122,7 +122,7 @@ export function checkComplete(
 ): void {
   const alive = consumers.filter((consumer) => consumer.alive);
   for (const name of test.topicNames()) {
-    const subscribers = alive.filter((consumer) => consumer.wantsTopic(name));
+    const subscribers = alive.filter((consumer) => consumer.subscribesTo(name));
     const owned = subscribers.flatMap((
       consumer,
     ) => [...consumer.owned.get(test.topicId(name)) ?? []]);

@@ -6,7 +6,7 @@
 import { type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import type { JoinGroupResponse } from "../../protocol/messages/11_join_group.ts";
 import type { SyncGroupResponse } from "../../protocol/messages/14_sync_group.ts";
-import type { Asked } from "../group/classic/testing/test_classic_groups.ts";
+import type { PendingCall } from "../group/classic/testing/test_classic_groups.ts";
 import { assignedTopics, assignmentBytes, ClassicClient } from "./classic_client.ts";
 import type { Worker } from "./consumer_invariants.ts";
 import { GROUP_ID, type TestConsumerGroups } from "./test_consumer_groups.ts";
@@ -18,18 +18,18 @@ export class ModelClassicConsumer implements Worker {
   alive = true;
   private client: ClassicClient;
   private stage: Stage = "join";
-  private joining: Asked<JoinGroupResponse> | null = null;
-  private syncing: Asked<SyncGroupResponse> | null = null;
+  private joining: PendingCall<JoinGroupResponse> | null = null;
+  private syncing: PendingCall<SyncGroupResponse> | null = null;
   private inConsumerGroup = false;
   /** The members to assign to. Empty unless this consumer is the leader. */
   private roster: readonly string[] = [];
   /** The number of partitions in the last assignment that it computed. */
-  private dealt = 0;
+  private assignedCount = 0;
 
   constructor(
     private readonly test: TestConsumerGroups,
     /** Whether it keeps its partitions while joining a consumer group. */
-    private readonly keeps: boolean,
+    private readonly isCooperative: boolean,
     private readonly topics: readonly string[],
     private readonly count: (outcome: string) => void,
   ) {
@@ -56,7 +56,7 @@ export class ModelClassicConsumer implements Worker {
     return new Map(owned.map(([name, numbers]) => [this.test.topicId(name), new Set(numbers)]));
   }
 
-  wantsTopic(name: string): boolean {
+  subscribesTo(name: string): boolean {
     return this.topics.includes(name);
   }
 
@@ -81,22 +81,22 @@ export class ModelClassicConsumer implements Worker {
   /** Sends the next request. */
   step(): void {
     if (!this.alive) return;
-    this.takeAnswers();
+    this.pollResponses();
     try {
       if (this.stage === "join") this.join();
       else if (this.stage === "sync") this.sync();
       else if (this.stage === "heartbeat") this.heartbeat();
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
-      this.refused(error.errorName);
+      this.handleError(error.errorName);
     }
-    this.takeAnswers();
+    this.pollResponses();
   }
 
   private join(): void {
     if (!this.mayKeep) this.client.owned = {};
     this.stage = "joining";
-    this.joining = this.client.ask();
+    this.joining = this.client.sendJoin();
   }
 
   /**
@@ -106,20 +106,20 @@ export class ModelClassicConsumer implements Worker {
    */
   private get mayKeep(): boolean {
     const group = this.test.store.find(GROUP_ID);
-    return this.keeps && this.inConsumerGroup && group?.hasMember(this.memberId) === true;
+    return this.isCooperative && this.inConsumerGroup && group?.hasMember(this.memberId) === true;
   }
 
   private sync(): void {
     this.stage = "syncing";
-    this.syncing = this.client.sync({ assignments: this.deal() });
+    this.syncing = this.client.sync({ assignments: this.assign() });
   }
 
   /** Assigns the partitions round-robin. */
-  private deal() {
+  private assign() {
     const partitions = this.test.topicNames().flatMap((topic) =>
       Array.from({ length: this.test.partitionCount(topic) }, (_, partition) => [topic, partition])
     );
-    this.dealt = partitions.length;
+    this.assignedCount = partitions.length;
     return this.roster.map((memberId, i) => {
       const share: Record<string, number[]> = {};
       partitions.forEach(([topic, partition], p) => {
@@ -131,8 +131,8 @@ export class ModelClassicConsumer implements Worker {
 
   private heartbeat(): void {
     const error = this.client.heartbeat();
-    if (error !== "NONE") return this.refused(error);
-    if (this.roster.length > 0 && this.dealt !== this.partitionCount) this.stage = "join";
+    if (error !== "NONE") return this.handleError(error);
+    if (this.roster.length > 0 && this.assignedCount !== this.partitionCount) this.stage = "join";
   }
 
   private get partitionCount(): number {
@@ -141,7 +141,7 @@ export class ModelClassicConsumer implements Worker {
   }
 
   /** Handles the responses that have arrived. */
-  takeAnswers(): void {
+  pollResponses(): void {
     const { joining, syncing } = this;
     if (joining !== null && !joining.isWaiting) {
       this.joining = null;
@@ -160,8 +160,8 @@ export class ModelClassicConsumer implements Worker {
       this.stage = "join";
       return;
     }
-    if (error !== "NONE") return this.refused(error);
-    const { memberId } = this.client.take(response);
+    if (error !== "NONE") return this.handleError(error);
+    const { memberId } = this.client.adopt(response);
     this.inConsumerGroup = (response.leader ?? "") === "";
     this.count(`classic: joined a ${this.inConsumerGroup ? "consumer" : "classic"} group`);
     if (!this.inConsumerGroup) this.client.owned = {};
@@ -172,12 +172,12 @@ export class ModelClassicConsumer implements Worker {
 
   private synced({ errorCode, assignment }: SyncGroupResponse): void {
     const error = errorName(errorCode!);
-    if (error !== "NONE") return this.refused(error);
+    if (error !== "NONE") return this.handleError(error);
     this.client.owned = assignment!.length === 0 ? {} : assignedTopics(assignment!);
     this.stage = "heartbeat";
   }
 
-  private refused(error: ErrorName): void {
+  private handleError(error: ErrorName): void {
     this.count(`classic: ${error}`);
     this.stage = "join";
     switch (error) {

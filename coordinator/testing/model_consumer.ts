@@ -11,7 +11,7 @@ import {
 } from "./test_consumer_groups.ts";
 
 /** An empty `pattern` means no regular expression. */
-export interface Wants {
+export interface ModelSubscription {
   readonly names: readonly string[];
   readonly pattern: string;
 }
@@ -41,14 +41,14 @@ export class ModelConsumer {
   memberEpoch = 0;
   /** The partitions that it is consuming. */
   owned: Owned = NOTHING;
-  private told: Owned | null = null;
+  private pendingAssignment: Owned | null = null;
   /** Whether the next heartbeat is a full request, as it is initially and after a lost response. */
-  private saysAll = true;
+  private sendsFullRequest = true;
 
   constructor(
     private readonly test: TestConsumerGroups,
     readonly instanceId: string | null,
-    public wants: Wants,
+    public subscription: ModelSubscription,
     private readonly count: (outcome: string) => void,
   ) {
     this.memberId = randomUuid(test.runtime.context.random);
@@ -59,49 +59,49 @@ export class ModelConsumer {
   }
 
   /** Evaluates the subscription independently of the coordinator. */
-  wantsTopic(name: string): boolean {
-    const { names, pattern } = this.wants;
+  subscribesTo(name: string): boolean {
+    const { names, pattern } = this.subscription;
     return names.includes(name) || (pattern !== "" && new RegExp(`^(?:${pattern})$`).test(name));
   }
 
-  subscribe(subscription: Wants): void {
-    this.wants = subscription;
-    this.saysAll = true;
+  subscribe(subscription: ModelSubscription): void {
+    this.subscription = subscription;
+    this.sendsFullRequest = true;
   }
 
   heartbeat(delivery: Delivery): void {
     if (!this.alive) return;
-    this.takeOver();
+    this.applyAssignment();
     try {
       const response = this.test.heartbeat(this.request());
       if (delivery === "lost") {
         this.count("heartbeat: response lost");
-        this.saysAll = true;
+        this.sendsFullRequest = true;
         return;
       }
-      this.saysAll = false;
+      this.sendsFullRequest = false;
       this.memberEpoch = response.memberEpoch!;
       const assigned = assignedIn(response);
       if (assigned === null) return;
-      this.told = new Map(
+      this.pendingAssignment = new Map(
         Object.entries(assigned).map(([topicId, partitions]) => [topicId, new Set(partitions)]),
       );
-      this.count(`heartbeat: assigned ${compare(this.owned, this.told)}`);
-      if (delivery === "applied") this.takeOver();
+      this.count(`heartbeat: assigned ${compare(this.owned, this.pendingAssignment)}`);
+      if (delivery === "applied") this.applyAssignment();
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
-      this.refused(error);
+      this.handleError(error);
     }
   }
 
-  private refused(error: KafkaError): void {
+  private handleError(error: KafkaError): void {
     this.count(`heartbeat: ${error.errorName}`);
     switch (error.errorName) {
       case "FENCED_MEMBER_EPOCH":
       case "UNKNOWN_MEMBER_ID":
       case "GROUP_ID_NOT_FOUND":
       case "UNRELEASED_INSTANCE_ID":
-        return this.forget();
+        return this.reset();
       case "FENCED_INSTANCE_ID":
         return this.crash();
       default:
@@ -112,12 +112,12 @@ export class ModelConsumer {
   private request(): HeartbeatFields {
     const { memberId, memberEpoch, instanceId } = this;
     const short = { memberId, memberEpoch, instanceId, topicPartitions: this.ownedPartitions() };
-    if (!this.saysAll) return short;
+    if (!this.sendsFullRequest) return short;
     return {
       ...short,
       rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS,
-      subscribedTopicNames: [...this.wants.names],
-      subscribedTopicRegex: this.wants.pattern,
+      subscribedTopicNames: [...this.subscription.names],
+      subscribedTopicRegex: this.subscription.pattern,
     };
   }
 
@@ -129,22 +129,22 @@ export class ModelConsumer {
   }
 
   /** Replaces the owned partitions with the pending assignment. */
-  private takeOver(): void {
-    if (this.told === null) return;
-    this.owned = this.told;
-    this.told = null;
+  private applyAssignment(): void {
+    if (this.pendingAssignment === null) return;
+    this.owned = this.pendingAssignment;
+    this.pendingAssignment = null;
   }
 
-  private forget(): void {
+  private reset(): void {
     this.memberEpoch = 0;
     this.owned = NOTHING;
-    this.told = null;
-    this.saysAll = true;
+    this.pendingAssignment = null;
+    this.sendsFullRequest = true;
   }
 
   crash(): void {
     this.alive = false;
-    this.forget();
+    this.reset();
   }
 
   /**

@@ -143,23 +143,23 @@ export class TestConsumerGroups {
     const brokers = Math.max(1, this.racks.length);
     const replicas = Array.from({ length: partitions }, (_, p) => [p % brokers]);
     this.topics.set(name, topicImage(name, id, replicas));
-    this.tell({ topics: new Set([id]) });
+    this.publishImage({ topics: new Set([id]) });
   }
 
   deleteTopic(name: string): void {
     const topic = this.topics.get(name)!;
     this.topics.delete(name);
-    this.tell({ removedTopics: new Map([[topic.id, topic]]) });
+    this.publishImage({ removedTopics: new Map([[topic.id, topic]]) });
   }
 
   /** Sets a group's configs (`IncrementalAlterConfigs` on GROUP). */
   setGroupConfigs(groupId: string, values: Readonly<Record<string, string>>): void {
     const key = configResourceKey(ConfigResourceType.GROUP, groupId);
     this.groupConfigs.set(key, new Map(Object.entries(values)));
-    this.tell({ configs: new Set([key]) });
+    this.publishImage({ configs: new Set([key]) });
   }
 
-  private tell(changes: Partial<ImageChanges>): void {
+  private publishImage(changes: Partial<ImageChanges>): void {
     const { runtime } = this;
     const image = imageOf([...this.topics.values()], this.racks, runtime.image.offset + 1);
     runtime.image = { ...image, configs: new Map(this.groupConfigs) };

@@ -19,7 +19,7 @@ export class TestRuntime<T> {
   /** Applies a record to the state under test. */
   replay: (record: T, offset: number, producerId: number) => void = () => {};
   /** If set, the next write is rejected with this error, as if it were too large for a batch. */
-  refuseNext: KafkaError | null = null;
+  rejectNext: KafkaError | null = null;
   /** If set, records are committed only when `commit` is called. */
   holdCommits = false;
   private held: ((error: KafkaError | null) => void)[] = [];
@@ -41,7 +41,7 @@ export class TestRuntime<T> {
         if (this.holdCommits) this.held.push(done);
         else done(null);
       },
-      workOff: (parts) => {
+      writeInBackground: (parts) => {
         for (const records of parts) this.runTimed({ records, response: undefined });
       },
     };
@@ -49,9 +49,9 @@ export class TestRuntime<T> {
 
   /** Applies a command's result and returns its response. Throws if the records are rejected. */
   run<R>({ records, response, onCommitted }: CoordinatorResult<T, R>): R {
-    const rejection = this.refuseNext;
+    const rejection = this.rejectNext;
     if (rejection !== null && records.length > 0) {
-      this.refuseNext = null;
+      this.rejectNext = null;
       onCommitted?.(rejection);
       throw rejection;
     }
@@ -73,7 +73,7 @@ export class TestRuntime<T> {
 
   /** Ignores a rejected write, because a timer has no caller to report it to. */
   private runTimed(result: CoordinatorResult<T>): void {
-    const rejection = this.refuseNext;
+    const rejection = this.rejectNext;
     try {
       this.run(result);
     } catch (error) {

@@ -7,16 +7,16 @@ import type { ImageChanges } from "../../cluster/image/apply.ts";
 import { type MetadataImage, partitionOf } from "../../cluster/image/metadata_image.ts";
 import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import { type Clock, pause } from "../../lib/async/clock.ts";
+import { type Clock, sleep } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Pacer } from "../../lib/async/pacer.ts";
 import type { Random } from "../../lib/random.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { Compression } from "../../protocol/records/compression/compression.ts";
-import { ledLog } from "../runtime/coordinator_log.ts";
+import { leaderLog } from "../runtime/coordinator_log.ts";
 import { CoordinatorRuntime } from "../runtime/coordinator_runtime.ts";
 import type { CoordinatorResult, ProducerIdAndEpoch } from "../runtime/shard.ts";
-import { toldAs } from "../runtime/told_error.ts";
+import { toClientError } from "../runtime/told_error.ts";
 import { MarkerSender, type WriteMarker } from "./transaction_markers.ts";
 import type { TopicPartitions, TransactionMetadata } from "./transaction_metadata.ts";
 import { transactionFormat, type TransactionRecord } from "./transaction_record.ts";
@@ -59,7 +59,7 @@ export interface TransactionCoordinatorOptions {
 }
 
 function translateError(error: unknown): unknown {
-  return error instanceof KafkaError ? toldAs(error) : error;
+  return error instanceof KafkaError ? toClientError(error) : error;
 }
 
 export class TransactionCoordinator {
@@ -79,9 +79,9 @@ export class TransactionCoordinator {
     this.runtime = new CoordinatorRuntime<TransactionRecord, TransactionShard>({
       ...options,
       topic: TRANSACTION_STATE_TOPIC,
-      ledLog: (partition) => ledLog(replicas.find(TRANSACTION_STATE_TOPIC, partition)),
+      leaderLog: (partition) => leaderLog(replicas.find(TRANSACTION_STATE_TOPIC, partition)),
       format: transactionFormat,
-      makeShard: (context) =>
+      createShard: (context) =>
         new TransactionShard(context, {
           settings: this.settings,
           onPrepared: (shard, id, prepared) => this.inBackground(this.finish(shard, id, prepared)),
@@ -128,7 +128,7 @@ export class TransactionCoordinator {
     transactionalId: string,
     prepared: TransactionMetadata,
   ): Promise<void> {
-    const isWanted = () => shard.isDecided(transactionalId, prepared);
+    const isWanted = () => shard.isCurrent(transactionalId, prepared);
     const isWritten = await this.sender.send(
       transactionalId,
       prepared,
@@ -142,7 +142,7 @@ export class TransactionCoordinator {
       } catch (error) {
         const isRetriable = error instanceof KafkaError && RETRIABLE.has(error.errorName);
         if (!isRetriable || !isWanted()) throw error;
-        await pause(this.options.clock, COMPLETE_RETRY_MS);
+        await sleep(this.options.clock, COMPLETE_RETRY_MS);
       }
     }
   }

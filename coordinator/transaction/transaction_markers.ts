@@ -2,7 +2,7 @@
  * Writes a transaction's commit or abort markers (`TransactionMarkerChannelManager`), retrying
  * indefinitely until every partition has its marker or is deleted.
  */
-import { type Clock, pause } from "../../lib/async/clock.ts";
+import { type Clock, sleep } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { type ErrorName, errorName } from "../../protocol/errors.ts";
 import type { TransactionMarker } from "../runtime/shard.ts";
@@ -98,7 +98,7 @@ export class MarkerSender {
         NO_PARTITIONS,
       ));
       if (partitions.size === 0) break;
-      await pause(this.options.clock, RETRY_MS);
+      await sleep(this.options.clock, RETRY_MS);
       if (this.closed || !isWanted()) return false;
     }
     return true;

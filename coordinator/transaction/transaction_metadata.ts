@@ -113,7 +113,7 @@ export function isPrepared({ status }: TransactionMetadata): boolean {
 }
 
 /** Whether no transaction is in progress, so that the id may expire. */
-export function isAtRest({ status }: TransactionMetadata): boolean {
+export function isExpirable({ status }: TransactionMetadata): boolean {
   return status !== TransactionStatus.ONGOING &&
     status !== TransactionStatus.PREPARE_COMMIT && status !== TransactionStatus.PREPARE_ABORT;
 }

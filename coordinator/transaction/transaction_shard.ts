@@ -17,7 +17,7 @@ import type {
 } from "../runtime/shard.ts";
 import {
   EPOCH_BUMP_VERSION,
-  isAtRest,
+  isExpirable,
   isPrepared,
   isTimedOut,
   newTransaction,
@@ -114,7 +114,7 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
   }
 
   /** Whether the shard is loaded and `prepared` is still the id's current state. */
-  isDecided(transactionalId: string, prepared: TransactionMetadata): boolean {
+  isCurrent(transactionalId: string, prepared: TransactionMetadata): boolean {
     return !this.unloaded && this.transactions.get(transactionalId) === prepared;
   }
 
@@ -130,7 +130,7 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
   /** A loaded prepare record may still be uncommitted, so its markers must wait for the commit. */
   onLoaded(): void {
     for (const [transactionalId, current] of this.transactions) {
-      if (isPrepared(current)) this.tellWhenCommitted(transactionalId);
+      if (isPrepared(current)) this.notifyWhenCommitted(transactionalId);
     }
     this.scheduleAborts();
     this.scheduleExpiration();
@@ -180,7 +180,7 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
       const { settings } = this.options;
       const fenced = fence(current, settings.transactionVersion, newProducerId, nowMs);
       if (fenced === NEEDS_PRODUCER_ID) return withoutRecords(fenced);
-      return this.decide(transactionalId, fenced, "aborted");
+      return this.prepare(transactionalId, fenced, "aborted");
     }
     const next = initProducer(current, { timeoutMs, expected, newProducerId, nowMs });
     if (next === NEEDS_PRODUCER_ID) return withoutRecords(next);
@@ -232,10 +232,10 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
     const nextProducer = bumps
       ? complete(next, options.nowMs)
       : { producerId: NO_PRODUCER_ID, producerEpoch: NO_PRODUCER_EPOCH };
-    return this.decide(transactionalId, next, nextProducer);
+    return this.prepare(transactionalId, next, nextProducer);
   }
 
-  private decide<R>(
+  private prepare<R>(
     transactionalId: string,
     prepared: TransactionMetadata,
     response: R,
@@ -243,21 +243,21 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
     return {
       records: [this.recordOf(transactionalId, prepared)],
       response,
-      onCommitted: (error) => this.tellPrepared(transactionalId, error),
+      onCommitted: (error) => this.notifyPrepared(transactionalId, error),
     };
   }
 
   /** If the commit timed out, its outcome is still unknown, so this waits for it again. */
-  private tellPrepared(transactionalId: string, error: KafkaError | null): void {
+  private notifyPrepared(transactionalId: string, error: KafkaError | null): void {
     if (this.unloaded) return;
     const current = this.transactions.get(transactionalId);
     if (current === undefined || !isPrepared(current)) return;
     if (error === null) return this.options.onPrepared(this, transactionalId, current);
-    this.tellWhenCommitted(transactionalId);
+    this.notifyWhenCommitted(transactionalId);
   }
 
-  private tellWhenCommitted(transactionalId: string): void {
-    this.context.whenCommitted((error) => this.tellPrepared(transactionalId, error));
+  private notifyWhenCommitted(transactionalId: string): void {
+    this.context.whenCommitted((error) => this.notifyPrepared(transactionalId, error));
   }
 
   /**
@@ -297,14 +297,14 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
       producerId: timedOut.producerId,
       timeoutMs: timedOut.timeoutMs,
     });
-    return this.decide(transactionalId, fenced, fenced);
+    return this.prepare(transactionalId, fenced, fenced);
   }
 
   private scheduleExpiration(): void {
     const { timers } = this.context;
     timers.schedule(EXPIRATION_TIMER, this.options.settings.expirationCheckIntervalMs, () => {
       this.scheduleExpiration();
-      return { records: this.expired(), response: undefined, separable: true };
+      return { records: this.expired(), response: undefined, nonAtomic: true };
     });
   }
 
@@ -312,7 +312,7 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
     const latest = this.context.now() - this.options.settings.idExpirationMs;
     const records: TransactionRecord[] = [];
     for (const [transactionalId, current] of this.transactions) {
-      if (!isAtRest(current) || current.lastUpdateMs > latest) continue;
+      if (!isExpirable(current) || current.lastUpdateMs > latest) continue;
       records.push(this.recordOf(transactionalId, null));
       if (records.length === EXPIRED_IDS_MAX) break;
     }

@@ -1,4 +1,4 @@
-import { atOnce } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/pacer.ts";
 import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { EMPTY_IMAGE } from "../../cluster/image/metadata_image.ts";
@@ -23,11 +23,11 @@ class Fixture {
   private nextProducerId = 1000;
 
   constructor(private readonly transactionVersion = 2) {
-    this.shard = this.makeShard();
+    this.shard = this.createShard();
     this.shard.onLoaded();
   }
 
-  private makeShard(): TransactionShard {
+  private createShard(): TransactionShard {
     const image = {
       ...EMPTY_IMAGE,
       features: new Map([["transaction.version", this.transactionVersion]]),
@@ -47,7 +47,7 @@ class Fixture {
     this.runtime.crash();
     this.shard.onUnloaded();
     this.prepared.length = 0;
-    this.shard = this.makeShard();
+    this.shard = this.createShard();
     for (const record of this.runtime.records) this.shard.replay(record);
     this.shard.onLoaded();
   }
@@ -95,7 +95,7 @@ class Fixture {
   }
 
   list(filter: Partial<Parameters<TransactionShard["list"]>[0]> = {}): string[] {
-    return atOnce(this.shard.list({ ...ALL, matches: () => true, ...filter }))
+    return runToCompletion(this.shard.list({ ...ALL, matches: () => true, ...filter }))
       .map(({ transactionalId }) => transactionalId).sort();
   }
 }

@@ -34,7 +34,7 @@ export const systemClock: Clock = {
  * polls sockets and timers only when it is idle or after 61 ticks (tokio's `event_interval`), so a
  * long chain of these calls starves all connections. Long-running work must use `afterSockets`.
  */
-export function inLaterTurn(run: () => void): void {
+export function inNextIteration(run: () => void): void {
   setImmediate(run);
 }
 
@@ -47,22 +47,26 @@ export function afterSockets(clock: Clock, run: () => void): void {
 }
 
 /** Resolves after `ms` milliseconds. */
-export function pause(clock: Clock, ms: number): Promise<void> {
+export function sleep(clock: Clock, ms: number): Promise<void> {
   return new Promise((resolve) => void clock.schedule(ms, resolve));
 }
 
 /** Like `sleep`, but keeps the process alive while it waits. */
-export async function pauseAlive(clock: Clock, ms: number): Promise<void> {
+export async function sleepKeepingAlive(clock: Clock, ms: number): Promise<void> {
   const keepAlive = setInterval(() => {}, DELAY_MS_MAX);
   try {
-    await pause(clock, ms);
+    await sleep(clock, ms);
   } finally {
     clearInterval(keepAlive);
   }
 }
 
 /** Settles as `work` does, or resolves to null if that takes longer than `ms` milliseconds. */
-export async function atMost<T>(clock: Clock, ms: number, work: Promise<T>): Promise<T | null> {
+export async function awaitWithTimeout<T>(
+  clock: Clock,
+  ms: number,
+  work: Promise<T>,
+): Promise<T | null> {
   const timeout = Promise.withResolvers<null>();
   const timer = clock.schedule(ms, () => timeout.resolve(null));
   try {

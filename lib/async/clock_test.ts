@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertGreaterOrEqual, assertRejects } from "../testing/assert.ts";
-import { atMost, every, systemClock } from "./clock.ts";
+import { awaitWithTimeout, every, systemClock } from "./clock.ts";
 import { ManualClock } from "../testing/manual_clock.ts";
 
 Deno.test("ManualClock: time changes only when it is advanced", () => {
@@ -77,15 +77,15 @@ Deno.test("awaitWithTimeout() waits until the work settles or the timeout expire
   const clock = new ManualClock(0);
   const work = Promise.withResolvers<void>();
   let isSettled = false;
-  const waiting = atMost(clock, 100, work.promise).then(() => isSettled = true);
+  const waiting = awaitWithTimeout(clock, 100, work.promise).then(() => isSettled = true);
   clock.advance(99);
   await new Promise((resolve) => setTimeout(resolve));
   assertEquals(isSettled, false);
   clock.advance(1);
   await waiting;
-  await atMost(clock, 100, Promise.resolve());
+  await awaitWithTimeout(clock, 100, Promise.resolve());
   await assertRejects(
-    () => atMost(clock, 100, Promise.reject(new Error("failed"))),
+    () => awaitWithTimeout(clock, 100, Promise.reject(new Error("failed"))),
     Error,
     "failed",
   );

@@ -1,5 +1,5 @@
 import { assertEquals, assertRejects } from "../testing/assert.ts";
-import { inLaterTurn } from "./clock.ts";
+import { inNextIteration } from "./clock.ts";
 import { ManualClock } from "../testing/manual_clock.ts";
 import { ConcurrencyLimit } from "./concurrency_limit.ts";
 import { STEP_MS_MAX } from "./pacer.ts";
@@ -17,7 +17,7 @@ Deno.test("ConcurrencyLimit: tasks start in order as slots are freed, also by a 
   assertEquals(started, [0, 1]);
   tasks[1].reject(new Error("failed"));
   await assertRejects(() => results[1], Error, "failed");
-  await new Promise<void>(inLaterTurn);
+  await new Promise<void>(inNextIteration);
   assertEquals(started, [0, 1, 2]);
   tasks.forEach(({ resolve }, i) => resolve(i));
   assertEquals(await Promise.all([results[0], results[2], results[3]]), [0, 2, 3]);
@@ -34,9 +34,9 @@ Deno.test("ConcurrencyLimit: a backlog yields the event loop when its time slice
     });
   }
   clock.jump(STEP_MS_MAX);
-  await new Promise<void>(inLaterTurn);
+  await new Promise<void>(inNextIteration);
   assertEquals(started, 1);
   clock.advance(0);
-  await new Promise<void>(inLaterTurn);
+  await new Promise<void>(inNextIteration);
   assertEquals(started, 3);
 });

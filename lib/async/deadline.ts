@@ -31,7 +31,7 @@ export class Deadline {
    * Clears the deadline and cancels the underlying timer. Call this when the deadline is no longer
    * needed.
    */
-  end(): void {
+  cancel(): void {
     this.clear();
     this.timer?.cancel();
     this.timer = null;

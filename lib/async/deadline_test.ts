@@ -58,7 +58,7 @@ Deno.test("Deadline: does not expire after clear() or cancel(), and can be set a
   deadline.clear();
   clock.advance(100);
   deadline.set(10);
-  deadline.end();
+  deadline.cancel();
   clock.advance(100);
   assertEquals(expirations, []);
   deadline.set(10);

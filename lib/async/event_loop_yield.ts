@@ -8,32 +8,32 @@ import type { Pacer } from "./pacer.ts";
 /** The default for how long the work may hold the event loop. */
 const SLICE_MS_MAX = 3;
 
-export interface LoopOwner {
+export interface EventLoop {
   readonly clock: Clock;
   readonly pacer: Pick<Pacer, "rest">;
 }
 
-export class Turns {
-  private sinceMs: number;
+export class EventLoopYielder {
+  private sliceStartMs: number;
 
-  constructor(private readonly loop: LoopOwner, private readonly heldMsMax = SLICE_MS_MAX) {
-    this.sinceMs = loop.clock.monotonic();
+  constructor(private readonly loop: EventLoop, private readonly sliceMsMax = SLICE_MS_MAX) {
+    this.sliceStartMs = loop.clock.monotonic();
   }
 
   /**
    * Call this wherever the work can be interrupted. Returns a promise to await if the time slice is
    * used up.
    */
-  next(): Promise<void> | undefined {
+  yieldIfDue(): Promise<void> | undefined {
     const { clock, pacer } = this.loop;
-    if (clock.monotonic() - this.sinceMs < this.heldMsMax) return undefined;
+    if (clock.monotonic() - this.sliceStartMs < this.sliceMsMax) return undefined;
     return pacer.rest().then(() => {
-      this.sinceMs = clock.monotonic();
+      this.sliceStartMs = clock.monotonic();
     });
   }
 
   /** Starts a new time slice. Call this after awaiting something else. */
-  hadRest(): void {
-    this.sinceMs = this.loop.clock.monotonic();
+  resetSlice(): void {
+    this.sliceStartMs = this.loop.clock.monotonic();
   }
 }

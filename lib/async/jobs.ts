@@ -19,7 +19,7 @@ export class JobFailedError extends Error {
 }
 
 /** Converts an error thrown by a job to the error that the caller receives. */
-export function failureOf(error: unknown): JobFailedError {
+export function toJobFailure(error: unknown): JobFailedError {
   const message = error instanceof Error ? error.message : String(error);
   return new JobFailedError(message, errorCodeOf(error));
 }
@@ -41,20 +41,20 @@ export interface JobRunner<Job, Event, Result> {
 
 /** A running job's link to its caller. */
 export interface JobContext<Event> {
-  tell(event: Event): void;
+  emit(event: Event): void;
   isAborted(): boolean;
   /** Blocks for `ms` milliseconds, or until the job is aborted. */
-  pause(ms: number): void;
+  sleep(ms: number): void;
 }
 
 /** Runs one job synchronously. Throws `JobAbortedError` if the job is aborted. */
 export type Work<Job, Event, Result> = (job: Job, context: JobContext<Event>) => Result;
 
 /** Runs jobs on the calling thread. */
-export class JobsInProcess<Job, Event, Result> implements JobRunner<Job, Event, Result> {
+export class InProcessJobRunner<Job, Event, Result> implements JobRunner<Job, Event, Result> {
   constructor(
     private readonly work: Work<Job, Event, Result>,
-    private readonly pause: (ms: number) => void,
+    private readonly sleep: (ms: number) => void,
     /** Defers the job, so that the caller has the `RunningJob` before the first event. */
     private readonly defer: (run: () => void) => void = queueMicrotask,
   ) {}
@@ -63,15 +63,15 @@ export class JobsInProcess<Job, Event, Result> implements JobRunner<Job, Event, 
     let aborted = false;
     const { promise, resolve, reject } = Promise.withResolvers<Result>();
     const context: JobContext<Event> = {
-      tell: onEvent,
+      emit: onEvent,
       isAborted: () => aborted,
-      pause: this.pause,
+      sleep: this.sleep,
     };
     this.defer(() => {
       try {
         resolve(this.work(job, context));
       } catch (error) {
-        reject(error instanceof JobAbortedError ? error : failureOf(error));
+        reject(error instanceof JobAbortedError ? error : toJobFailure(error));
       }
     });
     return { done: promise, abort: () => void (aborted = true) };

@@ -1,10 +1,10 @@
 import { assertEquals, assertRejects } from "../testing/assert.ts";
-import { JobAbortedError, JobFailedError, JobsInProcess } from "./jobs.ts";
+import { InProcessJobRunner, JobAbortedError, JobFailedError } from "./jobs.ts";
 import { FileSystemError } from "../testing/memory_files.ts";
 
 Deno.test("InProcessJobRunner: delivers a job's events in order, then its result", async () => {
-  const runner = new JobsInProcess<number, number, string>((job, { tell }) => {
-    for (let i = 0; i < job; i++) tell(i);
+  const runner = new InProcessJobRunner<number, number, string>((job, { emit }) => {
+    for (let i = 0; i < job; i++) emit(i);
     return "done";
   }, () => {});
   const events: number[] = [];
@@ -15,7 +15,7 @@ Deno.test("InProcessJobRunner: delivers a job's events in order, then its result
 });
 
 Deno.test("InProcessJobRunner: an aborted job rejects with JobAbortedError", async () => {
-  const runner = new JobsInProcess<null, never, string>((_job, { isAborted }) => {
+  const runner = new InProcessJobRunner<null, never, string>((_job, { isAborted }) => {
     if (isAborted()) throw new JobAbortedError("the job was aborted");
     return "done";
   }, () => {});
@@ -26,7 +26,7 @@ Deno.test("InProcessJobRunner: an aborted job rejects with JobAbortedError", asy
 });
 
 Deno.test("InProcessJobRunner: a failed job has an error code only for a disk error", async () => {
-  const runner = new JobsInProcess<Error, never, string>((job) => {
+  const runner = new InProcessJobRunner<Error, never, string>((job) => {
     throw job;
   }, () => {});
   const codeOf = async (error: Error) => {

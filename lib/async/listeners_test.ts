@@ -4,9 +4,9 @@ import { Listeners } from "./listeners.ts";
 Deno.test("Listeners: emit() calls every listener in registration order", () => {
   const calls: string[] = [];
   const listeners = new Listeners<[name: string, count: number]>();
-  listeners.tell("nobody", 0);
+  listeners.emit("nobody", 0);
   listeners.add((name, count) => calls.push(`first ${name} ${count}`));
   listeners.add((name) => calls.push(`second ${name}`));
-  listeners.tell("a", 1);
+  listeners.emit("a", 1);
   assertEquals(calls, ["first a 1", "second a"]);
 });

@@ -21,13 +21,13 @@ const PROGRESS_FRACTION_MIN = 0.05;
 export class LoopShare {
   private weight = 1;
   private lastStepMs = 0;
-  private stepBeginMs: number;
+  private stepStartMs: number;
   private stepEndMs: number;
-  private progressMs: number;
-  private leftThen = Infinity;
+  private lastCheckMs: number;
+  private lastRemaining = Infinity;
 
   constructor(private readonly clock: Clock) {
-    this.stepBeginMs = this.stepEndMs = this.progressMs = clock.monotonic();
+    this.stepStartMs = this.stepEndMs = this.lastCheckMs = clock.monotonic();
   }
 
   /** Whether the job may run its next step. */
@@ -35,26 +35,26 @@ export class LoopShare {
     return this.clock.monotonic() - this.stepEndMs >= this.lastStepMs / this.weight;
   }
 
-  beginStep(): void {
-    this.stepBeginMs = this.clock.monotonic();
+  startStep(): void {
+    this.stepStartMs = this.clock.monotonic();
   }
 
   /** Whether the current step has used up its time. */
   get isStepOver(): boolean {
-    return this.clock.monotonic() - this.stepBeginMs >= STEP_MS_MAX;
+    return this.clock.monotonic() - this.stepStartMs >= STEP_MS_MAX;
   }
 
   /** Ends the step. `remaining` returns the amount of work left, in any unit. */
   endStep(remaining: () => number): void {
     this.stepEndMs = this.clock.monotonic();
-    this.lastStepMs = this.stepEndMs - this.stepBeginMs;
-    if (this.stepEndMs - this.progressMs < PROGRESS_INTERVAL_MS) return;
+    this.lastStepMs = this.stepEndMs - this.stepStartMs;
+    if (this.stepEndMs - this.lastCheckMs < PROGRESS_INTERVAL_MS) return;
     const current = remaining();
-    const isProgressing = current <= this.leftThen * (1 - PROGRESS_FRACTION_MIN);
+    const isProgressing = current <= this.lastRemaining * (1 - PROGRESS_FRACTION_MIN);
     this.weight = isProgressing
       ? Math.max(1, this.weight / 2)
       : Math.min(WEIGHT_MAX, this.weight * 2);
-    this.progressMs = this.stepEndMs;
-    this.leftThen = current;
+    this.lastCheckMs = this.stepEndMs;
+    this.lastRemaining = current;
   }
 }

@@ -8,10 +8,10 @@ import { LoopShare, STEP_MS_MAX } from "./loop_share.ts";
 class Job {
   readonly clock = new ManualClock();
   private readonly share = new LoopShare(this.clock);
-  left = Infinity;
+  remaining = Infinity;
 
   /** Runs iterations of `iterationMs` each until the next step is allowed. Returns their count. */
-  turnsUntilStep(iterationMs: number): number {
+  iterationsUntilStep(iterationMs: number): number {
     for (let iterations = 1;; iterations++) {
       this.clock.advance(iterationMs);
       if (this.share.mayStep()) return iterations;
@@ -19,13 +19,13 @@ class Job {
   }
 
   step(stepMs: number): void {
-    this.share.beginStep();
+    this.share.startStep();
     this.clock.advance(stepMs);
-    this.share.endStep(() => this.left);
+    this.share.endStep(() => this.remaining);
   }
 
   isOverAfter(ms: number): boolean {
-    this.share.beginStep();
+    this.share.startStep();
     this.clock.advance(ms);
     return this.share.isStepOver;
   }
@@ -40,21 +40,21 @@ Deno.test("LoopShare: a step ends after STEP_MS_MAX", () => {
 Deno.test("LoopShare: on a busy event loop, other work gets as much time as the last step took", () => {
   const job = new Job();
   job.step(2);
-  assertEquals(job.turnsUntilStep(0.5), 4);
+  assertEquals(job.iterationsUntilStep(0.5), 4);
   job.step(1);
-  assertEquals(job.turnsUntilStep(0.5), 2);
+  assertEquals(job.iterationsUntilStep(0.5), 2);
   job.step(2);
-  assertEquals(job.turnsUntilStep(30), 1);
+  assertEquals(job.iterationsUntilStep(30), 1);
 });
 
 Deno.test("LoopShare: a stalled job gets a larger share until it makes progress again", () => {
   const job = new Job();
   const iterations = () => {
     job.step(2);
-    return job.turnsUntilStep(0.25);
+    return job.iterationsUntilStep(0.25);
   };
   assertEquals(iterations(), 8);
-  job.left = 1000;
+  job.remaining = 1000;
   const later = () => {
     job.clock.advance(250);
     return iterations();
@@ -64,7 +64,7 @@ Deno.test("LoopShare: a stalled job gets a larger share until it makes progress 
   assertEquals([later(), later(), later()], [1, 1, 1]);
   const counts: number[] = [];
   for (let i = 0; i < 4; i++) {
-    job.left *= 0.9;
+    job.remaining *= 0.9;
     counts.push(later());
   }
   assertEquals(counts, [1, 2, 4, 8]);

@@ -36,7 +36,7 @@ export class Pacer {
   constructor(
     private readonly clock: Clock,
     /** Schedules a call after all other pending work. */
-    private readonly pause: (run: () => void) => void,
+    private readonly defer: (run: () => void) => void,
   ) {}
 
   /**
@@ -86,7 +86,7 @@ export class Pacer {
 
   private enqueue(resume: Resume): void {
     this.waiting.push(resume);
-    if (this.waiting.length === 1) this.pause(() => this.takeTurn());
+    if (this.waiting.length === 1) this.defer(() => this.runSlice());
   }
 
   private advance<R>(steps: Steps<R>, untilMs: number): IteratorResult<void, R> {
@@ -99,7 +99,7 @@ export class Pacer {
     }
   }
 
-  private takeTurn(): void {
+  private runSlice(): void {
     const untilMs = this.clock.monotonic() + STEP_MS_MAX;
     do {
       const resume = this.waiting[0];
@@ -107,7 +107,7 @@ export class Pacer {
       this.waiting.shift();
       if (!isDone) this.waiting.push(resume);
     } while (this.waiting.length > 0 && this.clock.monotonic() < untilMs);
-    if (this.waiting.length > 0) this.pause(() => this.takeTurn());
+    if (this.waiting.length > 0) this.defer(() => this.runSlice());
   }
 }
 
@@ -119,7 +119,7 @@ export function isSteps<R extends object>(result: R | Steps<R>): result is Steps
 }
 
 /** Runs all steps synchronously, without yielding the event loop. */
-export function atOnce<R>(steps: Steps<R>): R {
+export function runToCompletion<R>(steps: Steps<R>): R {
   for (;;) {
     const next = steps.next();
     if (next.done === true) return next.value;

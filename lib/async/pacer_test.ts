@@ -1,17 +1,24 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "../testing/assert.ts";
 import { ManualClock } from "../testing/manual_clock.ts";
 import { fc } from "../testing/fast_check.ts";
-import { atOnce, mapInSteps, Pacer, sortInSteps, STEP_MS_MAX, type Steps } from "./pacer.ts";
+import {
+  mapInSteps,
+  Pacer,
+  runToCompletion,
+  sortInSteps,
+  STEP_MS_MAX,
+  type Steps,
+} from "./pacer.ts";
 
 /** A fake event loop. Work advances its clock, and the test runs its iterations. */
 class Loop {
   readonly clock = new ManualClock();
-  private readonly later: (() => void)[] = [];
-  readonly pacer = new Pacer(this.clock, (run) => this.later.push(run));
+  private readonly pending: (() => void)[] = [];
+  readonly pacer = new Pacer(this.clock, (run) => this.pending.push(run));
 
   /** Runs one iteration. Returns its duration in milliseconds, or null if nothing was pending. */
-  turn(): number | null {
-    const run = this.later.shift();
+  iterate(): number | null {
+    const run = this.pending.shift();
     const startMs = this.clock.monotonic();
     run?.();
     return run === undefined ? null : this.clock.monotonic() - startMs;
@@ -31,7 +38,7 @@ class Loop {
 Deno.test("Pacer: work that fits in one step completes synchronously", () => {
   const loop = new Loop();
   assertEquals(loop.pacer.run(loop.work(3)), 3);
-  assertEquals(loop.turn(), null);
+  assertEquals(loop.iterate(), null);
 });
 
 Deno.test("Pacer: long work is spread over iterations of about one step each", async () => {
@@ -39,7 +46,7 @@ Deno.test("Pacer: long work is spread over iterations of about one step each", a
   const result = loop.pacer.run(loop.work(100));
   assert(result instanceof Promise);
   const durations: number[] = [];
-  for (let ms = loop.turn(); ms !== null; ms = loop.turn()) durations.push(ms);
+  for (let ms = loop.iterate(); ms !== null; ms = loop.iterate()) durations.push(ms);
   assertEquals(await result, 100);
   assert(durations.length > 10, `${durations}`);
   assert(durations.every((ms) => ms <= 2 * STEP_MS_MAX), `${durations}`);
@@ -50,7 +57,7 @@ Deno.test("Pacer: concurrent tasks alternate and share one time slice", async ()
   const done: string[] = [];
   const tasks = ["a", "b", "c"].map((name) => loop.pacer.run(loop.work(50, done, name)));
   const durations: number[] = [];
-  for (let ms = loop.turn(); ms !== null; ms = loop.turn()) durations.push(ms);
+  for (let ms = loop.iterate(); ms !== null; ms = loop.iterate()) durations.push(ms);
   assertEquals(await Promise.all(tasks), [50, 50, 50]);
   assert(durations.every((ms) => ms <= 2 * STEP_MS_MAX), `${durations}`);
   assert(
@@ -65,7 +72,7 @@ Deno.test("Pacer: runLater() defers the first step too", async () => {
   const results = Array.from({ length: 50 }, () => loop.pacer.runLater(loop.work(10)));
   assertEquals(loop.clock.monotonic(), startMs);
   const durations: number[] = [];
-  for (let ms = loop.turn(); ms !== null; ms = loop.turn()) durations.push(ms);
+  for (let ms = loop.iterate(); ms !== null; ms = loop.iterate()) durations.push(ms);
   assertEquals(await Promise.all(results), results.map(() => 10));
   assert(durations.every((ms) => ms <= 2 * STEP_MS_MAX), `${durations}`);
 });
@@ -80,7 +87,7 @@ Deno.test("Pacer: a failing task throws or rejects without blocking other tasks"
   const late = loop.pacer.run(failing(30)) as Promise<void>;
   const other = loop.pacer.run(loop.work(30));
   const rejected = assertRejects(() => late, TypeError);
-  while (loop.turn() !== null);
+  while (loop.iterate() !== null);
   await rejected;
   assertEquals(await other, 30);
 });
@@ -94,7 +101,7 @@ Deno.test("Pacer: every step after the first goes through the measure callback",
     measuredMs += loop.clock.monotonic() - startMs;
   });
   const firstMs = loop.clock.monotonic() - new ManualClock().monotonic();
-  while (loop.turn() !== null);
+  while (loop.iterate() !== null);
   assertEquals([await result, firstMs + measuredMs], [100, 100]);
 });
 
@@ -105,7 +112,7 @@ Deno.test("sortInSteps() produces the same order as sort()", () => {
         { length: prefixes.length && count },
         (_, i) => prefixes[i % prefixes.length] + i,
       );
-      assertEquals(atOnce(sortInSteps(strings)), strings.toSorted());
+      assertEquals(runToCompletion(sortInSteps(strings)), strings.toSorted());
     }),
     { numRuns: 20 },
   );

@@ -2,7 +2,7 @@
 const DONE = Promise.resolve();
 
 /** Runs asynchronous tasks one at a time, in FIFO order. */
-export class OneAtATime {
+export class SerialQueue {
   private last: Promise<unknown> = DONE;
 
   /** Settles as `task` does. A failed task does not block later ones. */

@@ -1,8 +1,8 @@
 import { assertEquals, assertRejects } from "../testing/assert.ts";
-import { OneAtATime } from "./serial_queue.ts";
+import { SerialQueue } from "./serial_queue.ts";
 
 Deno.test("SerialQueue: a task starts after the previous one has finished", async () => {
-  const queue = new OneAtATime();
+  const queue = new SerialQueue();
   const events: string[] = [];
   const { promise, resolve } = Promise.withResolvers<void>();
   const first = queue.run(async () => {
@@ -20,7 +20,7 @@ Deno.test("SerialQueue: a task starts after the previous one has finished", asyn
 });
 
 Deno.test("SerialQueue: a failed task rejects for its caller, and the next task runs", async () => {
-  const queue = new OneAtATime();
+  const queue = new SerialQueue();
   const failing = queue.run(() => Promise.reject(new Error("broken")));
   const next = queue.run(() => Promise.resolve("done"));
   await assertRejects(() => failing, Error, "broken");

@@ -4,11 +4,11 @@
  * the event loop for a few milliseconds.
  */
 import {
-  failureOf,
   JobAbortedError,
   JobFailedError,
   type JobRunner,
   type RunningJob,
+  toJobFailure,
   type Work,
 } from "./jobs.ts";
 
@@ -32,9 +32,9 @@ interface ActiveJob<Event, Result> {
   readonly reject: (error: Error) => void;
 }
 
-export class JobsInWorker<Job, Event, Result> implements JobRunner<Job, Event, Result> {
+export class WorkerJobRunner<Job, Event, Result> implements JobRunner<Job, Event, Result> {
   private worker: Worker | null = null;
-  private underWay: ActiveJob<Event, Result> | null = null;
+  private active: ActiveJob<Event, Result> | null = null;
 
   /**
    * `module` must call `serveJobs`. `name` identifies the worker in errors. `transferablesOf`
@@ -43,17 +43,17 @@ export class JobsInWorker<Job, Event, Result> implements JobRunner<Job, Event, R
   constructor(
     private readonly module: URL,
     private readonly name: string,
-    private readonly given: (job: Job) => Transferable[] = () => [],
+    private readonly transferablesOf: (job: Job) => Transferable[] = () => [],
   ) {}
 
   run(job: Job, onEvent: (event: Event) => void): RunningJob<Result> {
-    if (this.underWay !== null) throw new Error(`Worker ${this.name} is already running a job`);
+    if (this.active !== null) throw new Error(`Worker ${this.name} is already running a job`);
     const { promise, resolve, reject } = Promise.withResolvers<Result>();
-    this.underWay = { onEvent, resolve, reject };
+    this.active = { onEvent, resolve, reject };
     const abort = new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT);
     const request: JobRequest<Job> = { job, abort };
     this.worker ??= this.start();
-    this.worker.postMessage(request, this.given(job));
+    this.worker.postMessage(request, this.transferablesOf(job));
     return {
       done: promise,
       abort() {
@@ -66,31 +66,33 @@ export class JobsInWorker<Job, Event, Result> implements JobRunner<Job, Event, R
 
   private start(): Worker {
     const worker = new Worker(this.module, { type: "module", name: this.name });
-    worker.onmessage = ({ data }: MessageEvent<JobMessage<Event, Result>>) => this.hear(data);
+    worker.onmessage = ({ data }: MessageEvent<JobMessage<Event, Result>>) => this.onMessage(data);
     worker.onerror = (event) => {
       event.preventDefault(); // An unhandled worker error would terminate the process.
-      this.take()?.reject(new JobFailedError(`Worker ${this.name} failed: ${event.message}`, ""));
+      this.takeActive()?.reject(
+        new JobFailedError(`Worker ${this.name} failed: ${event.message}`, ""),
+      );
       this.close();
     };
     return worker;
   }
 
-  private take(): ActiveJob<Event, Result> | null {
-    const { underWay: active } = this;
-    this.underWay = null;
+  private takeActive(): ActiveJob<Event, Result> | null {
+    const { active } = this;
+    this.active = null;
     return active;
   }
 
-  private hear(message: JobMessage<Event, Result>): void {
+  private onMessage(message: JobMessage<Event, Result>): void {
     switch (message.kind) {
       case "event":
-        return this.underWay?.onEvent(message.event);
+        return this.active?.onEvent(message.event);
       case "done":
-        return this.take()?.resolve(message.result);
+        return this.takeActive()?.resolve(message.result);
       case "aborted":
-        return this.take()?.reject(new JobAbortedError("the job was aborted"));
+        return this.takeActive()?.reject(new JobAbortedError("the job was aborted"));
       case "failed":
-        return this.take()?.reject(new JobFailedError(message.message, message.code));
+        return this.takeActive()?.reject(new JobFailedError(message.message, message.code));
     }
   }
 
@@ -98,7 +100,7 @@ export class JobsInWorker<Job, Event, Result> implements JobRunner<Job, Event, R
   close(): void {
     this.worker?.terminate();
     this.worker = null;
-    this.take()?.reject(new JobAbortedError("the worker was terminated"));
+    this.takeActive()?.reject(new JobAbortedError("the worker was terminated"));
   }
 }
 
@@ -117,14 +119,14 @@ export function serveJobs<Job, Event, Result>(
     const flag = new Int32Array(abort);
     try {
       const result = await work(job, {
-        tell: (event) => scope.postMessage({ kind: "event", event }),
+        emit: (event) => scope.postMessage({ kind: "event", event }),
         isAborted: () => Atomics.load(flag, 0) !== 0,
-        pause: (ms) => void Atomics.wait(flag, 0, 0, ms),
+        sleep: (ms) => void Atomics.wait(flag, 0, 0, ms),
       });
       scope.postMessage({ kind: "done", result });
     } catch (error) {
       if (error instanceof JobAbortedError) return scope.postMessage({ kind: "aborted" });
-      const { message, code } = failureOf(error);
+      const { message, code } = toJobFailure(error);
       scope.postMessage({ kind: "failed", message, code });
     }
   };

@@ -153,12 +153,12 @@ export class VersionedMap<K, V> extends Map<K, V> {
 /** A mutable draft of the next version. */
 export class MapEdit<K, V> extends VersionedMap<K, V> {
   /** Nodes that no other version shares, which can be modified in place. */
-  private readonly own = new Set<Node>();
+  private readonly unshared = new Set<Node>();
 
   private writable(node: Node | undefined): Node {
-    if (node !== undefined && this.own.has(node)) return node;
+    if (node !== undefined && this.unshared.has(node)) return node;
     const copy = node?.slice() ?? [];
-    this.own.add(copy);
+    this.unshared.add(copy);
     return copy;
   }
 
@@ -200,7 +200,7 @@ export class MapEdit<K, V> extends VersionedMap<K, V> {
 
   /** Returns an immutable snapshot of the draft. */
   finish(): VersionedMap<K, V> {
-    this.own.clear();
+    this.unshared.clear();
     return new VersionedMap(this.version);
   }
 }

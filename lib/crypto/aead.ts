@@ -48,7 +48,7 @@ class OpensslContext {
     this.context = library.EVP_CIPHER_CTX_new();
   }
 
-  private begin(aead: Aead, key: Uint8Array, nonce: Uint8Array): boolean {
+  private init(aead: Aead, key: Uint8Array, nonce: Uint8Array): boolean {
     const { library, context, direction } = this;
     const isCached = this.aead === aead && this.key === key;
     const cipher = isCached
@@ -71,7 +71,7 @@ class OpensslContext {
     into: Uint8Array,
   ): boolean {
     const { library: { EVP_CipherUpdate }, context, written } = this;
-    return this.begin(aead, key, nonce) &&
+    return this.init(aead, key, nonce) &&
       EVP_CipherUpdate(context, null, written, associated as Buffer, associated.length) === 1 &&
       EVP_CipherUpdate(context, into as Buffer, written, from as Buffer, from.length) === 1;
   }

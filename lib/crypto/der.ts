@@ -4,7 +4,7 @@
 export interface DerValue {
   readonly tag: number;
   readonly content: Uint8Array;
-  readonly whole: Uint8Array;
+  readonly encoded: Uint8Array;
 }
 
 export const DerTag = {
@@ -38,7 +38,7 @@ export function derValues(bytes: Uint8Array): DerValue[] {
     }
     const end = at + length;
     if (!(end <= bytes.length)) throw new SyntaxError("it is truncated or not valid DER");
-    values.push({ tag, content: bytes.subarray(at, end), whole: bytes.subarray(start, end) });
+    values.push({ tag, content: bytes.subarray(at, end), encoded: bytes.subarray(start, end) });
     at = end;
   }
   return values;

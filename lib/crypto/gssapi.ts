@@ -1,14 +1,14 @@
 /** The acceptor (server) side of Kerberos authentication. */
 import {
+  bufferDescriptor,
   bytesOf,
+  checkStatus,
   CONTINUE_NEEDED,
-  describe,
   displayName,
   GssapiContext,
   newPointer,
   releaseName,
-  requireGood,
-  take,
+  takeBuffer,
 } from "./gssapi_library.ts";
 
 export { defaultRealm, GssapiError, hasGssapi } from "./gssapi_library.ts";
@@ -39,7 +39,7 @@ export class GssapiAcceptor extends GssapiContext {
     const { gss, context } = this;
     const [source, output] = [newPointer(), new BigUint64Array(2)];
     const [status, copy] = [new Uint32Array(1), new Uint8Array(token)];
-    const input = describe(copy);
+    const input = bufferDescriptor(copy);
     const major = await gss.gss_accept_sec_context(
       bytesOf(status),
       bytesOf(context),
@@ -53,11 +53,11 @@ export class GssapiAcceptor extends GssapiContext {
       null,
       null,
     );
-    const reply = take(gss, output);
+    const reply = takeBuffer(gss, output);
     // The call has only the token's address. This use prevents garbage collection until it returns.
     copy.fill(0);
     try {
-      requireGood(gss, major, status[0]);
+      checkStatus(gss, major, status[0]);
       if ((major & CONTINUE_NEEDED) === 0) this.name = displayName(gss, source);
     } finally {
       releaseName(gss, source);

@@ -1,8 +1,9 @@
 /** The initiator (client) side of Kerberos authentication, using a keytab or a cached ticket. */
 import {
+  bufferDescriptor,
   bytesOf,
+  checkStatus,
   CONTINUE_NEEDED,
-  describe,
   GssapiContext,
   GssapiError,
   importName,
@@ -10,8 +11,7 @@ import {
   newPointer,
   pointerIn,
   releaseName,
-  requireGood,
-  take,
+  takeBuffer,
   USER_NAME,
 } from "./gssapi_library.ts";
 
@@ -77,7 +77,7 @@ export class GssapiInitiator extends GssapiContext {
     // The call has only their addresses. This use prevents garbage collection until it returns.
     for (const text of strings) text.fill(0);
     pairs.fill(0n);
-    requireGood(gss, major, status[0]);
+    checkStatus(gss, major, status[0]);
   }
 
   /**
@@ -99,7 +99,7 @@ export class GssapiInitiator extends GssapiContext {
       new Uint32Array(1),
       new Uint8Array(token),
     ];
-    const input = describe(copy);
+    const input = bufferDescriptor(copy);
     const major = await gss.gss_init_sec_context(
       bytesOf(status),
       pointerIn(credential),
@@ -115,9 +115,9 @@ export class GssapiInitiator extends GssapiContext {
       null,
       null,
     );
-    const reply = take(gss, output);
+    const reply = takeBuffer(gss, output);
     copy.fill(0);
-    requireGood(gss, major, status[0]);
+    checkStatus(gss, major, status[0]);
     this.isEstablished = (major & CONTINUE_NEEDED) === 0;
     return reply;
   }

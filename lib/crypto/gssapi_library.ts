@@ -140,13 +140,13 @@ export const pointerIn = (array: BigUint64Array) => Deno.UnsafePointer.create(ar
 export const minor = new Uint32Array(1);
 
 /** Builds a `gss_buffer_desc`: a length and an address. */
-export function describe(bytes: Uint8Array<ArrayBuffer>): BigUint64Array {
+export function bufferDescriptor(bytes: Uint8Array<ArrayBuffer>): BigUint64Array {
   const address = bytes.length === 0 ? 0n : Deno.UnsafePointer.value(Deno.UnsafePointer.of(bytes));
   return new BigUint64Array([BigInt(bytes.length), BigInt(address)]);
 }
 
 /** Copies a buffer that the library allocated, then releases it. */
-export function take(gss: Library, buffer: BigUint64Array): Uint8Array<ArrayBuffer> {
+export function takeBuffer(gss: Library, buffer: BigUint64Array): Uint8Array<ArrayBuffer> {
   const [length, address] = buffer;
   const pointer = Deno.UnsafePointer.create(address);
   const bytes = new Uint8Array(Number(length));
@@ -155,7 +155,7 @@ export function take(gss: Library, buffer: BigUint64Array): Uint8Array<ArrayBuff
   return bytes;
 }
 
-export function requireGood(gss: Library, major: number, minorStatus: number): void {
+export function checkStatus(gss: Library, major: number, minorStatus: number): void {
   if ((major & ERROR_MASK) === 0) return;
   const [message, context] = [new BigUint64Array(2), new Uint32Array(1)];
   gss.gss_display_status(
@@ -166,7 +166,9 @@ export function requireGood(gss: Library, major: number, minorStatus: number): v
     bytesOf(context),
     bytesOf(message),
   );
-  throw new GssapiError(new TextDecoder().decode(take(gss, message)) || `GSSAPI error ${major}`);
+  throw new GssapiError(
+    new TextDecoder().decode(takeBuffer(gss, message)) || `GSSAPI error ${major}`,
+  );
 }
 
 /** The name type of a user: object identifier 1.2.840.113554.1.2.1.1. */
@@ -185,15 +187,15 @@ export function importName(
   // On little-endian machines, `gss_OID_desc` has the layout of `gss_buffer_desc`.
   const major = gss.gss_import_name(
     bytesOf(minor),
-    bytesOf(describe(bytes)),
-    bytesOf(describe(type)),
+    bytesOf(bufferDescriptor(bytes)),
+    bytesOf(bufferDescriptor(type)),
     bytesOf(name),
   );
   const code = minor[0];
   // The call had only the address of the bytes. This use prevents garbage collection until it
   // returns.
   bytes.fill(0);
-  requireGood(gss, major, code);
+  checkStatus(gss, major, code);
   return name;
 }
 
@@ -205,8 +207,8 @@ export function displayName(gss: Library, name: BigUint64Array): string {
   const text = new BigUint64Array(2);
   const major = gss.gss_display_name(bytesOf(minor), pointerIn(name), bytesOf(text), null);
   const code = minor[0];
-  const displayed = new TextDecoder().decode(take(gss, text));
-  requireGood(gss, major, code);
+  const displayed = new TextDecoder().decode(takeBuffer(gss, text));
+  checkStatus(gss, major, code);
   return displayed;
 }
 
@@ -220,7 +222,7 @@ export function defaultRealm(): string | null {
     const major = gss.gss_canonicalize_name(
       bytesOf(minor),
       pointerIn(name),
-      bytesOf(describe(KERBEROS)),
+      bytesOf(bufferDescriptor(KERBEROS)),
       bytesOf(canonical),
     );
     if ((major & ERROR_MASK) !== 0) return null;
@@ -264,7 +266,7 @@ export class GssapiContext {
       null,
     );
     try {
-      requireGood(gss, major, minor[0]);
+      checkStatus(gss, major, minor[0]);
       return displayName(gss, names[side]);
     } finally {
       releaseName(gss, names.initiator);
@@ -281,13 +283,13 @@ export class GssapiContext {
       pointerIn(context),
       0,
       0,
-      bytesOf(describe(copy)),
+      bytesOf(bufferDescriptor(copy)),
       null,
       bytesOf(output),
     );
     const code = minor[0];
-    const wrapped = take(gss, output);
-    requireGood(gss, major, code);
+    const wrapped = takeBuffer(gss, output);
+    checkStatus(gss, major, code);
     return wrapped;
   }
 
@@ -298,14 +300,14 @@ export class GssapiContext {
     const major = gss.gss_unwrap(
       bytesOf(minor),
       pointerIn(context),
-      bytesOf(describe(copy)),
+      bytesOf(bufferDescriptor(copy)),
       bytesOf(output),
       null,
       null,
     );
     const code = minor[0];
-    const plain = take(gss, output);
-    requireGood(gss, major, code);
+    const plain = takeBuffer(gss, output);
+    checkStatus(gss, major, code);
     return plain;
   }
 

@@ -90,7 +90,7 @@ function supported<T>(table: ReadonlyMap<string, T>, id: DerValue): T {
 }
 
 /** Returns the name of the hash in an AlgorithmIdentifier. */
-export const hashOf = (algorithm: DerValue): string =>
+export const hashNameOf = (algorithm: DerValue): string =>
   supported(HASHES, derValues(algorithm.content)[0]);
 
 export function iterationsOf(count: DerValue | undefined): number {
@@ -180,7 +180,7 @@ async function derive(
   const prf = optional.find(({ tag }) => tag === DerTag.SEQUENCE);
   const [cipher, iv] = derValues(second.content);
   const { keyBytes, decrypt } = supported(PBES2_CIPHERS, cipher);
-  const hash = prf === undefined ? "sha1" : hashOf(prf);
+  const hash = prf === undefined ? "sha1" : hashNameOf(prf);
   const key = await promisify(pbkdf2)(utf8, salt.content, iterationsOf(count), keyBytes, hash);
   return [decrypt, key, iv.content];
 }

@@ -5,7 +5,7 @@ import { derEncode, DerTag, type DerValue, derValues, objectId } from "./der.ts"
 import { withDefiniteLengths } from "./legacy_crypto.ts";
 import {
   decryptWithPassword,
-  hashOf,
+  hashNameOf,
   iterationsOf,
   PasswordError,
   pkcs12Key,
@@ -53,7 +53,7 @@ async function sequenceIn(bytes: Uint8Array): Promise<DerValue[]> {
 async function checkMac(mac: DerValue, content: Uint8Array, password: string): Promise<void> {
   const [digest, salt, count] = partsOf(mac);
   const [algorithm, expected] = partsOf(digest);
-  const hash = hashOf(algorithm);
+  const hash = hashNameOf(algorithm);
   const derivation = { hash, password, salt: salt.content, iterations: iterationsOf(count) };
   const actual = createHmac(hash, await pkcs12Key(derivation, Pkcs12Purpose.MAC)).update(content)
     .digest();
@@ -96,7 +96,7 @@ export async function readPkcs12(
       const [type, wrapped, attributes] = partsOf(bag);
       const [kind, [value], id] = [objectId(type.content), partsOf(wrapped), keyIdOf(attributes)];
       if (kind === Bag.KEY || kind === Bag.ENCRYPTED_KEY) {
-        keys.push({ der: value.whole, isEncrypted: kind === Bag.ENCRYPTED_KEY, id });
+        keys.push({ der: value.encoded, isEncrypted: kind === Bag.ENCRYPTED_KEY, id });
       } else if (kind === Bag.CERTIFICATE) {
         certificates.push({ der: octetsOf(partsOf(partsOf(value)[1])[0]), id });
       }

@@ -1,5 +1,5 @@
 /** Running out of file descriptors is temporary and is not a disk failure, so the work is retried. */
-import { type Clock, pause } from "../async/clock.ts";
+import { type Clock, sleep } from "../async/clock.ts";
 import { isOutOfDescriptors } from "./files.ts";
 
 /** The backoff after running out of file descriptors, in milliseconds. */
@@ -19,7 +19,7 @@ export async function retryWhileOutOfDescriptors(
       return await work();
     } catch (error) {
       if (!isOutOfDescriptors(error)) throw error;
-      await pause(clock, DESCRIPTOR_BACKOFF_MS);
+      await sleep(clock, DESCRIPTOR_BACKOFF_MS);
     }
   } while (isNeeded());
 }

@@ -5,7 +5,7 @@ const READABLE_BY_OTHERS = 0o4;
  * Whether a file is world-readable. Returns false if it does not exist or the OS has no mode bits
  * (Windows).
  */
-export function isPublic(path: string): boolean {
+export function isWorldReadable(path: string): boolean {
   try {
     return ((Deno.statSync(path).mode ?? 0) & READABLE_BY_OTHERS) !== 0;
   } catch (error) {

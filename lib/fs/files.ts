@@ -29,7 +29,7 @@ import { constants as systemConstants, release } from "node:os";
 import { dirname, resolve } from "node:path";
 import { isSystemDescriptor } from "./file_descriptor.ts";
 import { linuxLibc } from "../os/libc.ts";
-import { OneAtATime } from "../async/serial_queue.ts";
+import { SerialQueue } from "../async/serial_queue.ts";
 
 /** An open file. */
 export interface FileHandle {
@@ -110,7 +110,7 @@ export interface FileSystem {
    */
   replaceInBackground(path: string, content: Uint8Array): Promise<boolean>;
   list(directory: string): DirectoryEntry[];
-  makeDirectory(path: string): void;
+  createDirectory(path: string): void;
   /**
    * Fsyncs a directory. Until then, a power failure can undo the creation, renaming or removal of
    * its entries. A missing directory is ignored.
@@ -153,16 +153,16 @@ class SyncError extends Error {
 
 class SystemFile implements FileHandle {
   /** The number of syncs in flight. Closing is deferred until they finish. */
-  private syncs = 0;
+  private syncsInFlight = 0;
   private isClosed = false;
   /** Determined on first use. */
-  private isSystems: boolean | null = null;
+  private hasSystemDescriptor: boolean | null = null;
 
   constructor(private readonly fd: number) {}
 
   get descriptor(): number | null {
-    this.isSystems ??= isSystemDescriptor(this.fd);
-    return this.isSystems ? this.fd : null;
+    this.hasSystemDescriptor ??= isSystemDescriptor(this.fd);
+    return this.hasSystemDescriptor ? this.fd : null;
   }
 
   readAt(target: Uint8Array, position: number): number {
@@ -195,13 +195,13 @@ class SystemFile implements FileHandle {
    * available it borrows the file itself, and concurrent writes fail as busy.
    */
   async syncData(): Promise<void> {
-    this.syncs++;
+    this.syncsInFlight++;
     try {
       const { descriptor } = this;
       if (descriptor === null) await syncByRuntime(this.fd);
       else if (await linuxLibc()!.fdatasync(descriptor) !== 0) throw new SyncError();
     } finally {
-      this.syncs--;
+      this.syncsInFlight--;
       this.closeIfUnused();
     }
   }
@@ -223,7 +223,7 @@ class SystemFile implements FileHandle {
   }
 
   private closeIfUnused(): void {
-    if (this.isClosed && this.syncs === 0) closeSync(this.fd);
+    if (this.isClosed && this.syncsInFlight === 0) closeSync(this.fd);
   }
 }
 
@@ -234,7 +234,7 @@ function syncByRuntime(fd: number): Promise<void> {
 }
 
 /** Whether a Linux kernel's syncfs(2) reports write errors, which it does since version 5.8. */
-export function tellsSyncErrors(kernelRelease: string): boolean {
+export function reportsSyncErrors(kernelRelease: string): boolean {
   const [major, minor] = kernelRelease.split(".").map(Number);
   return major > 5 || (major === 5 && minor >= 8);
 }
@@ -283,7 +283,7 @@ function overwriteFile(path: string, content: Uint8Array, sync: boolean): void {
 /** The background replacements in progress, by path. The last writer wins. */
 const replacements = new Map<string, SystemFile>();
 
-const removals = new OneAtATime();
+const removals = new SerialQueue();
 
 /** The real file system. */
 export const systemFiles: FileSystem = {
@@ -338,7 +338,7 @@ export const systemFiles: FileSystem = {
   list: (directory) =>
     readdirSync(directory, { withFileTypes: true })
       .map((entry) => ({ name: String(entry.name), isDirectory: entry.isDirectory() })),
-  makeDirectory: (path) => Deno.mkdirSync(path, { recursive: true }),
+  createDirectory: (path) => Deno.mkdirSync(path, { recursive: true }),
   syncDirectory(path) {
     const directory = openDirectory(path);
     try {
@@ -356,7 +356,7 @@ export const systemFiles: FileSystem = {
     }
   },
   get canSyncDisk() {
-    return linuxLibc() !== null && tellsSyncErrors(release());
+    return linuxLibc() !== null && reportsSyncErrors(release());
   },
   async syncDisk(path) {
     const directory = new SystemFile(openSync(path, "r"));

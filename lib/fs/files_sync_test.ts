@@ -1,6 +1,6 @@
 /** Tests for syncing files, directories and whole file systems. */
 import { assertEquals } from "../testing/assert.ts";
-import { isOutOfDescriptors, joinPath, systemFiles, tellsSyncErrors } from "./files.ts";
+import { isOutOfDescriptors, joinPath, reportsSyncErrors, systemFiles } from "./files.ts";
 import { MemoryFiles } from "../testing/memory_files.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -39,7 +39,7 @@ Deno.test({
 
 Deno.test("reportsSyncErrors() is true from Linux 5.8", () => {
   const releases = ["4.19.0-26-amd64", "5.7.19", "5.8.0", "5.15.0-1", "6.1.0"];
-  assertEquals(releases.map(tellsSyncErrors), [false, false, true, true, true]);
+  assertEquals(releases.map(reportsSyncErrors), [false, false, true, true, true]);
 });
 
 /** A script that exhausts its file descriptors, then writes to a file during a sync. */

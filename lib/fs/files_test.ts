@@ -34,7 +34,7 @@ function test(
   });
   Deno.test(`memory files: ${name}`, async () => {
     const files = new MemoryFiles();
-    files.makeDirectory("/data");
+    files.createDirectory("/data");
     await run(files, "/data");
   });
 }
@@ -140,8 +140,8 @@ test(
   "directories can be created recursively, listed, renamed and removed",
   (files, directory) => {
     const deep = joinPath(directory, "one/two");
-    files.makeDirectory(deep);
-    files.makeDirectory(deep);
+    files.createDirectory(deep);
+    files.createDirectory(deep);
     files.writeFileAtomic(joinPath(deep, "a"), bytes("a"), false);
     files.writeFileAtomic(joinPath(directory, "b"), bytes("b"), false);
     const listed = files.list(directory).sort((a, b) => a.name < b.name ? -1 : 1);
@@ -347,7 +347,7 @@ Deno.test("memory files: a copy preserves hard links", () => {
 
 Deno.test("memory files: a power failure keeps synced data and may lose the rest", () => {
   const files = new MemoryFiles();
-  files.makeDirectory("/data");
+  files.createDirectory("/data");
   const file = files.openWrite("/data/a");
   file.writeAt(bytes("synced"), 0);
   file.sync();
@@ -363,7 +363,7 @@ Deno.test("memory files: a power failure keeps synced data and may lose the rest
 
 Deno.test("memory files: a sync does not cover data written while it is in flight", async () => {
   const files = new MemoryFiles();
-  files.makeDirectory("/data");
+  files.createDirectory("/data");
   const file = files.openWrite("/data/a");
   const { promise, resolve } = Promise.withResolvers<void>();
   files.slowness = promise;
@@ -381,7 +381,7 @@ Deno.test("memory files: a sync does not cover data written while it is in fligh
 
 Deno.test("memory files: zeros after a power failure start at the synced size or a page boundary", () => {
   const files = new MemoryFiles();
-  files.makeDirectory("/data");
+  files.createDirectory("/data");
   const file = files.openWrite("/data/a");
   file.writeAt(bytes("synced"), 0);
   file.sync();

@@ -9,7 +9,7 @@
 const HOME = /((?:^|,)\s*)~(?=\/|\s*(?:,|$))/g;
 
 /** A path starts with `~`, but the home directory is unknown. */
-export class NoHomeFolderError extends Error {
+export class NoHomeDirectoryError extends Error {
   override name = "NoHomeDirectoryError";
   constructor() {
     super("cannot expand ~ because HOME is not set; use the full path");
@@ -21,7 +21,7 @@ export class NoHomeFolderError extends Error {
  */
 export function expandHome(paths: string, home: string | undefined): string {
   return paths.replace(HOME, (_, before: string) => {
-    if (!home) throw new NoHomeFolderError();
+    if (!home) throw new NoHomeDirectoryError();
     return before + home;
   });
 }

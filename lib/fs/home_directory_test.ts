@@ -1,5 +1,5 @@
 import { assertEquals, assertThrows } from "../testing/assert.ts";
-import { expandHome, NoHomeFolderError } from "./home_directory.ts";
+import { expandHome, NoHomeDirectoryError } from "./home_directory.ts";
 
 Deno.test("expandHome() expands ~ alone or before a slash, including in lists", () => {
   const home = "/home/$1";
@@ -19,6 +19,6 @@ Deno.test("expandHome() expands ~ alone or before a slash, including in lists", 
 Deno.test("expandHome() without HOME rejects only paths that start with ~", () => {
   assertEquals(expandHome("/a", undefined), "/a");
   for (const home of [undefined, ""]) {
-    assertThrows(() => expandHome("~/a", home), NoHomeFolderError, "use the full path");
+    assertThrows(() => expandHome("~/a", home), NoHomeDirectoryError, "use the full path");
   }
 });

@@ -58,7 +58,7 @@ export class RotatingFile {
   open(): void {
     if (this.file !== null) return;
     const { files, path, mode } = this.options;
-    if (!files.exists(parentPath(path))) files.makeDirectory(parentPath(path));
+    if (!files.exists(parentPath(path))) files.createDirectory(parentPath(path));
     this.file = files.openWrite(path, mode);
     this.size = this.file.size();
   }

@@ -15,20 +15,20 @@ import {
 class FilteredLog implements AreaLog {
   constructor(private readonly root: RootLog, public level: LogLevel) {}
 
-  private tell(level: "debug" | "info" | "warn" | "error", message: string, fields?: LogFields) {
+  private log(level: "debug" | "info" | "warn" | "error", message: string, fields?: LogFields) {
     if (logsAt(this.level, level)) this.root[level](message, fields);
   }
 
-  debug = (message: string, fields?: LogFields) => this.tell("debug", message, fields);
-  info = (message: string, fields?: LogFields) => this.tell("info", message, fields);
-  warn = (message: string, fields?: LogFields) => this.tell("warn", message, fields);
-  error = (message: string, fields?: LogFields) => this.tell("error", message, fields);
+  debug = (message: string, fields?: LogFields) => this.log("debug", message, fields);
+  info = (message: string, fields?: LogFields) => this.log("info", message, fields);
+  warn = (message: string, fields?: LogFields) => this.log("warn", message, fields);
+  error = (message: string, fields?: LogFields) => this.log("error", message, fields);
 }
 
 export class LogAreas<Name extends string> {
   private readonly areas: ReadonlyMap<string, AreaLog>;
   /** The areas whose level is overridden. */
-  private readonly own = new Set<string>();
+  private readonly overridden = new Set<string>();
 
   constructor(private readonly root: RootLog, readonly names: readonly Name[]) {
     this.areas = new Map(
@@ -49,16 +49,16 @@ export class LogAreas<Name extends string> {
   setLevel(name: Name | null, level: LogLevel): void {
     if (name === null) {
       this.root.level = level;
-      for (const [each, area] of this.areas) if (!this.own.has(each)) area.level = level;
+      for (const [each, area] of this.areas) if (!this.overridden.has(each)) area.level = level;
     } else {
-      this.own.add(name);
+      this.overridden.add(name);
       this.areas.get(name)!.level = level;
     }
   }
 
   /** Makes an area inherit the root level again. */
   resetLevel(name: Name): void {
-    this.own.delete(name);
+    this.overridden.delete(name);
     this.areas.get(name)!.level = this.root.level;
   }
 }

@@ -1,6 +1,6 @@
 import { assertEquals } from "../testing/assert.ts";
 import { LogAreas } from "./log_areas.ts";
-import { type LogLevel, makeLogOutput, type RootLog } from "./log_output.ts";
+import { createLogOutput, type LogLevel, type RootLog } from "./log_output.ts";
 
 function areas(withAreas: boolean) {
   const lines: string[] = [];
@@ -8,7 +8,7 @@ function areas(withAreas: boolean) {
     const { logger = "", message } = JSON.parse(line);
     lines.push(`${level} ${logger} ${message}`);
   };
-  const full = makeLogOutput({ level: "info", format: "json", write });
+  const full = createLogOutput({ level: "info", format: "json", write });
   const { debug, info, warn, error } = full;
   const plain: RootLog = { debug, info, warn, error, level: "info" };
   const logs = new LogAreas(withAreas ? full : plain, ["network", "storage"]);

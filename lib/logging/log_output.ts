@@ -73,7 +73,7 @@ function asLog(logger: Logger): AreaLog {
 }
 
 /** Creates a logger that truncates and escapes everything it is given. */
-export function makeLogOutput({ level, format, write }: LogOutputOptions): RootLog {
+export function createLogOutput({ level, format, write }: LogOutputOptions): RootLog {
   const destination = {
     [WITH_LEVEL]: true,
     lastLevel: 0,

@@ -1,8 +1,8 @@
 import { assert, assertEquals, assertMatch } from "../testing/assert.ts";
-import { LOG_LINE_BYTES_MAX, type LogLevel, makeLogOutput, silentLog } from "./log_output.ts";
+import { createLogOutput, LOG_LINE_BYTES_MAX, type LogLevel, silentLog } from "./log_output.ts";
 
 function outputTo(lines: string[], level: LogLevel, format: "text" | "json") {
-  return makeLogOutput({ level, format, write: (line) => void lines.push(line) });
+  return createLogOutput({ level, format, write: (line) => void lines.push(line) });
 }
 
 Deno.test("log output: a JSON line has time, level, message and the fields", () => {

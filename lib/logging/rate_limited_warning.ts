@@ -4,10 +4,10 @@ import type { LogFields, LogOutput } from "./log_output.ts";
 
 const PERIOD_MS = 60_000;
 
-export class RareWarning {
-  private toldMs = -Infinity;
+export class RateLimitedWarning {
+  private lastLoggedMs = -Infinity;
   /** The number of occurrences since the warning was last logged. */
-  private untold = 0;
+  private suppressed = 0;
 
   constructor(
     private readonly message: string,
@@ -15,15 +15,15 @@ export class RareWarning {
     private readonly clock: Clock,
   ) {}
 
-  tell(fields: LogFields): void {
+  log(fields: LogFields): void {
     const nowMs = this.clock.monotonic();
-    if (nowMs - this.toldMs < PERIOD_MS) {
-      this.untold++;
+    if (nowMs - this.lastLoggedMs < PERIOD_MS) {
+      this.suppressed++;
       return;
     }
-    const before = this.untold > 0 ? { timesBefore: this.untold } : {};
+    const before = this.suppressed > 0 ? { timesBefore: this.suppressed } : {};
     this.logger.warn(this.message, { ...fields, ...before });
-    this.toldMs = nowMs;
-    this.untold = 0;
+    this.lastLoggedMs = nowMs;
+    this.suppressed = 0;
   }
 }

@@ -36,7 +36,7 @@ export interface ConnectionEnds {
 }
 
 /** A connection whose descriptor can be looked up. */
-export interface KnownConnection {
+export interface TrackedConnection {
   readonly ends: ConnectionEnds;
   /** Undefined until a scan has run, and null if the scan did not find it. */
   descriptor: number | null | undefined;
@@ -89,34 +89,34 @@ function* openDescriptors({ poll }: Library): Generator<number> {
 
 export class ConnectionDescriptors {
   /** Connections added since the last scan. */
-  private readonly unknown = new Set<KnownConnection>();
+  private readonly unresolved = new Set<TrackedConnection>();
   /** The resolved descriptors of open connections. */
-  private readonly taken = new Set<number>();
+  private readonly resolved = new Set<number>();
   /**
    * The number of descriptors that the last scan probed, and the budget accrued for the next one.
    */
-  private looks = 0;
-  private looksAllowed = 0;
+  private probes = 0;
+  private probeBudget = 0;
 
   /** Tracks a connection until it is removed. */
-  add(ends: ConnectionEnds): KnownConnection {
-    const connection: KnownConnection = { ends, descriptor: undefined };
-    this.unknown.add(connection);
+  add(ends: ConnectionEnds): TrackedConnection {
+    const connection: TrackedConnection = { ends, descriptor: undefined };
+    this.unresolved.add(connection);
     return connection;
   }
 
   /** Call this before closing the connection, because its descriptor can be reused immediately. */
-  remove(connection: KnownConnection): void {
-    this.unknown.delete(connection);
-    if (typeof connection.descriptor === "number") this.taken.delete(connection.descriptor);
+  remove(connection: TrackedConnection): void {
+    this.unresolved.delete(connection);
+    if (typeof connection.descriptor === "number") this.resolved.delete(connection.descriptor);
     connection.descriptor = null;
   }
 
   /** Returns a connection's descriptor, or null if it was not found or the scan is deferred. */
-  find(connection: KnownConnection): number | null {
+  find(connection: TrackedConnection): number | null {
     if (connection.descriptor !== undefined) return connection.descriptor;
-    this.looksAllowed += PROBES_PER_LOOKUP;
-    if (this.looksAllowed < this.looks + this.unknown.size) return null;
+    this.probeBudget += PROBES_PER_LOOKUP;
+    if (this.probeBudget < this.probes + this.unresolved.size) return null;
     this.findAll();
     return connection.descriptor ?? null;
   }
@@ -124,21 +124,21 @@ export class ConnectionDescriptors {
   /** Resolves all pending connections in one scan. */
   private findAll(): void {
     const library = linuxLibc();
-    const { unknown: unresolved, taken: resolved } = this;
-    const byEndpoints = new Map<string, KnownConnection>();
+    const { unresolved, resolved } = this;
+    const byEndpoints = new Map<string, TrackedConnection>();
     for (const connection of unresolved) {
       const { localAddr, remoteAddr } = connection.ends;
       byEndpoints.set(`${formatAddress(remoteAddr)} ${formatAddress(localAddr)}`, connection);
       connection.descriptor = null;
     }
     unresolved.clear();
-    this.looks = 0;
-    this.looksAllowed = 0;
+    this.probes = 0;
+    this.probeBudget = 0;
     if (library === null) return;
     for (const descriptor of openDescriptors(library)) {
       if (byEndpoints.size === 0) return;
       if (resolved.has(descriptor)) continue;
-      this.looks++;
+      this.probes++;
       const remote = endpointOf(library.getpeername, descriptor);
       if (remote === null) continue;
       const ends = `${remote} ${endpointOf(library.getsockname, descriptor)}`;

@@ -20,7 +20,7 @@ export type Listen = (
 ) => ListeningSocket;
 
 /** A connection that the server closes when its SASL session expires. */
-export type LimitedSocket = Socket & {
+export type SessionSocket = Socket & {
   /** The session lifetime. Unlimited if absent. */
   readonly sessionMs?: number;
 };
@@ -28,4 +28,4 @@ export type LimitedSocket = Socket & {
 /** Connects to an address. Rejects like `Deno.connect`, including when `signal` is aborted. */
 export type Connect = (
   options: { readonly hostname: string; readonly port: number; readonly signal?: AbortSignal },
-) => Promise<LimitedSocket>;
+) => Promise<SessionSocket>;

@@ -47,7 +47,7 @@ function ancestorsOf(pid: number, infoOf: typeof processInfo): number[] | null {
  * Calls `run` once, when the launcher of `pid` or any process in between exits. Returns null if the
  * process has no launcher.
  */
-export function onLauncherGone(
+export function onLauncherExit(
   pid: number,
   run: () => void,
   clock: Clock,

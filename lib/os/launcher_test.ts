@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "../testing/assert.ts";
 import { ManualClock } from "../testing/manual_clock.ts";
-import { onLauncherGone, type ProcessInfo, processInfo } from "./launcher.ts";
+import { onLauncherExit, type ProcessInfo, processInfo } from "./launcher.ts";
 
 /** The process tree of `npx deno task start`: 10 is npm, and 13 is the program. */
 const processTree = () =>
@@ -16,7 +16,7 @@ const processTree = () =>
 function watch(processes: ReadonlyMap<number, ProcessInfo>) {
   const clock = new ManualClock();
   const seen = { exits: 0 };
-  const timer = onLauncherGone(12, () => seen.exits++, clock, (pid) => processes.get(pid) ?? null);
+  const timer = onLauncherExit(12, () => seen.exits++, clock, (pid) => processes.get(pid) ?? null);
   return { clock, seen, timer };
 }
 

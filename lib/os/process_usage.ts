@@ -6,7 +6,7 @@ import { procFileSize, readProcFile } from "./proc_file.ts";
 /** The page size, which is the unit of `/proc/self/statm`. */
 const PAGE_BYTES = 4096;
 
-export interface ProcessUse {
+export interface ProcessUsage {
   readonly cpuSeconds: number;
   readonly residentBytes: number;
   readonly virtualBytes: number | null;
@@ -26,7 +26,7 @@ function numberIn(text: string | null, name: string): number | null {
   return found === null ? null : Number(found[1]);
 }
 
-export function processUse(): ProcessUse {
+export function processUsage(): ProcessUsage {
   const { user, system } = process.cpuUsage();
   const pages = readProcFile("/proc/self/statm")?.split(" ")[0];
   const io = readProcFile("/proc/self/io");
@@ -46,7 +46,7 @@ export function processUse(): ProcessUse {
  * Returns the CPU time of the calling thread in milliseconds. Outside Linux, it is that of the
  * whole process.
  */
-export function threadMs(): number {
+export function threadCpuMs(): number {
   const nanoseconds = readProcFile("/proc/thread-self/schedstat")?.split(" ")[0];
   if (nanoseconds !== undefined) return Number(nanoseconds) / 1e6;
   const { user, system } = process.cpuUsage();

@@ -1,9 +1,9 @@
 import { assert, assertEquals } from "../testing/assert.ts";
-import { processUse, threadMs } from "./process_usage.ts";
+import { processUsage, threadCpuMs } from "./process_usage.ts";
 import { procFileSize, readProcFile } from "./proc_file.ts";
 
 Deno.test("processUsage() returns plausible values for everything that the OS reports", () => {
-  const usage = processUse();
+  const usage = processUsage();
   assert(usage.cpuSeconds > 0 && usage.residentBytes > 1e6 && usage.openFilesMax > 0);
   assert(Math.abs(usage.startSeconds * 1000 - performance.timeOrigin) < 1);
   if (Deno.build.os !== "linux") return;
@@ -13,9 +13,9 @@ Deno.test("processUsage() returns plausible values for everything that the OS re
 });
 
 Deno.test("threadCpuMs() increases with work and stays within the process's CPU time", () => {
-  const before = threadMs();
-  while (threadMs() - before < 1);
-  assert(threadMs() <= processUse().cpuSeconds * 1000 + 100);
+  const before = threadCpuMs();
+  while (threadCpuMs() - before < 1);
+  assert(threadCpuMs() <= processUsage().cpuSeconds * 1000 + 100);
 });
 
 Deno.test("readProcFile() and procFileSize() return null for a missing file", () => {

@@ -21,7 +21,7 @@ const extra = systemLibrary(LIBSSL_PATHS, (path) =>
 const PUBLIC_KEY = new TextEncoder().encode("encoded-pub-key\0");
 
 /** With `hasWrongKey`, both keys must be on the same elliptic curve. */
-export function carelessLibssl(hasWrongKey = false): Libssl {
+export function permissiveLibssl(hasWrongKey = false): Libssl {
   const [library, extraSymbols] = [libssl()!, extra()!];
   return {
     ...library,

@@ -29,17 +29,17 @@ export class ManualClock implements Clock {
   schedule(delayMs: number, run: () => void): Timer {
     const { pending } = this;
     const scheduled = { at: this.time + Math.max(0, delayMs), order: this.scheduled++, run };
-    pending.splice(this.placeOf(scheduled), 0, scheduled);
+    pending.splice(this.indexOf(scheduled), 0, scheduled);
     return {
       cancel: () => {
-        const index = this.placeOf(scheduled);
+        const index = this.indexOf(scheduled);
         if (pending[index] === scheduled) pending.splice(index, 1);
       },
     };
   }
 
   /** Returns a timer's index in `pending`, by binary search. */
-  private placeOf({ at, order }: Scheduled): number {
+  private indexOf({ at, order }: Scheduled): number {
     let [from, to] = [0, this.pending.length];
     while (from < to) {
       const middle = (from + to) >>> 1;

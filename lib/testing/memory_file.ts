@@ -17,7 +17,7 @@ export class MemoryFile {
   /** The minimum length of the file since the synced snapshot was taken. */
   private shortest = 0;
   /** The minimum length since each in-flight sync started. */
-  private readonly underWay = new Set<{ shortest: number }>();
+  private readonly syncsInFlight = new Set<{ shortest: number }>();
   /** The number of completed syncs. */
   private syncs = 0;
   modifiedMs = 0;
@@ -51,7 +51,7 @@ export class MemoryFile {
     this.length = length;
     this.written = Math.min(this.written, length);
     this.shortest = Math.min(this.shortest, length);
-    for (const sync of this.underWay) sync.shortest = Math.min(sync.shortest, length);
+    for (const sync of this.syncsInFlight) sync.shortest = Math.min(sync.shortest, length);
   }
 
   sync(): void {
@@ -64,13 +64,13 @@ export class MemoryFile {
    * Starts a sync and returns a function that completes it. The sync does not cover later writes,
    * unless another sync completes first.
    */
-  beginSync(): () => void {
+  startSync(): () => void {
     const { syncs } = this;
     const content = this.content.slice();
     const sync = { shortest: this.length };
-    this.underWay.add(sync);
+    this.syncsInFlight.add(sync);
     return () => {
-      this.underWay.delete(sync);
+      this.syncsInFlight.delete(sync);
       if (syncs !== this.syncs) return this.sync();
       this.synced = content;
       this.shortest = sync.shortest;
@@ -88,7 +88,7 @@ export class MemoryFile {
     return file;
   }
 
-  forgetUnsynced(): void {
+  discardUnsynced(): void {
     this.resize(0);
     this.write(this.synced, 0);
     this.shortest = this.length;

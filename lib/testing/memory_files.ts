@@ -72,7 +72,7 @@ export class MemoryFiles implements FileSystem {
 
   /** Discards all unsynced writes. Open handles must not be used afterward. */
   crash(): void {
-    for (const file of this.files.values()) file.forgetUnsynced();
+    for (const file of this.files.values()) file.discardUnsynced();
   }
 
   /** Returns a copy in a possible state after a power failure, with torn and lost writes. */
@@ -111,7 +111,7 @@ export class MemoryFiles implements FileSystem {
 
   /** Writes and syncs a file, creating its parent directories. */
   put(path: string, content: Uint8Array): void {
-    this.makeDirectory(parentOf(path));
+    this.createDirectory(parentOf(path));
     this.writeFileAtomic(path, content, true);
   }
 
@@ -124,7 +124,7 @@ export class MemoryFiles implements FileSystem {
     return new TextDecoder().decode(this.readFile(path));
   }
 
-  private ask(operation: DiskOperation, path: string): void {
+  private injectFailure(operation: DiskOperation, path: string): void {
     const error = this.failure(operation, path);
     if (error !== null) throw error;
   }
@@ -140,7 +140,7 @@ export class MemoryFiles implements FileSystem {
   }
 
   openRead(path: string): FileHandle {
-    this.ask("open", path);
+    this.injectFailure("open", path);
     return this.handle(path, this.find(path));
   }
 
@@ -149,7 +149,7 @@ export class MemoryFiles implements FileSystem {
   }
 
   openWrite(path: string): FileHandle {
-    this.ask("open", path);
+    this.injectFailure("open", path);
     this.requireParent(path);
     let file = this.files.get(path);
     if (file === undefined) {
@@ -165,7 +165,7 @@ export class MemoryFiles implements FileSystem {
     this.openHandles++;
     const enter = (operation: DiskOperation) => {
       if (!open) throw new FileSystemError("EBADF", path);
-      this.ask(operation, path);
+      this.injectFailure(operation, path);
     };
     const changed = () => file.modifiedMs = this.nowMs();
     return {
@@ -189,7 +189,7 @@ export class MemoryFiles implements FileSystem {
       size: () => file.size,
       syncData: async () => {
         enter("sync");
-        const completeSync = file.beginSync();
+        const completeSync = file.startSync();
         if (this.slowness !== null) await this.slowness;
         completeSync();
       },
@@ -226,19 +226,19 @@ export class MemoryFiles implements FileSystem {
   }
 
   space(path: string): DiskSpace {
-    this.ask("open", path);
+    this.injectFailure("open", path);
     const used = [...new Set(this.files.values())].reduce((sum, { size }) => sum + size, 0);
     return { totalBytes: this.bytesMax, usableBytes: this.bytesMax - used };
   }
 
   readFile(path: string): Uint8Array {
-    this.ask("read", path);
+    this.injectFailure("read", path);
     return this.find(path).content.slice();
   }
 
   writeFileAtomic(path: string, content: Uint8Array, sync: boolean | "content"): void {
-    this.ask("write", path);
-    if (sync) this.ask("sync", path);
+    this.injectFailure("write", path);
+    if (sync) this.injectFailure("sync", path);
     if (sync && !this.isInBackground) this.onBlockingSync(path);
     this.requireParent(path);
     const file = new MemoryFile();
@@ -276,7 +276,7 @@ export class MemoryFiles implements FileSystem {
   }
 
   list(directory: string): DirectoryEntry[] {
-    this.ask("read", directory);
+    this.injectFailure("read", directory);
     if (!this.directories.has(directory)) throw new FileSystemError("ENOENT", directory);
     const within = (paths: Iterable<string>) =>
       [...paths].filter((path) => path !== "/" && parentOf(path) === directory);
@@ -287,9 +287,9 @@ export class MemoryFiles implements FileSystem {
     return entries.sort((a, b) => a.name < b.name ? -1 : 1);
   }
 
-  makeDirectory(path: string): void {
+  createDirectory(path: string): void {
     if (this.directories.has(path)) return;
-    this.ask("make", path);
+    this.injectFailure("make", path);
     for (let at = path; at !== "/"; at = parentOf(at)) {
       if (!this.directories.has(at)) this.directories.set(at, newDirectory());
     }
@@ -305,7 +305,7 @@ export class MemoryFiles implements FileSystem {
   }
 
   syncDirectory(path: string): void {
-    this.ask("sync", path);
+    this.injectFailure("sync", path);
     if (!this.isInBackground) this.onBlockingSync(path);
     const directory = this.directories.get(path);
     if (directory === undefined) return;
@@ -318,7 +318,7 @@ export class MemoryFiles implements FileSystem {
   canSyncDisk = true;
 
   async syncDisk(path: string): Promise<void> {
-    this.ask("sync", path);
+    this.injectFailure("sync", path);
     if (this.slowness !== null) await this.slowness;
     for (const file of this.files.values()) file.sync();
     this.inBackground(() => this.directories.forEach((_, each) => this.syncDirectory(each)));
@@ -330,7 +330,7 @@ export class MemoryFiles implements FileSystem {
   }
 
   rename(from: string, to: string): void {
-    this.ask("rename", from);
+    this.injectFailure("rename", from);
     this.requireParent(to);
     if (this.directories.has(from)) return this.renameDirectory(from, to);
     const file = this.find(from);
@@ -339,14 +339,14 @@ export class MemoryFiles implements FileSystem {
   }
 
   link(from: string, to: string): void {
-    this.ask("link", from);
+    this.injectFailure("link", from);
     this.requireParent(to);
     if (this.exists(to)) throw new FileSystemError("EEXIST", to);
     this.files.set(to, this.find(from));
   }
 
   setModified(path: string, modifiedMs: number): void {
-    this.ask("write", path);
+    this.injectFailure("write", path);
     this.find(path).modifiedMs = modifiedMs;
   }
 
@@ -368,7 +368,7 @@ export class MemoryFiles implements FileSystem {
   }
 
   remove(path: string): void {
-    this.ask("remove", path);
+    this.injectFailure("remove", path);
     if (this.files.delete(path) || !this.directories.has(path)) return;
     const isWithin = (each: string) => each === path || each.startsWith(`${path}/`);
     for (const each of [...this.files.keys()].filter(isWithin)) this.files.delete(each);

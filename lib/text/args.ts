@@ -1,7 +1,7 @@
 /** Parses command-line arguments. Only this file imports `@std/cli`. */
 // @ts-types="./args_types.d.ts"
 import { parseArgs } from "@std/cli/parse-args";
-import { expandHome, NoHomeFolderError } from "../fs/home_directory.ts";
+import { expandHome, NoHomeDirectoryError } from "../fs/home_directory.ts";
 import { nearest } from "./spelling.ts";
 
 /** The command-line arguments are invalid. */
@@ -104,7 +104,7 @@ function expandPath(name: string, value: string): string {
   try {
     return expandHome(value, Deno.env.get("HOME"));
   } catch (error) {
-    if (!(error instanceof NoHomeFolderError)) throw error;
+    if (!(error instanceof NoHomeDirectoryError)) throw error;
     throw new ArgumentError(`--${name}: ${error.message}`);
   }
 }

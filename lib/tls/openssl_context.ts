@@ -124,7 +124,7 @@ export class OpensslContext {
   private truststore: OpensslTruststore | null = null;
   private readonly callbacks: { close(): void }[] = [];
   private connections = 0;
-  private isReplaced = false;
+  private isRetired = false;
 
   private constructor(
     private readonly library: Libssl,
@@ -149,8 +149,8 @@ export class OpensslContext {
   ): OpensslContext {
     return new OpensslContext(library, library.TLS_server_method(), (context) => {
       const { pointer } = context;
-      context.restrict(settings, SecurityLevel.SERVER);
-      context.identify(settings);
+      context.applyPolicy(settings, SecurityLevel.SERVER);
+      context.setIdentity(settings);
       if (protocols.length > 0) {
         const selector = protocolSelector(library, protocols);
         context.callbacks.push(selector);
@@ -172,8 +172,8 @@ export class OpensslContext {
     authorities: string,
   ): OpensslContext {
     return new OpensslContext(library, library.TLS_client_method(), (context) => {
-      context.restrict(settings, SecurityLevel.CLIENT);
-      if (settings.identity !== null) context.identify(settings.identity);
+      context.applyPolicy(settings, SecurityLevel.CLIENT);
+      if (settings.identity !== null) context.setIdentity(settings.identity);
       context.verifyPeers(authorities, true);
     });
   }
@@ -184,7 +184,7 @@ export class OpensslContext {
     throw reason.endsWith("md too weak") ? new WeakSignatureError(reason) : new TlsError(reason);
   }
 
-  private restrict(policy: Partial<TlsPolicy>, securityLevel: number): void {
+  private applyPolicy(policy: Partial<TlsPolicy>, securityLevel: number): void {
     const { library, pointer } = this;
     const { minVersion = "TLSv1.2", maxVersion = "TLSv1.3" } = policy;
     this.check(library.SSL_CTX_ctrl(pointer, Ctrl.MIN, VERSIONS[minVersion], null) === 1n);
@@ -210,7 +210,7 @@ export class OpensslContext {
     }
   }
 
-  private identify({ key, certificates }: Pick<TlsSettings, "key" | "certificates">): void {
+  private setIdentity({ key, certificates }: Pick<TlsSettings, "key" | "certificates">): void {
     const { library, pointer } = this;
     const check = (succeeded: boolean) => this.check(succeeded);
     let isFirst = true;
@@ -243,26 +243,26 @@ export class OpensslContext {
   }
 
   /** Creates the `SSL` object for a connection. The caller must pass it to `freeConnection`. */
-  connection(): Pointer {
+  createConnection(): Pointer {
     const ssl = requirePointer(this.library.SSL_new(this.pointer), this.library);
     this.connections++;
     return ssl;
   }
 
-  ended(ssl: Pointer): void {
+  freeConnection(ssl: Pointer): void {
     this.library.SSL_free(ssl);
     this.connections--;
     this.freeIfUnused();
   }
 
   /** Frees the context once its last connection closes. It must not be used for new connections. */
-  replaced(): void {
-    this.isReplaced = true;
+  retire(): void {
+    this.isRetired = true;
     this.freeIfUnused();
   }
 
   private freeIfUnused(): void {
-    if (this.isReplaced && this.connections === 0) this.free();
+    if (this.isRetired && this.connections === 0) this.free();
   }
 
   private free(): void {

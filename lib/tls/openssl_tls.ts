@@ -67,16 +67,16 @@ export class OpensslSocket implements SecuredSocket {
   private end: number;
   /** Resolves when all queued records have been sent. */
   private sending: Promise<void> = Promise.resolve();
-  private other: "client" | "server" = "client";
+  private peerRole: "client" | "server" = "client";
   peer: SecuredSocket["peer"] = null;
 
   constructor(
     private readonly library: Libssl,
     private readonly context: OpensslContext,
-    private readonly below: Socket,
+    private readonly transport: Socket,
     hello: Uint8Array,
   ) {
-    const ssl = this.ssl = context.connection();
+    const ssl = this.ssl = context.createConnection();
     this.incoming = library.BIO_new(library.BIO_s_mem())!;
     this.outgoing = library.BIO_new(library.BIO_s_mem())!;
     library.SSL_set_bio(ssl, this.incoming, this.outgoing);
@@ -85,23 +85,23 @@ export class OpensslSocket implements SecuredSocket {
   }
 
   get localAddr() {
-    return this.below.localAddr;
+    return this.transport.localAddr;
   }
 
   get remoteAddr() {
-    return this.below.remoteAddr;
+    return this.transport.remoteAddr;
   }
 
   /** Runs the server's side of the handshake. */
   accept(): Promise<void> {
     this.library.SSL_set_accept_state(this.ssl);
-    return this.shake();
+    return this.handshake();
   }
 
   /** Runs the client's side of the handshake, which fails unless the server's chain is valid. */
   async connect(host: string, checksHost: boolean): Promise<void> {
     const { library, ssl } = this;
-    this.other = "server";
+    this.peerRole = "server";
     library.SSL_set_connect_state(ssl);
     const name = cString(host);
     const isAddress = isIP(host) !== 0;
@@ -113,11 +113,11 @@ export class OpensslSocket implements SecuredSocket {
         : library.X509_VERIFY_PARAM_set1_host(expected, name, BigInt(name.length - 1));
       if (result !== 1) throw new TlsError(`cannot verify a certificate for the host "${host}"`);
     }
-    await this.shake();
+    await this.handshake();
     if (!this.peer?.isTrusted) throw new TlsError("the server presented no trusted certificate");
   }
 
-  private async shake(): Promise<void> {
+  private async handshake(): Promise<void> {
     const { library } = this;
     while (this.ssl !== null) {
       library.ERR_clear_error();
@@ -137,7 +137,9 @@ export class OpensslSocket implements SecuredSocket {
       if (!this.feed() && !await this.receive()) break;
     }
     throw new TlsError(
-      this.other === "client" ? "the client disconnected during the TLS handshake" : SERVER_CLOSED,
+      this.peerRole === "client"
+        ? "the client disconnected during the TLS handshake"
+        : SERVER_CLOSED,
     );
   }
 
@@ -150,7 +152,7 @@ export class OpensslSocket implements SecuredSocket {
     const message = Deno.UnsafePointerView.getCString(
       library.X509_verify_cert_error_string(result)!,
     );
-    if (this.other === "client") return `the client's certificate is rejected: ${message}`;
+    if (this.peerRole === "client") return `the client's certificate is rejected: ${message}`;
     const advice = ADVICE[Number(result)];
     return `the server's certificate is rejected: ${message}${advice ? `; ${advice}` : ""}`;
   }
@@ -189,7 +191,7 @@ export class OpensslSocket implements SecuredSocket {
     if (this.encrypted.length !== size) this.encrypted = new Uint8Array(size);
     this.at = this.end = 0;
     try {
-      this.end = await this.below.read(this.encrypted) ?? 0;
+      this.end = await this.transport.read(this.encrypted) ?? 0;
     } catch (error) {
       if (this.ssl !== null) throw error;
     }
@@ -239,7 +241,7 @@ export class OpensslSocket implements SecuredSocket {
       if (library.SSL_write(this.ssl, chunk, chunk.length) !== chunk.length) {
         throw new TlsError(`TLS failed: ${reasonOf(library)}`);
       }
-      sealedLength += this.take(sealed.subarray(sealedLength));
+      sealedLength += this.readEncrypted(sealed.subarray(sealedLength));
     }
     const sent = this.send(sealed.subarray(0, sealedLength));
     // Short records can overflow `sealed`, so flush the remainder.
@@ -248,7 +250,7 @@ export class OpensslSocket implements SecuredSocket {
   }
 
   /** Moves encrypted output to `target` and returns its length. */
-  private take(target: Buffer): number {
+  private readEncrypted(target: Buffer): number {
     return Math.max(0, this.library.BIO_read(this.outgoing, target, target.length));
   }
 
@@ -257,14 +259,14 @@ export class OpensslSocket implements SecuredSocket {
     const pending = Number(this.library.BIO_ctrl_pending(this.outgoing));
     if (pending === 0) return;
     const sealed = new Uint8Array(pending);
-    this.take(sealed);
+    this.readEncrypted(sealed);
     await this.send(sealed);
   }
 
   /** Sends records in the order in which they were encrypted. */
   private send(sealed: Uint8Array): Promise<void> {
     const sent = this.sending.then(async () => {
-      for (let at = 0; at < sealed.length;) at += await this.below.write(sealed.subarray(at));
+      for (let at = 0; at < sealed.length;) at += await this.transport.write(sealed.subarray(at));
     });
     // The caller gets this error through `sent`, and later sends fail independently.
     this.sending = sent.catch(() => {});
@@ -272,11 +274,11 @@ export class OpensslSocket implements SecuredSocket {
   }
 
   setNoDelay(on?: boolean): void {
-    this.below.setNoDelay(on);
+    this.transport.setNoDelay(on);
   }
 
   setKeepAlive(on?: boolean): void {
-    this.below.setKeepAlive(on);
+    this.transport.setKeepAlive(on);
   }
 
   close(): void {
@@ -285,18 +287,18 @@ export class OpensslSocket implements SecuredSocket {
     library.ERR_clear_error();
     library.SSL_shutdown(ssl);
     const closeNotify = new Uint8Array(RECORD_OVERHEAD_BYTES);
-    const length = this.take(closeNotify);
+    const length = this.readEncrypted(closeNotify);
     this.ssl = null;
-    this.context.ended(ssl);
+    this.context.freeConnection(ssl);
     // Best effort: the close_notify alert is sent only if the socket accepts it immediately.
-    const send = async () => await this.below.write(closeNotify.subarray(0, length));
+    const send = async () => await this.transport.write(closeNotify.subarray(0, length));
     if (length > 0) send().catch(() => {});
-    closeSocket(this.below);
+    closeSocket(this.transport);
   }
 }
 
 /** Frees the context of an engine that was dropped, such as one that only checked a configuration. */
-const dropped = new FinalizationRegistry<OpensslContext>((context) => context.replaced());
+const dropped = new FinalizationRegistry<OpensslContext>((context) => context.retire());
 
 export class OpensslTls implements TlsEngine {
   private context: OpensslContext;
@@ -314,12 +316,12 @@ export class OpensslTls implements TlsEngine {
   renew(settings: TlsSettings): void {
     const context = OpensslContext.forServer(this.library, settings, this.protocols);
     dropped.unregister(this);
-    this.context.replaced();
+    this.context.retire();
     this.context = context;
     dropped.register(this, context, this);
   }
 
-  async shake(socket: Socket, hello: Uint8Array): Promise<SecuredSocket> {
+  async handshake(socket: Socket, hello: Uint8Array): Promise<SecuredSocket> {
     const secured = new OpensslSocket(this.library, this.context, socket, hello);
     try {
       await secured.accept();

@@ -19,7 +19,7 @@ interface HandshakeSlot {
   readonly server: Server;
   readonly settings: TlsSettings;
   /** Whether a handshake is in progress, or was abandoned and may still fail. */
-  isTaken: boolean;
+  isBusy: boolean;
 }
 
 const createSlot = (settings: TlsSettings, protocols: readonly string[]): HandshakeSlot => ({
@@ -28,7 +28,7 @@ const createSlot = (settings: TlsSettings, protocols: readonly string[]): Handsh
     ...protocols.length === 0 ? {} : { ALPNProtocols: [...protocols] },
   }),
   settings,
-  isTaken: false,
+  isBusy: false,
 });
 
 function optionsOf(settings: TlsSettings): TlsOptions {
@@ -40,7 +40,7 @@ function optionsOf(settings: TlsSettings): TlsOptions {
 }
 
 export class RuntimeTls implements TlsEngine {
-  private readonly free: HandshakeSlot[] = [];
+  private readonly idleSlots: HandshakeSlot[] = [];
 
   /**
    * `protocols` are the ALPN protocols (RFC 7301). Throws if the key or the certificates are
@@ -51,21 +51,21 @@ export class RuntimeTls implements TlsEngine {
     private readonly clock: Clock,
     private readonly protocols: readonly string[] = [],
   ) {
-    this.free.push(createSlot(settings, protocols));
+    this.idleSlots.push(createSlot(settings, protocols));
   }
 
   renew(settings: TlsSettings): void {
     const slot = createSlot(settings, this.protocols);
     this.settings = settings;
-    this.free.splice(0, Infinity, slot);
+    this.idleSlots.splice(0, Infinity, slot);
   }
 
-  async shake(socket: Socket, hello: Uint8Array): Promise<TlsSocket> {
-    const slot = this.free.pop() ?? createSlot(this.settings, this.protocols);
+  async handshake(socket: Socket, hello: Uint8Array): Promise<TlsSocket> {
+    const slot = this.idleSlots.pop() ?? createSlot(this.settings, this.protocols);
     try {
-      return await this.shakeAt(slot, socket, hello);
+      return await this.handshakeIn(slot, socket, hello);
     } finally {
-      if (slot.settings === this.settings && !slot.isTaken) this.free.push(slot);
+      if (slot.settings === this.settings && !slot.isBusy) this.idleSlots.push(slot);
     }
   }
 
@@ -87,14 +87,14 @@ export class RuntimeTls implements TlsEngine {
     return { certificate: chain[0], isTrusted: problem === null };
   }
 
-  private shakeAt(slot: HandshakeSlot, socket: Socket, hello: Uint8Array): Promise<TlsSocket> {
+  private handshakeIn(slot: HandshakeSlot, socket: Socket, hello: Uint8Array): Promise<TlsSocket> {
     const { server } = slot;
-    slot.isTaken = true;
+    slot.isBusy = true;
     return new Promise((resolve, reject) => {
       const release = () => {
         server.removeAllListeners("secureConnection");
         server.removeAllListeners("tlsClientError");
-        slot.isTaken = false;
+        slot.isBusy = false;
       };
       server.once("secureConnection", (tls: TLSSocket) => {
         release();

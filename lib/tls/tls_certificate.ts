@@ -110,7 +110,7 @@ function namesIn(fields: readonly DerValue[]) {
 /** The encoded subject, without parsing the rest. Throws if `der` is not a certificate. */
 export function subjectIn(der: Uint8Array): Uint8Array {
   const [signed] = derValues(derValues(der)[0].content);
-  return namesIn(derValues(signed.content)).subject.whole;
+  return namesIn(derValues(signed.content)).subject.encoded;
 }
 
 /** Throws if `der` is not a certificate. */
@@ -131,10 +131,10 @@ export function parseCertificate(der: Uint8Array): Certificate {
   return {
     der,
     x509: new X509Certificate(der),
-    isVersion3: fields[0].whole.toHex() === VERSION_3,
-    issuer: issuer.whole.toHex(),
-    subject: subject.whole.toHex(),
-    signed: signed.whole,
+    isVersion3: fields[0].encoded.toHex() === VERSION_3,
+    issuer: issuer.encoded.toHex(),
+    subject: subject.encoded.toHex(),
+    signed: signed.encoded,
     signature: signature.content.subarray(1),
     algorithm: algorithmOf(algorithm),
     isCa: constraints[0]?.tag === DerTag.BOOLEAN && constraints[0].content[0] !== 0,

@@ -3,7 +3,7 @@ import { httpRequest } from "../net/http_client.ts";
 import { libssl } from "./libssl.ts";
 import { OpensslTls } from "./openssl_tls.ts";
 import { opensslTlsClient } from "./openssl_tls_client.ts";
-import { carelessLibssl } from "../testing/careless_libssl.ts";
+import { permissiveLibssl } from "../testing/careless_libssl.ts";
 import { type CertificateCase, certificateCases } from "../testing/certificate_cases.ts";
 import { altNames, certificate } from "../testing/certificates.ts";
 import {
@@ -30,7 +30,7 @@ function connectTo(
   maxVersion: TlsSettings["maxVersion"] = "TLSv1.3",
 ): Promise<Exchange> {
   const settings = { ...serverSettings(key, certificates), maxVersion };
-  return exchange(settings, new OpensslTls(carelessLibssl(hasWrongKey), settings), client);
+  return exchange(settings, new OpensslTls(permissiveLibssl(hasWrongKey), settings), client);
 }
 
 /**
@@ -74,17 +74,17 @@ for (const engine of ENGINES) {
       ...overrides,
     };
     const clientSettings = { authorities: server.pem, identity: each, checksHost: true };
-    const permissive = opensslTlsClient(carelessLibssl(each.hasWrongKey));
+    const permissive = opensslTlsClient(permissiveLibssl(each.hasWrongKey));
     const client = sendingPassword((socket) =>
       secureAsClient(socket, "localhost", clientSettings, permissive)
     );
     const inner = engine.server(settings);
-    const shake: TlsEngine["shake"] = (socket, hello) => {
+    const handshake: TlsEngine["handshake"] = (socket, hello) => {
       const read = socket.read.bind(socket);
       socket.read = (target) => read(target.subarray(0, readBytesMax));
-      return inner.shake(socket, hello);
+      return inner.handshake(socket, hello);
     };
-    return exchange(settings, { renew() {}, shake }, client);
+    return exchange(settings, { renew() {}, handshake }, client);
   };
 
   test(`tls server: accepts a valid chain that arrives in small chunks (${engine.name})`, async () => {

@@ -45,7 +45,7 @@ class PathSearch {
   /** Returns null if `path`, which starts with the peer's certificate, leads to a trusted one. */
   problem(path: readonly Certificate[]): string | null {
     const last = path.at(-1)!;
-    const invalid = this.ownProblem(last);
+    const invalid = this.validityProblem(last);
     if (invalid !== null) return invalid;
     if (this.trusted.some(({ der }) => sameBytes(der, last.der))) return null;
     if (last.algorithm === null) {
@@ -63,7 +63,7 @@ class PathSearch {
     return first ?? `no trusted CA has signed ${nameOf(last)}; add its CA to the truststore`;
   }
 
-  private ownProblem(certificate: Certificate): string | null {
+  private validityProblem(certificate: Certificate): string | null {
     const { x509: { validFrom, validTo }, purposes } = certificate;
     const { purpose, nowMs } = this.expected;
     const name = nameOf(certificate);

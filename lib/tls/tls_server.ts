@@ -2,7 +2,7 @@
  * Server-side TLS over accepted connections. Handshakes run on the event loop, so their messages
  * are queued and processed in time slices. A stalled client does not occupy the queue.
  */
-import { afterSockets, type Clock, inLaterTurn } from "../async/clock.ts";
+import { afterSockets, type Clock, inNextIteration } from "../async/clock.ts";
 import { WeakSignatureError } from "./openssl_context.ts";
 import { opensslTls } from "./openssl_tls.ts";
 import { STEP_MS_MAX } from "../async/pacer.ts";
@@ -65,7 +65,7 @@ export class TlsServer {
   /** Runs the handshake. On failure, closes the connection and rejects with `TlsError`. */
   async secure(socket: Socket): Promise<SecuredSocket> {
     try {
-      return await this.greet(socket);
+      return await this.handshake(socket);
     } catch (error) {
       try {
         socket.close();
@@ -77,7 +77,7 @@ export class TlsServer {
   }
 
   /** Settles as `part` does, or rejects after the handshake timeout. */
-  private async soon<T>(part: Promise<T>): Promise<T> {
+  private async withTimeout<T>(part: Promise<T>): Promise<T> {
     const timeout = Promise.withResolvers<never>();
     const timer = this.clock.schedule(HANDSHAKE_MS_MAX, () => {
       timeout.reject(new TlsError("the TLS handshake timed out"));
@@ -89,9 +89,9 @@ export class TlsServer {
     }
   }
 
-  private async greet(socket: Socket): Promise<SecuredSocket> {
+  private async handshake(socket: Socket): Promise<SecuredSocket> {
     const hello = new Uint8Array(1024);
-    const length = await this.soon(socket.read(hello)).catch((error) => {
+    const length = await this.withTimeout(socket.read(hello)).catch((error) => {
       if (error instanceof Deno.errors.ConnectionReset) return null;
       throw error;
     });
@@ -116,7 +116,7 @@ export class TlsServer {
       setNoDelay: (on) => socket.setNoDelay(on),
       setKeepAlive: (on) => socket.setKeepAlive(on),
     };
-    const secured = await this.soon(this.engine.shake(paced, hello.subarray(0, length)));
+    const secured = await this.withTimeout(this.engine.handshake(paced, hello.subarray(0, length)));
     read = (target) => socket.read(target);
     return secured;
   }
@@ -142,7 +142,7 @@ export class TlsServer {
       waiting.shift()?.resolve();
       for (const resume of continuing.splice(0, READS_PER_HANDSHAKE)) resume();
       // The resumed handshakes run before this returns, so their time is measured.
-      await new Promise<void>(inLaterTurn);
+      await new Promise<void>(inNextIteration);
       if (clock.monotonic() - startMs < STEP_MS_MAX) continue;
       await new Promise<void>((resolve) => afterSockets(clock, resolve));
       startMs = clock.monotonic();

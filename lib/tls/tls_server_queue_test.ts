@@ -1,5 +1,5 @@
 import { assertEquals } from "../testing/assert.ts";
-import { inLaterTurn } from "../async/clock.ts";
+import { inNextIteration } from "../async/clock.ts";
 import { ManualClock } from "../testing/manual_clock.ts";
 import type { Socket } from "../net/sockets.ts";
 import { TlsServer, WAITING_MAX } from "./tls_server.ts";
@@ -10,7 +10,7 @@ Deno.test("tls server: stalled handshakes do not delay new ones, and the queue i
   let started = 0;
   const engine: TlsEngine = {
     renew() {},
-    shake() {
+    handshake() {
       started++;
       return new Promise(() => {});
     },
@@ -24,7 +24,7 @@ Deno.test("tls server: stalled handshakes do not delay new ones, and the queue i
   }
   // No handshake finishes, and none times out because the clock is never advanced.
   for (let i = 0; i < 2 * clients && started + dropped < clients; i++) {
-    await new Promise<void>(inLaterTurn);
+    await new Promise<void>(inNextIteration);
   }
   assertEquals([started, dropped], [1 + WAITING_MAX, 10]);
 });

@@ -1,6 +1,6 @@
 import { connect as connectTls } from "node:tls";
 import { assert, assertEquals, assertRejects } from "../testing/assert.ts";
-import { type Clock, inLaterTurn, systemClock } from "../async/clock.ts";
+import { type Clock, inNextIteration, systemClock } from "../async/clock.ts";
 import { ManualClock } from "../testing/manual_clock.ts";
 import type { Socket } from "../net/sockets.ts";
 import { readTestText } from "../testing/testdata.ts";
@@ -286,7 +286,7 @@ class StallingClients {
   constructor(count: number) {
     const engine: TlsEngine = {
       renew() {},
-      shake: async (socket, hello) => {
+      handshake: async (socket, hello) => {
         this.process();
         await socket.read(hello);
         this.process();
@@ -316,15 +316,15 @@ class StallingClients {
   }
 
   /** Runs one event loop iteration of the manual clock. */
-  async turn(): Promise<void> {
+  async iterate(): Promise<void> {
     this.clock.advance(0);
-    for (let i = 0; i <= 2 * this.failures.length; i++) await new Promise<void>(inLaterTurn);
+    for (let i = 0; i <= 2 * this.failures.length; i++) await new Promise<void>(inNextIteration);
   }
 }
 
 Deno.test("tls server: stalled handshakes do not delay others, and time out", async () => {
   const clients = new StallingClients(300);
-  await clients.turn();
+  await clients.iterate();
   assertEquals(clients.messages, 300);
   clients.clock.advance(10_000);
   await Promise.all(clients.failures);
@@ -333,10 +333,10 @@ Deno.test("tls server: stalled handshakes do not delay others, and time out", as
 Deno.test("tls server: handshake messages that arrive together do not block the event loop", async () => {
   const clients = new StallingClients(50);
   const deadline = new Deadline("the handshake messages");
-  for (; clients.messages < 50; deadline.check()) await clients.turn();
+  for (; clients.messages < 50; deadline.check()) await clients.iterate();
   clients.messageMs = 5;
   clients.secondMessages.resolve(1);
-  await clients.turn();
+  await clients.iterate();
   assert(clients.messages <= 55);
-  for (; clients.messages < 100; deadline.check()) await clients.turn();
+  for (; clients.messages < 100; deadline.check()) await clients.iterate();
 });

@@ -59,5 +59,5 @@ export interface TlsEngine {
    * Runs the handshake with a client whose first bytes are `hello`. Rejects with `TlsError`. The
    * caller closes the connection on failure, and may also close it during the handshake.
    */
-  shake(socket: Socket, hello: Uint8Array): Promise<SecuredSocket>;
+  handshake(socket: Socket, hello: Uint8Array): Promise<SecuredSocket>;
 }

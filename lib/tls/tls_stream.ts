@@ -76,7 +76,7 @@ export class TlsSocket implements SecuredSocket {
 
   constructor(
     private readonly tls: TLSSocket,
-    private readonly below: Socket,
+    private readonly transport: Socket,
     readonly peer: SecuredSocket["peer"],
   ) {
     const wake = () => this.wake?.();
@@ -97,17 +97,17 @@ export class TlsSocket implements SecuredSocket {
   }
 
   get localAddr() {
-    return this.below.localAddr;
+    return this.transport.localAddr;
   }
 
   get remoteAddr() {
-    return this.below.remoteAddr;
+    return this.transport.remoteAddr;
   }
 
   async read(target: Uint8Array): Promise<number | null> {
     for (;;) {
       this.rest ??= this.tls.read() as Uint8Array | null;
-      if (this.rest !== null) return this.take(target, this.rest);
+      if (this.rest !== null) return this.copyOut(target, this.rest);
       if (this.failure !== null) throw this.failure;
       if (this.hasEnded) return null;
       await new Promise<void>((resolve) => this.wake = resolve);
@@ -115,7 +115,7 @@ export class TlsSocket implements SecuredSocket {
     }
   }
 
-  private take(target: Uint8Array, rest: Uint8Array): number {
+  private copyOut(target: Uint8Array, rest: Uint8Array): number {
     const length = Math.min(target.length, rest.length);
     target.set(rest.subarray(0, length));
     this.rest = length < rest.length ? rest.subarray(length) : null;
@@ -131,11 +131,11 @@ export class TlsSocket implements SecuredSocket {
   }
 
   setNoDelay(on?: boolean): void {
-    this.below.setNoDelay(on);
+    this.transport.setNoDelay(on);
   }
 
   setKeepAlive(on?: boolean): void {
-    this.below.setKeepAlive(on);
+    this.transport.setKeepAlive(on);
   }
 
   close(): void {

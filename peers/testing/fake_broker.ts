@@ -52,13 +52,13 @@ export class FakeBroker implements AsyncDisposable {
   /** All received requests except ApiVersions. */
   readonly received: Received[] = [];
   connectionCount = 0;
-  private readonly served = new Map<number, Registration>();
+  private readonly registrations = new Map<number, Registration>();
   private readonly sockets = new Set<Deno.TcpConn>();
   private readonly loops: Promise<void>[] = [];
 
   private constructor(private readonly listener: Deno.TcpListener) {
     this.on(ApiVersions, () => ({
-      apiKeys: [...this.served.values()].map(({ api, versions }) => ({
+      apiKeys: [...this.registrations.values()].map(({ api, versions }) => ({
         apiKey: api.key,
         minVersion: versions.min,
         maxVersion: versions.max,
@@ -91,7 +91,7 @@ export class FakeBroker implements AsyncDisposable {
     versions = parseVersions(api.request.versions),
   ): this {
     const registration = { api, versions, handle } as unknown as Registration;
-    this.served.set(api.key, registration);
+    this.registrations.set(api.key, registration);
     return this;
   }
 
@@ -114,7 +114,7 @@ export class FakeBroker implements AsyncDisposable {
       const frame = await receive(socket, new DataView(length.buffer).getInt32(0));
       if (frame === null) return;
       this.loops.push(
-        this.answer(frame).then((response) => {
+        this.response(frame).then((response) => {
           if (response === null) return;
           // The client has disconnected.
           writing = writing.then(() => send(socket, response)).catch(() => {});
@@ -124,9 +124,9 @@ export class FakeBroker implements AsyncDisposable {
     }
   }
 
-  private async answer(frame: Uint8Array): Promise<Uint8Array | null> {
+  private async response(frame: Uint8Array): Promise<Uint8Array | null> {
     const view = new DataView(frame.buffer);
-    const { api, handle } = this.served.get(view.getInt16(0))!;
+    const { api, handle } = this.registrations.get(view.getInt16(0))!;
     const version = view.getInt16(2);
     const reader = new Reader(frame);
     const { correlationId, clientId } = decode(

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
-import { atOnce } from "../../lib/async/pacer.ts";
+import { runToCompletion } from "../../lib/async/pacer.ts";
 import { ALL_MESSAGES, messageByName } from "../all_messages.ts";
 import type { Field, Message } from "../schema/schema.ts";
 import { parseVersions } from "../schema/versions.ts";
@@ -107,7 +107,7 @@ Deno.test("codec: compiled and interpreted codecs agree and round-trip in every 
         interpretEncode(message, version, value, interpreted);
         assertEquals(compiled.finish(), interpreted.finish());
         const inSteps = new Writer(8);
-        atOnce(encodeInSteps(message, version, value, inSteps));
+        runToCompletion(encodeInSteps(message, version, value, inSteps));
         assertEquals(inSteps.finish(), interpreted.finish());
         const bytes = compiled.copy();
         const first = decodeCompiled(new Reader(bytes));

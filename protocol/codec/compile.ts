@@ -11,6 +11,7 @@ import type { Field, Message, Struct } from "../schema/schema.ts";
 import type { Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";
 import {
+  allocates,
   defaultOf,
   type FieldShape,
   isDefault,
@@ -18,7 +19,6 @@ import {
   requireVersion,
   shapeOf,
   type StructShape,
-  unfolds,
 } from "./shape.ts";
 
 export type Decode = (reader: Reader) => Record<string, unknown>;
@@ -77,7 +77,7 @@ class Emitter {
   private readonly flexible: boolean;
 
   /** The names of the emitted functions that are generators. */
-  private readonly stepping = new Set<string>();
+  private readonly generators = new Set<string>();
 
   constructor(
     private readonly message: Message,
@@ -95,7 +95,7 @@ class Emitter {
   encoder(): Encode | EncodeInSteps {
     const root = this.encodeFunction(this.message);
     // The message has no yield points, so it is encoded in one step.
-    if (this.inSteps && !this.stepping.has(root)) {
+    if (this.inSteps && !this.generators.has(root)) {
       this.functions.push(`function* writeAtOnce(w, o) { ${root}(w, o); }`);
       return this.build("writeAtOnce") as EncodeInSteps;
     }
@@ -198,7 +198,7 @@ class Emitter {
         : this.decodeScalar(element, label, false, compact);
       const whenNull = nullable ? `${into} = null;` : `r.fail(${label} + " must not be null");`;
       return `{ const n = r.${length}(${
-        unfolds(element)
+        allocates(element)
       }); if (n < 0) { ${whenNull} } else { ${into} = []; ` +
         `for (let i = 0; i < n; i++) { ${into}.push(${item});${
           this.inSteps ? " yield;" : ""
@@ -239,8 +239,8 @@ class Emitter {
       );
     }
     const source = body.join("\n");
-    if (this.inSteps && source.includes("yield")) this.stepping.add(name);
-    const keyword = this.stepping.has(name) ? "function*" : "function";
+    if (this.inSteps && source.includes("yield")) this.generators.add(name);
+    const keyword = this.generators.has(name) ? "function*" : "function";
     this.functions.push(`${keyword} ${name}(w, o) {\n${source}\n}`);
     return name;
   }
@@ -248,7 +248,7 @@ class Emitter {
   /** Returns an expression that encodes a struct. */
   private encodeCall(struct: Struct, value: string): string {
     const name = this.encodeFunction(struct);
-    return `${this.stepping.has(name) ? "yield* " : ""}${name}(w, ${value})`;
+    return `${this.generators.has(name) ? "yield* " : ""}${name}(w, ${value})`;
   }
 
   private encodeTagged(tagged: readonly FieldShape[]): string {
@@ -285,7 +285,7 @@ class Emitter {
       const item = structs
         ? this.encodeCall(element.struct!, `${value}[i]`)
         : this.encodeScalar(element, `${value}[i]`, label, false, compact);
-      const yieldStatement = unfolds(element) && this.inSteps ? " yield;" : "";
+      const yieldStatement = allocates(element) && this.inSteps ? " yield;" : "";
       return `{ ${declaration} const n = w.${length}(${value}, ${nullable}, ${label}); ` +
         `for (let i = 0; i < n; i++) { ${item};${yieldStatement} } }`;
     }

@@ -120,7 +120,7 @@ Deno.test("fuzz: corrupt batches throw only the expected batch errors", () => {
       for (let k = 0; k < 3 && bytes.length > 0; k++) bytes[random() % bytes.length] = random();
       try {
         const batch = new BatchView(bytes);
-        if (batch.wholeSize() < 0) continue;
+        if (batch.sizeIfComplete() < 0) continue;
         readRecords(batch, 1 << 20);
         counts.read++;
       } catch (error) {

@@ -8,13 +8,13 @@ import type { Field, Message, RawTaggedField, Struct } from "../schema/schema.ts
 import type { Reader } from "./reader.ts";
 import { EncodeError, type Writer } from "./writer.ts";
 import {
+  allocates,
   defaultOf,
   type FieldShape,
   isDefault,
   isFlexible,
   requireVersion,
   shapeOf,
-  unfolds,
 } from "./shape.ts";
 
 type Value = Record<string, unknown>;
@@ -67,7 +67,7 @@ function decodeField(shape: FieldShape, version: number, flexible: boolean, r: R
   const { field, name, nullable, compact, tag } = shape;
   if (field.kind === "array") {
     const structs = field.element!.kind === "struct";
-    const areObjects = unfolds(field.element!);
+    const areObjects = allocates(field.element!);
     const length = compact ? r.compactArrayLength(areObjects) : r.arrayLength(areObjects);
     if (length < 0) return nullable ? null : r.fail(`${name} must not be null`);
     const items: unknown[] = [];

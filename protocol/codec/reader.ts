@@ -22,7 +22,7 @@ export class DecodeError extends Error {
  * The maximum number of objects in one frame: structs and strings in arrays, and unknown tagged
  * fields.
  */
-export const DECODED_PARTS_MAX = 1 << 20;
+export const DECODED_OBJECTS_MAX = 1 << 20;
 
 /** V8 hashes longer strings by their length alone, so a set of them takes quadratic time to build. */
 const HASHED_LENGTH_MAX = 16_383;
@@ -72,7 +72,7 @@ export class Reader {
   pos: number;
   /** The index in `bytes` at which the input ends (exclusive). */
   end: number;
-  private partsLeft: number;
+  private objectsLeft: number;
   private numbers = 0;
   private longStrings = 0;
   private work = 0;
@@ -81,20 +81,20 @@ export class Reader {
     readonly bytes: Uint8Array,
     start = 0,
     end = bytes.length,
-    private readonly partsMax = DECODED_PARTS_MAX,
+    private readonly partsMax = DECODED_OBJECTS_MAX,
     private readonly limits = NO_LIMITS,
   ) {
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     this.pos = start;
     this.end = end;
-    this.partsLeft = partsMax;
+    this.objectsLeft = partsMax;
   }
 
   /** Resets the reader to another range of the same buffer, for decoding many small messages. */
   within(start: number, end: number): this {
     this.pos = start;
     this.end = end;
-    this.partsLeft = this.partsMax;
+    this.objectsLeft = this.partsMax;
     this.numbers = this.longStrings = this.work = 0;
     return this;
   }
@@ -107,7 +107,7 @@ export class Reader {
     throw new DecodeError(problem, this.pos);
   }
 
-  private take(length: number): number {
+  private advance(length: number): number {
     const at = this.pos;
     if (length > this.end - at) {
       this.fail(`Unexpected end of input: need ${length} bytes, but only ${this.end - at} remain`);
@@ -117,34 +117,34 @@ export class Reader {
   }
 
   bool(): boolean {
-    return this.bytes[this.take(1)] !== 0;
+    return this.bytes[this.advance(1)] !== 0;
   }
 
   int8(): number {
-    return this.view.getInt8(this.take(1));
+    return this.view.getInt8(this.advance(1));
   }
 
   int16(): number {
-    return this.view.getInt16(this.take(2));
+    return this.view.getInt16(this.advance(2));
   }
 
   uint16(): number {
-    return this.view.getUint16(this.take(2));
+    return this.view.getUint16(this.advance(2));
   }
 
   int32(): number {
-    return this.view.getInt32(this.take(4));
+    return this.view.getInt32(this.advance(4));
   }
 
   uint32(): number {
-    return this.view.getUint32(this.take(4));
+    return this.view.getUint32(this.advance(4));
   }
 
   /**
    * Reads an int64 as a number. Values outside the safe integer range become Infinity or -Infinity.
    */
   int64(): number {
-    const at = this.take(8);
+    const at = this.advance(8);
     const high = this.view.getInt32(at);
     const low = this.view.getUint32(at + 4);
     if (high >= SAFE_HIGH) return Infinity;
@@ -153,28 +153,28 @@ export class Reader {
   }
 
   wideInt64(): bigint {
-    return this.view.getBigInt64(this.take(8));
+    return this.view.getBigInt64(this.advance(8));
   }
 
   float64(): number {
-    return this.view.getFloat64(this.take(8));
+    return this.view.getFloat64(this.advance(8));
   }
 
   uuid(): string {
-    return uuidFromBytes(this.view, this.take(16));
+    return uuidFromBytes(this.view, this.advance(16));
   }
 
   /** Reads an unsigned varint of at most 32 bits (five bytes). */
   uvarint(): number {
-    const first = this.bytes[this.take(1)];
+    const first = this.bytes[this.advance(1)];
     if (first < 0x80) return first;
     let value = first & 0x7f;
     for (let shift = 7; shift < 28; shift += 7) {
-      const byte = this.bytes[this.take(1)];
+      const byte = this.bytes[this.advance(1)];
       if (byte < 0x80) return value | (byte << shift);
       value |= (byte & 0x7f) << shift;
     }
-    const last = this.bytes[this.take(1)];
+    const last = this.bytes[this.advance(1)];
     if (last > 0x0f) this.fail("Varint is longer than 32 bits");
     return value + last * 268435456;
   }
@@ -193,7 +193,7 @@ export class Reader {
     let low = 0;
     let high = 0;
     for (let shift = 0; shift < 70; shift += 7) {
-      const byte = this.bytes[this.take(1)];
+      const byte = this.bytes[this.advance(1)];
       const bits = byte & 0x7f;
       if (shift < 28) low |= bits << shift;
       else if (shift === 28) {
@@ -221,7 +221,7 @@ export class Reader {
   private text(length: number, field: string): string {
     if (length < 0) this.fail(`${field} must not be null`);
     if (length > 0x7fff) this.fail(`${field} has invalid length ${length}`);
-    const at = this.take(length);
+    const at = this.advance(length);
     if (length === 0) return "";
     const bytes = this.bytes;
     if (length > INTERNED_LENGTH_MAX) return this.longText(at, length);
@@ -270,7 +270,7 @@ export class Reader {
 
   private blob(length: number, field: string): Uint8Array {
     if (length < 0) this.fail(`${field} must not be null`);
-    const at = this.take(length);
+    const at = this.advance(length);
     return this.bytes.subarray(at, at + length);
   }
 
@@ -316,15 +316,15 @@ export class Reader {
     if (length > this.end - this.pos) {
       this.fail(`Array length ${length} exceeds the ${this.end - this.pos} bytes remaining`);
     }
-    if (areObjects) this.countParts(length);
+    if (areObjects) this.countObjects(length);
     else if (length > 0) this.countNumbers(length);
     return length;
   }
 
-  private countParts(count: number): void {
+  private countObjects(count: number): void {
     if (count <= 0) return; // A null array must not raise the limit.
-    this.partsLeft -= count;
-    if (this.partsLeft < 0) {
+    this.objectsLeft -= count;
+    if (this.objectsLeft < 0) {
       this.fail(`Message has more than ${this.partsMax} elements; send fewer per request`);
     }
     this.countWork(count);
@@ -368,8 +368,8 @@ export class Reader {
     size: number,
     known: RawTaggedField[] | undefined,
   ): RawTaggedField[] {
-    this.countParts(1);
-    const at = this.take(size);
+    this.countObjects(1);
+    const at = this.advance(size);
     const fields = known ?? [];
     fields.push({ tag, data: this.bytes.slice(at, at + size) });
     return fields;

@@ -11,7 +11,7 @@ import { EncodeError } from "./writer.ts";
 import { ZERO_UUID } from "./uuid.ts";
 
 /** Whether decoding an array element of this kind allocates an object or a string. */
-export function unfolds({ kind }: Field): boolean {
+export function allocates({ kind }: Field): boolean {
   return kind === "struct" || kind === "string";
 }
 

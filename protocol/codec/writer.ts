@@ -231,12 +231,12 @@ export class Writer {
     for (let i = 0; i < length; i++) this.bytes[at + i] = value.charCodeAt(i);
   }
 
-  private refuseNull(field: string): never {
+  private rejectNull(field: string): never {
     throw new EncodeError(`${field} must not be null`);
   }
 
   string(value: string | null, field: string): void {
-    if (value === null) this.refuseNull(field);
+    if (value === null) this.rejectNull(field);
     this.text(value, false, field);
   }
 
@@ -246,7 +246,7 @@ export class Writer {
   }
 
   compactString(value: string | null, field: string): void {
-    if (value === null) this.refuseNull(field);
+    if (value === null) this.rejectNull(field);
     this.text(value, true, field);
   }
 
@@ -261,7 +261,7 @@ export class Writer {
   }
 
   byteArray(value: Uint8Array | null, field: string): void {
-    if (value === null) this.refuseNull(field);
+    if (value === null) this.rejectNull(field);
     this.blob(value, false);
   }
 
@@ -271,7 +271,7 @@ export class Writer {
   }
 
   compactByteArray(value: Uint8Array | null, field: string): void {
-    if (value === null) this.refuseNull(field);
+    if (value === null) this.rejectNull(field);
     this.blob(value, true);
   }
 
@@ -280,7 +280,7 @@ export class Writer {
     else this.blob(value, true);
   }
 
-  private place(value: Uint8Array | RecordsSource, compact: boolean): void {
+  private writeRecords(value: Uint8Array | RecordsSource, compact: boolean): void {
     if (value instanceof Uint8Array) return this.blob(value, compact);
     this.writeLength(value.byteLength, compact);
     if (value.byteLength === 0) return;
@@ -289,34 +289,34 @@ export class Writer {
   }
 
   records(value: Uint8Array | RecordsSource | null, field: string): void {
-    if (value === null) this.refuseNull(field);
-    this.place(value, false);
+    if (value === null) this.rejectNull(field);
+    this.writeRecords(value, false);
   }
 
   nullableRecords(value: Uint8Array | RecordsSource | null, _field: string): void {
     if (value === null) this.int32(-1);
-    else this.place(value, false);
+    else this.writeRecords(value, false);
   }
 
   compactRecords(value: Uint8Array | RecordsSource | null, field: string): void {
-    if (value === null) this.refuseNull(field);
-    this.place(value, true);
+    if (value === null) this.rejectNull(field);
+    this.writeRecords(value, true);
   }
 
   nullableCompactRecords(value: Uint8Array | RecordsSource | null, _field: string): void {
     if (value === null) this.uvarint(0);
-    else this.place(value, true);
+    else this.writeRecords(value, true);
   }
 
   /** Writes an array's length prefix. Rejects null unless the field is nullable. */
   arrayLength(value: ArrayLike<unknown> | null, nullable: boolean, field: string): number {
-    if (value === null && !nullable) this.refuseNull(field);
+    if (value === null && !nullable) this.rejectNull(field);
     this.int32(value === null ? -1 : value.length);
     return value === null ? 0 : value.length;
   }
 
   compactArrayLength(value: ArrayLike<unknown> | null, nullable: boolean, field: string): number {
-    if (value === null && !nullable) this.refuseNull(field);
+    if (value === null && !nullable) this.rejectNull(field);
     this.uvarint(value === null ? 0 : value.length + 1);
     return value === null ? 0 : value.length;
   }
@@ -332,7 +332,7 @@ export class Writer {
   }
 
   structPresent(value: unknown, field: string): void {
-    if (value === null) this.refuseNull(field);
+    if (value === null) this.rejectNull(field);
   }
 
   /**

@@ -102,7 +102,7 @@ export class BatchView {
    * Returns the size of the batch, or -1 if it is incomplete. Throws `CorruptBatchError` if its
    * length or magic is invalid.
    */
-  wholeSize(end = this.bytes.length): number {
+  sizeIfComplete(end = this.bytes.length): number {
     const left = end - this.at;
     if (left < LOG_OVERHEAD_BYTES) return -1;
     const length = this.view.getInt32(this.at + LENGTH);

@@ -57,22 +57,22 @@ Deno.test("batch: reads the delete horizon flag", () => {
 Deno.test("batch: its size is -1 until all bytes are present", () => {
   const bytes = buildBatch([{ timestamp: 5, value: new Uint8Array(30) }]);
   for (let length = 0; length < bytes.length; length++) {
-    assertEquals(new BatchView(bytes.subarray(0, length)).wholeSize(), -1, `${length} bytes`);
+    assertEquals(new BatchView(bytes.subarray(0, length)).sizeIfComplete(), -1, `${length} bytes`);
   }
-  assertEquals(new BatchView(bytes).wholeSize(), bytes.length);
-  assertEquals(new BatchView(bytes).wholeSize(bytes.length - 1), -1);
+  assertEquals(new BatchView(bytes).sizeIfComplete(), bytes.length);
+  assertEquals(new BatchView(bytes).sizeIfComplete(bytes.length - 1), -1);
 });
 
 Deno.test("batch: a negative magic or a length below the minimum is corrupt", () => {
   const bytes = buildBatch([{ timestamp: 5 }]);
   bytes[16] = 0xff;
   assertThrows(
-    () => new BatchView(bytes).wholeSize(),
+    () => new BatchView(bytes).sizeIfComplete(),
     CorruptBatchError,
     "Invalid magic found in record: -1",
   );
   new DataView(bytes.buffer).setInt32(8, -5);
-  assertThrows(() => new BatchView(bytes).wholeSize(), CorruptBatchError, "length -5");
+  assertThrows(() => new BatchView(bytes).sizeIfComplete(), CorruptBatchError, "length -5");
 });
 
 Deno.test("batch: a batch shorter than its header is invalid", () => {

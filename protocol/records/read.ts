@@ -52,7 +52,7 @@ export function recordsOf(batch: BatchView, data: Uint8Array): Record[] {
 export function* batchesOf(bytes: Uint8Array): Generator<BatchView> {
   for (let at = 0; at < bytes.length;) {
     const batch = new BatchView(bytes, at);
-    const size = batch.wholeSize();
+    const size = batch.sizeIfComplete();
     if (size < 0) return;
     yield batch;
     at += size;

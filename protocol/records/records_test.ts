@@ -99,17 +99,17 @@ Deno.test("records: an incomplete batch at the end is ignored", () => {
   bytes.set(one);
   bytes.set(one.subarray(0, one.length - 1), one.length);
   assertEquals([...batchesOf(bytes)].length, 1);
-  assertEquals(new BatchView(bytes, one.length).wholeSize(), -1);
+  assertEquals(new BatchView(bytes, one.length).sizeIfComplete(), -1);
 });
 
 Deno.test("records: an invalid length or magic is corrupt", () => {
   const bytes = three();
   new DataView(bytes.buffer).setInt32(8, 13);
-  assertThrows(() => new BatchView(bytes).wholeSize(), CorruptBatchError, "length 13");
+  assertThrows(() => new BatchView(bytes).sizeIfComplete(), CorruptBatchError, "length 13");
   const magic = three();
   magic[16] = 3;
   assertThrows(
-    () => new BatchView(magic).wholeSize(),
+    () => new BatchView(magic).sizeIfComplete(),
     CorruptBatchError,
     "Invalid magic found in record: 3",
   );

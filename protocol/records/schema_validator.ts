@@ -17,7 +17,7 @@ export interface SchemaRules {
   readonly value: SubjectNameStrategy | null;
 }
 
-export interface RefusedRecord {
+export interface RejectedRecord {
   /** The zero-based index of the record in its batch. */
   readonly batchIndex: number;
   readonly message: string;
@@ -34,5 +34,9 @@ export interface SchemaValidator {
    * Returns the records that are invalid according to the latest registry state. Throws
    * `KafkaError` if that state cannot be read.
    */
-  refusals(batch: BatchView, topic: string, rules: SchemaRules): Promise<readonly RefusedRecord[]>;
+  rejections(
+    batch: BatchView,
+    topic: string,
+    rules: SchemaRules,
+  ): Promise<readonly RejectedRecord[]>;
 }

@@ -5,52 +5,52 @@ import type { FetchRequest } from "./messages.ts";
 /** The maximum time a fetch is delayed, in milliseconds (`MAX_FETCH_WAIT_MS` in Kafka). */
 const FETCH_WAIT_MS_MAX = 500;
 
-export interface HeldFetch {
+export interface DelayedFetch {
   readonly request: FetchRequest;
   readonly token: ReplyToken;
 }
 
-interface Entry extends HeldFetch {
+interface Entry extends DelayedFetch {
   readonly untilMs: number;
 }
 
-export class HeldFetches {
+export class DelayedFetches {
   /** At most one per replica, oldest first. */
-  private readonly held = new Map<string, Entry>();
+  private readonly delayed = new Map<string, Entry>();
 
   /** When the oldest fetch expires. */
   get deadlineMs(): number {
-    const [first] = this.held.values();
+    const [first] = this.delayed.values();
     return first?.untilMs ?? Infinity;
   }
 
   /** Delays a fetch. Returns the earlier fetch from the same replica that it supersedes, if any. */
-  hold(request: FetchRequest, token: ReplyToken, nowMs: number): HeldFetch | null {
+  add(request: FetchRequest, token: ReplyToken, nowMs: number): DelayedFetch | null {
     const key = `${request.replica.id} ${request.replica.directoryId}`;
-    const before = this.held.get(key) ?? null;
-    this.held.delete(key);
-    this.held.set(key, { request, token, untilMs: nowMs + FETCH_WAIT_MS_MAX });
+    const before = this.delayed.get(key) ?? null;
+    this.delayed.delete(key);
+    this.delayed.set(key, { request, token, untilMs: nowMs + FETCH_WAIT_MS_MAX });
     return before;
   }
 
-  private take(isDue: (delayed: Entry) => boolean): HeldFetch[] {
-    const due = [...this.held].filter(([, delayed]) => isDue(delayed));
-    for (const [key] of due) this.held.delete(key);
+  private take(isDue: (delayed: Entry) => boolean): DelayedFetch[] {
+    const due = [...this.delayed].filter(([, delayed]) => isDue(delayed));
+    for (const [key] of due) this.delayed.delete(key);
     return due.map(([, delayed]) => delayed);
   }
 
   /** Removes the fetches of replicas that are behind the log end offset or the high watermark. */
-  takeOutdated(endOffset: number, highWatermark: number): HeldFetch[] {
+  takeOutdated(endOffset: number, highWatermark: number): DelayedFetch[] {
     return this.take(({ request }) =>
       request.fetchOffset < endOffset || request.highWatermark < highWatermark
     );
   }
 
-  takeLate(nowMs: number): HeldFetch[] {
+  takeExpired(nowMs: number): DelayedFetch[] {
     return this.take(({ untilMs }) => untilMs <= nowMs);
   }
 
-  takeAll(): HeldFetch[] {
+  takeAll(): DelayedFetch[] {
     return this.take(() => true);
   }
 }

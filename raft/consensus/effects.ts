@@ -40,7 +40,7 @@ export type QuorumEvent =
   /**
    * A snapshot transfer ended. If it succeeded, the log now starts at the snapshot's end offset.
    */
-  | { readonly kind: "installed"; readonly isWhole: boolean }
+  | { readonly kind: "installed"; readonly succeeded: boolean }
   /** The leader sent a snapshot chunk to a replica, which shows that the replica is alive. */
   | { readonly kind: "snapshotChunkSent"; readonly replica: ReplicaKey }
   /** The leader must resign, because its disk is failing or it is shutting down. */

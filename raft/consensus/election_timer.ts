@@ -18,7 +18,7 @@ const RESIGNATION_FRACTION = 0.05;
 /** Jitter, as a fraction of the fetch timeout, so that followers do not time out simultaneously. */
 const JITTER_FRACTION = 0.1;
 
-export interface ElectionTimes {
+export interface ElectionTimerOptions {
   readonly electionTimeoutMs: number;
   readonly fetchTimeoutMs: number;
   readonly random: Random;
@@ -29,14 +29,14 @@ export class ElectionTimer {
   private readonly fetchTimeoutMs: number;
   private readonly random: Random;
 
-  constructor({ electionTimeoutMs, fetchTimeoutMs, random }: ElectionTimes) {
+  constructor({ electionTimeoutMs, fetchTimeoutMs, random }: ElectionTimerOptions) {
     this.timeoutMs = electionTimeoutMs;
     this.fetchTimeoutMs = fetchTimeoutMs;
     this.random = random;
   }
 
   /** The fetch deadline for a leader that has just responded or been discovered. */
-  unheard(nowMs: number): number {
+  fetchDeadline(nowMs: number): number {
     return nowMs + this.fetchTimeoutMs * (1 - JITTER_FRACTION * this.random.fraction());
   }
 
@@ -49,7 +49,7 @@ export class ElectionTimer {
    * An early deadline, for when the leader disconnects or this voter (and perhaps all voters) just
    * started.
    */
-  prompt(nowMs: number): number {
+  early(nowMs: number): number {
     return nowMs + this.timeoutMs * EARLY_FRACTION * this.random.fraction();
   }
 
@@ -62,13 +62,13 @@ export class ElectionTimer {
    * A shorter deadline for a candidate with a rival, because the deciding vote may be the dead
    * leader's.
    */
-  split(nowMs: number): number {
+  splitVote(nowMs: number): number {
     return nowMs + this.timeoutMs * PRE_VOTE_FRACTION;
   }
 
   /** When to retry after a lost pre-vote or election. */
-  again(kind: "prospective" | "candidate", nowMs: number): number {
-    if (kind === "prospective") return this.prompt(nowMs);
+  backoff(kind: "prospective" | "candidate", nowMs: number): number {
+    if (kind === "prospective") return this.early(nowMs);
     return nowMs + this.timeoutMs * BACKOFF_FRACTION * this.random.fraction();
   }
 

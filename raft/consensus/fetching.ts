@@ -2,10 +2,10 @@
  * A replica's fetch loop, with one request in flight at a time. The fetch offset reports how much
  * of the log the replica has fsynced, which the leader counts toward a majority.
  */
-import type { HeardLeader } from "../raft_listener.ts";
+import type { LeaderContact } from "../raft_listener.ts";
 import type { Random } from "../../lib/random.ts";
 import type { ElectionState, QuorumEffect, QuorumLog } from "./effects.ts";
-import { cutBefore } from "./log_divergence.ts";
+import { truncationOffset } from "./log_divergence.ts";
 import {
   type FetchOutcome,
   type FetchRequest,
@@ -17,7 +17,7 @@ import {
 /** The backoff after a failed fetch, as a fraction of the fetch timeout. */
 const RETRY_BACKOFF_FRACTION = 0.05;
 
-export interface FetchingOptions {
+export interface FetcherOptions {
   readonly self: ReplicaKey;
   readonly log: QuorumLog;
   readonly random: Random;
@@ -34,8 +34,8 @@ export interface FetchingOptions {
   readonly nowMs: number;
 }
 
-export class Fetching {
-  private underWay: FetchRequest | null = null;
+export class Fetcher {
+  private inFlight: FetchRequest | null = null;
   /** Whether the last fetch response is still being applied to the log. */
   private isStoring = false;
   /** The earliest time for the next fetch. */
@@ -45,26 +45,30 @@ export class Fetching {
    * The last leader that responded, and the send time of that fetch: the leader was alive at that
    * time.
    */
-  heardLeader: HeardLeader | null = null;
+  lastLeaderContact: LeaderContact | null = null;
   /**
    * The send time of a fetch and the high watermark that it returned. Once the local high watermark
    * reaches that offset, this replica has every record that was committed at that time.
    */
-  private informed = { sentMs: -Infinity, committed: 0 };
-  informedMs = -Infinity;
+  private catchUpTarget = { sentMs: -Infinity, committed: 0 };
+  caughtUpMs = -Infinity;
 
-  constructor(private readonly options: FetchingOptions) {
+  constructor(private readonly options: FetcherOptions) {
     this.nextMs = options.nowMs;
   }
 
   get deadlineMs(): number {
-    return this.underWay === null && !this.isStoring ? this.nextMs : Infinity;
+    return this.inFlight === null && !this.isStoring ? this.nextMs : Infinity;
   }
 
   /** Fetches from the leader or, if the leader is unknown, from a random peer that may know it. */
-  ask({ epoch, leaderId }: ElectionState, highWatermark: number, nowMs: number): QuorumEffect[] {
+  sendFetch(
+    { epoch, leaderId }: ElectionState,
+    highWatermark: number,
+    nowMs: number,
+  ): QuorumEffect[] {
     const { self, log } = this.options;
-    const to = leaderId >= 0 ? leaderId : this.anybodyElse();
+    const to = leaderId >= 0 ? leaderId : this.randomPeer();
     if (to === undefined) {
       this.retryLater(nowMs);
       return [];
@@ -77,12 +81,12 @@ export class Fetching {
       fetchOffset: log.endOffset,
       highWatermark,
     };
-    this.underWay = request;
+    this.inFlight = request;
     this.sentMs = nowMs;
     return [{ kind: "send", to, request }];
   }
 
-  private anybodyElse(): number | undefined {
+  private randomPeer(): number | undefined {
     const { self, log, random, bootstrapIds = [] } = this.options;
     const others = log.voters.filter((voter) => !isSameReplica(voter, self)).map(({ id }) => id);
     const all = [...others, ...bootstrapIds];
@@ -90,31 +94,31 @@ export class Fetching {
   }
 
   /** Records a fetch response that carried the leader's `highWatermark`. */
-  noteAnswer(leaderId: number, highWatermark: number, committed: number): void {
+  noteResponse(leaderId: number, highWatermark: number, committed: number): void {
     const { sentMs } = this;
-    this.heardLeader = { leaderId, heardMs: sentMs };
+    this.lastLeaderContact = { leaderId, contactMs: sentMs };
     // Keep the target until it is reached, or a steady stream of records would keep moving it.
-    if (this.informed.sentMs <= this.informedMs) {
-      this.informed = { sentMs, committed: highWatermark };
+    if (this.catchUpTarget.sentMs <= this.caughtUpMs) {
+      this.catchUpTarget = { sentMs, committed: highWatermark };
     }
     this.noteCommitted(committed);
   }
 
   /** Records that the local high watermark advanced. */
   noteCommitted(highWatermark: number): void {
-    if (highWatermark >= this.informed.committed) this.informedMs = this.informed.sentMs;
+    if (highWatermark >= this.catchUpTarget.committed) this.caughtUpMs = this.catchUpTarget.sentMs;
   }
 
   /** Completes the in-flight fetch. Returns false if `request` is not that fetch. */
   end(request: PeerRequest): boolean {
-    if (request !== this.underWay) return false;
-    this.underWay = null;
+    if (request !== this.inFlight) return false;
+    this.inFlight = null;
     return true;
   }
 
   /** Abandons the in-flight fetch after a role or leader change. */
   restart(nowMs: number): void {
-    this.underWay = null;
+    this.inFlight = null;
     this.nextMs = nowMs;
   }
 
@@ -128,7 +132,7 @@ export class Fetching {
     if (outcome.kind === "records") return { kind: "appendFetched" };
     const endOffset = outcome.kind === "snapshot"
       ? outcome.end.endOffset
-      : cutBefore(this.options.log, outcome.end);
+      : truncationOffset(this.options.log, outcome.end);
     if (endOffset < committed) {
       throw new Error(
         `the leader ${from} lacks committed records: its metadata log diverges from this node's at or ` +

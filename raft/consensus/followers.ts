@@ -34,7 +34,7 @@ export class Followers {
   /** The replica that fetched most recently under each id. */
   private readonly latest = new Map<number, ReplicaState>();
 
-  constructor(private readonly self: ReplicaKey, private readonly beganMs: number) {}
+  constructor(private readonly self: ReplicaKey, private readonly electedMs: number) {}
 
   private key({ id, directoryId }: ReplicaKey): string {
     return `${id} ${directoryId}`;
@@ -72,10 +72,10 @@ export class Followers {
     this.progress.delete(key);
     this.progress.set(key, now);
     this.latest.set(replica.id, now);
-    if (this.progress.size > OBSERVERS_MAX) this.forgetOldest();
+    if (this.progress.size > OBSERVERS_MAX) this.evictOldest();
   }
 
-  private forgetOldest(): void {
+  private evictOldest(): void {
     const [[key, oldest]] = this.progress;
     this.progress.delete(key);
     if (this.latest.get(oldest.replica.id) === oldest) this.latest.delete(oldest.replica.id);
@@ -86,7 +86,7 @@ export class Followers {
   }
 
   lastFetchMsOf(voter: ReplicaKey): number {
-    return this.of(voter)?.lastFetchMs ?? this.beganMs;
+    return this.of(voter)?.lastFetchMs ?? this.electedMs;
   }
 
   /**
@@ -103,7 +103,7 @@ export class Followers {
   /**
    * Returns the latest time by which a majority had fetched. The leader counts if it is a voter.
    */
-  majorityHeardMs(voters: readonly ReplicaKey[], nowMs: number): number {
+  majorityFetchMs(voters: readonly ReplicaKey[], nowMs: number): number {
     const fetchTimes = voters.map((voter) =>
       isSameReplica(voter, this.self) ? nowMs : this.lastFetchMsOf(voter)
     );

@@ -1,7 +1,7 @@
 /** The leader role: advances the high watermark and serves fetches. */
 import type { QuorumEffect, QuorumLog, ReplyToken } from "./effects.ts";
 import { Followers } from "./followers.ts";
-import { HeldFetches } from "./delayed_fetches.ts";
+import { DelayedFetches } from "./delayed_fetches.ts";
 import { outcomeFor } from "./log_divergence.ts";
 import { type FetchRequest, isSameReplica, type ReplicaKey } from "./messages.ts";
 
@@ -26,19 +26,19 @@ export class Leadership {
   /** The epoch start offset. */
   readonly startOffset: number;
   private readonly followers: Followers;
-  private readonly held = new HeldFetches();
-  private tendMs: number;
+  private readonly delayed = new DelayedFetches();
+  private nextBeginEpochMs: number;
 
   constructor(private readonly options: LeadershipOptions) {
     this.startOffset = options.log.endOffset;
     this.followers = new Followers(options.self, options.nowMs);
-    this.tendMs = options.nowMs;
+    this.nextBeginEpochMs = options.nowMs;
   }
 
   get deadlineMs(): number {
     const { self, log } = this.options;
     const hasPeers = log.voters.some((voter) => !isSameReplica(voter, self));
-    return Math.min(hasPeers ? this.tendMs : Infinity, this.held.deadlineMs);
+    return Math.min(hasPeers ? this.nextBeginEpochMs : Infinity, this.delayed.deadlineMs);
   }
 
   /**
@@ -55,7 +55,7 @@ export class Leadership {
   }
 
   /** Sends EndQuorumEpoch to the other voters, listing the most up-to-date successors first. */
-  farewell(): QuorumEffect[] {
+  sendEndEpoch(): QuorumEffect[] {
     const { epoch, self, log } = this.options;
     const successors = this.followers.successors(log.voters);
     const request = { kind: "endEpoch", epoch, leaderId: self.id, successors } as const;
@@ -67,7 +67,7 @@ export class Leadership {
    * committed only once a record from this epoch is (Raft, section 5.4.2), so it returns 0 until
    * then.
    */
-  committedWith(flushed: number): number {
+  highWatermarkFor(flushed: number): number {
     const offset = this.followers.majorityOffset(this.options.log.voters, flushed);
     return offset > this.startOffset ? offset : 0;
   }
@@ -95,7 +95,7 @@ export class Leadership {
   }
 
   /** Responds immediately if there is new data for the replica, and delays the fetch otherwise. */
-  answer(
+  handleFetch(
     request: FetchRequest,
     token: ReplyToken,
     committed: number,
@@ -106,19 +106,19 @@ export class Leadership {
     if (!isUpToDate || outcomeFor(this.options.log, request).kind !== "records") {
       return [this.reply(request, token, committed)];
     }
-    const replaced = this.held.hold(request, token, nowMs);
+    const replaced = this.delayed.add(request, token, nowMs);
     return replaced === null ? [] : [this.reply(replaced.request, replaced.token, committed)];
   }
 
   /** Completes the delayed fetches for which there is now new data. */
-  answerOutdated(committed: number): QuorumEffect[] {
-    const outdated = this.held.takeOutdated(this.options.log.endOffset, committed);
+  completeDelayed(committed: number): QuorumEffect[] {
+    const outdated = this.delayed.takeOutdated(this.options.log.endOffset, committed);
     return outdated.map(({ request, token }) => this.reply(request, token, committed));
   }
 
   /** Removes all delayed fetches when leadership ends. */
-  takeHeld(): ReplyToken[] {
-    return this.held.takeAll().map(({ token }) => token);
+  takeDelayed(): ReplyToken[] {
+    return this.delayed.takeAll().map(({ token }) => token);
   }
 
   private reply(request: FetchRequest, token: ReplyToken, highWatermark: number): QuorumEffect {
@@ -133,13 +133,13 @@ export class Leadership {
   }
 
   /** Completes expired fetches and sends BeginQuorumEpoch to voters that are not fetching. */
-  tend(committed: number, nowMs: number): QuorumEffect[] {
-    const effects = this.held.takeLate(nowMs)
+  poll(committed: number, nowMs: number): QuorumEffect[] {
+    const effects = this.delayed.takeExpired(nowMs)
       .map(({ request, token }) => this.reply(request, token, committed));
-    if (nowMs < this.tendMs) return effects;
+    if (nowMs < this.nextBeginEpochMs) return effects;
     const { log, epoch, self, fetchTimeoutMs } = this.options;
-    const sinceMs = this.tendMs;
-    this.tendMs = nowMs + fetchTimeoutMs * BEGIN_EPOCH_FRACTION;
+    const sinceMs = this.nextBeginEpochMs;
+    this.nextBeginEpochMs = nowMs + fetchTimeoutMs * BEGIN_EPOCH_FRACTION;
     for (const voter of log.voters) {
       const isFetching = isSameReplica(voter, self) ||
         this.followers.lastFetchMsOf(voter) > sinceMs;
@@ -152,11 +152,11 @@ export class Leadership {
 
   /** Check quorum: whether a majority has not fetched for so long that another leader may exist. */
   hasLostMajority(nowMs: number): boolean {
-    return nowMs - this.majorityHeardMs(nowMs) > this.options.fetchTimeoutMs * CHECK_QUORUM_FACTOR;
+    return nowMs - this.majorityFetchMs(nowMs) > this.options.fetchTimeoutMs * CHECK_QUORUM_FACTOR;
   }
 
   /** Returns the latest time by which a majority had fetched. */
-  majorityHeardMs(nowMs: number): number {
-    return this.followers.majorityHeardMs(this.options.log.voters, nowMs);
+  majorityFetchMs(nowMs: number): number {
+    return this.followers.majorityFetchMs(this.options.log.voters, nowMs);
   }
 }

@@ -19,6 +19,6 @@ export function outcomeFor(log: QuorumLog, { lastEpoch, fetchOffset }: FetchRequ
 }
 
 /** Returns the offset to which a follower truncates, given the diverging epoch from the leader. */
-export function cutBefore(log: QuorumLog, end: LogEnd): number {
+export function truncationOffset(log: QuorumLog, end: LogEnd): number {
   return Math.min(log.endOf(end.epoch).endOffset, end.endOffset);
 }

@@ -12,7 +12,7 @@ import {
   type ReplicaKey,
 } from "./messages.ts";
 
-export interface Listening {
+export interface QuorumView {
   readonly leader: KnownLeader;
   readonly voters: readonly ReplicaKey[];
   readonly hasLeader: boolean;
@@ -31,9 +31,9 @@ function isVoter(request: PeerRequest, voters: readonly ReplicaKey[]): boolean {
 }
 
 /** Whether a request is allowed to change this replica's epoch or leader. */
-export function hasSay(
+export function isAdmissible(
   request: PeerRequest,
-  { leader, voters, hasLeader }: Listening,
+  { leader, voters, hasLeader }: QuorumView,
 ): boolean {
   if (isVoter(request, voters)) return true;
   if (request.kind === "fetch") return request.epoch <= leader.epoch;
@@ -44,7 +44,7 @@ export function hasSay(
 }
 
 /** Returns the response to a rejected request. */
-export function refusalOf({ kind }: PeerRequest, known: KnownLeader): PeerResponse {
+export function rejectionOf({ kind }: PeerRequest, known: KnownLeader): PeerResponse {
   if (kind === "vote") return { kind, isGranted: false, ...known };
   if (kind === "fetch") return { kind, highWatermark: -1, outcome: null, ...known };
   return { kind, ...known };

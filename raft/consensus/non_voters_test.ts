@@ -1,6 +1,6 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import type { KnownLeader, PeerRequest, ReplicaKey } from "./messages.ts";
-import { hasSay, type Listening } from "./non_voters.ts";
+import { isAdmissible, type QuorumView } from "./non_voters.ts";
 
 const VOTERS: ReplicaKey[] = [1, 2, 3].map((id) => ({ id, directoryId: `disk ${id}` }));
 const STATIC = VOTERS.map(({ id }) => ({ id, directoryId: "" }));
@@ -18,8 +18,8 @@ function requestsOf(replica: ReplicaKey, epoch: number): PeerRequest[] {
   ];
 }
 
-function accepted(replica: ReplicaKey, view: Listening, epoch = 1000): string[] {
-  return requestsOf(replica, epoch).filter((request) => hasSay(request, view))
+function accepted(replica: ReplicaKey, view: QuorumView, epoch = 1000): string[] {
+  return requestsOf(replica, epoch).filter((request) => isAdmissible(request, view))
     .map(({ kind }) => kind);
 }
 

@@ -8,7 +8,7 @@
  */
 import type { ElectionState, QuorumEffect, QuorumEvent, QuorumLog } from "./effects.ts";
 import { ElectionTimer } from "./election_timer.ts";
-import { Fetching, type FetchingOptions } from "./fetching.ts";
+import { Fetcher, type FetcherOptions } from "./fetching.ts";
 import { Leadership } from "./leadership.ts";
 import {
   type FetchRequest,
@@ -20,11 +20,11 @@ import {
   type ReplicaKey,
   type VoteRequest,
 } from "./messages.ts";
-import { hasLostLeader, hearsLeader, type Role, roleAtStart, stateAtStart } from "./roles.ts";
-import { hasSay, refusalOf } from "./non_voters.ts";
-import { Candidacy, mayStand, wouldVote } from "./voting.ts";
+import { hasLiveLeader, hasLostLeader, type Role, roleAtStart, stateAtStart } from "./roles.ts";
+import { isAdmissible, rejectionOf } from "./non_voters.ts";
+import { Candidacy, canStartElection, wouldVote } from "./voting.ts";
 
-export interface QuorumOptions extends FetchingOptions {
+export interface QuorumOptions extends FetcherOptions {
   /**
    * `controller.quorum.election.timeout.ms`. The actual timeout is random, between one and two
    * times this.
@@ -41,8 +41,8 @@ export class Quorum {
   /** The local log is fsynced up to this offset. */
   private flushed: number;
   /** The high watermark in the leader's last fetch response. */
-  private leaderMark = 0;
-  readonly fetching: Fetching;
+  private leaderHighWatermark = 0;
+  readonly fetching: Fetcher;
   private readonly elections: ElectionTimer;
   private effects: QuorumEffect[] = [];
 
@@ -51,10 +51,10 @@ export class Quorum {
     this.state = stateAtStart(stored, log, self);
     this.flushed = log.endOffset;
     this.committed = log.snapshotEnd.endOffset;
-    this.fetching = new Fetching(options);
+    this.fetching = new Fetcher(options);
     this.elections = new ElectionTimer(options);
-    if (this.isAlone) this.state = { ...this.state, leaderId: -1 };
-    this.role = roleAtStart(this.state, this.isAlone, this.elections, nowMs);
+    if (this.isOnlyVoter) this.state = { ...this.state, leaderId: -1 };
+    this.role = roleAtStart(this.state, this.isOnlyVoter, this.elections, nowMs);
   }
 
   get epoch(): number {
@@ -77,13 +77,13 @@ export class Quorum {
 
   /** When the next `tick` is due, on the clock that is passed to `step`. */
   get deadlineMs(): number {
-    return Math.min(this.role.deadlineMs, this.asks ? this.fetching.deadlineMs : Infinity);
+    return Math.min(this.role.deadlineMs, this.shouldFetch ? this.fetching.deadlineMs : Infinity);
   }
 
   /** Returns the latest time at which this replica is known to have had all committed records. */
-  informedMs(nowMs: number): number {
+  caughtUpMs(nowMs: number): number {
     const { role, fetching } = this;
-    return role.kind === "leader" ? role.majorityHeardMs(nowMs) : fetching.informedMs;
+    return role.kind === "leader" ? role.majorityFetchMs(nowMs) : fetching.caughtUpMs;
   }
 
   /**
@@ -105,19 +105,19 @@ export class Quorum {
     this.effects = [];
     switch (event.kind) {
       case "request":
-        this.answer(event.request, event.token, nowMs);
+        this.handleRequest(event.request, event.token, nowMs);
         break;
       case "response":
-        this.hear(event.from, event.request, event.response, nowMs);
+        this.handleResponse(event.from, event.request, event.response, nowMs);
         break;
       case "disconnected":
-        this.leaderGone(event.from, nowMs);
+        this.handleDisconnect(event.from, nowMs);
         break;
       case "flushed":
         this.fetching.noteStored();
         this.flushed = Math.min(event.endOffset, this.log.endOffset);
         if (this.role.kind === "leader") this.advance(nowMs);
-        else this.commit(Math.min(this.leaderMark, this.flushed));
+        else this.commit(Math.min(this.leaderHighWatermark, this.flushed));
         break;
       case "appended":
         this.advance(nowMs);
@@ -126,18 +126,18 @@ export class Quorum {
         if (this.role.kind === "leader") this.role.noteAlive(event.replica, nowMs);
         break;
       case "installing":
-        this.leaderLives(nowMs);
+        this.resetFetchTimer(nowMs);
         break;
       case "installed":
         this.fetching.noteStored();
         this.flushed = this.log.endOffset;
-        if (event.isWhole) this.commit(this.log.snapshotEnd.endOffset);
+        if (event.succeeded) this.commit(this.log.snapshotEnd.endOffset);
         break;
       case "resign":
         this.resign(nowMs);
         break;
     }
-    this.passTime(nowMs);
+    this.pollTimers(nowMs);
     return this.effects;
   }
 
@@ -153,17 +153,17 @@ export class Quorum {
     return isAmong(this.log.voters, this.self);
   }
 
-  get isAlone(): boolean {
+  get isOnlyVoter(): boolean {
     return this.log.voters.length === 1 && this.isVoter;
   }
 
   /** Whether this replica should fetch. It must fsync its entire log first. */
-  private get asks(): boolean {
+  private get shouldFetch(): boolean {
     const { kind } = this.role;
     return (kind === "follower" || kind === "unattached") && this.flushed >= this.log.endOffset;
   }
 
-  private remember(state: ElectionState): void {
+  private persist(state: ElectionState): void {
     this.state = state;
     this.effects.push({ kind: "persist", state });
   }
@@ -173,10 +173,10 @@ export class Quorum {
     this.effects.push({ kind: "leader", leaderId, epoch: this.epoch });
   }
 
-  private giveUpRole(nowMs: number): void {
+  private leaveRole(nowMs: number): void {
     if (this.role.kind === "leader") {
       const noLeader = { epoch: this.epoch, leaderId: -1 };
-      for (const token of this.role.takeHeld()) this.refuse(token, noLeader);
+      for (const token of this.role.takeDelayed()) this.rejectFetch(token, noLeader);
     }
     this.fetching.restart(nowMs);
   }
@@ -187,40 +187,40 @@ export class Quorum {
     deadlineMs = this.elections.next(nowMs),
   ): void {
     const knewLeader = this.state.leaderId >= 0;
-    this.giveUpRole(nowMs);
+    this.leaveRole(nowMs);
     const voted = epoch === this.epoch ? this.state.voted : null;
-    if (epoch !== this.epoch || knewLeader) this.remember({ epoch, leaderId: -1, voted });
+    if (epoch !== this.epoch || knewLeader) this.persist({ epoch, leaderId: -1, voted });
     this.role = { kind: "unattached", deadlineMs };
     if (knewLeader) this.announce(-1);
   }
 
   private becomeFollower({ epoch, leaderId }: KnownLeader, nowMs: number): void {
     const hasChanged = epoch !== this.epoch || leaderId !== this.state.leaderId;
-    this.giveUpRole(nowMs);
+    this.leaveRole(nowMs);
     const voted = epoch === this.epoch ? this.state.voted : null;
-    if (hasChanged) this.remember({ epoch, leaderId, voted });
-    const deadlineMs = this.elections.unheard(nowMs);
+    if (hasChanged) this.persist({ epoch, leaderId, voted });
+    const deadlineMs = this.elections.fetchDeadline(nowMs);
     this.role = { kind: "follower", deadlineMs, hasFetched: false };
     if (hasChanged) this.announce(leaderId);
   }
 
   /** Requests votes from all voters, or pre-votes if `kind` is `prospective`. */
   private startElection(kind: "prospective" | "candidate", nowMs: number): void {
-    this.giveUpRole(nowMs);
+    this.leaveRole(nowMs);
     if (kind === "candidate") {
       if (this.state.leaderId >= 0) this.announce(-1);
-      this.remember({ epoch: this.epoch + 1, leaderId: -1, voted: this.self });
+      this.persist({ epoch: this.epoch + 1, leaderId: -1, voted: this.self });
     }
     const candidacy = new Candidacy(kind, this.self, this.elections.candidacy(kind, nowMs));
     this.role = candidacy;
-    this.effects.push(...candidacy.ask(this.epoch, this.log));
+    this.effects.push(...candidacy.requestVotes(this.epoch, this.log));
     this.countVotes(candidacy, nowMs);
   }
 
   private countVotes(candidacy: Candidacy, nowMs: number): void {
     const isWon = candidacy.isWon(this.log);
     if (isWon === null) return;
-    if (!isWon) this.standDown(candidacy, nowMs);
+    if (!isWon) this.loseElection(candidacy, nowMs);
     else if (candidacy.kind === "prospective") this.startElection("candidate", nowMs);
     else this.becomeLeader(candidacy.grantedBy(this.log.voters), nowMs);
   }
@@ -229,15 +229,15 @@ export class Quorum {
    * After a lost pre-vote, the known leader may still be alive, so this replica resumes fetching
    * from it.
    */
-  private standDown({ kind }: Candidacy, nowMs: number): void {
+  private loseElection({ kind }: Candidacy, nowMs: number): void {
     const isKnown = kind === "prospective" && this.state.leaderId >= 0;
     if (isKnown) this.becomeFollower(this.state, nowMs);
-    else this.becomeUnattached(this.epoch, nowMs, this.elections.again(kind, nowMs));
+    else this.becomeUnattached(this.epoch, nowMs, this.elections.backoff(kind, nowMs));
   }
 
   private becomeLeader(grantingVoters: readonly ReplicaKey[], nowMs: number): void {
     const { self, log, epoch } = this;
-    this.remember({ epoch, leaderId: self.id, voted: self });
+    this.persist({ epoch, leaderId: self.id, voted: self });
     const { fetchTimeoutMs } = this.options;
     this.role = new Leadership({ self, epoch, log, fetchTimeoutMs, nowMs });
     this.effects.push({ kind: "appendLeaderChange", epoch, grantingVoters });
@@ -246,7 +246,7 @@ export class Quorum {
   private resign(nowMs: number): void {
     const { role } = this;
     if (role.kind !== "leader") return;
-    this.effects.push(...role.farewell());
+    this.effects.push(...role.sendEndEpoch());
     this.becomeUnattached(this.epoch, nowMs, this.elections.afterOwnResignation(nowMs));
   }
 
@@ -262,15 +262,15 @@ export class Quorum {
     }
   }
 
-  private answer(request: PeerRequest, token: number, nowMs: number): void {
+  private handleRequest(request: PeerRequest, token: number, nowMs: number): void {
     const { leader, log: { voters } } = this;
-    if (!hasSay(request, { leader, voters, hasLeader: hearsLeader(this.role) })) {
-      return this.reply(token, refusalOf(request, leader));
+    if (!isAdmissible(request, { leader, voters, hasLeader: hasLiveLeader(this.role) })) {
+      return this.reply(token, rejectionOf(request, leader));
     }
-    if (request.kind === "vote") return this.answerVote(request, token, nowMs);
+    if (request.kind === "vote") return this.handleVote(request, token, nowMs);
     if (request.kind === "fetch") {
       this.adopt({ epoch: request.epoch, leaderId: -1 }, nowMs);
-      return this.answerFetch(request, token, nowMs);
+      return this.handleFetch(request, token, nowMs);
     }
     const { kind, epoch, leaderId } = request;
     this.adopt({ epoch, leaderId: kind === "beginEpoch" ? leaderId : -1 }, nowMs);
@@ -289,21 +289,21 @@ export class Quorum {
     this.effects.push({ kind: "reply", token, response });
   }
 
-  private answerVote(request: VoteRequest, token: number, nowMs: number): void {
+  private handleVote(request: VoteRequest, token: number, nowMs: number): void {
     const { epoch, candidate, voter, preVote } = request;
     // A node whose disk was replaced must not vote as the old replica.
     const isRecipient = isSameReplica(voter, this.self);
     if (isRecipient) this.adopt({ epoch, leaderId: -1 }, nowMs);
     const { state, log } = this;
     const isGranted = isRecipient && epoch === this.epoch &&
-      wouldVote({ state, log, hasLeader: hearsLeader(this.role) }, request);
+      wouldVote({ state, log, hasLeader: hasLiveLeader(this.role) }, request);
     if (isGranted && !preVote && this.state.voted === null) {
-      this.remember({ ...this.state, voted: candidate });
+      this.persist({ ...this.state, voted: candidate });
       this.role = { kind: "unattached", deadlineMs: this.elections.next(nowMs) };
     }
     this.reply(token, { kind: "vote", isGranted, ...this.leader });
     const isRival = !preVote && epoch === this.epoch;
-    if (isRival && this.role.kind === "candidate") this.role.endBy(this.elections.split(nowMs));
+    if (isRival && this.role.kind === "candidate") this.role.endBy(this.elections.splitVote(nowMs));
     // Both lost the leader and this log is more up-to-date, so this replica can win now with the
     // sender's vote.
     const mayWin = isRecipient && preVote && !isGranted && epoch === this.epoch && this.isVoter;
@@ -311,31 +311,31 @@ export class Quorum {
   }
 
   /** Rejects a fetch because this replica is not the leader in the request's epoch. */
-  private refuse(token: number, known = this.leader): void {
+  private rejectFetch(token: number, known = this.leader): void {
     this.reply(token, { kind: "fetch", highWatermark: -1, outcome: null, ...known });
   }
 
-  private answerFetch(request: FetchRequest, token: number, nowMs: number): void {
+  private handleFetch(request: FetchRequest, token: number, nowMs: number): void {
     const { role } = this;
-    if (role.kind !== "leader" || request.epoch !== this.epoch) return this.refuse(token);
+    if (role.kind !== "leader" || request.epoch !== this.epoch) return this.rejectFetch(token);
     role.note(request, nowMs);
     this.advance(nowMs);
-    if (this.role !== role) this.refuse(token);
-    else this.effects.push(...role.answer(request, token, this.committed, nowMs));
+    if (this.role !== role) this.rejectFetch(token);
+    else this.effects.push(...role.handleFetch(request, token, this.committed, nowMs));
   }
 
   /** On the leader, advances the high watermark and completes delayed fetches. */
   private advance(nowMs: number): void {
     const { role, committed } = this;
     if (role.kind !== "leader") return;
-    this.commit(role.committedWith(this.flushed));
+    this.commit(role.highWatermarkFor(this.flushed));
     if (committed <= role.startOffset && this.committed > role.startOffset) {
       this.announce(this.self.id);
     }
     // A leader that was removed from the voter set resigns once the removal is committed.
     const isDone = !this.isVoter && this.committed >= this.log.votersEndOffset;
     if (isDone && this.committed > role.startOffset) this.resign(nowMs);
-    else this.effects.push(...role.answerOutdated(this.committed));
+    else this.effects.push(...role.completeDelayed(this.committed));
   }
 
   private commit(highWatermark: number): void {
@@ -345,7 +345,7 @@ export class Quorum {
     this.effects.push({ kind: "commit", highWatermark });
   }
 
-  private hear(
+  private handleResponse(
     from: number,
     request: PeerRequest,
     response: PeerResponse | null,
@@ -363,49 +363,49 @@ export class Quorum {
       role.note(from, response?.kind === "vote" && response.isGranted);
       this.countVotes(role, nowMs);
     } else if (response?.kind === "fetch" && isFetch) {
-      this.takeFetched(from, response, nowMs);
+      this.handleFetchResponse(from, response, nowMs);
     }
   }
 
-  private takeFetched(
+  private handleFetchResponse(
     from: number,
     { outcome, highWatermark }: PeerResponse & { kind: "fetch" },
     nowMs: number,
   ): void {
     const isFromLeader = this.role.kind === "follower" && from === this.state.leaderId;
     if (!isFromLeader || outcome === null) return this.fetching.retryLater(nowMs);
-    this.leaderLives(nowMs);
-    this.fetching.noteAnswer(from, highWatermark, this.committed);
-    if (outcome.kind === "records") this.leaderMark = highWatermark;
+    this.resetFetchTimer(nowMs);
+    this.fetching.noteResponse(from, highWatermark, this.committed);
+    if (outcome.kind === "records") this.leaderHighWatermark = highWatermark;
     this.effects.push(this.fetching.store(from, outcome, this.committed, nowMs));
   }
 
-  private leaderLives(nowMs: number): void {
+  private resetFetchTimer(nowMs: number): void {
     if (this.role.kind !== "follower") return;
-    this.role.deadlineMs = this.elections.unheard(nowMs);
+    this.role.deadlineMs = this.elections.fetchDeadline(nowMs);
     this.role.hasFetched = true;
   }
 
-  private leaderGone(from: number, nowMs: number): void {
+  private handleDisconnect(from: number, nowMs: number): void {
     const { role, state } = this;
     if (role.kind !== "follower" || from !== state.leaderId) return;
-    role.deadlineMs = Math.min(role.deadlineMs, this.elections.prompt(nowMs));
+    role.deadlineMs = Math.min(role.deadlineMs, this.elections.early(nowMs));
     role.hasFetched = false;
   }
 
-  private passTime(nowMs: number): void {
+  private pollTimers(nowMs: number): void {
     const { role } = this;
     if (role.kind === "leader") {
       if (role.hasLostMajority(nowMs)) this.resign(nowMs);
-      else this.effects.push(...role.tend(this.committed, nowMs));
+      else this.effects.push(...role.poll(this.committed, nowMs));
     } else if (nowMs >= role.deadlineMs) {
-      if (role instanceof Candidacy) this.standDown(role, nowMs);
-      else if (mayStand(this.self, this.log, this.committed)) {
+      if (role instanceof Candidacy) this.loseElection(role, nowMs);
+      else if (canStartElection(this.self, this.log, this.committed)) {
         this.startElection("prospective", nowMs);
       } else this.becomeUnattached(this.epoch, nowMs);
     }
-    if (this.asks && nowMs >= this.fetching.deadlineMs) {
-      this.effects.push(...this.fetching.ask(this.state, this.committed, nowMs));
+    if (this.shouldFetch && nowMs >= this.fetching.deadlineMs) {
+      this.effects.push(...this.fetching.sendFetch(this.state, this.committed, nowMs));
     }
   }
 }

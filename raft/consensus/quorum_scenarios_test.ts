@@ -14,14 +14,14 @@ interface InnerQuorum {
 /** Returns a quorum with an elected leader. */
 function quorumWithLeader(members = 3) {
   const quorum = new SimulatedQuorum({ random: new SeededRandom(5), members });
-  quorum.slowShare = 0;
+  quorum.slowRate = 0;
   quorum.run(5_000);
   const leader = quorum.members.find((member) => member.quorum!.isLeader)!;
   const others = quorum.members.filter((member) => member !== leader);
   const isolate = ({ id }: { readonly id: number }) => {
     for (const other of quorum.members) {
-      quorum.cut.add(`${id}>${other.id}`);
-      quorum.cut.add(`${other.id}>${id}`);
+      quorum.blockedLinks.add(`${id}>${other.id}`);
+      quorum.blockedLinks.add(`${other.id}>${id}`);
     }
   };
   return { quorum, leader, others, isolate };
@@ -55,7 +55,7 @@ const SCENARIOS: readonly [name: string, fault: string, plant: Patch, run: () =>
       const { epoch } = leader.quorum!;
       isolate(follower);
       quorum.run(10_000);
-      quorum.cut.clear();
+      quorum.blockedLinks.clear();
       quorum.run(5_000);
       assertEquals([leader.quorum!.isLeader, follower.quorum!.epoch], [true, epoch]);
     },
@@ -70,7 +70,7 @@ const SCENARIOS: readonly [name: string, fault: string, plant: Patch, run: () =>
       const { epoch } = leader.quorum!;
       leader.disk.log.append([{ epoch, value: null, voters: [other.disk.key] }]);
       quorum.crash(leader, false);
-      quorum.cut.clear();
+      quorum.blockedLinks.clear();
       quorum.start(leader);
       quorum.run(20_000);
       // The other voter needs the old leader's vote, but is denied it because its log is shorter.

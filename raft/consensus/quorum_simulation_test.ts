@@ -1,6 +1,6 @@
 import { assert } from "../../lib/testing/assert.ts";
 import { runHistory } from "./testing/histories.ts";
-import type { PlantedFault } from "./testing/simulated_quorum.ts";
+import type { InjectedBug } from "./testing/simulated_quorum.ts";
 
 /** The number of runs and the first seed, for example `QUORUM_RUNS=5000 QUORUM_SEED=7`. */
 const RUNS = Number(Deno.env.get("QUORUM_RUNS") ?? 200);
@@ -23,7 +23,7 @@ Deno.test("quorum: committed records survive crashes, network partitions and dis
   assert(acknowledged > RUNS, "too few writes were acknowledged");
 });
 
-const FAULTS: readonly PlantedFault[] = [
+const FAULTS: readonly InjectedBug[] = [
   "votes are not persisted",
   "unsynced records count toward a majority",
   "a leader resumes its epoch after a restart",

@@ -52,7 +52,7 @@ class TestMember {
     return this.step({ kind: "tick" });
   }
 
-  ask(request: PeerRequest, token = 0) {
+  send(request: PeerRequest, token = 0) {
     const effects = this.step({ kind: "request", request, token });
     return effects.flatMap((each) => each.kind === "reply" ? [each] : []);
   }
@@ -126,7 +126,7 @@ Deno.test("quorum: a leader is announced once a majority has its first record", 
 Deno.test("quorum: a follower with a live leader rejects pre-votes (KIP-996)", () => {
   const member = new TestMember(3);
   const send = (preVote: boolean) => {
-    const [{ response }] = member.ask(member.voteFor(3, preVote));
+    const [{ response }] = member.send(member.voteFor(3, preVote));
     return response.kind === "vote" && response.isGranted;
   };
   assertEquals(send(true), true);
@@ -143,7 +143,7 @@ Deno.test("quorum: a follower with a live leader rejects pre-votes (KIP-996)", (
 
 Deno.test("quorum: a leader resigns if a majority stops fetching", () => {
   const member = TestMember.elected();
-  member.ask(member.fetch(2));
+  member.send(member.fetch(2));
   const fetchedMs = member.nowMs;
   let effects: QuorumEffect[] = [];
   while (member.quorum.isLeader) effects = member.tick();
@@ -158,9 +158,9 @@ Deno.test("quorum: a leader resigns if a majority stops fetching", () => {
 Deno.test("quorum: a fetch is delayed until there is new data or the maximum wait elapses", () => {
   const member = TestMember.elected();
   const { endOffset } = member.log;
-  member.ask(member.fetch(2), 1);
+  member.send(member.fetch(2), 1);
   const upToDate = member.fetch(2, endOffset, endOffset);
-  assertEquals(member.ask(upToDate, 2), []);
+  assertEquals(member.send(upToDate, 2), []);
   member.log.append([{ epoch: member.quorum.epoch, value: "new" }]);
   const responses = member.step({ kind: "appended" }).flatMap((each) =>
     each.kind === "reply"
@@ -169,7 +169,7 @@ Deno.test("quorum: a fetch is delayed until there is new data or the maximum wai
   );
   assertEquals(responses, [[2, { kind: "records", offset: endOffset }]]);
 
-  assertEquals(member.ask(member.fetch(2, endOffset + 1, endOffset + 1), 3), []);
+  assertEquals(member.send(member.fetch(2, endOffset + 1, endOffset + 1), 3), []);
   const sinceMs = member.nowMs;
   let late: QuorumEffect[] = [];
   while (late.every(({ kind }) => kind !== "reply")) late = member.tick();
@@ -220,7 +220,7 @@ Deno.test("quorum: after a split vote, a candidate retries without waiting for a
   assertEquals(votesIn(member.step({ kind: "response", from, request, response })).length, 2);
   const sinceMs = member.nowMs;
   const rival = { candidate: keyOf(2), voter: keyOf(1), lastEpoch: 0, endOffset: 1 };
-  member.ask({ kind: "vote", epoch: 1, preVote: false, ...rival });
+  member.send({ kind: "vote", epoch: 1, preVote: false, ...rival });
   assertEquals(nextVoteRequest().request.epoch, 1);
   assert(member.nowMs - sinceMs < ELECTION_MS);
 });

@@ -14,7 +14,7 @@ export type Role =
   | Leadership;
 
 /** Whether this replica is the leader or has successfully fetched from it. */
-export function hearsLeader(role: Role): boolean {
+export function hasLiveLeader(role: Role): boolean {
   return role.kind === "leader" || (role.kind === "follower" && role.hasFetched);
 }
 
@@ -46,6 +46,6 @@ export function roleAtStart(
   nowMs: number,
 ): Role {
   return leaderId >= 0
-    ? { kind: "follower", deadlineMs: elections.unheard(nowMs), hasFetched: false }
-    : { kind: "unattached", deadlineMs: isOnlyVoter ? nowMs : elections.prompt(nowMs) };
+    ? { kind: "follower", deadlineMs: elections.fetchDeadline(nowMs), hasFetched: false }
+    : { kind: "unattached", deadlineMs: isOnlyVoter ? nowMs : elections.early(nowMs) };
 }

@@ -3,7 +3,7 @@ import type { ElectionState, QuorumEffect, QuorumLog } from "./effects.ts";
 import { isAmong, isSameReplica, type ReplicaKey, type VoteRequest } from "./messages.ts";
 
 /** The state on which a vote depends. */
-export interface Voter {
+export interface VoterState {
   readonly state: ElectionState;
   readonly log: QuorumLog;
   /** Whether this replica is the leader or has a live one. */
@@ -12,7 +12,7 @@ export interface Voter {
 
 /** Whether to grant a vote or pre-vote (KIP-996) to a candidate in the voter's current epoch. */
 export function wouldVote(
-  { state, log, hasLeader }: Voter,
+  { state, log, hasLeader }: VoterState,
   { candidate, lastEpoch, endOffset, preVote }: VoteRequest,
 ): boolean {
   const isUpToDate = lastEpoch > log.lastEpoch ||
@@ -26,7 +26,7 @@ export function wouldVote(
  * Whether a replica may start an election. A removed voter may until its removal is committed,
  * because it could be the only one that has the change (Raft dissertation, section 4.2.2).
  */
-export function mayStand(self: ReplicaKey, log: QuorumLog, committed: number): boolean {
+export function canStartElection(self: ReplicaKey, log: QuorumLog, committed: number): boolean {
   return isAmong(log.voters, self) ||
     (committed < log.votersEndOffset && isAmong(log.formerVoters, self));
 }
@@ -34,7 +34,7 @@ export function mayStand(self: ReplicaKey, log: QuorumLog, committed: number): b
 /** An election (`candidate`) or pre-vote (`prospective`) in progress. */
 export class Candidacy {
   private readonly granted = new Set<number>();
-  private readonly refused = new Set<number>();
+  private readonly rejected = new Set<number>();
 
   constructor(
     readonly kind: "prospective" | "candidate",
@@ -45,7 +45,7 @@ export class Candidacy {
   }
 
   /** Sends a Vote request to every other voter. */
-  ask(epoch: number, { voters, lastEpoch, endOffset }: QuorumLog): QuorumEffect[] {
+  requestVotes(epoch: number, { voters, lastEpoch, endOffset }: QuorumLog): QuorumEffect[] {
     const preVote = this.kind === "prospective";
     const recipients = voters.filter((voter) => !isSameReplica(voter, this.self));
     return recipients.map((voter) => ({
@@ -69,7 +69,7 @@ export class Candidacy {
   }
 
   note(from: number, isGranted: boolean): void {
-    (isGranted ? this.granted : this.refused).add(from);
+    (isGranted ? this.granted : this.rejected).add(from);
   }
 
   grantedBy(voters: readonly ReplicaKey[]): ReplicaKey[] {
@@ -85,6 +85,6 @@ export class Candidacy {
     const needed = endOffset === 0 ? voters.length : (voters.length >> 1) + 1;
     const among = (ids: ReadonlySet<number>) => voters.filter(({ id }) => ids.has(id)).length;
     if (among(this.granted) >= needed) return true;
-    return among(this.refused) > voters.length - needed ? false : null;
+    return among(this.rejected) > voters.length - needed ? false : null;
   }
 }

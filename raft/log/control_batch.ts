@@ -10,9 +10,9 @@ import { SnapshotFooterRecord } from "../../protocol/control_records/snapshot_fo
 import { SnapshotHeaderRecord } from "../../protocol/control_records/snapshot_header.ts";
 import { VotersRecord } from "../../protocol/control_records/voters.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
-import type { Quorum } from "./voter_history.ts";
+import type { VoterConfiguration } from "./voter_history.ts";
 
-export interface ControlBatchPlace {
+export interface ControlBatchHeader {
   readonly baseOffset: number;
   readonly leaderEpoch: number;
   readonly timestamp: number;
@@ -20,7 +20,7 @@ export interface ControlBatchPlace {
 
 function controlBatch(
   records: readonly (readonly [type: number, value: Uint8Array])[],
-  { baseOffset, leaderEpoch, timestamp }: ControlBatchPlace,
+  { baseOffset, leaderEpoch, timestamp }: ControlBatchHeader,
 ): Uint8Array {
   const keyed = records.map(([type, value]) => ({ key: controlRecordKey(type), value, timestamp }));
   return buildBatch(keyed, { baseOffset, leaderEpoch, control: true });
@@ -37,7 +37,7 @@ export function leaderChangeBatch(
   leaderId: number,
   voters: readonly Voter[],
   version: number,
-  batchHeader: ControlBatchPlace,
+  batchHeader: ControlBatchHeader,
   grantingVoters: readonly Voter[] = voters,
 ): Uint8Array {
   const listed = (named: readonly Voter[]) =>
@@ -58,7 +58,7 @@ export function leaderChangeBatch(
 export function votersBatch(
   voters: VotersRecord["voters"],
   kraftVersion: number | null,
-  batchHeader: ControlBatchPlace,
+  batchHeader: ControlBatchHeader,
 ): Uint8Array {
   const value = encodeBytes(VotersRecord, 0, { version: 0, voters });
   const level = kraftVersion === null
@@ -76,9 +76,9 @@ export function votersBatch(
  * and the voter set.
  */
 export function snapshotHeaderBatch(
-  batchHeader: ControlBatchPlace,
+  batchHeader: ControlBatchHeader,
   lastContainedLogTimestamp: number,
-  { kraftVersion, voters }: Quorum = { kraftVersion: 0, voters: null },
+  { kraftVersion, voters }: VoterConfiguration = { kraftVersion: 0, voters: null },
 ): Uint8Array {
   const header = { version: 0, lastContainedLogTimestamp };
   const records: [type: number, value: Uint8Array][] = [
@@ -95,7 +95,7 @@ export function snapshotHeaderBatch(
   return controlBatch(records, batchHeader);
 }
 
-export function snapshotFooterBatch(batchHeader: ControlBatchPlace): Uint8Array {
+export function snapshotFooterBatch(batchHeader: ControlBatchHeader): Uint8Array {
   const value = encodeBytes(SnapshotFooterRecord, 0, { version: 0 });
   return controlBatch([[ControlType.SNAPSHOT_FOOTER, value]], batchHeader);
 }

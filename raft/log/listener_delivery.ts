@@ -2,7 +2,7 @@
  * Delivers snapshots, committed batches and leader changes to the Raft listeners, one at a time and
  * in order. Appends wait here until their records are committed and delivered.
  */
-import { OneAtATime } from "../../lib/async/serial_queue.ts";
+import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { RestoredSnapshot } from "./log_start.ts";
 import type { CommittedBatch, LeaderAndEpoch, RaftListener } from "../raft_listener.ts";
@@ -15,19 +15,19 @@ interface Waiter {
   readonly needsSameLeader: boolean;
 }
 
-export class Delivery {
+export class ListenerDelivery {
   /** The last leader change that was delivered to the listeners. */
-  told: LeaderAndEpoch = { leaderId: -1, epoch: 0 };
+  deliveredLeader: LeaderAndEpoch = { leaderId: -1, epoch: 0 };
   private readonly listeners: RaftListener[] = [];
   /** The data batches above the high watermark. */
   private uncommitted: CommittedBatch[] = [];
   private waiters: Waiter[] = [];
   /** All records below this offset have been delivered. */
-  private toldEnd = 0;
+  private deliveredEndOffset = 0;
   /** Set once a listener has thrown: it has missed records, so later ones must not be delivered. */
   private hasListenerFailed = false;
   private failure: { readonly error: unknown } | null = null;
-  private readonly queue = new OneAtATime();
+  private readonly queue = new SerialQueue();
 
   /** @param onFailure Called if a listener throws. */
   constructor(private readonly onFailure: (error: unknown) => void) {}
@@ -37,7 +37,7 @@ export class Delivery {
   }
 
   /** Never runs `work` synchronously: a listener may append, and the caller must finish first. */
-  private later(work: () => Promise<void> | void): void {
+  private enqueue(work: () => Promise<void> | void): void {
     void this.queue.run(async () => {
       try {
         await work();
@@ -50,7 +50,7 @@ export class Delivery {
 
   /** No more records will be committed, so every current and future waiter is rejected. */
   fail(error: unknown): void {
-    this.later(() => {
+    this.enqueue(() => {
       this.failure = { error };
       for (const { reject } of this.takeWaiters(() => true)) reject(error);
     });
@@ -92,24 +92,24 @@ export class Delivery {
 
   /** Resolves once all records below `endOffset` are committed and delivered, under any leader. */
   reached(endOffset: number): Promise<void> {
-    if (this.toldEnd >= endOffset) return Promise.resolve();
+    if (this.deliveredEndOffset >= endOffset) return Promise.resolve();
     return this.waitFor(endOffset - 1, false);
   }
 
   /** Delivers a snapshot, which replaces all records below its end offset. */
-  tellSnapshot({ id, values }: RestoredSnapshot): void {
-    this.later(() => {
+  deliverSnapshot({ id, values }: RestoredSnapshot): void {
+    this.enqueue(() => {
       if (this.hasListenerFailed) return;
       for (const listener of this.listeners) listener.handleSnapshot?.(id, values);
-      this.noteTold(id.endOffset);
+      this.noteDelivered(id.endOffset);
     });
   }
 
   /** Delivers the batches below the new high watermark, `endOffset`. */
-  tellCommitted(endOffset: number): void {
+  deliverCommitted(endOffset: number): void {
     const count = this.uncommitted.findLastIndex(({ lastOffset }) => lastOffset < endOffset) + 1;
     const batches = this.uncommitted.splice(0, count);
-    this.later(async () => {
+    this.enqueue(async () => {
       if (this.hasListenerFailed) return;
       for (const batch of batches) {
         for (const listener of this.listeners) {
@@ -117,12 +117,12 @@ export class Delivery {
           if (work !== undefined) await work;
         }
       }
-      this.noteTold(endOffset);
+      this.noteDelivered(endOffset);
     });
   }
 
-  private noteTold(endOffset: number): void {
-    this.toldEnd = endOffset;
+  private noteDelivered(endOffset: number): void {
+    this.deliveredEndOffset = endOffset;
     for (const { resolve } of this.takeWaiters(({ offset }) => offset < endOffset)) resolve();
   }
 
@@ -136,12 +136,15 @@ export class Delivery {
    * Delivers a leader change. Pending appends are rejected with `reason`, because the next leader
    * may either commit or truncate them.
    */
-  tellLeader(leader: LeaderAndEpoch, reason: unknown = new KafkaError("NOT_CONTROLLER")): void {
-    this.later(() => {
+  deliverLeaderChange(
+    leader: LeaderAndEpoch,
+    reason: unknown = new KafkaError("NOT_CONTROLLER"),
+  ): void {
+    this.enqueue(() => {
       // A node whose listeners have missed records must not become the active controller.
       if (this.hasListenerFailed && leader.leaderId >= 0) return;
       const waiters = this.takeWaiters(({ needsSameLeader }) => needsSameLeader);
-      this.told = leader;
+      this.deliveredLeader = leader;
       try {
         for (const listener of this.listeners) listener.handleLeaderChange?.(leader);
       } finally {

@@ -17,7 +17,7 @@ import { MalformedFileError } from "../../storage/text_formats.ts";
 import { findBatchFrom } from "../../storage/recovery/find_batch.ts";
 import { LOG_SUFFIX, offsetFileName } from "../../storage/segment/file_names.ts";
 import { scanBatches } from "../../storage/segment/segment_scan.ts";
-import { isLostEnd } from "./torn_tail.ts";
+import { isTornTail } from "./torn_tail.ts";
 
 export interface CheckedLog {
   /** The offset after the last valid batch, or null if there are no segments. */
@@ -50,7 +50,7 @@ export function checkLog(files: FileSystem, directory: string, fromOffset: numbe
   for (const [i, base] of bases.entries()) {
     const rest = bases.slice(i);
     const end = base === nextOffset ? checkSegment(files, pathOf(base), nextOffset) : null;
-    if (end?.isWhole) {
+    if (end?.isIntact) {
       nextOffset = end.nextOffset;
       continue;
     }
@@ -59,7 +59,7 @@ export function checkLog(files: FileSystem, directory: string, fromOffset: numbe
     for (const [k, later] of rest.entries()) {
       const found = findBatch(files, pathOf(later), k === 0 ? corruption.position : 0, nextOffset);
       if (found === null) continue;
-      const isTorn = end !== null && isLostEnd(files, rest.map(pathOf), end);
+      const isTorn = end !== null && isTornTail(files, rest.map(pathOf), end);
       if (!isTorn) throw corruptionError(corruption, nextOffset, found, pathOf(later));
       return { endOffset: nextOffset, unusableSegments: rest.slice(1), tornTail: corruption };
     }
@@ -94,7 +94,7 @@ interface SegmentEnd {
   readonly position: number;
   readonly nextOffset: number;
   /** Whether the segment is valid to its end. */
-  readonly isWhole: boolean;
+  readonly isIntact: boolean;
 }
 
 /** Reads a segment up to the first batch that is incomplete, invalid or out of sequence. */
@@ -115,7 +115,7 @@ function checkSegment(files: FileSystem, path: string, baseOffset: number): Segm
   } finally {
     file.close();
   }
-  return { position, nextOffset, isWhole: position === size };
+  return { position, nextOffset, isIntact: position === size };
 }
 
 function isValidBatch(batch: BatchView): boolean {

@@ -28,7 +28,7 @@ const pathOf = (baseOffset: number) => `${DIRECTORY}/${String(baseOffset).padSta
 
 function filesWith(segments: Readonly<Record<number, readonly Uint8Array[]>>): MemoryFiles {
   const files = new MemoryFiles();
-  files.makeDirectory(DIRECTORY);
+  files.createDirectory(DIRECTORY);
   for (const [base, batches] of Object.entries(segments)) {
     files.put(pathOf(Number(base)), joined(...batches));
   }

@@ -20,14 +20,14 @@ export interface RestoredSnapshot extends Snapshot {
 export interface LogStart {
   readonly snapshot: RestoredSnapshot | null;
   /** Newer snapshots that are unreadable, and why. The log still contains their records. */
-  readonly damaged: readonly { readonly id: SnapshotId; readonly reason: string }[];
+  readonly corrupt: readonly { readonly id: SnapshotId; readonly reason: string }[];
   /**
    * The snapshot's end offset if the log ends before it, because the snapshot then covers the
    * entire log.
    */
   readonly logStartOffset: number;
   /** The base offsets of segments that contain no usable records. */
-  readonly voidSegments: readonly number[];
+  readonly unusableSegments: readonly number[];
   readonly tornTail: CheckedLog["tornTail"];
 }
 
@@ -54,9 +54,9 @@ export function findStart(files: FileSystem, directory: string): LogStart {
   const oldestEnd = Math.min(oldest?.endOffset ?? Infinity, endOfSnapshot);
   return {
     snapshot,
-    damaged: corrupt,
+    corrupt,
     logStartOffset: isBehind ? endOfSnapshot : firstSegment === 0 ? 0 : oldestEnd,
-    voidSegments: log.unusableSegments,
+    unusableSegments: log.unusableSegments,
     tornTail: log.tornTail,
   };
 }

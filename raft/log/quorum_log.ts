@@ -1,14 +1,14 @@
 /** Exposes the metadata log's epochs, snapshots and voter sets to the Raft core. */
 import type { QuorumLog } from "../consensus/effects.ts";
 import type { LogEnd, ReplicaKey } from "../consensus/messages.ts";
-import type { Quorum, QuorumHistory } from "./voter_history.ts";
+import type { VoterConfiguration, VoterHistory } from "./voter_history.ts";
 import type { RaftLog } from "./raft_log.ts";
 
 export class MetadataQuorumLog implements QuorumLog {
   /** @param staticVoters The voters to use if the log contains no voter set. */
   constructor(
     private readonly log: RaftLog,
-    private readonly history: QuorumHistory,
+    private readonly history: VoterHistory,
     private readonly staticVoters: readonly ReplicaKey[],
   ) {}
 
@@ -40,7 +40,7 @@ export class MetadataQuorumLog implements QuorumLog {
     return this.votersOf(this.history.former);
   }
 
-  private votersOf({ voters }: Quorum): readonly ReplicaKey[] {
+  private votersOf({ voters }: VoterConfiguration): readonly ReplicaKey[] {
     return voters?.map(({ voterId: id, voterDirectoryId: directoryId }) => ({ id, directoryId })) ??
       this.staticVoters;
   }

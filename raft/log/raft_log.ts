@@ -16,7 +16,7 @@ import { DELETED_SUFFIX, segmentPaths } from "../../storage/segment/file_names.t
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { findStart, type RestoredSnapshot } from "./log_start.ts";
 import type { MetadataLogConfig } from "./metadata_log_config.ts";
-import type { Quorum } from "./voter_history.ts";
+import type { VoterConfiguration } from "./voter_history.ts";
 import {
   compareSnapshots,
   listLeftovers,
@@ -33,7 +33,7 @@ export const METADATA_TOPIC_ID = "AAAAAAAAAAAAAAAAAAAAAQ";
 /** The read size during replay, in bytes. */
 const REPLAY_BYTES = 1024 * 1024;
 
-export interface SnapshotPart {
+export interface SnapshotChunk {
   /** The size of the entire snapshot file. */
   readonly sizeBytes: number;
   readonly bytes: Uint8Array;
@@ -53,7 +53,7 @@ export class RaftLog {
   private readonly log: PartitionLog;
   /** Oldest first. */
   private snapshots: SnapshotId[];
-  private readonly doomed = new Set<Timer>();
+  private readonly removalTimers = new Set<Timer>();
   /** The first offset after the restored snapshot. */
   private readonly replayOffset: number;
   private restored: RestoredSnapshot | null;
@@ -64,11 +64,11 @@ export class RaftLog {
    */
   constructor(private readonly options: RaftLogOptions) {
     const { files, directory, logger } = options;
-    files.makeDirectory(directory);
+    files.createDirectory(directory);
     const start = findStart(files, directory);
     this.restored = start.snapshot;
-    if (start.tornTail !== null) this.cut(start.tornTail.path, start.tornTail.position);
-    for (const baseOffset of start.voidSegments) {
+    if (start.tornTail !== null) this.truncateSegment(start.tornTail.path, start.tornTail.position);
+    for (const baseOffset of start.unusableSegments) {
       logger.warn("recovery: deleting a segment past the log end offset", { baseOffset });
       for (const path of segmentPaths(directory, baseOffset)) files.remove(path);
     }
@@ -85,7 +85,7 @@ export class RaftLog {
       report: (message) => logger.warn(`recovery: ${message}`, { log: "metadata" }),
     });
     for (const path of listLeftovers(files, directory)) files.remove(path);
-    for (const { id, reason } of start.damaged) {
+    for (const { id, reason } of start.corrupt) {
       logger.warn("recovery: skipping a corrupt snapshot", { reason });
       this.markDeleted(id);
     }
@@ -100,7 +100,7 @@ export class RaftLog {
    * Truncates a segment before a page that was lost in a power failure. The next fsync makes this
    * durable.
    */
-  private cut(path: string, position: number): void {
+  private truncateSegment(path: string, position: number): void {
     const { files, logger } = this.options;
     logger.warn("recovery: truncating the metadata log at a page lost in a power failure", {
       path,
@@ -195,7 +195,7 @@ export class RaftLog {
   }
 
   /** Reads a chunk of a snapshot file, or returns null if the snapshot does not exist. */
-  readSnapshotPart(id: SnapshotId, position: number, bytesMax: number): SnapshotPart | null {
+  readSnapshotChunk(id: SnapshotId, position: number, bytesMax: number): SnapshotChunk | null {
     const { files, directory } = this.options;
     if (!this.snapshots.some((known) => compareSnapshots(known, id) === 0)) return null;
     const file = files.openRead(snapshotPath(directory, id));
@@ -251,7 +251,7 @@ export class RaftLog {
   createSnapshot(
     id: SnapshotId,
     lastContainedLogTimestamp: number,
-    quorum: Quorum,
+    quorum: VoterConfiguration,
   ): SnapshotWriter | null {
     const { files, directory, clock } = this.options;
     const exists = this.snapshots.some((other) => compareSnapshots(other, id) === 0);
@@ -327,7 +327,7 @@ export class RaftLog {
       const [oldest, next] = this.snapshots;
       // Advance the log start offset first, because the oldest snapshot is needed until then.
       this.log.raiseLogStart(next.endOffset);
-      this.log.noteStartKept();
+      this.log.noteStartCheckpointed();
       this.snapshots = this.snapshots.slice(1);
       this.markDeleted(oldest);
       this.options.logger.info("deleted old metadata snapshot", { ...oldest, reason });
@@ -342,18 +342,18 @@ export class RaftLog {
     const path = snapshotPath(directory, id);
     files.rename(path, path + DELETED_SUFFIX);
     const timer = clock.schedule(config.deleteDelayMs, () => {
-      this.doomed.delete(timer);
+      this.removalTimers.delete(timer);
       files.removeInBackground(path + DELETED_SUFFIX).catch((error) => {
         logger.warn("failed to delete old metadata snapshot", { path, error: String(error) });
       });
     });
-    this.doomed.add(timer);
+    this.removalTimers.add(timer);
   }
 
   /** The next startup removes the remaining files. */
   private cancelRemovals(): void {
-    for (const timer of this.doomed) timer.cancel();
-    this.doomed.clear();
+    for (const timer of this.removalTimers) timer.cancel();
+    this.removalTimers.clear();
   }
 
   /** Closes the log cleanly. */

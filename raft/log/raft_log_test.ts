@@ -42,7 +42,7 @@ async function stopped(
 Deno.test("startup loads the latest snapshot and replays the log after it", async () => {
   const { files, values } = await stopped(2);
   const voter = await TestVoter.started(files, 1, SMALL);
-  assertEquals(voter.told, [
+  assertEquals(voter.events, [
     { snapshot: [5, 1], values: ["0a", "0b", "1a", "1b"] },
     { commit: [5, 5], values: ["last"] },
     { leader: 1, epoch: 2 },
@@ -93,7 +93,7 @@ Deno.test("a corrupt snapshot is skipped if an older snapshot and the log cover 
   files.put(path, files.readFile(path).slice(0, -1));
   const voter = await TestVoter.started(files, 1, SMALL);
   assertEquals(voter.values, values);
-  assertEquals(voter.told[0], { snapshot: [5, 1], values: values.slice(0, 4) });
+  assertEquals(voter.events[0], { snapshot: [5, 1], values: values.slice(0, 4) });
   assertEquals(voter.warnings, ["recovery: skipping a corrupt snapshot"]);
   assertEquals(ends(voter), [3, 5]);
   await voter.node.close();

@@ -8,9 +8,9 @@ import type { VotersRecord } from "../../protocol/control_records/voters.ts";
 import { batchesOf, readRecords } from "../../protocol/records/read.ts";
 import type { ReplicaKey } from "../consensus/messages.ts";
 import { leaderChangeBatch, type Voter, votersBatch } from "./control_batch.ts";
-import type { Delivery } from "./listener_delivery.ts";
+import type { ListenerDelivery } from "./listener_delivery.ts";
 import type { RestoredSnapshot } from "./log_start.ts";
-import type { QuorumHistory } from "./voter_history.ts";
+import type { VoterHistory } from "./voter_history.ts";
 import { committedBatch } from "../raft_listener.ts";
 import type { RaftLog } from "./raft_log.ts";
 import type { CopiedSnapshot } from "../transport/snapshot_exchange.ts";
@@ -31,8 +31,8 @@ export class ReplicatedLog {
 
   constructor(
     readonly files: RaftLog,
-    readonly history: QuorumHistory,
-    readonly delivery: Delivery,
+    readonly history: VoterHistory,
+    readonly delivery: ListenerDelivery,
   ) {}
 
   get endOffset(): number {
@@ -114,12 +114,12 @@ export class ReplicatedLog {
   }
 
   /** Replaces the log with a snapshot from the leader. */
-  async restartFrom({ snapshot, keep }: CopiedSnapshot): Promise<void> {
-    await this.files.restartFrom(snapshot.id, keep);
+  async restartFrom({ snapshot, install }: CopiedSnapshot): Promise<void> {
+    await this.files.restartFrom(snapshot.id, install);
     this.hasRecords = true;
     this.history.restart(snapshot.id.endOffset - 1, snapshot.quorum);
     this.delivery.noteTruncated(0);
-    this.delivery.tellSnapshot(snapshot);
+    this.delivery.deliverSnapshot(snapshot);
   }
 }
 

@@ -2,8 +2,8 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
-import { Delivery } from "./listener_delivery.ts";
-import { QuorumHistory } from "./voter_history.ts";
+import { ListenerDelivery } from "./listener_delivery.ts";
+import { VoterHistory } from "./voter_history.ts";
 import { RaftLog } from "./raft_log.ts";
 import { ReplicatedLog } from "./replicated_log.ts";
 import { voterOptions } from "../testing/test_voter.ts";
@@ -19,7 +19,7 @@ function joined(...parts: readonly Uint8Array[]): Uint8Array {
 
 Deno.test("a follower appends fetched batches up to the first invalid or out-of-sequence one", () => {
   const files = new RaftLog(voterOptions(new MemoryFiles(), new ManualClock()));
-  const log = new ReplicatedLog(files, new QuorumHistory(), new Delivery(() => {}));
+  const log = new ReplicatedLog(files, new VoterHistory(), new ListenerDelivery(() => {}));
   const partial = batchAt(2).subarray(0, 40);
   assertEquals(log.appendFetched(joined(batchAt(0), batchAt(1), partial)), null);
   assertEquals(log.endOffset, 2);

@@ -12,7 +12,7 @@ import { batchesOf, readRecords } from "../../protocol/records/read.ts";
 import { MalformedFileError } from "../../storage/text_formats.ts";
 import { scanBatches } from "../../storage/segment/segment_scan.ts";
 import { snapshotFooterBatch, snapshotHeaderBatch } from "./control_batch.ts";
-import { type Quorum, QuorumHistory } from "./voter_history.ts";
+import { type VoterConfiguration, VoterHistory } from "./voter_history.ts";
 
 export const BOOTSTRAP_FILE = "bootstrap.checkpoint";
 
@@ -31,7 +31,7 @@ export interface SnapshotId {
 export interface Snapshot {
   readonly values: Uint8Array[];
   /** The kraft.version and voter set, which are stored only with dynamic voters (KIP-853). */
-  readonly quorum: Quorum;
+  readonly quorum: VoterConfiguration;
 }
 
 /** Orders snapshots oldest first (`OffsetAndEpoch`). */
@@ -76,7 +76,7 @@ export function readSnapshot(files: FileSystem, path: string): Snapshot {
 
 function parseSnapshot(bytes: Uint8Array): Snapshot {
   const values: Uint8Array[] = [];
-  const history = new QuorumHistory();
+  const history = new VoterHistory();
   let complete = false;
   let read = 0;
   for (const batch of batchesOf(bytes)) {

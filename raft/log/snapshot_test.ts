@@ -96,7 +96,7 @@ Deno.test("a snapshot of a dynamic quorum contains the voter set", () => {
 
 Deno.test("snapshots are listed in order, separately from partial and deleted files", () => {
   const files = new MemoryFiles();
-  files.makeDirectory(DIRECTORY);
+  files.createDirectory(DIRECTORY);
   assertEquals(listSnapshots(files, DIRECTORY), []);
   const ids = [[9, 3], [100, 5], [20, 4]].map(([endOffset, epoch]) => ({ endOffset, epoch }));
   for (const id of ids) files.put(snapshotPath(DIRECTORY, id), bytes(""));

@@ -6,7 +6,7 @@ import type { FileHandle, FileSystem } from "../../lib/fs/files.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { BatchBuilder } from "../../protocol/records/builder.ts";
 import { snapshotFooterBatch, snapshotHeaderBatch } from "./control_batch.ts";
-import type { Quorum } from "./voter_history.ts";
+import type { VoterConfiguration } from "./voter_history.ts";
 import { PARTIAL_SUFFIX, type SnapshotId, snapshotPath } from "./snapshot.ts";
 
 /** A batch is written once it reaches this size, in bytes. Kafka reads batches of up to 8 MiB. */
@@ -19,7 +19,7 @@ export interface SnapshotWriterOptions {
   readonly id: SnapshotId;
   /** The timestamp of the last log batch that the snapshot covers, as Unix time in milliseconds. */
   readonly lastContainedLogTimestamp: number;
-  readonly quorum: Quorum;
+  readonly quorum: VoterConfiguration;
   readonly nowMs: number;
   /** Called once the snapshot is complete and durable. */
   readonly onFrozen: (sizeBytes: number) => void;
@@ -38,7 +38,7 @@ export class SnapshotWriter {
     this.path = snapshotPath(directory, id) + PARTIAL_SUFFIX;
     files.remove(this.path);
     this.file = files.openWrite(this.path);
-    const header = snapshotHeaderBatch(this.place, lastContainedLogTimestamp, quorum);
+    const header = snapshotHeaderBatch(this.batchHeader, lastContainedLogTimestamp, quorum);
     try {
       this.write(header);
     } catch (error) {
@@ -53,7 +53,7 @@ export class SnapshotWriter {
   }
 
   /** Offsets within a snapshot start at 0 and are unrelated to log offsets. */
-  private get place() {
+  private get batchHeader() {
     const { id, nowMs } = this.options;
     return { baseOffset: this.nextOffset, leaderEpoch: id.epoch, timestamp: nowMs };
   }
@@ -67,7 +67,7 @@ export class SnapshotWriter {
    * Adds a record. This is synchronous, so a caller with many records must yield to the event loop.
    */
   append(value: Uint8Array): void {
-    const { baseOffset, leaderEpoch, timestamp } = this.place;
+    const { baseOffset, leaderEpoch, timestamp } = this.batchHeader;
     this.batch ??= new BatchBuilder({ baseOffset, leaderEpoch });
     this.batch.append({ value, timestamp });
     if (this.batch.recordBytes >= BATCH_BYTES) this.finishBatch();
@@ -83,7 +83,7 @@ export class SnapshotWriter {
   /** Completes the snapshot. Resolves once it is fsynced and renamed. */
   async freeze(): Promise<void> {
     this.finishBatch();
-    this.write(snapshotFooterBatch(this.place));
+    this.write(snapshotFooterBatch(this.batchHeader));
     await this.file.syncData();
     this.isOpen = false;
     this.file.close();

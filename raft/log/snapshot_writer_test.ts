@@ -16,7 +16,7 @@ function createWriter(
   files: MemoryFiles,
   more: Partial<SnapshotWriterOptions> = {},
 ): SnapshotWriter {
-  files.makeDirectory(DIRECTORY);
+  files.createDirectory(DIRECTORY);
   return new SnapshotWriter({
     files,
     directory: DIRECTORY,

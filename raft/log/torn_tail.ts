@@ -7,7 +7,7 @@
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { BATCH_HEADER_BYTES, BatchView } from "../../protocol/records/batch.ts";
 import { checkBatches } from "../../storage/recovery/batch_check.ts";
-import { findBatchFrom, lacksPage } from "../../storage/recovery/find_batch.ts";
+import { findBatchFrom, hasUnwrittenPage } from "../../storage/recovery/find_batch.ts";
 import type { BatchBytes } from "../../storage/segment/segment_scan.ts";
 
 /**
@@ -26,7 +26,7 @@ export interface Gap {
 /**
  * Whether the log can be truncated at a gap in the first segment, even though valid batches follow.
  */
-export function isLostEnd(files: FileSystem, segments: readonly string[], gap: Gap): boolean {
+export function isTornTail(files: FileSystem, segments: readonly string[], gap: Gap): boolean {
   const times: number[] = [];
   for (const [i, path] of segments.entries()) {
     const file = files.openRead(path);
@@ -44,7 +44,7 @@ export function isLostEnd(files: FileSystem, segments: readonly string[], gap: G
 
 function hasHole(bytes: BatchBytes, gap: Gap, end: number): boolean {
   const { fault } = checkBatches(bytes, { ...gap, offsetLimit: Infinity }, () => {});
-  return fault !== null && lacksPage(bytes, fault, end);
+  return fault !== null && hasUnwrittenPage(bytes, fault, end);
 }
 
 /** Returns all valid batches at or after both the position `from` and `nextOffset`. */

@@ -6,7 +6,7 @@ import { encodeBytes } from "../../protocol/codec/codec.ts";
 import { KRaftVersionRecord } from "../../protocol/control_records/kraft_version.ts";
 import { ControlType } from "../../protocol/control_records/mod.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
-import { QuorumHistory } from "./voter_history.ts";
+import { VoterHistory } from "./voter_history.ts";
 import { RaftLog } from "./raft_log.ts";
 import { METADATA_DIRECTORY, voterOptions } from "../testing/test_voter.ts";
 
@@ -65,7 +65,7 @@ Deno.test("metadata log: committed records cannot be truncated", async () => {
 });
 
 Deno.test("voter history: truncation reverts the changes in the truncated records", () => {
-  const history = new QuorumHistory();
+  const history = new VoterHistory();
   const level = (kRaftVersion: number) => encodeBytes(KRaftVersionRecord, 0, { kRaftVersion });
   history.note(4, ControlType.KRAFT_VERSION, level(1));
   history.note(9, ControlType.KRAFT_VERSION, level(2));

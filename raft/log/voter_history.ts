@@ -8,30 +8,30 @@ import { KRaftVersionRecord } from "../../protocol/control_records/kraft_version
 import { ControlType } from "../../protocol/control_records/mod.ts";
 import { VotersRecord } from "../../protocol/control_records/voters.ts";
 
-export interface Quorum {
+export interface VoterConfiguration {
   /** The finalized kraft.version, which is 1 with dynamic voters. */
   readonly kraftVersion: number;
   /** Null with static voters, which come from the configuration. */
   readonly voters: VotersRecord["voters"] | null;
 }
 
-const STATIC_QUORUM: Quorum = { kraftVersion: 0, voters: null };
+const STATIC_QUORUM: VoterConfiguration = { kraftVersion: 0, voters: null };
 
-interface Entry extends Quorum {
+interface Entry extends VoterConfiguration {
   readonly offset: number;
 }
 
-export class QuorumHistory {
+export class VoterHistory {
   /** In ascending offset order. */
   private readonly entries: Entry[] = [];
 
   /** The state at the log end, committed or not. */
-  get latest(): Quorum {
+  get latest(): VoterConfiguration {
     return this.entries.at(-1) ?? STATIC_QUORUM;
   }
 
   /** The state before the latest change. */
-  get former(): Quorum {
+  get former(): VoterConfiguration {
     return this.entries.at(-2) ?? STATIC_QUORUM;
   }
 
@@ -53,13 +53,13 @@ export class QuorumHistory {
   }
 
   /** Resets the history to a snapshot whose last record is at `offset`. */
-  restart(offset: number, quorum: Quorum): void {
+  restart(offset: number, quorum: VoterConfiguration): void {
     this.entries.length = 0;
     this.set(offset, quorum);
   }
 
   /** Returns the state after all records below `endOffset`. */
-  before(endOffset: number): Quorum {
+  before(endOffset: number): VoterConfiguration {
     return this.entries.findLast(({ offset }) => offset < endOffset) ?? STATIC_QUORUM;
   }
 
@@ -75,7 +75,7 @@ export class QuorumHistory {
   }
 
   /** Sets the state from `offset` on. */
-  set(offset: number, { kraftVersion, voters }: Quorum): void {
+  set(offset: number, { kraftVersion, voters }: VoterConfiguration): void {
     this.entries.push({ offset, kraftVersion, voters });
   }
 }

@@ -3,7 +3,7 @@
  * replaced is a new replica: it replaces the old voter once it has caught up and the old voter has
  * stopped fetching. A controller that has moved reports its new endpoints.
  */
-import { atMost, type Clock, type Timer } from "../../lib/async/clock.ts";
+import { awaitWithTimeout, type Clock, type Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { ErrorCode, errorMessage, errorName, KafkaError } from "../../protocol/errors.ts";
 import { AddRaftVoter } from "../../protocol/messages/80_add_raft_voter.ts";
@@ -14,7 +14,7 @@ import { type DuplicateCheck, duplicateNodeId } from "./duplicate_check.ts";
 import type { JoinMarker } from "./join_marker.ts";
 import type { Endpoint } from "../transport/member_addresses.ts";
 import type { QuorumPeers } from "../transport/peers.ts";
-import type { QuorumHistory } from "../log/voter_history.ts";
+import type { VoterHistory } from "../log/voter_history.ts";
 import { KRAFT_VERSIONS, type MemberDescription, voterEntry } from "./voter_set.ts";
 
 /** The backoff between requests to the leader, in milliseconds. */
@@ -24,20 +24,20 @@ const BACKOFF_MS = 500;
 const STARTUP_BACKOFF_MS = 20;
 const STARTUP_WAIT_MS_MAX = 10_000;
 
-export type JoiningStep =
+export type JoinStep =
   | { readonly kind: "add" }
   | { readonly kind: "update" };
 
 const isSameEndpoint = (a: Endpoint, b: Endpoint) =>
   a.name === b.name && a.host === b.host && a.port === b.port;
 
-export interface Place {
+export interface JoinState {
   readonly self: MemberDescription;
-  readonly history: QuorumHistory;
+  readonly history: VoterHistory;
   /** The voters to use if the log contains no voter set. */
-  readonly fixedVoterIds: readonly number[];
+  readonly staticVoterIds: readonly number[];
   /** `controller.quorum.auto.join.enable` */
-  readonly joins: boolean;
+  readonly autoJoin: boolean;
   readonly joinMarker: Pick<JoinMarker, "isSet">;
 }
 
@@ -46,11 +46,11 @@ export function nextStep(
   {
     self: { replica, endpoints },
     history,
-    fixedVoterIds: staticVoterIds,
-    joins: autoJoin,
+    staticVoterIds,
+    autoJoin,
     joinMarker,
-  }: Place,
-): JoiningStep | null {
+  }: JoinState,
+): JoinStep | null {
   const { voters } = history.latest;
   if (voters === null) {
     return autoJoin && !staticVoterIds.includes(replica.id) ? { kind: "add" } : null;
@@ -68,7 +68,7 @@ export function nextStep(
   return autoJoin || (isExpected && !wasRemoved) ? { kind: "add" } : null;
 }
 
-export interface JoiningOptions extends Omit<Place, "joins"> {
+export interface AutoJoinOptions extends Omit<JoinState, "autoJoin"> {
   readonly peers: QuorumPeers;
   readonly leader: () => KnownLeader;
   readonly duplicates: DuplicateCheck;
@@ -78,9 +78,9 @@ export interface JoiningOptions extends Omit<Place, "joins"> {
   readonly logger: LogOutput;
 }
 
-export class Joining {
+export class AutoJoin {
   private timer: Timer | null = null;
-  private isAsking = false;
+  private isInFlight = false;
   private isStopped = false;
   /** Set while startup is waiting. */
   private onSettled: (() => void) | null = null;
@@ -89,16 +89,16 @@ export class Joining {
   /** The directory id of the duplicate that was last logged. */
   private loggedDuplicate = "";
 
-  constructor(private readonly options: JoiningOptions) {}
+  constructor(private readonly options: AutoJoinOptions) {}
 
   /** Schedules a request if one is needed. Called when the voter set or the leader changes. */
-  look(): void {
-    if (this.isAsking || this.isStopped || this.timer !== null) return;
+  check(): void {
+    if (this.isInFlight || this.isStopped || this.timer !== null) return;
     if (this.step === null) return this.onSettled?.();
     const backoffMs = this.onSettled === null ? BACKOFF_MS : STARTUP_BACKOFF_MS;
     this.timer = this.options.clock.schedule(backoffMs, () => {
       this.timer = null;
-      void this.ask();
+      void this.requestChange();
     });
   }
 
@@ -113,8 +113,8 @@ export class Joining {
     this.onSettled = resolve;
     this.timer?.cancel();
     this.timer = null;
-    this.look();
-    await atMost(this.options.clock, STARTUP_WAIT_MS_MAX, promise);
+    this.check();
+    await awaitWithTimeout(this.options.clock, STARTUP_WAIT_MS_MAX, promise);
     this.onSettled = null;
   }
 
@@ -124,16 +124,16 @@ export class Joining {
     this.timer?.cancel();
   }
 
-  private get step(): JoiningStep | null {
-    return nextStep({ ...this.options, joins: this.options.peers.joins });
+  private get step(): JoinStep | null {
+    return nextStep({ ...this.options, autoJoin: this.options.peers.autoJoin });
   }
 
-  private async ask(): Promise<void> {
+  private async requestChange(): Promise<void> {
     const { step } = this;
     const { logger, leader } = this.options;
     const { leaderId } = leader();
-    if (step === null) return this.look();
-    this.isAsking = true;
+    if (step === null) return this.check();
+    this.isInFlight = true;
     try {
       const code = leaderId < 0 ? 0 : await this.send(leaderId, step);
       if (code !== 0 && code !== this.lastCode) {
@@ -147,24 +147,24 @@ export class Joining {
     } catch (error) {
       logger.debug("failed to send the voter change to the leader", { error: String(error) });
     } finally {
-      this.isAsking = false;
-      this.look();
+      this.isInFlight = false;
+      this.check();
     }
   }
 
   /** Returns the response's error code. */
-  private async send(leaderId: number, step: JoiningStep): Promise<number> {
+  private async send(leaderId: number, step: JoinStep): Promise<number> {
     const { self, peers: { transport, clusterId, requestTimeoutMs: timeoutMs }, leader } =
       this.options;
     const { replica: { id: voterId, directoryId: voterDirectoryId } } = self;
     const { endpoints: listeners } = voterEntry(self);
     const voter = { clusterId, voterId, voterDirectoryId, listeners };
     if (step.kind === "add") {
-      return (await transport.ask(leaderId, AddRaftVoter, { ...voter, timeoutMs })).errorCode;
+      return (await transport.request(leaderId, AddRaftVoter, { ...voter, timeoutMs })).errorCode;
     }
     const currentLeaderEpoch = leader().epoch;
     const described = { ...voter, currentLeaderEpoch, kRaftVersionFeature: KRAFT_VERSIONS };
-    return (await transport.ask(leaderId, UpdateRaftVoter, described)).errorCode;
+    return (await transport.request(leaderId, UpdateRaftVoter, described)).errorCode;
   }
 
   /** The leader reports that a voter has this node's id already. */
@@ -176,7 +176,7 @@ export class Joining {
     // Apache Kafka and earlier versions of Takhin do not replace a stopped voter in AddRaftVoter.
     const { id: voterId, directoryId: voterDirectoryId } = other.replica;
     const removal = { clusterId, voterId, voterDirectoryId };
-    const { errorCode } = await transport.ask(leaderId, RemoveRaftVoter, removal);
+    const { errorCode } = await transport.request(leaderId, RemoveRaftVoter, removal);
     if (errorCode !== ErrorCode.NONE) throw new KafkaError(errorName(errorCode));
   }
 

@@ -74,7 +74,7 @@ export class DuplicateCheck {
   }
 
   private async describeQuorum(leaderId: number) {
-    const response = await this.options.peers.transport.ask(leaderId, DescribeQuorum, {
+    const response = await this.options.peers.transport.request(leaderId, DescribeQuorum, {
       topics: [{ topicName: CLUSTER_METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }],
     });
     const errorCode = response.errorCode || response.topics[0].partitions[0].errorCode;

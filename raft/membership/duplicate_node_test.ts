@@ -33,7 +33,7 @@ for (const role of ["follower", "leader"] as const) {
         duplicate.fatalError.message,
         `node.id=${original.id} is already in use`,
       );
-      assertEquals([leader.leads, leader.node!.logEndOffset], [true, endOffset]);
+      assertEquals([leader.isLeader, leader.node!.logEndOffset], [true, endOffset]);
       assertEquals(original.fatalError, null);
     }
   });
@@ -46,7 +46,7 @@ for (const role of ["follower", "leader"] as const) {
       quorum.wipe(replaced);
       await quorum.start(replaced);
       await quorum.run(100);
-      void replaced.node!.takePlace();
+      void replaced.node!.waitUntilVoter();
       await quorum.run(4000);
       assertEquals([isVoter(quorum, replaced), replaced.fatalError], [true, null], `seed ${seed}`);
     }
@@ -69,7 +69,7 @@ Deno.test("a voter that was displaced during a network partition rejoins once th
   quorum.isolate(follower);
   await quorum.start(duplicate);
   await quorum.until("the duplicate is a voter", () => isVoter(quorum, duplicate));
-  quorum.cut.clear();
+  quorum.blockedLinks.clear();
   await quorum.run(6000);
   assertEquals([isVoter(quorum, duplicate), follower.fatalError], [true, null]);
   assertStringIncludes(follower.problems.join(), "is already in use");

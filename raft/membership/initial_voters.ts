@@ -8,19 +8,19 @@ import type { LeaderAndEpoch } from "../raft_listener.ts";
 import type { ReplicatedLog } from "../log/replicated_log.ts";
 import type { VoterChanges } from "./voter_changes.ts";
 
-export class FirstVoters {
+export class InitialVoters {
   /** The leader change that is withheld from listeners until the voter set is committed. */
   private leader: LeaderAndEpoch | null = null;
 
   constructor(
     private readonly log: ReplicatedLog,
     private readonly changes: VoterChanges,
-    private readonly fixedVoterIds: readonly number[],
+    private readonly staticVoterIds: readonly number[],
   ) {}
 
   /** Records a leader change. Returns whether it can be delivered to listeners now. */
-  follow(leader: LeaderAndEpoch, isLeader: boolean): boolean {
-    const isNew = !this.log.hasRecords && this.fixedVoterIds.length > 1;
+  noteLeader(leader: LeaderAndEpoch, isLeader: boolean): boolean {
+    const isNew = !this.log.hasRecords && this.staticVoterIds.length > 1;
     this.leader = isLeader && isNew ? leader : null;
     return this.leader === null;
   }
@@ -30,7 +30,7 @@ export class FirstVoters {
     const { leader, log: { history } } = this;
     if (leader === null) return null;
     if (history.latest.kraftVersion === 0) {
-      const voters = this.changes.fixedVoters();
+      const voters = this.changes.staticVoterEntries();
       if (voters !== null) this.changes.append(voters);
       return null;
     }

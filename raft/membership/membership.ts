@@ -4,9 +4,9 @@
  */
 import { isAmong, type KnownLeader } from "../consensus/messages.ts";
 import { DuplicateCheck, duplicateNodeId } from "./duplicate_check.ts";
-import { FirstVoters } from "./initial_voters.ts";
+import { InitialVoters } from "./initial_voters.ts";
 import type { JoinMarker } from "./join_marker.ts";
-import { Joining } from "./auto_join.ts";
+import { AutoJoin } from "./auto_join.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { SAME_ID_LEADER } from "../transport/member_addresses.ts";
 import { VoterChanges, type VoterChangesOptions } from "./voter_changes.ts";
@@ -17,15 +17,15 @@ const LEADER_CHECK_MS = 500;
 
 export interface MembershipOptions extends VoterChangesOptions {
   /** The voters to use if the log contains no voter set. */
-  readonly fixedVoterIds: readonly number[];
+  readonly staticVoterIds: readonly number[];
   readonly joinMarker: JoinMarker;
   readonly logger: LogOutput;
 }
 
 export class Membership {
   readonly changes: VoterChanges;
-  private readonly first: FirstVoters;
-  private readonly joining: Joining | null;
+  private readonly initialVoters: InitialVoters;
+  private readonly autoJoin: AutoJoin | null;
   /** The end offset of the last voter change that was handled. */
   private votersEnd = -1;
   private readonly duplicates: DuplicateCheck;
@@ -33,38 +33,37 @@ export class Membership {
   private nextLeaderCheckMs = 0;
 
   constructor(private readonly options: MembershipOptions) {
-    const { self, log, driver, peers, clock, logger, fixedVoterIds: staticVoterIds, joinMarker } =
-      options;
+    const { self, log, driver, peers, clock, logger, staticVoterIds, joinMarker } = options;
     this.changes = new VoterChanges(options);
-    this.first = new FirstVoters(log, this.changes, staticVoterIds);
+    this.initialVoters = new InitialVoters(log, this.changes, staticVoterIds);
     const { history } = log;
     const leader = () => driver.quorum.leader;
     const duplicates = this.duplicates = new DuplicateCheck({ self: self.replica, peers, clock });
     const onDuplicate = (error: Error) => driver.fail(error);
-    const state = { self, history, fixedVoterIds: staticVoterIds, joinMarker };
-    this.joining = peers.canVote
-      ? new Joining({ ...state, peers, leader, duplicates, onDuplicate, clock, logger })
+    const state = { self, history, staticVoterIds, joinMarker };
+    this.autoJoin = peers.canVote
+      ? new AutoJoin({ ...state, peers, leader, duplicates, onDuplicate, clock, logger })
       : null;
   }
 
   /** Records a leader change. Returns whether it can be delivered to listeners now. */
   noteLeader({ leaderId, epoch }: KnownLeader): boolean {
-    this.joining?.look();
+    this.autoJoin?.check();
     const isLeader = leaderId === this.options.self.replica.id;
     if (isLeader) this.changes.noteElected();
-    return this.first.follow({ leaderId, epoch }, isLeader);
+    return this.initialVoters.noteLeader({ leaderId, epoch }, isLeader);
   }
 
   /** Called after every step of the Raft core. */
   advance(): void {
     const { log, driver } = this.options;
-    const leader = this.first.advance(driver.quorum.highWatermark);
-    if (leader !== null) log.delivery.tellLeader(leader);
+    const leader = this.initialVoters.advance(driver.quorum.highWatermark);
+    if (leader !== null) log.delivery.deliverLeaderChange(leader);
     if (driver.quorum.leader.leaderId < 0) void this.checkLeaderId();
     if (this.options.joinMarker.isSet) this.clearMarkerIfJoined();
     if (this.votersEnd === log.history.endOffset) return;
     this.votersEnd = log.history.endOffset;
-    this.joining?.look();
+    this.autoJoin?.check();
   }
 
   private clearMarkerIfJoined(): void {
@@ -97,10 +96,10 @@ export class Membership {
 
   /** See `AutoJoin.settle`. */
   async settle(): Promise<void> {
-    await this.joining?.settle();
+    await this.autoJoin?.settle();
   }
 
   stop(): void {
-    this.joining?.stop();
+    this.autoJoin?.stop();
   }
 }

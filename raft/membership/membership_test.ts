@@ -58,11 +58,11 @@ Deno.test("a replaced disk does not vote as the old voter, and rejoins automatic
   const leader = quorum.leader!;
   const [replaced, other] = quorum.members.filter((member) => member !== leader);
   // No leader may be elected without the records that only the current leader has.
-  quorum.cut.add(`${leader.id}>${replaced.id}`).add(`${other.id}>${leader.id}`);
+  quorum.blockedLinks.add(`${leader.id}>${replaced.id}`).add(`${other.id}>${leader.id}`);
   quorum.crash(replaced);
   quorum.wipe(replaced);
   await quorum.start(replaced);
-  quorum.cut.clear();
+  quorum.blockedLinks.clear();
   await quorum.until("it is a voter again", () => votersAt(leader).includes(keyOf(replaced)));
   await written(quorum, "b");
   assertEquals(replaced.values, ["a", "b"]);
@@ -107,14 +107,14 @@ Deno.test("a leader whose own removal is not yet replicated is reelected to comp
   const [dropped, other] = quorum.members.filter((member) => member !== leader);
   assertEquals(await removed(quorum, leader, dropped), true);
   await quorum.until("the removal is replicated", () => votersAt(other).length === 2);
-  quorum.cut.add(`${leader.id}>${other.id}`);
+  quorum.blockedLinks.add(`${leader.id}>${other.id}`);
   leader.node!.voterChanges!.append([voterEntry({ replica: other, endpoints: [other.endpoint] })]);
   await quorum.run(10);
   assertEquals([votersAt(leader), votersAt(other).length], [[keyOf(other)], 2]);
-  quorum.cut.add(`${other.id}>${leader.id}`);
+  quorum.blockedLinks.add(`${other.id}>${leader.id}`);
   await quorum.run(10_000);
-  quorum.cut.clear();
-  await quorum.until("the other voter is the leader", () => other.leads);
+  quorum.blockedLinks.clear();
+  await quorum.until("the other voter is the leader", () => other.isLeader);
   assertEquals(votersAt(other), [keyOf(other)]);
   abandon(quorum);
 });

@@ -1,10 +1,13 @@
 /** Rewrites the metadata log of a stopped member so that it is the only voter (`cluster recover`). */
 import { silentLog } from "../../lib/logging/log_output.ts";
-import { environmentOfOneLog, type OneLogOptions } from "../../storage/log/standalone_log.ts";
+import {
+  createStandaloneLogEnvironment,
+  type StandaloneLogOptions,
+} from "../../storage/log/standalone_log.ts";
 import type { ReplicaKey } from "../consensus/messages.ts";
-import { Delivery } from "../log/listener_delivery.ts";
+import { ListenerDelivery } from "../log/listener_delivery.ts";
 import { DEFAULT_METADATA_LOG_CONFIG } from "../log/metadata_log_config.ts";
-import { QuorumHistory } from "../log/voter_history.ts";
+import { VoterHistory } from "../log/voter_history.ts";
 import {
   readElectionState,
   type StoredElectionState,
@@ -16,7 +19,7 @@ import type { SnapshotId } from "../log/snapshot.ts";
 import { SnapshotWriter } from "../log/snapshot_writer.ts";
 import type { VoterEntry } from "./voter_set.ts";
 
-export interface StoppedMemberOptions extends OneLogOptions {
+export interface StoppedMemberOptions extends StandaloneLogOptions {
   /** The metadata log directory. */
   readonly directory: string;
 }
@@ -40,12 +43,12 @@ export class StoppedMember {
   constructor(private readonly options: StoppedMemberOptions) {
     this.files = new RaftLog({
       ...options,
-      logEnvironment: environmentOfOneLog(options, this.failures),
+      logEnvironment: createStandaloneLogEnvironment(options, this.failures),
       config: DEFAULT_METADATA_LOG_CONFIG,
       logger: silentLog,
     });
-    const delivery = new Delivery((error) => this.failures.push(error));
-    this.log = new ReplicatedLog(this.files, new QuorumHistory(), delivery);
+    const delivery = new ListenerDelivery((error) => this.failures.push(error));
+    this.log = new ReplicatedLog(this.files, new VoterHistory(), delivery);
     this.log.replay(this.files.takeRestored());
   }
 
@@ -92,7 +95,7 @@ export class StoppedMember {
   }
 
   /** Makes this member the only voter, in the epoch of `restartAt`. Resolves once that is fsynced. */
-  async leaveOnly({ id, directoryId }: ReplicaKey): Promise<void> {
+  async makeOnlyVoter({ id, directoryId }: ReplicaKey): Promise<void> {
     const { options: { files, directory, clock }, log, known: { epoch, voters } } = this;
     const entry = voters?.find(({ voterId }) => voterId === id);
     // If the disk was replaced, the log still has the directory id of the old one.

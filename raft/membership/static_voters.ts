@@ -3,7 +3,7 @@
  */
 import { DirectoryUnusableError } from "../../storage/manager/log_directory.ts";
 
-export interface FixedVotersOptions {
+export interface StaticVotersOptions {
   readonly nodeId: number;
   /** The metadata log directory. */
   readonly directory: string;
@@ -22,7 +22,7 @@ export interface FixedVotersOptions {
  * Returns the static voter ids. Throws `DirectoryUnusableError` if the directory belongs to a
  * different quorum, because its log may contain records that this quorum never committed.
  */
-export function fixedVoters(options: FixedVotersOptions): readonly number[] {
+export function resolveStaticVoters(options: StaticVotersOptions): readonly number[] {
   const { nodeId, directory, configured, stored, inLog } = options;
   const known = inLog ?? stored;
   if (configured === null) {

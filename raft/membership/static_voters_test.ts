@@ -1,13 +1,13 @@
 import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { DirectoryUnusableError } from "../../storage/manager/log_directory.ts";
-import { fixedVoters, type FixedVotersOptions } from "./static_voters.ts";
+import { resolveStaticVoters, type StaticVotersOptions } from "./static_voters.ts";
 
-function voters(options: Partial<FixedVotersOptions>): readonly number[] {
+function voters(options: Partial<StaticVotersOptions>): readonly number[] {
   const none = { configured: null, stored: [], inLog: null };
-  return fixedVoters({ nodeId: 1, directory: "/data", ...none, ...options });
+  return resolveStaticVoters({ nodeId: 1, directory: "/data", ...none, ...options });
 }
 
-function assertRejected(options: Partial<FixedVotersOptions>, message: string): void {
+function assertRejected(options: Partial<StaticVotersOptions>, message: string): void {
   assertThrows(() => voters(options), DirectoryUnusableError, message);
 }
 

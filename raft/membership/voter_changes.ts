@@ -3,7 +3,7 @@
  * new voter must be caught up and reachable, so that the majority never depends on a replica that
  * cannot contribute.
  */
-import { type Clock, pause } from "../../lib/async/clock.ts";
+import { type Clock, sleep } from "../../lib/async/clock.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
 import { isSameReplica, type ReplicaKey } from "../consensus/messages.ts";
@@ -34,11 +34,11 @@ export interface VoterChangesOptions {
   readonly clock: Clock;
 }
 
-export interface ChangeLimits {
+export interface ChangeOptions {
   /** How long to wait for the change. It may still be committed after the timeout. */
   readonly timeoutMs: number;
   /** Whether to wait for the commit (default: true). */
-  readonly waits?: boolean;
+  readonly ackWhenCommitted?: boolean;
 }
 
 export class VoterChanges {
@@ -57,7 +57,7 @@ export class VoterChanges {
    * Adds a voter. It replaces a voter with the same id and another directory id that has stopped fetching.
    * Throws DUPLICATE_VOTER, and REQUEST_TIMED_OUT if the change is not possible at present.
    */
-  add(member: MemberDescription, limits: ChangeLimits): Promise<void> {
+  add(member: MemberDescription, limits: ChangeOptions): Promise<void> {
     const { replica } = member;
     if (replica.id < 0 || replica.directoryId === "") {
       throw new KafkaError("INVALID_REQUEST", "Add voter request didn't include a valid voter");
@@ -94,9 +94,9 @@ export class VoterChanges {
   private async replace(
     old: ReplicaKey,
     member: MemberDescription,
-    { waits: ackWhenCommitted = true }: ChangeLimits,
+    { ackWhenCommitted = true }: ChangeOptions,
   ): Promise<void> {
-    await this.make(
+    await this.applyChange(
       async (voters) => {
         const next = withoutVoter(voters, old);
         await this.requireReady(member);
@@ -108,22 +108,22 @@ export class VoterChanges {
         if (this.isFetching(old)) throw new KafkaError("DUPLICATE_VOTER");
       },
     ).catch((error) => {
-      this.options.addresses.forget(old.id);
+      this.options.addresses.evict(old.id);
       throw error;
     });
-    await this.make(
+    await this.applyChange(
       (voters) => Promise.resolve(withVoter(voters, voterEntry(member))),
       ackWhenCommitted,
     );
   }
 
   /** Removes a voter. Throws VOTER_NOT_FOUND, or REQUEST_TIMED_OUT like `add`. */
-  remove(replica: ReplicaKey, limits: ChangeLimits): Promise<void> {
+  remove(replica: ReplicaKey, limits: ChangeOptions): Promise<void> {
     return this.change(limits, (voters) => Promise.resolve(withoutVoter(voters, replica)));
   }
 
   /** Updates a voter's endpoints. Throws VOTER_NOT_FOUND, or REQUEST_TIMED_OUT like `add`. */
-  update(member: MemberDescription, limits: ChangeLimits): Promise<void> {
+  update(member: MemberDescription, limits: ChangeOptions): Promise<void> {
     this.requireEndpoint(member);
     return this.change(
       limits,
@@ -134,7 +134,7 @@ export class VoterChanges {
   /**
    * Upgrades from static to dynamic voters by writing the voter set to the log (kraft.version 1).
    */
-  async makeDynamic(limits: ChangeLimits): Promise<void> {
+  async upgradeToDynamic(limits: ChangeOptions): Promise<void> {
     if (this.options.log.history.latest.kraftVersion > 0) return;
     await this.change(limits, (voters) => Promise.resolve([...voters]));
   }
@@ -143,7 +143,7 @@ export class VoterChanges {
    * Returns the static voters as VotersRecord entries, or null until all of them have caught up
    * with this leader, because their directory ids come from their fetches.
    */
-  fixedVoters(): VoterEntry[] | null {
+  staticVoterEntries(): VoterEntry[] | null {
     const { self, driver, addresses, peers, clock } = this.options;
     const known = driver.quorum.describe(clock.monotonic())?.voters ?? [];
     const entries = known.flatMap(({ replica, caughtUpMs }): VoterEntry[] => {
@@ -165,20 +165,23 @@ export class VoterChanges {
 
   private requireEndpoint({ endpoints }: MemberDescription): void {
     const { addresses, peers: { listenerName } } = this.options;
-    if (addresses.ofMembers(endpoints) !== undefined) return;
+    if (addresses.peerEndpoint(endpoints) !== undefined) return;
     const message =
       `Voter request didn't include the endpoint for the default listener ${listenerName}`;
     throw new KafkaError("INVALID_REQUEST", message);
   }
 
   private change(
-    limits: ChangeLimits,
+    limits: ChangeOptions,
     computeVoters: (voters: readonly VoterEntry[]) => Promise<VoterEntry[]>,
   ): Promise<void> {
-    return this.exclusively(limits, () => this.make(computeVoters, limits.waits ?? true));
+    return this.exclusively(
+      limits,
+      () => this.applyChange(computeVoters, limits.ackWhenCommitted ?? true),
+    );
   }
 
-  private async exclusively({ timeoutMs }: ChangeLimits, run: () => Promise<void>): Promise<void> {
+  private async exclusively({ timeoutMs }: ChangeOptions, run: () => Promise<void>): Promise<void> {
     this.requirePossible();
     if (this.isBusy) {
       throw new KafkaError(
@@ -188,10 +191,10 @@ export class VoterChanges {
     }
     this.isBusy = true;
     const work = run().finally(() => this.isBusy = false);
-    await this.withinTime(timeoutMs, work);
+    await this.withTimeout(timeoutMs, work);
   }
 
-  private async make(
+  private async applyChange(
     computeVoters: (voters: readonly VoterEntry[]) => Promise<VoterEntry[]>,
     ackWhenCommitted: boolean,
     beforeAppend = () => {},
@@ -199,10 +202,10 @@ export class VoterChanges {
     const { log, driver: { quorum } } = this.options;
     const { epoch } = quorum;
     const { endOffset } = log.history;
-    const current = log.history.latest.voters ?? this.fixedVoters();
+    const current = log.history.latest.voters ?? this.staticVoterEntries();
     if (current === null) throw timedOut("Not all voters have caught up with the leader yet");
     const next = await computeVoters(current);
-    await this.majorityAsks(next);
+    await this.waitForMajority(next);
     // The quorum may have changed during the awaits above.
     this.requirePossible();
     const isOutdated = quorum.epoch !== epoch || log.history.endOffset !== endOffset;
@@ -230,16 +233,16 @@ export class VoterChanges {
    * Waits for a fresh fetch from a majority of the new voter set. That set must commit the change
    * itself, so the quorum would become unavailable without its majority.
    */
-  private async majorityAsks(next: readonly VoterEntry[]): Promise<void> {
+  private async waitForMajority(next: readonly VoterEntry[]): Promise<void> {
     const { peers, clock } = this.options;
     const sinceMs = clock.monotonic();
     const isDone = () =>
-      next.filter((voter) => this.asksSince(keyOf(voter), sinceMs)).length * 2 > next.length;
+      next.filter((voter) => this.hasFetchedSince(keyOf(voter), sinceMs)).length * 2 > next.length;
     while (!isDone()) {
       if (clock.monotonic() - sinceMs > peers.fetchTimeoutMs) {
         throw timedOut("A majority of the new set of voters is not fetching from the leader");
       }
-      await pause(clock, POLL_MS);
+      await sleep(clock, POLL_MS);
     }
   }
 
@@ -247,7 +250,7 @@ export class VoterChanges {
    * Whether a replica has fetched since `sinceMs` and has caught up at least once. Always true for
    * the leader.
    */
-  private asksSince(replica: ReplicaKey, sinceMs: number): boolean {
+  private hasFetchedSince(replica: ReplicaKey, sinceMs: number): boolean {
     const { self, driver: { quorum }, clock } = this.options;
     if (isSameReplica(replica, self.replica)) return true;
     const { voters = [], observers = [] } = quorum.describe(clock.monotonic()) ?? {};
@@ -258,15 +261,15 @@ export class VoterChanges {
   /** Checks that a new voter is caught up and reachable, so that it cannot stall the quorum. */
   private async requireReady({ replica, endpoints }: MemberDescription): Promise<void> {
     const { addresses, peers, clock } = this.options;
-    const isFollowing = this.asksSince(replica, clock.monotonic() - peers.fetchTimeoutMs);
+    const isFollowing = this.hasFetchedSince(replica, clock.monotonic() - peers.fetchTimeoutMs);
     if (!isFollowing) {
       throw timedOut(
         `Aborted add voter operation for ${formatReplicaKey(replica)} since it is lagging behind`,
       );
     }
-    addresses.note(replica.id, addresses.ofMembers(endpoints)!);
+    addresses.note(replica.id, addresses.peerEndpoint(endpoints)!);
     const request = { clientSoftwareName: "takhin", clientSoftwareVersion: "1" };
-    await peers.transport.ask(replica.id, ApiVersions, request).catch((error) => {
+    await peers.transport.request(replica.id, ApiVersions, request).catch((error) => {
       throw timedOut(
         `Aborted add voter operation for ${formatReplicaKey(replica)} since API_VERSIONS ` +
           `returned an error: ${(error as Error).message}`,
@@ -274,7 +277,7 @@ export class VoterChanges {
     });
   }
 
-  private async withinTime(timeoutMs: number, work: Promise<void>): Promise<void> {
+  private async withTimeout(timeoutMs: number, work: Promise<void>): Promise<void> {
     const { promise, reject } = Promise.withResolvers<never>();
     const timer = this.options.clock.schedule(
       timeoutMs,

@@ -35,17 +35,17 @@ function replicaOf(request: { voterId: number; voterDirectoryId: string }): Repl
 }
 
 /** Throws `KafkaError`, as does `handleRemoveVoter`. */
-export async function answerAddVoter(
+export async function handleAddVoter(
   node: RaftNode,
   request: AddRaftVoterRequest,
 ): Promise<AddRaftVoterResponse> {
-  const { listeners: endpoints, timeoutMs, ackWhenCommitted: waits } = request;
+  const { listeners: endpoints, timeoutMs, ackWhenCommitted } = request;
   const member = { replica: replicaOf(request), endpoints };
-  await changesOf(node).add(member, { timeoutMs, waits });
+  await changesOf(node).add(member, { timeoutMs, ackWhenCommitted });
   return {};
 }
 
-export async function answerRemoveVoter(
+export async function handleRemoveVoter(
   node: RaftNode,
   request: RemoveRaftVoterRequest,
 ): Promise<RemoveRaftVoterResponse> {
@@ -58,7 +58,7 @@ export async function answerRemoveVoter(
 }
 
 /** The response includes the current leader, even on an error. */
-export async function answerUpdateVoter(
+export async function handleUpdateVoter(
   node: RaftNode,
   request: UpdateRaftVoterRequest,
 ): Promise<UpdateRaftVoterResponse> {
@@ -68,7 +68,7 @@ export async function answerUpdateVoter(
   try {
     if (request.currentLeaderEpoch !== leaderEpoch) throw new KafkaError("FENCED_LEADER_EPOCH");
     const member = { replica: replicaOf(request), endpoints: request.listeners };
-    await changesOf(node).update(member, { timeoutMs: CHANGE_MS_MAX, waits: false });
+    await changesOf(node).update(member, { timeoutMs: CHANGE_MS_MAX, ackWhenCommitted: false });
     return { currentLeader };
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;

@@ -8,13 +8,13 @@ import { FetchSnapshot } from "../../protocol/messages/59_fetch_snapshot.ts";
 import { AddRaftVoter } from "../../protocol/messages/80_add_raft_voter.ts";
 import { RemoveRaftVoter } from "../../protocol/messages/81_remove_raft_voter.ts";
 import { UpdateRaftVoter } from "../../protocol/messages/82_update_raft_voter.ts";
-import { DIALECTS } from "../transport/peer_messages.ts";
-import { answerPeer } from "../transport/peers.ts";
+import { PEER_CODECS } from "../transport/peer_messages.ts";
+import { handlePeerRequest } from "../transport/peers.ts";
 import type { RaftNode, ReplicaProgress } from "../raft_node.ts";
 import {
-  answerAddVoter,
-  answerRemoveVoter,
-  answerUpdateVoter,
+  handleAddVoter,
+  handleRemoveVoter,
+  handleUpdateVoter,
 } from "../membership/voter_requests.ts";
 
 /** Converts a rejection to an error response. */
@@ -40,26 +40,26 @@ function describeQuorum(node: RaftNode): DescribeQuorumResponse {
 }
 
 /** Dispatches a peer's request by API key. */
-export function answerAny(node: RaftNode, apiKey: number, body: unknown): unknown {
+export function dispatchRequest(node: RaftNode, apiKey: number, body: unknown): unknown {
   switch (apiKey) {
-    case DIALECTS.vote.api.key:
-      return answerPeer(DIALECTS.vote, node, body as never);
-    case DIALECTS.beginEpoch.api.key:
-      return answerPeer(DIALECTS.beginEpoch, node, body as never);
-    case DIALECTS.endEpoch.api.key:
-      return answerPeer(DIALECTS.endEpoch, node, body as never);
-    case DIALECTS.fetch.api.key:
-      return answerPeer(DIALECTS.fetch, node, body as never);
+    case PEER_CODECS.vote.api.key:
+      return handlePeerRequest(PEER_CODECS.vote, node, body as never);
+    case PEER_CODECS.beginEpoch.api.key:
+      return handlePeerRequest(PEER_CODECS.beginEpoch, node, body as never);
+    case PEER_CODECS.endEpoch.api.key:
+      return handlePeerRequest(PEER_CODECS.endEpoch, node, body as never);
+    case PEER_CODECS.fetch.api.key:
+      return handlePeerRequest(PEER_CODECS.fetch, node, body as never);
     case FetchSnapshot.key:
-      return node.answerFetchSnapshot(body as never);
+      return node.handleFetchSnapshot(body as never);
     case DescribeQuorum.key:
       return describeQuorum(node);
     case AddRaftVoter.key:
-      return catchError(answerAddVoter(node, body as never));
+      return catchError(handleAddVoter(node, body as never));
     case RemoveRaftVoter.key:
-      return catchError(answerRemoveVoter(node, body as never));
+      return catchError(handleRemoveVoter(node, body as never));
     case UpdateRaftVoter.key:
-      return answerUpdateVoter(node, body as never);
+      return handleUpdateVoter(node, body as never);
     default:
       return {};
   }

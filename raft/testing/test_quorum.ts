@@ -2,11 +2,11 @@
  * A metadata quorum in one process, with virtual time and in-memory disks. Messages are encoded in
  * Kafka's wire format and sent over a simulated network with latency and partitions.
  */
-import { inLaterTurn } from "../../lib/async/clock.ts";
+import { inNextIteration } from "../../lib/async/clock.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import type { Random } from "../../lib/random.ts";
-import { PeerGoneError } from "../../peers/peer_gone.ts";
+import { PeerUnreachableError } from "../../peers/peer_gone.ts";
 import { decodeBytes, encodeBytes } from "../../protocol/codec/codec.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { parseVersions } from "../../protocol/schema/versions.ts";
@@ -15,7 +15,7 @@ import type { Endpoint } from "../transport/member_addresses.ts";
 import { DEFAULT_METADATA_LOG_CONFIG, type MetadataLogConfig } from "../log/metadata_log_config.ts";
 import { RaftNode } from "../raft_node.ts";
 import type { SnapshotId } from "../log/snapshot.ts";
-import { answerAny } from "./answer_any.ts";
+import { dispatchRequest } from "./answer_any.ts";
 import { voterOptions } from "./test_voter.ts";
 
 const LISTENER = "CONTROLLER";
@@ -58,29 +58,31 @@ export class TestMember {
     return { name: LISTENER, host: "memory", port: this.port };
   }
 
-  get leads(): boolean {
+  get isLeader(): boolean {
     return this.node?.leaderAndEpoch.leaderId === this.id;
   }
 
   /** The end of the last delivered batch. */
-  private told: SnapshotId | null = null;
+  private deliveredEnd: SnapshotId | null = null;
 
   /** Clears the state of the previous process. */
-  forget(): void {
+  reset(): void {
     this.values = [];
-    this.told = null;
+    this.deliveredEnd = null;
     this.fatalError = null;
   }
 
-  take(id: SnapshotId, values: readonly Uint8Array[], isSnapshot = false): void {
+  apply(id: SnapshotId, values: readonly Uint8Array[], isSnapshot = false): void {
     if (isSnapshot) this.values = [];
     this.values.push(...values.map((value) => decoder.decode(value)));
-    this.told = id;
+    this.deliveredEnd = id;
   }
 
   /** Writes a snapshot of all delivered values, unless it already exists. */
   async snapshot(): Promise<void> {
-    const writer = this.told === null ? null : this.node?.createSnapshot(this.told, 0);
+    const writer = this.deliveredEnd === null
+      ? null
+      : this.node?.createSnapshot(this.deliveredEnd, 0);
     if (!writer) return;
     for (const value of this.values) writer.append(encoder.encode(value));
     await writer.freeze();
@@ -93,9 +95,9 @@ export class TestQuorum {
   /** Additional machines that use the node id of a member. */
   private readonly duplicates: TestMember[] = [];
   /** Directed links that drop all messages, by port, such as `1>2`. */
-  readonly cut = new Set<string>();
+  readonly blockedLinks = new Set<string>();
   /** `controller.quorum.auto.join.enable` */
-  joins = false;
+  autoJoin = false;
   /** Called before a member starts, so that a test can add listeners. */
   beforeStart: (member: TestMember, node: RaftNode) => void = () => {};
 
@@ -125,7 +127,7 @@ export class TestQuorum {
 
   /** `advertised` is the address that the member's `controller.quorum.voters` has for its own id. */
   async start(member: TestMember, advertised: Endpoint = member.endpoint): Promise<void> {
-    member.forget();
+    member.reset();
     const options = voterOptions(member.files, this.clock, { nodeId: member.id, config: SMALL });
     const { random } = this;
     const onFatal = (error: unknown) => {
@@ -155,7 +157,7 @@ export class TestQuorum {
         bootstrapServers: [],
         listenerName: LISTENER,
         canVote: true,
-        joins: this.joins,
+        autoJoin: this.autoJoin,
         requestTimeoutMs: 2000,
         clusterId: "test",
         electionTimeoutMs: ELECTION_MS,
@@ -163,17 +165,17 @@ export class TestQuorum {
         fetchBytesMax: 1 << 20,
         snapshotBytesMax: 1 << 20,
         transport: {
-          ask: (to, api, body) =>
-            this.ask(member, this.machines[node.addressOf(to)!.port - 1], api, body),
+          request: (to, api, body) =>
+            this.sendRequest(member, this.machines[node.addressOf(to)!.port - 1], api, body),
         },
       },
     });
     node.addListener({
       handleSnapshot(id, values) {
-        if (member.node === node) member.take(id, values, true);
+        if (member.node === node) member.apply(id, values, true);
       },
       handleCommit({ lastOffset, epoch, values }) {
-        if (member.node === node) member.take({ endOffset: lastOffset + 1, epoch }, values);
+        if (member.node === node) member.apply({ endOffset: lastOffset + 1, epoch }, values);
       },
     });
     this.beforeStart(member, node);
@@ -203,7 +205,7 @@ export class TestQuorum {
   /** Drops all traffic to and from a member. */
   isolate({ port }: TestMember): void {
     for (const { port: other } of this.machines) {
-      this.cut.add(`${port}>${other}`).add(`${other}>${port}`);
+      this.blockedLinks.add(`${port}>${other}`).add(`${other}>${port}`);
     }
   }
 
@@ -212,15 +214,15 @@ export class TestQuorum {
   }
 
   private reaches(from: TestMember, to: TestMember): boolean {
-    return !this.cut.has(`${from.port}>${to.port}`);
+    return !this.blockedLinks.has(`${from.port}>${to.port}`);
   }
 
-  private later(): Promise<void> {
+  private networkDelay(): Promise<void> {
     const delayMs = 0.2 + this.random.fraction() * 5;
     return new Promise((resolve) => void this.clock.schedule(delayMs, resolve));
   }
 
-  private async ask<Q extends Fields, S extends Fields>(
+  private async sendRequest<Q extends Fields, S extends Fields>(
     from: TestMember,
     to: TestMember,
     api: Api<Q, S>,
@@ -230,10 +232,17 @@ export class TestQuorum {
     const bytes = encodeBytes(api.request, version, body);
     const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>();
     const timer = this.clock.schedule(REQUEST_MS, () => reject(new Error("request timed out")));
-    const connection = { from, end: () => reject(new PeerGoneError(`${to.id} disconnected`)) };
+    const connection = {
+      from,
+      end: () => reject(new PeerUnreachableError(`${to.id} disconnected`)),
+    };
     to.connections.add(connection);
     this.deliver(from, to, async (node) => {
-      const response = await answerAny(node, api.key, decodeBytes(api.request, version, bytes));
+      const response = await dispatchRequest(
+        node,
+        api.key,
+        decodeBytes(api.request, version, bytes),
+      );
       const responseBytes = encodeBytes(api.response, version, response as Draft<Message<S>>);
       return () => resolve(responseBytes);
     }).catch(reject);
@@ -251,11 +260,11 @@ export class TestQuorum {
     to: TestMember,
     handle: (node: RaftNode) => Promise<() => void>,
   ): Promise<void> {
-    await this.later();
+    await this.networkDelay();
     if (!this.reaches(from, to)) return;
-    if (to.node === null) throw new PeerGoneError(`${to.id} is down`);
+    if (to.node === null) throw new PeerUnreachableError(`${to.id} is down`);
     const send = await handle(to.node);
-    await this.later();
+    await this.networkDelay();
     if (this.reaches(to, from)) send();
   }
 
@@ -263,7 +272,7 @@ export class TestQuorum {
   async run(ms: number): Promise<void> {
     for (let passed = 0; passed < ms; passed += STEP_MS) {
       this.clock.advance(STEP_MS);
-      await new Promise<void>((resolve) => inLaterTurn(resolve));
+      await new Promise<void>((resolve) => inNextIteration(resolve));
     }
   }
 
@@ -283,7 +292,7 @@ export class TestQuorum {
   }
 
   get leader(): TestMember | undefined {
-    return this.members.find(({ leads: isLeader }) => isLeader);
+    return this.members.find(({ isLeader }) => isLeader);
   }
 
   /** Resolves to the leader once one is elected. */

@@ -19,7 +19,7 @@ const decoder = new TextDecoder();
 const encoder = new TextEncoder();
 
 /** A listener event, with its values decoded as strings. */
-export type Told =
+export type ListenerEvent =
   | { readonly snapshot: [endOffset: number, epoch: number]; readonly values: string[] }
   | { readonly commit: [baseOffset: number, lastOffset: number]; readonly values: string[] }
   | { readonly leader: number; readonly epoch: number };
@@ -52,7 +52,7 @@ export function voterOptions(
 
 export class TestVoter {
   readonly clock = new ManualClock();
-  readonly told: Told[] = [];
+  readonly events: ListenerEvent[] = [];
   readonly warnings: string[] = [];
   readonly errors: string[] = [];
   readonly node: RaftNode;
@@ -72,10 +72,11 @@ export class TestVoter {
       values.map((value) => decoder.decode(value));
     this.node.addListener({
       handleSnapshot: ({ endOffset, epoch }, values) =>
-        void this.told.push({ snapshot: [endOffset, epoch], values: decodeAll(values) }),
+        void this.events.push({ snapshot: [endOffset, epoch], values: decodeAll(values) }),
       handleCommit: ({ baseOffset, lastOffset, values }) =>
-        void this.told.push({ commit: [baseOffset, lastOffset], values: decodeAll(values) }),
-      handleLeaderChange: ({ leaderId, epoch }) => void this.told.push({ leader: leaderId, epoch }),
+        void this.events.push({ commit: [baseOffset, lastOffset], values: decodeAll(values) }),
+      handleLeaderChange: ({ leaderId, epoch }) =>
+        void this.events.push({ leader: leaderId, epoch }),
     });
   }
 
@@ -106,12 +107,12 @@ export class TestVoter {
 
   /** The values delivered by `handleCommit`, in order. */
   get committed(): string[] {
-    return this.told.flatMap((each) => "commit" in each ? each.values : []);
+    return this.events.flatMap((each) => "commit" in each ? each.values : []);
   }
 
   /** All delivered values, starting with those from a snapshot. */
   get values(): string[] {
-    return this.told.flatMap((each) => "values" in each ? each.values : []);
+    return this.events.flatMap((each) => "values" in each ? each.values : []);
   }
 
   /** The batches in the first segment. */

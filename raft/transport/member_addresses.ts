@@ -1,6 +1,6 @@
 /** Resolves the addresses of quorum members from the log, the configuration and peers' messages. */
 import { LRUCache } from "lru-cache";
-import type { QuorumHistory } from "../log/voter_history.ts";
+import type { VoterHistory } from "../log/voter_history.ts";
 
 export interface Address {
   readonly host: string;
@@ -12,7 +12,7 @@ export interface Endpoint extends Address {
   readonly name: string;
 }
 
-export interface FixedVoter extends Address {
+export interface StaticVoter extends Address {
   readonly id: number;
 }
 
@@ -25,12 +25,12 @@ export const SAME_ID_LEADER = -(2 ** 31);
 export interface MemberAddressesOptions {
   readonly nodeId: number;
   /** This node's controller listeners. */
-  readonly own: readonly Endpoint[];
-  readonly voters: readonly FixedVoter[];
+  readonly localEndpoints: readonly Endpoint[];
+  readonly voters: readonly StaticVoter[];
   readonly bootstrapServers: readonly Address[];
   /** The listener that members use to connect to each other. */
   readonly listenerName: string;
-  readonly history: QuorumHistory;
+  readonly history: VoterHistory;
 }
 
 /** The maximum number of cached addresses that were learned from peers. */
@@ -41,8 +41,8 @@ export class MemberAddresses {
    * Addresses learned from peers, by id. They override the voter set that ends at
    * `learnedAtOffset`.
    */
-  private readonly told = new LRUCache<number, Address>({ max: LEARNED_MAX });
-  private toldEnd = 0;
+  private readonly learned = new LRUCache<number, Address>({ max: LEARNED_MAX });
+  private learnedAtOffset = 0;
 
   constructor(private readonly options: MemberAddressesOptions) {}
 
@@ -54,35 +54,35 @@ export class MemberAddresses {
   /** Caches an address that a peer reported. */
   note(id: number, { host, port }: Address): void {
     if (id < 0) return;
-    this.forgetOld();
-    this.told.set(id, { host, port });
+    this.evictStale();
+    this.learned.set(id, { host, port });
   }
 
   /** Drops an address from `note` that turned out to be wrong. */
-  forget(id: number): void {
-    this.told.delete(id);
+  evict(id: number): void {
+    this.learned.delete(id);
   }
 
   /** A new voter set in the log supersedes the learned addresses. */
-  private forgetOld(): void {
+  private evictStale(): void {
     const { endOffset } = this.options.history;
-    if (endOffset !== this.toldEnd) this.told.clear();
-    this.toldEnd = endOffset;
+    if (endOffset !== this.learnedAtOffset) this.learned.clear();
+    this.learnedAtOffset = endOffset;
   }
 
   of(id: number): Address | undefined {
-    const { nodeId, own: localEndpoints, voters, bootstrapServers, history } = this.options;
-    if (id === SAME_ID_LEADER) return this.told.peek(nodeId);
+    const { nodeId, localEndpoints, voters, bootstrapServers, history } = this.options;
+    if (id === SAME_ID_LEADER) return this.learned.peek(nodeId);
     if (id < 0) return bootstrapServers[FIRST_BOOTSTRAP_ID - id];
-    if (id === nodeId) return this.ofMembers(localEndpoints) ?? localEndpoints.at(0);
-    this.forgetOld();
+    if (id === nodeId) return this.peerEndpoint(localEndpoints) ?? localEndpoints.at(0);
+    this.evictStale();
     const listed = history.latest.voters?.find(({ voterId }) => voterId === id);
-    return this.told.peek(id) ?? this.ofMembers(listed?.endpoints ?? []) ??
+    return this.learned.peek(id) ?? this.peerEndpoint(listed?.endpoints ?? []) ??
       voters.find((voter) => voter.id === id);
   }
 
   /** Returns the endpoint that members use to connect to each other. */
-  ofMembers(endpoints: readonly Endpoint[]): Endpoint | undefined {
+  peerEndpoint(endpoints: readonly Endpoint[]): Endpoint | undefined {
     return endpoints.find(({ name }) => name === this.options.listenerName);
   }
 }

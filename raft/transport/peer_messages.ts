@@ -25,7 +25,7 @@ import type { Address, Endpoint } from "./member_addresses.ts";
 import { METADATA_TOPIC_ID } from "../log/raft_log.ts";
 
 /** A response of the core, together with any fetched records. */
-export interface PeerAnswer {
+export interface PeerReply {
   readonly response: PeerResponse;
   readonly records: Uint8Array | null;
   /** The address of the leader in the response, if it is known. */
@@ -33,24 +33,24 @@ export interface PeerAnswer {
 }
 
 /** The request fields that do not come from the core. */
-export interface AskerSettings {
+export interface SenderSettings {
   readonly clusterId: string;
   /** The maximum size of the records in a fetch response, in bytes. */
   readonly fetchBytesMax: number;
   /** The sender's endpoints. */
-  readonly ownEndpoints: readonly Endpoint[];
+  readonly localEndpoints: readonly Endpoint[];
 }
 
 /** Converts one RPC to and from Kafka's format. The read methods may throw INVALID_REQUEST. */
-export interface Dialect<K extends PeerRequest, Q extends Fields, S extends Fields> {
+export interface PeerCodec<K extends PeerRequest, Q extends Fields, S extends Fields> {
   readonly api: Api<Q, S>;
-  writeRequest(request: K, settings: AskerSettings): Draft<Message<Q>>;
+  writeRequest(request: K, settings: SenderSettings): Draft<Message<Q>>;
   readRequest(body: Decoded<Message<Q>>): K;
   /** Returns the sender's endpoints, for requests that include them. */
   readEndpoints?(body: Decoded<Message<Q>>): readonly Endpoint[];
-  writeAnswer(reply: PeerAnswer): Draft<Message<S>>;
+  writeResponse(reply: PeerReply): Draft<Message<S>>;
   /** Returns null if the response has a top-level error. */
-  readAnswer(body: Decoded<Message<S>>, request: K): PeerAnswer | null;
+  readResponse(body: Decoded<Message<S>>, request: K): PeerReply | null;
 }
 
 /** Returns the single partition of a request or response. */
@@ -81,7 +81,7 @@ const readLeader = (read: { leaderId: number; leaderEpoch: number }): KnownLeade
 });
 
 /** Encodes the leader's address as the response's node endpoints. */
-const writeNodes = ({ response: { leaderId }, leaderAddress }: PeerAnswer) =>
+const writeNodes = ({ response: { leaderId }, leaderAddress }: PeerReply) =>
   leaderAddress === undefined ? [] : [{ nodeId: leaderId, ...addressOf(leaderAddress) }];
 
 function readNodes(
@@ -97,7 +97,7 @@ const endpointOf = ({ name, host, port }: Endpoint): Endpoint => ({ name, host, 
 
 const endOf = ({ epoch, endOffset }: LogEnd): LogEnd => ({ epoch, endOffset });
 
-const vote: Dialect<VoteRequest, typeof Vote.request.fields, typeof Vote.response.fields> = {
+const vote: PeerCodec<VoteRequest, typeof Vote.request.fields, typeof Vote.response.fields> = {
   api: Vote,
   writeRequest: ({ epoch, candidate, voter, lastEpoch, endOffset, preVote }, { clusterId }) => ({
     clusterId,
@@ -128,7 +128,7 @@ const vote: Dialect<VoteRequest, typeof Vote.request.fields, typeof Vote.respons
       preVote: partition.preVote,
     };
   },
-  writeAnswer: (reply) => ({
+  writeResponse: (reply) => ({
     topics: metadataTopic({
       partitionIndex: 0,
       voteGranted: reply.response.kind === "vote" && reply.response.isGranted,
@@ -136,7 +136,7 @@ const vote: Dialect<VoteRequest, typeof Vote.request.fields, typeof Vote.respons
     }),
     nodeEndpoints: writeNodes(reply),
   }),
-  readAnswer({ errorCode, topics, nodeEndpoints }) {
+  readResponse({ errorCode, topics, nodeEndpoints }) {
     if (errorCode !== 0) return null;
     const partition = onlyPartition(topics);
     const known = readLeader(partition);
@@ -145,24 +145,24 @@ const vote: Dialect<VoteRequest, typeof Vote.request.fields, typeof Vote.respons
   },
 };
 
-const beginEpoch: Dialect<
+const beginEpoch: PeerCodec<
   BeginEpochRequest,
   typeof BeginQuorumEpoch.request.fields,
   typeof BeginQuorumEpoch.response.fields
 > = {
   api: BeginQuorumEpoch,
-  writeRequest: (request, { clusterId, ownEndpoints: localEndpoints }) => ({
+  writeRequest: (request, { clusterId, localEndpoints }) => ({
     clusterId,
     topics: metadataTopic({ partitionIndex: 0, ...writeLeader(request) }),
     leaderEndpoints: localEndpoints.map(endpointOf),
   }),
   readRequest: ({ topics }) => ({ kind: "beginEpoch", ...readLeader(onlyPartition(topics)) }),
   readEndpoints: ({ leaderEndpoints }) => leaderEndpoints.map(endpointOf),
-  writeAnswer: (reply) => ({
+  writeResponse: (reply) => ({
     topics: metadataTopic({ partitionIndex: 0, ...writeLeader(reply.response) }),
     nodeEndpoints: writeNodes(reply),
   }),
-  readAnswer({ errorCode, topics, nodeEndpoints }) {
+  readResponse({ errorCode, topics, nodeEndpoints }) {
     if (errorCode !== 0) return null;
     const known = readLeader(onlyPartition(topics));
     const response = { kind: "beginEpoch", ...known } as const;
@@ -170,7 +170,7 @@ const beginEpoch: Dialect<
   },
 };
 
-const endEpoch: Dialect<
+const endEpoch: PeerCodec<
   EndEpochRequest,
   typeof EndQuorumEpoch.request.fields,
   typeof EndQuorumEpoch.response.fields
@@ -189,8 +189,8 @@ const endEpoch: Dialect<
     const successors = partition.preferredCandidates.map(({ candidateId }) => candidateId);
     return { kind: "endEpoch", successors, ...readLeader(partition) };
   },
-  writeAnswer: beginEpoch.writeAnswer,
-  readAnswer({ errorCode, topics, nodeEndpoints }) {
+  writeResponse: beginEpoch.writeResponse,
+  readResponse({ errorCode, topics, nodeEndpoints }) {
     if (errorCode !== 0) return null;
     const known = readLeader(onlyPartition(topics));
     const response = { kind: "endEpoch", ...known } as const;
@@ -198,7 +198,7 @@ const endEpoch: Dialect<
   },
 };
 
-const fetch: Dialect<
+const fetch: PeerCodec<
   FetchFromLeader,
   typeof Fetch.request.fields,
   typeof Fetch.response.fields
@@ -237,7 +237,7 @@ const fetch: Dialect<
       highWatermark: partition.highWatermark,
     };
   },
-  writeAnswer(reply): FetchResponse {
+  writeResponse(reply): FetchResponse {
     const { response, records } = reply;
     const { outcome, highWatermark } = response as PeerResponse & { kind: "fetch" };
     const errorCode = outcome === null ? ErrorCode.NOT_LEADER_OR_FOLLOWER : 0;
@@ -257,7 +257,7 @@ const fetch: Dialect<
       nodeEndpoints: writeNodes(reply),
     };
   },
-  readAnswer({ errorCode, responses, nodeEndpoints }, { fetchOffset }) {
+  readResponse({ errorCode, responses, nodeEndpoints }, { fetchOffset }) {
     if (errorCode !== 0) return null;
     const partition = onlyPartition(responses);
     const { highWatermark, divergingEpoch, snapshotId, records } = partition;
@@ -275,4 +275,4 @@ const fetch: Dialect<
 };
 
 /** The codecs by request kind. */
-export const DIALECTS = { vote, beginEpoch, endEpoch, fetch };
+export const PEER_CODECS = { vote, beginEpoch, endEpoch, fetch };

@@ -4,7 +4,7 @@ import { KafkaError } from "../../protocol/errors.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { parseVersions } from "../../protocol/schema/versions.ts";
 import type { FetchOutcome, PeerRequest, PeerResponse } from "../consensus/messages.ts";
-import { type AskerSettings, DIALECTS, type PeerAnswer } from "./peer_messages.ts";
+import { PEER_CODECS, type PeerReply, type SenderSettings } from "./peer_messages.ts";
 import { DIRECTORY_ID } from "../testing/test_voter.ts";
 
 const CLUSTER = "a cluster";
@@ -19,10 +19,10 @@ function roundTrip<F extends Fields>(message: Message<F>, body: Draft<Message<F>
 
 interface AnyCodec {
   readonly api: Api;
-  writeRequest(request: PeerRequest, settings: AskerSettings): Draft<Message>;
+  writeRequest(request: PeerRequest, settings: SenderSettings): Draft<Message>;
   readRequest(body: Decoded<Message>): PeerRequest;
-  writeAnswer(reply: PeerAnswer): Draft<Message>;
-  readAnswer(body: Decoded<Message>, request: PeerRequest): PeerAnswer | null;
+  writeResponse(reply: PeerReply): Draft<Message>;
+  readResponse(body: Decoded<Message>, request: PeerRequest): PeerReply | null;
 }
 
 function requestOf(kind: PeerRequest["kind"], directoryId = DIRECTORY_ID): PeerRequest {
@@ -50,7 +50,7 @@ const OUTCOMES: [FetchOutcome | null, Uint8Array | null][] = [
   [null, null],
 ];
 
-function repliesOf(kind: PeerRequest["kind"]): PeerAnswer[] {
+function repliesOf(kind: PeerRequest["kind"]): PeerReply[] {
   const responses: PeerResponse[] = kind === "vote"
     ? [{ kind, isGranted: true, ...leader }, { kind, isGranted: false, epoch: 8, leaderId: -1 }]
     : kind === "fetch"
@@ -65,7 +65,7 @@ function repliesOf(kind: PeerRequest["kind"]): PeerAnswer[] {
   ];
 }
 
-for (const [kind, typed] of Object.entries(DIALECTS)) {
+for (const [kind, typed] of Object.entries(PEER_CODECS)) {
   const codec = typed as unknown as AnyCodec;
   const name = codec.api.name;
 
@@ -77,7 +77,7 @@ for (const [kind, typed] of Object.entries(DIALECTS)) {
         codec.writeRequest(request, {
           clusterId: CLUSTER,
           fetchBytesMax: 1000,
-          ownEndpoints: [],
+          localEndpoints: [],
         }),
       );
       assertEquals((body as { clusterId?: string }).clusterId, CLUSTER);
@@ -88,11 +88,11 @@ for (const [kind, typed] of Object.entries(DIALECTS)) {
   Deno.test(`quorum: a ${name} response round-trips`, () => {
     const request = requestOf(kind as PeerRequest["kind"]);
     for (const reply of repliesOf(request.kind)) {
-      const body = roundTrip(codec.api.response, codec.writeAnswer(reply));
-      assertEquals(codec.readAnswer(body, request), reply);
+      const body = roundTrip(codec.api.response, codec.writeResponse(reply));
+      assertEquals(codec.readResponse(body, request), reply);
     }
     const rejected = roundTrip(codec.api.response, { errorCode: 104 } as Draft<Message>);
-    assertEquals(codec.readAnswer(rejected, request), null);
+    assertEquals(codec.readResponse(rejected, request), null);
   });
 
   Deno.test(`quorum: a ${name} request without exactly one partition is rejected`, () => {

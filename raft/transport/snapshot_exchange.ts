@@ -12,7 +12,7 @@ import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import type { KnownLeader, ReplicaKey } from "../consensus/messages.ts";
 import type { RestoredSnapshot } from "../log/log_start.ts";
 import type { QuorumPeers } from "./peers.ts";
-import type { SnapshotPart } from "../log/raft_log.ts";
+import type { SnapshotChunk } from "../log/raft_log.ts";
 import { PARTIAL_SUFFIX, readSnapshot, type SnapshotId, snapshotPath } from "../log/snapshot.ts";
 
 /** The maximum chunk size, in bytes, whatever size is requested. */
@@ -34,7 +34,7 @@ export interface SnapshotSource {
 export interface CopiedSnapshot {
   readonly snapshot: RestoredSnapshot;
   /** Renames the file to its final name and fsyncs the directory. */
-  readonly keep: () => Promise<void>;
+  readonly install: () => Promise<void>;
 }
 
 /**
@@ -59,7 +59,7 @@ export async function copySnapshot(
       files.rename(partial, path);
       await files.syncDirectoryInBackground(directory);
     };
-    return { snapshot, keep: install };
+    return { snapshot, install };
   } catch (error) {
     files.remove(partial);
     throw error instanceof MalformedFileError ? new SnapshotTransferError(error.message) : error;
@@ -92,7 +92,7 @@ async function download(
 }
 
 async function fetchChunk({ peers, leader, self, id }: SnapshotSource, position: number) {
-  const response = await peers.transport.ask(leader.leaderId, FetchSnapshot, {
+  const response = await peers.transport.request(leader.leaderId, FetchSnapshot, {
     clusterId: peers.clusterId,
     replicaId: self.id,
     maxBytes: peers.snapshotBytesMax,
@@ -113,7 +113,7 @@ async function fetchChunk({ peers, leader, self, id }: SnapshotSource, position:
   return partition;
 }
 
-export interface SnapshotAsker {
+export interface SnapshotChunkRequest {
   readonly replica: ReplicaKey;
   readonly epoch: number;
   readonly id: SnapshotId;
@@ -125,7 +125,7 @@ export interface SnapshotAsker {
  * Parses a FetchSnapshot request. Throws INVALID_REQUEST if its topic, partition or position is
  * invalid.
  */
-export function readSnapshotRequest(request: FetchSnapshotRequest): SnapshotAsker {
+export function readSnapshotRequest(request: FetchSnapshotRequest): SnapshotChunkRequest {
   const [topic] = request.topics;
   const [partition] = topic?.partitions ?? [];
   if (topic?.name !== CLUSTER_METADATA_TOPIC || partition === undefined || partition.position < 0) {
@@ -146,10 +146,10 @@ export function readSnapshotRequest(request: FetchSnapshotRequest): SnapshotAske
 }
 
 /** Builds a FetchSnapshot response from a chunk or an error code. */
-export function snapshotAnswer(
-  { id, position }: SnapshotAsker,
+export function snapshotResponse(
+  { id, position }: SnapshotChunkRequest,
   { epoch, leaderId }: KnownLeader,
-  chunk: SnapshotPart | number,
+  chunk: SnapshotChunk | number,
 ): FetchSnapshotResponse {
   const found = typeof chunk === "number"
     ? { errorCode: chunk }

@@ -1,7 +1,7 @@
 /** The SASL credentials of a command, or of a node that connects to another node. */
 import type { ListenerConfig } from "../../config/listener_config.ts";
 import { hasGssapi } from "../../lib/crypto/gssapi.ts";
-import type { ClientLogin } from "./client_login.ts";
+import type { SaslCredentials } from "./client_login.ts";
 import { jaasModule } from "./jaas_modules.ts";
 import { type RetrieverSources, tokenRetriever } from "./oauth/retriever.ts";
 
@@ -9,8 +9,8 @@ import { type RetrieverSources, tokenRetriever } from "./oauth/retriever.ts";
 function kerberosCredentials(
   options: ReadonlyMap<string, string>,
   config: ListenerConfig,
-): ClientLogin {
-  const reject = (problem: string): never => config.refuse("sasl.jaas.config", problem);
+): SaslCredentials {
+  const reject = (problem: string): never => config.reject("sasl.jaas.config", problem);
   if (!hasGssapi()) reject("GSSAPI requires the system library libgssapi_krb5");
   const keytab = options.get("keyTab") ?? null;
   const user = options.get("principal") ?? "";
@@ -25,14 +25,14 @@ function kerberosCredentials(
 }
 
 /** Returns a function that provides the credentials for each connection. Rejects with `ConfigError`. */
-export async function readClientLogin(
+export async function readSaslCredentials(
   mechanism: string,
   sources: RetrieverSources,
-): Promise<() => ClientLogin | Promise<ClientLogin>> {
+): Promise<() => SaslCredentials | Promise<SaslCredentials>> {
   const { config, files } = sources;
   const options = jaasModule(config, mechanism, files)?.options;
   if (options === undefined) {
-    return config.refuse("sasl.jaas.config", `it must specify the credentials for ${mechanism}`);
+    return config.reject("sasl.jaas.config", `it must specify the credentials for ${mechanism}`);
   }
   if (mechanism === "OAUTHBEARER") {
     const retrieve = await tokenRetriever(options, sources);
@@ -44,7 +44,7 @@ export async function readClientLogin(
   }
   const [user, password] = [options.get("username"), options.get("password")];
   if (user === undefined || password === undefined) {
-    return config.refuse("sasl.jaas.config", "it must have username and password");
+    return config.reject("sasl.jaas.config", "it must have username and password");
   }
   const isToken = options.get("tokenauth")?.toLowerCase() === "true";
   return () => ({ mechanism, user, password, isToken });

@@ -6,7 +6,7 @@ import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { IdentityProvider } from "../testing/identity_provider.ts";
-import { readClientLogin } from "./client_config.ts";
+import { readSaslCredentials } from "./client_config.ts";
 
 const HANDLER = "sasl.login.callback.handler.class";
 
@@ -14,7 +14,7 @@ async function tokenOf(options: string, keys: Record<string, string>): Promise<s
   const configs = { "sasl.jaas.config": `OAuthBearerLoginModule required ${options};`, ...keys };
   const config = ListenerConfig.ofClient(new BrokerConfig(new Map(Object.entries(configs))));
   const sources = { config, files: systemFiles, clock: new ManualClock() };
-  const getCredentials = await readClientLogin("OAUTHBEARER", {
+  const getCredentials = await readSaslCredentials("OAUTHBEARER", {
     ...sources,
     environment: () => undefined,
   });

@@ -6,7 +6,7 @@ import type { Random } from "../../lib/random.ts";
 import { GssapiInitiator } from "../../lib/crypto/gssapi_initiator.ts";
 import { GssapiError } from "../../lib/crypto/gssapi_library.ts";
 import { isSamePrincipal } from "../kerberos_names.ts";
-import { LoginRefusedError, NOTHING } from "./exchange.ts";
+import { EMPTY_TOKEN, SaslAuthenticationError } from "./exchange.ts";
 import { bearerMessage } from "./oauthbearer.ts";
 import { plainMessage } from "./plain.ts";
 import {
@@ -38,7 +38,7 @@ export interface ClientExchange {
 }
 
 /** The client's Kerberos settings. */
-export interface KerberosLogin {
+export interface KerberosCredentials {
   /** The brokers' Kerberos service name, such as `kafka`. */
   readonly service: string;
   /** The user's keytab, or null to use a cached ticket. */
@@ -53,7 +53,7 @@ export interface Credentials {
   /** Whether `user` is a delegation token ID and `password` is its HMAC. */
   readonly isToken?: boolean;
   /** For GSSAPI, which has no password. */
-  readonly kerberos?: KerberosLogin;
+  readonly kerberos?: KerberosCredentials;
 }
 
 /** Adapts a generator that yields messages and receives the server's responses. */
@@ -80,7 +80,7 @@ async function* scram(
   const first = yield scramBytes(`n,,${bare}`);
   const { nonce, salt, iterations } = parseServerFirst(first);
   if (!nonce.startsWith(clientNonce) || nonce === clientNonce || iterations > ITERATIONS_MAX) {
-    throw new LoginRefusedError(
+    throw new SaslAuthenticationError(
       "the server's first SCRAM message has an invalid nonce or too many iterations",
     );
   }
@@ -92,7 +92,7 @@ async function* scram(
   const final = yield scramBytes(`${withoutProof},p=${proof.toBase64()}`);
   const expected = hmac(mechanism, serverKeyOf(mechanism, salted), signed).toBase64();
   if (parseServerFinal(final).toBase64() !== expected) {
-    throw new LoginRefusedError("Invalid server signature in server final message");
+    throw new SaslAuthenticationError("Invalid server signature in server final message");
   }
 }
 
@@ -114,23 +114,25 @@ async function* kerberos(
   const identity = keytab === null ? null : { principal: user, keytab };
   const context = new GssapiInitiator({ service: `${service}@${host}`, identity, ticketCache });
   try {
-    let reply: Uint8Array = NOTHING;
+    let reply: Uint8Array = EMPTY_TOKEN;
     while (!context.isEstablished) reply = yield await context.next(reply);
     const principal = context.principalOf("initiator");
     if (user !== "" && !isSamePrincipal(user, principal)) {
-      throw new LoginRefusedError(`the cached ticket is for ${principal}, not ${user}; run kinit`);
+      throw new SaslAuthenticationError(
+        `the cached ticket is for ${principal}, not ${user}; run kinit`,
+      );
     }
     // The server offers its security layers after the last context token.
-    const [offered] = context.unwrap(reply.length > 0 ? reply : yield NOTHING);
+    const [offered] = context.unwrap(reply.length > 0 ? reply : yield EMPTY_TOKEN);
     if ((offered & NO_SECURITY_LAYER[0]) === 0) {
-      throw new LoginRefusedError(
+      throw new SaslAuthenticationError(
         "the server requires a GSSAPI security layer, which is not supported; use TLS instead",
       );
     }
     yield context.wrap(NO_SECURITY_LAYER);
   } catch (error) {
     if (!(error instanceof GssapiError)) throw error;
-    throw new LoginRefusedError(`Kerberos: ${error.message}`);
+    throw new SaslAuthenticationError(`Kerberos: ${error.message}`);
   } finally {
     context.close();
   }
@@ -151,7 +153,7 @@ export function clientExchange(
   if (mechanism === "OAUTHBEARER") return exchangeFrom(bearer(credentials.password));
   const scramMechanism = SCRAM_MECHANISMS.find(({ name }) => name === mechanism);
   if (scramMechanism === undefined) {
-    throw new LoginRefusedError(`unsupported SASL mechanism ${mechanism}`);
+    throw new SaslAuthenticationError(`unsupported SASL mechanism ${mechanism}`);
   }
   return exchangeFrom(scram(scramMechanism, credentials, random));
 }

@@ -8,10 +8,10 @@ import { SaslHandshake } from "../../protocol/messages/17_sasl_handshake.ts";
 import { SaslAuthenticate } from "../../protocol/messages/36_sasl_authenticate.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { clientExchange, type Credentials } from "./client_exchange.ts";
-import { LoginRefusedError, NOTHING } from "./exchange.ts";
+import { EMPTY_TOKEN, SaslAuthenticationError } from "./exchange.ts";
 
 /** Sends requests over a connection, one at a time. */
-export interface Asked {
+export interface SaslTransport {
   request<Q extends Fields, S extends Fields>(
     api: Api<Q, S>,
     version: number,
@@ -19,7 +19,7 @@ export interface Asked {
   ): Promise<Decoded<Message<S>>>;
 }
 
-export interface ClientLogin extends Credentials {
+export interface SaslCredentials extends Credentials {
   /** `PLAIN`, `SCRAM-SHA-256`, `SCRAM-SHA-512`, `GSSAPI`; or `OAUTHBEARER`, with the token as password. */
   readonly mechanism: string;
 }
@@ -28,9 +28,9 @@ export interface ClientLogin extends Credentials {
  * Authenticates with the server `host`. Returns the session lifetime in milliseconds, or 0 if it is
  * unlimited. Throws `SaslAuthenticationError` or a connection error.
  */
-export async function logInAt(
-  server: Asked,
-  credentials: ClientLogin,
+export async function authenticateClient(
+  server: SaslTransport,
+  credentials: SaslCredentials,
   random: Random,
   host = "localhost",
 ): Promise<number> {
@@ -39,22 +39,22 @@ export async function logInAt(
   const { errorCode, mechanisms } = await server.request(SaslHandshake, 1, { mechanism });
   if (errorCode === ErrorCode.UNSUPPORTED_SASL_MECHANISM) {
     const offered = mechanisms.join(", ");
-    throw new LoginRefusedError(
+    throw new SaslAuthenticationError(
       `SASL mechanism ${mechanism} is not enabled in the server; enabled mechanisms are ` +
         `${offered}`,
     );
   }
-  if (errorCode !== ErrorCode.NONE) throw new LoginRefusedError(errorName(errorCode));
+  if (errorCode !== ErrorCode.NONE) throw new SaslAuthenticationError(errorName(errorCode));
   let sessionMs = 0;
-  let reply = NOTHING;
+  let reply = EMPTY_TOKEN;
   for (;;) {
     const authBytes = await exchange.next(reply);
     if (authBytes === null) return sessionMs;
     const response = await server.request(SaslAuthenticate, 2, { authBytes });
     if (response.errorCode !== ErrorCode.NONE) {
-      throw new LoginRefusedError(response.errorMessage ?? errorName(response.errorCode));
+      throw new SaslAuthenticationError(response.errorMessage ?? errorName(response.errorCode));
     }
-    reply = response.authBytes as typeof NOTHING;
+    reply = response.authBytes as typeof EMPTY_TOKEN;
     sessionMs = response.sessionLifetimeMs;
   }
 }

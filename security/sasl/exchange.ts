@@ -15,7 +15,7 @@ import type { Principal } from "../principal.ts";
 export type RevocationCheck = () => string | null;
 
 /** The result of a successful authentication. */
-export interface Proven {
+export interface AuthenticatedIdentity {
   readonly principal: Principal;
   /** The credential's expiry as Unix time in milliseconds, or null if it does not expire. */
   readonly expiresMs: number | null;
@@ -26,7 +26,7 @@ export interface Proven {
 export interface SaslReply {
   readonly bytes: Uint8Array;
   /** Null until the exchange is complete. */
-  readonly proven: Proven | null;
+  readonly identity: AuthenticatedIdentity | null;
 }
 
 /** The server side of a mechanism, for one authentication. */
@@ -36,14 +36,14 @@ export interface SaslExchange {
 }
 
 /** Authentication failed. */
-export class LoginRefusedError extends Error {
+export class SaslAuthenticationError extends Error {
   override name = "SaslAuthenticationError";
 
   /**
    * `reason` is logged, and `clientMessage` is sent to the client. If that is null, the client gets
    * a generic error, because details could help an attacker guess credentials.
    */
-  constructor(reason: string, readonly told: string | null = null) {
+  constructor(reason: string, readonly clientMessage: string | null = null) {
     super(reason);
   }
 }
@@ -51,8 +51,8 @@ export class LoginRefusedError extends Error {
 /**
  * A message is malformed or out of order. As in Kafka, the connection is closed without a response.
  */
-export class LoginOrderError extends Error {
+export class IllegalSaslStateError extends Error {
   override name = "IllegalSaslStateError";
 }
 
-export const NOTHING = new Uint8Array();
+export const EMPTY_TOKEN = new Uint8Array();

@@ -2,7 +2,12 @@
 import { GssapiAcceptor, GssapiError } from "../../lib/crypto/gssapi.ts";
 import { isSamePrincipal } from "../kerberos_names.ts";
 import { userNamed } from "../principal.ts";
-import { LoginRefusedError, NOTHING, type SaslExchange, type SaslReply } from "./exchange.ts";
+import {
+  EMPTY_TOKEN,
+  SaslAuthenticationError,
+  type SaslExchange,
+  type SaslReply,
+} from "./exchange.ts";
 
 /** Offers no security layer (1), with a maximum message size of 0. */
 const NO_SECURITY_LAYER = Uint8Array.of(1, 0, 0, 0);
@@ -25,7 +30,7 @@ class GssapiExchange implements SaslExchange {
     } catch (error) {
       this.acceptor.close();
       if (!(error instanceof GssapiError)) throw error;
-      throw new LoginRefusedError(error.message);
+      throw new SaslAuthenticationError(error.message);
     }
   }
 
@@ -35,32 +40,34 @@ class GssapiExchange implements SaslExchange {
       // The library accepts a ticket for any principal in the keytab.
       const target = this.acceptor.principalOf("acceptor");
       if (!isSamePrincipal(this.service, target)) {
-        throw new LoginRefusedError(`the ticket is for ${target}, not for ${this.service}`);
+        throw new SaslAuthenticationError(`the ticket is for ${target}, not for ${this.service}`);
       }
     }
     // If there is no final context token, respond with the security layer offer immediately.
     if (this.acceptor.principal !== null && bytes.length === 0) return this.offer();
-    return { bytes, proven: null };
+    return { bytes, identity: null };
   }
 
   private offer(): SaslReply {
     this.isOffered = true;
-    return { bytes: this.acceptor.wrap(NO_SECURITY_LAYER), proven: null };
+    return { bytes: this.acceptor.wrap(NO_SECURITY_LAYER), identity: null };
   }
 
   private finish(message: Uint8Array, principal: string): SaslReply {
     const [layer] = this.acceptor.unwrap(message);
     if (layer !== NO_SECURITY_LAYER[0]) {
-      throw new LoginRefusedError("the client requested an unsupported GSSAPI security layer");
+      throw new SaslAuthenticationError(
+        "the client requested an unsupported GSSAPI security layer",
+      );
     }
     const user = this.userOf(principal);
     if (user === null) {
-      throw new LoginRefusedError(
+      throw new SaslAuthenticationError(
         `no rule of sasl.kerberos.principal.to.local.rules applies to ${principal}`,
       );
     }
     this.acceptor.close();
-    return { bytes: NOTHING, proven: { principal: userNamed(user), expiresMs: null } };
+    return { bytes: EMPTY_TOKEN, identity: { principal: userNamed(user), expiresMs: null } };
   }
 }
 

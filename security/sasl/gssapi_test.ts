@@ -2,7 +2,7 @@ import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { hasGssapi } from "../../lib/crypto/gssapi.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { clientExchange } from "./client_exchange.ts";
-import { LoginRefusedError, NOTHING } from "./exchange.ts";
+import { EMPTY_TOKEN, SaslAuthenticationError } from "./exchange.ts";
 import { gssapiExchange } from "./gssapi.ts";
 
 Deno.test({
@@ -12,9 +12,9 @@ Deno.test({
     for (const message of [new Uint8Array(), new TextEncoder().encode("no ticket")]) {
       const error = await assertRejects(
         async () => await gssapiExchange((principal) => principal).next(message),
-        LoginRefusedError,
+        SaslAuthenticationError,
       );
-      assertEquals([error.message === "", error.told], [false, null]);
+      assertEquals([error.message === "", error.clientMessage], [false, null]);
     }
   },
 });
@@ -26,7 +26,10 @@ Deno.test({
     const kerberos = { service: "kafka", keytab: null };
     const credentials = { user: "", password: "", kerberos };
     const exchange = clientExchange("GSSAPI", credentials, systemRandom, "localhost");
-    const { message } = await assertRejects(() => exchange.next(NOTHING), LoginRefusedError);
+    const { message } = await assertRejects(
+      () => exchange.next(EMPTY_TOKEN),
+      SaslAuthenticationError,
+    );
     assertEquals(message.startsWith("Kerberos: ") && message.length > 10, true, message);
   },
 });

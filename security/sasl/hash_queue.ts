@@ -1,6 +1,6 @@
 /** Bounds the CPU time that unauthenticated clients can cause by password hashing. */
-import { type Clock, pause } from "../../lib/async/clock.ts";
-import { OneAtATime } from "../../lib/async/serial_queue.ts";
+import { type Clock, sleep } from "../../lib/async/clock.ts";
+import { SerialQueue } from "../../lib/async/serial_queue.ts";
 
 const QUEUED_MAX = 1_000;
 
@@ -8,7 +8,7 @@ const QUEUED_MAX = 1_000;
 const IDLE_MS_MAX = 50;
 
 /** The client may retry later. */
-export class TooManyLoginsError extends Error {
+export class TooManyAuthenticationsError extends Error {
   override name = "TooManyAuthenticationsError";
   override message = "too many authentication attempts are in progress; retry later";
 }
@@ -18,15 +18,15 @@ export class TooManyLoginsError extends Error {
  * core.
  */
 export class HashQueue {
-  private readonly queue = new OneAtATime();
+  private readonly queue = new SerialQueue();
   private queued = 0;
   private idleUntilMs = -Infinity;
 
   constructor(private readonly clock: Clock) {}
 
-  /** Rejects with `TooManyLoginsError` if the queue is full. */
+  /** Rejects with `TooManyAuthenticationsError` if the queue is full. */
   async run<T>(hash: () => Promise<T>): Promise<T> {
-    if (this.queued >= QUEUED_MAX) throw new TooManyLoginsError();
+    if (this.queued >= QUEUED_MAX) throw new TooManyAuthenticationsError();
     this.queued++;
     try {
       return await this.queue.run(() => this.paced(hash));
@@ -38,7 +38,7 @@ export class HashQueue {
   private async paced<T>(hash: () => Promise<T>): Promise<T> {
     const { clock } = this;
     const idleMs = this.idleUntilMs - clock.monotonic();
-    if (idleMs > 0) await pause(clock, idleMs);
+    if (idleMs > 0) await sleep(clock, idleMs);
     const startMs = clock.monotonic();
     const result = await hash();
     const endMs = clock.monotonic();

@@ -1,7 +1,7 @@
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
-import { pause } from "../../lib/async/clock.ts";
+import { sleep } from "../../lib/async/clock.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
-import { HashQueue, TooManyLoginsError } from "./hash_queue.ts";
+import { HashQueue, TooManyAuthenticationsError } from "./hash_queue.ts";
 
 Deno.test("hash queue: hashing uses at most half of the time, and the queue is bounded", async () => {
   const clock = new ManualClock();
@@ -9,10 +9,10 @@ Deno.test("hash queue: hashing uses at most half of the time, and the queue is b
   let started = 0;
   const hash = () => {
     started++;
-    return pause(clock, 5);
+    return sleep(clock, 5);
   };
   for (let i = 0; i < 1_000; i++) queue.run(hash);
-  await assertRejects(() => queue.run(hash), TooManyLoginsError);
+  await assertRejects(() => queue.run(hash), TooManyAuthenticationsError);
   for (let ms = 0; ms < 50; ms += 5) {
     await new Promise((resolve) => setTimeout(resolve));
     clock.advance(5);

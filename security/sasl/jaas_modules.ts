@@ -18,7 +18,7 @@ function moduleInFile(
 ): JaasModule | null {
   const path = config.text(FILE);
   if (path === null) return null;
-  const reject = (problem: string): never => config.refuse(FILE, `cannot use ${path}: ${problem}`);
+  const reject = (problem: string): never => config.reject(FILE, `cannot use ${path}: ${problem}`);
   let sections: Map<string, JaasModule[]>;
   try {
     sections = parseJaasFile(new TextDecoder().decode(files.readFile(path)));
@@ -63,13 +63,13 @@ export function jaasModule(
   mechanism: string,
   files: FileSystem,
 ): JaasModule | null {
-  const reject = (problem: string): never => config.refuse("sasl.jaas.config", problem);
+  const reject = (problem: string): never => config.reject("sasl.jaas.config", problem);
   if (!Object.hasOwn(LOGIN_MODULES, mechanism)) {
     const key = config.listener === null ? "sasl.jaas.config" : "sasl.enabled.mechanisms";
     const known = Object.keys(LOGIN_MODULES).join(", ");
-    config.refuse(key, `${mechanism} is not built in; use one of ${known}`);
+    config.reject(key, `${mechanism} is not built in; use one of ${known}`);
   }
-  const text = config.ownText("sasl.jaas.config");
+  const text = config.prefixedValue("sasl.jaas.config");
   if (text === null) return moduleInFile(config, mechanism, files);
   let module: JaasModule;
   try {

@@ -4,7 +4,7 @@
 import type { ListenerConfig } from "../../config/listener_config.ts";
 import { defaultRealm, hasGssapi, useKeytab } from "../../lib/crypto/gssapi.ts";
 import { kerberosMapper } from "../kerberos_names.ts";
-import type { LoginMechanism } from "../login.ts";
+import type { SaslMechanism } from "../login.ts";
 import { gssapiExchange } from "./gssapi.ts";
 
 const RULES = "sasl.kerberos.principal.to.local.rules";
@@ -13,10 +13,10 @@ const RULES = "sasl.kerberos.principal.to.local.rules";
 export function kerberosAcceptor(
   config: ListenerConfig,
   options: ReadonlyMap<string, string>,
-): Pick<LoginMechanism, "begin" | "warnings"> {
-  const reject = (problem: string) => config.refuse("sasl.jaas.config", problem);
+): Pick<SaslMechanism, "createExchange" | "warnings"> {
+  const reject = (problem: string) => config.reject("sasl.jaas.config", problem);
   if (!hasGssapi()) {
-    config.refuse("sasl.enabled.mechanisms", "GSSAPI requires the system library libgssapi_krb5");
+    config.reject("sasl.enabled.mechanisms", "GSSAPI requires the system library libgssapi_krb5");
   }
   const keytab = options.get("keyTab");
   if (keytab === undefined) return reject('it must specify the keytab of the node: keyTab="FILE"');
@@ -43,8 +43,8 @@ export function kerberosAcceptor(
     : principal;
   try {
     const userOf = kerberosMapper(rules, realm);
-    return { begin: () => gssapiExchange(userOf, service), warnings };
+    return { createExchange: () => gssapiExchange(userOf, service), warnings };
   } catch (error) {
-    return config.refuse(RULES, (error as Error).message);
+    return config.reject(RULES, (error as Error).message);
   }
 }

@@ -4,7 +4,7 @@ import type { ListenerConfig } from "../../config/listener_config.ts";
 import { SERVER_HANDLERS } from "../../config/sasl_classes.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Random } from "../../lib/random.ts";
-import type { LoginMechanism } from "../login.ts";
+import type { SaslMechanism } from "../login.ts";
 import type { SaslExchange } from "./exchange.ts";
 import { jaasModule } from "./jaas_modules.ts";
 import { kerberosAcceptor } from "./kerberos_acceptor.ts";
@@ -15,13 +15,13 @@ import { plainExchange } from "./plain.ts";
 import { SCRAM_MECHANISMS } from "./scram_keys.ts";
 import { scramExchange, type ScramUsers } from "./scram_server.ts";
 
-export interface LoginSources extends ValidatorSources {
+export interface MechanismSources extends ValidatorSources {
   readonly users: ScramUsers;
   readonly random: Random;
   readonly validators: ActiveValidators;
 }
 
-interface ConfiguredMechanism extends LoginMechanism {
+interface ConfiguredMechanism extends SaslMechanism {
   /** Present for OAUTHBEARER. */
   readonly validator?: ActiveValidator;
 }
@@ -35,7 +35,7 @@ function plain(config: ListenerConfig, options: ReadonlyMap<string, string>): Cr
       .map(([name, password]) => [name.slice("user_".length), password]),
   );
   if (users.size === 0) {
-    config.refuse(
+    config.reject(
       "sasl.jaas.config",
       'PLAIN has no users; add them with: PlainLoginModule required user_NAME="password";',
     );
@@ -46,10 +46,10 @@ function plain(config: ListenerConfig, options: ReadonlyMap<string, string>): Cr
 /** Throws `ConfigError` if the handler that is set for this mechanism belongs to another one. */
 function requireMatchingHandler(config: ListenerConfig, mechanism: string): void {
   const key = "sasl.server.callback.handler.class";
-  const handler = config.ownText(key);
+  const handler = config.prefixedValue(key);
   const builtIn = SERVER_HANDLERS[mechanism];
   if (!handler || builtIn.includes(handler)) return;
-  config.refuse(key, `${handler} is not built in for ${mechanism}; use ${builtIn.join(" or ")}`);
+  config.reject(key, `${handler} is not built in for ${mechanism}; use ${builtIn.join(" or ")}`);
 }
 
 const VALIDATOR_KEYS = (Object.keys(BROKER_CONFIGS) as BrokerConfigName[])
@@ -63,12 +63,12 @@ function validatorSettings(config: ListenerConfig, options: ReadonlyMap<string, 
 function configure(
   mechanism: string,
   config: ListenerConfig,
-  sources: LoginSources,
+  sources: MechanismSources,
 ): Omit<ConfiguredMechanism, "sessionMsMax"> {
   const module = jaasModule(config, mechanism, sources.files);
   const options = module?.options ?? new Map<string, string>();
   requireMatchingHandler(config, mechanism);
-  if (mechanism === "PLAIN") return { begin: plain(config, options) };
+  if (mechanism === "PLAIN") return { createExchange: plain(config, options) };
   if (mechanism === "GSSAPI") return kerberosAcceptor(config, options);
   if (mechanism === "OAUTHBEARER") {
     // A listener never reads the unprefixed key, so any restrictions in it would be lost.
@@ -76,36 +76,39 @@ function configure(
       module === null && /OAuthBearerLoginModule[^]*=/.test(config.text("sasl.jaas.config") ?? "")
     ) {
       const key = "sasl.jaas.config";
-      config.refuse(key, `listeners ignore this key without a prefix; write ${config.ownKey(key)}`);
+      config.reject(
+        key,
+        `listeners ignore this key without a prefix; write ${config.prefixedKey(key)}`,
+      );
     }
     const { check, ...rest } = tokenValidator(config, options, sources);
     const listener = config.listener!;
     return {
       ...rest,
       validator: { check, settings: validatorSettings(config, options) },
-      begin: () => bearerExchange((token) => sources.validators.check(listener, token)),
+      createExchange: () => bearerExchange((token) => sources.validators.check(listener, token)),
     };
   }
   const scramMechanism = SCRAM_MECHANISMS.find(({ name }) => name === mechanism)!;
-  return { begin: () => scramExchange(scramMechanism, sources.users, sources.random) };
+  return { createExchange: () => scramExchange(scramMechanism, sources.users, sources.random) };
 }
 
 /**
  * Returns a listener's mechanisms by name. Throws `ConfigError` if the configuration is invalid.
  * This activates the listener's token validator, so a dry run needs separate `sources`.
  */
-export function loginMechanisms(
+export function saslMechanisms(
   config: ListenerConfig,
-  sources: LoginSources,
-): Map<string, LoginMechanism> {
-  const unprefixed = config.ownText("sasl.jaas.config");
+  sources: MechanismSources,
+): Map<string, SaslMechanism> {
+  const unprefixed = config.prefixedValue("sasl.jaas.config");
   const names = config.list("sasl.enabled.mechanisms");
   if (names.length === 0) {
-    config.refuse("sasl.enabled.mechanisms", "it must list at least one mechanism");
+    config.reject("sasl.enabled.mechanisms", "it must list at least one mechanism");
   }
   if (unprefixed !== null) {
-    const prefixedKey = config.forMechanism(names[0]).ownKey("sasl.jaas.config");
-    config.refuse("sasl.jaas.config", `it must have a mechanism prefix; use ${prefixedKey}`);
+    const prefixedKey = config.forMechanism(names[0]).prefixedKey("sasl.jaas.config");
+    config.reject("sasl.jaas.config", `it must have a mechanism prefix; use ${prefixedKey}`);
   }
   const mechanisms = new Map(names.map((name): [string, ConfiguredMechanism] => {
     const mechanismConfig = config.forMechanism(name);
@@ -120,9 +123,9 @@ export function loginMechanisms(
 /** Logs the warnings of a listener's mechanisms, except those that `previous` already had. */
 export function logMechanismWarnings(
   listener: string,
-  mechanisms: ReadonlyMap<string, LoginMechanism>,
+  mechanisms: ReadonlyMap<string, SaslMechanism>,
   logger: LogOutput,
-  previous?: ReadonlyMap<string, LoginMechanism>,
+  previous?: ReadonlyMap<string, SaslMechanism>,
 ): void {
   for (const [name, { warnings = [] }] of mechanisms) {
     const logged = previous?.get(name)?.warnings ?? [];

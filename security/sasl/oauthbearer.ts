@@ -3,9 +3,9 @@
  * provider.
  */
 import {
-  LoginOrderError,
-  LoginRefusedError,
-  NOTHING,
+  EMPTY_TOKEN,
+  IllegalSaslStateError,
+  SaslAuthenticationError,
   type SaslExchange,
   type SaslReply,
 } from "./exchange.ts";
@@ -29,7 +29,7 @@ class BearerExchange implements SaslExchange {
 
   async next(message: Uint8Array): Promise<SaslReply> {
     if (this.error !== null && message.length === 1 && message[0] === ERROR_ACK) {
-      throw new LoginRefusedError(this.reason, this.error);
+      throw new SaslAuthenticationError(this.reason, this.error);
     }
     this.error = null;
     const { token, authorizationId } = parse(message);
@@ -37,17 +37,17 @@ class BearerExchange implements SaslExchange {
       const identity = await this.check(token);
       const { name } = identity.principal;
       if (authorizationId === "" || authorizationId === name) {
-        return { bytes: NOTHING, proven: identity };
+        return { bytes: EMPTY_TOKEN, identity };
       }
       const reason =
         `Authentication failed: Client requested an authorization id (${authorizationId}) ` +
         `that is different from the token's principal name (${name})`;
-      throw new LoginRefusedError(reason, reason);
+      throw new SaslAuthenticationError(reason, reason);
     } catch (error) {
-      if (error instanceof LoginRefusedError) throw error;
+      if (error instanceof SaslAuthenticationError) throw error;
       this.error = errorText(error);
       this.reason = (error as Error).message;
-      return { bytes: new TextEncoder().encode(this.error), proven: null };
+      return { bytes: new TextEncoder().encode(this.error), identity: null };
     }
   }
 }
@@ -60,14 +60,14 @@ function errorText(error: unknown): string {
 
 function parse(message: Uint8Array): { token: string; authorizationId: string } {
   const fail = (detail: string) => {
-    throw new LoginRefusedError(`Invalid OAUTHBEARER client first message${detail}`);
+    throw new SaslAuthenticationError(`Invalid OAUTHBEARER client first message${detail}`);
   };
   const found = MESSAGE.exec(new TextDecoder().decode(message)) ?? fail("");
   const auth = found[2].split("\x01").find((pair) => pair.startsWith("auth=")) ??
     fail(": 'auth' not specified");
   const [, scheme, token] = AUTH.exec(auth) ?? fail(": invalid 'auth' format");
   if (scheme.toLowerCase() !== "bearer") {
-    throw new LoginOrderError(`Invalid OAUTHBEARER scheme ${scheme}: expected Bearer`);
+    throw new IllegalSaslStateError(`Invalid OAUTHBEARER scheme ${scheme}: expected Bearer`);
   }
   return { token, authorizationId: found[1] ?? "" };
 }

@@ -1,10 +1,15 @@
 /** SASL/PLAIN (RFC 4616). The password is sent in cleartext, so use it only over TLS. */
 import { createHash, timingSafeEqual } from "node:crypto";
 import { userNamed } from "../principal.ts";
-import { LoginRefusedError, NOTHING, type RevocationCheck, type SaslExchange } from "./exchange.ts";
+import {
+  EMPTY_TOKEN,
+  type RevocationCheck,
+  SaslAuthenticationError,
+  type SaslExchange,
+} from "./exchange.ts";
 
 const reject = (reason: string): never => {
-  throw new LoginRefusedError(reason, reason);
+  throw new SaslAuthenticationError(reason, reason);
 };
 
 /** Compares two secrets in constant time. */
@@ -39,8 +44,8 @@ export function plainExchange(
       }
       const revocation = revocationOf?.(user);
       return {
-        bytes: NOTHING,
-        proven: { principal: userNamed(user), expiresMs: null, revocation },
+        bytes: EMPTY_TOKEN,
+        identity: { principal: userNamed(user), expiresMs: null, revocation },
       };
     },
   };

@@ -66,7 +66,7 @@ export async function saltPassword(
 }
 
 /** A blocking `saltPassword`, for use during startup. */
-export const saltPasswordNow = (
+export const saltPasswordSync = (
   { hash, hashBytes }: ScramMechanism,
   password: string,
   salt: Uint8Array,
@@ -95,7 +95,7 @@ export function credentialOf(
 }
 
 /** Derives the stored credential from a password. */
-export async function makeScramCredential(
+export async function createScramCredential(
   mechanism: ScramMechanism,
   password: string,
   salt: Uint8Array,

@@ -1,9 +1,9 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import {
   clientKeyOf,
+  createScramCredential,
   digest,
   hmac,
-  makeScramCredential,
   saltPassword,
   SCRAM_SHA_256,
   xor,
@@ -16,7 +16,7 @@ Deno.test("scram keys: match the example in RFC 7677", async () => {
     `c=biws,r=${nonce}`;
   const salted = await saltPassword(SCRAM_SHA_256, "pencil", salt, 4096);
   const clientKey = clientKeyOf(SCRAM_SHA_256, salted);
-  const { storedKey, serverKey } = await makeScramCredential(SCRAM_SHA_256, "pencil", salt);
+  const { storedKey, serverKey } = await createScramCredential(SCRAM_SHA_256, "pencil", salt);
   assertEquals(storedKey, digest(SCRAM_SHA_256, clientKey));
   const proof = xor(clientKey, hmac(SCRAM_SHA_256, storedKey, signed));
   assertEquals(proof.toBase64(), "dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=");

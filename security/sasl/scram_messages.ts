@@ -1,5 +1,5 @@
 /** Parses and formats SCRAM messages (RFC 5802). */
-import { LoginRefusedError } from "./exchange.ts";
+import { SaslAuthenticationError } from "./exchange.ts";
 
 /** No field may contain a comma. In a name, `=` may appear only in `=2C` and `=3D`. */
 const VALUE = "[\\x01-\\x2b\\x2d-\\x7f]+";
@@ -28,7 +28,9 @@ export const scramBytes = (text: string): Uint8Array => encoder.encode(text);
 
 function match(pattern: RegExp, message: Uint8Array, messageName: string): RegExpExecArray {
   const found = pattern.exec(decoder.decode(message));
-  if (found === null) throw new LoginRefusedError(`Invalid SCRAM ${messageName} message format`);
+  if (found === null) {
+    throw new SaslAuthenticationError(`Invalid SCRAM ${messageName} message format`);
+  }
   return found;
 }
 
@@ -92,7 +94,7 @@ export function parseClientFinal(message: Uint8Array): ClientFinal {
 export function parseServerFinal(message: Uint8Array): Uint8Array {
   const [, error, signature] = match(SERVER_FINAL, message, "server final");
   if (error !== undefined) {
-    throw new LoginRefusedError(`the server rejected SCRAM authentication: ${error}`);
+    throw new SaslAuthenticationError(`the server rejected SCRAM authentication: ${error}`);
   }
   return Uint8Array.fromBase64(signature);
 }

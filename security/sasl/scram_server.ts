@@ -4,9 +4,9 @@ import type { Random } from "../../lib/random.ts";
 import { type Principal, userNamed } from "../principal.ts";
 import { redactSecrets } from "../redact.ts";
 import {
-  LoginOrderError,
-  LoginRefusedError,
+  IllegalSaslStateError,
   type RevocationCheck,
+  SaslAuthenticationError,
   type SaslExchange,
   type SaslReply,
 } from "./exchange.ts";
@@ -53,9 +53,9 @@ interface Challenge {
   readonly expiresMs: number | null;
   readonly credential: RevocableCredential;
   /** The server's part of the nonce. */
-  readonly ownNonce: string;
+  readonly serverNonce: string;
   /** The messages so far, which form the start of the signed AuthMessage. */
-  readonly said: string;
+  readonly transcript: string;
 }
 
 class ScramExchange implements SaslExchange {
@@ -68,22 +68,22 @@ class ScramExchange implements SaslExchange {
   ) {}
 
   next(message: Uint8Array): SaslReply | Promise<SaslReply> {
-    return this.challenge === null ? this.begin(message) : this.finish(message, this.challenge);
+    return this.challenge === null ? this.start(message) : this.finish(message, this.challenge);
   }
 
-  private begin(message: Uint8Array): SaslReply | Promise<SaslReply> {
+  private start(message: Uint8Array): SaslReply | Promise<SaslReply> {
     const first = parseClientFirst(message);
     const { user, isToken } = first;
     if (isToken) {
       return this.users.tokenOf(this.mechanism, user).then((token) => {
-        if (token === null) throw new LoginRefusedError("unknown delegation token");
+        if (token === null) throw new SaslAuthenticationError("unknown delegation token");
         const owner: Principal = { ...token.owner, byToken: true };
         return this.challengeFor(first, token, owner, token.expiresMs);
       });
     }
     const credential = this.users.credentialOf(this.mechanism, user);
     if (credential === null) {
-      throw new LoginRefusedError(`user ${redactSecrets(user)} has no SCRAM credential`);
+      throw new SaslAuthenticationError(`user ${redactSecrets(user)} has no SCRAM credential`);
     }
     return this.challengeFor(first, credential, userNamed(user), null);
   }
@@ -97,11 +97,11 @@ class ScramExchange implements SaslExchange {
     if (authorizationId !== "" && authorizationId !== name) {
       const reason =
         "Authentication failed: Client requested an authorization id that is different from username";
-      throw new LoginRefusedError(reason, reason);
+      throw new SaslAuthenticationError(reason, reason);
     }
     const { salt, iterations } = credential;
     if (iterations < SCRAM_ITERATIONS_MIN) {
-      throw new LoginRefusedError(
+      throw new SaslAuthenticationError(
         `the SCRAM credential of ${name} has ${iterations} iterations; the minimum is ` +
           `${SCRAM_ITERATIONS_MIN}`,
       );
@@ -112,24 +112,24 @@ class ScramExchange implements SaslExchange {
       user,
       expiresMs,
       credential,
-      ownNonce: serverNonce,
-      said: `${bare},${text}`,
+      serverNonce,
+      transcript: `${bare},${text}`,
     };
-    return { bytes: scramBytes(text), proven: null };
+    return { bytes: scramBytes(text), identity: null };
   }
 
   private finish(message: Uint8Array, challenge: Challenge): SaslReply {
-    const { credential, said: transcript, user: principal, expiresMs } = challenge;
+    const { credential, transcript, user: principal, expiresMs } = challenge;
     const { nonce, proof, withoutProof } = parseClientFinal(message);
     // Before 2.6.1, librdkafka repeats the client nonce. Its proof covers the nonce as it was sent.
-    if (!nonce.endsWith(challenge.ownNonce)) {
-      throw new LoginRefusedError("invalid nonce in the client final message");
+    if (!nonce.endsWith(challenge.serverNonce)) {
+      throw new SaslAuthenticationError("invalid nonce in the client final message");
     }
     const { mechanism } = this;
     const { storedKey, serverKey, revocation } = credential;
     const signed = `${transcript},${withoutProof}`;
     if (proof.length !== mechanism.hashBytes) {
-      throw new LoginOrderError(
+      throw new IllegalSaslStateError(
         `invalid client proof: got ${proof.length} bytes, expected ${mechanism.hashBytes}`,
       );
     }
@@ -137,12 +137,12 @@ class ScramExchange implements SaslExchange {
       digest(mechanism, xor(proof, hmac(mechanism, storedKey, signed))),
       storedKey,
     );
-    if (!isProofValid) throw new LoginRefusedError("incorrect password");
+    if (!isProofValid) throw new SaslAuthenticationError("incorrect password");
     // The client decides how long the exchange takes, and the credential may have changed meanwhile.
     const revoked = revocation?.() ?? null;
-    if (revoked !== null) throw new LoginRefusedError(revoked);
+    if (revoked !== null) throw new SaslAuthenticationError(revoked);
     const signature = hmac(mechanism, serverKey, signed).toBase64();
-    return { bytes: scramBytes(`v=${signature}`), proven: { principal, expiresMs, revocation } };
+    return { bytes: scramBytes(`v=${signature}`), identity: { principal, expiresMs, revocation } };
   }
 }
 

@@ -26,6 +26,6 @@ Deno.test("scram: accepts a repeated client nonce, as librdkafka sends before 2.
   const withoutProof = `c=biws,r=abc${nonce}`;
   const signed = `n=alice,r=abc,${new TextDecoder().decode(bytes)},${withoutProof}`;
   const proof = xor(clientKey, hmac(mechanism, storedKey, signed)).toBase64();
-  const { proven } = await exchange.next(scramBytes(`${withoutProof},p=${proof}`));
-  assertEquals(proven?.principal.name, "alice");
+  const { identity } = await exchange.next(scramBytes(`${withoutProof},p=${proof}`));
+  assertEquals(identity?.principal.name, "alice");
 });

@@ -2,7 +2,7 @@
 import type { Clock } from "../../lib/async/clock.ts";
 import { type Claims, readJwtHeader, verifyJwt } from "../../lib/crypto/jwt.ts";
 import { userNamed } from "../principal.ts";
-import type { Proven } from "./exchange.ts";
+import type { AuthenticatedIdentity } from "./exchange.ts";
 import type { JwksCache } from "./oauth/jwks_cache.ts";
 
 /** A token is rejected. `scope` lists the required scopes if one of them is missing. */
@@ -14,7 +14,7 @@ export class TokenError extends Error {
 }
 
 /** Throws `TokenError`, or another error if the token could not be verified. */
-export type CheckToken = (token: string) => Promise<Proven>;
+export type CheckToken = (token: string) => Promise<AuthenticatedIdentity>;
 
 const isTime = (value: unknown): value is number => Number.isFinite(value) && value as number >= 0;
 

@@ -19,7 +19,7 @@ export interface AclDraft {
   readonly permission?: "ALLOW" | "DENY";
 }
 
-export function makeAcl(id: string, draft: AclDraft): Acl {
+export function createAcl(id: string, draft: AclDraft): Acl {
   const { type = "TOPIC", name = "t", pattern = "LITERAL", user = "alice", host = "*" } = draft;
   const { operation = "READ", permission = "ALLOW" } = draft;
   return {
@@ -36,4 +36,4 @@ export function makeAcl(id: string, draft: AclDraft): Acl {
 
 /** Builds ACLs keyed by ID, as in a metadata image. */
 export const aclsOf = (...drafts: AclDraft[]): Map<string, Acl> =>
-  new Map(drafts.map((draft, i) => [String(i), makeAcl(String(i), draft)]));
+  new Map(drafts.map((draft, i) => [String(i), createAcl(String(i), draft)]));

@@ -4,13 +4,13 @@
 import type { Clock } from "../../lib/async/clock.ts";
 import type { Random } from "../../lib/random.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
-import type { Login, LoginMechanism } from "../login.ts";
+import type { SaslMechanism, SaslServerAuthenticator } from "../login.ts";
 import { userNamed } from "../principal.ts";
 import { clientExchange, type Credentials } from "../sasl/client_exchange.ts";
 import { bearerExchange } from "../sasl/oauthbearer.ts";
 import { plainExchange } from "../sasl/plain.ts";
 import {
-  makeScramCredential,
+  createScramCredential,
   SCRAM_ITERATIONS_MIN,
   SCRAM_MECHANISMS,
   type ScramCredential,
@@ -27,7 +27,7 @@ const credentials = new Map<string, ScramCredential>();
 for (const mechanism of SCRAM_MECHANISMS) {
   for (const [user, password] of PASSWORDS) {
     const salt = new TextEncoder().encode(user);
-    const credential = await makeScramCredential(mechanism, password, salt, SCRAM_ITERATIONS_MIN);
+    const credential = await createScramCredential(mechanism, password, salt, SCRAM_ITERATIONS_MIN);
     credentials.set(`${mechanism.name}/${user}`, credential);
   }
 }
@@ -39,7 +39,7 @@ export const scramUsers: ScramUsers = {
   credentialOf: ({ name }, user) => credentials.get(`${name}/${user}`) ?? null,
   async tokenOf(mechanism, id) {
     if (id !== "token-1") return null;
-    const credential = await makeScramCredential(mechanism, TOKEN_SECRET, new Uint8Array([1]));
+    const credential = await createScramCredential(mechanism, TOKEN_SECRET, new Uint8Array([1]));
     return { ...credential, owner: userNamed("alice"), expiresMs: Infinity };
   },
 };
@@ -47,21 +47,24 @@ export const scramUsers: ScramUsers = {
 export function testMechanisms(
   clock: Clock,
   { sessionMsMax = 0, random = new SeededRandom(1) as Random } = {},
-): Map<string, LoginMechanism> {
+): Map<string, SaslMechanism> {
   const rules = { subjectClaim: "sub", scopeClaim: "scope", requiredScopes: [], clockSkewMs: 0 };
-  return new Map<string, LoginMechanism>([
-    ["PLAIN", { begin: () => plainExchange(PASSWORDS), sessionMsMax }],
-    ["OAUTHBEARER", { begin: () => bearerExchange(unsecuredTokens(rules, clock)), sessionMsMax }],
-    ...SCRAM_MECHANISMS.map((mechanism): [string, LoginMechanism] => [
+  return new Map<string, SaslMechanism>([
+    ["PLAIN", { createExchange: () => plainExchange(PASSWORDS), sessionMsMax }],
+    ["OAUTHBEARER", {
+      createExchange: () => bearerExchange(unsecuredTokens(rules, clock)),
+      sessionMsMax,
+    }],
+    ...SCRAM_MECHANISMS.map((mechanism): [string, SaslMechanism] => [
       mechanism.name,
-      { begin: () => scramExchange(mechanism, scramUsers, random), sessionMsMax },
+      { createExchange: () => scramExchange(mechanism, scramUsers, random), sessionMsMax },
     ]),
   ]);
 }
 
 /** Runs a client exchange. Returns the session lifetime that the server reports. */
-export async function logIn(
-  authenticator: Login,
+export async function runExchange(
+  authenticator: SaslServerAuthenticator,
   mechanism: string,
   credentials: Credentials,
 ): Promise<number> {

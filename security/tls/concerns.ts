@@ -11,11 +11,11 @@ const DAY_MS = 24 * 60 * 60 * 1000;
 const EXPIRY_WARNING_MS = 14 * DAY_MS;
 
 /** When a certificate in PEM or DER expires, as Unix time in milliseconds. */
-export const endOf = (certificate: string | Uint8Array): number =>
+export const certificateExpiryMs = (certificate: string | Uint8Array): number =>
   Date.parse(new X509Certificate(certificate).validTo);
 
 /** `certificate` is PEM. `host` is the listener's advertised host, or empty if it is unknown. */
-export function concernsAbout(certificate: string, host: string, nowMs: number): string[] {
+export function certificateWarnings(certificate: string, host: string, nowMs: number): string[] {
   const x509 = new X509Certificate(certificate);
   const { validTo, subjectAltName = "no name" } = x509;
   const warnings: string[] = [];

@@ -1,6 +1,6 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { readTestText } from "../../lib/testing/testdata.ts";
-import { concernsAbout } from "./concerns.ts";
+import { certificateWarnings } from "./concerns.ts";
 
 const text = await readTestText("tls/server.pem");
 const certificate = text.slice(text.indexOf("-----BEGIN CERTIFICATE"));
@@ -10,15 +10,17 @@ const DAY_MS = 24 * 60 * 60 * 1000;
 Deno.test("certificateWarnings() reports imminent expiry and a host mismatch", () => {
   const early = EXPIRY_MS - 15 * DAY_MS;
   for (const host of ["localhost", "127.0.0.1", ""]) {
-    assertEquals(concernsAbout(certificate, host, early), []);
+    assertEquals(certificateWarnings(certificate, host, early), []);
   }
   const names = "it is valid for DNS:localhost, IP Address:127.0.0.1";
   for (const host of ["kafka.example.org", "10.0.0.1"]) {
-    assertEquals(concernsAbout(certificate, host, early), [
+    assertEquals(certificateWarnings(certificate, host, early), [
       `it does not match the advertised host ${host}; ${names}`,
     ]);
   }
   const expiry = "Dec 15 18:42:42 2046 GMT";
-  assertEquals(concernsAbout(certificate, "", EXPIRY_MS - DAY_MS), [`it expires on ${expiry}`]);
-  assertEquals(concernsAbout(certificate, "", EXPIRY_MS), [`it expired on ${expiry}`]);
+  assertEquals(certificateWarnings(certificate, "", EXPIRY_MS - DAY_MS), [
+    `it expires on ${expiry}`,
+  ]);
+  assertEquals(certificateWarnings(certificate, "", EXPIRY_MS), [`it expired on ${expiry}`]);
 });

@@ -38,12 +38,12 @@ function storeOf(
   if (path === null) return null;
   const type = config.text(`ssl.${kind}.type`)!.toUpperCase() as StoreType;
   if (!STORE_TYPES.includes(type)) {
-    config.refuse(`ssl.${kind}.type`, `it must be one of ${STORE_TYPES.join(", ")}`);
+    config.reject(`ssl.${kind}.type`, `it must be one of ${STORE_TYPES.join(", ")}`);
   }
   try {
     return { type, content: files.readFile(path), password: config.text(`ssl.${kind}.password`) };
   } catch (error) {
-    return config.refuse(location, `cannot read ${path}: ${(error as Error).message}`);
+    return config.reject(location, `cannot read ${path}: ${(error as Error).message}`);
   }
 }
 
@@ -59,7 +59,7 @@ async function withConfigError<T>(
     if (!(error instanceof SyntaxError)) throw error;
     const path = config.text(key as BrokerTextName);
     const prefix = key.endsWith("location") ? `cannot use ${path}: ` : "";
-    return config.refuse(key, `${prefix}${error.message}`);
+    return config.reject(key, `${prefix}${error.message}`);
   }
 }
 
@@ -90,7 +90,7 @@ export async function readAuthorities(
   const text = config.text("ssl.truststore.certificates");
   if (store === null && text === null) return null;
   if (store !== null && text !== null) {
-    config.refuse(
+    config.reject(
       "ssl.truststore.certificates",
       "ssl.truststore.location is set too, so it is unclear which CAs to trust; set only one of them",
     );
@@ -106,7 +106,7 @@ function readPolicy(config: ListenerConfig): TlsPolicy {
   const enabled = config.list("ssl.enabled.protocols");
   const versions = VERSIONS.filter((each) => enabled.length === 0 || enabled.includes(each));
   if (versions.length === 0) {
-    config.refuse("ssl.enabled.protocols", `it must include ${VERSIONS.join(" or ")}`);
+    config.reject("ssl.enabled.protocols", `it must include ${VERSIONS.join(" or ")}`);
   }
   const listed = config.list("ssl.cipher.suites");
   if (listed.length === 0) return { minVersion: versions[0], maxVersion: versions.at(-1)! };
@@ -115,7 +115,7 @@ function readPolicy(config: ListenerConfig): TlsPolicy {
   );
   const cipherSuites = listed.filter((name) => supported.includes(name));
   if (cipherSuites.length === 0) {
-    config.refuse(
+    config.reject(
       "ssl.cipher.suites",
       `none of these suites is supported with ${versions.join(" or ")}; add one of ${
         supported.join(", ")
@@ -133,11 +133,11 @@ export async function readTlsSettings(source: TlsSource): Promise<TlsSettings> {
   const { config, clientAuth } = source;
   const keys = await readKeys(source);
   if (keys === null) {
-    return config.refuse("ssl.keystore.location", "a TLS listener requires a keystore");
+    return config.reject("ssl.keystore.location", "a TLS listener requires a keystore");
   }
   const authorities = clientAuth === "none" ? null : await readAuthorities(source);
   if (clientAuth !== "none" && authorities === null) {
-    config.refuse(
+    config.reject(
       "ssl.truststore.location",
       "client certificate authentication requires a truststore",
     );

@@ -25,9 +25,9 @@ const ENCODINGS: Readonly<Record<number, string>> = {
   [DerTag.BMP]: "utf-16be",
 };
 
-function valueText({ tag, content, whole }: DerValue, hasKeyword: boolean): string {
+function valueText({ tag, content, encoded }: DerValue, hasKeyword: boolean): string {
   const encoding = ENCODINGS[tag];
-  if (!hasKeyword || encoding === undefined) return `#${whole.toHex()}`;
+  if (!hasKeyword || encoding === undefined) return `#${encoded.toHex()}`;
   return new TextDecoder(encoding).decode(content)
     .replace(/[,=+<>#;"\\]/g, "\\$&")
     .replaceAll("\0", "\\00")

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { systemRandom } from "../../lib/random.ts";
-import { logInAt } from "../../security/sasl/client_login.ts";
+import { authenticateClient } from "../../security/sasl/client_login.ts";
 import { SECURED } from "../../tests/support/secured_broker.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
 import { fetchRecords } from "../../client/consumer/reader.ts";
@@ -50,12 +50,12 @@ function eventsInFile({ files }: TestNode): string[] {
 
 /** Polls the audit topic until it has `count` changes and failures. */
 async function eventsInTopic({ broker }: TestNode, count: number): Promise<string[]> {
-  using client = broker!.surface.ownClient("test");
+  using client = broker!.serviceHost.internalClient("test");
   let events: string[] = [];
   for (let i = 0; i < POLLS_MAX && events.length < count; i++) {
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-    if (!broker!.surface.topics.has("audit")) continue;
-    const { records } = await client.retrying(() => fetchRecords(client, "audit", 0, 0));
+    if (!broker!.serviceHost.topics.has("audit")) continue;
+    const { records } = await client.withRetries(() => fetchRecords(client, "audit", 0, 0));
     events = summarize(records.map(({ value }) => decoder.decode(value!)));
   }
   return events;
@@ -78,10 +78,10 @@ Deno.test("audit: with a dedicated controller, each change is in one file and in
   // An HTTP client of one broker sends a request that the other broker handles.
   const principal = { type: "User", name: "web" };
   const caller = { principal, role: "admin", host: "10.0.0.9", port: 1, clientId: "http" } as const;
-  using web = broker.broker!.surface.clientOf(caller);
+  using web = broker.broker!.serviceHost.clientOf(caller);
   const remote = (await web.nodes()).find(({ id }) => id === other.id);
   assert(remote !== undefined);
-  await web.askNode(remote, DeleteTopics, { topics: [{ name: "forwarded" }], timeoutMs: 5_000 });
+  await web.sendToNode(remote, DeleteTopics, { topics: [{ name: "forwarded" }], timeoutMs: 5_000 });
 
   const brokerEvents = [
     "CreateTopics auto User:ANONYMOUS",
@@ -135,7 +135,7 @@ Deno.test("audit: with an authorizer, a broker that is not the controller create
   }));
   const [, broker] = cluster.nodes;
   const credentials = { mechanism: "PLAIN", user: "alice", password: "wrong" } as const;
-  await assertRejects(() => logInAt(cluster.connect(broker), credentials, systemRandom));
+  await assertRejects(() => authenticateClient(cluster.connect(broker), credentials, systemRandom));
   assertEquals(await eventsInTopic(broker, 1), ["login refused on SASL_PLAINTEXT"]);
 });
 
@@ -143,7 +143,7 @@ Deno.test("audit: a dedicated controller authenticates to write its failures to 
   await using cluster = await startSecured(() => ({ "takhin.audit.topic": "audit" }));
   const [controller, broker] = cluster.nodes;
   const logIn = (client: WireClient, password: string) =>
-    logInAt(client, { mechanism: "PLAIN", user: "alice", password }, systemRandom);
+    authenticateClient(client, { mechanism: "PLAIN", user: "alice", password }, systemRandom);
   await assertRejects(() => logIn(cluster.connectController(controller), "wrong"));
   const alice = cluster.connect(broker);
   await logIn(alice, "secret");

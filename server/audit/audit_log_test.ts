@@ -88,7 +88,7 @@ Deno.test("audit log: without an authorizer, changes are not written to the node
 Deno.test("audit topic: receives events, including the last ones before shutdown", async () => {
   await using secured = await SecuredBroker.start({ "takhin.audit.topic": "audit" });
   const read = async () => {
-    using client = secured.node.broker.surface.ownClient("test");
+    using client = secured.node.broker.serviceHost.internalClient("test");
     const { records } = await fetchRecords(client, "audit", 0, 0);
     return records.map(({ value }) => JSON.parse(new TextDecoder().decode(value!)));
   };
@@ -103,7 +103,7 @@ Deno.test("audit topic: receives events, including the last ones before shutdown
 /** Restarts the node, which writes the backlog, and reads the audit topic. */
 async function readTopic({ node }: SecuredBroker): Promise<Record<string, unknown>[]> {
   await node.restart();
-  using client = node.broker.surface.ownClient("test");
+  using client = node.broker.serviceHost.internalClient("test");
   const { records } = await fetchRecords(client, "audit", 0, 0);
   return records.map(({ value }) => JSON.parse(new TextDecoder().decode(value!)));
 }

@@ -3,9 +3,9 @@ import { BatchWriter } from "../../client/producer/batch_writer.ts";
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
 import { ProducerIdentity } from "../../client/producer/producer_identity.ts";
 import { AUDIT, CLEANUP_POLICY } from "../../config/internal_topics.ts";
-import { atMost, type Clock, type Timer } from "../../lib/async/clock.ts";
+import { awaitWithTimeout, type Clock, type Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { RareWarning } from "../../lib/logging/rate_limited_warning.ts";
+import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
@@ -61,11 +61,11 @@ export class AuditTopic implements AuditSink {
   private timer: Timer | null = null;
   private writing: Promise<void> | null = null;
   private isClosed = false;
-  private readonly failure: RareWarning;
+  private readonly failure: RateLimitedWarning;
 
   constructor(private readonly options: AuditTopicOptions) {
     const { logger, clock } = options;
-    this.failure = new RareWarning("failed to write to the audit topic", logger, clock);
+    this.failure = new RateLimitedWarning("failed to write to the audit topic", logger, clock);
     this.drops = new AuditDrops("topic", logger, clock);
   }
 
@@ -79,16 +79,16 @@ export class AuditTopic implements AuditSink {
     if (!this.backlog.add({ value, timestamp: this.options.clock.now(), isChange })) {
       this.drops.add("the backlog is full");
     }
-    this.writeSoon(LINGER_MS);
+    this.scheduleWrite(LINGER_MS);
   }
 
   /** Starts writing once the node is running. Takes ownership of `client`. */
-  begin(client: ClusterClient): void {
+  start(client: ClusterClient): void {
     this.client = client;
-    this.writeSoon(0);
+    this.scheduleWrite(0);
   }
 
-  private writeSoon(delayMs: number): void {
+  private scheduleWrite(delayMs: number): void {
     const { client } = this;
     if (client === null || this.timer !== null || this.writing !== null) return;
     if (this.backlog.size === 0) return;
@@ -96,7 +96,7 @@ export class AuditTopic implements AuditSink {
       this.timer = null;
       this.writing = this.writeAll(client).then((isWritten) => {
         this.writing = null;
-        this.writeSoon(isWritten ? LINGER_MS : RETRY_MS);
+        this.scheduleWrite(isWritten ? LINGER_MS : RETRY_MS);
       });
     });
   }
@@ -112,8 +112,8 @@ export class AuditTopic implements AuditSink {
       return true;
     } catch (error) {
       this.writer = null;
-      client.forget(topic);
-      if (!this.isClosed) this.failure.tell({ topic, reason: String(error) });
+      client.invalidateTopic(topic);
+      if (!this.isClosed) this.failure.log({ topic, reason: String(error) });
       return false;
     }
   }
@@ -124,16 +124,16 @@ export class AuditTopic implements AuditSink {
       unsettled.delete(record);
       this.backlog.remove(record);
     };
-    const refused = (record: AuditRecord, error: unknown) => {
+    const rejected = (record: AuditRecord, error: unknown) => {
       if (!isRecordError(error)) throw error;
       settle(record);
       this.drops.add(String(error));
     };
     try {
-      await writer.write(PARTITION, records, { written: (all) => all.forEach(settle), refused });
+      await writer.write(PARTITION, records, { written: (all) => all.forEach(settle), rejected });
     } catch (error) {
       if (!isRecordError(error)) throw error;
-      if (records.length === 1) return refused(records[0], error);
+      if (records.length === 1) return rejected(records[0], error);
       // The broker did not report which record is invalid.
       for (const record of unsettled) await this.writeBatch(writer, [record]);
     }
@@ -148,7 +148,7 @@ export class AuditTopic implements AuditSink {
       );
     }
     if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) await this.createTopic(client);
-    const identity = await client.retrying(() => this.createIdentity(client));
+    const identity = await client.withRetries(() => this.createIdentity(client));
     return new BatchWriter({ cluster: client, topic, identity });
   }
 
@@ -157,7 +157,7 @@ export class AuditTopic implements AuditSink {
    * no producer IDs.
    */
   private async createIdentity(client: ClusterClient): Promise<ProducerIdentity> {
-    const { errorCode, producerId, producerEpoch } = await client.askLeader(
+    const { errorCode, producerId, producerEpoch } = await client.sendToLeader(
       this.options.topic,
       PARTITION,
       InitProducerId,
@@ -170,7 +170,7 @@ export class AuditTopic implements AuditSink {
   private async createTopic(client: ClusterClient): Promise<void> {
     // A dedicated controller may not know that this is the audit topic.
     const configs = [{ name: CLEANUP_POLICY, value: AUDIT.cleanupPolicy }];
-    const { topics: [{ errorCode, errorMessage }] } = await client.ask(CreateTopics, {
+    const { topics: [{ errorCode, errorMessage }] } = await client.request(CreateTopics, {
       topics: [{
         name: this.options.topic,
         numPartitions: 1,
@@ -193,7 +193,7 @@ export class AuditTopic implements AuditSink {
       await this.writing;
       await this.writeAll(client);
     };
-    await atMost(this.options.clock, FINISH_MS_MAX, last());
+    await awaitWithTimeout(this.options.clock, FINISH_MS_MAX, last());
     client.close();
     this.close();
   }

@@ -20,7 +20,7 @@ function isAuthorized(
   operation: "READ" | "DESCRIBE",
   topic: string,
 ): boolean {
-  return authorizer === null || authorizer.rightsOf(principal, javaAddress(host))
+  return authorizer === null || authorizer.permissionsOf(principal, javaAddress(host))
     .permits(AclOperation[operation], ResourceType.TOPIC, topic);
 }
 

@@ -20,7 +20,7 @@ import { ReadDeniedError } from "../../services/host/read_denied.ts";
 
 export interface FetchGuardOptions {
   readonly services: Services;
-  readonly asker: Caller;
+  readonly caller: Caller;
   /** True only for code that masks every record before it leaves the node. */
   readonly appliesMasks: boolean;
 }
@@ -40,7 +40,7 @@ export class FetchGuard implements PeerConnection {
     version: number,
     body: Draft<Message<Q>>,
   ): Promise<Decoded<Message<S>>> {
-    const { services, asker: caller, appliesMasks } = this.options;
+    const { services, caller, appliesMasks } = this.options;
     if (!appliesMasks && (api.key === Fetch.key || api.key === ShareFetch.key)) {
       this.requireUnmasked(api.key, body as Draft<typeof Fetch.request>);
     }
@@ -52,7 +52,7 @@ export class FetchGuard implements PeerConnection {
   }
 
   private requireUnmasked(apiKey: number, request: Draft<typeof Fetch.request>): void {
-    const { services: { config, image }, asker: caller } = this.options;
+    const { services: { config, image }, caller } = this.options;
     const masks = masksForRole(config, caller.role);
     if (masks.length === 0) return;
     // A session returns records of topics that the request does not name.
@@ -77,7 +77,7 @@ export class FetchGuard implements PeerConnection {
 
   /** A record in the registry's topic can replace a schema, and so rename a masked field. */
   private requireSchemasUntouched({ topicData = [] }: Draft<typeof Produce.request>): void {
-    const { services: { config, image }, asker: caller } = this.options;
+    const { services: { config, image }, caller } = this.options;
     const schemasId = image.topicsByName.get(SCHEMAS_TOPIC)?.id;
     const isTarget = topicData.some(({ name, topicId }) =>
       name === SCHEMAS_TOPIC || (schemasId !== undefined && topicId === schemasId)
@@ -91,7 +91,7 @@ export class FetchGuard implements PeerConnection {
   }
 
   private logDenial(request: string, operation: string, topic: string): void {
-    const { services, asker: caller } = this.options;
+    const { services, caller } = this.options;
     const resource = `Topic:${topic}`;
     new HttpAudit(services, caller)
       .denied(request, { operation, resource, rule: "takhin.mask.fields" });

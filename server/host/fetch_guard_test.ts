@@ -17,18 +17,18 @@ const CALLER: Caller = {
 Deno.test("fetch guard: a masked topic needs a masking client, by name or ID and on every broker", async () => {
   const configs = { "takhin.mask.fields": "orders:email", "takhin.mask.exempt.role": "admin" };
   await using cluster = await TestCluster.start(2, () => configs);
-  const { surface: serviceHost } = cluster.nodes[0].broker!;
+  const { serviceHost } = cluster.nodes[0].broker!;
   using exempt = serviceHost.clientOf({ ...CALLER, role: "admin" });
   using masking = serviceHost.clientOf(CALLER, { appliesMasks: true });
   using plain = serviceHost.clientOf(CALLER);
-  await exempt.ask(CreateTopics, {
+  await exempt.request(CreateTopics, {
     topics: ["orders", "other"].map((name) => ({ name, numPartitions: 2, replicationFactor: 1 })),
   });
   const allowed = [[exempt, "orders"], [masking, "orders"], [plain, "other"]] as const;
   for (const [client, topic] of allowed) {
     for (const partition of [0, 1]) {
       const read = () => fetchBatches(client, topic, new Map([[partition, 0]]), { maxWaitMs: 0 });
-      assertEquals((await client.retrying(read)).size, 1);
+      assertEquals((await client.withRetries(read)).size, 1);
     }
   }
   const { topicId } = await plain.topic("orders");
@@ -41,7 +41,7 @@ Deno.test("fetch guard: a masked topic needs a masking client, by name or ID and
   ] as const;
   for (const node of await plain.nodes()) {
     for (const [request, version] of requests) {
-      await assertRejects(() => plain.askNode(node, Fetch, request, version), ReadDeniedError);
+      await assertRejects(() => plain.sendToNode(node, Fetch, request, version), ReadDeniedError);
     }
   }
 });

@@ -23,7 +23,7 @@ export class IdleConnections {
     return null;
   }
 
-  give(address: Address, connection: PeerConnection): void {
+  release(address: Address, connection: PeerConnection): void {
     const key = keyOf(address);
     const idle = this.idle.get(key) ?? [];
     if (this.isClosed || connection.isClosed || idle.length >= IDLE_MAX) return connection.close();

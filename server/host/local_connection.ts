@@ -2,7 +2,7 @@
  * An in-process connection to the local node. Requests take the same path as network requests, so
  * the same validation, quotas, ACLs and metrics apply.
  */
-import { type Clock, pause } from "../../lib/async/clock.ts";
+import { type Clock, sleep } from "../../lib/async/clock.ts";
 import { ConnectionError } from "../../peers/connection.ts";
 import { decodeFrame, encodeFrame } from "../../peers/frames.ts";
 import type { PeerConnection } from "../../peers/peer_connections.ts";
@@ -15,7 +15,7 @@ import { ResponseStream } from "../../broker/network/response.ts";
 /** The size prefix of a request, which the processor skips. */
 const LENGTH_BYTES = 4;
 
-export interface OwnConnectionOptions {
+export interface LocalConnectionOptions {
   readonly process: RequestProcessor;
   /** Each request gets a separate client, so that a waiting request does not block the others. */
   readonly client: () => Client;
@@ -23,16 +23,16 @@ export interface OwnConnectionOptions {
 }
 
 /** Waits while the client is throttled. A network connection would be muted for the same time. */
-export async function whileMuted({ mutedUntilMs }: Client, clock: Clock): Promise<void> {
+export async function waitWhileMuted({ mutedUntilMs }: Client, clock: Clock): Promise<void> {
   const mutedMs = mutedUntilMs - clock.monotonic();
-  if (mutedMs > 0) await pause(clock, mutedMs);
+  if (mutedMs > 0) await sleep(clock, mutedMs);
 }
 
-export class OwnConnection implements PeerConnection {
+export class LocalConnection implements PeerConnection {
   private readonly waiting = new Set<Client>();
   isClosed = false;
 
-  constructor(private readonly options: OwnConnectionOptions) {}
+  constructor(private readonly options: LocalConnectionOptions) {}
 
   /** Throws `ConnectionError` if the broker would have closed a network connection. */
   async request<Q extends Fields, S extends Fields>(
@@ -51,21 +51,21 @@ export class OwnConnection implements PeerConnection {
     try {
       const outcome = await process(frame, LENGTH_BYTES, frame.length, client);
       if (outcome === null) throw new ConnectionError(`no response to ${api.name}`);
-      const response = decodeFrame(api, version, ResponseStream.whole(outcome));
+      const response = decodeFrame(api, version, ResponseStream.toBytes(outcome));
       outcome.counts?.took(clock.monotonic() - startMs);
-      await whileMuted(client, clock);
+      await waitWhileMuted(client, clock);
       return response;
     } catch (error) {
       throw error instanceof CloseConnectionError ? new ConnectionError(error.message) : error;
     } finally {
       this.waiting.delete(client);
-      client.left();
+      client.markDisconnected();
     }
   }
 
   /** Completes waiting requests with the data that is available. */
   close(): void {
     this.isClosed = true;
-    for (const client of this.waiting) client.left();
+    for (const client of this.waiting) client.markDisconnected();
   }
 }

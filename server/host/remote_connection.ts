@@ -15,7 +15,7 @@ import type { Client } from "../../broker/network/client.ts";
 import { messageBytes } from "../../broker/network/response.ts";
 import { RequestThrottle } from "../../broker/quotas/request_throttle.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
-import { whileMuted } from "./local_connection.ts";
+import { waitWhileMuted } from "./local_connection.ts";
 
 export interface RemoteConnectionOptions {
   readonly connection: PeerConnection;
@@ -28,11 +28,11 @@ export interface RemoteConnectionOptions {
 export class RemoteConnection implements PeerConnection {
   constructor(private readonly options: RemoteConnectionOptions) {}
 
-  private underWay = 0;
-  private isOver = false;
+  private inFlight = 0;
+  private isReleased = false;
 
   get isClosed(): boolean {
-    return this.isOver || this.options.connection.isClosed;
+    return this.isReleased || this.options.connection.isClosed;
   }
 
   async request<Q extends Fields, S extends Fields>(
@@ -40,7 +40,7 @@ export class RemoteConnection implements PeerConnection {
     version: number,
     body: Draft<Message<Q>>,
   ): Promise<Decoded<Message<S>>> {
-    if (this.isOver) throw new ConnectionError("the connection is closed");
+    if (this.isReleased) throw new ConnectionError("the connection is closed");
     const { connection, services } = this.options;
     const client = this.options.client();
     const { handler: baseHandler } = apiEntry(api.key)!;
@@ -52,35 +52,35 @@ export class RemoteConnection implements PeerConnection {
       clientId: client.clientId,
       version,
       throttle,
-      isElsewhere: true,
+      isRelayed: true,
     };
     const handler = protectedHandler({
       ...baseHandler,
       handle: async (request) => {
-        this.underWay++;
+        this.inFlight++;
         try {
           const limited = throttle === null ? request : withinQuota(api, request, throttle);
           const response = await connection.request(api, version, limited as Draft<Message<Q>>);
           if (api.key === Fetch.key) {
-            throttle?.fetchedElsewhere(messageBytes(api.response, version, response));
+            throttle?.recordRemoteFetch(messageBytes(api.response, version, response));
           }
           return response;
         } finally {
-          this.underWay--;
+          this.inFlight--;
         }
       },
     });
     let response: Draft<Message> | null;
     try {
       const pending = handler.handle(request, context);
-      throttle?.handled();
+      throttle?.markHandled();
       response = await pending;
     } catch (error) {
       if (connection.isClosed) throw error;
       response = failed(handler, error, request, context);
     }
     if (throttle !== null) response = throttled(baseHandler, throttle, response);
-    await whileMuted(client, services.clock);
+    await waitWhileMuted(client, services.clock);
     return completed(api.response, (response ?? {}) as Draft<Message<S>>);
   }
 
@@ -101,11 +101,11 @@ export class RemoteConnection implements PeerConnection {
   }
 
   close(): void {
-    if (this.isOver) return;
-    this.isOver = true;
+    if (this.isReleased) return;
+    this.isReleased = true;
     const { connection, release } = this.options;
     // In-flight requests would block the next user of the connection.
-    if (this.underWay > 0) connection.close();
+    if (this.inFlight > 0) connection.close();
     else release(connection);
   }
 }

@@ -18,15 +18,15 @@ const BATCH_BYTES = 1_050;
 
 Deno.test("RemoteConnection: quotas apply to requests that are forwarded to another node", async () => {
   await using cluster = await TestCluster.start(2, () => WINDOWS);
-  const { surface: serviceHost } = cluster.nodes[0].broker!;
-  using node = serviceHost.ownClient("test");
+  const { serviceHost } = cluster.nodes[0].broker!;
+  using node = serviceHost.internalClient("test");
   const assignments = [{ partitionIndex: 0, brokerIds: [2] }];
-  await node.retrying(async () => {
+  await node.withRetries(async () => {
     const topic = { name: TOPIC, numPartitions: -1, replicationFactor: -1, assignments };
-    const { topics } = await node.ask(CreateTopics, { topics: [topic], timeoutMs: 10_000 });
+    const { topics } = await node.request(CreateTopics, { topics: [topic], timeoutMs: 10_000 });
     requireNoError(topics[0].errorCode, topics[0].errorMessage);
   });
-  const { entries } = await node.ask(AlterClientQuotas, {
+  const { entries } = await node.request(AlterClientQuotas, {
     entries: [{
       entity: [{ entityType: "user", entityName: "bob" }],
       ops: ["producer_byte_rate", "consumer_byte_rate"].map((key) => ({
@@ -39,12 +39,12 @@ Deno.test("RemoteConnection: quotas apply to requests that are forwarded to anot
   const caller = { role: "admin", host: "127.0.0.1", port: 1, clientId: "console" } as const;
   using bob = serviceHost.clientOf({ ...caller, principal: userNamed("bob") });
   using alice = serviceHost.clientOf({ ...caller, principal: userNamed("alice") });
-  const { topicId } = await bob.retrying(() => bob.topic(TOPIC));
+  const { topicId } = await bob.withRetries(() => bob.topic(TOPIC));
   const partitionData = [{ index: 0, records: batchOfSize(BATCH_BYTES) }];
   const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1_000_000 }];
   for (const [client, isThrottled] of [[alice, false], [bob, true]] as const) {
-    const written = await client.retrying(async () => {
-      const response = await client.askLeader(TOPIC, 0, Produce, {
+    const written = await client.withRetries(async () => {
+      const response = await client.sendToLeader(TOPIC, 0, Produce, {
         acks: -1,
         timeoutMs: 10_000,
         topicData: [{ name: TOPIC, topicId, partitionData }],
@@ -53,7 +53,7 @@ Deno.test("RemoteConnection: quotas apply to requests that are forwarded to anot
       return response;
     });
     assertEquals(written.throttleTimeMs > 0, isThrottled);
-    const read = await client.askLeader(TOPIC, 0, Fetch, {
+    const read = await client.sendToLeader(TOPIC, 0, Fetch, {
       sessionEpoch: -1,
       maxBytes: 1_000_000,
       topics: [{ topic: TOPIC, topicId, partitions }],

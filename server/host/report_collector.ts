@@ -1,11 +1,11 @@
 /** Collects each node's in-memory reports for callers that may describe the cluster. */
 import type { ClusterClient } from "../../client/cluster.ts";
 import type { TopicImage } from "../../cluster/image/metadata_image.ts";
-import { atMost } from "../../lib/async/clock.ts";
+import { awaitWithTimeout } from "../../lib/async/clock.ts";
 import { javaAddress } from "../../lib/net/ip_address.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { AclOperation, CLUSTER_NAME, ResourceType } from "../../security/acl.ts";
-import { connectionReports, joinedClients } from "../monitoring/client_report.ts";
+import { connectionReports, mergeClients } from "../monitoring/client_report.ts";
 import type {
   ClientReport,
   ClusterReports,
@@ -22,7 +22,7 @@ import type { NodeView } from "../monitoring/node_view.ts";
 import { SAMPLE_MS, summedSamples, type TrafficHistory } from "../monitoring/traffic_history.ts";
 import { nodeClientId } from "../../broker/lifecycle/node_client_id.ts";
 import type { Caller } from "../../services/host/caller.ts";
-import { askForReport } from "./report_exchange.ts";
+import { requestReport } from "./report_exchange.ts";
 import { topicHistory } from "./topic_history.ts";
 
 /** Nodes that do not respond within this time are omitted, because a console page is waiting. */
@@ -43,7 +43,7 @@ export class ReportCollector implements ClusterReports {
   async own<K extends ReportKind>(kind: K): Promise<Reports[K]> {
     const { view, view: { services: { pacer } } } = this;
     const builders: { [Kind in ReportKind]: () => Promise<Reports[Kind]> } = {
-      clients: async () => await pacer.run(joinedClients(connectionReports(view))),
+      clients: async () => await pacer.run(mergeClients(connectionReports(view))),
       traffic: () => Promise.resolve(this.traffic.samples),
       problems: async () => problemsOf(await pacer.run(healthFacts(view))),
     };
@@ -59,7 +59,7 @@ export class ReportCollector implements ClusterReports {
     using client = this.connect();
     const otherNodes = (await client.nodes()).filter(({ id }) => id !== nodeId);
     const responses = await Promise.all(otherNodes.map((node) => {
-      const pending = askForReport(client, node, kind).catch((error) => {
+      const pending = requestReport(client, node, kind).catch((error) => {
         logger.debug("failed to get a report from a node", {
           node: node.id,
           kind,
@@ -67,7 +67,7 @@ export class ReportCollector implements ClusterReports {
         });
         return null;
       });
-      return atMost(clock, RESPONSE_MS_MAX, pending);
+      return awaitWithTimeout(clock, RESPONSE_MS_MAX, pending);
     }));
     for (const [i, response] of responses.entries()) {
       if (response === null) missingNodes.push(otherNodes[i].id);
@@ -84,12 +84,12 @@ export class ReportCollector implements ClusterReports {
   ): boolean {
     const { authorizer } = this.view.services;
     return authorizer === null ||
-      authorizer.rightsOf(principal, javaAddress(host))
+      authorizer.permissionsOf(principal, javaAddress(host))
         .permits(AclOperation[operation], ResourceType[type], name);
   }
 
   /** Throws CLUSTER_AUTHORIZATION_FAILED unless the caller may describe the cluster. */
-  private require(caller: Caller): void {
+  private requireDescribeCluster(caller: Caller): void {
     if (this.permits(caller, "DESCRIBE", "CLUSTER", CLUSTER_NAME)) return;
     throw new KafkaError(
       "CLUSTER_AUTHORIZATION_FAILED",
@@ -99,7 +99,7 @@ export class ReportCollector implements ClusterReports {
 
   /** Returns the clients that are connected to this node. */
   async ownClients(caller: Caller): Promise<readonly ClientReport[]> {
-    this.require(caller);
+    this.requireDescribeCluster(caller);
     return await this.own("clients");
   }
 
@@ -111,7 +111,7 @@ export class ReportCollector implements ClusterReports {
     caller: Caller,
     withNodes = false,
   ): Promise<Gathered & { readonly clients: ClientReport[] }> {
-    this.require(caller);
+    this.requireDescribeCluster(caller);
     const { reports, missingNodes } = await this.gather("clients");
     const { pacer, image: { brokers, controllers } } = this.view.services;
     const ids = new Set([...brokers.keys(), ...controllers.keys()]);
@@ -119,13 +119,13 @@ export class ReportCollector implements ClusterReports {
       withNodes || ids.size < 2 ? [] : [...ids].map(nodeClientId),
     );
     const shown = [...reports.values()].flat().filter(({ clientId }) => !hidden.has(clientId));
-    const clients = await pacer.run(joinedClients(shown));
+    const clients = await pacer.run(mergeClients(shown));
     return { clients, missingNodes };
   }
 
   /** Returns the total traffic of all brokers. */
   async history(caller: Caller): Promise<TrafficReport> {
-    this.require(caller);
+    this.requireDescribeCluster(caller);
     const { reports, missingNodes } = await this.gather("traffic");
     return { intervalMs: SAMPLE_MS, samples: summedSamples([...reports.values()]), missingNodes };
   }
@@ -149,7 +149,7 @@ export class ReportCollector implements ClusterReports {
    * Returns the problems of all brokers, with remedies. `nodeId` is null for cluster-wide problems.
    */
   async problems(caller: Caller): Promise<(Problem & { readonly nodeId: number | null })[]> {
-    this.require(caller);
+    this.requireDescribeCluster(caller);
     const { reports } = await this.gather("problems");
     return [...reports].flatMap(([id, problems]) =>
       problems

@@ -8,12 +8,12 @@ import { reportKey } from "../../broker/configs/node_reports.ts";
 /**
  * Returns null if the node has no reports because HTTP is disabled on it. Client errors propagate.
  */
-export async function askForReport<K extends ReportKind>(
+export async function requestReport<K extends ReportKind>(
   client: ClusterClient,
   node: Node,
   kind: K,
 ): Promise<Reports[K] | null> {
-  const { results: [{ errorCode, errorMessage, configs }] } = await client.askNode(
+  const { results: [{ errorCode, errorMessage, configs }] } = await client.sendToNode(
     node,
     DescribeConfigs,
     {

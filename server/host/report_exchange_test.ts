@@ -6,20 +6,20 @@ import {
   type DescribeConfigsRequest,
 } from "../../protocol/messages/32_describe_configs.ts";
 import { reportResponse, requestedReport } from "../../broker/configs/node_reports.ts";
-import { askForReport } from "./report_exchange.ts";
+import { requestReport } from "./report_exchange.ts";
 import type { Reports } from "../../services/host.ts";
 
 const VERSION = 4;
 
 /** Encodes and decodes a report as if it were sent over the wire. */
 function roundTrip(report: Reports["problems"] | null) {
-  const askNode = (_node: unknown, _api: unknown, request: DescribeConfigsRequest) => {
+  const sendToNode = (_node: unknown, _api: unknown, request: DescribeConfigsRequest) => {
     assertEquals(requestedReport(request), "problems");
     const bytes = encodeBytes(DescribeConfigs.response, VERSION, reportResponse(request, report));
     return decodeBytes(DescribeConfigs.response, VERSION, bytes);
   };
-  const client = { askNode } as unknown as ClusterClient;
-  return askForReport(client, { id: 2, host: "", port: 0 }, "problems");
+  const client = { sendToNode } as unknown as ClusterClient;
+  return requestReport(client, { id: 2, host: "", port: 0 }, "problems");
 }
 
 Deno.test("report exchange: a non-ASCII report that exceeds one config value arrives intact", async () => {

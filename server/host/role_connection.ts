@@ -19,7 +19,7 @@ function leavesGroup({ key }: Api, body: object): boolean {
 export class RoleConnection implements PeerConnection {
   constructor(
     private readonly connection: PeerConnection,
-    private readonly asker: Caller,
+    private readonly caller: Caller,
     private readonly onDenied: (api: string) => void,
   ) {}
 
@@ -34,7 +34,7 @@ export class RoleConnection implements PeerConnection {
   ): Promise<Decoded<Message<S>>> {
     if (!leavesGroup(api, body)) this.requireValidCredential();
     try {
-      requireRole(this.asker.role, api, body);
+      requireRole(this.caller.role, api, body);
     } catch (error) {
       this.onDenied(api.name);
       throw error;
@@ -46,7 +46,7 @@ export class RoleConnection implements PeerConnection {
   }
 
   private requireValidCredential(): void {
-    const error = revocationError(this.asker);
+    const error = revocationError(this.caller);
     if (error !== null) throw error;
   }
 

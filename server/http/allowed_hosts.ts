@@ -3,7 +3,7 @@
  * and the path prefix under which a proxy exposes the node, such as `tools.example.org/kafka`.
  */
 
-export interface OwnName {
+export interface AllowedHost {
   /** Lowercase, without a port. */
   readonly name: string;
   /** The name with its port, if it has one. */
@@ -20,7 +20,7 @@ export function nameOf(host: string): string {
   return host.replace(/:\d*$/, "").toLowerCase();
 }
 
-export function parseOwnName(text: string): OwnName {
+export function parseAllowedHost(text: string): AllowedHost {
   const slash = text.indexOf("/");
   const host = (slash < 0 ? text : text.slice(0, slash)).toLowerCase();
   const path = slash < 0 ? "" : text.slice(slash).replace(/\/+$/, "");
@@ -28,7 +28,7 @@ export function parseOwnName(text: string): OwnName {
 }
 
 /** Whether the host is a configured name, localhost, or an IP address. */
-export function isOwnName(host: string, names: readonly OwnName[]): boolean {
+export function isAllowedHost(host: string, names: readonly AllowedHost[]): boolean {
   const name = nameOf(host);
   return LITERAL_ADDRESS.test(name) || name === "localhost" || name.endsWith(".localhost") ||
     names.some((allowed) => allowed.name === name);

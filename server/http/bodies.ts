@@ -15,27 +15,27 @@ const BYTES_PER_SECOND_MIN = 16 * 1024;
 /** An upload cannot save up more waiting time than this, however much of it has arrived. */
 const UPLOAD_TIMEOUT_MS_MAX = 5 * 60_000;
 
-export interface BodyRefusal {
+export interface BodyRejection {
   readonly status: 400 | 408 | 413 | 503;
   readonly message: string;
-  readonly retryS?: number;
+  readonly retryAfterS?: number;
 }
 
-const TOO_SLOW: BodyRefusal = { status: 408, message: "The request body arrived too slowly." };
+const TOO_SLOW: BodyRejection = { status: 408, message: "The request body arrived too slowly." };
 
-const INCOMPLETE: BodyRefusal = { status: 400, message: "The request body is incomplete." };
+const INCOMPLETE: BodyRejection = { status: 400, message: "The request body is incomplete." };
 
-const NO_MEMORY: BodyRefusal = {
+const NO_MEMORY: BodyRejection = {
   status: 503,
   message: "The request bodies in flight use too much memory. Retry later.",
-  retryS: 1,
+  retryAfterS: 1,
 };
 
 /** A request whose body is subject to the limits. */
 export interface BoundedRequest {
   readonly request: Request;
   /** Why reading the body was aborted, or null. */
-  failure(): BodyRefusal | null;
+  failure(): BodyRejection | null;
   /** Must be called when the handler has returned. */
   done(): void;
 }
@@ -43,7 +43,7 @@ export interface BoundedRequest {
 /** A body that a handler has started to read. */
 interface Upload {
   bytes: number;
-  abort(rejection: BodyRefusal): void;
+  abort(rejection: BodyRejection): void;
 }
 
 /** A client can send these, but the `Request` constructor rejects them. */
@@ -66,7 +66,7 @@ function copyOf(request: Request, body: ReadableStream<Uint8Array>): Request {
   });
 }
 
-export class Bodies {
+export class BodyLimiter {
   private inFlight = 0;
   private readonly incomplete = new Set<Upload>();
 
@@ -82,7 +82,7 @@ export class Bodies {
     return Math.min(this.bytesMax(), BYTES_IN_FLIGHT_MAX);
   }
 
-  private tooLarge(): BodyRefusal {
+  private tooLarge(): BodyRejection {
     const { limit, key } = this;
     const source = limit < this.bytesMax() ? "" : ` (${key})`;
     return {
@@ -92,7 +92,7 @@ export class Bodies {
   }
 
   /** `onRead` is called when the handler starts to read the body. */
-  admit(request: Request, onRead: () => void = () => {}): BoundedRequest | BodyRefusal {
+  admit(request: Request, onRead: () => void = () => {}): BoundedRequest | BodyRejection {
     const length = request.headers.get("content-length");
     if (Number(length) > this.limit) return this.tooLarge();
     const isEmpty = length === "0" || request.method === "GET" || request.method === "HEAD";
@@ -110,7 +110,7 @@ export class Bodies {
     const { clock, incomplete } = this;
     let source: ReadableStreamDefaultReader<Uint8Array> | null = null;
     let target: ReadableStreamDefaultController<Uint8Array>;
-    let failure: BodyRefusal | null = null;
+    let failure: BodyRejection | null = null;
     let timer: Timer | null = null;
     let remainingMs = TIMEOUT_MS;
     let isReleased = false;

@@ -3,22 +3,22 @@
  * a user who can reach the node. The browser reports the origin of each request, and pages cannot
  * forge it.
  */
-import type { OwnName } from "./allowed_hosts.ts";
+import type { AllowedHost } from "./allowed_hosts.ts";
 
 const ORIGIN_HEADER = "origin";
 
 /** How long a browser may cache a preflight response. */
 const PREFLIGHT_CACHE_S = 600;
 
-export interface PageRules {
+export interface CorsPolicy {
   /** The hosts in `takhin.http.names`, which belong exclusively to this node. */
-  readonly names: readonly OwnName[];
+  readonly names: readonly AllowedHost[];
   /** Other allowed origins, such as `https://portal.example.org`. */
   readonly origins: readonly string[];
 }
 
 /** Whether an origin is the node itself, by the host of the URL or by a configured name. */
-function isSameOrigin(origin: string, url: URL, names: readonly OwnName[]): boolean {
+function isSameOrigin(origin: string, url: URL, names: readonly AllowedHost[]): boolean {
   const host = URL.parse(origin)?.host;
   // The scheme is ignored, because a proxy may terminate TLS.
   return host !== undefined &&
@@ -32,7 +32,7 @@ function isNavigation({ method, headers }: Request): boolean {
 }
 
 /** Returns the origin of a disallowed cross-origin request, or null if the request is allowed. */
-export function foreignPage(request: Request, url: URL, { names, origins }: PageRules) {
+export function disallowedOrigin(request: Request, url: URL, { names, origins }: CorsPolicy) {
   const { headers } = request;
   const origin = headers.get(ORIGIN_HEADER);
   if (origin !== null) {
@@ -43,7 +43,7 @@ export function foreignPage(request: Request, url: URL, { names, origins }: Page
 }
 
 /** Returns the CORS response headers for an allowed origin, or null for any other. */
-export function sharingHeaders(headers: Headers, { origins }: PageRules) {
+export function corsHeaders(headers: Headers, { origins }: CorsPolicy) {
   const origin = headers.get(ORIGIN_HEADER);
   if (origin === null || !origins.includes(origin)) return null;
   return {
@@ -57,10 +57,10 @@ export function sharingHeaders(headers: Headers, { origins }: PageRules) {
  * Returns the response to a CORS preflight request from an allowed origin, or null for other
  * requests.
  */
-export function preflight({ method, headers }: Request, policy: PageRules) {
+export function preflight({ method, headers }: Request, policy: CorsPolicy) {
   const requestedMethod = headers.get("access-control-request-method");
   const cors = method === "OPTIONS" && requestedMethod !== null
-    ? sharingHeaders(headers, policy)
+    ? corsHeaders(headers, policy)
     : null;
   if (cors === null) return null;
   return new Response(null, {

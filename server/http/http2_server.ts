@@ -12,23 +12,23 @@ import type { Clock } from "../../lib/async/clock.ts";
 import { hostPort } from "../../lib/net/ip_address.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { listenError } from "../../broker/network/server.ts";
-import type { Http2Mount, Http2Mounted, ServiceHost } from "../../services/host.ts";
-import type { Admission } from "./authentication/authenticator.ts";
+import type { Http2Service, Http2ServiceHandler, ServiceHost } from "../../services/host.ts";
+import type { HttpAuthenticator } from "./authentication/authenticator.ts";
 import { type Encrypt, HttpConnections } from "./http_connections.ts";
 import type { HttpAddress } from "./http_server.ts";
-import type { HttpRules } from "./http_policy.ts";
-import { OpenedOnce } from "./lazy_resource.ts";
+import type { HttpPolicy } from "./http_policy.ts";
+import { LazyResource } from "./lazy_resource.ts";
 import { INNER_HOST } from "./loopback_relay.ts";
-import { type Exchange, INVALID_PLACE, placeOf } from "./request_origin.ts";
+import { type Exchange, INVALID_ORIGIN_MESSAGE, requestOriginOf } from "./request_origin.ts";
 
 export interface Http2ServerOptions {
   readonly address: HttpAddress;
   /** Null for plaintext. */
   readonly encrypt: Encrypt | null;
-  readonly mount: Http2Mount;
-  readonly surface: ServiceHost;
-  readonly admission: Admission;
-  readonly rules: HttpRules;
+  readonly service: Http2Service;
+  readonly serviceHost: ServiceHost;
+  readonly authenticator: HttpAuthenticator;
+  readonly policy: HttpPolicy;
   readonly isServing: () => boolean;
   readonly clock: Clock;
   readonly logger: LogOutput;
@@ -60,13 +60,13 @@ export class Http2Server {
   private server: RuntimeServer | null = null;
   private readonly listener: Deno.TcpListener;
   private connections: HttpConnections | null = null;
-  private readonly mounted: OpenedOnce<Http2Mounted>;
+  private readonly handler: LazyResource<Http2ServiceHandler>;
   private isClosed = false;
 
   /** Starts listening. Throws `ListenError` if the address cannot be bound. */
   constructor(private readonly options: Http2ServerOptions) {
-    const { address, mount: service, surface: serviceHost } = options;
-    this.mounted = new OpenedOnce(() => service.open(serviceHost));
+    const { address, service, serviceHost } = options;
+    this.handler = new LazyResource(() => service.open(serviceHost));
     try {
       this.listener = Deno.listen({ hostname: address.host, port: address.port });
     } catch (error) {
@@ -80,7 +80,7 @@ export class Http2Server {
     const { createServer } = await import("node:http2");
     if (this.isClosed) return;
     const server = this.server = createServer();
-    server.on("request", (request, response) => void this.answer(request, response));
+    server.on("request", (request, response) => void this.handleRequest(request, response));
     server.listen(0, INNER_HOST, () => this.connect(server.address() as AddressInfo));
   }
 
@@ -91,14 +91,17 @@ export class Http2Server {
 
   private connect({ port: serverPort }: AddressInfo): void {
     if (this.isClosed) return;
-    const { rules: { limits, idleMsMax }, encrypt, clock, logger } = this.options;
+    const { policy: { limits, idleMsMax }, encrypt, clock, logger } = this.options;
     const { listener } = this;
     const connectionOptions = { listener, serverPort, limits, idleMsMax, encrypt, clock, logger };
     this.connections = new HttpConnections(connectionOptions);
   }
 
-  private async answer(request: Http2ServerRequest, response: Http2ServerResponse): Promise<void> {
-    const { admission: authenticator, rules: policy, isServing, logger } = this.options;
+  private async handleRequest(
+    request: Http2ServerRequest,
+    response: Http2ServerResponse,
+  ): Promise<void> {
+    const { authenticator, policy, isServing, logger } = this.options;
     try {
       const { remoteAddress, remotePort } = request.socket;
       const connection = this.connections?.find(remoteAddress, remotePort);
@@ -111,18 +114,18 @@ export class Http2Server {
         .filter(([name]) => !name.startsWith(":"))
         .map(([name, value]): [string, string] => [name, String(value)]);
       const url = URL.parse(`http://${request.authority || "localhost"}/`);
-      if (url === null) return reject(response, 400, INVALID_PLACE);
+      if (url === null) return reject(response, 400, INVALID_ORIGIN_MESSAGE);
       const webRequest = new Request(url, { headers });
       // Browsers send Origin with every request that could have an effect here.
       if (webRequest.headers.has("origin")) {
         return reject(response, 403, "Browser requests are not allowed on this port.");
       }
-      const origin = placeOf(webRequest, connection.peer, policy.proxies, []);
-      if (origin === null) return reject(response, 400, INVALID_PLACE);
+      const origin = requestOriginOf(webRequest, connection.peer, policy.proxies, []);
+      if (origin === null) return reject(response, 400, INVALID_ORIGIN_MESSAGE);
       const context = { ...origin, exchange: exchangeOf(response) };
-      const caller = await authenticator.admit(webRequest, context);
+      const caller = await authenticator.authenticate(webRequest, context);
       if (caller instanceof Response) return reject(response, caller.status, await caller.text());
-      (await this.mounted.get()).handle(request, response, caller);
+      (await this.handler.get()).handle(request, response, caller);
     } catch (error) {
       logger.error("gRPC request failed unexpectedly", {
         error: error instanceof Error ? error.stack : String(error),
@@ -134,7 +137,7 @@ export class Http2Server {
   /** Ends open streams and stops accepting connections. */
   async close(): Promise<void> {
     this.abandon();
-    await this.mounted.close();
+    await this.handler.close();
   }
 
   /** Closes all connections immediately. */

@@ -3,17 +3,17 @@
  * keys or request client certificates, so it listens on a private loopback port, and each
  * connection is relayed to it.
  */
-import { type Clock, every, pause, type Timer } from "../../lib/async/clock.ts";
+import { type Clock, every, sleep, type Timer } from "../../lib/async/clock.ts";
 import { withoutMapping } from "../../lib/net/ip_address.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { RareWarning } from "../../lib/logging/rate_limited_warning.ts";
+import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import { ANONYMOUS } from "../../security/principal.ts";
 import { BurstLimiter } from "../../broker/network/burst_limiter.ts";
 import { Client } from "../../broker/network/client.ts";
 import type { Transport } from "../../broker/network/connection.ts";
 import type { ConnectionLimits } from "../../broker/network/connection_limits.ts";
 import { HTTP_LISTENER } from "../../broker/network/https_listeners.ts";
-import { INNER_HOST, Passage } from "./loopback_relay.ts";
+import { INNER_HOST, LoopbackRelay } from "./loopback_relay.ts";
 import type { Peer } from "./request_origin.ts";
 import { ReadBudget } from "./read_budget.ts";
 
@@ -55,11 +55,11 @@ export interface HttpConnectionsOptions {
 }
 
 export class HttpConnections {
-  private readonly open = new Set<Passage>();
+  private readonly open = new Set<LoopbackRelay>();
   /** The client connections, by the source port that the inner server sees. */
   private readonly peers = new Map<number, HttpConnection>();
   private readonly idleCheck: Timer;
-  private readonly acceptFailed: RareWarning;
+  private readonly acceptFailed: RateLimitedWarning;
   /** Paces accepts and unauthenticated HTTP/1 requests together, so that accepts cannot outrun the requests. */
   private readonly bursts: BurstLimiter;
   private readonly http2Budget: ReadBudget;
@@ -67,7 +67,11 @@ export class HttpConnections {
 
   constructor(private readonly options: HttpConnectionsOptions) {
     const { clock, logger } = options;
-    this.acceptFailed = new RareWarning("failed to accept an HTTP connection", logger, clock);
+    this.acceptFailed = new RateLimitedWarning(
+      "failed to accept an HTTP connection",
+      logger,
+      clock,
+    );
     this.bursts = new BurstLimiter(clock);
     this.http2Budget = new ReadBudget(clock);
     this.idleCheck = every(clock, IDLE_CHECK_MS, () => this.closeIdle());
@@ -83,7 +87,7 @@ export class HttpConnections {
   private async acceptAll(): Promise<void> {
     const { listener, limits, clock } = this.options;
     while (!this.isClosed) {
-      const capacity = limits.roomForAnother();
+      const capacity = limits.waitForSlot();
       if (capacity !== null) {
         await capacity;
         continue;
@@ -93,8 +97,8 @@ export class HttpConnections {
         await this.bursts.wait();
         const host = withoutMapping(socket.remoteAddr.hostname);
         // A connection that will be rejected must not evict another.
-        while (!this.isClosed && limits.refusalOf(host) === null) {
-          const capacity = limits.makeRoom(true);
+        while (!this.isClosed && limits.rejectionReason(host) === null) {
+          const capacity = limits.acquireSlot(true);
           if (capacity === null) break;
           await capacity;
         }
@@ -102,8 +106,8 @@ export class HttpConnections {
         else void this.serve(socket);
       } catch (error) {
         if (this.isClosed) return;
-        this.acceptFailed.tell({ error: String(error) });
-        await pause(clock, ACCEPT_BACKOFF_MS);
+        this.acceptFailed.log({ error: String(error) });
+        await sleep(clock, ACCEPT_BACKOFF_MS);
       }
     }
   }
@@ -112,7 +116,7 @@ export class HttpConnections {
     const { limits, serverPort, encrypt, clock, logger } = this.options;
     const { hostname, port } = socket.remoteAddr;
     const host = withoutMapping(hostname);
-    const reason = limits.refusalOf(host);
+    const reason = limits.rejectionReason(host);
     if (reason !== null) {
       socket.close();
       logger.info("connection rejected", { reason, client: host, listener: HTTP_LISTENER });
@@ -125,7 +129,7 @@ export class HttpConnections {
       // macOS throws here if the client has already disconnected. The first read detects that.
     }
     const client = new Client(host, port, HTTP_LISTENER, "broker");
-    const relay = new Passage(encrypt?.(socket, client) ?? socket, clock, this.http2Budget);
+    const relay = new LoopbackRelay(encrypt?.(socket, client) ?? socket, clock, this.http2Budget);
     const pending = limits.unauthenticated.add(
       `${host}:${port}`,
       HTTP_LISTENER,
@@ -168,7 +172,7 @@ export class HttpConnections {
       pending.closed();
       closed.resolve();
       this.open.delete(relay);
-      limits.ended(host);
+      limits.closed(host);
     }
   }
 
@@ -185,7 +189,7 @@ export class HttpConnections {
     if (this.isClosed) return;
     this.isClosed = true;
     this.options.listener.close();
-    this.options.limits.lookAgain();
+    this.options.limits.wakeWaiters();
     this.idleCheck.cancel();
   }
 

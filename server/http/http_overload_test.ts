@@ -6,8 +6,8 @@ import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { ConnectionLimits } from "../../broker/network/connection_limits.ts";
 import { UnauthenticatedConnections } from "../../broker/network/unauthenticated.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
-import { Bodies, type BodyRefusal, type BoundedRequest } from "./bodies.ts";
-import { httpRules } from "./http_policy.ts";
+import { BodyLimiter, type BodyRejection, type BoundedRequest } from "./bodies.ts";
+import { httpPolicy } from "./http_policy.ts";
 import { type HttpHandler, HttpServer } from "./http_server.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
 
@@ -33,8 +33,8 @@ class Fixture implements AsyncDisposable {
     };
     const logger = new LogRecorder();
     const config = new BrokerConfig(new Map());
-    const limits = new ConnectionLimits({ config, logger, clock, descriptors, refused: () => 0 });
-    const handler: HttpHandler = async (request, { visitor: remote }) => {
+    const limits = new ConnectionLimits({ config, logger, clock, descriptors, throttled: () => 0 });
+    const handler: HttpHandler = async (request, { remote }) => {
       this.requests++;
       if (request.headers.get("authorization") !== "right") {
         await this.rejection.promise;
@@ -48,7 +48,7 @@ class Fixture implements AsyncDisposable {
       address: { host: "127.0.0.1", port: 0 },
       encrypt: null,
       routes: new Map([["/", handler]]),
-      rules: httpRules(config, () => [], limits),
+      policy: httpPolicy(config, () => [], limits),
       clock,
       logger,
     });
@@ -137,7 +137,7 @@ Deno.test("http overload: unauthenticated connections are evicted for a new clie
 });
 
 Deno.test("http overload: when memory is short, the largest incomplete body is rejected", async () => {
-  const bodies = new Bodies(() => 200 * MIB, "key", new ManualClock());
+  const bodies = new BodyLimiter(() => 200 * MIB, "key", new ManualClock());
   const chunk = new Uint8Array(MIB);
   const start = (chunks: number, ends: boolean) => {
     const body = new ReadableStream<Uint8Array>({
@@ -231,17 +231,17 @@ Deno.test("http overload: an old keep-alive connection that authenticates does n
 });
 
 Deno.test("http overload: a body that could never fit in memory is rejected before it is read", () => {
-  const bodies = new Bodies(() => 2000 * MIB, "key", new ManualClock());
+  const bodies = new BodyLimiter(() => 2000 * MIB, "key", new ManualClock());
   const headers = { "content-length": String(1000 * MIB) };
   const request = new Request("http://localhost/", { method: "POST", headers, body: "x" });
-  assertEquals((bodies.admit(request) as BodyRefusal).status, 413);
+  assertEquals((bodies.admit(request) as BodyRejection).status, 413);
 });
 
 Deno.test("http overload: the time that a handler takes does not count against the sender", async () => {
   const clock = new ManualClock();
   const { readable: body, writable } = new TransformStream<Uint8Array, Uint8Array>();
   const request = new Request("http://localhost/", { method: "POST", body });
-  const bounded = new Bodies(() => MIB, "key", clock).admit(request) as BoundedRequest;
+  const bounded = new BodyLimiter(() => MIB, "key", clock).admit(request) as BoundedRequest;
   const [reader, writer] = [bounded.request.body!.getReader(), writable.getWriter()];
   const transfer = async (waitMs: number) => {
     const read = reader.read().catch(() => {});

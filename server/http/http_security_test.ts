@@ -3,7 +3,7 @@ import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
-import { logInAt } from "../../security/sasl/client_login.ts";
+import { authenticateClient } from "../../security/sasl/client_login.ts";
 import {
   type AuthHeaders,
   basic,
@@ -110,7 +110,9 @@ Deno.test("authentication: a secret in the wrong place reaches neither the log n
       responses.push(await get(node, headers));
     }
     const attempt = { mechanism: "SCRAM-SHA-256", user: text, password: "p" };
-    responses.push(await logInAt(await node.connect(), attempt, systemRandom).catch(String));
+    responses.push(
+      await authenticateClient(await node.connect(), attempt, systemRandom).catch(String),
+    );
   }
   const output = JSON.stringify([responses, node.logger.lines]);
   assert(output.includes("[redacted]"));
@@ -130,7 +132,7 @@ Deno.test("metrics and health: with an authorizer, names need DESCRIBE on the cl
   using credentials = new Credentials(node.broker);
   const admin = await node.connect();
   const attempt = { mechanism: "PLAIN", user: "admin", password: "admin-secret" };
-  await logInAt(admin, attempt, systemRandom);
+  await authenticateClient(admin, attempt, systemRandom);
   await createTopic(admin, "hidden-topic");
   await produceBatch(admin, "hidden-topic", batchOf(["a"]));
   const topics = [{

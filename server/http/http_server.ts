@@ -9,21 +9,26 @@ import type { Clock } from "../../lib/async/clock.ts";
 import { hostPort } from "../../lib/net/ip_address.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { listenError } from "../../broker/network/server.ts";
-import { Bodies, type BodyRefusal } from "./bodies.ts";
-import { foreignPage, preflight, sharingHeaders } from "./cors.ts";
+import { BodyLimiter, type BodyRejection } from "./bodies.ts";
+import { corsHeaders, disallowedOrigin, preflight } from "./cors.ts";
 import { type Encrypt, type HttpConnection, HttpConnections } from "./http_connections.ts";
-import type { HttpRules } from "./http_policy.ts";
-import { isOwnName, nameOf } from "./allowed_hosts.ts";
+import type { HttpPolicy } from "./http_policy.ts";
+import { isAllowedHost, nameOf } from "./allowed_hosts.ts";
 import { INNER_HOST } from "./loopback_relay.ts";
-import { type Exchange, INVALID_PLACE, type Place, placeOf } from "./request_origin.ts";
-import { refusal } from "./responses.ts";
+import {
+  type Exchange,
+  INVALID_ORIGIN_MESSAGE,
+  type RequestOrigin,
+  requestOriginOf,
+} from "./request_origin.ts";
+import { errorResponse } from "./responses.ts";
 
 /** How long shutdown waits for in-flight responses. */
 const CLOSE_MS_MAX = 1_000;
 
 /** Handles the requests for a path and, if the path ends with a slash, for all paths below it. */
 export interface HttpHandler {
-  (request: Request, context: Place): Response | Promise<Response>;
+  (request: Request, context: RequestOrigin): Response | Promise<Response>;
   /** Matches the paths whose bodies may be endless. The handler limits those itself. */
   readonly takesStreams?: RegExp;
   /** Matches the paths whose POST bodies may have any size. The handler bounds its memory and reports aborted bodies. */
@@ -46,7 +51,7 @@ export interface HttpServerOptions {
   /** Null for plaintext. */
   readonly encrypt: Encrypt | null;
   readonly routes: HttpRoutes;
-  readonly rules: HttpRules;
+  readonly policy: HttpPolicy;
   readonly clock: Clock;
   readonly logger: LogOutput;
 }
@@ -55,13 +60,13 @@ export class HttpServer {
   /** Listens on a private loopback port. `connections` relays client connections to it. */
   private readonly server: Deno.HttpServer<Deno.NetAddr>;
   private readonly connections: HttpConnections;
-  private readonly bodies: Bodies;
+  private readonly bodies: BodyLimiter;
   private readonly abort = new AbortController();
   private readonly port: number;
 
   /** Starts listening. Throws `ListenError` if the address cannot be bound. */
   constructor(private readonly options: HttpServerOptions) {
-    const { key, address: { host, port }, encrypt, rules: policy, clock, logger } = options;
+    const { key, address: { host, port }, encrypt, policy, clock, logger } = options;
     let listener: Deno.TcpListener;
     try {
       listener = Deno.listen({ hostname: host, port });
@@ -77,7 +82,7 @@ export class HttpServer {
     const serverPort = this.server.addr.port;
     const shared = { limits, idleMsMax, encrypt, clock, logger };
     this.connections = new HttpConnections({ listener, serverPort, ...shared });
-    this.bodies = new Bodies(bodyBytesMax, bodyBytesKey, clock);
+    this.bodies = new BodyLimiter(bodyBytesMax, bodyBytesKey, clock);
   }
 
   /** The base URL with the bound port, such as `http://127.0.0.1:8080`. */
@@ -92,7 +97,9 @@ export class HttpServer {
     info: Deno.ServeHandlerInfo<Deno.NetAddr>,
   ): Promise<Response> {
     const connection = this.connections.find(info.remoteAddr.hostname, info.remoteAddr.port);
-    if (connection === undefined) return refusal(403, "This port is for the node's internal use.");
+    if (connection === undefined) {
+      return errorResponse(403, "This port is for the node's internal use.");
+    }
     const pacing = connection.requestStarted();
     // The headers of a request cannot be read after a WebSocket upgrade.
     const mayHaveBody = hasBody(request);
@@ -110,17 +117,18 @@ export class HttpServer {
     info: Deno.ServeHandlerInfo,
     connection: HttpConnection,
   ): Promise<Response> {
-    const { rules: policy, logger } = this.options;
-    const origin = placeOf(request, connection.peer, policy.proxies, policy.names());
-    if (origin === null) return refusal(400, INVALID_PLACE);
+    const { policy, logger } = this.options;
+    const origin = requestOriginOf(request, connection.peer, policy.proxies, policy.names());
+    if (origin === null) return errorResponse(400, INVALID_ORIGIN_MESSAGE);
     const status = Promise.withResolvers<number>();
     const context = { ...origin, exchange: exchangeOf(connection, info, status.promise) };
-    const earlyResponse = this.refusalOf(request, context) ?? preflight(request, policy.pages);
+    const earlyResponse = this.checkHostAndOrigin(request, context) ??
+      preflight(request, policy.cors);
     if (earlyResponse !== null) return earlyResponse;
     try {
       const response = await this.handle(request, context, connection);
       status.resolve(response.status);
-      const shared = response.status === 101 ? null : sharingHeaders(request.headers, policy.pages);
+      const shared = response.status === 101 ? null : corsHeaders(request.headers, policy.cors);
       if (shared === null) return response;
       const withCors = new Response(response.body, response);
       for (const [name, value] of Object.entries(shared)) withCors.headers.append(name, value);
@@ -131,29 +139,29 @@ export class HttpServer {
         path: context.url.pathname,
         error: error instanceof Error ? error.stack : String(error),
       });
-      return refusal(500, "Internal server error. See the node's log for details.");
+      return errorResponse(500, "Internal server error. See the node's log for details.");
     }
   }
 
-  private refusalOf(request: Request, { url }: Place): Response | null {
-    const { rules: policy } = this.options;
-    if (!isOwnName(url.host, policy.names())) {
+  private checkHostAndOrigin(request: Request, { url }: RequestOrigin): Response | null {
+    const { policy } = this.options;
+    if (!isAllowedHost(url.host, policy.names())) {
       const name = nameOf(url.host);
       const message =
         `The host ${name} is not allowed. If it refers to this node, add it to takhin.http.names.`;
-      return refusal(403, message);
+      return errorResponse(403, message);
     }
-    const origin = foreignPage(request, url, policy.pages);
+    const origin = disallowedOrigin(request, url, policy.cors);
     if (origin === null) return null;
     const message = `Cross-origin requests from ${origin} are not allowed. Add the origin to ` +
       "takhin.http.origins or, if a proxy exposes this node under that name, to " +
       "takhin.http.names.";
-    return refusal(403, message);
+    return errorResponse(403, message);
   }
 
   private async handle(
     received: Request,
-    context: Place,
+    context: RequestOrigin,
     connection: HttpConnection,
   ): Promise<Response> {
     const { url, base } = context;
@@ -161,7 +169,7 @@ export class HttpServer {
     // Relative links in the page need a trailing slash.
     if (path === "") return new Response(null, { status: 308, headers: { location: `${base}/` } });
     const handler = handlerOf(this.options.routes, path);
-    if (handler === undefined) return refusal(404, `Path not found: ${url.pathname}.`);
+    if (handler === undefined) return errorResponse(404, `Path not found: ${url.pathname}.`);
     const request = withClientUrl(received, context);
     if (handler.takesStreams?.test(path) || !hasBody(request)) {
       return await handler(request, context);
@@ -217,8 +225,8 @@ function exchangeOf(
   return { ended, abort: connection.close };
 }
 
-function bodyRejectionResponse({ status, message, retryS }: BodyRefusal): Response {
-  return refusal(status, message, retryS ? { "retry-after": String(retryS) } : {});
+function bodyRejectionResponse({ status, message, retryAfterS }: BodyRejection): Response {
+  return errorResponse(status, message, retryAfterS ? { "retry-after": String(retryAfterS) } : {});
 }
 
 /** Whether the request may have a body. In HTTP/2, no header has to announce one. */
@@ -229,7 +237,7 @@ const hasBody = ({ method, headers }: Request) =>
  * Sets the request's URL to the one that the client used. It modifies the request, because a copy
  * would lose the signal and the body of a GET.
  */
-function withClientUrl(request: Request, { url, base }: Place): Request {
+function withClientUrl(request: Request, { url, base }: RequestOrigin): Request {
   return base === "" ? request : Object.defineProperty(request, "url", { value: url.href });
 }
 

@@ -4,9 +4,9 @@ import { BrokerConfig } from "../../config/broker_config.ts";
 import { ConnectionLimits } from "../../broker/network/connection_limits.ts";
 import { ListenError } from "../../broker/network/server.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
-import { httpRules } from "./http_policy.ts";
+import { httpPolicy } from "./http_policy.ts";
 import { type HttpHandler, type HttpRoutes, HttpServer } from "./http_server.ts";
-import { isOwnName, parseOwnName } from "./allowed_hosts.ts";
+import { isAllowedHost, parseAllowedHost } from "./allowed_hosts.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
 
 interface Settings {
@@ -26,14 +26,14 @@ function serve(
     logger,
     clock: systemClock,
     descriptors: connectionsMax,
-    refused: () => 0,
+    throttled: () => 0,
   });
   const server = new HttpServer({
     key: "takhin.http.address",
     address: { host: "127.0.0.1", port },
     encrypt: null,
     routes,
-    rules: httpRules(config, () => ["kafka-1.example.org"], limits),
+    policy: httpPolicy(config, () => ["kafka-1.example.org"], limits),
     clock: systemClock,
     logger,
   });
@@ -59,7 +59,8 @@ async function rawRequest(
 const statusOf = (response: string) => Number(/^HTTP\/1.1 (\d+)/.exec(response)?.[1]);
 
 Deno.test("http: allowed hostnames and IP addresses are accepted with any port", () => {
-  const isAllowed = (host: string) => isOwnName(host, [parseOwnName("Kafka-1.example.org")]);
+  const isAllowed = (host: string) =>
+    isAllowedHost(host, [parseAllowedHost("Kafka-1.example.org")]);
   const allowedHosts = [
     ...["localhost", "LOCALHOST:8080", "a.localhost", "127.0.0.1:8080", "10.0.0.7", "[::1]:8080"],
     ...["kafka-1.example.org", "KAFKA-1.example.org:80"],
@@ -168,7 +169,7 @@ Deno.test("http: URLs keep the path prefix under which a proxy exposes the node"
     "takhin.http.names": "tools.example.org/kafka",
     "takhin.http.proxies": "127.0.0.0/8",
   };
-  const echo: HttpHandler = (request, { url, base, visitor: { host, isLocal } }) =>
+  const echo: HttpHandler = (request, { url, base, remote: { host, isLocal } }) =>
     Response.json({ seen: request.url, url: url.href, base, host, isLocal });
   await using served = serve(new Map([["/api/", echo]]), { configs });
   const get = async (path: string, headers: Record<string, string>) =>
@@ -193,7 +194,7 @@ Deno.test("http: URLs keep the path prefix under which a proxy exposes the node"
 });
 
 Deno.test("http: takhin.http.proxy.headers selects the headers of a trusted proxy", async () => {
-  const echo: HttpHandler = (_, { visitor: remote }) => new Response(remote.host);
+  const echo: HttpHandler = (_, { remote }) => new Response(remote.host);
   const headers = { "X-Forwarded-For": "192.0.2.7", "Forwarded": "for=10.0.0.5" };
   const get = async (trusted: string) => {
     const configs = { "takhin.http.proxies": "127.0.0.1", "takhin.http.proxy.headers": trusted };
@@ -206,7 +207,7 @@ Deno.test("http: takhin.http.proxy.headers selects the headers of a trusted prox
 });
 
 Deno.test("http: forwarding headers from an untrusted peer are ignored, but make the request non-local", async () => {
-  const echo: HttpHandler = (_, { visitor: { host, isLocal } }) => Response.json({ host, isLocal });
+  const echo: HttpHandler = (_, { remote: { host, isLocal } }) => Response.json({ host, isLocal });
   await using served = serve(new Map([["/", echo]]));
   const get = async (headers: HeadersInit) =>
     await (await fetch(served.server.url, { headers })).json();

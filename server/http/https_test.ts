@@ -9,7 +9,7 @@ const file = (name: string) => testdataPath(`tls/${name}`);
 const ECHO_SERVICE: HttpService = {
   path: "",
   open: () => ({
-    handle(request, { url, asker: { principal } }) {
+    handle(request, { url, caller: { principal } }) {
       if (request.headers.get("upgrade") !== "websocket") {
         return new Response(`${principalText(principal)} ${url.protocol}`);
       }

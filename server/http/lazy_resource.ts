@@ -4,7 +4,7 @@ interface Closable {
   close(): void | Promise<void>;
 }
 
-export class OpenedOnce<T extends Closable> {
+export class LazyResource<T extends Closable> {
   private opening: Promise<T> | null = null;
 
   constructor(private readonly open: () => T | Promise<T>) {}

@@ -1,9 +1,9 @@
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
-import { OpenedOnce } from "./lazy_resource.ts";
+import { LazyResource } from "./lazy_resource.ts";
 
 Deno.test("LazyResource: all callers share one instance, which is closed only if it was opened", async () => {
   const events: string[] = [];
-  const resource = new OpenedOnce(() => {
+  const resource = new LazyResource(() => {
     events.push("opened");
     return { close: () => void events.push("closed") };
   });
@@ -16,7 +16,7 @@ Deno.test("LazyResource: all callers share one instance, which is closed only if
 
 Deno.test("LazyResource: get() retries after a failure", async () => {
   let attempts = 0;
-  const resource = new OpenedOnce(async () => {
+  const resource = new LazyResource(async () => {
     await Promise.resolve();
     if (++attempts === 1) throw new Error("not yet");
     return { close() {} };

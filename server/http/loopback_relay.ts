@@ -1,6 +1,6 @@
 /** Relays bytes in both directions between a client connection and a loopback connection. */
-import { atMost, type Clock } from "../../lib/async/clock.ts";
-import { BYTES_PER_TURN, type ReadBudget } from "./read_budget.ts";
+import { awaitWithTimeout, type Clock } from "../../lib/async/clock.ts";
+import { BYTES_PER_ITERATION, type ReadBudget } from "./read_budget.ts";
 
 /** The read buffer sizes of an idle and of a busy connection. */
 const IDLE_BYTES = 2 * 1024;
@@ -20,7 +20,7 @@ export const INNER_HOST = "127.0.0.1";
 /**
  * Notified when the inner connection opens and closes. The server sees `port` as its source port.
  */
-export interface PortOwner {
+export interface RelayListener {
   opened(port: number): void;
   closed(port: number): void;
 }
@@ -50,7 +50,7 @@ function closeQuietly(end: Pick<ClientEnd, "close"> | null): void {
   }
 }
 
-export class Passage {
+export class LoopbackRelay {
   private server: Deno.TcpConn | null = null;
   private onServerClosed: (() => void) | null = null;
   private isClosed = false;
@@ -76,7 +76,7 @@ export class Passage {
    * Connects to the loopback port once the client sends data, and resolves when both sides have
    * closed. Rejects if the first read or the connection fails.
    */
-  async run(serverPort: number, listener: PortOwner): Promise<void> {
+  async run(serverPort: number, listener: RelayListener): Promise<void> {
     try {
       const first = new Uint8Array(IDLE_BYTES);
       const length = await this.client.read(first);
@@ -91,13 +91,13 @@ export class Passage {
       listener.opened(port);
       this.onServerClosed = () => listener.closed(port);
       await writeAll(server, first.subarray(0, length));
-      const forwarding = this.ask(server);
+      const forwarding = this.forwardRequests(server);
       await this.pump(server, this.client).catch(() => {}); // One side has disconnected.
       // The system may give the port to another process as soon as both sides have ended.
       this.closeServer();
       this.allow(Infinity);
       await this.client.closeWrite?.().catch(() => {});
-      await atMost(this.clock, LINGER_MS_MAX, forwarding);
+      await awaitWithTimeout(this.clock, LINGER_MS_MAX, forwarding);
     } finally {
       this.close();
     }
@@ -121,7 +121,7 @@ export class Passage {
       await new Promise<void>((resolve) => this.onAllowed = resolve);
     }
     const length = await this.client.read(
-      this.budget ? target.subarray(0, BYTES_PER_TURN) : target,
+      this.budget ? target.subarray(0, BYTES_PER_ITERATION) : target,
     );
     this.allowance -= length ?? 0;
     if (length !== null && this.budget !== null) await this.budget.take(length);
@@ -131,7 +131,7 @@ export class Passage {
   /**
    * Forwards the client's data until it closes. If the server stops reading, the rest is discarded.
    */
-  private async ask(server: Deno.TcpConn): Promise<void> {
+  private async forwardRequests(server: Deno.TcpConn): Promise<void> {
     let isServerReading = true;
     const write = async (bytes: Uint8Array) => {
       if (!isServerReading) return bytes.length;

@@ -2,13 +2,13 @@
  * Routes HTTP requests to the mounted services: the console, the schema registry and the REST
  * proxy.
  */
-import { atMost, type Clock } from "../../lib/async/clock.ts";
+import { awaitWithTimeout, type Clock } from "../../lib/async/clock.ts";
 import type { NodeState } from "../../broker/lifecycle/node_state.ts";
-import type { HttpService, Mounted, ServiceHost } from "../../services/host.ts";
-import type { Admission } from "./authentication/authenticator.ts";
+import type { HttpService, HttpServiceHandler, ServiceHost } from "../../services/host.ts";
+import type { HttpAuthenticator } from "./authentication/authenticator.ts";
 import type { HttpHandler, HttpRoutes } from "./http_server.ts";
-import { OpenedOnce } from "./lazy_resource.ts";
-import { refusal } from "./responses.ts";
+import { LazyResource } from "./lazy_resource.ts";
+import { errorResponse } from "./responses.ts";
 
 /** The `Retry-After` value while the node is not running. */
 const RETRY_S = 1;
@@ -16,26 +16,26 @@ const RETRY_S = 1;
 /** How long shutdown waits for in-flight requests. */
 const FINISH_MS_MAX = 5_000;
 
-export interface MountsOptions {
+export interface ServiceRouterOptions {
   readonly mounts: readonly HttpService[];
   readonly isBroker: boolean;
-  readonly surface: ServiceHost;
+  readonly serviceHost: ServiceHost;
   readonly state: NodeState;
-  readonly admission: Admission;
+  readonly authenticator: HttpAuthenticator;
   /** The hosts of the brokers, which a dedicated controller lists in its error response. */
   readonly brokerHosts: () => readonly string[];
   readonly clock: Clock;
 }
 
-export class Mounts {
-  private readonly opened: ReadonlyMap<HttpService, OpenedOnce<Mounted>>;
-  private underWay = 0;
+export class ServiceRouter {
+  private readonly opened: ReadonlyMap<HttpService, LazyResource<HttpServiceHandler>>;
+  private inFlight = 0;
   private onIdle: (() => void) | null = null;
 
-  constructor(private readonly options: MountsOptions) {
-    const { mounts, surface: serviceHost } = options;
+  constructor(private readonly options: ServiceRouterOptions) {
+    const { mounts, serviceHost } = options;
     this.opened = new Map(
-      mounts.map((service) => [service, new OpenedOnce(() => service.open(serviceHost))]),
+      mounts.map((service) => [service, new LazyResource(() => service.open(serviceHost))]),
     );
   }
 
@@ -49,21 +49,21 @@ export class Mounts {
   }
 
   /** The routes of one service on its dedicated address. */
-  ownRoutes(service: HttpService): HttpRoutes {
+  dedicatedRoutes(service: HttpService): HttpRoutes {
     return new Map([["/", this.handler(service, "")]]);
   }
 
   /** The error response if this node cannot serve requests now, or null. */
-  private get hindrance(): Response | null {
+  private get unavailableResponse(): Response | null {
     const { isBroker, state, brokerHosts } = this.options;
     if (state.name !== "running") {
       const message = "The node is not serving clients. See /health for details.";
-      return refusal(503, message, { "retry-after": String(RETRY_S) });
+      return errorResponse(503, message, { "retry-after": String(RETRY_S) });
     }
     if (isBroker) return null;
     const hosts = brokerHosts();
     const brokers = hosts.length === 0 ? "none are known yet" : hosts.join(", ");
-    return refusal(
+    return errorResponse(
       421,
       `This node is a dedicated controller. Send the request to a broker: ${brokers}.`,
     );
@@ -72,19 +72,19 @@ export class Mounts {
   private handler(service: HttpService, path: string): HttpHandler {
     const lazyHandler = this.opened.get(service)!;
     const handle: HttpHandler = async (request, origin) => {
-      const unavailableResponse = this.hindrance;
+      const unavailableResponse = this.unavailableResponse;
       if (unavailableResponse !== null) return unavailableResponse;
       const location = { url: origin.url, base: origin.base + path };
-      this.underWay++;
+      this.inFlight++;
       try {
-        const caller = await this.options.admission.admit(request, origin);
+        const caller = await this.options.authenticator.authenticate(request, origin);
         if (!(caller instanceof Response)) {
-          return await (await lazyHandler.get()).handle(request, { asker: caller, ...location });
+          return await (await lazyHandler.get()).handle(request, { caller, ...location });
         }
         if (caller.status !== 401) return caller;
-        return await (await lazyHandler.get()).welcome?.(request, location) ?? caller;
+        return await (await lazyHandler.get()).handleUnauthenticated?.(request, location) ?? caller;
       } finally {
-        if (--this.underWay === 0) this.onIdle?.();
+        if (--this.inFlight === 0) this.onIdle?.();
       }
     };
     const { takesStreams, takesUploads } = service;
@@ -96,11 +96,11 @@ export class Mounts {
    * them.
    */
   async close(): Promise<void> {
-    await atMost(this.options.clock, FINISH_MS_MAX, this.finish());
+    await awaitWithTimeout(this.options.clock, FINISH_MS_MAX, this.finish());
   }
 
   private async finish(): Promise<void> {
     await Promise.all(this.opened.values().map((each) => each.close()));
-    if (this.underWay > 0) await new Promise<void>((resolve) => this.onIdle = resolve);
+    if (this.inFlight > 0) await new Promise<void>((resolve) => this.onIdle = resolve);
   }
 }

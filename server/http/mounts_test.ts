@@ -1,5 +1,5 @@
 import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
-import { inLaterTurn } from "../../lib/async/clock.ts";
+import { inNextIteration } from "../../lib/async/clock.ts";
 import type { HttpService } from "../../services/host.ts";
 import { TestBroker } from "../../tests/support/test_broker.ts";
 
@@ -12,7 +12,7 @@ Deno.test("ServiceRouter: shutdown ends streams and completes in-flight requests
     open(serviceHost) {
       let stream: ReadableStreamDefaultController<Uint8Array>;
       return {
-        async handle(_, { url, asker: caller }) {
+        async handle(_, { url, caller }) {
           if (url.pathname === "/stream") {
             return new Response(
               new ReadableStream({
@@ -32,7 +32,7 @@ Deno.test("ServiceRouter: shutdown ends streams and completes in-flight requests
           events.push("closed");
           stream.enqueue(new TextEncoder().encode("last"));
           stream.close();
-          inLaterTurn(ending.resolve);
+          inNextIteration(ending.resolve);
         },
       };
     },

@@ -12,25 +12,25 @@ import type { NodeView } from "../monitoring/node_view.ts";
 import { TrafficHistory } from "../monitoring/traffic_history.ts";
 import { ConnectionLimits } from "../../broker/network/connection_limits.ts";
 import { ListenError } from "../../broker/network/server.ts";
-import type { HttpService, MountAddressKey } from "../../services/host.ts";
+import type { HttpService, ServiceAddressKey } from "../../services/host.ts";
 import type { NodeServiceHost } from "../service_host.ts";
 import { ReportCollector } from "../host/report_collector.ts";
-import { Admission } from "./authentication/authenticator.ts";
+import { HttpAuthenticator } from "./authentication/authenticator.ts";
 import { Http2Server } from "./http2_server.ts";
-import { type HttpRules, httpRules } from "./http_policy.ts";
+import { type HttpPolicy, httpPolicy } from "./http_policy.ts";
 import { type HttpRoutes, HttpServer } from "./http_server.ts";
-import { Mounts } from "./mounts.ts";
+import { ServiceRouter } from "./mounts.ts";
 import { isLoopback } from "./request_origin.ts";
 import { clientRoutes, healthRoutes, metricsRoutes } from "../monitoring/routes.ts";
 import { sessionRoutes } from "./authentication/session_routes.ts";
-import { StoredKeys } from "./authentication/stored_api_keys.ts";
-import { forViewers } from "./authentication/monitoring_access.ts";
+import { StoredApiKeys } from "./authentication/stored_api_keys.ts";
+import { withMonitoringAccess } from "./authentication/monitoring_access.ts";
 
 type AddressKey =
   | "takhin.http.address"
   | "takhin.metrics.address"
   | "takhin.health.address"
-  | MountAddressKey;
+  | ServiceAddressKey;
 
 export interface NodeHttpOptions {
   readonly config: BrokerConfig;
@@ -45,7 +45,7 @@ export interface NodeHttpOptions {
   readonly advertisedNames: () => readonly string[];
   /** Called only if at least one address is enabled. */
   readonly view: () => NodeView;
-  readonly surface: NodeServiceHost;
+  readonly serviceHost: NodeServiceHost;
   /** HTTP services in addition to metrics and health checks. */
   readonly mounts: readonly HttpService[];
 }
@@ -59,17 +59,17 @@ function withPortOffset(address: string, ports: number): string {
 export class NodeHttp {
   private readonly servers: HttpServer[] = [];
   readonly http2Servers: Http2Server[] = [];
-  private readonly rules: HttpRules;
-  private mounts: Mounts | null = null;
-  private seen: NodeView | null = null;
+  private readonly policy: HttpPolicy;
+  private mounts: ServiceRouter | null = null;
+  private nodeView: NodeView | null = null;
   private traffic: TrafficHistory | null = null;
   /** The base URL of the main address, or null if it is disabled. */
   url: string | null = null;
 
   constructor(private readonly options: NodeHttpOptions) {
     const { config, connectionsMax: descriptors, advertisedNames, clock, logger } = options;
-    const limits = new ConnectionLimits({ config, descriptors, refused: () => 0, clock, logger });
-    this.rules = httpRules(config, advertisedNames, limits);
+    const limits = new ConnectionLimits({ config, descriptors, throttled: () => 0, clock, logger });
+    this.policy = httpPolicy(config, advertisedNames, limits);
   }
 
   /** Starts listening. Throws `ListenError` if a configured address cannot be bound. */
@@ -81,23 +81,25 @@ export class NodeHttp {
       health: configured("takhin.health.address"),
     };
     const address = config.text("takhin.http.address") ?? defaultAddress;
-    const withDedicatedAddress = this.options.mounts.filter((service) => this.ownAddress(service));
+    const withDedicatedAddress = this.options.mounts.filter((service) =>
+      this.dedicatedAddress(service)
+    );
     const hasHttp2 = Boolean(config.text("takhin.grpc.address"));
     const isNeeded = address || dedicated.metrics || dedicated.health ||
       withDedicatedAddress.length > 0 || hasHttp2;
     if (!isNeeded) return;
-    const nodeView = this.seen = view();
+    const nodeView = this.nodeView = view();
     this.traffic = new TrafficHistory(nodeView.services.counts, this.options.clock);
-    const { surface: serviceHost } = this.options;
+    const { serviceHost } = this.options;
     const reports = new ReportCollector(
       nodeView,
       this.traffic,
-      () => serviceHost.ownClient("reports"),
+      () => serviceHost.internalClient("reports"),
     );
-    serviceHost.ownReports = reports;
-    const authenticator = this.admission(nodeView);
-    const metrics = forViewers(metricsRoutes(nodeView), authenticator);
-    const health = forViewers(healthRoutes(nodeView), authenticator);
+    serviceHost.reportCollector = reports;
+    const authenticator = this.authenticator(nodeView);
+    const metrics = withMonitoringAccess(metricsRoutes(nodeView), authenticator);
+    const health = withMonitoringAccess(healthRoutes(nodeView), authenticator);
     if (dedicated.metrics !== null) {
       this.listen("takhin.metrics.address", dedicated.metrics, metrics);
     }
@@ -115,25 +117,25 @@ export class NodeHttp {
     }
     for (const service of withDedicatedAddress) {
       this.listenIfFree(
-        service.own!.key,
-        this.ownAddress(service)!,
-        mounts.ownRoutes(service),
+        service.dedicatedAddress!.key,
+        this.dedicatedAddress(service)!,
+        mounts.dedicatedRoutes(service),
       );
     }
     this.openHttp2(nodeView, authenticator);
   }
 
   /** Starts the HTTP/2 services that have an address configured. Throws `ListenError`. */
-  private openHttp2({ state, security }: NodeView, authenticator: Admission): void {
-    const { config, surface: serviceHost, clock, logger } = this.options;
+  private openHttp2({ state, security }: NodeView, authenticator: HttpAuthenticator): void {
+    const { config, serviceHost, clock, logger } = this.options;
     for (const { http2: service } of this.options.mounts) {
       const address = service && config.text(service.key);
       if (!service || !address) continue;
       const isServing = () => state.name === "running";
       const shared = {
-        surface: serviceHost,
-        admission: authenticator,
-        rules: this.rules,
+        serviceHost,
+        authenticator,
+        policy: this.policy,
         isServing,
         clock,
         logger,
@@ -143,7 +145,7 @@ export class NodeHttp {
       const server = new Http2Server({
         address: addressOf(address),
         encrypt,
-        mount: service,
+        service,
         ...shared,
       });
       this.http2Servers.push(server);
@@ -151,45 +153,48 @@ export class NodeHttp {
     }
   }
 
-  private admission({ security, services, state }: NodeView): Admission {
+  private authenticator({ security, services, state }: NodeView): HttpAuthenticator {
     const { config, clock, random } = this.options;
-    return new Admission({
+    return new HttpAuthenticator({
       config,
       clock,
       random,
       nodeId: services.nodeId,
-      hasRights: services.authorizer !== null,
-      storedKeys: new StoredKeys(services),
+      hasAuthorizer: services.authorizer !== null,
+      storedKeys: new StoredApiKeys(services),
       isStarting: () => state.name === "starting",
-      logins: security.directLogins,
-      log: security.logins,
+      verifier: security.httpCredentials,
+      log: security.authenticationLog,
     });
   }
 
-  private openMounts({ state, services }: NodeView, authenticator: Admission): Mounts {
-    const { config, clock, mounts, surface: serviceHost } = this.options;
+  private openMounts(
+    { state, services }: NodeView,
+    authenticator: HttpAuthenticator,
+  ): ServiceRouter {
+    const { config, clock, mounts, serviceHost } = this.options;
     const brokerHosts = () => {
       const endpoints = [...services.image.brokers.values()].flatMap((each) => each.endpoints);
       return [...new Set(endpoints.map(({ host }) => host))];
     };
     const isBroker = config.list("process.roles").includes("broker");
-    return new Mounts({
+    return new ServiceRouter({
       mounts,
-      surface: serviceHost,
+      serviceHost,
       clock,
       state,
-      admission: authenticator,
+      authenticator,
       isBroker,
       brokerHosts,
     });
   }
 
   /** Returns a service's dedicated address. Null or an empty string means that it has none. */
-  private ownAddress({ own: dedicated }: HttpService): string | null {
+  private dedicatedAddress({ dedicatedAddress: dedicated }: HttpService): string | null {
     const { config, defaultAddress } = this.options;
     if (dedicated === undefined) return null;
     return config.text(dedicated.key) ??
-      (defaultAddress === null ? null : withPortOffset(defaultAddress, dedicated.portStep));
+      (defaultAddress === null ? null : withPortOffset(defaultAddress, dedicated.portOffset));
   }
 
   /**
@@ -212,20 +217,22 @@ export class NodeHttp {
 
   private listen(key: AddressKey, address: string, routes: HttpRoutes): HttpServer {
     const { clock, logger } = this.options;
-    const { security } = this.seen!;
+    const { security } = this.nodeView!;
     const server = new HttpServer({
       key,
       address: addressOf(address),
       encrypt: address.startsWith("https:") ? security.encryptHttp : null,
       routes,
-      rules: this.rules,
+      policy: this.policy,
       clock,
       logger,
     });
     this.servers.push(server);
     logger.info("listening for HTTP", { address: server.url, paths: [...routes.keys()] });
     const isOpen = this.options.config.text("takhin.http.auth") === "none";
-    if (isOpen && !isLoopback(addressOf(address).host) && security.rights.authorizer === null) {
+    if (
+      isOpen && !isLoopback(addressOf(address).host) && security.authorization.authorizer === null
+    ) {
       const reason = "takhin.http.auth=none and no authorizer is configured";
       logger.warn("HTTP address allows full access without authentication", {
         address: server.url,

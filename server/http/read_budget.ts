@@ -5,7 +5,7 @@
 import { afterSockets, type Clock } from "../../lib/async/clock.ts";
 
 /** Enough for an ordinary request, or a few dozen minimal ones. */
-export const BYTES_PER_TURN = 512;
+export const BYTES_PER_ITERATION = 512;
 
 /** A read counts as at least this much, because even the shortest may open a session. */
 const READ_BYTES_MIN = 128;
@@ -26,11 +26,11 @@ export class ReadBudget {
   }
 
   private grant(): void {
-    while (this.waiting.length > 0 && this.spentBytes < BYTES_PER_TURN) {
+    while (this.waiting.length > 0 && this.spentBytes < BYTES_PER_ITERATION) {
       const { bytes, resolve } = this.waiting.shift()!;
       this.spentBytes += Math.max(bytes, READ_BYTES_MIN);
       resolve();
-      if (this.spentBytes < BYTES_PER_TURN) continue;
+      if (this.spentBytes < BYTES_PER_ITERATION) continue;
       afterSockets(this.clock, () => {
         this.spentBytes = 0;
         this.grant();

@@ -6,7 +6,7 @@
 import { BlockList, isIP } from "node:net";
 import type { Principal } from "../../security/principal.ts";
 import { type Forwarded, forwardedBy } from "./forwarded.ts";
-import { nameOf, type OwnName } from "./allowed_hosts.ts";
+import { type AllowedHost, nameOf } from "./allowed_hosts.ts";
 
 /** The remote end of a connection. */
 export interface Peer {
@@ -19,7 +19,7 @@ export interface Peer {
 }
 
 /** The client that sent a request, which may be behind a proxy. */
-export interface Visitor {
+export interface RemoteClient {
   readonly host: string;
   readonly port: number;
   /** Whether the client is on the node's machine and is not using a proxy. */
@@ -40,9 +40,9 @@ export interface Exchange {
   abort(): void;
 }
 
-export interface Place {
+export interface RequestOrigin {
   readonly exchange?: Exchange;
-  readonly visitor: Visitor;
+  readonly remote: RemoteClient;
   /** The URL as the client sees it. */
   readonly url: URL;
   /** The path prefix under which a proxy exposes the node, or an empty string. */
@@ -50,8 +50,8 @@ export interface Place {
 }
 
 /** The addresses and networks of trusted proxies. */
-export class Proxies {
-  private readonly known = new BlockList();
+export class TrustedProxies {
+  private readonly trusted = new BlockList();
   /** The lowercase names of the headers that the proxies set. Empty if that is not configured. */
   readonly headers: readonly string[];
 
@@ -61,15 +61,15 @@ export class Proxies {
     for (const entry of entries) {
       const [address, bits] = entry.split("/");
       const family = isIP(address) === 6 ? "ipv6" : "ipv4";
-      if (bits === undefined) this.known.addAddress(address, family);
-      else this.known.addSubnet(address, Number(bits), family);
+      if (bits === undefined) this.trusted.addAddress(address, family);
+      else this.trusted.addSubnet(address, Number(bits), family);
     }
   }
 
   include(address: string): boolean {
     if (this.entries.length === 0) return false; // Fast path: this runs for every request.
     const family = isIP(address);
-    return family !== 0 && this.known.check(address, family === 6 ? "ipv6" : "ipv4");
+    return family !== 0 && this.trusted.check(address, family === 6 ? "ipv6" : "ipv4");
   }
 }
 
@@ -83,23 +83,23 @@ export function isLoopback(host: string): boolean {
 
 const NOT_FORWARDED: Forwarded = { for: null, proto: null, host: null, prefix: "" };
 
-export const INVALID_PLACE =
+export const INVALID_ORIGIN_MESSAGE =
   "The request has an invalid host, or its Forwarded and X-Forwarded-* headers are malformed or " +
   "disagree. Set takhin.http.proxy.headers to the headers that the proxy sets.";
 
 /** Null if the URL or the headers of a trusted proxy are invalid. */
-export function placeOf(
+export function requestOriginOf(
   request: Request,
   peer: Peer,
-  proxies: Proxies,
-  names: readonly OwnName[],
-): Place | null {
+  proxies: TrustedProxies,
+  names: readonly AllowedHost[],
+): RequestOrigin | null {
   const { headers } = request;
   const isTrusted = proxies.include(peer.host);
   const forwarded = isTrusted ? forwardedBy(headers, proxies) : NOT_FORWARDED;
   if (forwarded === null) return null;
   const hasProxyHeaders = PROXY_HEADERS.some((name) => headers.has(name));
-  const remote: Visitor = {
+  const remote: RemoteClient = {
     host: forwarded.for ?? peer.host,
     port: peer.port,
     isLocal: !isTrusted && !hasProxyHeaders && isLoopback(peer.host),
@@ -115,5 +115,5 @@ export function placeOf(
   const hasPrefix = requestUrl.pathname === base || requestUrl.pathname.startsWith(`${base}/`);
   const path = hasPrefix ? requestUrl.pathname : base + requestUrl.pathname;
   const url = URL.parse(`${isSecure ? "https" : "http"}://${host}${path}${requestUrl.search}`);
-  return url === null ? null : { visitor: remote, url, base };
+  return url === null ? null : { remote, url, base };
 }

@@ -1,13 +1,13 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { placeOf, Proxies } from "./request_origin.ts";
+import { requestOriginOf, TrustedProxies } from "./request_origin.ts";
 
 const PROXY = { host: "10.1.0.1", port: 1, isEncrypted: false, principal: null };
 
 /** The client's address and the URL of a request from the proxy, or null if the request is rejected. */
 function resolve(headers: Record<string, string>, trusted: string[] = []): string | null {
   const request = new Request("http://node/", { headers });
-  const origin = placeOf(request, PROXY, new Proxies(["10.1.0.0/16"], trusted), []);
-  return origin && `${origin.visitor.host} ${origin.url.href}`;
+  const origin = requestOriginOf(request, PROXY, new TrustedProxies(["10.1.0.0/16"], trusted), []);
+  return origin && `${origin.remote.host} ${origin.url.href}`;
 }
 
 const XFF = { "x-forwarded-for": "192.0.2.7" };

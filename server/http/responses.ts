@@ -25,7 +25,11 @@ const ERROR_NAMES: Readonly<Record<number, ErrorName>> = {
  * Clients of the schema registry and the REST proxy read `error_code` and `message`, and clients of
  * the admin API read `error`.
  */
-export function refusal(status: number, message: string, headers: HeadersInit = {}): Response {
+export function errorResponse(
+  status: number,
+  message: string,
+  headers: HeadersInit = {},
+): Response {
   const error = { name: ERROR_NAMES[status] ?? "INVALID_REQUEST", message };
   const response = Response.json({ error_code: status, message, error }, { status });
   for (const [name, value] of new Headers(headers)) response.headers.append(name, value);

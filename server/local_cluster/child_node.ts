@@ -1,16 +1,16 @@
 /** Runs a node as a child process: the same program with the node's configuration. */
 
 /** The exit status of a process. */
-export interface NodeEnd {
+export interface NodeExit {
   readonly code: number;
   readonly signal: string | null;
   /** The last line that it wrote to stderr, or an empty string. */
-  readonly lastWords: string;
+  readonly lastErrorLine: string;
 }
 
 export interface ChildNode {
   readonly pid: number;
-  readonly ended: Promise<NodeEnd>;
+  readonly ended: Promise<NodeExit>;
   /** Does nothing if the process has exited. */
   signal(signal: Deno.Signal): void;
 }
@@ -45,7 +45,7 @@ async function readLines(
  * Returns a launcher that runs `command`, the command line of this program. The nodes do not
  * receive terminal signals, and shut down automatically when this process exits.
  */
-export function launchBy(
+export function createLauncher(
   command: readonly string[],
   environment: Readonly<Record<string, string>>,
 ): Launch {
@@ -65,10 +65,10 @@ export function launchBy(
       lastErrorLine = line;
       onError(line);
     });
-    const end = async (): Promise<NodeEnd> => {
+    const end = async (): Promise<NodeExit> => {
       const { code, signal } = await child.status;
       await Promise.all([output, errors]);
-      return { code, signal, lastWords: lastErrorLine };
+      return { code, signal, lastErrorLine };
     };
     return {
       pid: child.pid,

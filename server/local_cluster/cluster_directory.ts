@@ -7,10 +7,10 @@ import { listOf } from "../../config/parse.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { formatProperties, parseProperties } from "../../lib/text/properties.ts";
 import { readMetaProperties } from "../../storage/manager/meta_properties.ts";
-import { type NodeConfigs, nodeFolder, portOf } from "./node_configs.ts";
+import { type NodeConfigs, nodeDirectory, portOf } from "./node_configs.ts";
 
 /** An existing cluster, as described by its data directory. */
-export interface KnownCluster {
+export interface ExistingCluster {
   readonly count: number;
   readonly voters: number;
   readonly clusterId: string;
@@ -18,22 +18,22 @@ export interface KnownCluster {
   readonly port: number | null;
 }
 
-const configFile = (directory: string, id: number) => `${nodeFolder(directory, id)}.properties`;
+const configFile = (directory: string, id: number) => `${nodeDirectory(directory, id)}.properties`;
 
 /** Whether the directory holds the data of a single node. */
-export function isOfSingleNode(files: FileSystem, directory: string): boolean {
+export function isSingleNodeDirectory(files: FileSystem, directory: string): boolean {
   return files.exists(joinPath(directory, "meta.properties"));
 }
 
 /** Returns the cluster stored in the directory, or null. Throws `MalformedFileError`. */
-export function knownCluster(files: FileSystem, directory: string): KnownCluster | null {
+export function readExistingCluster(files: FileSystem, directory: string): ExistingCluster | null {
   if (!files.exists(directory)) return null;
   const ids = files.list(directory).flatMap(({ name }) => {
     const id = /^node-(\d+)\.properties$/.exec(name)?.[1];
     return id === undefined ? [] : [Number(id)];
   });
   if (ids.length === 0) return null;
-  const properties = ids.map((id) => readMetaProperties(files, nodeFolder(directory, id)));
+  const properties = ids.map((id) => readMetaProperties(files, nodeDirectory(directory, id)));
   const formatted = properties.find((each) => each !== null);
   if (formatted === undefined) return null; // No node has formatted its directory yet.
   const first = readConfigs(files, configFile(directory, Math.min(...ids)));

@@ -8,7 +8,7 @@ import type { FileSystem } from "../../lib/fs/files.ts";
 import { hostPort } from "../../lib/net/ip_address.ts";
 import type { Random } from "../../lib/random.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
-import { isOfSingleNode, knownCluster } from "./cluster_directory.ts";
+import { isSingleNodeDirectory, readExistingCluster } from "./cluster_directory.ts";
 import { ReservedPorts } from "./free_ports.ts";
 import { generateNodeCredential } from "./internal_listeners.ts";
 import {
@@ -23,7 +23,7 @@ import {
 
 export interface ClusterPlan {
   /** Holds the nodes' directories and configuration files. */
-  readonly folder: string;
+  readonly directory: string;
   readonly clusterId: string;
   readonly nodes: readonly NodeConfigs[];
   /** The addresses of all nodes, in the format of `bootstrap.servers`. */
@@ -47,14 +47,14 @@ export function planCluster(
   const fail = (problem: string): never => {
     throw new ConfigError("log.dirs", `log.dirs: ${problem}`);
   };
-  const single = logDirs.find((each) => isOfSingleNode(files, each));
+  const single = logDirs.find((each) => isSingleNodeDirectory(files, each));
   if (single !== undefined) {
     fail(
       `${single} belongs to a single node; start it without --nodes, or use another ` +
         `directory for the ${count} nodes`,
     );
   }
-  const existing = knownCluster(files, directory);
+  const existing = readExistingCluster(files, directory);
   // Nodes can be added but not removed, because an existing node may hold the only replica of a
   // partition.
   if (existing !== null && existing.count > count) {
@@ -82,7 +82,7 @@ export function planCluster(
     credential: generateNodeCredential(random),
   });
   const bootstrapServers = nodes.map(addressOf).join(",");
-  return { folder: directory, clusterId, nodes, bootstrapServers, reserved: reserved.move() };
+  return { directory, clusterId, nodes, bootstrapServers, reserved: reserved.move() };
 }
 
 /** Returns the address of a node's first client listener. */

@@ -5,7 +5,7 @@ import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { writeMetaProperties } from "../../storage/manager/meta_properties.ts";
 import { writeConfigs } from "./cluster_directory.ts";
 import { planCluster } from "./cluster_plan.ts";
-import { type Configs, nodeFolder, portOf } from "./node_configs.ts";
+import { type Configs, nodeDirectory, portOf } from "./node_configs.ts";
 
 const CLUSTER = "AAAAAAAAAAAAAAAAAAAABg";
 
@@ -32,7 +32,7 @@ Deno.test("planCluster() reuses the ports and cluster ID of the previous start",
   assertEquals(first.bootstrapServers, "127.0.0.1:21092,127.0.0.1:21093,127.0.0.1:21094");
   for (const node of first.nodes) writeConfigs(directory.path, node);
   assertEquals(directory.plan().bootstrapServers, "127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094");
-  directory.format(nodeFolder(directory.path, 2), 2);
+  directory.format(nodeDirectory(directory.path, 2), 2);
   const next = directory.plan();
   assertEquals(next.bootstrapServers, first.bootstrapServers);
   assertEquals(next.nodes.map(({ configs }) => configs["cluster.id"]), Array(3).fill(CLUSTER));
@@ -53,7 +53,7 @@ Deno.test("planCluster() replaces port 0 with consecutive free ports", () => {
 Deno.test("planCluster() keeps the voters when nodes are added", () => {
   using directory = createDataDirectory();
   for (const node of directory.plan().nodes) writeConfigs(directory.path, node);
-  directory.format(nodeFolder(directory.path, 1), 1);
+  directory.format(nodeDirectory(directory.path, 1), 1);
   const roles = directory.plan({}, 5).nodes.map(({ configs }) => configs["process.roles"]);
   const both = "broker,controller";
   assertEquals(roles, [both, both, both, "broker", "broker"]);
@@ -62,7 +62,7 @@ Deno.test("planCluster() keeps the voters when nodes are added", () => {
 Deno.test("planCluster() rejects the directory of a single node or of a larger cluster", () => {
   using directory = createDataDirectory();
   for (const node of directory.plan().nodes) writeConfigs(directory.path, node);
-  directory.format(nodeFolder(directory.path, 1), 1);
+  directory.format(nodeDirectory(directory.path, 1), 1);
   const fewer = `${directory.path} belongs to a cluster of 3 nodes; start it with --nodes 3`;
   assertThrows(() => directory.plan({}, 2), ConfigError, fewer);
   directory.format(directory.path, 1);

@@ -4,7 +4,7 @@
  * configuration already specifies how they authenticate to each other.
  */
 import {
-  hasLogins,
+  hasSasl,
   hasTls,
   interBrokerListener,
   type ListenerSpec,
@@ -58,7 +58,7 @@ function canReplicate(config: BrokerConfig, specs: readonly ListenerSpec[]): boo
   const spec = specs.find(({ name }) => name === interBrokerListener(config));
   if (spec === undefined) return false;
   const listener = ListenerConfig.of(config, spec.name);
-  if (hasLogins(spec.securityProtocol)) {
+  if (hasSasl(spec.securityProtocol)) {
     const key = "sasl.mechanism.inter.broker.protocol";
     return config.given.has(key) ||
       listener.list("sasl.enabled.mechanisms").includes(config.string(key));
@@ -96,7 +96,7 @@ export function internalListeners(
   requireUsableController(config);
   const specs = listenerSpecs(config);
   const isSecured = restrictsAnonymous(config) ||
-    specs.some(({ securityProtocol }) => hasLogins(securityProtocol) || hasTls(securityProtocol));
+    specs.some(({ securityProtocol }) => hasSasl(securityProtocol) || hasTls(securityProtocol));
   const securesController = isSecured && controllerProtocol(config) === undefined;
   const addsInterBroker = isSecured && !canReplicate(config, specs);
   const generated = [

@@ -90,7 +90,7 @@ const HTTP_KEYS: readonly BrokerConfigName[] = [
 ];
 
 /** Returns a node's subdirectory within a shared directory. */
-export function nodeFolder(directory: string, id: number): string {
+export function nodeDirectory(directory: string, id: number): string {
   return joinPath(directory, `node-${id}`);
 }
 
@@ -209,12 +209,12 @@ export function nodeConfigs(
     for (const key of DIRECTORY_KEYS) {
       if (!(key in base)) continue;
       const perNode = (directory: string) =>
-        directory === "*" ? directory : nodeFolder(directory, id);
+        directory === "*" ? directory : nodeDirectory(directory, id);
       configs[key] = listOf(base[key]).map((directory) => perNode(directory.trim())).join(",");
     }
     for (const key of FILE_KEYS) {
       const path = base[key];
-      if (path) configs[key] = joinPath(nodeFolder(parentPath(path), id), basename(path));
+      if (path) configs[key] = joinPath(nodeDirectory(parentPath(path), id), basename(path));
     }
     return { id, configs };
   });

@@ -9,7 +9,7 @@ const STABLE_MS = 60_000;
 /** After this many consecutive failed restarts, the node is not restarted again. */
 export const ATTEMPTS_MAX = 8;
 
-export class Restarts {
+export class RestartBackoff {
   private attempts = 0;
 
   /**

@@ -79,7 +79,7 @@ export class Cluster implements AsyncDisposable {
   constructor(
     { bootstrapServers, clusterId, nodes, reserved }: ClusterPlan,
     private readonly logger: LogOutput & LogLevelControl,
-    private readonly temporaryFolder: string | null,
+    private readonly temporaryDirectory: string | null,
   ) {
     this.bootstrapServers = bootstrapServers;
     this.clusterId = clusterId;
@@ -131,10 +131,12 @@ export class Cluster implements AsyncDisposable {
   /** Stops all nodes and deletes the temporary directory, if there is one. */
   async close(): Promise<void> {
     // A graceful shutdown is pointless if the data is about to be deleted.
-    if (this.temporaryFolder === null) await Promise.all(this.running.map((id) => this.stop(id)));
+    if (this.temporaryDirectory === null) {
+      await Promise.all(this.running.map((id) => this.stop(id)));
+    }
     for (const nodeId of this.running) this.take(nodeId).abandon();
     this.reserved[Symbol.dispose]();
-    if (this.temporaryFolder !== null) await removeDirectory(this.temporaryFolder);
+    if (this.temporaryDirectory !== null) await removeDirectory(this.temporaryDirectory);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

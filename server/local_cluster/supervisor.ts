@@ -4,8 +4,8 @@
  */
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import type { ChildListener, ChildNode, Launch, NodeEnd } from "./child_node.ts";
-import { Restarts } from "./restarts.ts";
+import type { ChildListener, ChildNode, Launch, NodeExit } from "./child_node.ts";
+import { RestartBackoff } from "./restarts.ts";
 
 /** The message that a node logs once it serves clients. */
 const READY = "takhin is ready";
@@ -30,14 +30,14 @@ export class ClusterFailedError extends Error {
 }
 
 /** Describes why a process exited. */
-function causeOf({ code, signal, lastWords }: NodeEnd): string {
+function causeOf({ code, signal, lastErrorLine }: NodeExit): string {
   const status = signal === null ? `exit code ${code}` : `killed by ${signal}`;
-  return lastWords === "" ? status : `${status}: ${lastWords}`;
+  return lastErrorLine === "" ? status : `${status}: ${lastErrorLine}`;
 }
 
 interface Member {
   readonly id: number;
-  readonly restarts: Restarts;
+  readonly restarts: RestartBackoff;
   child: ChildNode | null;
   /** The scheduled restart, if any. */
   pending: Timer | null;
@@ -53,7 +53,7 @@ export class Supervisor {
 
   constructor(private readonly options: SupervisorOptions) {
     this.members = [...options.configFiles.keys()].map((id) => {
-      return { id, restarts: new Restarts(), child: null, pending: null };
+      return { id, restarts: new RestartBackoff(), child: null, pending: null };
     });
     // Avoid an unhandled rejection if the caller stops the cluster during startup.
     this.allReady.promise.catch(() => {});
@@ -80,7 +80,7 @@ export class Supervisor {
     const listener: ChildListener = {
       onLog: (line) => {
         onLog(id, line);
-        if (!this.ready.has(id) && line.includes(`"message":"${READY}"`)) this.noteReady(id);
+        if (!this.ready.has(id) && line.includes(`"message":"${READY}"`)) this.markReady(id);
       },
       onError: (line) => onError(id, line),
     };
@@ -88,16 +88,16 @@ export class Supervisor {
     member.child = launch(configFiles.get(id)!, listener);
     member.child.ended.then((exit) => {
       member.child = null;
-      if (!this.isStopping) this.followEnd(member, exit, clock.monotonic() - startedMs);
+      if (!this.isStopping) this.handleExit(member, exit, clock.monotonic() - startedMs);
     });
   }
 
-  private noteReady(id: number): void {
+  private markReady(id: number): void {
     this.ready.add(id);
     if (this.ready.size === this.members.length) this.allReady.resolve();
   }
 
-  private followEnd(member: Member, exit: NodeEnd, ranMs: number): void {
+  private handleExit(member: Member, exit: NodeExit, ranMs: number): void {
     const { logger, clock } = this.options;
     const { id, restarts } = member;
     const cause = causeOf(exit);
@@ -118,7 +118,7 @@ export class Supervisor {
   }
 
   /** Sends SIGHUP to all nodes, which makes them reload their keys and certificates. */
-  renew(): void {
+  reload(): void {
     for (const { child } of this.members) child?.signal("SIGHUP");
   }
 

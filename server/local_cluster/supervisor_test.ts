@@ -1,17 +1,17 @@
 import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
-import type { ChildListener, NodeEnd } from "./child_node.ts";
+import type { ChildListener, NodeExit } from "./child_node.ts";
 import { ATTEMPTS_MAX } from "./restarts.ts";
 import { ClusterFailedError, Supervisor } from "./supervisor.ts";
 
 const READY = '{"level":"info","message":"takhin is ready"}';
-const KILLED: NodeEnd = { code: 137, signal: "SIGKILL", lastWords: "" };
+const KILLED: NodeExit = { code: 137, signal: "SIGKILL", lastErrorLine: "" };
 
 interface FakeNode extends ChildListener {
   readonly file: string;
   readonly signals: string[];
-  end(how: NodeEnd): void;
+  end(how: NodeExit): void;
 }
 
 /** Yields to the event loop once. */
@@ -32,7 +32,7 @@ function supervised() {
     onLog: () => {},
     onError: () => {},
     launch(file, listener) {
-      const { promise: ended, resolve: end } = Promise.withResolvers<NodeEnd>();
+      const { promise: ended, resolve: end } = Promise.withResolvers<NodeExit>();
       const signals: string[] = [];
       started.push({ file, signals, end, ...listener });
       return { pid: 1, ended, signal: (signal) => void signals.push(signal) };
@@ -65,7 +65,7 @@ Deno.test("Supervisor: a node that exits is restarted after a backoff, and the c
   assertEquals(started.length, 3);
   clock.advance(1);
   assertEquals(started.map(({ file }) => file), ["node-1", "node-2", "node-3", "node-2"]);
-  started[3].end({ code: 2, signal: null, lastWords: "takhin: the port is taken" });
+  started[3].end({ code: 2, signal: null, lastErrorLine: "takhin: the port is taken" });
   await nextIteration();
   assertEquals(events[1], "2 exit code 2: takhin: the port is taken 1000");
 });
@@ -74,7 +74,7 @@ Deno.test("Supervisor: startup fails if a node's configuration is invalid", asyn
   const { started, supervisor } = supervised();
   const ready = supervisor.start();
   started[0].onLog(READY);
-  started[2].end({ code: 2, signal: null, lastWords: "takhin: the port is taken" });
+  started[2].end({ code: 2, signal: null, lastErrorLine: "takhin: the port is taken" });
   await assertRejects(() => ready, ClusterFailedError, "node 3 failed to start: exit code 2");
 });
 
@@ -88,7 +88,7 @@ Deno.test("Supervisor: nodes stop one at a time, and none is restarted", async (
   const stopped = supervisor.stop().then(() => isDone = true);
   for (const node of [started[2], started[1]]) {
     assertEquals([isDone, node.signals], [false, ["SIGTERM"]]);
-    node.end({ code: 0, signal: null, lastWords: "" });
+    node.end({ code: 0, signal: null, lastErrorLine: "" });
     await nextIteration();
   }
   await stopped;

@@ -38,7 +38,7 @@ function mergeFlows(a: FlowReport, b: FlowReport): FlowReport {
 }
 
 /** Merges connections that differ only in their source port or target node into one client. */
-export function* joinedClients(reports: Iterable<ClientReport>): Steps<ClientReport[]> {
+export function* mergeClients(reports: Iterable<ClientReport>): Steps<ClientReport[]> {
   const clients = new Map<string, ClientReport>();
   for (const report of reports) {
     yield;

@@ -4,7 +4,7 @@ import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { batchOf, produceBatch } from "../../tests/support/wire_records.ts";
-import { Scraped } from "../../tests/support/scraped_metrics.ts";
+import { ScrapedMetrics } from "../../tests/support/scraped_metrics.ts";
 import { TestCluster } from "../../tests/support/test_cluster.ts";
 import { waitFor } from "../../lib/testing/wait.ts";
 
@@ -35,7 +35,7 @@ async function observedCluster() {
       const response = await produceBatch(clients[partition], name, batch, { partition });
       return response.errorCode === ErrorCode.NONE ? batch.length : null;
     });
-  const scrape = (id: number) => Scraped.from(cluster.nodes[id - 1].broker!.httpUrl!);
+  const scrape = (id: number) => ScrapedMetrics.from(cluster.nodes[id - 1].broker!.httpUrl!);
   return { cluster, clients, produce, scrape };
 }
 

@@ -8,10 +8,10 @@ import type { GroupShard } from "../../coordinator/group/group_shard.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
-import type { EndsByTopic } from "./remote_end_offsets.ts";
+import type { EndOffsetsByTopic } from "./remote_end_offsets.ts";
 
 /** The lag of a partition whose end offset is unknown. */
-export const NO_LAG = -1;
+export const UNKNOWN_LAG = -1;
 
 export class GroupLags {
   readonly groups: {
@@ -45,7 +45,7 @@ export class GroupLags {
       lags.push(0);
       unknown.push(0);
     }
-    if (lag === NO_LAG) unknown[i]++;
+    if (lag === UNKNOWN_LAG) unknown[i]++;
     else lags[i] += lag;
   }
 }
@@ -75,7 +75,7 @@ export function* logsByTopic(
 export interface LagOptions {
   readonly logs: LogsByTopic;
   /** The end offsets of partitions that have no local log. */
-  readonly remoteEnds: EndsByTopic;
+  readonly remoteEnds: EndOffsetsByTopic;
   /** Filters by group and by topic. Null matches all. */
   readonly group: string | null;
   readonly topic: string | null;
@@ -114,7 +114,7 @@ export function* readLags(shard: GroupShard, options: LagOptions, found: GroupLa
     if (onlyTopic !== null && topic !== onlyTopic) return;
     const end = logs.get(topic)?.[partition]?.highWatermark ??
       remoteEnds.get(topic)?.get(partition);
-    const lag = end === undefined ? NO_LAG : Math.max(0, end - offset);
+    const lag = end === undefined ? UNKNOWN_LAG : Math.max(0, end - offset);
     found.addLag(group, topic, lag);
     if (!withPartitions) return;
     partitions.groups.push(group);

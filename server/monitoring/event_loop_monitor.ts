@@ -1,8 +1,8 @@
 /** Measures event loop load: the idle ratio and the timer delay. */
 import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
-import { threadMs } from "../../lib/os/process_usage.ts";
+import { threadCpuMs } from "../../lib/os/process_usage.ts";
 import { Durations } from "../../metrics/durations.ts";
-import { Numbers } from "../../metrics/numbers.ts";
+import { CounterStore } from "../../metrics/numbers.ts";
 
 /** The interval at which the timer delay is sampled. */
 const TICK_MS = 100;
@@ -10,12 +10,12 @@ const TICK_MS = 100;
 /** The number of recent samples, which covers one minute. */
 const RECENT_TICKS = 600;
 
-export class EventLoopWatch {
-  readonly delays = new Durations(new Numbers());
+export class EventLoopMonitor {
+  readonly delays = new Durations(new CounterStore());
   private readonly recentMs = new Float32Array(RECENT_TICKS);
   private ticks = 0;
   private readonly timer: Timer;
-  private workedMs = threadMs();
+  private cpuMs = threadCpuMs();
   private atMs: number;
   private dueMs: number;
 
@@ -42,11 +42,11 @@ export class EventLoopWatch {
   /**
    * Returns the fraction of time, from 0 to 1, that the event loop was idle since the last call.
    */
-  takeIdleShare(): number {
-    const [nowMs, cpuMs] = [this.clock.monotonic(), threadMs()];
-    const busy = (cpuMs - this.workedMs) / Math.max(1, nowMs - this.atMs);
+  takeIdleRatio(): number {
+    const [nowMs, cpuMs] = [this.clock.monotonic(), threadCpuMs()];
+    const busy = (cpuMs - this.cpuMs) / Math.max(1, nowMs - this.atMs);
     this.atMs = nowMs;
-    this.workedMs = cpuMs;
+    this.cpuMs = cpuMs;
     return Math.min(1, Math.max(0, 1 - busy));
   }
 

@@ -1,11 +1,11 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
-import { EventLoopWatch } from "./event_loop_monitor.ts";
+import { EventLoopMonitor } from "./event_loop_monitor.ts";
 
 Deno.test("EventLoopMonitor: the recent delay ignores a few stalls, reports many, and recovers", () => {
   const clock = new ManualClock();
   let stalledMs = 0;
-  const monitor = new EventLoopWatch({
+  const monitor = new EventLoopMonitor({
     now: () => clock.now(),
     monotonic: () => clock.monotonic() + stalledMs,
     schedule: (delayMs, run) => clock.schedule(delayMs, run),

@@ -13,7 +13,7 @@ const FETCH_TIMEOUTS_MAX = 2;
  * Returns why the node is not ready, or null if it is. Failures of other nodes do not affect
  * readiness.
  */
-export function unreadiness({ state, services }: NodeView): string | null {
+export function notReadyReason({ state, services }: NodeView): string | null {
   const { image, nodeId, config } = services;
   if (state.name === "recovering") return "logs are being recovered";
   if (state.name !== "running") return `the node is ${state.name}`;
@@ -50,10 +50,10 @@ function* partitionCounts({ services: { image, replicas } }: NodeView) {
 /** A follower that cannot win an election keeps its dead leader, so the last response decides. */
 function activeController({ services: { raft, clock, config } }: NodeView) {
   const { leaderId, epoch } = raft.leaderAndEpoch;
-  const lastContact = raft.heardLeader;
+  const lastContact = raft.lastLeaderContact;
   const timeoutMs = FETCH_TIMEOUTS_MAX * config.number("controller.quorum.fetch.timeout.ms");
   const isDead = lastContact?.leaderId === leaderId &&
-    clock.monotonic() - lastContact.heardMs > timeoutMs;
+    clock.monotonic() - lastContact.contactMs > timeoutMs;
   return { id: isDead ? NO_LEADER : leaderId, epoch };
 }
 
@@ -66,7 +66,7 @@ export function* healthFacts(view: NodeView) {
   return {
     state: state.name,
     since: new Date(state.sinceMs).toISOString(),
-    notReadyBecause: unreadiness(view),
+    notReadyBecause: notReadyReason(view),
     version: VERSION,
     nodeId,
     clusterId,

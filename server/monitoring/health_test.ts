@@ -5,7 +5,7 @@ import { ListenError } from "../../broker/network/server.ts";
 import type { NodeStateName } from "../../broker/lifecycle/node_state.ts";
 import { startBroker } from "../start_broker.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
-import { type HealthFacts, unreadiness } from "./health_facts.ts";
+import { type HealthFacts, notReadyReason } from "./health_facts.ts";
 import { problemsOf } from "./health_problems.ts";
 import type { Problem } from "../../services/host.ts";
 
@@ -32,7 +32,7 @@ Deno.test("health: a running node is alive, ready, and has no problems", async (
   assertEquals(state, "running");
   assertEquals(problems.filter(({ code }) => !machineProblems.includes(code)), []);
   assertEquals([partitions.ofCluster, partitions.led, partitions.offlineHere], [3, 3, 0]);
-  assertEquals(directories.map(({ path }) => path), [node.folder]);
+  assertEquals(directories.map(({ path }) => path), [node.directory]);
   const response = await fetch(`${httpUrl}/health`, { method: "POST" });
   await response.body?.cancel();
   assertEquals([response.status, response.headers.get("allow")], [405, "GET, HEAD"]);
@@ -43,7 +43,7 @@ Deno.test("health: a node that is not ready reports the reason", () => {
     const image = { brokers: new Map(broker && [[1, broker]]) };
     const config = { list: () => [role] };
     const view = { state: { name }, services: { nodeId: 1, image, config } };
-    return unreadiness(view as unknown as NodeView);
+    return notReadyReason(view as unknown as NodeView);
   };
   assertEquals(reason("running", { fenced: false }), null);
   assertMatch(reason("starting")!, /starting/);

@@ -1,9 +1,9 @@
 /** `/health/in-sync`: whether a rolling update may move on from this node to the next. */
 import { type MetadataImage, NO_LEADER } from "../../cluster/image/metadata_image.ts";
-import { silenceMsMax } from "../../cluster/failure_detector.ts";
+import { baseFailureTimeoutMs } from "../../cluster/failure_detector.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import type { NodeView } from "./node_view.ts";
-import { unreadiness } from "./health_facts.ts";
+import { notReadyReason } from "./health_facts.ts";
 
 interface ReplicaCounts {
   readonly leaderless: number;
@@ -47,11 +47,11 @@ export class InSyncProbe {
 
   private nodeReason(): string | null {
     const { raft, clock, config } = this.view.services;
-    const notReady = unreadiness(this.view);
+    const notReady = notReadyReason(this.view);
     if (notReady !== null) return notReady;
     // By then the controller may have removed this node from ISRs without the node knowing.
-    const ageMsMax = silenceMsMax(config.number("broker.session.timeout.ms"));
-    if (clock.monotonic() - raft.informedMs >= ageMsMax) {
+    const ageMsMax = baseFailureTimeoutMs(config.number("broker.session.timeout.ms"));
+    if (clock.monotonic() - raft.caughtUpMs >= ageMsMax) {
       return "metadata is stale: the node has not caught up with an active controller";
     }
     return null;

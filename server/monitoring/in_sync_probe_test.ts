@@ -1,7 +1,7 @@
 import type { PartitionImage } from "../../cluster/image/metadata_image.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
-import { atOnce, type Steps } from "../../lib/async/pacer.ts";
+import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import type { NodeView } from "./node_view.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import { InSyncProbe } from "./in_sync_probe.ts";
@@ -16,7 +16,7 @@ const topicsWith = (...partitions: Partial<PartitionImage>[]) =>
 function probedNode(roles = "broker,controller") {
   const node = {
     state: { name: "running" },
-    raft: { informedMs: NOW_MS },
+    raft: { caughtUpMs: NOW_MS },
     image: { brokers: new Map([[1, { fenced: false }]]), topicsById: topicsWith({}) },
     offline: 0,
     scans: 0,
@@ -31,7 +31,7 @@ function probedNode(roles = "broker,controller") {
     pacer: {
       run<R>(steps: Steps<R>): R {
         node.scans++;
-        return atOnce(steps);
+        return runToCompletion(steps);
       },
     },
   };
@@ -61,7 +61,7 @@ Deno.test("in-sync probe: fails if the metadata lists the node in the ISR but is
     [(node) => node.state.name = "recovering", /recover/],
     [(node) => node.state.name = "stopping", /stopping/],
     [(node) => node.image.brokers.set(1, { fenced: true }), /fenced/],
-    [(node) => node.raft.informedMs = NOW_MS - 5_000, /stale/],
+    [(node) => node.raft.caughtUpMs = NOW_MS - 5_000, /stale/],
     [(node) => node.offline = 2, /offline replicas: 2/],
   ];
   for (const [change, expected] of changes) {
@@ -77,7 +77,7 @@ Deno.test("in-sync probe: a controller-only node only has to catch up with the m
   node.image.brokers.clear();
   node.image.topicsById = topicsWith({ replicas: [2], isr: [], leader: -1 });
   assertEquals(await probe.pendingReason(), null);
-  node.raft.informedMs = -Infinity;
+  node.raft.caughtUpMs = -Infinity;
   assertMatch(await probe.pendingReason() ?? "", /stale/);
 });
 

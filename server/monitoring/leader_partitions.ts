@@ -15,12 +15,12 @@ export function* countLedPartitions({ openPartitions }: ReplicaManager): Steps<L
   const counts = { led: 0, underReplicated: 0, underMinIsr: 0, atMinIsr: 0 };
   for (const partition of openPartitions) {
     yield;
-    const { isLeader, image, log, inSyncCount, minInSync } = partition;
+    const { isLeader, image, log, isrSize, minIsr } = partition;
     if (!isLeader || image === null || log.isOffline) continue;
     counts.led++;
-    if (inSyncCount < image.replicas.length) counts.underReplicated++;
-    if (inSyncCount < minInSync) counts.underMinIsr++;
-    if (inSyncCount === minInSync) counts.atMinIsr++;
+    if (isrSize < image.replicas.length) counts.underReplicated++;
+    if (isrSize < minIsr) counts.underMinIsr++;
+    if (isrSize === minIsr) counts.atMinIsr++;
   }
   return counts;
 }

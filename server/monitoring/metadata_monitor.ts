@@ -12,7 +12,7 @@ import type { Clock } from "../../lib/async/clock.ts";
 import type { CommittedBatch, LeaderAndEpoch, RaftListener } from "../../raft/raft_listener.ts";
 
 /** Metadata log activity since the previous call to `takeRates`. */
-export interface MetadataPace {
+export interface MetadataRates {
   readonly appendedPerSecond: number;
   readonly fetchedPerSecond: number;
   /**
@@ -22,7 +22,7 @@ export interface MetadataPace {
   readonly commitLatencyMs: number;
 }
 
-export class MetadataWatch implements RaftListener {
+export class MetadataMonitor implements RaftListener {
   private leader: LeaderAndEpoch = { leaderId: NO_LEADER, epoch: 0 };
   private sinceMs: number;
   private appended = 0;
@@ -54,7 +54,7 @@ export class MetadataWatch implements RaftListener {
     this.leader = leader;
   }
 
-  takePace(): MetadataPace {
+  takeRates(): MetadataRates {
     const nowMs = this.clock.now();
     const seconds = Math.max(1, nowMs - this.sinceMs) / 1000;
     if (this.committed > 0) this.commitLatencyMs = this.latencyMs / this.committed;
@@ -73,7 +73,7 @@ export class MetadataWatch implements RaftListener {
   }
 
   /** Compares each changed partition with its previous state. */
-  followImage(image: MetadataImage, { topics }: ImageChanges, before: MetadataImage): void {
+  onImage(image: MetadataImage, { topics }: ImageChanges, before: MetadataImage): void {
     for (const id of topics) {
       const old = before.topicsById.get(id)?.partitions;
       if (old === undefined) continue; // A new topic has had no elections yet.

@@ -10,7 +10,7 @@ import {
   NAMED_VERSION,
   produceBatch,
 } from "../../tests/support/wire_records.ts";
-import { Scraped } from "../../tests/support/scraped_metrics.ts";
+import { ScrapedMetrics } from "../../tests/support/scraped_metrics.ts";
 import { type Configs, createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
@@ -20,7 +20,7 @@ const HTTP = { "takhin.http.address": "127.0.0.1:0" };
 async function observedNode(configs: Configs = {}) {
   const node = await TestBroker.start({ ...HTTP, "offsets.topic.num.partitions": "1", ...configs });
   const client = await node.connect();
-  const scrape = (query?: string) => Scraped.from(node.broker.httpUrl!, query);
+  const scrape = (query?: string) => ScrapedMetrics.from(node.broker.httpUrl!, query);
   return { node, client, scrape, [Symbol.asyncDispose]: () => node[Symbol.asyncDispose]() };
 }
 
@@ -46,7 +46,7 @@ async function commit(client: WireClient, groupId: string, offsets: readonly num
 }
 
 /** Returns the response counts of one API, by error name. */
-function errorCounts(metrics: Scraped, api: string): Record<string, number> {
+function errorCounts(metrics: ScrapedMetrics, api: string): Record<string, number> {
   const errors = metrics.family("kafka_network_requestmetrics_errors_total");
   return Object.fromEntries(
     Object.entries(errors).filter(([labels]) => labels.startsWith(`{request="${api}"`))
@@ -194,7 +194,7 @@ Deno.test("metrics: a scrape can select a topic, a group or a family", async () 
   await commit(client, "g", [0]);
   await commit(client, "h", [0]);
   const topicMetrics = await scrape("?topic=a");
-  const about = (metrics: Scraped) =>
+  const about = (metrics: ScrapedMetrics) =>
     new Set(
       [...metrics.values.keys()].map((series) =>
         /\{.*\}/.exec(series)![0].replaceAll(/,?(partition|consumergroup)="[^"]*",?/g, "")
@@ -230,5 +230,5 @@ Deno.test("metrics: the Accept header selects the OpenMetrics format", async () 
   assert(text.includes("\n# TYPE kafka_server_brokertopicmetrics_messagesin counter\n"));
   assert(text.includes("\nkafka_server_brokertopicmetrics_messagesin_total 0\n"));
   assert(text.endsWith("\n# EOF\n"));
-  Scraped.parse(text);
+  ScrapedMetrics.parse(text);
 });

@@ -3,9 +3,9 @@ import type { MetadataLoader } from "../../cluster/metadata/metadata_loader.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import { NodeHttp } from "../http/node_http.ts";
-import { EventLoopWatch } from "./event_loop_monitor.ts";
-import { MetadataWatch } from "./metadata_monitor.ts";
-import { NodeCounts } from "../../broker/metrics/node_counters.ts";
+import { EventLoopMonitor } from "./event_loop_monitor.ts";
+import { MetadataMonitor } from "./metadata_monitor.ts";
+import { NodeCounters } from "../../broker/metrics/node_counters.ts";
 import type { Server } from "../../broker/network/server.ts";
 import type { NodeSecurity } from "../node_security.ts";
 import { NodeState } from "../../broker/lifecycle/node_state.ts";
@@ -15,26 +15,26 @@ import type { Environment } from "../environment.ts";
 import type { InternalTopicMonitor } from "../internal_topic_monitor.ts";
 
 /** The node components that monitoring reads. */
-export interface Observed {
+export interface MonitoredComponents {
   readonly services: Services;
   /** Connections to the other brokers. */
-  readonly brokers: Pick<PeerConnections, "ask">;
+  readonly brokers: Pick<PeerConnections, "request">;
   readonly server: Server;
   readonly security: NodeSecurity;
   readonly internalTopics: Pick<InternalTopicMonitor, "problems">;
   readonly loader: MetadataLoader;
-  readonly surface: NodeServiceHost;
+  readonly serviceHost: NodeServiceHost;
   /** The number of HTTP connections that the file descriptor budget allows. */
   readonly httpConnections: number;
   /** The hostnames of the advertised listeners. */
   readonly advertisedNames: () => readonly string[];
 }
 
-export class Observation {
-  readonly counts = new NodeCounts();
+export class Monitoring {
+  readonly counts = new NodeCounters();
   readonly state: NodeState;
   private http: NodeHttp | null = null;
-  private eventLoop: EventLoopWatch | null = null;
+  private eventLoop: EventLoopMonitor | null = null;
 
   constructor(private readonly config: BrokerConfig, private readonly environment: Environment) {
     this.state = new NodeState(environment.clock);
@@ -46,16 +46,16 @@ export class Observation {
   }
 
   /** Starts the HTTP servers, if any are enabled. Throws `ListenError`. */
-  open(components: Observed): void {
-    const { services, brokers, server, security, loader, surface: serviceHost } = components;
+  open(components: MonitoredComponents): void {
+    const { services, brokers, server, security, loader, serviceHost } = components;
     const { internalTopics, httpConnections, advertisedNames } = components;
     const { config, state, environment } = this;
     const { files, clock, random, logger, httpAddress = null, mounts = [] } = environment;
     const view = () => {
-      const eventLoop = this.eventLoop = new EventLoopWatch(clock);
-      const metadata = new MetadataWatch(services.nodeId, clock);
+      const eventLoop = this.eventLoop = new EventLoopMonitor(clock);
+      const metadata = new MetadataMonitor(services.nodeId, clock);
       services.raft.addListener(metadata);
-      loader.onImage((image, changes, before) => metadata.followImage(image, changes, before));
+      loader.onImage((image, changes, before) => metadata.onImage(image, changes, before));
       return {
         services,
         brokers,
@@ -75,7 +75,7 @@ export class Observation {
       logger,
       advertisedNames,
       view,
-      surface: serviceHost,
+      serviceHost,
       mounts,
       defaultAddress: httpAddress,
       connectionsMax: httpConnections,

@@ -5,19 +5,19 @@ import type { Server } from "../../broker/network/server.ts";
 import type { NodeSecurity } from "../node_security.ts";
 import type { NodeState } from "../../broker/lifecycle/node_state.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
-import type { EventLoopWatch } from "./event_loop_monitor.ts";
-import type { MetadataWatch } from "./metadata_monitor.ts";
+import type { EventLoopMonitor } from "./event_loop_monitor.ts";
+import type { MetadataMonitor } from "./metadata_monitor.ts";
 import type { InternalTopicMonitor } from "../internal_topic_monitor.ts";
 
 export interface NodeView {
   readonly services: Services;
   /** Connections to the other brokers. */
-  readonly brokers: Pick<PeerConnections, "ask">;
+  readonly brokers: Pick<PeerConnections, "request">;
   readonly files: FileSystem;
   readonly server: Server;
   readonly security: NodeSecurity;
   readonly internalTopics: Pick<InternalTopicMonitor, "problems">;
   readonly state: NodeState;
-  readonly eventLoop: EventLoopWatch;
-  readonly metadata: MetadataWatch;
+  readonly eventLoop: EventLoopMonitor;
+  readonly metadata: MetadataMonitor;
 }

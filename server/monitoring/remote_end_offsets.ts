@@ -3,7 +3,7 @@
  * may still consume.
  */
 import { partitionOf } from "../../cluster/image/metadata_image.ts";
-import { atMost } from "../../lib/async/clock.ts";
+import { awaitWithTimeout } from "../../lib/async/clock.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
@@ -19,14 +19,14 @@ const RESPONSE_MS_MAX = 1_000;
 export type PartitionsByTopic = ReadonlyMap<string, ReadonlySet<number>>;
 
 /** End offsets by topic and partition. */
-export type EndsByTopic = ReadonlyMap<string, ReadonlyMap<number, number>>;
+export type EndOffsetsByTopic = ReadonlyMap<string, ReadonlyMap<number, number>>;
 
 /** Returns the end offsets of the partitions whose leaders respond. */
 export async function remoteEnds(
   requested: PartitionsByTopic,
   { image, clock, logger }: Pick<Services, "image" | "clock" | "logger">,
-  brokers: Pick<PeerConnections, "ask">,
-): Promise<EndsByTopic> {
+  brokers: Pick<PeerConnections, "request">,
+): Promise<EndOffsetsByTopic> {
   const byLeader = new Map<number, Map<string, number[]>>();
   for (const [topic, partitions] of requested) {
     for (const partition of partitions) {
@@ -40,7 +40,7 @@ export async function remoteEnds(
   }
   const ends = new Map<string, Map<number, number>>();
   const listOffsets = async (leader: number, led: ReadonlyMap<string, readonly number[]>) => {
-    const { topics } = await brokers.ask(leader, ListOffsets, {
+    const { topics } = await brokers.request(leader, ListOffsets, {
       replicaId: CONSUMER_REPLICA_ID,
       topics: Array.from(led, ([name, partitions]) => ({
         name,
@@ -65,6 +65,6 @@ export async function remoteEnds(
         });
       }),
   );
-  await atMost(clock, RESPONSE_MS_MAX, Promise.all(requests));
+  await awaitWithTimeout(clock, RESPONSE_MS_MAX, Promise.all(requests));
   return ends;
 }

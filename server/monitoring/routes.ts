@@ -3,21 +3,24 @@ import type { Pacer } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { CONTENT_TYPES, type TextFormat } from "../../metrics/metrics_text.ts";
 import type { NodeView } from "./node_view.ts";
-import { type Pieces, Scrapes } from "./scrapes.ts";
+import { type Chunks, Scrapes } from "./scrapes.ts";
 import { selectionOf } from "./selection.ts";
 import type { ReportCollector } from "../host/report_collector.ts";
-import type { Admission } from "../http/authentication/authenticator.ts";
-import { healthFacts, unreadiness, withoutNames } from "./health_facts.ts";
+import type { HttpAuthenticator } from "../http/authentication/authenticator.ts";
+import { healthFacts, notReadyReason, withoutNames } from "./health_facts.ts";
 import { problemsOf } from "./health_problems.ts";
 import type { HttpRoutes } from "../http/http_server.ts";
 import { InSyncProbe } from "./in_sync_probe.ts";
-import type { Place } from "../http/request_origin.ts";
-import { refusal, textResponse } from "../http/responses.ts";
-import type { ViewerHandler, ViewerRoutes } from "../http/authentication/monitoring_access.ts";
+import type { RequestOrigin } from "../http/request_origin.ts";
+import { errorResponse, textResponse } from "../http/responses.ts";
+import type {
+  MonitoringHandler,
+  MonitoringRoutes,
+} from "../http/authentication/monitoring_access.ts";
 
 /** Rejects every method except GET and HEAD. */
 function readOnly<Rest extends unknown[]>(
-  handler: (request: Request, origin: Place, ...rest: Rest) => Response | Promise<Response>,
+  handler: (request: Request, origin: RequestOrigin, ...rest: Rest) => Response | Promise<Response>,
 ): typeof handler {
   return (request, origin, ...rest) => {
     if (request.method === "GET" || request.method === "HEAD") {
@@ -38,7 +41,7 @@ const CHUNKS_PER_SLICE = 4;
 /**
  * The runtime sends everything that it is given without yielding, so this yields between chunks.
  */
-async function* paced(chunks: Pieces, pacer: Pacer): AsyncGenerator<Uint8Array> {
+async function* paced(chunks: Chunks, pacer: Pacer): AsyncGenerator<Uint8Array> {
   for (const [i, chunk] of chunks.entries()) {
     if (i > 0 && i % CHUNKS_PER_SLICE === 0) await pacer.rest();
     yield chunk;
@@ -48,11 +51,11 @@ async function* paced(chunks: Pieces, pacer: Pacer): AsyncGenerator<Uint8Array> 
 /** The minimum time between two warnings about scrapes that may not see names. */
 const RESTRICTED_WARNING_MS = 60 * 60 * 1000;
 
-export function metricsRoutes(view: NodeView): ViewerRoutes {
+export function metricsRoutes(view: NodeView): MonitoringRoutes {
   const scrapes = new Scrapes(view);
   const { clock, logger, pacer, authorizer } = view.services;
   let warnedMs = -Infinity;
-  const metrics = readOnly(async (request, { url, visitor: remote }, showsNames: boolean) => {
+  const metrics = readOnly(async (request, { url, remote }, showsNames: boolean) => {
     if (!showsNames && clock.monotonic() - warnedMs >= RESTRICTED_WARNING_MS) {
       warnedMs = clock.monotonic();
       logger.warn("omitted the metrics of topics and groups, including consumer lag", {
@@ -78,28 +81,31 @@ function json(value: unknown): Response {
 }
 
 /** Lists the connected clients. Requires DESCRIBE on the cluster. */
-export function clientRoutes(reports: ReportCollector, authenticator: Admission): HttpRoutes {
+export function clientRoutes(
+  reports: ReportCollector,
+  authenticator: HttpAuthenticator,
+): HttpRoutes {
   const clients = readOnly(async (request, origin) => {
-    const caller = await authenticator.admit(request, origin);
+    const caller = await authenticator.authenticate(request, origin);
     if (caller instanceof Response) return caller;
     try {
       return json(await reports.ownClients(caller));
     } catch (error) {
-      if (error instanceof KafkaError) return refusal(403, `${error.detail}.`);
+      if (error instanceof KafkaError) return errorResponse(403, `${error.detail}.`);
       throw error;
     }
   });
   return new Map([["/clients", clients]]);
 }
 
-export function healthRoutes(view: NodeView): ViewerRoutes {
+export function healthRoutes(view: NodeView): MonitoringRoutes {
   const inSync = new InSyncProbe(view);
-  const handlers = new Map<string, ViewerHandler>([
+  const handlers = new Map<string, MonitoringHandler>([
     ["/health/live", readOnly(() => textResponse(200, "alive"))],
     [
       "/health/ready",
       readOnly(() => {
-        const reason = unreadiness(view);
+        const reason = notReadyReason(view);
         return reason === null ? textResponse(200, "ready") : textResponse(503, reason);
       }),
     ],

@@ -1,9 +1,9 @@
 /** Builds the `/metrics` response, with the most important families first. */
-import { OneAtATime } from "../../lib/async/serial_queue.ts";
+import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import type { Pacer, Steps } from "../../lib/async/pacer.ts";
 import { type Family, gauge, labels, rows, single } from "../../metrics/family.ts";
 import { MetricsText, type TextFormat } from "../../metrics/metrics_text.ts";
-import { SeriesRoom } from "../../metrics/series_room.ts";
+import { SeriesLimiter } from "../../metrics/series_room.ts";
 import {
   brokerFamilies,
   controllerFamilies,
@@ -36,51 +36,54 @@ export const SCRAPE_METRICS = {
 /** How long a full scrape is cached. */
 const CACHE_MS = 1_000;
 
-export type Pieces = readonly Uint8Array[];
+export type Chunks = readonly Uint8Array[];
 
 const isDetail = ({ topic, group, names }: Selection): boolean =>
   topic !== null || group !== null || names.length > 0;
 
 export class Scrapes {
-  private readonly room: SeriesRoom;
-  private readonly queue = new OneAtATime();
-  private readonly texts = new Map<string, Promise<Pieces>>();
+  private readonly budget: SeriesLimiter;
+  private readonly queue = new SerialQueue();
+  private readonly cache = new Map<string, Promise<Chunks>>();
 
   constructor(private readonly view: NodeView) {
     const { config, logger } = view.services;
-    this.room = new SeriesRoom(() => config.number("takhin.metrics.series.max"), (families) => {
-      logger.warn("omitted metrics that exceed the series limit", {
-        families,
-        remedy: "increase takhin.metrics.series.max, or scrape details with ?topic= or ?group=",
-      });
-    });
+    this.budget = new SeriesLimiter(
+      () => config.number("takhin.metrics.series.max"),
+      (families) => {
+        logger.warn("omitted metrics that exceed the series limit", {
+          families,
+          remedy: "increase takhin.metrics.series.max, or scrape details with ?topic= or ?group=",
+        });
+      },
+    );
   }
 
   /** Returns the text of the selected metrics, in chunks. */
-  text(format: TextFormat, selection: Selection = EVERYTHING): Promise<Pieces> {
-    if (isDetail(selection)) return this.make(format, selection);
+  text(format: TextFormat, selection: Selection = EVERYTHING): Promise<Chunks> {
+    if (isDetail(selection)) return this.build(format, selection);
     const key = `${format} ${selection.showsNames}`;
-    let text = this.texts.get(key);
+    let text = this.cache.get(key);
     if (text === undefined) {
-      this.texts.set(key, text = this.make(format, selection));
-      const evict = () => void this.texts.delete(key);
+      this.cache.set(key, text = this.build(format, selection));
+      const evict = () => void this.cache.delete(key);
       text.then(() => this.view.services.clock.schedule(CACHE_MS, evict), evict);
     }
     return text;
   }
 
   /** Concurrent scrapes are built one at a time. */
-  private make(format: TextFormat, selection: Selection): Promise<Pieces> {
+  private build(format: TextFormat, selection: Selection): Promise<Chunks> {
     return this.queue.run(() => this.write(format, selection));
   }
 
-  private async write(format: TextFormat, selection: Selection): Promise<Pieces> {
+  private async write(format: TextFormat, selection: Selection): Promise<Chunks> {
     const { pacer } = this.view.services;
     const all = await this.families(selection, pacer);
     // Without names there are few series, and they must not reset what `budget` has omitted from
     // full scrapes.
     const isLimited = !isDetail(selection) && selection.showsNames;
-    const { served, leftOut } = isLimited ? this.room.share(all) : { served: all, leftOut: [] };
+    const { served, leftOut } = isLimited ? this.budget.select(all) : { served: all, leftOut: [] };
     const status = isDetail(selection) ? [] : [restrictedFamily(selection)];
     const text = new MetricsText(format);
     await pacer.run(writeAll(text, [...served, omittedFamily(leftOut), ...status]));

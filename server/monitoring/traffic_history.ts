@@ -3,7 +3,7 @@
  * counters.
  */
 import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
-import type { NodeCounts } from "../../broker/metrics/node_counters.ts";
+import type { NodeCounters } from "../../broker/metrics/node_counters.ts";
 import type { TrafficSample } from "../../services/host.ts";
 
 export const SAMPLE_MS = 10_000;
@@ -14,11 +14,11 @@ type Totals = Omit<TrafficSample, "timestamp">;
 const KINDS = ["bytesIn", "bytesOut", "recordsIn", "requests", "errors"] as const;
 
 /** Returns the totals since the node started. */
-function totalsOf({ topics: { total }, requests: { all } }: NodeCounts): Totals {
+function totalsOf({ topics: { total }, requests: { all } }: NodeCounters): Totals {
   let [requests, errors] = [0, 0];
   for (const api of all) {
     // These requests are also counted under another API name.
-    if (api.also !== null) continue;
+    if (api.parent !== null) continue;
     const { totals } = api;
     requests += totals.requests;
     errors += totals.errors;
@@ -58,7 +58,7 @@ export class TrafficHistory {
   private beforeMs: number;
   private readonly timer: Timer;
 
-  constructor(private readonly counts: NodeCounts, private readonly clock: Clock) {
+  constructor(private readonly counts: NodeCounters, private readonly clock: Clock) {
     this.before = totalsOf(counts);
     this.beforeMs = clock.monotonic();
     this.timer = every(clock, SAMPLE_MS, () => this.sample());

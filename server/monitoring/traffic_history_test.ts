@@ -2,12 +2,12 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Heartbeat } from "../../protocol/messages/12_heartbeat.ts";
-import { NodeCounts } from "../../broker/metrics/node_counters.ts";
+import { NodeCounters } from "../../broker/metrics/node_counters.ts";
 import { SAMPLE_MS, summedSamples, TrafficHistory } from "./traffic_history.ts";
 
 Deno.test("TrafficHistory: records per-second rates and retains them for an hour", () => {
   const clock = new ManualClock(0);
-  const counts = new NodeCounts();
+  const counts = new NodeCounters();
   const history = new TrafficHistory(counts, clock);
   const heartbeats = counts.requests.of(Heartbeat);
   const topic = counts.topics.of("t");
@@ -15,7 +15,7 @@ Deno.test("TrafficHistory: records per-second rates and retains them for an hour
   topic.sent(500, false);
   for (const errorCode of [ErrorCode.NONE, ErrorCode.REBALANCE_IN_PROGRESS]) {
     heartbeats.received(4);
-    heartbeats.answered(4, { errorCode });
+    heartbeats.responded(4, { errorCode });
   }
   clock.advance(SAMPLE_MS);
   const traffic = { bytesIn: 100, bytesOut: 50, recordsIn: 5, requests: 0.2, errors: 0.1 };

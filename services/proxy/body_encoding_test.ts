@@ -28,5 +28,5 @@ Deno.test("proxy: a body that is not valid UTF-8 is rejected, and nothing is wri
     assertEquals(error_code, 400, `${path} ${latin1}`);
     assertStringIncludes(message, "UTF-8");
   }
-  assertEquals((await proxy.ask("POST", records, { body: RECORD })).body.offset, 0);
+  assertEquals((await proxy.request("POST", records, { body: RECORD })).body.offset, 0);
 });

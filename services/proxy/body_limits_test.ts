@@ -7,8 +7,8 @@ Deno.test("proxy: the node's body limits apply to all requests except record str
   const padding = " ".repeat(20_000);
   const body = JSON.stringify({ records: [{ value: 1 }] }) + padding;
   const type = "application/vnd.kafka.json.v2+json";
-  assertEquals((await proxy.ask("POST", "/topics/records", { body, type })).status, 413);
+  assertEquals((await proxy.request("POST", "/topics/records", { body, type })).status, 413);
   const stream = { body: JSON.stringify({ value: { type: "JSON", data: 1 } }) + padding };
-  const response = await proxy.ask("POST", `${proxy.cluster}/topics/records/records`, stream);
+  const response = await proxy.request("POST", `${proxy.cluster}/topics/records/records`, stream);
   assertEquals(response.body.error_code, 200);
 });

@@ -25,7 +25,7 @@ const senderFor = (proxy: RestProxy): Send => async (method, path, body, accept 
     headers: { accept, "content-type": type },
     body: body === undefined ? undefined : JSON.stringify(body),
   });
-  const response = await proxy.handle(request, { asker: CALLER, base: "", url });
+  const response = await proxy.handle(request, { caller: CALLER, base: "", url });
   const text = await response.text();
   assertEquals(response.ok, true, `${method} ${path}: ${text}`);
   return text;
@@ -33,9 +33,9 @@ const senderFor = (proxy: RestProxy): Send => async (method, path, body, accept 
 
 Deno.test("proxy: every node produces to all partitions, and consumers on different nodes share a group", async () => {
   await using cluster = await TestCluster.start(3);
-  const proxies = cluster.nodes.map(({ broker }) => new RestProxy(broker!.surface));
+  const proxies = cluster.nodes.map(({ broker }) => new RestProxy(broker!.serviceHost));
   const [first, second, third] = proxies.map(senderFor);
-  const clusterId = cluster.nodes[0].broker!.surface.clusterId;
+  const clusterId = cluster.nodes[0].broker!.serviceHost.clusterId;
   const topics = `/v3/clusters/${clusterId}/topics`;
   await first("POST", topics, { topic_name: "t", partitions_count: 6, replication_factor: 3 });
   for (const [node, send] of [first, second, third].entries()) {

@@ -45,8 +45,8 @@ export async function describeConfigs(client: ClusterClient, targets: readonly T
   };
   const node = await brokerFor(client, targets[0]);
   const { results } = node === null
-    ? await client.ask(DescribeConfigs, request)
-    : await client.askNode(node, DescribeConfigs, request);
+    ? await client.request(DescribeConfigs, request)
+    : await client.sendToNode(node, DescribeConfigs, request);
   return results.map(({ errorCode, errorMessage, configs, resourceName }) => {
     requireNoError(errorCode, errorMessage);
     return { target: resourceName, configs: configs.sort((a, b) => a.name < b.name ? -1 : 1) };
@@ -96,8 +96,8 @@ export async function alterConfigs(
   };
   const node = await brokerFor(client, changes[0][0]);
   const { responses } = node === null
-    ? await client.ask(IncrementalAlterConfigs, request)
-    : await client.askNode(node, IncrementalAlterConfigs, request);
+    ? await client.request(IncrementalAlterConfigs, request)
+    : await client.sendToNode(node, IncrementalAlterConfigs, request);
   return responses;
 }
 

@@ -7,10 +7,10 @@ import type { Call } from "./http/call.ts";
 
 const monitors = new WeakMap<ServiceHost, BrokerMonitor>();
 
-export function monitoredOf({ surface: serviceHost, client }: Call): MonitoredCluster {
+export function monitoredOf({ serviceHost, client }: Call): MonitoredCluster {
   let monitor = monitors.get(serviceHost);
   if (monitor === undefined) {
-    const open = () => serviceHost.ownClient("rest-proxy");
+    const open = () => serviceHost.internalClient("rest-proxy");
     monitor = new BrokerMonitor({ open, clock: serviceHost.clock, localId: serviceHost.nodeId });
     monitors.set(serviceHost, monitor);
   }

@@ -3,7 +3,7 @@ import type { HttpService } from "../host.ts";
 
 export const PROXY: HttpService = {
   path: "/proxy",
-  own: { key: "takhin.proxy.address", portStep: 2 },
+  dedicatedAddress: { key: "takhin.proxy.address", portOffset: 2 },
   takesStreams: /\/v3\/clusters\/[^/]+\/topics\/[^/]+\/records\/*$/,
   async open(serviceHost) {
     const { RestProxy } = await import("./proxy.ts");

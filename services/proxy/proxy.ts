@@ -1,5 +1,5 @@
 /** A node's REST proxy, which serves APIs v2 and v3. */
-import type { Mounted, ServiceHost, Visit } from "../host.ts";
+import type { HttpContext, HttpServiceHandler, ServiceHost } from "../host.ts";
 import { App, type ProxyOperation } from "./http/app.ts";
 import { documentOperation } from "./http/openapi.ts";
 import { Services } from "./services.ts";
@@ -14,7 +14,7 @@ import { PARTITION_OPERATIONS } from "./v3/partitions.ts";
 import { produceOperations } from "./v3/produce.ts";
 import { TOPIC_OPERATIONS } from "./v3/topics.ts";
 
-export class RestProxy implements Mounted {
+export class RestProxy implements HttpServiceHandler {
   private readonly services: Services;
   private readonly app: App;
   /** For tests that must cover every route. */
@@ -39,7 +39,7 @@ export class RestProxy implements Mounted {
     this.app = new App(serviceHost, this.operations);
   }
 
-  handle(request: Request, httpContext: Visit): Promise<Response> {
+  handle(request: Request, httpContext: HttpContext): Promise<Response> {
     return this.app.handle(request, httpContext);
   }
 

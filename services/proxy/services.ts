@@ -11,10 +11,10 @@ export class Services implements AsyncDisposable {
   /** A function for each open produce stream that ends it. */
   readonly streams = new Set<() => void>();
 
-  constructor(readonly surface: ServiceHost) {
-    this.client = surface.ownClient("rest-proxy");
+  constructor(readonly serviceHost: ServiceHost) {
+    this.client = serviceHost.internalClient("rest-proxy");
     this.identities = new ProducerIdentities(this.client);
-    this.instances = new ConsumerInstances(surface);
+    this.instances = new ConsumerInstances(serviceHost);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

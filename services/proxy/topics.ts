@@ -11,7 +11,7 @@ export async function describeTopic(
   name: string,
   includeTopicAuthorizedOperations = false,
 ): Promise<TopicMetadata> {
-  const { topics: [topic] } = await client.ask(Metadata, {
+  const { topics: [topic] } = await client.request(Metadata, {
     topics: [{ name }],
     allowAutoTopicCreation: false,
     includeTopicAuthorizedOperations,
@@ -25,7 +25,7 @@ export async function listTopics(
   client: ClusterClient,
   includeTopicAuthorizedOperations = false,
 ): Promise<TopicMetadata[]> {
-  const { topics } = await client.ask(Metadata, {
+  const { topics } = await client.request(Metadata, {
     topics: null,
     allowAutoTopicCreation: false,
     includeTopicAuthorizedOperations,

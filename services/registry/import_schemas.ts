@@ -10,7 +10,7 @@ import {
 import type { FileContent, FileRecord, SchemaContent } from "../../client/record_files/types.ts";
 import { concatenate } from "../../lib/bytes.ts";
 import { RegistryError } from "./core/errors.ts";
-import { judgeSchema, type SchemaVerdict } from "./core/schema_use.ts";
+import { type SchemaVerdict, validateSchemaUse } from "./core/schema_use.ts";
 import type { Registry } from "./registry.ts";
 import { type EncodeOptions, SchemaDataError } from "./schemas/parsed_schema.ts";
 import { type Header, headerOfGuid, markOf, PREFIX_BYTES } from "./schemas/payload.ts";
@@ -150,14 +150,14 @@ export class RegistrySchemas implements ImportSchemas {
     if (content === null) return null;
     const { schema } = this.options[partName(isKey)];
     if (schema !== undefined) {
-      return this.withChosen(schema, source ?? content, isKey, headers, warn);
+      return this.encodeWithChosenSchema(schema, source ?? content, isKey, headers, warn);
     }
     if (!(content instanceof Uint8Array)) return await this.fromFile(content, isKey, headers, warn);
     await this.checkBytes(content, source, isKey, headers, warn);
     return content;
   }
 
-  private withChosen(
+  private encodeWithChosenSchema(
     schema: RegisteredSchema,
     content: Uint8Array | SchemaContent,
     isKey: boolean,
@@ -314,7 +314,7 @@ export class RegistrySchemas implements ImportSchemas {
       const marked = markOf(bytes, isKey, decodeHeaderNames(record.headers));
       const key = `${isKey} ${JSON.stringify(marked?.mark)}`;
       const verdict = this.verdicts.get(key) ??
-        await registry.read((view) => judgeSchema(view, marked, { topic, isKey, strategy }));
+        await registry.read((view) => validateSchemaUse(view, marked, { topic, isKey, strategy }));
       if (verdict.isAlways) this.verdicts.set(key, verdict);
       if (!verdict.isGood) throw new RejectedRecordError(verdict.message);
     }

@@ -6,7 +6,7 @@ import type { HttpService, SchemaValidator, ServiceHost } from "../host.ts";
 
 export const REGISTRY: HttpService = {
   path: "/registry",
-  own: { key: "takhin.registry.address", portStep: 1 },
+  dedicatedAddress: { key: "takhin.registry.address", portOffset: 1 },
   async open(serviceHost) {
     const { openRegistryApp } = await import("./http/app.ts");
     return openRegistryApp(serviceHost);

@@ -2,7 +2,7 @@
  * Validates that records use schemas that are registered for their topic
  * (`confluent.value.schema.validation`).
  */
-import type { RefusedRecord, SchemaRules, SchemaValidator } from "../host.ts";
+import type { RejectedRecord, SchemaRules, SchemaValidator } from "../host.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { BatchView } from "../../protocol/records/batch.ts";
 import {
@@ -14,7 +14,7 @@ import {
 import { MAX_DECOMPRESSED_BATCH_BYTES } from "../../protocol/records/read.ts";
 import { InvalidRecordError, RecordCursor } from "../../protocol/records/record_cursor.ts";
 import { RegistryError } from "./core/errors.ts";
-import { judgeSchema, type SchemaUse, type SchemaVerdict } from "./core/schema_use.ts";
+import { type SchemaUse, type SchemaVerdict, validateSchemaUse } from "./core/schema_use.ts";
 import type { Registry, RegistryView } from "./registry.ts";
 import { type MarkedPayload, markOf, PREFIX_BYTES } from "./schemas/payload.ts";
 
@@ -26,13 +26,13 @@ const REJECTIONS_MAX = 10_000;
 
 /** The cache of valid schema IDs and GUIDs for a topic's keys or values. */
 interface Part extends SchemaUse {
-  readonly good: Set<number | string>;
+  readonly validIds: Set<number | string>;
   /** Protobuf schemas that are known to be valid only for records of their first message. */
-  readonly goodFirst: Set<number | string>;
+  readonly validFirstMessageIds: Set<number | string>;
 }
 
-interface Rejection extends RefusedRecord {
-  readonly mayPass: boolean;
+interface Rejection extends RejectedRecord {
+  readonly isRetriable: boolean;
 }
 
 /** The message index byte that selects a Protobuf schema's first message. */
@@ -44,27 +44,30 @@ export class RecordSchemas implements SchemaValidator {
   private readonly cursor = new RecordCursor();
   private readonly parts = new Map<string, Part>();
   /** The registry's revision when `parts` was last cleared. */
-  private edition = -1;
+  private revision = -1;
 
   constructor(private readonly registry: Registry) {}
 
   accepts(batch: BatchView, topic: string, rules: SchemaRules): boolean {
     const [key, value] = this.partsOf(topic, rules);
-    return this.walk(batch, (data) => this.isKnown(data, key) && this.isKnown(data, value));
+    return this.walk(
+      batch,
+      (data) => this.isKnownValid(data, key) && this.isKnownValid(data, value),
+    );
   }
 
-  async refusals(
+  async rejections(
     batch: BatchView,
     topic: string,
     rules: SchemaRules,
-  ): Promise<readonly RefusedRecord[]> {
+  ): Promise<readonly RejectedRecord[]> {
     // A corrupt batch cannot be validated. The log rejects it, and the producer retries.
     if (!batch.isValid) return [];
-    const validate = (view: RegistryView) => this.judge(view, batch, this.partsOf(topic, rules));
+    const validate = (view: RegistryView) => this.validate(view, batch, this.partsOf(topic, rules));
     try {
       const rejections = await this.registry.read(validate);
-      return rejections.some(({ mayPass: isRetriable }) => isRetriable)
-        ? await this.registry.readAll(validate)
+      return rejections.some(({ isRetriable }) => isRetriable)
+        ? await this.registry.readLatest(validate)
         : rejections;
     } catch (error) {
       if (!(error instanceof RegistryError)) throw error;
@@ -74,9 +77,9 @@ export class RecordSchemas implements SchemaValidator {
   }
 
   private partsOf(topic: string, { key, value }: SchemaRules): [Part | null, Part | null] {
-    if (this.edition !== this.registry.edition || this.parts.size >= PARTS_MAX) {
+    if (this.revision !== this.registry.revision || this.parts.size >= PARTS_MAX) {
       this.parts.clear();
-      this.edition = this.registry.edition;
+      this.revision = this.registry.revision;
     }
     return [
       key && this.part({ topic, isKey: true, strategy: key }),
@@ -88,7 +91,7 @@ export class RecordSchemas implements SchemaValidator {
     const name = `${use.isKey} ${use.strategy} ${use.topic}`;
     let part = this.parts.get(name);
     if (part === undefined) {
-      this.parts.set(name, part = { ...use, good: new Set(), goodFirst: new Set() });
+      this.parts.set(name, part = { ...use, validIds: new Set(), validFirstMessageIds: new Set() });
     }
     return part;
   }
@@ -114,7 +117,7 @@ export class RecordSchemas implements SchemaValidator {
   }
 
   /** Whether the cache shows that the current record's key or value is valid. */
-  private isKnown(data: Uint8Array, part: Part | null): boolean {
+  private isKnownValid(data: Uint8Array, part: Part | null): boolean {
     if (part === null) return true;
     const { cursor } = this;
     const length = part.isKey ? cursor.keyLength : cursor.valueLength;
@@ -136,7 +139,7 @@ export class RecordSchemas implements SchemaValidator {
     return markOf((isKey ? cursor.key : cursor.value)!, isKey, headers);
   }
 
-  private judge(
+  private validate(
     view: RegistryView,
     batch: BatchView,
     parts: readonly (Part | null)[],
@@ -147,14 +150,16 @@ export class RecordSchemas implements SchemaValidator {
     const verdicts = new Map<string, SchemaVerdict>();
     this.walk(batch, (data, batchIndex) => {
       for (const part of parts) {
-        if (part === null || this.isKnown(data, part)) continue;
+        if (part === null || this.isKnownValid(data, part)) continue;
         const marked = this.marked(part);
         const name = `${part.isKey} ${marked && valueOf(marked)}`;
-        const verdict = verdicts.get(name) ?? judgeSchema(view, marked, part);
-        if (verdict.isAlways) verdicts.set(name, verdict);
-        if (verdict.isGood) {
-          if (verdict.isAlways) part.good.add(valueOf(marked!));
-          else if (marked!.data[0] === FIRST_MESSAGE) part.goodFirst.add(valueOf(marked!));
+        const verdict = verdicts.get(name) ?? validateSchemaUse(view, marked, part);
+        if (verdict.isCacheable) verdicts.set(name, verdict);
+        if (verdict.isValid) {
+          if (verdict.isCacheable) part.validIds.add(valueOf(marked!));
+          else if (marked!.data[0] === FIRST_MESSAGE) {
+            part.validFirstMessageIds.add(valueOf(marked!));
+          }
         } else {
           rejections.push({ batchIndex, ...verdict });
           break;
@@ -168,7 +173,7 @@ export class RecordSchemas implements SchemaValidator {
 
 /** `first` is the first byte of the data. */
 function isCachedAsValid(
-  { good: validIds, goodFirst: validFirstMessageIds }: Part,
+  { validIds, validFirstMessageIds }: Part,
   mark: number | string,
   first?: number,
 ): boolean {

@@ -36,7 +36,7 @@ const payload = (id: number, ...data: number[]) => Uint8Array.of(0, 0, 0, 0, id,
 async function start() {
   const node = await TestBroker.start({}, { openSchemaValidator });
   const client = await node.connect();
-  const registry = sharedRegistry(node.broker.surface);
+  const registry = sharedRegistry(node.broker.serviceHost);
   /** Returns the error name, the error message and the indexes of the rejected records. */
   const produce = async (
     topic: string,
@@ -114,10 +114,10 @@ Deno.test("schema validation: a schema that another node has just registered is 
   const { node: { broker }, client, registry, produceResult } = fixture;
   await createTopic(client, "orders", { configs: { [VALUE]: "true" } });
   await register(registry, "orders-value", record("First"));
-  const { clock, pacer, logger } = broker.surface;
+  const { clock, pacer, logger } = broker.serviceHost;
   const otherRegistry = new Registry({
     ...{ clock, pacer, logger, replicationFactor: 1 },
-    connect: () => broker.surface.ownClient("elsewhere"),
+    connect: () => broker.serviceHost.internalClient("elsewhere"),
   });
   for (let i = 0; i < 20; i++) {
     const { id } = await register(otherRegistry, "orders-value", record(`Order${i}`));
@@ -165,16 +165,16 @@ Deno.test("schema validation: the result for a Protobuf schema's first message i
   const { node: { broker }, registry } = fixture;
   const messages = 'syntax = "proto3"; message A { int32 x = 1; } message B { int32 x = 1; }';
   const { id } = await register(registry, "A", schema("PROTOBUF", messages));
-  const validator = await openSchemaValidator(broker.surface);
+  const validator = await openSchemaValidator(broker.serviceHost);
   const rules = { key: null, value: "RecordNameStrategy" } as const;
   const batchOf = (...data: number[]) =>
     new BatchView(buildBatch([{ timestamp: RECORD_TIME_MS, value: payload(id, ...data) }]));
   const [first, second] = [batchOf(0, 8, 1), batchOf(2, 2, 8, 1)];
   assertEquals(validator.accepts(first, "t", rules), false);
-  assertEquals(await validator.refusals(first, "t", rules), []);
+  assertEquals(await validator.rejections(first, "t", rules), []);
   assertEquals(validator.accepts(first, "t", rules), true);
   assertEquals(validator.accepts(second, "t", rules), false);
-  assertEquals((await validator.refusals(second, "t", rules)).length, 1);
+  assertEquals((await validator.rejections(second, "t", rules)).length, 1);
 });
 
 Deno.test("schema validation: a GUID in a header is accepted until the schema is deleted", async () => {
@@ -182,7 +182,7 @@ Deno.test("schema validation: a GUID in a header is accepted until the schema is
   const { client, registry, produceResult } = fixture;
   await createTopic(client, "orders", { configs: { [VALUE]: "true" } });
   const { id } = await register(registry, "orders-value", record("Order"));
-  const { guid } = (await registry.readAll(({ state }) => state.byId(id)))!;
+  const { guid } = (await registry.readLatest(({ state }) => state.byId(id)))!;
   const name = new TextEncoder().encode("__value_schema_id");
   const marked = {
     value: Uint8Array.of(7),
@@ -192,7 +192,7 @@ Deno.test("schema validation: a GUID in a header is accepted until the schema is
   assertEquals(await produceResult("orders", { value: payload(id) }), "NONE");
   await registry.change(() => ({
     changes: [{ kind: "SCHEMA", subject: "orders-value", version: 1, value: null }],
-    answer: null,
+    response: null,
   }));
   assertEquals(await produceResult("orders", marked), "INVALID_RECORD");
   assertEquals(await produceResult("orders", { value: payload(id) }), "INVALID_RECORD");

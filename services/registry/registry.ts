@@ -1,13 +1,13 @@
 /** The schema registry: an in-memory view of `_schemas`, to which any node can write. */
 import type { ServiceHost } from "../host.ts";
-import { mayPass } from "../../client/cluster.ts";
-import { OneAtATime } from "../../lib/async/serial_queue.ts";
+import { isRetriableError } from "../../client/cluster.ts";
+import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { auditChanges, type ChangeAudit } from "./audit.ts";
 import { RegistryError, schemaTooLarge, storeFailed, timedOut } from "./core/errors.ts";
 import { SchemaParser } from "./core/parsing.ts";
 import { type Change, decodeChange, encodeChange } from "./core/records.ts";
-import type { Decision } from "./core/registering.ts";
+import type { RegistryResult } from "./core/registering.ts";
 import type { RegistryState } from "./core/state.ts";
 import { parserOf, withParsers } from "./schemas/parsers.ts";
 import {
@@ -33,12 +33,12 @@ export type RegistryOptions = Omit<SchemasTopicOptions, "reader">;
 export class Registry implements SchemasReader {
   private view = emptyView();
   private readonly topic: SchemasTopic;
-  private readonly changes = new OneAtATime();
-  private isRead = false;
+  private readonly changes = new SerialQueue();
+  private isLoaded = false;
   /** Whether the topic is being tailed. False while the topic does not exist. */
-  private isFollowed = false;
+  private isTailing = false;
   /** Incremented on every state change, so that caches can detect staleness. */
-  edition = 0;
+  revision = 0;
 
   constructor(private readonly options: RegistryOptions) {
     this.topic = new SchemasTopic({ ...options, reader: this });
@@ -46,7 +46,7 @@ export class Registry implements SchemasReader {
 
   /** Called by `SchemasTopic` for each record. */
   apply(record: SchemasRecord, timestampMs: number): void {
-    this.edition++;
+    this.revision++;
     try {
       const change = decodeChange(record);
       if (change !== null) this.view.state.apply(change, timestampMs);
@@ -61,31 +61,31 @@ export class Registry implements SchemasReader {
 
   /** Called by `SchemasTopic` before it replays the log. */
   reset(): void {
-    this.edition++;
+    this.revision++;
     this.view = emptyView();
-    this.isFollowed = false;
+    this.isTailing = false;
   }
 
   /** The current state, which may be stale. Null until the topic has been read to the end once. */
-  get now(): RegistryView | null {
-    return this.isRead ? this.view : null;
+  get currentView(): RegistryView | null {
+    return this.isLoaded ? this.view : null;
   }
 
   /**
    * Runs a query on the current state. If it fails with a 404, catches up with the log and retries.
    */
   async read<T>(query: (view: RegistryView) => T): Promise<T> {
-    if (!this.isFollowed) await this.catchUp();
+    if (!this.isTailing) await this.catchUp();
     try {
       return await withParsers(() => query(this.view));
     } catch (error) {
       if (!(error instanceof RegistryError) || error.status !== NOT_FOUND) throw error;
-      return await this.readAll(query);
+      return await this.readLatest(query);
     }
   }
 
   /** Catches up with the log, then runs the query. */
-  async readAll<T>(query: (view: RegistryView) => T): Promise<T> {
+  async readLatest<T>(query: (view: RegistryView) => T): Promise<T> {
     await this.catchUp();
     return await withParsers(() => query(this.view));
   }
@@ -94,20 +94,20 @@ export class Registry implements SchemasReader {
    * Computes a change from the latest state, and resolves once its records are written and applied
    * locally.
    */
-  change<T>(decide: (view: RegistryView) => Decision<T>, audit?: ChangeAudit): Promise<T> {
+  change<T>(decide: (view: RegistryView) => RegistryResult<T>, audit?: ChangeAudit): Promise<T> {
     return this.changes.run(async () => {
       await this.catchUp();
       for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
         const status = await translateStoreErrors(this.topic.status());
-        const [{ changes, answer }, newest] = await withParsers(() => {
+        const [{ changes, response }, newest] = await withParsers(() => {
           const { state } = this.view;
           state.firstId = status?.configs?.firstId ?? 0;
           const result = decide(this.view);
           if (status !== null) requireSafeWrite(result.changes, state, status);
-          return [result, this.topic.newest] as const;
+          return [result, this.topic.lastSequence] as const;
         });
-        if (changes.length === 0) return answer;
-        if (await this.append(changes, newest, audit)) return answer;
+        if (changes.length === 0) return response;
+        if (await this.append(changes, newest, audit)) return response;
       }
       throw timedOut("Too many conflicting registry writes from other nodes; retry the request");
     });
@@ -116,7 +116,7 @@ export class Registry implements SchemasReader {
   /** Returns false if another node wrote first, so that the changes have no effect. */
   private async append(
     changes: readonly Change[],
-    newest: SchemasTopic["newest"],
+    newest: SchemasTopic["lastSequence"],
     audit?: ChangeAudit,
   ): Promise<boolean> {
     try {
@@ -133,8 +133,8 @@ export class Registry implements SchemasReader {
   }
 
   private async catchUp(): Promise<void> {
-    this.isFollowed = await translateStoreErrors(this.topic.caughtUp());
-    this.isRead = true;
+    this.isTailing = await translateStoreErrors(this.topic.catchUp());
+    this.isLoaded = true;
   }
 
   close(): void {
@@ -153,7 +153,7 @@ async function translateStoreErrors<T>(work: Promise<T>): Promise<T> {
     return await work;
   } catch (error) {
     if (!(error instanceof KafkaError)) {
-      if (mayPass(error)) {
+      if (isRetriableError(error)) {
         throw storeFailed(`Failed to access the _schemas topic: ${error.message}`);
       }
       throw error;
@@ -174,7 +174,7 @@ export function sharedRegistry(serviceHost: ServiceHost): Registry {
   if (registry === undefined) {
     const { clock, pacer, logger, config } = serviceHost;
     registry = new Registry({
-      connect: () => serviceHost.ownClient("schema-registry"),
+      connect: () => serviceHost.internalClient("schema-registry"),
       clock,
       pacer,
       logger,

@@ -26,7 +26,7 @@ const register = (registry: Registry, subject: string, name: string) =>
 
 Deno.test("registry: concurrent registrations on three nodes get unique IDs and versions", async () => {
   await using cluster = await TestCluster.start(3);
-  const registries = cluster.nodes.map(({ broker }) => sharedRegistry(broker!.surface));
+  const registries = cluster.nodes.map(({ broker }) => sharedRegistry(broker!.serviceHost));
   const responses = await Promise.all(
     registries.flatMap((registry, node) =>
       Array.from({ length: 10 }, (_, i) => register(registry, "orders", `N${node}_${i}`))
@@ -42,7 +42,7 @@ Deno.test("registry: concurrent registrations on three nodes get unique IDs and 
   );
   assertEquals(same.map(({ id }) => id), [31, 31, 31]);
   for (const registry of registries) {
-    const listed = await registry.readAll(({ state }) => state.listed("orders").length);
+    const listed = await registry.readLatest(({ state }) => state.sortedVersions("orders").length);
     assertEquals(listed, 31);
   }
   for (const registry of registries) registry.close();
@@ -50,12 +50,12 @@ Deno.test("registry: concurrent registrations on three nodes get unique IDs and 
 
 Deno.test("registry: acknowledged registrations survive a crash", async () => {
   await using node = await TestBroker.start();
-  const before = sharedRegistry(node.broker.surface);
+  const before = sharedRegistry(node.broker.serviceHost);
   const { id } = await register(before, "orders", "Order");
   before.close();
   await node.restart({ crash: true });
-  const after = sharedRegistry(node.broker.surface);
-  assertEquals((await after.readAll(({ state }) => state.byId(id)))?.subject, "orders");
+  const after = sharedRegistry(node.broker.serviceHost);
+  assertEquals((await after.readLatest(({ state }) => state.byId(id)))?.subject, "orders");
   assertEquals((await register(after, "payments", "Order")).id, id);
   assertEquals((await register(after, "payments", "Payment")).id, id + 1);
   after.close();
@@ -63,7 +63,7 @@ Deno.test("registry: acknowledged registrations survive a crash", async () => {
 
 Deno.test("registry: a read does not create the topic", async () => {
   await using node = await TestBroker.start();
-  const registry = sharedRegistry(node.broker.surface);
+  const registry = sharedRegistry(node.broker.serviceHost);
   assertEquals(await registry.read(({ state }) => state.subjects()), []);
   const [topic] = await describeTopics(await node.connect(), "_schemas");
   assertEquals(errorName(topic.errorCode), "UNKNOWN_TOPIC_OR_PARTITION");
@@ -72,30 +72,32 @@ Deno.test("registry: a read does not create the topic", async () => {
 
 Deno.test("registry: the state is reset after the topic is deleted", async () => {
   await using node = await TestBroker.start();
-  const registry = sharedRegistry(node.broker.surface);
+  const registry = sharedRegistry(node.broker.serviceHost);
   for (const name of ["A", "B", "C"]) await register(registry, "orders", name);
-  using cluster = node.broker.surface.ownClient("test");
-  const response = await cluster.ask(DeleteTopics, {
+  using cluster = node.broker.serviceHost.internalClient("test");
+  const response = await cluster.request(DeleteTopics, {
     topics: [{ name: "_schemas" }],
     timeoutMs: 10_000,
   });
   assertEquals(errorName(response.responses[0].errorCode), "NONE");
-  assertEquals(await registry.readAll(({ state }) => state.subjects()), []);
+  assertEquals(await registry.readLatest(({ state }) => state.subjects()), []);
   assertEquals((await register(registry, "payments", "D")).id, 1);
-  assertEquals(await registry.readAll(({ state }) => state.subjects()), ["payments"]);
+  assertEquals(await registry.readLatest(({ state }) => state.subjects()), ["payments"]);
 });
 
 Deno.test("registry: a schema above the topic's batch limit is stored compressed, up to a limit", async () => {
   await using node = await TestBroker.start();
   const registerLarge = (bytes: number) => {
     const text = JSON.stringify({ type: "fixed", name: "A", size: 1, doc: "a".repeat(bytes) });
-    return sharedRegistry(node.broker.surface).change(({ state, parser }) =>
+    return sharedRegistry(node.broker.serviceHost).change(({ state, parser }) =>
       new Registration(state, parser).register("a", { ...schema("A"), text }, { normalize: false })
     );
   };
   const { id } = await registerLarge(2_000_000);
   await assertRejects(() => registerLarge(4_200_000), RegistryError, "schema is too large");
   await node.restart();
-  const stored = await sharedRegistry(node.broker.surface).readAll(({ state }) => state.byId(id));
+  const stored = await sharedRegistry(node.broker.serviceHost).readLatest(({ state }) =>
+    state.byId(id)
+  );
   assertEquals(JSON.parse(stored!.text).doc.length, 2_000_000);
 });

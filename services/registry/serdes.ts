@@ -61,7 +61,7 @@ export interface DecodedData {
  * Selects a schema by ID, by subject and version (-1 for the latest), or by its text, which
  * registers it.
  */
-export type WantedSchema =
+export type SchemaSelector =
   | { readonly id: number; readonly subject?: string }
   | { readonly subject: string; readonly version: number }
   | {
@@ -77,7 +77,7 @@ function subjectOfTopic(topic: string, isKey: boolean): string {
 }
 
 export class Serdes {
-  private unknownUntilMs = -Infinity;
+  private backoffUntilMs = -Infinity;
 
   constructor(private readonly registry: Registry, private readonly now: () => number) {}
 
@@ -100,7 +100,7 @@ export class Serdes {
    * Returns the parser input for a schema, so that a worker can parse it. Throws `RegistryError`.
    */
   async sourceOf(schema: RegisteredSchema): Promise<SchemaSource> {
-    return await this.registry.readAll(({ parser }) => parser.sourceOf(schema));
+    return await this.registry.readLatest(({ parser }) => parser.sourceOf(schema));
   }
 
   private async find(
@@ -110,11 +110,11 @@ export class Serdes {
       const schema = search(view);
       return schema && { ...schema, parsed: view.parser.stored(schema) };
     };
-    const view = this.registry.now;
+    const view = this.registry.currentView;
     const cached = view && await withParsers(() => find(view));
-    if (cached !== null || (view !== null && this.now() < this.unknownUntilMs)) return cached;
-    const found = await this.registry.readAll(find);
-    if (found === null) this.unknownUntilMs = this.now() + MISS_BACKOFF_MS;
+    if (cached !== null || (view !== null && this.now() < this.backoffUntilMs)) return cached;
+    const found = await this.registry.readLatest(find);
+    if (found === null) this.backoffUntilMs = this.now() + MISS_BACKOFF_MS;
     return found;
   }
 
@@ -173,7 +173,7 @@ export class Serdes {
   }
 
   /** Throws `RegistryError` if the schema is not found, invalid or incompatible. */
-  async resolve(selector: WantedSchema, audit?: ChangeAudit): Promise<RegisteredSchema> {
+  async resolve(selector: SchemaSelector, audit?: ChangeAudit): Promise<RegisteredSchema> {
     if ("text" in selector) {
       const { subject, type, text, references = [] } = selector;
       const request = { type, text, references, metadata: null, ruleSet: null };

@@ -9,9 +9,9 @@
  */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { CorruptBatchError } from "../../protocol/records/batch.ts";
-import { type CutFiles, cutPartition, DamagedPartitionError } from "./trim_partition.ts";
+import { CorruptPartitionError, type TrimmedPartition, trimPartition } from "./trim_partition.ts";
 import { type SnapshotManifest, type SnapshotTopic, writeManifest } from "./manifest.ts";
-import { ChangedMeanwhileError, PinnedPartition } from "./pinned_partition.ts";
+import { ConcurrentChangeError, PinnedPartition } from "./pinned_partition.ts";
 
 /** Maximum number of attempts to get end offsets that the pinned files cover. */
 const ROUNDS_MAX = 20;
@@ -53,9 +53,9 @@ export interface CreateOptions {
   readonly source: SnapshotSource;
   readonly logDirs: readonly string[];
   /** The destination directory, which must be empty or not exist. */
-  readonly folder: string;
+  readonly directory: string;
   readonly about: Omit<SnapshotManifest, "topics" | "nextProducerId">;
-  readonly pause: () => Promise<void>;
+  readonly backoff: () => Promise<void>;
   /** Called with a description of each step before it starts. */
   readonly onStep: (step: string) => void;
 }
@@ -72,9 +72,9 @@ export interface CreatedSnapshot {
  * system are propagated. On any error, the partial snapshot is removed.
  */
 export async function createSnapshot(options: CreateOptions): Promise<CreatedSnapshot> {
-  const { files, folder: directory, logDirs, source, about } = options;
+  const { files, directory, logDirs, source, about } = options;
   requireUsable(files, directory, logDirs);
-  files.makeDirectory(directory);
+  files.createDirectory(directory);
   try {
     const created = await new SnapshotCreator(options).run();
     // Fetched after the end offsets, so it is above every producer ID in the snapshot.
@@ -115,7 +115,7 @@ class SnapshotCreator {
   constructor(private readonly options: CreateOptions) {}
 
   async run(): Promise<CreatedSnapshot> {
-    const { topics, starts, ends } = await this.findCut();
+    const { topics, starts, ends } = await this.findPoint();
     let linkedBytes = 0;
     let copiedBytes = 0;
     const snapshotTopics = topics.map((topic): SnapshotTopic => ({
@@ -127,7 +127,7 @@ class SnapshotCreator {
         // The log start offset may be above the last stable offset.
         const startOffset = starts.get(name)!;
         const endOffset = Math.max(startOffset, ends.get(name)!);
-        const trimmed = this.cut(topic, partition, startOffset, endOffset);
+        const trimmed = this.trim(topic, partition, startOffset, endOffset);
         linkedBytes += trimmed.linkedBytes;
         copiedBytes += trimmed.copiedBytes;
         const { records, files } = trimmed;
@@ -137,29 +137,34 @@ class SnapshotCreator {
     return { topics: snapshotTopics, linkedBytes, copiedBytes };
   }
 
-  private cut(topic: SourceTopic, partition: number, start: number, end: number): CutFiles {
+  private trim(
+    topic: SourceTopic,
+    partition: number,
+    start: number,
+    end: number,
+  ): TrimmedPartition {
     const { files, onStep } = this.options;
     const pinned = this.partition(topic, partition);
     onStep(`checking ${pinned.name}`);
-    return withPartitionName(pinned, () => cutPartition(files, pinned, start, end));
+    return withPartitionName(pinned, () => trimPartition(files, pinned, start, end));
   }
 
-  private async findCut(): Promise<SnapshotPoint> {
+  private async findPoint(): Promise<SnapshotPoint> {
     for (let round = 1;; round++) {
       try {
-        return await this.tryCut();
+        return await this.tryPoint();
       } catch (error) {
-        if (!(error instanceof ChangedMeanwhileError)) throw error;
+        if (!(error instanceof ConcurrentChangeError)) throw error;
         if (round === ROUNDS_MAX) {
           const reason = `${error.message} (gave up after ${ROUNDS_MAX} attempts)`;
           throw new SnapshotError(`Cannot create a consistent snapshot: ${reason}`);
         }
       }
-      await this.options.pause();
+      await this.options.backoff();
     }
   }
 
-  private async tryCut(): Promise<SnapshotPoint> {
+  private async tryPoint(): Promise<SnapshotPoint> {
     const { source, onStep } = this.options;
     const before = await source.topics();
     this.keepOnly(before);
@@ -174,8 +179,8 @@ class SnapshotCreator {
     requireSame(before, topics);
     for (const [topic, partition] of partitionsOf(topics)) {
       const pinned = this.partition(topic, partition);
-      if (withPartitionName(pinned, () => pinned.reaches(ends.get(pinned.name)!))) continue;
-      throw new ChangedMeanwhileError(`${pinned.name} is being rolled and compacted too quickly`);
+      if (withPartitionName(pinned, () => pinned.covers(ends.get(pinned.name)!))) continue;
+      throw new ConcurrentChangeError(`${pinned.name} is being rolled and compacted too quickly`);
     }
     return { topics, starts, ends };
   }
@@ -185,7 +190,7 @@ class SnapshotCreator {
     const keys = new Set(partitionsOf(topics).map(([topic, i]) => keyOf(topic, i)));
     for (const [key, partition] of this.pinned) {
       if (keys.has(key)) continue;
-      this.options.files.remove(joinPath(this.options.folder, partition.name));
+      this.options.files.remove(joinPath(this.options.directory, partition.name));
       this.pinned.delete(key);
     }
   }
@@ -194,17 +199,17 @@ class SnapshotCreator {
     const key = keyOf(topic, partition);
     const known = this.pinned.get(key);
     if (known !== undefined) return known;
-    const { files, logDirs, pause: backoff } = this.options;
-    const directory = joinPath(this.options.folder, `${topic.name}-${partition}`);
-    files.makeDirectory(directory);
+    const { files, logDirs, backoff } = this.options;
+    const directory = joinPath(this.options.directory, `${topic.name}-${partition}`);
+    files.createDirectory(directory);
     const at = { topic: topic.name, partition };
     const pinned = new PinnedPartition({
       files,
       logDirs,
       partition: at,
       topicId: topic.id,
-      folder: directory,
-      pause: backoff,
+      directory,
+      backoff,
     });
     this.pinned.set(key, pinned);
     return pinned;
@@ -217,7 +222,7 @@ function withPartitionName<T>(partition: PinnedPartition, run: () => T): T {
     return run();
   } catch (error) {
     if (!(error instanceof CorruptBatchError)) throw error;
-    throw new DamagedPartitionError(`${partition.name} is corrupt: ${error.message}`);
+    throw new CorruptPartitionError(`${partition.name} is corrupt: ${error.message}`);
   }
 }
 
@@ -236,5 +241,5 @@ function requireSame(before: readonly SourceTopic[], after: readonly SourceTopic
   const keys = (topics: readonly SourceTopic[]) =>
     topics.map(({ name, id, leaderEpochs }) => `${name} ${id} ${leaderEpochs.length}`).sort();
   if (keys(before).join() === keys(after).join()) return;
-  throw new ChangedMeanwhileError("topics were created, altered or deleted during the snapshot");
+  throw new ConcurrentChangeError("topics were created, altered or deleted during the snapshot");
 }

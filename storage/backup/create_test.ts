@@ -6,16 +6,16 @@ import {
 } from "../../lib/testing/assert.ts";
 import { FileSystemError } from "../../lib/testing/memory_files.ts";
 import { keyedBatch } from "../testing/cleaning.ts";
-import { refuseLinks, SNAPSHOT_FOLDER, takeSnapshot } from "../testing/snapshots.ts";
+import { failLinks, SNAPSHOT_DIRECTORY, takeSnapshot } from "../testing/snapshots.ts";
 import { TEST_DIRECTORY, TEST_TOPIC_ID } from "../testing/test_log.ts";
 import { writePartitionMetadata } from "../text_formats.ts";
 import { SnapshotError } from "./create.ts";
-import { DamagedPartitionError } from "./trim_partition.ts";
+import { CorruptPartitionError } from "./trim_partition.ts";
 import { readManifest } from "./manifest.ts";
-import { linkedAndCopied, Living, logName } from "../testing/living_log.ts";
+import { linkedAndCopied, LiveLog, logName } from "../testing/living_log.ts";
 
 linkedAndCopied("contains all records below the end offset, and no later ones", async (prepare) => {
-  const live = new Living();
+  const live = new LiveLog();
   live.compacted.segment("a=1 b=1", "a=2").segment("c=1", "d=1");
   live.source.afterEnd = () => live.compacted.append(keyedBatch(["e=1"], live.compacted.now));
   prepare(live);
@@ -27,7 +27,7 @@ linkedAndCopied("contains all records below the end offset, and no later ones", 
 });
 
 Deno.test("snapshot: closed segments are hard-linked, and the last one is copied", async () => {
-  const live = new Living();
+  const live = new LiveLog();
   live.compacted.segment("a=1").segment("b=1").segment("c=1");
   const { names, linkedBytes, copiedBytes } = await live.take();
   assertEquals(names, [0, 1, 2].map(logName));
@@ -36,7 +36,7 @@ Deno.test("snapshot: closed segments are hard-linked, and the last one is copied
 });
 
 linkedAndCopied("topic and partition metadata is preserved", async (prepare) => {
-  const live = new Living();
+  const live = new LiveLog();
   live.compacted.segment("a=1");
   live.source.configs = { "cleanup.policy": "compact" };
   live.source.leaderEpoch = 4;
@@ -45,11 +45,11 @@ linkedAndCopied("topic and partition metadata is preserved", async (prepare) => 
   assertEquals([topic.name, topic.id], ["topic", TEST_TOPIC_ID]);
   assertEquals(topic.configs, { "cleanup.policy": "compact" });
   assertEquals(partition.leaderEpoch, 4);
-  assertEquals(readManifest(live.files, SNAPSHOT_FOLDER).nextProducerId, 7);
+  assertEquals(readManifest(live.files, SNAPSHOT_DIRECTORY).nextProducerId, 7);
 });
 
 linkedAndCopied("includes segments rolled before the end offsets are fetched", async (prepare) => {
-  const live = new Living();
+  const live = new LiveLog();
   live.compacted.segment("a=1").segment("b=1");
   live.source.beforeEnd = () => live.compacted.segment("c=1").segment("d=1");
   prepare(live);
@@ -61,7 +61,7 @@ linkedAndCopied("includes segments rolled before the end offsets are fetched", a
 linkedAndCopied(
   "a segment that is closed after the end offset is still trimmed",
   async (prepare) => {
-    const live = new Living();
+    const live = new LiveLog();
     live.compacted.segment("a=1").segment("b=1", "c=1");
     live.source.afterEnd = () => {
       live.compacted.append(keyedBatch(["d=1"], live.compacted.now));
@@ -75,7 +75,7 @@ linkedAndCopied(
 );
 
 linkedAndCopied("keeps segments that are deleted after they are pinned", async (prepare) => {
-  const live = new Living();
+  const live = new LiveLog();
   live.compacted.segment("a=1").segment("b=1").segment("c=1");
   live.source.afterEnd = () => live.log.raiseLogStart(2);
   prepare(live);
@@ -84,7 +84,7 @@ linkedAndCopied("keeps segments that are deleted after they are pinned", async (
 });
 
 linkedAndCopied("omits segments below the log start offset", async (prepare) => {
-  const live = new Living();
+  const live = new LiveLog();
   live.compacted.segment("a=1").segment("b=1", "c=1").segment("d=1");
   live.source.beforeStart = () => live.log.raiseLogStart(2);
   prepare(live);
@@ -96,7 +96,7 @@ linkedAndCopied("omits segments below the log start offset", async (prepare) => 
 
 for (const operation of ["link", "open"] as const) {
   Deno.test(`snapshot: tolerates a segment that is deleted between listing and ${operation}`, async () => {
-    const live = new Living();
+    const live = new LiveLog();
     live.compacted.segment("a=1").segment("b=1").segment("c=1");
     let done = false;
     live.files.failure = (actual, path) => {
@@ -117,7 +117,7 @@ for (const operation of ["link", "open"] as const) {
 linkedAndCopied(
   "keeps records that compaction supersedes with records beyond the end offset",
   async (prepare) => {
-    const live = new Living();
+    const live = new LiveLog();
     live.compacted.segment("a=1").segment("b=1").segment("c=1");
     live.source.afterEnd = () => {
       live.compacted.segment("a=2").segment("b=2 c=2").segment("d=1");
@@ -133,7 +133,7 @@ linkedAndCopied(
 linkedAndCopied(
   "never combines an old version of a segment with a newer version of a later one",
   async (prepare) => {
-    const live = new Living();
+    const live = new LiveLog();
     live.compacted.segment("a=1").segment("a!", "b=1").segment("c=1");
     prepare(live);
     const previousFailure = live.files.failure;
@@ -152,7 +152,7 @@ linkedAndCopied(
   },
 );
 
-const INCOMPLETE: [what: string, rewrite: (live: Living) => void][] = [
+const INCOMPLETE: [what: string, rewrite: (live: LiveLog) => void][] = [
   ["within a segment", (live) => live.rewrite(2, 2, 4)],
   ["between segments", (live) => live.rewrite(2, 2, 3)],
   ["at the end", (live) => live.rewrite(5)],
@@ -162,7 +162,7 @@ for (const [where, rewrite] of INCOMPLETE) {
   linkedAndCopied(
     `retries if concurrently rolled segments have a gap ${where}`,
     async (prepare) => {
-      const live = new Living();
+      const live = new LiveLog();
       live.compacted.segment("a=1").segment("b=1");
       live.source.beforeEnd = () => {
         if (live.source.rounds > 1) return;
@@ -181,7 +181,7 @@ for (const [where, rewrite] of INCOMPLETE) {
 }
 
 Deno.test("snapshot, copied: a copy is not resumed after its source file is replaced", async () => {
-  const live = new Living();
+  const live = new LiveLog();
   live.compacted.segment("a=1").segment("b=1");
   live.source.beforeEnd = () => {
     if (live.source.rounds > 1) return;
@@ -196,7 +196,7 @@ Deno.test("snapshot, copied: a copy is not resumed after its source file is repl
       return failure(operation, path);
     };
   };
-  refuseLinks(live.files);
+  failLinks(live.files);
   const { texts } = await live.take();
   assertEquals(live.source.rounds, 2);
   assertEquals(texts, ["0 a=1", "2 c=1", "3 d=1"]);
@@ -205,7 +205,7 @@ Deno.test("snapshot, copied: a copy is not resumed after its source file is repl
 linkedAndCopied(
   "retries if segments are rolled and compacted before the end offsets are fetched",
   async (prepare) => {
-    const live = new Living();
+    const live = new LiveLog();
     live.compacted.segment("a=1").segment("x=1");
     live.source.beforeEnd = () => {
       if (live.source.rounds > 1) return;
@@ -226,7 +226,7 @@ linkedAndCopied(
 );
 
 Deno.test("snapshot: waits while compacted segments are being swapped in", async () => {
-  const live = new Living();
+  const live = new LiveLog();
   live.compacted.segment("a=1").segment("b=1");
   const swap = `${TEST_DIRECTORY}/${logName(0)}.swap`;
   live.files.rename(`${TEST_DIRECTORY}/${logName(0)}`, swap);
@@ -241,7 +241,7 @@ Deno.test("snapshot: waits while compacted segments are being swapped in", async
 linkedAndCopied(
   "contains the new topic if the topic is re-created concurrently",
   async (prepare) => {
-    const live = new Living();
+    const live = new LiveLog();
     live.compacted.segment("a=1").segment("b=1");
     live.source.beforeStart = () => {
       if (live.source.topicId !== TEST_TOPIC_ID) return;
@@ -257,7 +257,7 @@ linkedAndCopied(
 );
 
 Deno.test("snapshot: fails with the partition name and cleans up if a partition keeps changing", async () => {
-  const live = new Living();
+  const live = new LiveLog();
   live.compacted.segment("a=1").segment("b=1");
   const path = `${TEST_DIRECTORY}/${logName(0)}`;
   live.files.failure = (operation, target) => {
@@ -267,11 +267,11 @@ Deno.test("snapshot: fails with the partition name and cleans up if a partition 
   };
   const error = await assertRejects(() => takeSnapshot(live.files, live.source), SnapshotError);
   assertStringIncludes(error.message, "topic-0");
-  assertEquals(live.files.list(SNAPSHOT_FOLDER), []);
+  assertEquals(live.files.list(SNAPSHOT_DIRECTORY), []);
 });
 
 Deno.test("snapshot: fails with the partition name if its files are not on this machine", async () => {
-  const live = new Living();
+  const live = new LiveLog();
   live.source.topicId = "AAAAAAAAAAAAAAAAAAAAAA";
   const error = await assertRejects(() => takeSnapshot(live.files, live.source), SnapshotError);
   assertStringIncludes(error.message, "the files of topic-0 are missing");
@@ -281,51 +281,51 @@ linkedAndCopied(
   "fails with the partition name and cleans up if a log is corrupt",
   async (prepare) => {
     for (const position of [8, 40]) { // The batch length, and a field that the CRC covers.
-      const live = new Living();
+      const live = new LiveLog();
       live.compacted.segment("a=1").segment("b=1");
       const file = live.files.openExisting(`${TEST_DIRECTORY}/${logName(1)}`);
       file.writeAt(new Uint8Array([0, 0, 0, 0]), position);
       file.close();
       prepare(live);
       const take = () => takeSnapshot(live.files, live.source);
-      const error = await assertRejects(take, DamagedPartitionError);
+      const error = await assertRejects(take, CorruptPartitionError);
       assertStringIncludes(error.message, "topic-0");
-      assertEquals(live.files.list(SNAPSHOT_FOLDER), []);
+      assertEquals(live.files.list(SNAPSHOT_DIRECTORY), []);
     }
   },
 );
 
 linkedAndCopied("cleans up if the disk is full", async (prepare) => {
-  const live = new Living();
+  const live = new LiveLog();
   live.compacted.segment("a=1").segment("b=1");
   prepare(live);
   const previousFailure = live.files.failure;
   live.files.failure = (operation, path) =>
-    operation === "write" && path.startsWith(SNAPSHOT_FOLDER)
+    operation === "write" && path.startsWith(SNAPSHOT_DIRECTORY)
       ? new FileSystemError("ENOSPC", path)
       : previousFailure(operation, path);
   const error = await assertRejects(() => takeSnapshot(live.files, live.source));
   assertEquals((error as FileSystemError).code, "ENOSPC");
-  assertEquals(live.files.list(SNAPSHOT_FOLDER), []);
+  assertEquals(live.files.list(SNAPSHOT_DIRECTORY), []);
   assertEquals(live.compacted.texts, ["0 a=1", "1 b=1"]);
 });
 
 Deno.test("snapshot: rejects a destination directory that is not empty", async () => {
-  const live = new Living();
-  live.files.putText(`${SNAPSHOT_FOLDER}/other`, "");
+  const live = new LiveLog();
+  live.files.putText(`${SNAPSHOT_DIRECTORY}/other`, "");
   const take = () => takeSnapshot(live.files, live.source);
   assertStringIncludes((await assertRejects(take, SnapshotError)).message, "is not empty");
-  assertEquals(live.files.list(SNAPSHOT_FOLDER).length, 1);
+  assertEquals(live.files.list(SNAPSHOT_DIRECTORY).length, 1);
 });
 
 linkedAndCopied(
   "a partition that is empty or whose records were all deleted has no files",
   async (prepare) => {
-    const live = new Living();
+    const live = new LiveLog();
     prepare(live);
     const { partition } = await live.take();
     assertEquals([partition.startOffset, partition.endOffset, partition.files], [0, 0, []]);
-    const deleted = new Living();
+    const deleted = new LiveLog();
     deleted.compacted.segment("a=1").segment("b=1");
     deleted.log.raiseLogStart(2);
     prepare(deleted);

@@ -1,12 +1,12 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { keyedBatch, markerBatch } from "../testing/cleaning.ts";
-import { SNAPSHOT_FOLDER } from "../testing/snapshots.ts";
+import { SNAPSHOT_DIRECTORY } from "../testing/snapshots.ts";
 import { TEST_DIRECTORY } from "../testing/test_log.ts";
 import { transactionIndexBytes } from "../segment/transaction_index.ts";
 import {
   INDEX_NAME,
   linkedAndCopied,
-  Living,
+  LiveLog,
   logName,
   TRANSACTIONAL,
 } from "../testing/living_log.ts";
@@ -14,7 +14,7 @@ import {
 linkedAndCopied(
   "ends at an open transaction that started several segments earlier",
   async (prepare) => {
-    const live = new Living();
+    const live = new LiveLog();
     const { compacted } = live;
     compacted.segment("a=1");
     compacted.append(keyedBatch(["b=1"], { ...TRANSACTIONAL, producerId: 1, ...compacted.now }));
@@ -30,7 +30,7 @@ linkedAndCopied(
 linkedAndCopied(
   "includes the index entry of a transaction aborted just before the end offset",
   async (prepare) => {
-    const live = new Living();
+    const live = new LiveLog();
     const { compacted, log } = live;
     compacted.segment("a=1");
     compacted.append(keyedBatch(["b=1"], { ...TRANSACTIONAL, producerId: 1, ...compacted.now }));
@@ -47,7 +47,7 @@ linkedAndCopied(
 );
 
 linkedAndCopied("includes only transactions aborted below the end offset", async (prepare) => {
-  const live = new Living();
+  const live = new LiveLog();
   const { compacted, log } = live;
   compacted.segment("a=1");
   const open = (producerId: number, text: string) =>
@@ -68,7 +68,7 @@ linkedAndCopied("includes only transactions aborted below the end offset", async
   assertEquals([partition.endOffset, partition.records], [3, 2]);
   assertEquals(names, [logName(0), INDEX_NAME]);
   assertEquals(
-    live.files.readFile(`${SNAPSHOT_FOLDER}/topic-0/${INDEX_NAME}`),
+    live.files.readFile(`${SNAPSHOT_DIRECTORY}/topic-0/${INDEX_NAME}`),
     transactionIndexBytes([first]),
   );
   assertEquals(

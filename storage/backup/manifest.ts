@@ -86,10 +86,10 @@ export function readManifest(files: FileSystem, directory: string): SnapshotMani
 
 /** A JSON value, with its name for error messages. */
 class Field {
-  constructor(private readonly value: unknown, private readonly what: string) {}
+  constructor(private readonly value: unknown, private readonly label: string) {}
 
   private fail(expected: string): never {
-    throw new Error(`${this.what} must be ${expected}`);
+    throw new Error(`${this.label} must be ${expected}`);
   }
 
   private get map(): Readonly<Record<string, unknown>> {
@@ -104,7 +104,7 @@ class Field {
 
   list(): Field[] {
     if (!Array.isArray(this.value)) this.fail("an array");
-    return this.value.map((each, i) => new Field(each, `${this.what}[${i}]`));
+    return this.value.map((each, i) => new Field(each, `${this.label}[${i}]`));
   }
 
   text(pattern = /[^]*/, expected = "a string"): string {
@@ -112,7 +112,7 @@ class Field {
     return typeof value === "string" && pattern.test(value) ? value : this.fail(expected);
   }
 
-  texts(): Record<string, string> {
+  stringMap(): Record<string, string> {
     const entries = Object.entries(this.map);
     return Object.fromEntries(entries.map(([key, value]) => [key, new Field(value, key).text()]));
   }
@@ -151,7 +151,7 @@ function topicOf(json: Field): SnapshotTopic {
   return {
     name,
     id: json.get("id").text(/^[\w-]{22}$/, "a valid topic ID"),
-    configs: json.get("configs").texts(),
+    configs: json.get("configs").stringMap(),
     partitions,
   };
 }

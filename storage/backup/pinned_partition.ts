@@ -18,7 +18,7 @@ import { findFiles, type FoundFile } from "./partition_files.ts";
 const LISTINGS_MAX = 20;
 
 /** The source changed during the snapshot. The operation can be retried. */
-export class ChangedMeanwhileError extends Error {
+export class ConcurrentChangeError extends Error {
   override name = "ConcurrentChangeError";
 }
 
@@ -28,9 +28,9 @@ export interface PinningOptions {
   readonly partition: TopicPartition;
   readonly topicId: string;
   /** The destination directory, which must exist and be empty. */
-  readonly folder: string;
+  readonly directory: string;
   /** Waits briefly before a retry. */
-  readonly pause: () => Promise<void>;
+  readonly backoff: () => Promise<void>;
 }
 
 /** The state of an incremental scan of a segment's batches. */
@@ -44,7 +44,7 @@ interface ScanState {
 }
 
 /** A file that is pinned by hard link or copy. */
-export interface HeldFile {
+export interface PinnedFile {
   readonly found: FoundFile;
   /** The path in the snapshot. */
   readonly path: string;
@@ -52,11 +52,11 @@ export interface HeldFile {
   readonly isLinked: boolean;
   /** The number of bytes copied so far. */
   copied: number;
-  readonly walked: ScanState;
+  readonly scanState: ScanState;
 }
 
 export class PinnedPartition {
-  private readonly held = new Map<string, HeldFile>();
+  private readonly pinned = new Map<string, PinnedFile>();
 
   constructor(private readonly options: PinningOptions) {}
 
@@ -65,13 +65,13 @@ export class PinnedPartition {
   }
 
   /** Returns a segment's pinned transaction index, if any. */
-  transactionIndexOf({ found }: HeldFile): HeldFile | undefined {
-    return [...this.held.values()].find((pinned) =>
+  transactionIndexOf({ found }: PinnedFile): PinnedFile | undefined {
+    return [...this.pinned.values()].find((pinned) =>
       !pinned.found.isLog && pinned.found.baseOffset === found.baseOffset
     );
   }
 
-  private look(): FoundFile[] | null {
+  private list(): FoundFile[] | null {
     const { files, logDirs, partition, topicId } = this.options;
     return findFiles(files, logDirs, partition, topicId);
   }
@@ -82,36 +82,36 @@ export class PinnedPartition {
    */
   async pin(): Promise<void> {
     for (let attempts = 0; attempts < LISTINGS_MAX; attempts++) {
-      const found = this.look();
-      if (found !== null && this.holdAll(found)) {
-        const relisted = this.look();
-        if (relisted?.length === found.length && this.areInPlace(found, relisted)) return;
+      const found = this.list();
+      if (found !== null && this.pinAll(found)) {
+        const relisted = this.list();
+        if (relisted?.length === found.length && this.areUnchanged(found, relisted)) return;
       }
-      await this.options.pause();
+      await this.options.backoff();
     }
-    throw new ChangedMeanwhileError(`the files of ${this.name} are missing or keep changing`);
+    throw new ConcurrentChangeError(`the files of ${this.name} are missing or keep changing`);
   }
 
-  private holdAll(found: readonly FoundFile[]): boolean {
+  private pinAll(found: readonly FoundFile[]): boolean {
     const names = new Set(found.map(({ name }) => name));
-    for (const pinned of this.held.values()) if (!names.has(pinned.found.name)) this.drop(pinned);
-    return found.every((file) => this.hold(file));
+    for (const pinned of this.pinned.values()) if (!names.has(pinned.found.name)) this.drop(pinned);
+    return found.every((file) => this.pinFile(file));
   }
 
-  private areInPlace(files: readonly FoundFile[], found: readonly FoundFile[]): boolean {
+  private areUnchanged(files: readonly FoundFile[], found: readonly FoundFile[]): boolean {
     const inodes = new Map(found.map(({ name, inode }) => [name, inode]));
     return files.every(({ name, inode }) => inodes.get(name) === inode);
   }
 
-  private drop({ found, path }: HeldFile): void {
+  private drop({ found, path }: PinnedFile): void {
     this.options.files.remove(path);
-    this.held.delete(found.name);
+    this.pinned.delete(found.name);
   }
 
   /** Pins a file. Returns false if it no longer exists; the next listing shows what replaced it. */
-  private hold(found: FoundFile): boolean {
-    const { files, folder: directory } = this.options;
-    const known = this.held.get(found.name);
+  private pinFile(found: FoundFile): boolean {
+    const { files, directory } = this.options;
+    const known = this.pinned.get(found.name);
     try {
       if (known?.found.inode === found.inode) {
         if (!known.isLinked) this.copyRest(known, found.size);
@@ -126,8 +126,8 @@ export class PinnedPartition {
         isDense: true,
         hasMarkers: false,
       };
-      const pinned = { found, path, isLinked, copied: 0, walked: scanState };
-      this.held.set(found.name, pinned);
+      const pinned = { found, path, isLinked, copied: 0, scanState };
+      this.pinned.set(found.name, pinned);
       if (!isLinked) this.copyRest(pinned, found.size);
       return true;
     } catch (error) {
@@ -136,14 +136,14 @@ export class PinnedPartition {
     }
   }
 
-  private copyRest(pinned: HeldFile, size: number): void {
+  private copyRest(pinned: PinnedFile, size: number): void {
     const { found, path } = pinned;
     pinned.copied = copyBytes(this.options.files, found.path, path, pinned.copied, size);
   }
 
   /** The pinned segments, in offset order. */
-  get logs(): HeldFile[] {
-    return [...this.held.values()]
+  get logs(): PinnedFile[] {
+    return [...this.pinned.values()]
       .filter(({ found }) => found.isLog)
       .sort((a, b) => a.found.baseOffset - b.found.baseOffset);
   }
@@ -153,30 +153,30 @@ export class PinnedPartition {
    * `pin`. Also pins any segments rolled in between. If it returns false, the caller must pin again
    * and fetch a new end offset.
    */
-  reaches(endOffset: number): boolean {
+  covers(endOffset: number): boolean {
     const last = this.logs.at(-1)!;
     const { baseOffset } = last.found;
     if (baseOffset >= endOffset) return true;
-    const { nextOffset, hasMarkers } = this.walk(last);
+    const { nextOffset, hasMarkers } = this.scan(last);
     if (nextOffset >= endOffset && !hasMarkers) return true;
-    const found = this.look();
-    if (found === null || !this.areInPlace([last.found], found)) return false;
+    const found = this.list();
+    if (found === null || !this.areUnchanged([last.found], found)) return false;
     const newer = found.filter((file) =>
       file.baseOffset >= baseOffset && file.baseOffset < endOffset
     );
-    if (!newer.every((file) => this.hold(file))) return false;
-    const relisted = this.look();
-    if (relisted === null || !this.areInPlace(newer, relisted)) return false;
-    return this.extends(last, endOffset);
+    if (!newer.every((file) => this.pinFile(file))) return false;
+    const relisted = this.list();
+    if (relisted === null || !this.areUnchanged(newer, relisted)) return false;
+    return this.isContiguous(last, endOffset);
   }
 
   /** Whether the segments after `last` are contiguous up to `endOffset`, and none is compacted. */
-  private extends(last: HeldFile, endOffset: number): boolean {
-    let { nextOffset } = this.walk(last);
+  private isContiguous(last: PinnedFile, endOffset: number): boolean {
+    let { nextOffset } = this.scan(last);
     for (const log of this.logs) {
       if (log.found.baseOffset <= last.found.baseOffset) continue;
       if (log.found.baseOffset !== nextOffset) return false;
-      const scanState = this.walk(log);
+      const scanState = this.scan(log);
       if (!scanState.isDense) return false;
       nextOffset = scanState.nextOffset;
     }
@@ -184,7 +184,7 @@ export class PinnedPartition {
   }
 
   /** Resumes the scan of a file's batches. */
-  private walk({ path, walked: scanState }: HeldFile): ScanState {
+  private scan({ path, scanState }: PinnedFile): ScanState {
     for (const { batch, position } of batchesInFile(this.options.files, path, scanState.position)) {
       const hasAllRecords = batch.recordCount === batch.lastOffsetDelta + 1;
       scanState.isDense &&= hasAllRecords && batch.baseOffset === scanState.nextOffset;
@@ -196,9 +196,9 @@ export class PinnedPartition {
   }
 
   /** Unpins the segments for which `shouldKeep` returns false. */
-  release(shouldKeep: (pinned: HeldFile) => boolean): void {
+  release(shouldKeep: (pinned: PinnedFile) => boolean): void {
     const retained = new Set(this.logs.filter(shouldKeep).map(({ found }) => found.baseOffset));
-    for (const pinned of this.held.values()) {
+    for (const pinned of this.pinned.values()) {
       if (!retained.has(pinned.found.baseOffset)) this.drop(pinned);
     }
   }

@@ -7,7 +7,12 @@ import { fc } from "../../lib/testing/fast_check.ts";
 import { FileSystemError } from "../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { CompactedLog, keyedBatch, textOf } from "../testing/cleaning.ts";
-import { LogSource, SNAPSHOT_FOLDER, snapshotRecords, takeSnapshot } from "../testing/snapshots.ts";
+import {
+  LogSource,
+  SNAPSHOT_DIRECTORY,
+  snapshotRecords,
+  takeSnapshot,
+} from "../testing/snapshots.ts";
 import { SnapshotError } from "./create.ts";
 import { readManifest, type SnapshotPartition } from "./manifest.ts";
 import { verifySnapshot } from "./verify.ts";
@@ -19,7 +24,7 @@ const DELETE_RETENTION_MS = 10;
 
 interface Counts {
   snapshots: number;
-  refused: number;
+  rejected: number;
   rounds: number;
   cleanings: number;
 }
@@ -31,7 +36,7 @@ class Workload {
   readonly history: string[] = [];
   cleanings = 0;
   private readonly random: SeededRandom;
-  private isAtWork = false;
+  private isRunning = false;
 
   constructor(seed: number, private readonly compacts: boolean) {
     this.random = new SeededRandom(seed);
@@ -92,22 +97,22 @@ class Workload {
    * others.
    */
   actWhile(probability: number): void {
-    this.isAtWork = true;
+    this.isRunning = true;
     while (this.chance(probability)) this.act();
-    this.isAtWork = false;
+    this.isRunning = false;
   }
 
   /** Injects broker operations before each disk operation, and optionally makes hard links fail. */
-  disturb(probability: number, failsLinks: boolean): void {
+  interleave(probability: number, failsLinks: boolean): void {
     const { files } = this.compacted.test;
     files.failure = (operation, path) => {
-      if (this.isAtWork) return null;
+      if (this.isRunning) return null;
       this.actWhile(probability);
       return failsLinks && operation === "link" ? new FileSystemError("EXDEV", path) : null;
     };
   }
 
-  leaveAlone(): void {
+  stopInterleaving(): void {
     this.compacted.test.files.failure = () => null;
   }
 }
@@ -147,23 +152,23 @@ async function run(seed: number, compacts: boolean, counts: Counts): Promise<voi
     end = workload.compacted.log.lastStableOffset;
   };
   source.afterEnd = () => workload.actWhile(burst);
-  workload.disturb(workload.chance(0.5) ? 0.01 : 0.05, workload.chance(0.5));
+  workload.interleave(workload.chance(0.5) ? 0.01 : 0.05, workload.chance(0.5));
   try {
     await takeSnapshot(files, source);
   } catch (error) {
     if (!(error instanceof SnapshotError)) throw error;
-    counts.refused++;
-    workload.leaveAlone();
-    assertEquals(files.list(SNAPSHOT_FOLDER), []);
+    counts.rejected++;
+    workload.stopInterleaving();
+    assertEquals(files.list(SNAPSHOT_DIRECTORY), []);
     return;
   } finally {
     counts.rounds += source.rounds;
     counts.cleanings += workload.cleanings;
   }
-  workload.leaveAlone();
+  workload.stopInterleaving();
   counts.snapshots++;
-  assertEquals(verifySnapshot(files, SNAPSHOT_FOLDER).problems, []);
-  const [{ partitions: [partition] }] = readManifest(files, SNAPSHOT_FOLDER).topics;
+  assertEquals(verifySnapshot(files, SNAPSHOT_DIRECTORY).problems, []);
+  const [{ partitions: [partition] }] = readManifest(files, SNAPSHOT_DIRECTORY).topics;
   assertEquals(partition.endOffset, end);
   const records = snapshotRecords(files, partition);
   const found = new Map(records.map((record) => [record.offset, textOf(record)]));
@@ -174,7 +179,7 @@ async function run(seed: number, compacts: boolean, counts: Counts): Promise<voi
 for (const compacts of [true, false]) {
   const what = compacts ? "a compacted log" : "a log with retention";
   Deno.test(`snapshot: ${what} under concurrent changes is captured at one point in time`, async () => {
-    const counts = { snapshots: 0, refused: 0, rounds: 0, cleanings: 0 };
+    const counts = { snapshots: 0, rejected: 0, rounds: 0, cleanings: 0 };
     await fc.assert(
       fc.asyncProperty(fc.integer(), (seed) => run(seed, compacts, counts)),
       { numRuns: RUNS, seed: 5 },

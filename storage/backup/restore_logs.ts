@@ -34,9 +34,9 @@ export interface RestoreLogsOptions {
   readonly files: FileSystem;
   readonly clock: Clock;
   readonly random: Random;
-  readonly snapshotFolder: string;
+  readonly snapshotDirectory: string;
   /** The destination for the partition directories and checkpoints. */
-  readonly dataFolder: string;
+  readonly dataDirectory: string;
   /** The topics of a verified snapshot. */
   readonly topics: readonly SnapshotTopic[];
   readonly configOf: (topic: SnapshotTopic) => LogConfig;
@@ -52,7 +52,7 @@ export interface RestoredBytes {
 
 /** Creates the logs and their checkpoints, and fsyncs them. */
 export async function restoreLogs(options: RestoreLogsOptions): Promise<RestoredBytes> {
-  const { files, dataFolder: dataDirectory, topics } = options;
+  const { files, dataDirectory, topics } = options;
   let linkedBytes = 0;
   let copiedBytes = 0;
   for (const topic of topics) {
@@ -88,7 +88,7 @@ export async function restoreLogs(options: RestoreLogsOptions): Promise<Restored
 
 class LogRestoration {
   private readonly name: string;
-  private readonly folder: string;
+  private readonly directory: string;
   private linkedBytes = 0;
   private copiedBytes = 0;
 
@@ -98,29 +98,31 @@ class LogRestoration {
     private readonly partition: SnapshotPartition,
   ) {
     this.name = partitionDirectoryName({ topic: topic.name, partition: partition.partition });
-    this.folder = joinPath(options.dataFolder, this.name);
+    this.directory = joinPath(options.dataDirectory, this.name);
   }
 
   async run(): Promise<RestoredBytes> {
     const { files, onStep } = this.options;
     onStep(`restoring ${this.name}`);
-    files.makeDirectory(this.folder);
+    files.createDirectory(this.directory);
     const logs = this.partition.files.filter(({ name }) => name.endsWith(LOG_SUFFIX));
     for (const file of this.partition.files) {
-      this.place(file, logs.includes(file) && file !== logs.at(-1));
+      this.restoreFile(file, logs.includes(file) && file !== logs.at(-1));
     }
     const active = offsetFileName(this.partition.endOffset, LOG_SUFFIX);
-    files.openWrite(joinPath(this.folder, active)).close();
+    files.openWrite(joinPath(this.directory, active)).close();
     await this.complete();
-    for (const { name } of files.list(this.folder)) syncFile(files, joinPath(this.folder, name));
+    for (const { name } of files.list(this.directory)) {
+      syncFile(files, joinPath(this.directory, name));
+    }
     const { linkedBytes, copiedBytes } = this;
     return { linkedBytes, copiedBytes };
   }
 
-  private place({ name, length }: SnapshotFile, mayLink: boolean): void {
-    const { files, snapshotFolder: snapshotDirectory } = this.options;
+  private restoreFile({ name, length }: SnapshotFile, mayLink: boolean): void {
+    const { files, snapshotDirectory } = this.options;
     const from = joinPath(joinPath(snapshotDirectory, this.name), name);
-    const to = joinPath(this.folder, name);
+    const to = joinPath(this.directory, name);
     if (mayLink && tryLink(files, from, to)) {
       this.linkedBytes += length;
       return;
@@ -146,7 +148,7 @@ class LogRestoration {
       onFailure: (_, error) => failures.push(error),
     }, {
       partition: { topic: this.topic.name, partition },
-      directory: this.folder,
+      directory: this.directory,
       topicId: this.topic.id,
       config: configOf(this.topic),
       // The records were already verified. Missing indexes are rebuilt even for a clean log.

@@ -6,7 +6,7 @@ import { readOffsetCheckpoint } from "../text_formats.ts";
 import { DEFAULT_LOG_CONFIG } from "../log/log_config.ts";
 import { producerBatch } from "../testing/batches.ts";
 import { CompactedLog, keyedBatch, textOf } from "../testing/cleaning.ts";
-import { LogSource, refuseLinks, SNAPSHOT_FOLDER, takeSnapshot } from "../testing/snapshots.ts";
+import { failLinks, LogSource, SNAPSHOT_DIRECTORY, takeSnapshot } from "../testing/snapshots.ts";
 import { TestLog } from "../testing/test_log.ts";
 import { readManifest } from "./manifest.ts";
 import { type RestoredBytes, restoreLogs } from "./restore_logs.ts";
@@ -18,15 +18,15 @@ const DATA = "/restored";
 async function restore(compacted: CompactedLog, prepare = (_: MemoryFiles) => {}) {
   const { files, clock } = compacted.test;
   await takeSnapshot(files, new LogSource(() => compacted.log));
-  const { topics } = readManifest(files, SNAPSHOT_FOLDER);
-  files.makeDirectory(DATA);
+  const { topics } = readManifest(files, SNAPSHOT_DIRECTORY);
+  files.createDirectory(DATA);
   prepare(files);
   const bytes = await restoreLogs({
     files,
     clock,
     random: new SeededRandom(1),
-    snapshotFolder: SNAPSHOT_FOLDER,
-    dataFolder: DATA,
+    snapshotDirectory: SNAPSHOT_DIRECTORY,
+    dataDirectory: DATA,
     topics,
     configOf: () => DEFAULT_LOG_CONFIG,
     onStep() {},
@@ -65,7 +65,7 @@ Deno.test("restoreLogs: restores the records, and appends continue at the end of
   const { firstOffset } = log.appendAsLeader(keyedBatch(["e=1"]).bytes, 1, "client");
   log.flush();
   assertEquals(firstOffset, 4);
-  assertEquals(verifySnapshot(restored.files, SNAPSHOT_FOLDER).problems, []);
+  assertEquals(verifySnapshot(restored.files, SNAPSHOT_DIRECTORY).problems, []);
 });
 
 Deno.test("restoreLogs: hard-links all segments except the last nonempty one", async () => {
@@ -73,7 +73,7 @@ Deno.test("restoreLogs: hard-links all segments except the last nonempty one", a
   const { files, names, bytes } = await restore(compacted);
   assertEquals(names.filter((name) => name.endsWith(".log")), [0, 1, 2, 3].map(logName));
   const isShared = (offset: number) => {
-    const [a, b] = [`${SNAPSHOT_FOLDER}/topic-0`, `${DATA}/topic-0`]
+    const [a, b] = [`${SNAPSHOT_DIRECTORY}/topic-0`, `${DATA}/topic-0`]
       .map((directory) => files.status(`${directory}/${logName(offset)}`)!.inode);
     return a === b;
   };
@@ -83,10 +83,10 @@ Deno.test("restoreLogs: hard-links all segments except the last nonempty one", a
 
 Deno.test("restoreLogs: without hard links, copies segments and preserves their modification time", async () => {
   const compacted = new CompactedLog().segment("a=1").segment("b=1");
-  const restored = await restore(compacted, refuseLinks);
+  const restored = await restore(compacted, failLinks);
   assertEquals(restored.texts, ["0 a=1", "1 b=1"]);
   assertEquals<RestoredBytes>(restored.bytes, { linkedBytes: 0, copiedBytes: 140 });
-  const [a, b] = [`${SNAPSHOT_FOLDER}/topic-0`, `${DATA}/topic-0`]
+  const [a, b] = [`${SNAPSHOT_DIRECTORY}/topic-0`, `${DATA}/topic-0`]
     .map((directory) => restored.files.status(`${directory}/${logName(0)}`)!.modifiedMs);
   assertEquals(a, b);
 });

@@ -7,15 +7,15 @@ import { batchesInFile } from "../segment/batches_in_file.ts";
 import { copyBytes, syncFile } from "./copy_file.ts";
 import { checksumOf, inspectLog } from "./inspect_log.ts";
 import type { SnapshotFile } from "./manifest.ts";
-import type { HeldFile, PinnedPartition } from "./pinned_partition.ts";
+import type { PinnedFile, PinnedPartition } from "./pinned_partition.ts";
 
 /** The source log is corrupt, so it cannot be included in a snapshot. */
-export class DamagedPartitionError extends Error {
+export class CorruptPartitionError extends Error {
   override name = "CorruptPartitionError";
 }
 
 /** A partition's files and totals in the snapshot. */
-export interface CutFiles {
+export interface TrimmedPartition {
   readonly files: readonly SnapshotFile[];
   readonly records: number;
   /** How many bytes were hard-linked and how many were copied. */
@@ -27,12 +27,12 @@ export interface CutFiles {
  * Keeps the offsets in `[startOffset, endOffset)`, which the pinned files must cover, and fsyncs
  * the result. Throws `CorruptPartitionError`.
  */
-export function cutPartition(
+export function trimPartition(
   files: FileSystem,
   partition: PinnedPartition,
   startOffset: number,
   endOffset: number,
-): CutFiles {
+): TrimmedPartition {
   return new PartitionTrimmer(files, partition, endOffset).from(startOffset);
 }
 
@@ -48,7 +48,7 @@ class PartitionTrimmer {
     private readonly endOffset: number,
   ) {}
 
-  from(startOffset: number): CutFiles {
+  from(startOffset: number): TrimmedPartition {
     const { logs } = this.partition;
     const nextBase = logs.map((_, i) => logs[i + 1]?.found.baseOffset ?? Infinity);
     const isIncluded = (i: number) =>
@@ -57,25 +57,25 @@ class PartitionTrimmer {
     const first = logs.find((_, i) => isIncluded(i));
     if (first !== undefined && first.found.baseOffset > startOffset) {
       const { baseOffset } = first.found;
-      throw new DamagedPartitionError(
+      throw new CorruptPartitionError(
         `${this.partition.name} has no segment for its log start offset ${startOffset}; the ` +
           `first segment starts at ${baseOffset}`,
       );
     }
     this.partition.release((pinned) => isIncluded(logs.indexOf(pinned)));
     logs.forEach((log, i) => {
-      if (isIncluded(i)) this.take(log, nextBase[i]);
+      if (isIncluded(i)) this.addSegment(log, nextBase[i]);
     });
     const { listed, records, linkedBytes, copiedBytes } = this;
     return { files: listed, records, linkedBytes, copiedBytes };
   }
 
   /** Adds a segment to the snapshot. `nextBase` is the base offset of the next segment. */
-  private take(log: HeldFile, nextBase: number): void {
+  private addSegment(log: PinnedFile, nextBase: number): void {
     const { files, partition } = this;
     // A segment that has a successor is closed and no longer written.
     const isFullyIncluded = nextBase <= this.endOffset;
-    if (!isFullyIncluded) this.cut(log);
+    if (!isFullyIncluded) this.truncate(log);
     const isCopy = !isFullyIncluded || !log.isLinked;
     if (isCopy) files.setModified(log.path, log.found.modifiedMs);
     syncFile(files, log.path);
@@ -86,7 +86,7 @@ class PartitionTrimmer {
       endOffset,
     });
     if (problems.length > 0) {
-      throw new DamagedPartitionError(
+      throw new CorruptPartitionError(
         `${partition.name}/${name} is corrupt: ${problems.join("; ")}`,
       );
     }
@@ -94,11 +94,11 @@ class PartitionTrimmer {
     this.records += records;
     if (isCopy) this.copiedBytes += length;
     else this.linkedBytes += length;
-    this.takeTransactionIndex(log);
+    this.addTransactionIndex(log);
   }
 
   /** Reduces a segment to the batches below the end offset. A hard link is replaced with a copy. */
-  private cut({ path, isLinked }: HeldFile): void {
+  private truncate({ path, isLinked }: PinnedFile): void {
     const { files } = this;
     const length = this.lengthOf(path);
     if (isLinked) {
@@ -126,7 +126,7 @@ class PartitionTrimmer {
   /**
    * Adds the segment's transaction index, with only the transactions aborted below the end offset.
    */
-  private takeTransactionIndex(log: HeldFile): void {
+  private addTransactionIndex(log: PinnedFile): void {
     const { files, partition, endOffset } = this;
     const pinned = partition.transactionIndexOf(log);
     if (pinned === undefined) return;

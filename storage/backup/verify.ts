@@ -58,7 +58,7 @@ class PartitionCheck {
 
   constructor(
     private readonly files: FileSystem,
-    private readonly folder: string,
+    private readonly directory: string,
     private readonly name: string,
   ) {}
 
@@ -73,9 +73,9 @@ class PartitionCheck {
       this.problems.push(`${this.name}: no segment contains the start offset ${startOffset}`);
     }
     for (const file of files) {
-      const path = joinPath(joinPath(this.folder, this.name), file.name);
+      const path = joinPath(joinPath(this.directory, this.name), file.name);
       const at = logs.indexOf(file);
-      if (!this.isThere(file, path)) continue;
+      if (!this.checkFile(file, path)) continue;
       if (at < 0) this.checkTransactionIndex(file, path, endOffset);
       else this.checkLog(file, path, bases[at], Math.min(bases[at + 1] ?? endOffset, endOffset));
     }
@@ -84,7 +84,7 @@ class PartitionCheck {
     }
   }
 
-  private isThere({ name, length }: SnapshotFile, path: string): boolean {
+  private checkFile({ name, length }: SnapshotFile, path: string): boolean {
     const status = this.files.status(path);
     if (status === null) this.problem(name, "file is missing");
     else if (status.size !== length) {
@@ -93,20 +93,20 @@ class PartitionCheck {
     return status !== null;
   }
 
-  private checkSum({ name, crc32c }: SnapshotFile, found: string): void {
+  private compareChecksum({ name, crc32c }: SnapshotFile, found: string): void {
     if (found !== crc32c) this.problem(name, `checksum is ${found}, expected ${crc32c}`);
   }
 
   private checkLog(file: SnapshotFile, path: string, baseOffset: number, endOffset: number): void {
     const inspected = inspectLog(this.files, path, { baseOffset, endOffset });
-    this.checkSum(file, inspected.crc32c);
+    this.compareChecksum(file, inspected.crc32c);
     for (const problem of inspected.problems) this.problem(file.name, problem);
     this.records += inspected.records;
     this.producerIdMax = Math.max(this.producerIdMax, inspected.producerIdMax);
   }
 
   private checkTransactionIndex(file: SnapshotFile, path: string, endOffset: number): void {
-    this.checkSum(file, checksumOf(this.files, path));
+    this.compareChecksum(file, checksumOf(this.files, path));
     try {
       const beyond = readTransactionIndex(this.files, path)
         .find(({ lastOffset }) => lastOffset >= endOffset);

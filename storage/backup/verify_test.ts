@@ -2,14 +2,14 @@ import { assertEquals, assertStringIncludes, assertThrows } from "../../lib/test
 import type { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { MalformedFileError } from "../text_formats.ts";
 import { CompactedLog } from "../testing/cleaning.ts";
-import { LogSource, SNAPSHOT_FOLDER, takeSnapshot } from "../testing/snapshots.ts";
+import { LogSource, SNAPSHOT_DIRECTORY, takeSnapshot } from "../testing/snapshots.ts";
 import { transactionIndexBytes } from "../segment/transaction_index.ts";
 import { checksumOf } from "./inspect_log.ts";
 import { MANIFEST_FILE, readManifest, type SnapshotPartition, writeManifest } from "./manifest.ts";
 import { verifySnapshot } from "./verify.ts";
 
-const MANIFEST = `${SNAPSHOT_FOLDER}/${MANIFEST_FILE}`;
-const PARTITION_DIRECTORY = `${SNAPSHOT_FOLDER}/topic-0`;
+const MANIFEST = `${SNAPSHOT_DIRECTORY}/${MANIFEST_FILE}`;
+const PARTITION_DIRECTORY = `${SNAPSHOT_DIRECTORY}/topic-0`;
 const FIRST = "00000000000000000000.log";
 const LAST = "00000000000000000003.log";
 
@@ -21,7 +21,7 @@ async function snapshot(): Promise<MemoryFiles> {
   return compacted.test.files;
 }
 
-const problemsOf = (files: MemoryFiles) => verifySnapshot(files, SNAPSHOT_FOLDER).problems;
+const problemsOf = (files: MemoryFiles) => verifySnapshot(files, SNAPSHOT_DIRECTORY).problems;
 
 /** Overwrites one byte of a file. */
 function overwriteByte(files: MemoryFiles, name: string, position: number, byte: number): void {
@@ -35,10 +35,10 @@ function rewriteManifest(
   files: MemoryFiles,
   change: (partition: SnapshotPartition) => SnapshotPartition,
 ): void {
-  const manifest = readManifest(files, SNAPSHOT_FOLDER);
+  const manifest = readManifest(files, SNAPSHOT_DIRECTORY);
   const [topic] = manifest.topics;
   const topics = [{ ...topic, partitions: [change(topic.partitions[0])] }];
-  writeManifest(files, SNAPSHOT_FOLDER, { ...manifest, topics });
+  writeManifest(files, SNAPSHOT_DIRECTORY, { ...manifest, topics });
 }
 
 /** Updates the manifest's lengths and checksums to match the files. */
@@ -55,9 +55,13 @@ function updateChecksums(files: MemoryFiles): void {
 Deno.test("verifySnapshot: finds no problems in a valid snapshot, and reports each partition", async () => {
   const files = await snapshot();
   const verified: unknown[] = [];
-  const { manifest, problems } = verifySnapshot(files, SNAPSHOT_FOLDER, (topic, partition, n) => {
-    verified.push([topic.name, partition.partition, n]);
-  });
+  const { manifest, problems } = verifySnapshot(
+    files,
+    SNAPSHOT_DIRECTORY,
+    (topic, partition, n) => {
+      verified.push([topic.name, partition.partition, n]);
+    },
+  );
   assertEquals([problems, verified], [[], [["topic", 0, 5]]]);
   assertEquals([manifest.clusterId, manifest.nodeId, manifest.programVersion], [
     "cluster",

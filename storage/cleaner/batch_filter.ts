@@ -58,15 +58,15 @@ const HEADER_PLACEHOLDER = new Uint8Array(BATCH_HEADER_BYTES);
 
 export class BatchFilter {
   recordsRead = 0;
-  recordsKept = 0;
+  recordsRetained = 0;
   /** Records without a key, which are invalid in a compacted log and are dropped. */
   recordsWithoutKey = 0;
   private readonly cursor = new RecordCursor();
   private readonly writer = new Writer(64 * 1024);
   /** Start and end positions of each run of retained records, within the records section. */
   private readonly runs: number[] = [];
-  private kept = 0;
-  private keptMaxTimestamp = NO_TIMESTAMP;
+  private retained = 0;
+  private retainedMaxTimestamp = NO_TIMESTAMP;
   private keepsTombstones = false;
   /** Whether all retained timestamps are safe integers. */
   private hasExactTimes = true;
@@ -85,7 +85,7 @@ export class BatchFilter {
     // Like a tombstone, a marker whose data was removed is retained until its delete horizon.
     const dropsAll = isDiscardable &&
       (!batch.isControl || (batch.hasDeleteHorizon && batch.baseTimestamp <= nowMs));
-    const mustRetain = this.isKnownBatch(batch) || batch.nextOffset === endOffset;
+    const mustRetain = this.holdsProducerState(batch) || batch.nextOffset === endOffset;
     if (dropsAll) {
       this.recordsRead += batch.recordCount;
       return mustRetain ? emptyBatch(batch) : null;
@@ -93,13 +93,13 @@ export class BatchFilter {
     const stored = batch.bytes.subarray(batch.recordsStart, batch.end);
     const codec = batch.compression as CompressionId;
     const data = decompress(codec, stored, MAX_DECOMPRESSED_BATCH_BYTES);
-    this.choose(batch, data);
+    this.selectRecords(batch, data);
     this.recordsRead += batch.recordCount;
-    this.recordsKept += this.kept;
-    if (this.kept === 0) return mustRetain ? emptyBatch(batch) : null;
+    this.recordsRetained += this.retained;
+    if (this.retained === 0) return mustRetain ? emptyBatch(batch) : null;
     const setsHorizon = !batch.hasDeleteHorizon && this.hasExactTimes &&
       (this.keepsTombstones || (batch.isControl && isDiscardable));
-    const isUnchanged = this.kept === batch.recordCount && !setsHorizon;
+    const isUnchanged = this.retained === batch.recordCount && !setsHorizon;
     if (isUnchanged) return batch.bytes.subarray(batch.at, batch.end);
     return this.rewrite(batch, codec, data, setsHorizon);
   }
@@ -110,7 +110,7 @@ export class BatchFilter {
   }
 
   /** Whether the batch is needed to recover its producer's sequence numbers or epoch. */
-  private isKnownBatch(batch: BatchView): boolean {
+  private holdsProducerState(batch: BatchView): boolean {
     if (!batch.hasProducerId) return false;
     const known = this.rules.producers.get(batch.producerId);
     if (known === undefined) return false;
@@ -120,24 +120,26 @@ export class BatchFilter {
   }
 
   /** Selects the records to retain. */
-  private choose(batch: BatchView, data: Uint8Array): void {
+  private selectRecords(batch: BatchView, data: Uint8Array): void {
     const { cursor, runs } = this;
     const { baseOffset, baseTimestamp, isLogAppendTime, maxTimestamp, isControl } = batch;
     const keepsTombstones = !batch.hasDeleteHorizon || this.rules.nowMs < baseTimestamp;
     runs.length = 0;
-    this.kept = 0;
-    this.keptMaxTimestamp = isLogAppendTime ? maxTimestamp : NO_TIMESTAMP;
+    this.retained = 0;
+    this.retainedMaxTimestamp = isLogAppendTime ? maxTimestamp : NO_TIMESTAMP;
     this.keepsTombstones = false;
     this.hasExactTimes = true;
     cursor.reset(data, 0, data.length, batch.recordCount);
     while (cursor.next()) {
-      if (!isControl && !this.stays(data, baseOffset + cursor.offsetDelta, keepsTombstones)) {
+      if (
+        !isControl && !this.shouldRetain(data, baseOffset + cursor.offsetDelta, keepsTombstones)
+      ) {
         continue;
       }
-      this.kept++;
+      this.retained++;
       if (cursor.valueLength < 0) this.keepsTombstones = true;
       const timestamp = isLogAppendTime ? maxTimestamp : baseTimestamp + cursor.timestampDelta;
-      if (timestamp > this.keptMaxTimestamp) this.keptMaxTimestamp = timestamp;
+      if (timestamp > this.retainedMaxTimestamp) this.retainedMaxTimestamp = timestamp;
       if (!Number.isSafeInteger(timestamp)) this.hasExactTimes = false;
       if (runs.length > 0 && runs[runs.length - 1] === cursor.start) {
         runs[runs.length - 1] = cursor.recordEnd;
@@ -145,7 +147,7 @@ export class BatchFilter {
     }
   }
 
-  private stays(data: Uint8Array, offset: number, keepsTombstones: boolean): boolean {
+  private shouldRetain(data: Uint8Array, offset: number, keepsTombstones: boolean): boolean {
     const { cursor } = this;
     const { map } = this.rules;
     if (offset > map.latestOffset) return true;
@@ -176,7 +178,7 @@ export class BatchFilter {
       bytes = new Uint8Array(BATCH_HEADER_BYTES + records.length);
       bytes.set(records, BATCH_HEADER_BYTES);
     }
-    const { kept: recordCount, keptMaxTimestamp: maxTimestamp } = this;
+    const { retained: recordCount, retainedMaxTimestamp: maxTimestamp } = this;
     rewriteBatchHeader(bytes, batch, {
       compression: codec,
       recordCount,

@@ -52,7 +52,7 @@ Deno.test("BatchFilter: retains only the latest record per key, at its original 
     assertEquals(textsOf(result), ["11 b=2", "12 a=3", "14 d=5"], `codec ${compression}`);
     assertEquals([result.baseOffset, result.lastOffset, result.recordCount], [10, 14, 3]);
     assertEquals(result.compression, compression);
-    assertEquals([filter.recordsRead, filter.recordsKept], [5, 3]);
+    assertEquals([filter.recordsRead, filter.recordsRetained], [5, 3]);
   }
 });
 
@@ -68,7 +68,7 @@ Deno.test("BatchFilter: returns a batch unchanged if all records are retained", 
 Deno.test("BatchFilter: discards a batch if no record is retained", () => {
   const filter = filterBy({ a: 50 });
   assertEquals(filter.filter(keyedBatch(["a=1", "a=2"], { baseOffset: 10 })), null);
-  assertEquals([filter.recordsRead, filter.recordsKept], [2, 0]);
+  assertEquals([filter.recordsRead, filter.recordsRetained], [2, 0]);
 });
 
 Deno.test("BatchFilter: retains all records beyond the offset map's latest offset", () => {

@@ -29,12 +29,12 @@ import { Throttle } from "./throttle.ts";
 type GroupedSource = SourceSegment & GroupedSegment & { readonly modifiedMs: number };
 
 /** The cleaner's external dependencies. */
-export interface CleaningWorld {
+export interface CleaningEnvironment {
   readonly files: FileSystem;
   readonly clock: Clock;
   readonly random: Random;
   /** Blocks for `ms` milliseconds, or until cleaning is aborted. */
-  readonly pause: (ms: number) => void;
+  readonly sleep: (ms: number) => void;
   readonly isAborted: () => boolean;
 }
 
@@ -47,7 +47,7 @@ export interface CleaningWorld {
  * error, output that was not passed to `onCleaned` is removed.
  */
 export function cleanLog(
-  environment: CleaningWorld,
+  environment: CleaningEnvironment,
   job: CleaningJob,
   onCleaned: (replaced: readonly number[]) => void,
 ): CleaningResult {
@@ -71,11 +71,11 @@ class LogCleaning {
   private bytesWritten = 0;
 
   constructor(
-    private readonly world: CleaningWorld,
+    private readonly environment: CleaningEnvironment,
     private readonly job: CleaningJob,
     private readonly map: OffsetMap,
   ) {
-    const { files, clock, random, pause: sleep, isAborted } = world;
+    const { files, clock, random, sleep, isAborted } = environment;
     const { directory, settings, keys } = job;
     this.bufferBytes = Math.max(BATCH_HEADER_BYTES, Math.floor(settings.ioBufferSize / 2));
     this.throttle = new Throttle(clock, sleep, settings.ioMaxBytesPerSecond);
@@ -90,12 +90,12 @@ class LogCleaning {
     const baseOffsets = [...segments.map(({ baseOffset }) => baseOffset), ...laterBaseOffsets];
     return baseOffsets.flatMap((baseOffset) => {
       const [, , , path] = segmentPaths(directory, baseOffset);
-      return readTransactionIndex(this.world.files, path);
+      return readTransactionIndex(this.environment.files, path);
     }).filter(({ lastOffset }) => lastOffset >= logStartOffset);
   }
 
   run(onCleaned: (replaced: readonly number[]) => void): CleaningResult {
-    const { clock } = this.world;
+    const { clock } = this.environment;
     const { job, map, reader } = this;
     const startMs = clock.monotonic();
     this.buildMap();
@@ -121,7 +121,7 @@ class LogCleaning {
       bytesRead: reader.bytesRead - bytesMapped,
       bytesWritten: this.bytesWritten,
       recordsRead: filter.recordsRead,
-      recordsWritten: filter.recordsKept,
+      recordsWritten: filter.recordsRetained,
       recordsWithoutKey: filter.recordsWithoutKey,
       mapUtilization,
       elapsedMs: clock.monotonic() - startMs,
@@ -204,7 +204,7 @@ class LogCleaning {
 
   /** Returns the segments to rewrite, in groups that each become one segment. */
   private groups(endOffset: number): GroupedSource[][] {
-    const { files } = this.world;
+    const { files } = this.environment;
     const { directory, segments, segmentBytes, segmentIndexBytes } = this.job;
     const count = segments.filter(({ baseOffset }) => baseOffset < endOffset).length;
     const sources = segments.slice(0, count).map((segment) => {
@@ -224,7 +224,7 @@ class LogCleaning {
   }
 
   private cleanGroup(group: readonly GroupedSource[], filter: BatchFilter): void {
-    const { files, clock } = this.world;
+    const { files, clock } = this.environment;
     const { directory, indexIntervalBytes, segmentIndexBytes } = this.job;
     const cleaned = new CleanedSegment({
       files,

@@ -157,7 +157,11 @@ Deno.test("cleanLog: throttles reads and writes to log.cleaner.io.max.bytes.per.
     return false;
   };
   const sleeps: number[] = [];
-  cleanLog(log.world({ isAborted, pause: (ms) => void sleeps.push(ms) }), log.job(), () => {});
+  cleanLog(
+    log.environment({ isAborted, sleep: (ms) => void sleeps.push(ms) }),
+    log.job(),
+    () => {},
+  );
   const bytes = log.log.segments.closed[0].size;
   assertEquals(reads, 4); // Two batches, each read once for the map and once for the rewrite.
   assertEquals(Math.round(sleeps.reduce((sum, ms) => sum + ms, 0) + reads * 400), bytes / 2 * 50);
@@ -167,7 +171,7 @@ Deno.test("cleanLog: fails on a corrupt batch and leaves no files behind", () =>
   const log = new CompactedLog().segment("a=1").segment("b=1", "c=1").segment("-=1");
   const path = log.test.path("00000000000000000001.log");
   const bytes = log.test.files.readFile(path);
-  const clean = () => cleanLog(log.world(), log.job(), () => {});
+  const clean = () => cleanLog(log.environment(), log.job(), () => {});
   const corrupt = (at: number, value: number) => {
     const corrupted = bytes.slice();
     corrupted[at] = value;
@@ -191,7 +195,7 @@ Deno.test("cleanLog: stops when aborted and leaves no files behind", () => {
   const { openHandles } = log.test.files;
   for (let after = 0; after < 6; after++) {
     let remaining = after;
-    const environment = log.world({ isAborted: () => remaining-- === 0 });
+    const environment = log.environment({ isAborted: () => remaining-- === 0 });
     assertThrows(() => cleanLog(environment, log.job(), () => {}), JobAbortedError);
     assertEquals(log.segmentNames.filter((name) => name.includes("cleaned")), []);
     assertEquals(log.test.files.openHandles, openHandles);
@@ -206,7 +210,7 @@ Deno.test("cleanLog: propagates I/O errors and closes all files", () => {
       each === operation && (each === "read" || path.endsWith(".log.cleaned"))
         ? new Error("broken")
         : null;
-    assertThrows(() => cleanLog(log.world(), log.job(), () => {}), Error, "broken");
+    assertThrows(() => cleanLog(log.environment(), log.job(), () => {}), Error, "broken");
     log.test.files.failure = () => null;
     assertEquals(log.test.files.openHandles, openHandles, operation);
     assertEquals(log.segmentNames.filter((name) => name.includes("cleaned")), []);
@@ -216,7 +220,7 @@ Deno.test("cleanLog: propagates I/O errors and closes all files", () => {
 Deno.test("cleanLog: fsyncs the new segment before calling onCleaned", () => {
   const log = new CompactedLog().segment("a=1 b=1").segment("a=2").segment("-=1");
   const cleaned: number[] = [];
-  cleanLog(log.world(), log.job(), (replaced) => {
+  cleanLog(log.environment(), log.job(), (replaced) => {
     cleaned.push(...replaced);
     const files = log.test.files.copy();
     files.crash();

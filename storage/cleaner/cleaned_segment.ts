@@ -64,7 +64,7 @@ export class CleanedSegment {
           "can store",
       );
     }
-    segment.noteBatch(batch, segment.size);
+    segment.indexBatch(batch, segment.size);
     segment.append(bytes);
     if (segment.size - segment.writtenSize >= this.options.bufferBytes) segment.flush();
   }

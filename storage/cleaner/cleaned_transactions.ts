@@ -15,17 +15,17 @@ export class CleanedTransactions {
     number,
     { readonly transaction: AbortedTransaction; hasData: boolean }
   >();
-  private readonly coming: AbortedTransaction[];
+  private readonly upcoming: AbortedTransaction[];
   private retained: AbortedTransaction[] = [];
 
   /** `transactions` must include every aborted transaction in the traversed range, in any order. */
   constructor(transactions: Iterable<AbortedTransaction>) {
     // Descending, so that `pop` returns the earliest.
-    this.coming = [...transactions].sort((a, b) => b.firstOffset - a.firstOffset);
+    this.upcoming = [...transactions].sort((a, b) => b.firstOffset - a.firstOffset);
   }
 
-  private beginUpTo(offset: number): void {
-    const { coming: upcoming, aborted } = this;
+  private consumeUpTo(offset: number): void {
+    const { upcoming, aborted } = this;
     for (let next = upcoming.at(-1); next !== undefined; next = upcoming.at(-1)) {
       if (next.firstOffset > offset) return;
       upcoming.pop();
@@ -37,7 +37,7 @@ export class CleanedTransactions {
 
   /** Processes a data batch. Returns whether it was aborted and can be discarded. */
   onData(batch: BatchView): boolean {
-    this.beginUpTo(batch.lastOffset);
+    this.consumeUpTo(batch.lastOffset);
     if (!batch.isTransactional) return false;
     const aborted = this.aborted.get(batch.producerId);
     if (aborted === undefined) {
@@ -52,7 +52,7 @@ export class CleanedTransactions {
    * Processes a control batch. Returns whether it can be discarded because no data depends on it.
    */
   onControl(batch: BatchView): boolean {
-    this.beginUpTo(batch.lastOffset);
+    this.consumeUpTo(batch.lastOffset);
     const { producerId } = batch;
     const [marker] = readRecords(batch);
     if (marker === undefined) return true;

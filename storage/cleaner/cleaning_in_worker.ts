@@ -1,8 +1,9 @@
 /** Runs compaction in a worker, off the event loop. */
-import { JobsInWorker } from "../../lib/async/worker_jobs.ts";
+import { WorkerJobRunner } from "../../lib/async/worker_jobs.ts";
 import type { CleaningJob, CleaningResult } from "./cleaning.ts";
 
-export class CleaningInWorker extends JobsInWorker<CleaningJob, readonly number[], CleaningResult> {
+export class CleaningInWorker
+  extends WorkerJobRunner<CleaningJob, readonly number[], CleaningResult> {
   constructor() {
     super(new URL("./worker.ts", import.meta.url), "log-cleaner");
   }

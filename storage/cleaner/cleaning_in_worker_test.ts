@@ -14,7 +14,7 @@ class WorkerFixture implements AsyncDisposable {
   readonly runner = new CleaningInWorker();
   private constructor(readonly directory: string, readonly log: CompactedLog) {}
 
-  static async make(...segments: readonly string[]): Promise<WorkerFixture> {
+  static async create(...segments: readonly string[]): Promise<WorkerFixture> {
     const directory = await Deno.makeTempDir();
     const log = new CompactedLog();
     for (const texts of segments) log.segment(texts);
@@ -40,7 +40,7 @@ class WorkerFixture implements AsyncDisposable {
 }
 
 Deno.test("CleaningInWorker: runs consecutive jobs and writes a valid segment", async () => {
-  await using disk = await WorkerFixture.make("a=1 b=1", "a=2", "b=2", "-=1");
+  await using disk = await WorkerFixture.create("a=1 b=1", "a=2", "b=2", "-=1");
   const { log } = disk;
   for (let i = 0; i < 2; i++) {
     const replaced: (readonly number[])[] = [];
@@ -59,7 +59,7 @@ Deno.test("CleaningInWorker: runs consecutive jobs and writes a valid segment", 
 });
 
 Deno.test("CleaningInWorker: reads and writes encrypted logs with the job's keys", async () => {
-  await using disk = await WorkerFixture.make("a=1 b=1", "a=2", "-=1");
+  await using disk = await WorkerFixture.create("a=1 b=1", "a=2", "-=1");
   const job = { ...disk.job(), encrypted: true, keys: TEST_CIPHER.keysInUse };
   await disk.runner.run(job, () => {}).done;
   const [path] = disk.names.filter((name) => name.endsWith(".log.cleaned"));
@@ -69,7 +69,7 @@ Deno.test("CleaningInWorker: reads and writes encrypted logs with the job's keys
 });
 
 Deno.test("CleaningInWorker: a job can be aborted", async () => {
-  await using disk = await WorkerFixture.make("a=1", "b=1", "-=1");
+  await using disk = await WorkerFixture.create("a=1", "b=1", "-=1");
   const slow = disk.runner.run(disk.job({ ioMaxBytesPerSecond: 1e-6 }), () => {});
   slow.abort();
   await assertRejects(() => slow.done, JobAbortedError);
@@ -78,7 +78,7 @@ Deno.test("CleaningInWorker: a job can be aborted", async () => {
 });
 
 Deno.test("CleaningInWorker: reports corruption, and I/O errors with their error code", async () => {
-  await using disk = await WorkerFixture.make("a=1", "b=1", "-=1");
+  await using disk = await WorkerFixture.create("a=1", "b=1", "-=1");
   const path = `${disk.directory}/00000000000000000001.log`;
   const bytes = await Deno.readFile(path);
   await Deno.writeFile(path, bytes.map((byte, i) => i === 66 ? byte ^ 1 : byte));
@@ -91,7 +91,7 @@ Deno.test("CleaningInWorker: reports corruption, and I/O errors with their error
 });
 
 Deno.test("CleaningInWorker: starts its worker lazily, reuses it, and restarts it after close", async () => {
-  await using disk = await WorkerFixture.make("a=1", "b=1", "-=1");
+  await using disk = await WorkerFixture.create("a=1", "b=1", "-=1");
   let started = 0;
   const { Worker } = globalThis;
   globalThis.Worker = class extends Worker {
@@ -117,7 +117,7 @@ Deno.test("CleaningInWorker: starts its worker lazily, reuses it, and restarts i
 });
 
 Deno.test("CleaningInWorker: a worker crash fails the job, and the next job starts a new worker", async () => {
-  await using disk = await WorkerFixture.make("a=1", "b=1", "-=1");
+  await using disk = await WorkerFixture.create("a=1", "b=1", "-=1");
   const { Worker } = globalThis;
   globalThis.Worker = class extends Worker {
     constructor(_module: string | URL, options?: WorkerOptions) {

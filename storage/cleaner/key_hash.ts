@@ -39,14 +39,14 @@ export class KeyHash {
    * The subkeys XORed before and after the last block: one for a full block, one for a padded
    * block.
    */
-  private readonly wholeKey: readonly number[];
-  private readonly filledKey: readonly number[];
+  private readonly fullBlockKey: readonly number[];
+  private readonly paddedBlockKey: readonly number[];
 
   /** The secret must be 16 bytes long. */
   constructor(secret: Uint8Array) {
     this.key = [0, 4, 8, 12].map((at) => int32At(secret, at, 4));
-    this.wholeKey = timesTwo(this.key);
-    this.filledKey = timesTwo(this.wholeKey);
+    this.fullBlockKey = timesTwo(this.key);
+    this.paddedBlockKey = timesTwo(this.fullBlockKey);
   }
 
   static withRandomSecret(random: Random): KeyHash {
@@ -82,7 +82,7 @@ export class KeyHash {
         if (left >= 12) v3 ^= int32At(bytes, at + 12, left - 12) | padding;
       }
       const isLast = left <= BLOCK_BYTES;
-      const lastKey = left === BLOCK_BYTES ? this.wholeKey : this.filledKey;
+      const lastKey = left === BLOCK_BYTES ? this.fullBlockKey : this.paddedBlockKey;
       if (isLast) {
         v0 ^= lastKey[0];
         v1 ^= lastKey[1];

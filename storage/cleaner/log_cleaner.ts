@@ -62,11 +62,11 @@ interface ActiveCleaning extends Target {
   /** Null until the log has been fsynced. */
   cleaning: Cleaning | null;
   /** Set if the log was deleted or must no longer be compacted. Further output is ignored. */
-  isUnwanted: boolean;
+  isCanceled: boolean;
 }
 
 export class LogCleaner {
-  private underWay: ActiveCleaning | null = null;
+  private active: ActiveCleaning | null = null;
   /** Resolves when the current pass ends. */
   private pass: Promise<void> = Promise.resolve();
   private timer: Timer | null = null;
@@ -81,15 +81,15 @@ export class LogCleaner {
 
   /** Starts checking periodically for logs to compact. */
   start(): void {
-    this.wait();
+    this.schedulePass();
   }
 
-  private wait(): void {
+  private schedulePass(): void {
     if (this.stopped) return;
-    this.timer = this.context.clock.schedule(this.settings.backoffMs, () => this.begin());
+    this.timer = this.context.clock.schedule(this.settings.backoffMs, () => this.startPass());
   }
 
-  private begin(): void {
+  private startPass(): void {
     this.timer = null;
     this.pass = this.cleanAll();
   }
@@ -99,28 +99,28 @@ export class LogCleaner {
     const settings = this.options.settings();
     if (JSON.stringify(settings) === JSON.stringify(this.settings)) return;
     this.settings = settings;
-    this.underWay?.cleaning?.abort();
+    this.active?.cleaning?.abort();
     if (this.timer === null) return;
     this.timer.cancel();
-    this.wait();
+    this.schedulePass();
   }
 
   /** Cancels any compaction of a log that is being deleted, truncated or moved. */
-  forget(log: PartitionLog): void {
-    if (this.underWay?.log === log) this.giveUp();
+  cancel(log: PartitionLog): void {
+    if (this.active?.log === log) this.cancelActive();
   }
 
-  private giveUp(): void {
-    if (this.underWay === null) return;
-    this.underWay.isUnwanted = true;
-    this.underWay.cleaning?.abort();
+  private cancelActive(): void {
+    if (this.active === null) return;
+    this.active.isCanceled = true;
+    this.active.cleaning?.abort();
   }
 
   /** Aborts the compaction in progress, waits for it, and stops the cleaner. */
   async stop(): Promise<void> {
     this.stopped = true;
     this.timer?.cancel();
-    this.underWay?.cleaning?.abort();
+    this.active?.cleaning?.abort();
     await this.pass;
     this.options.runner.close();
   }
@@ -129,7 +129,7 @@ export class LogCleaner {
   abandon(): void {
     this.stopped = true;
     this.timer?.cancel();
-    this.giveUp();
+    this.cancelActive();
     this.options.runner.close();
   }
 
@@ -142,10 +142,10 @@ export class LogCleaner {
       // The log may have changed while the others were inspected.
       const target = log === null || this.stopped ? null : this.targetOf(log);
       cleaned = target !== null && await this.clean(target);
-      const deletion = pacer.run(this.deleteOld());
+      const deletion = pacer.run(this.deleteExpired());
       if (deletion instanceof Promise) await deletion;
     }
-    this.wait();
+    this.schedulePass();
   }
 
   private *chooseDirtiest(): Steps<PartitionLog | null> {
@@ -179,12 +179,12 @@ export class LogCleaner {
             log: log.name,
           },
         );
-        directory.noteCleaned(log, firstDirtyOffset);
+        directory.setCleanedOffset(log, firstDirtyOffset);
         void this.context.checkpointsOf(directory).write("cleanedOffsets");
       }
       return needsCleaning(range, log.config) ? { log, directory, range } : null;
     } catch (error) {
-      this.noteFailure(log, directory, error);
+      this.handleFailure(log, directory, error);
       return null;
     }
   }
@@ -199,7 +199,7 @@ export class LogCleaner {
   }
 
   /** A disk failure takes the directory offline. An unreadable log is marked uncleanable. */
-  private noteFailure(log: PartitionLog, directory: LogDirectory, error: unknown): void {
+  private handleFailure(log: PartitionLog, directory: LogDirectory, error: unknown): void {
     const { logger, onDiskFailure, cipher } = this.context;
     if (isDiskFailure(error)) return onDiskFailure(directory, error as Error);
     const isRetriable = isOutOfDescriptors(error);
@@ -220,29 +220,29 @@ export class LogCleaner {
     const { log, directory, range } = target;
     this.settings = this.options.settings();
     const segments = new Map(log.segments.closed.map((segment) => [segment.baseOffset, segment]));
-    const active: ActiveCleaning = { ...target, segments, cleaning: null, isUnwanted: false };
-    this.underWay = active;
-    const onCleaned = (replaced: readonly number[]) => this.takeOver(replaced);
+    const active: ActiveCleaning = { ...target, segments, cleaning: null, isCanceled: false };
+    this.active = active;
+    const onCleaned = (replaced: readonly number[]) => this.swapIn(replaced);
     try {
       const job = this.jobOf(target);
       // A newer record must be durable before the record that it supersedes is removed.
       await log.sync();
       // Recovery treats a gap above the checkpointed recovery point as lost records.
       await this.context.checkpointsOf(directory).writeRecoveryPoint(log);
-      if (active.isUnwanted || this.stopped) return false;
+      if (active.isCanceled || this.stopped) return false;
       active.cleaning = this.options.runner.run({ ...job, settings: this.settings }, onCleaned);
       const result = await active.cleaning.done;
-      if (active.isUnwanted || log.isOffline) return false;
-      directory.noteCleaned(log, result.endOffset);
+      if (active.isCanceled || log.isOffline) return false;
+      directory.setCleanedOffset(log, result.endOffset);
       void this.context.checkpointsOf(directory).write("cleanedOffsets");
-      this.announce(target, result);
+      this.reportResult(target, result);
       return result.endOffset > range.firstDirtyOffset;
     } catch (error) {
-      if (error instanceof JobAbortedError) return this.underWay?.isUnwanted !== true;
-      if (!this.isOvertaken(log)) this.noteFailure(log, directory, error);
+      if (error instanceof JobAbortedError) return this.active?.isCanceled !== true;
+      if (!this.isObsolete(log)) this.handleFailure(log, directory, error);
       return false;
     } finally {
-      this.underWay = null;
+      this.active = null;
     }
   }
 
@@ -283,16 +283,16 @@ export class LogCleaner {
   }
 
   /** Replaces the segments that have these base offsets with the cleaned segment. */
-  private takeOver(replaced: readonly number[]): void {
-    const { underWay: active } = this;
-    if (active === null || active.isUnwanted) return;
+  private swapIn(replaced: readonly number[]): void {
+    const { active } = this;
+    if (active === null || active.isCanceled) return;
     const { log, segments } = active;
     try {
       if (log.replaceSegments(replaced.map((baseOffset) => segments.get(baseOffset)!))) {
         for (const baseOffset of replaced) segments.delete(baseOffset);
-      } else this.giveUp(); // The segments may have been deleted. The next pass cleans the rest.
+      } else this.cancelActive(); // The segments may have been deleted. The next pass cleans the rest.
     } catch {
-      this.giveUp(); // The log went offline and has reported the error.
+      this.cancelActive(); // The log went offline and has reported the error.
     }
   }
 
@@ -300,14 +300,14 @@ export class LogCleaner {
    * Whether the job was bound to fail, because it was canceled or its source segments no longer
    * exist.
    */
-  private isOvertaken(log: PartitionLog): boolean {
-    if (this.underWay === null || log.isOffline) return log.isOffline;
+  private isObsolete(log: PartitionLog): boolean {
+    if (this.active === null || log.isOffline) return log.isOffline;
     const present = new Set(log.segments.closed);
     const isMissing = (segment: Segment) => !present.has(segment);
-    return this.underWay.isUnwanted || [...this.underWay.segments.values()].some(isMissing);
+    return this.active.isCanceled || [...this.active.segments.values()].some(isMissing);
   }
 
-  private announce({ log, range }: Target, result: CleaningResult): void {
+  private reportResult({ log, range }: Target, result: CleaningResult): void {
     const { logger } = this.context;
     logger.info("log compacted", {
       log: log.name,
@@ -328,7 +328,7 @@ export class LogCleaner {
   }
 
   /** Enforces retention on compacted logs, between jobs so that it cannot race with compaction. */
-  private *deleteOld(): Steps<void> {
+  private *deleteExpired(): Steps<void> {
     for (const log of this.context.logs()) {
       if (this.stopped) return;
       if (log.config.compact && !this.isUncleanable(log)) this.context.enforceRetention(log);

@@ -46,7 +46,7 @@ Deno.test("LogCleaner: skips non-compacted logs and uncommitted records", async 
     node.clock.advance(2000);
     const { bytes } = keyedBatch([value], { timestamp: node.clock.now() });
     uncommitted.appendAsLeader(bytes, 0, "client");
-    node.endTurn();
+    node.endIteration();
   }
   await pass(node);
   assertEquals(texts(deleted), ["0 a=1", "1 a=2", "2 -=1"]);
@@ -105,7 +105,7 @@ Deno.test("LogCleaner: retries of compacted batches are deduplicated after a cra
     keyedBatch([`a=${baseSequence}`], { ...producer, baseSequence, timestamp })
   );
   for (const { bytes } of sent) log.appendAsLeader(bytes.slice(), 0, "client");
-  node.endTurn();
+  node.endIteration();
   fill(node, log, "-=1");
   await pass(node);
   assertEquals(texts(log), ["5 a=5", "6 -=1"]);
@@ -124,7 +124,7 @@ Deno.test("LogCleaner: retries are deduplicated if the log is compacted between 
     keyedBatch([`a=${baseSequence}`], { ...options, baseSequence })
   );
   for (const { bytes } of sent) written.appendAsLeader(bytes.slice(), 0, "client");
-  first.endTurn();
+  first.endIteration();
   fill(first, written, "-=1");
   const node = started(await first.restarted());
   const log = node.open("t", 0, COMPACTED);
@@ -138,7 +138,7 @@ Deno.test("LogCleaner: retries are deduplicated if the log is compacted between 
 Deno.test("LogCleaner: drops a cleaner offset beyond the log end offset and compacts the whole log", async () => {
   const node = new TestManager();
   node.files.putText(CHECKPOINT, "0\n1\nt 0 99\n");
-  node.files.makeDirectory("/data/t-0");
+  node.files.createDirectory("/data/t-0");
   const again = started(new TestManager(node.files));
   const log = again.open("t", 0, COMPACTED);
   fill(again, log, "a=1", "a=2", "-=1");
@@ -153,7 +153,7 @@ Deno.test("LogCleaner: a re-created partition does not inherit the cleaner offse
   node.manager.delete({ topic: "t", partition: 0 });
   const log = node.open("t", 0, COMPACTED);
   assertEquals(node.manager.directories[0].cleanedOffset(log), undefined);
-  node.endTurn();
+  node.endIteration();
   assertEquals(node.files.readText(CHECKPOINT), "0\n0\n");
 });
 
@@ -242,7 +242,7 @@ Deno.test("LogCleaner: cancels compaction if another log takes the directory off
   const renamed: string[] = [];
   node.files.failure = (operation, path) => {
     if (operation === "rename") renamed.push(path);
-    if (operation === "write" && path.includes(".cleaned")) node.endTurn();
+    if (operation === "write" && path.includes(".cleaned")) node.endIteration();
     return operation === "write" && path.includes("/u-0/")
       ? new FileSystemError("EIO", path)
       : null;

@@ -57,7 +57,7 @@ class Shard {
   /**
    * Grows the shard if needed, and returns whether one more key fits. One slot always stays free.
    */
-  makeRoom(): boolean {
+  ensureCapacity(): boolean {
     if (this.count + 1 > this.slots * SHARD_LOAD_MAX && this.slots < this.slotsMax) this.grow();
     return this.count + 1 < this.slots;
   }
@@ -104,7 +104,7 @@ export class OffsetMap {
   /** The total number of slots within the memory limit. */
   readonly slots: number;
   private readonly entriesMax: number;
-  private readonly parts: Shard[];
+  private readonly shards: Shard[];
   private count = 0;
   /** All keys up to this offset are in the map; -1 if it is empty. */
   latestOffset = -1;
@@ -118,7 +118,7 @@ export class OffsetMap {
     const count = Math.min(Math.max(1, idealCount), SHARDS_MAX);
     // One spare slot, because probing only stops at a free slot.
     const slotsMax = Math.ceil(Math.max(1, this.slots) / count) + 1;
-    this.parts = Array.from({ length: count }, () => new Shard(slotsMax));
+    this.shards = Array.from({ length: count }, () => new Shard(slotsMax));
   }
 
   get size(): number {
@@ -130,8 +130,8 @@ export class OffsetMap {
     return this.count / this.slots;
   }
 
-  private partOf({ h3 }: KeyHash): Shard {
-    return this.parts[(h3 >>> 0) % this.parts.length];
+  private shardOf({ h3 }: KeyHash): Shard {
+    return this.shards[(h3 >>> 0) % this.shards.length];
   }
 
   /**
@@ -142,8 +142,8 @@ export class OffsetMap {
     if (this.count >= this.entriesMax) return false;
     const { keyHash } = this;
     keyHash.hash(bytes, start, length);
-    const shard = this.partOf(keyHash);
-    if (!shard.makeRoom()) return false;
+    const shard = this.shardOf(keyHash);
+    if (!shard.ensureCapacity()) return false;
     const before = shard.count;
     shard.set(shard.find(keyHash), keyHash, offset);
     this.count += shard.count - before;
@@ -155,12 +155,12 @@ export class OffsetMap {
   get(bytes: Uint8Array, start: number, length: number): number {
     const { keyHash } = this;
     keyHash.hash(bytes, start, length);
-    const shard = this.partOf(keyHash);
+    const shard = this.shardOf(keyHash);
     return shard.offsetAt(shard.find(keyHash));
   }
 
   /** Frees the memory. The map must not be used afterward. */
   release(): void {
-    for (const shard of this.parts) shard.release();
+    for (const shard of this.shards) shard.release();
   }
 }

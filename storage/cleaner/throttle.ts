@@ -13,7 +13,7 @@ export class Throttle {
   /** `sleep` must block for the given number of milliseconds. */
   constructor(
     private readonly clock: Clock,
-    private readonly pause: (ms: number) => void,
+    private readonly sleep: (ms: number) => void,
     private readonly bytesPerSecond: number,
   ) {
     this.periodStartMs = clock.monotonic();
@@ -25,7 +25,7 @@ export class Throttle {
     const elapsedMs = this.clock.monotonic() - this.periodStartMs;
     if (elapsedMs <= CHECK_INTERVAL_MS) return;
     const targetMs = this.bytes / this.bytesPerSecond * MS_PER_SECOND;
-    if (targetMs > elapsedMs) this.pause(Math.round(targetMs - elapsedMs));
+    if (targetMs > elapsedMs) this.sleep(Math.round(targetMs - elapsedMs));
     this.periodStartMs = this.clock.monotonic();
     this.bytes = 0;
   }

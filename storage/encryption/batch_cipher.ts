@@ -19,11 +19,11 @@ import { BATCH_HEADER_BYTES, BatchView, CorruptBatchError } from "../../protocol
 import { type EncryptionKeys, NO_KEYS } from "./encryption_keys.ts";
 import { MissingKeyError } from "./missing_key.ts";
 import {
+  COUNTER_BYTES,
+  counterPosition,
   ENVELOPE_BYTES_MAX,
   envelopeStart,
   hasSealedRecords,
-  NUMBER_BYTES,
-  numberAt,
   parseEnvelope,
   SALT_BYTES,
 } from "./sealed_batch.ts";
@@ -73,7 +73,7 @@ export class BatchCipher {
     private readonly random: Random,
     private readonly onMissing: (error: MissingKeyError) => void = () => {},
     /** Returns the AEAD implementation (default: the fastest). Lazy, since few nodes need it. */
-    private readonly machine: () => ReturnType<typeof fastestAead> = fastestAead,
+    private readonly implementation: () => ReturnType<typeof fastestAead> = fastestAead,
     private readonly onMismatch: (keyId: string) => void = () => {},
   ) {}
 
@@ -93,7 +93,7 @@ export class BatchCipher {
     return this.keys;
   }
 
-  private miss(error: MissingKeyError): never {
+  private throwMissingKey(error: MissingKeyError): never {
     if (error.keyId !== null && this.missing.size < MISSING_MAX) this.missing.add(error.keyId);
     this.onMissing(error);
     throw error;
@@ -111,17 +111,17 @@ export class BatchCipher {
       return new BatchView(output).setStored(size, true);
     }
     const { start, aead, key } = this.writing ??= this.beginRun();
-    const recordsAt = BATCH_HEADER_BYTES + start.length + NUMBER_BYTES;
+    const recordsAt = BATCH_HEADER_BYTES + start.length + COUNTER_BYTES;
     const output = this.outputOf(recordsAt + size - BATCH_HEADER_BYTES + AEAD_TAG_BYTES);
     output.set(bytes.subarray(at, at + BATCH_HEADER_BYTES));
     output.set(start, BATCH_HEADER_BYTES);
     const sealed = new BatchView(output);
-    sealed.view.setUint32(recordsAt - NUMBER_BYTES, this.written);
+    sealed.view.setUint32(recordsAt - COUNTER_BYTES, this.written);
     const plaintext = bytes.subarray(at + BATCH_HEADER_BYTES, at + size);
     const input = this.inputOf(key, sealed, recordsAt);
     // Consume the counter value even if the batch is never stored.
     if (++this.written === RUN_BATCHES_MAX) this.writing = null;
-    this.machine().cipher.seal(aead, input, plaintext, output.subarray(recordsAt));
+    this.implementation().cipher.seal(aead, input, plaintext, output.subarray(recordsAt));
     return sealed.setStored(output.length, true);
   }
 
@@ -136,28 +136,30 @@ export class BatchCipher {
     const { nonce, header } = this;
     header.bytes.set(bytes.subarray(at, at + recordsAt));
     header.clearStored();
-    const numberAt = recordsAt - NUMBER_BYTES;
-    nonce.set(header.bytes.subarray(numberAt, recordsAt), AEAD_NONCE_BYTES - NUMBER_BYTES);
+    const numberAt = recordsAt - COUNTER_BYTES;
+    nonce.set(header.bytes.subarray(numberAt, recordsAt), AEAD_NONCE_BYTES - COUNTER_BYTES);
     return { key, nonce, associated: header.bytes.subarray(0, recordsAt) };
   }
 
   private beginRun(): Run {
     const { currentId } = this.keys;
-    if (currentId === null) return this.miss(MissingKeyError.toWrite());
+    if (currentId === null) return this.throwMissingKey(MissingKeyError.forWrite());
     this.written = 0;
-    return this.runOf(envelopeStart(this.machine().aead, currentId, this.random.bytes(SALT_BYTES)));
+    return this.runOf(
+      envelopeStart(this.implementation().aead, currentId, this.random.bytes(SALT_BYTES)),
+    );
   }
 
   /** Derives the key for batches with this envelope prefix. Throws `MissingKeyError`. */
   private runOf(start: Uint8Array): Run {
     const { aead, keyId, salt } = parseEnvelope(start);
     const secret = this.keys.byId.get(keyId);
-    if (secret === undefined) return this.miss(MissingKeyError.toRead(keyId));
+    if (secret === undefined) return this.throwMissingKey(MissingKeyError.forRead(keyId));
     const key = new Uint8Array(hkdfSync("sha256", secret, salt, `takhin ${aead}`, AEAD_KEY_BYTES));
     return { start: start.slice(), aead, key };
   }
 
-  private knownRun(start: Uint8Array): Run {
+  private cachedRun(start: Uint8Array): Run {
     if (this.reading !== null && areEqual(this.reading.start, start)) return this.reading;
     const name = start.toHex();
     const run = this.runs.get(name) ?? this.runOf(start);
@@ -178,16 +180,16 @@ export class BatchCipher {
       if (batch.isSealed) opened.setStored(size, false);
       return targetAt + size;
     }
-    const startEnd = numberAt(batch);
-    const recordsAt = startEnd + NUMBER_BYTES;
-    const { start, aead, key } = this.knownRun(
+    const startEnd = counterPosition(batch);
+    const recordsAt = startEnd + COUNTER_BYTES;
+    const { start, aead, key } = this.cachedRun(
       bytes.subarray(at + BATCH_HEADER_BYTES, at + startEnd),
     );
     const sealed = bytes.subarray(at + recordsAt, at + size);
     const openedSize = BATCH_HEADER_BYTES + sealed.length - AEAD_TAG_BYTES;
     const plaintext = target.subarray(targetAt + BATCH_HEADER_BYTES, targetAt + openedSize);
     const input = this.inputOf(key, batch, recordsAt);
-    if (!this.machine().cipher.open(aead, input, sealed, plaintext)) {
+    if (!this.implementation().cipher.open(aead, input, sealed, plaintext)) {
       this.hasMismatch = true;
       this.onMismatch(parseEnvelope(start).keyId);
       throw new CorruptBatchError(

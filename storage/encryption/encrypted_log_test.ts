@@ -12,7 +12,7 @@ import { bytesOf, TestLog, valuesIn } from "../testing/test_log.ts";
 import { BatchCipher } from "./batch_cipher.ts";
 import { type EncryptionKeys, parseEncryptionKeys } from "./encryption_keys.ts";
 import { MissingKeyError } from "./missing_key.ts";
-import { OpenedSlice } from "./opened_slice.ts";
+import { DecryptedSlice } from "./opened_slice.ts";
 import { keyIdOf } from "./sealed_batch.ts";
 
 const SECRET = "the-text-that-nobody-may-find";
@@ -62,14 +62,14 @@ Deno.test("encrypted log: clients receive the original batches, with every compr
         log.appendBatch(textBatch([SECRET, SECRET, String(compression)], { compression }));
       }
     }
-    assertEquals(bytesOf(encrypted.readOpened(0)), bytesOf(plain.read(0)));
+    assertEquals(bytesOf(encrypted.readDecrypted(0)), bytesOf(plain.read(0)));
     assertEquals(onDisk(encrypted).includes(SECRET), false);
     assertEquals(onDisk(plain).includes(SECRET), true);
     assertEquals(keyIdsIn(encrypted), ["a", "a", "a", "a", "a"]);
     // A cipher with another AEAD implementation can decrypt the batches too.
     const other = new BatchCipher(new SeededRandom(6)).use(keysOf("a"));
     assertEquals(
-      bytesOf(OpenedSlice.of(encrypted.read(0)!, other, Infinity)),
+      bytesOf(DecryptedSlice.of(encrypted.read(0)!, other, Infinity)),
       bytesOf(plain.read(0)),
     );
   }
@@ -111,7 +111,7 @@ Deno.test("encrypted log: duplicate detection and transactions work", () => {
   assertEquals(test.appendBatch(producerBatch(8, 0, 0).bytes.slice()).duplicate, true);
   test.log.raiseHighWatermark(Infinity);
   assertEquals(test.log.abortedTransactions(test.read(0)!, 0).length, 1);
-  const batches = [...batchesOf(bytesOf(test.readOpened(0)))];
+  const batches = [...batchesOf(bytesOf(test.readDecrypted(0)))];
   assertEquals(batches.map(({ isControl }) => isControl), [false, true, false]);
   assert(batches.every(({ isSealed, isValid }) => !isSealed && isValid));
   test.crash();
@@ -175,8 +175,8 @@ Deno.test("encrypted log: a read returns the batches before the first one that c
   test.cipher!.use(keysOf("a", "b"));
   test.append("2");
   test.cipher!.use(keysOf("a"));
-  assertEquals(valuesIn(test.readOpened(0)), ["1"]);
-  assertEquals(assertThrows(() => test.readOpened(1), MissingKeyError).keyId, "b");
+  assertEquals(valuesIn(test.readDecrypted(0)), ["1"]);
+  assertEquals(assertThrows(() => test.readDecrypted(1), MissingKeyError).keyId, "b");
 });
 
 Deno.test("encrypted log: a modified byte or a wrong key is detected", () => {

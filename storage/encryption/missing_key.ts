@@ -9,7 +9,7 @@ export class MissingKeyError extends KafkaError {
   }
 
   /** The error for producers. It is not retriable, so they fail and show the message. */
-  static toWrite(): MissingKeyError {
+  static forWrite(): MissingKeyError {
     const message = "The topic is encrypted, but this broker has no encryption key";
     return new MissingKeyError("UNKNOWN_SERVER_ERROR", null, message);
   }
@@ -18,7 +18,7 @@ export class MissingKeyError extends KafkaError {
    * The error for consumers. All clients pass this code to the application, which can keep polling.
    * They silently retry other codes, or treat them as corruption to skip.
    */
-  static toRead(keyId: string): MissingKeyError {
+  static forRead(keyId: string): MissingKeyError {
     const message = `Records are encrypted with key ${keyId}, which this broker does not have`;
     return new MissingKeyError("TOPIC_AUTHORIZATION_FAILED", keyId, message);
   }

@@ -8,7 +8,7 @@ import { MissingKeyError } from "./missing_key.ts";
 /** The read size, which is small enough to stay in the CPU cache. */
 const READ_BYTES = 256 * 1024;
 
-export class OpenedSlice extends LogSlice {
+export class DecryptedSlice extends LogSlice {
   private constructor(
     { segment, position, continues }: LogSlice,
     private readonly bytes: Uint8Array,
@@ -21,7 +21,7 @@ export class OpenedSlice extends LogSlice {
    * log has since been truncated. Throws `MissingKeyError` or `CorruptBatchError` if the first
    * batch cannot be decrypted.
    */
-  static of(slice: LogSlice, cipher: BatchCipher, bytesMax: number): OpenedSlice | null {
+  static of(slice: LogSlice, cipher: BatchCipher, bytesMax: number): DecryptedSlice | null {
     const stored = {
       size: slice.byteLength,
       readInto: (target: Uint8Array, from: number) => slice.copyTo(target, from),
@@ -40,7 +40,7 @@ export class OpenedSlice extends LogSlice {
       // Return the valid batches first. The next read will throw the error.
       if (!isDecryptionError || end === 0) throw error;
     }
-    return bytes === null ? null : new OpenedSlice(slice, bytes.subarray(0, end));
+    return bytes === null ? null : new DecryptedSlice(slice, bytes.subarray(0, end));
   }
 
   override copyTo(target: Uint8Array, from: number): number {

@@ -21,10 +21,10 @@ const ALGORITHMS: readonly (Aead | undefined)[] = [undefined, "aes-256-gcm", "ch
 
 /** The salt and the configured key derive the key for a run of batches. */
 export const SALT_BYTES = 16;
-export const NUMBER_BYTES = 4;
+export const COUNTER_BYTES = 4;
 const ID_AT = BATCH_HEADER_BYTES + 3;
 const ID_BYTES_MAX = 255;
-export const ENVELOPE_BYTES_MAX = 3 + ID_BYTES_MAX + SALT_BYTES + NUMBER_BYTES;
+export const ENVELOPE_BYTES_MAX = 3 + ID_BYTES_MAX + SALT_BYTES + COUNTER_BYTES;
 
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 
@@ -35,9 +35,9 @@ export function envelopeStart(aead: Aead, keyId: string, salt: Uint8Array): Uint
 }
 
 /** Returns the position of the counter within the batch. Throws `CorruptBatchError`. */
-export function numberAt({ bytes, at, size }: BatchView): number {
+export function counterPosition({ bytes, at, size }: BatchView): number {
   const position = ID_AT + bytes[at + ID_AT - 1] + SALT_BYTES;
-  const isComplete = size > position + NUMBER_BYTES + AEAD_TAG_BYTES;
+  const isComplete = size > position + COUNTER_BYTES + AEAD_TAG_BYTES;
   if (isComplete && bytes[at + BATCH_HEADER_BYTES] === FORMAT) return position;
   throw new CorruptBatchError("The encrypted batch is truncated or uses an unsupported format");
 }
@@ -58,7 +58,7 @@ export function parseEnvelope(start: Uint8Array): { aead: Aead; keyId: string; s
 export function keyIdOf(batch: BatchView): string | null {
   if (!hasSealedRecords(batch)) return null;
   const { bytes, at } = batch;
-  return parseEnvelope(bytes.subarray(at + BATCH_HEADER_BYTES, at + numberAt(batch))).keyId;
+  return parseEnvelope(bytes.subarray(at + BATCH_HEADER_BYTES, at + counterPosition(batch))).keyId;
 }
 
 /** Whether reading the records requires a key. */

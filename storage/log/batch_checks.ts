@@ -6,7 +6,7 @@ import type { LogConfig } from "./log_config.ts";
 import type { AppendOrigin } from "./record_validator.ts";
 
 /** Checks the base offset, size, magic, CRC and compression codec of an incoming batch. */
-export function requireSound(
+export function requireValidBatch(
   batch: BatchView,
   origin: AppendOrigin,
   log: string,

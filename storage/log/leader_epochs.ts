@@ -20,7 +20,7 @@ const TEMPORARY_SUFFIX = ".tmp";
 export const UNDEFINED_EPOCH = -1;
 export const UNDEFINED_EPOCH_OFFSET = -1;
 
-export class LeaderEpochs {
+export class LeaderEpochCache {
   private entries: readonly EpochEntry[];
   /** The entries in the fsynced file, or null if unknown. */
   private written: readonly EpochEntry[] | null;
@@ -31,7 +31,7 @@ export class LeaderEpochs {
   /** The number of unreleased `hold` calls. */
   private holds = 0;
   /** Whether `beginClosing` has written a temporary file that is waiting to be renamed. */
-  private isBeside = false;
+  private hasTemporaryFile = false;
 
   /** @param isNew Whether the file was just created empty, so that it need not be read. */
   constructor(private readonly files: FileSystem, private directory: string, isNew = false) {
@@ -47,7 +47,7 @@ export class LeaderEpochs {
     this.files.writeFileAtomic(this.path, leaderEpochBytes(this.entries), true);
     this.written = this.entries;
     this.startRaised = false;
-    this.isBeside = false; // The atomic write used the same temporary file.
+    this.hasTemporaryFile = false; // The atomic write used the same temporary file.
   }
 
   get earliest(): EpochEntry | undefined {
@@ -93,7 +93,7 @@ export class LeaderEpochs {
   }
 
   /** Copies the entries of another log's cache, without writing the file. */
-  copyFrom(other: LeaderEpochs): void {
+  copyFrom(other: LeaderEpochCache): void {
     this.entries = other.entries;
   }
 
@@ -143,7 +143,7 @@ export class LeaderEpochs {
   async persistInBackground(): Promise<void> {
     while (this.replacing !== null) await this.replacing;
     if (this.isWritten || this.isAbandoned || this.holds > 0) return;
-    this.isBeside = false; // The write below uses the same temporary file.
+    this.hasTemporaryFile = false; // The write below uses the same temporary file.
     this.replacing = this.replace();
     try {
       await this.replacing;
@@ -181,14 +181,14 @@ export class LeaderEpochs {
    */
   beginClosing(endOffset: number): void {
     this.truncateFromEnd(endOffset);
-    this.isBeside = !this.isWritten && this.replacing === null && this.holds === 0;
-    if (!this.isBeside) return;
+    this.hasTemporaryFile = !this.isWritten && this.replacing === null && this.holds === 0;
+    if (!this.hasTemporaryFile) return;
     this.files.writeFile(this.path + TEMPORARY_SUFFIX, leaderEpochBytes(this.entries));
   }
 
   /** False if a background write has interfered; then `persistInBackground` must follow. */
   get canEndClosing(): boolean {
-    return this.isBeside || this.isWritten;
+    return this.hasTemporaryFile || this.isWritten;
   }
 
   /** Throws if the file would be left out of date, so that the shutdown is not marked clean. */
@@ -196,9 +196,9 @@ export class LeaderEpochs {
     if (!this.canEndClosing && !this.isAbandoned) {
       throw new Error(`Failed to write ${this.path}: the log is still being truncated`);
     }
-    if (!this.isBeside) return;
+    if (!this.hasTemporaryFile) return;
     this.files.rename(this.path + TEMPORARY_SUFFIX, this.path);
-    this.isBeside = false;
+    this.hasTemporaryFile = false;
     this.written = this.entries;
   }
 

@@ -1,21 +1,21 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
-import { LeaderEpochs } from "./leader_epochs.ts";
+import { LeaderEpochCache } from "./leader_epochs.ts";
 
 const PATH = "/data/demo-0/leader-epoch-checkpoint";
 
 /** Creates a persisted cache with these entries on a new in-memory disk. */
 function cacheOf(...entries: [epoch: number, startOffset: number][]) {
   const files = new MemoryFiles();
-  files.makeDirectory("/data/demo-0");
-  const epochs = new LeaderEpochs(files, "/data/demo-0");
+  files.createDirectory("/data/demo-0");
+  const epochs = new LeaderEpochCache(files, "/data/demo-0");
   for (const [epoch, startOffset] of entries) epochs.assign(epoch, startOffset);
   epochs.persist();
   return { files, epochs };
 }
 
-const entriesOf = (epochs: LeaderEpochs) =>
+const entriesOf = (epochs: LeaderEpochCache) =>
   epochs.all.map(({ epoch, startOffset }) => [epoch, startOffset]);
 
 Deno.test("leader epochs: each epoch starts at the offset of its first record", () => {
@@ -24,7 +24,7 @@ Deno.test("leader epochs: each epoch starts at the offset of its first record", 
   assertEquals(epochs.earliest, { epoch: 1, startOffset: 0 });
   assertEquals(epochs.latest, { epoch: 4, startOffset: 10 });
   assertEquals(epochs.latestEpoch, 4);
-  assertEquals(entriesOf(new LeaderEpochs(files, "/data/demo-0")), [[1, 0], [4, 10]]);
+  assertEquals(entriesOf(new LeaderEpochCache(files, "/data/demo-0")), [[1, 0], [4, 10]]);
 });
 
 Deno.test("leader epochs: an epoch truncated during a background write is not persisted", async () => {
@@ -44,7 +44,7 @@ Deno.test("leader epochs: an empty log has no epochs", () => {
   const { files, epochs } = cacheOf();
   assertEquals([epochs.earliest, epochs.latest, epochs.latestEpoch], [undefined, undefined, -1]);
   files.openWrite(PATH).close();
-  assertEquals(entriesOf(new LeaderEpochs(files, "/data/demo-0")), []);
+  assertEquals(entriesOf(new LeaderEpochCache(files, "/data/demo-0")), []);
 });
 
 Deno.test("leader epochs: a new epoch is visible immediately and written only by persist()", () => {
@@ -99,7 +99,7 @@ Deno.test("leader epochs: truncateFromEnd() drops epochs that start at or after 
     const { files, epochs } = cacheOf([1, 0], [3, 10], [5, 20]);
     epochs.truncateFromEnd(endOffset);
     epochs.persist();
-    assertEquals(entriesOf(new LeaderEpochs(files, "/data/demo-0")), entriesOf(epochs));
+    assertEquals(entriesOf(new LeaderEpochCache(files, "/data/demo-0")), entriesOf(epochs));
     return entriesOf(epochs);
   };
   assertEquals(truncate(25), [[1, 0], [3, 10], [5, 20]]);
@@ -114,7 +114,7 @@ Deno.test("leader epochs: truncateFromStart() drops earlier epochs and adjusts t
     const { files, epochs } = cacheOf(...entries);
     epochs.truncateFromStart(startOffset);
     epochs.persist();
-    assertEquals(entriesOf(new LeaderEpochs(files, "/data/demo-0")), entriesOf(epochs));
+    assertEquals(entriesOf(new LeaderEpochCache(files, "/data/demo-0")), entriesOf(epochs));
     return entriesOf(epochs);
   };
   const entries: [number, number][] = [[1, 5], [3, 10], [5, 20]];
@@ -162,11 +162,11 @@ Deno.test("leader epochs: a background write in flight during close does not ove
 
 Deno.test("leader epochs: a background write that completes during close leaves the file intact", async () => {
   const directory = Deno.makeTempDirSync({ prefix: "takhin_" });
-  const epochs = new LeaderEpochs(systemFiles, directory);
+  const epochs = new LeaderEpochCache(systemFiles, directory);
   epochs.assign(1, 0);
   epochs.beginClosing(10);
   await epochs.persistInBackground();
   epochs.endClosing();
-  assertEquals(entriesOf(new LeaderEpochs(systemFiles, directory)), [[1, 0]]);
+  assertEquals(entriesOf(new LeaderEpochCache(systemFiles, directory)), [[1, 0]]);
   Deno.removeSync(directory, { recursive: true });
 });

@@ -6,7 +6,7 @@
  * once per event loop iteration. Only then may the high watermark pass them.
  */
 import { KafkaError } from "../../protocol/errors.ts";
-import type { LeaderEpochs } from "./leader_epochs.ts";
+import type { LeaderEpochCache } from "./leader_epochs.ts";
 import { appendAssigned, appendOnce, assignBatch } from "./log_appending.ts";
 import type { LogConfig } from "./log_config.ts";
 import type { AppendInfo, LogEnvironment, LogState } from "./log_environment.ts";
@@ -14,12 +14,12 @@ import { LogHealth } from "./log_health.ts";
 import { LogParts } from "./log_parts.ts";
 import type { LogSlice } from "./log_slice.ts";
 import type { LogSync } from "./log_sync.ts";
-import { beginAt, deleteExpired, trim } from "./log_trimming.ts";
+import { advanceLogStart, deleteExpired, trim } from "./log_trimming.ts";
 import { LogTruncation } from "./log_truncation.ts";
 import type { LogOffsets } from "./log_offsets.ts";
-import type { ProducedBy, TransactionContext } from "../producer/producer_checks.ts";
+import type { ProducerFields, TransactionContext } from "../producer/producer_checks.ts";
 import type { ProducerState } from "../producer/producer_state.ts";
-import type { Expired } from "./retention.ts";
+import type { ExpiredSegments } from "./retention.ts";
 import type { AppendOrigin } from "./record_validator.ts";
 import type { LogSegments } from "../segment/log_segments.ts";
 import type { Segment } from "../segment/segment.ts";
@@ -34,7 +34,7 @@ const NO_TRANSACTION: TransactionContext = { guard: null, markerVersion: 0 };
 export class PartitionLog {
   /** For inspection only: every change to the segments goes through the log. */
   readonly segments: Readonly<Pick<LogSegments, "first" | "closed" | "count">>;
-  readonly leaderEpochs: LeaderEpochs;
+  readonly leaderEpochs: LeaderEpochCache;
   readonly producerState: ProducerState;
   /** The log's background fsyncs. */
   readonly syncs: LogSync;
@@ -42,7 +42,7 @@ export class PartitionLog {
   private readonly parts: LogParts;
   private readonly health: LogHealth<PartitionLog>;
   /** Created lazily, because few logs are ever truncated. */
-  private cuts: LogTruncation | null = null;
+  private truncation: LogTruncation | null = null;
   /** `TOPIC-N`. */
   readonly name: string;
   /** Called after retention has deleted segments, which advances the log start offset. */
@@ -100,23 +100,23 @@ export class PartitionLog {
    * active segment are written only when it is closed.
    */
   get recoveryPoint(): number {
-    return this.parts.device.recoveryPoint;
+    return this.parts.progress.recoveryPoint;
   }
 
   /** Records below this offset are fsynced. The active segment's indexes may not be. */
   get durableOffset(): number {
-    return this.parts.device.durableOffset;
+    return this.parts.progress.durableOffset;
   }
 
   /** Whether appended records may be acknowledged only after an fsync. */
   get mustSync(): boolean {
-    const unsynced = this.logEndOffset - this.parts.device.endOffset;
+    const unsynced = this.logEndOffset - this.parts.progress.endOffset;
     return unsynced >= this.config.flushMessages || this.syncs.blocksAcks;
   }
 
   /** Whether any record has waited at least `flush.ms` for an fsync. */
   get isSyncDue(): boolean {
-    const { sinceMs } = this.parts.device;
+    const { sinceMs } = this.parts.progress;
     const { flushMs } = this.config;
     // The clock is the costly part of a scan over thousands of logs, and `flush.ms` is rarely set.
     if (sinceMs === null || flushMs >= Number.MAX_SAFE_INTEGER) return false;
@@ -125,7 +125,7 @@ export class PartitionLog {
 
   /** Whether the log is fully fsynced and has not been modified since it was opened. */
   get isUntouched(): boolean {
-    return this.parts.device.isUntouched;
+    return this.parts.progress.isUntouched;
   }
 
   get isOffline(): boolean {
@@ -151,7 +151,7 @@ export class PartitionLog {
       const { segments, producerState, syncs } = this.parts;
       if (!segments.replace(replaced)) return false;
       producerState.removeStraySnapshots(new Set(segments.baseOffsets));
-      syncs.namesSoon();
+      syncs.scheduleDirectorySync();
       return true;
     });
   }
@@ -191,7 +191,7 @@ export class PartitionLog {
    * Starts verifying a batch with the transaction coordinator. Returns the guard to pass to
    * `appendAsLeader`, or null if the transaction is already open. Throws INVALID_PRODUCER_EPOCH.
    */
-  beginVerification(batch: ProducedBy, bumpsEpoch: boolean): VerificationGuard | null {
+  beginVerification(batch: ProducerFields, bumpsEpoch: boolean): VerificationGuard | null {
     return this.producerState.beginVerification(batch, bumpsEpoch, this.environment.clock.now());
   }
 
@@ -213,9 +213,9 @@ export class PartitionLog {
    */
   async sync(): Promise<number> {
     this.health.requireOnline();
-    const { device: progress } = this.parts;
-    progress.noteUnderWay();
-    await this.health.guardAsync(this.parts.syncs.everything());
+    const { progress } = this.parts;
+    progress.noteSyncRequested();
+    await this.health.guardAsync(this.parts.syncs.syncAll());
     return progress.endOffset;
   }
 
@@ -279,20 +279,20 @@ export class PartitionLog {
       );
     }
     if (offset <= logStartOffset) return;
-    this.health.guard(() => beginAt(this.parts, offset));
+    this.health.guard(() => advanceLogStart(this.parts, offset));
     if (!this.parts.isTrimming) trim(this.parts, this.health);
   }
 
   /** Called once the log start offset is checkpointed, so that earlier epochs can be dropped. */
-  noteStartKept(): void {
-    this.syncs.leaderEpochsStartSoon();
+  noteStartCheckpointed(): void {
+    this.syncs.scheduleEpochStartSync();
   }
 
   /**
    * Deletes a limited number of expired segments and returns the count for each reason. Call it
    * repeatedly until the result is empty.
    */
-  enforceRetention(): readonly Expired[] {
+  enforceRetention(): readonly ExpiredSegments[] {
     const expired = this.health.guard(() => deleteExpired(this.parts));
     if (expired.length > 0) this.onRetention?.();
     return expired;
@@ -310,19 +310,19 @@ export class PartitionLog {
         `Cannot truncate partition ${this.name} to a negative offset (${offset})`,
       );
     }
-    this.cuts ??= new LogTruncation(this.parts, this.health);
-    return await this.cuts.truncateTo(offset, waitsForSync);
+    this.truncation ??= new LogTruncation(this.parts, this.health);
+    return await this.truncation.truncateTo(offset, waitsForSync);
   }
 
   /** Like `truncateTo`, but deletes all records and also sets the log start offset to `offset`. */
   truncateFullyAndStartAt(offset: number, waitsForSync = true): Promise<void> {
-    this.cuts ??= new LogTruncation(this.parts, this.health);
-    return this.cuts.startAnewAt(offset, waitsForSync);
+    this.truncation ??= new LogTruncation(this.parts, this.health);
+    return this.truncation.truncateFullyAndStartAt(offset, waitsForSync);
   }
 
   /** Completes a pending truncation synchronously, before an append. Throws `KafkaError`. */
   finishTruncation(): void {
-    this.cuts?.finish();
+    this.truncation?.finish();
   }
 
   /** Advances the log end offset to `offset`, as if compaction had removed the last records. */
@@ -332,7 +332,7 @@ export class PartitionLog {
   }
 
   /** Copies the leader epochs, producer state and offsets of the log that this one replaces. */
-  takeOver(original: PartitionLog): void {
+  copyStateFrom(original: PartitionLog): void {
     this.health.guard(() => {
       this.leaderEpochs.copyFrom(original.leaderEpochs);
       this.producerState.copyFrom(original.producerState);
@@ -350,17 +350,17 @@ export class PartitionLog {
   /** Closes the log cleanly: writes a producer snapshot, then flushes and fsyncs the log. */
   async close(): Promise<void> {
     if (this.isOffline) return this.abandon();
-    const { leaderEpochs, device: progress } = this.parts;
+    const { leaderEpochs, progress } = this.parts;
     this.parts.isClosing = true;
     leaderEpochs.truncateFromEnd(this.logEndOffset);
     if (!leaderEpochs.isWritten) await this.health.guardAsync(this.syncs.leaderEpochs());
-    this.finish();
+    this.beginClosing();
     if (!progress.isUntouched) await this.sync();
-    this.closeFinished();
+    this.endClosing();
   }
 
   /** Writes the files that a clean shutdown requires, without fsyncing them. */
-  finish(): void {
+  beginClosing(): void {
     this.parts.isClosing = true;
     const { segments, producerState, leaderEpochs } = this.parts;
     this.health.guard(() => {
@@ -371,10 +371,10 @@ export class PartitionLog {
   }
 
   /** Closes the log after `beginClosing` and an fsync. A final rename may not be fsynced yet. */
-  closeFinished(): void {
+  endClosing(): void {
     const { parts } = this;
     this.health.guard(() => parts.leaderEpochs.endClosing());
-    parts.device.noteClosed(this.logEndOffset);
+    parts.progress.noteClosed(this.logEndOffset);
     parts.isReleased = true;
     parts.segments.close();
   }

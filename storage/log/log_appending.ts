@@ -1,13 +1,13 @@
 /** The append paths of a log: with validation on the leader, and verbatim on a follower. */
 import { isOutOfDescriptors } from "../../lib/fs/files.ts";
 import { BatchView, NO_TIMESTAMP } from "../../protocol/records/batch.ts";
-import { requireFitsSegment, requireSize, requireSound } from "./batch_checks.ts";
+import { requireFitsSegment, requireSize, requireValidBatch } from "./batch_checks.ts";
 import { KEYLESS } from "../encryption/batch_cipher.ts";
 import type { AppendInfo } from "./log_environment.ts";
 import type { LogParts } from "./log_parts.ts";
 import type { TransactionContext } from "../producer/producer_checks.ts";
 import type { ProducedBatch } from "../producer/producer_entry.ts";
-import { recallBatches } from "../producer/recent_batches.ts";
+import { loadRecentBatches } from "../producer/recent_batches.ts";
 import { type AppendOrigin, validateAndAssign } from "./record_validator.ts";
 import { RELATIVE_OFFSET_MAX, type Segment } from "../segment/segment.ts";
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
@@ -24,7 +24,7 @@ export function assignBatch(
 ): BatchView {
   const { config } = segments;
   const incoming = new BatchView(bytes);
-  requireSound(incoming, origin, name, config);
+  requireValidBatch(incoming, origin, name, config);
   // Kafka ignores this attribute bit, but here it would mark the batch as encrypted.
   if (incoming.isSealed) incoming.setStored(incoming.size, false);
   const assigned = { config, origin, baseOffset: offsets.logEndOffset, leaderEpoch, nowMs };
@@ -70,7 +70,11 @@ function findDuplicate(
 ): ProducedBatch | undefined {
   const duplicate = producerState.findDuplicate(batch);
   if (duplicate !== undefined) return duplicate;
-  const isRestored = recallBatches(batch, producerState.entries.get(batch.producerId), segments);
+  const isRestored = loadRecentBatches(
+    batch,
+    producerState.entries.get(batch.producerId),
+    segments,
+  );
   return isRestored ? producerState.findDuplicate(batch) : undefined;
 }
 
@@ -99,7 +103,7 @@ function rollOffsetFor(logEndOffset: number, batch: BatchView): number {
 }
 
 function appendBatch(parts: LogParts, batch: BatchView): void {
-  const { segments, offsets, producerState, device: progress, environment } = parts;
+  const { segments, offsets, producerState, progress, environment } = parts;
   parts.leaderEpochs.assign(batch.leaderEpoch, batch.baseOffset);
   if (segments.shouldRollFor(batch)) parts.roll(rollOffsetFor(offsets.logEndOffset, batch));
   const segment = segments.active;
@@ -116,7 +120,7 @@ function appendBatch(parts: LogParts, batch: BatchView): void {
 /** The batch is already appended, so running out of file descriptors only skips an index entry. */
 function indexBatch(segment: Segment, batch: BatchView, position: number): void {
   try {
-    segment.noteBatch(batch, position);
+    segment.indexBatch(batch, position);
   } catch (error) {
     if (!isOutOfDescriptors(error)) throw error;
   }

@@ -32,7 +32,7 @@ class AlteredLog extends TestLog {
   }
 
   /** Appends one record. Returns the error name, or null if the record is accepted. */
-  refusal(timestamp = TEST_TIME_MS): string | null {
+  tryAppend(timestamp = TEST_TIME_MS): string | null {
     try {
       this.appendAt(timestamp, "a");
       return null;
@@ -101,9 +101,9 @@ const EFFECTS: { readonly [N in TopicConfigName]?: () => void } = {
   "cleanup.policy"() {
     const test = segmented({ "retention.bytes": "0" });
     assertEquals(deletedWith(test, { "retention.bytes": "0", "cleanup.policy": "compact" }), 0);
-    assertEquals(test.refusal(), "INVALID_RECORD", "a compacted topic requires keys");
+    assertEquals(test.tryAppend(), "INVALID_RECORD", "a compacted topic requires keys");
     assertEquals(deletedWith(test, { "retention.bytes": "0", "cleanup.policy": "" }), 0);
-    assertEquals(test.refusal(), null);
+    assertEquals(test.tryAppend(), null);
     assert(deletedWith(test, { "retention.bytes": "0", "cleanup.policy": "delete" }) > 0);
   },
   "compression.type"() {
@@ -129,7 +129,7 @@ const EFFECTS: { readonly [N in TopicConfigName]?: () => void } = {
   "max.message.bytes"() {
     const test = new AlteredLog();
     test.alter({ "max.message.bytes": "10" });
-    assertEquals(test.refusal(), "MESSAGE_TOO_LARGE");
+    assertEquals(test.tryAppend(), "MESSAGE_TOO_LARGE");
   },
   "message.timestamp.type"() {
     const test = new AlteredLog();
@@ -139,16 +139,16 @@ const EFFECTS: { readonly [N in TopicConfigName]?: () => void } = {
   },
   "message.timestamp.before.max.ms"() {
     const test = new AlteredLog();
-    assertEquals(test.refusal(TEST_TIME_MS - DAY_MS), null);
+    assertEquals(test.tryAppend(TEST_TIME_MS - DAY_MS), null);
     test.alter({ "message.timestamp.before.max.ms": "1000" });
-    assertEquals(test.refusal(TEST_TIME_MS - 1001), "INVALID_TIMESTAMP");
-    assertEquals(test.refusal(TEST_TIME_MS - 1000), null);
+    assertEquals(test.tryAppend(TEST_TIME_MS - 1001), "INVALID_TIMESTAMP");
+    assertEquals(test.tryAppend(TEST_TIME_MS - 1000), null);
   },
   "message.timestamp.after.max.ms"() {
     const test = new AlteredLog();
-    assertEquals(test.refusal(TEST_TIME_MS + DAY_MS), "INVALID_TIMESTAMP");
+    assertEquals(test.tryAppend(TEST_TIME_MS + DAY_MS), "INVALID_TIMESTAMP");
     test.alter({ "message.timestamp.after.max.ms": String(DAY_MS) });
-    assertEquals(test.refusal(TEST_TIME_MS + DAY_MS), null);
+    assertEquals(test.tryAppend(TEST_TIME_MS + DAY_MS), null);
   },
   "segment.bytes"() {
     const large = { "max.message.bytes": "2000000" };

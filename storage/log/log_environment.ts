@@ -1,6 +1,6 @@
 /** The dependencies, initial state and append result of a `PartitionLog`. */
 import type { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
-import type { LeaderEpochs } from "./leader_epochs.ts";
+import type { LeaderEpochCache } from "./leader_epochs.ts";
 import type { PartitionLog } from "./log.ts";
 import type { LogSegments, SegmentEnvironment } from "../segment/log_segments.ts";
 import type { ProducerState } from "../producer/producer_state.ts";
@@ -27,7 +27,7 @@ export interface LogState {
   readonly logEndOffset: number;
   readonly recoveryPoint: number;
   readonly highWatermark: number;
-  readonly leaderEpochs: LeaderEpochs;
+  readonly leaderEpochs: LeaderEpochCache;
   readonly producerState: ProducerState;
   /** Whether `partition.metadata` and the log's directory entry are known to be fsynced. */
   readonly isTopicIdDurable: boolean;

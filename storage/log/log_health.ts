@@ -45,18 +45,18 @@ export class LogHealth<Log extends GuardedLog> {
     try {
       return run();
     } catch (error) {
-      return this.refuse(error);
+      return this.rethrow(error);
     }
   }
 
   /** Like `guard`, for a disk operation that runs off the event loop. */
   async guardAsync(work: Promise<void>): Promise<void> {
-    await work.catch((error) => this.refuse(error));
+    await work.catch((error) => this.rethrow(error));
     this.requireOnline(); // The log directory may have failed in the meantime.
   }
 
   /** Rethrows an error as a `KafkaError`, and takes the log offline if it is a disk error. */
-  private refuse(error: unknown): never {
+  private rethrow(error: unknown): never {
     if (error instanceof KafkaError) throw error;
     if (CORRUPTION_ERRORS.some((errorClass) => error instanceof errorClass)) {
       throw new KafkaError("CORRUPT_MESSAGE", `${this.log.name}: ${(error as Error).message}`);

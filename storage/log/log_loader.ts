@@ -9,7 +9,7 @@ import type { FileSystem } from "../../lib/fs/files.ts";
 import { joinPath } from "../../lib/fs/files.ts";
 import { CorruptBatchError } from "../../protocol/records/batch.ts";
 import { CorruptIndexError } from "../segment/index_entries.ts";
-import { LeaderEpochs } from "./leader_epochs.ts";
+import { LeaderEpochCache } from "./leader_epochs.ts";
 import { PartitionLog } from "./log.ts";
 import type { LogEnvironment, LogState } from "./log_environment.ts";
 import type { LogConfig } from "./log_config.ts";
@@ -25,7 +25,7 @@ import {
 import { removeOrphanedIndexes, requireSegments } from "./missing_segments.ts";
 import { createLog } from "./new_log.ts";
 import { ProducerState } from "../producer/producer_state.ts";
-import { DamagedLogError, remedyFor } from "../recovery/damage.ts";
+import { CorruptLogError, remedyFor } from "../recovery/damage.ts";
 import { recoverLog } from "../recovery/recover_log.ts";
 import type { RecoveryJob, RecoveryResult } from "../recovery/recovery.ts";
 import type { Segment } from "../segment/segment.ts";
@@ -71,7 +71,7 @@ export interface LoadOptions {
 export function loadLog(environment: LogEnvironment, options: LoadOptions): PartitionLog {
   const loaded = tryLoadLog(environment, options);
   if (loaded instanceof PartitionLog) return loaded;
-  const result = recoverLog(environment.files, loaded, { tell() {}, isAborted: () => false });
+  const result = recoverLog(environment.files, loaded, { emit() {}, isAborted: () => false });
   return loadRecovered(environment, options, result);
 }
 
@@ -81,7 +81,7 @@ export function tryLoadLog(
   options: LoadOptions,
 ): PartitionLog | RecoveryJob {
   const { files } = environment;
-  files.makeDirectory(options.directory);
+  files.createDirectory(options.directory);
   // One listing is much cheaper than probing for each file that may be missing.
   const names = fileNames(files, options.directory);
   if (names.size === 0) return createLog(environment, options);
@@ -101,14 +101,14 @@ export function tryLoadLog(
 export function loadRecovered(
   environment: LogEnvironment,
   options: LoadOptions,
-  { damage: corruption, reports, recalled, rewritten }: RecoveryResult,
+  { corruption, reports, recalled, rewritten }: RecoveryResult,
 ): PartitionLog {
-  if (corruption !== null) throw new DamagedLogError(corruption);
+  if (corruption !== null) throw new CorruptLogError(corruption);
   for (const report of reports) options.report(report);
   const names = fileNames(environment.files, options.directory);
   const opened = openDirectory(environment, options, names, rewritten);
   const state = completeState(environment, opened, options);
-  state.producerState.remember(recalled);
+  state.producerState.restoreRecentBatches(recalled);
   return openLog(environment, options, state);
 }
 
@@ -125,7 +125,7 @@ function openLog(
 /** An opened partition directory, with temporary files removed and segments sorted. */
 interface OpenedDirectory {
   readonly segments: LogSegments;
-  readonly leaderEpochs: LeaderEpochs;
+  readonly leaderEpochs: LeaderEpochCache;
   /** The base offsets of segments whose indexes are missing or corrupt. */
   readonly unindexed: readonly number[];
   /** Whether `partition.metadata` already existed. */
@@ -145,10 +145,10 @@ function openDirectory(
   if (!names.has(LEADER_EPOCH_CHECKPOINT)) {
     files.openWrite(joinPath(directory, LEADER_EPOCH_CHECKPOINT)).close();
   }
-  const leaderEpochs = withRemedy(directory, () => new LeaderEpochs(files, directory));
+  const leaderEpochs = withRemedy(directory, () => new LeaderEpochCache(files, directory));
   const segments = new LogSegments(environment, directory, config);
   const nextOffsetOf = (baseOffset: number) =>
-    readNextOffset(segments.make(baseOffset, SWAP_SUFFIX).open());
+    readNextOffset(segments.newSegment(baseOffset, SWAP_SUFFIX).open());
   if ([...names].some(isLeftover)) {
     completeSwaps(files, directory, nextOffsetOf, report);
     names = fileNames(files, directory);
@@ -214,7 +214,7 @@ function openSegments(
       if (isRewritten.has(baseOffset)) segment.noteIndexesWritten();
       else {
         indexes.checkFiles();
-        indexes.distrust(nextBase);
+        indexes.markUnchecked(nextBase);
         // The log end offset is needed right away. After a crash, these indexes are rebuilt anyway.
         if (clean && segment === segments.active) indexes.check();
       }
@@ -279,7 +279,7 @@ function checkEnd(
   report: (message: string) => void,
 ): number[] {
   try {
-    indexes.distrust(nextOffset);
+    indexes.markUnchecked(nextOffset);
     indexes.check();
     return [];
   } catch (error) {
@@ -300,7 +300,7 @@ function findEnd({ active }: LogSegments, isReplicated = false): SegmentEnd | un
 function isUntouched({ active }: LogSegments, end: SegmentEnd, recoveryPoint: number): boolean {
   if (active.baseOffset > recoveryPoint || end.nextOffset !== recoveryPoint) return false;
   // After a power failure, the indexes may have entries or zeros for lost records.
-  active.indexes.distrust(recoveryPoint);
+  active.indexes.markUnchecked(recoveryPoint);
   return unlessCorrupt(() => {
     active.indexes.check();
     return true;
@@ -363,7 +363,7 @@ function completeState(
       );
     }
     segments.deleteAfter(0);
-    segments.add(segments.make(options.logStartOffset).create());
+    segments.add(segments.newSegment(options.logStartOffset).create());
     logEndOffset = options.logStartOffset;
   }
   const logStartOffset = Math.max(options.logStartOffset, segments.first.baseOffset);

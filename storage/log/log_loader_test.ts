@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { MalformedFileError } from "../text_formats.ts";
-import { DamagedLogError } from "../recovery/damage.ts";
+import { CorruptLogError } from "../recovery/damage.ts";
 import { batchOfSize, producerBatch, TEST_TIME_MS, textBatch } from "../testing/batches.ts";
 import { TEST_DIRECTORY, TEST_TOPIC_ID, TestLog } from "../testing/test_log.ts";
 
@@ -70,7 +70,7 @@ Deno.test("load: corruption that hides the log end throws an error that names th
   await test.log.close();
   rewrite(test, name(3, "log"), (bytes) => bytes.fill(0, 100));
   const load = () => new TestLog({ ...test.config }, {}, test.files);
-  assertThrows(load, DamagedLogError, test.path(name(3, "log")));
+  assertThrows(load, CorruptLogError, test.path(name(3, "log")));
 });
 
 Deno.test("load: the high watermark and log start offset are clamped to the log", async () => {

@@ -2,8 +2,8 @@
  * The mutable state of an open log. `PartitionLog` owns it and shares it with the modules that
  * append to, trim, truncate and fsync the log.
  */
-import { DeviceProgress, type SyncScope } from "./sync_progress.ts";
-import type { LeaderEpochs } from "./leader_epochs.ts";
+import { SyncProgress, type SyncScope } from "./sync_progress.ts";
+import type { LeaderEpochCache } from "./leader_epochs.ts";
 import type { LogEnvironment, LogState } from "./log_environment.ts";
 import { LogOffsets } from "./log_offsets.ts";
 import type { LogSegments } from "../segment/log_segments.ts";
@@ -12,10 +12,10 @@ import type { ProducerState } from "../producer/producer_state.ts";
 
 export class LogParts {
   readonly segments: LogSegments;
-  readonly leaderEpochs: LeaderEpochs;
+  readonly leaderEpochs: LeaderEpochCache;
   readonly producerState: ProducerState;
   /** How much of the log is fsynced. */
-  readonly device: DeviceProgress;
+  readonly progress: SyncProgress;
   readonly syncs: LogSync;
   readonly offsets: LogOffsets;
   /** Whether the producer state must be rebuilt after a truncation. */
@@ -34,12 +34,12 @@ export class LogParts {
     readonly onFailure: (error: unknown) => void,
   ) {
     this.segments = state.segments;
-    this.segments.belongTo(onFailure);
+    this.segments.setFailureHandler(onFailure);
     this.leaderEpochs = state.leaderEpochs;
     this.producerState = state.producerState;
     const nowMs = environment.clock.monotonic();
-    this.device = new DeviceProgress(state.recoveryPoint, state.logEndOffset, nowMs);
-    if (!state.isTopicIdDurable) this.device.noteTouched();
+    this.progress = new SyncProgress(state.recoveryPoint, state.logEndOffset, nowMs);
+    if (!state.isTopicIdDurable) this.progress.noteTouched();
     this.syncs = new LogSync(this, state.isTopicIdDurable, onFailure);
     this.offsets = new LogOffsets(state, state.producerState);
   }
@@ -64,7 +64,7 @@ export class LogParts {
   roll(baseOffset: number): void {
     const { segments, producerState } = this;
     segments.roll(Math.max(baseOffset, this.offsets.logEndOffset));
-    this.syncs.closedSegmentsSoon();
+    this.syncs.scheduleClosedSegmentsSync();
     producerState.endOffset = segments.active.baseOffset;
     producerState.takeSnapshot();
   }

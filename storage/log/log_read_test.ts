@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertNotEquals, assertThrows } from "../../lib/testing/assert.ts";
-import { inLaterTurn } from "../../lib/async/clock.ts";
+import { inNextIteration } from "../../lib/async/clock.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
 import { batchOfSize, textBatch } from "../testing/batches.ts";
@@ -274,14 +274,14 @@ Deno.test("delete records: the log start offset neither passes the high watermar
 Deno.test("delete records: leader epochs below the log start offset are dropped", async () => {
   const test = new TestLog({ segmentBytes: 100 });
   for (const epoch of [1, 2, 3]) test.appendBatch(textBatch(["a", "b"]), epoch);
-  await new Promise<void>(inLaterTurn);
+  await new Promise<void>(inNextIteration);
   test.log.raiseHighWatermark(6);
   test.log.raiseLogStart(3);
   // Until the log start offset is checkpointed, a crash can restore records of any epoch.
   const checkpoint = () => test.files.readText(test.path("leader-epoch-checkpoint"));
   assertEquals(checkpoint(), "0\n3\n1 0\n2 2\n3 4\n");
-  test.log.noteStartKept();
-  await new Promise<void>(inLaterTurn);
+  test.log.noteStartCheckpointed();
+  await new Promise<void>(inNextIteration);
   assertEquals(checkpoint(), "0\n2\n2 3\n3 4\n");
   assertNotEquals(test.log.leaderEpochs.earliest, undefined);
 });

@@ -8,7 +8,7 @@
  * was lost in a power failure holds only records that the same failure was allowed to lose.
  */
 import type { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
-import { OneAtATime } from "../../lib/async/serial_queue.ts";
+import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import { retryWhileOutOfDescriptors } from "../../lib/fs/descriptor_retry.ts";
 import { joinPath, parentPath } from "../../lib/fs/files.ts";
 import { PARTITION_METADATA, writePartitionMetadata } from "../text_formats.ts";
@@ -17,11 +17,11 @@ import type { Segment } from "../segment/segment.ts";
 import { syncFile } from "../segment/sync_file.ts";
 
 export class LogSync {
-  private readonly queue = new OneAtATime();
+  private readonly queue = new SerialQueue();
   /** Whether an fsync of the closed segments is queued and has not started. */
-  private isWaiting = false;
+  private isClosedSyncQueued = false;
   /** The base offset of the last segment whose directory entries are fsynced, or -1 for none. */
-  private namedOffset: number;
+  private directorySyncedOffset: number;
   /** How many writes must complete before appended records may be acknowledged. */
   private blockers = 0;
   private readonly limit: ConcurrencyLimit | undefined;
@@ -32,9 +32,9 @@ export class LogSync {
     private isTopicIdDurable: boolean,
     private readonly onFailure: (error: unknown) => void,
   ) {
-    const { segments, device: progress } = parts;
+    const { segments, progress } = parts;
     const { baseOffset } = segments.active;
-    this.namedOffset = progress.recoveryPoint > baseOffset ? baseOffset : -1;
+    this.directorySyncedOffset = progress.recoveryPoint > baseOffset ? baseOffset : -1;
     this.limit = parts.environment.syncLimitOf?.(segments.directory);
   }
 
@@ -89,7 +89,7 @@ export class LogSync {
   }
 
   /** Schedules a checkpoint write if the log start offset has moved past epochs in the file. */
-  leaderEpochsStartSoon(): void {
+  scheduleEpochStartSync(): void {
     const { leaderEpochs } = this.parts;
     if (leaderEpochs.isStartRaised) {
       this.run(() => leaderEpochs.persistStart()).catch(this.onFailure);
@@ -109,52 +109,52 @@ export class LogSync {
   }
 
   /** Schedules an fsync of the closed segments. */
-  closedSegmentsSoon(): void {
-    if (this.isWaiting) return;
-    this.isWaiting = true;
+  scheduleClosedSegmentsSync(): void {
+    if (this.isClosedSyncQueued) return;
+    this.isClosedSyncQueued = true;
     this.run(() => {
-      this.isWaiting = false;
-      return this.bringClosed();
+      this.isClosedSyncQueued = false;
+      return this.syncClosedSegments();
     }).catch(this.onFailure);
   }
 
   /** Schedules an fsync of the directory, after segment files have been replaced. */
-  namesSoon(): void {
-    this.namedOffset = -1;
-    this.run(() => this.bringNames()).catch(this.onFailure);
+  scheduleDirectorySync(): void {
+    this.directorySyncedOffset = -1;
+    this.run(() => this.syncDirectory()).catch(this.onFailure);
   }
 
   /** Fsyncs all records that the log contains when the queued task starts. */
-  everything(): Promise<void> {
+  syncAll(): Promise<void> {
     return this.run(async () => {
-      const { segments, extent, device: progress } = this.parts;
+      const { segments, extent, progress } = this.parts;
       const { active } = segments;
       const complete = progress.begin(extent);
-      await this.bringClosed();
+      await this.syncClosedSegments();
       await active.syncData();
-      await this.bringNames();
+      await this.syncDirectory();
       complete();
     });
   }
 
   /** Fsyncs the active segment unconditionally, after a truncation. */
-  activeSegment(): Promise<void> {
-    this.namedOffset = -1;
+  syncActiveSegment(): Promise<void> {
+    this.directorySyncedOffset = -1;
     return this.run(async () => {
       await this.parts.segments.active.syncData();
-      await this.bringNames();
+      await this.syncDirectory();
     });
   }
 
-  private async bringClosed(): Promise<void> {
+  private async syncClosedSegments(): Promise<void> {
     const { parts } = this;
-    const { device: progress } = parts;
+    const { progress } = parts;
     const end = parts.segments.active.baseOffset;
     if (progress.recoveryPoint >= end) return;
     const complete = progress.begin({ endOffset: end, activeSegmentOffset: end });
     // Recovery does not rebuild epochs below the recovery point.
     await parts.leaderEpochs.persistInBackground();
-    await this.bringNames();
+    await this.syncDirectory();
     for (let at = progress.recoveryPoint; at < end;) {
       const next = this.nextWritten(at);
       if (next === null || parts.isReleased) break;
@@ -167,19 +167,19 @@ export class LogSync {
   }
 
   /** A new file survives a power failure only if its directory is fsynced as well. */
-  private async bringNames(): Promise<void> {
+  private async syncDirectory(): Promise<void> {
     const { segments, environment: { files }, isReleased } = this.parts;
     const { baseOffset } = segments.active;
     const isNew = !this.isTopicIdDurable;
-    if ((baseOffset <= this.namedOffset && !isNew) || isReleased) return;
-    this.namedOffset = baseOffset;
+    if ((baseOffset <= this.directorySyncedOffset && !isNew) || isReleased) return;
+    this.directorySyncedOffset = baseOffset;
     try {
       if (isNew) await syncFile(files, joinPath(segments.directory, PARTITION_METADATA));
       await files.syncDirectoryInBackground(segments.directory);
       if (isNew) await files.syncDirectoryInBackground(parentPath(segments.directory));
       this.isTopicIdDurable = true;
     } catch (error) {
-      this.namedOffset = -1;
+      this.directorySyncedOffset = -1;
       throw error;
     }
   }

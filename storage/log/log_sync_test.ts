@@ -54,7 +54,7 @@ Deno.test("sync: without flush.messages, records are acknowledged without an fsy
   const node = new Node();
   const log = node.open({});
   node.append(log);
-  node.test.endTurn();
+  node.test.endIteration();
   assertEquals([node.flushed, node.syncs], [[1], 0]);
 });
 
@@ -62,7 +62,7 @@ Deno.test("sync: with flush.messages=1, records are acknowledged only after an f
   const node = new Node();
   const log = node.open({ flushMessages: 1 });
   node.append(log);
-  node.test.endTurn();
+  node.test.endIteration();
   assertEquals(node.flushed, []);
   await node.settle();
   assertEquals([node.flushed, node.syncs], [[1], 1]);
@@ -73,11 +73,11 @@ Deno.test("sync: records appended during an fsync share the next fsync", async (
   const log = node.open({ flushMessages: 1 });
   const resumeDisk = node.slowDown();
   node.append(log);
-  node.test.endTurn();
+  node.test.endIteration();
   await node.settle();
   for (let i = 0; i < 10; i++) {
     node.append(log);
-    node.test.endTurn();
+    node.test.endIteration();
   }
   resumeDisk();
   await node.settle();
@@ -89,7 +89,7 @@ Deno.test("sync: with flush.messages=3, every third record waits for an fsync", 
   const log = node.open({ flushMessages: 3 });
   for (let i = 0; i < 4; i++) {
     node.append(log);
-    node.test.endTurn();
+    node.test.endIteration();
     await node.settle();
   }
   assertEquals([node.flushed, node.syncs], [[1, 2, 3, 4], 1]);
@@ -113,7 +113,7 @@ Deno.test("sync: segments deleted while queued are not fsynced", async () => {
   const log = node.open({ segmentBytes: 100 });
   const resumeDisk = node.slowDown();
   for (let i = 0; i < 100; i++) log.appendAsLeader(batchOfSize(100), 0, "client");
-  node.test.endTurn();
+  node.test.endIteration();
   await settle();
   log.raiseHighWatermark(100);
   log.raiseLogStart(98);
@@ -127,7 +127,7 @@ Deno.test("sync: with flush.ms, pending records are fsynced once", async () => {
   const node = new Node();
   const log = node.open({ flushMs: 5000 });
   node.append(log);
-  node.test.endTurn();
+  node.test.endIteration();
   node.test.clock.advance(5000 - FLUSH_CHECK_MS);
   await node.settle();
   assertEquals(node.syncs, 0);
@@ -142,7 +142,7 @@ Deno.test("sync: with flush.ms, pending records are fsynced once", async () => {
 Deno.test("sync: with flush.ms, records recovered after a crash are also fsynced", async () => {
   const node = new Node();
   node.append(node.open({}));
-  node.test.endTurn();
+  node.test.endIteration();
   const crashed = node.test.crashed();
   const log = crashed.open("t", 0, { flushMs: 5000 });
   crashed.manager.start();
@@ -156,13 +156,13 @@ Deno.test("sync: a failed fsync takes the log offline and notifies listeners", a
   const node = new Node();
   const log = node.open({ flushMessages: 1 });
   node.append(log);
-  node.test.endTurn();
+  node.test.endIteration();
   await node.settle();
   node.test.failOn("sync", "/t-0/");
   node.append(log);
-  node.test.endTurn();
+  node.test.endIteration();
   await node.settle();
-  node.test.endTurn();
+  node.test.endIteration();
   assertEquals([node.flushed, node.offline, log.isOffline], [[1], ["t-0"], true]);
 });
 
@@ -171,7 +171,7 @@ Deno.test("sync: with flush.messages=1, directory entries are fsynced before the
   const log = node.open({ flushMessages: 1, segmentBytes: 200 });
   for (let count = 1; count <= 6; count++) {
     log.appendAsLeader(batchOfSize(100), 0, "client");
-    node.test.endTurn();
+    node.test.endIteration();
     await node.settle();
     assertEquals(node.flushed.at(-1), count);
     const restarted = new TestManager(node.test.files.withSyncedNames());
@@ -195,7 +195,7 @@ Deno.test("delete: a re-created partition is empty, even if unsynced directory e
   test.append(test.open("t"), "x");
   test.manager.start();
   test.manager.delete({ topic: "t", partition: 0 });
-  test.endTurn();
+  test.endIteration();
   assertEquals(new TestManager(test.files.withSyncedNames()).open("t").logEndOffset, 0);
 });
 
@@ -204,11 +204,11 @@ Deno.test("sync: with flush.messages=1, acknowledged records survive a power fai
   const log = node.open({ flushMessages: 1 });
   for (let i = 0; i < 3; i++) {
     node.append(log);
-    node.test.endTurn();
+    node.test.endIteration();
     await node.settle();
   }
   node.append(log);
-  node.test.endTurn();
+  node.test.endIteration();
   assertEquals(node.flushed.at(-1), 3);
   for (let seed = 0; seed < 20; seed++) {
     const restarted = new TestManager(node.test.files.afterPowerLoss(new SeededRandom(seed)));

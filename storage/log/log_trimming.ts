@@ -4,13 +4,13 @@
  */
 import type { LogHealth } from "./log_health.ts";
 import type { LogParts } from "./log_parts.ts";
-import { type Expired, expiredSegments } from "./retention.ts";
+import { type ExpiredSegments, expiredSegments } from "./retention.ts";
 
 /** The number of segments deleted per event loop iteration. Each takes about ten system calls. */
 const SEGMENTS_PER_ITERATION = 4;
 
 /** Advances the log start offset, which makes earlier records unreadable. */
-export function beginAt(parts: LogParts, offset: number): void {
+export function advanceLogStart(parts: LogParts, offset: number): void {
   parts.offsets.raiseStart(offset);
   parts.leaderEpochs.truncateFromStart(offset);
   parts.producerState.onLogStartIncremented(offset);
@@ -43,7 +43,10 @@ function deleteBeforeStart(parts: LogParts, segmentsMax = SEGMENTS_PER_ITERATION
 }
 
 /** Deletes the oldest expired segments and returns the count for each reason. */
-export function deleteExpired(parts: LogParts, segmentsMax = SEGMENTS_PER_ITERATION): Expired[] {
+export function deleteExpired(
+  parts: LogParts,
+  segmentsMax = SEGMENTS_PER_ITERATION,
+): ExpiredSegments[] {
   const { segments, offsets, environment } = parts;
   const expired = expiredSegments([...segments], {
     ...segments.config,
@@ -56,7 +59,7 @@ export function deleteExpired(parts: LogParts, segmentsMax = SEGMENTS_PER_ITERAT
   if (count === 0) return expired;
   if (count === segments.count) parts.roll(offsets.logEndOffset);
   const baseOffset = segments.baseOffsets[count];
-  if (baseOffset > offsets.logStartOffset) beginAt(parts, baseOffset);
+  if (baseOffset > offsets.logStartOffset) advanceLogStart(parts, baseOffset);
   deleteBeforeStart(parts, count);
   return expired;
 }

@@ -9,10 +9,10 @@
  * A power failure may undo a truncation. Records appended since then are lost with it, so no offset
  * holds an unexpected record, provided that the leader epoch checkpoint has no later epoch.
  */
-import { pause } from "../../lib/async/clock.ts";
+import { sleep } from "../../lib/async/clock.ts";
 import { DESCRIPTOR_BACKOFF_MS } from "../../lib/fs/descriptor_retry.ts";
 import { isOutOfDescriptors } from "../../lib/fs/files.ts";
-import { atOnce, type Steps } from "../../lib/async/pacer.ts";
+import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import type { LogHealth } from "./log_health.ts";
 import type { LogParts } from "./log_parts.ts";
 import { replayInSteps } from "../recovery/recover_producers.ts";
@@ -26,7 +26,7 @@ const STEPS_PER_CLOCK_CHECK = 32;
 type TruncationTask = () => Steps<void>;
 
 export class LogTruncation {
-  private underWay: TruncationTask | null = null;
+  private inProgress: TruncationTask | null = null;
 
   constructor(
     private readonly parts: LogParts,
@@ -38,7 +38,7 @@ export class LogTruncation {
     const { parts } = this;
     const task = () => truncateInSteps(parts, offset);
     if (offset < parts.offsets.logEndOffset) {
-      await this.change(task, waitsForSync);
+      await this.runAndSync(task, waitsForSync);
       return true;
     }
     await this.run(task);
@@ -49,17 +49,17 @@ export class LogTruncation {
   }
 
   /** Deletes all records and leader epochs, so that the log starts and ends at `offset`. */
-  startAnewAt(offset: number, waitsForSync: boolean): Promise<void> {
+  truncateFullyAndStartAt(offset: number, waitsForSync: boolean): Promise<void> {
     const { parts } = this;
     const task = () => truncateFullyInSteps(parts, offset);
     // A power failure cannot restore anything to an empty log, so the next fsync is soon enough.
     const isEmpty = parts.segments.size === 0 && parts.leaderEpochs.hasWritten([]);
     if (isEmpty && !waitsForSync && offset > parts.offsets.logEndOffset) return this.run(task);
-    return this.change(task, waitsForSync);
+    return this.runAndSync(task, waitsForSync);
   }
 
   /** Truncates and fsyncs. No later leader epoch is persisted until the truncation is fsynced. */
-  private async change(task: TruncationTask, waitsForSync: boolean): Promise<void> {
+  private async runAndSync(task: TruncationTask, waitsForSync: boolean): Promise<void> {
     const { leaderEpochs, syncs } = this.parts;
     leaderEpochs.hold();
     try {
@@ -68,7 +68,7 @@ export class LogTruncation {
       leaderEpochs.release();
       throw error;
     }
-    const synced = syncs.activeSegment().finally(() => leaderEpochs.release());
+    const synced = syncs.syncActiveSegment().finally(() => leaderEpochs.release());
     await this.settle(synced.then(() => syncs.leaderEpochs()), waitsForSync);
   }
 
@@ -80,19 +80,19 @@ export class LogTruncation {
 
   /** A small truncation completes synchronously, before the first `await`. */
   private async run(task: TruncationTask): Promise<void> {
-    this.underWay = task;
-    for (let steps = task(); this.underWay === task;) {
-      const outcome = this.health.guard(() => this.takeTurn(steps));
-      if (outcome === "done") this.underWay = null;
+    this.inProgress = task;
+    for (let steps = task(); this.inProgress === task;) {
+      const outcome = this.health.guard(() => this.runSlice(steps));
+      if (outcome === "done") this.inProgress = null;
       else {
         if (outcome === "short") steps = task();
-        await pause(this.parts.environment.clock, outcome === "short" ? DESCRIPTOR_BACKOFF_MS : 0);
+        await sleep(this.parts.environment.clock, outcome === "short" ? DESCRIPTOR_BACKOFF_MS : 0);
       }
     }
   }
 
   /** Runs steps for one time slice. Returns "short" if file descriptors are exhausted. */
-  private takeTurn(steps: Steps<void>): "done" | "more" | "short" {
+  private runSlice(steps: Steps<void>): "done" | "more" | "short" {
     const { clock } = this.parts.environment;
     const endMs = clock.monotonic() + SLICE_MS_MAX;
     try {
@@ -110,10 +110,10 @@ export class LogTruncation {
 
   /** Completes a pending truncation synchronously, before an append. Throws `KafkaError`. */
   finish(): void {
-    const { underWay: inProgress } = this;
+    const { inProgress } = this;
     if (inProgress === null) return;
-    this.health.guard(() => atOnce(inProgress()));
-    this.underWay = null;
+    this.health.guard(() => runToCompletion(inProgress()));
+    this.inProgress = null;
   }
 }
 
@@ -143,7 +143,7 @@ function* dropSegments(parts: LogParts, offset: number): Steps<void> {
 
 function endAt(parts: LogParts, offset: number): void {
   parts.offsets.setEnd(offset);
-  parts.device.noteCut(parts.extent);
+  parts.progress.noteTruncation(parts.extent);
   parts.hasStaleProducers = true;
 }
 
@@ -176,5 +176,5 @@ function restartAt(parts: LogParts, offset: number): void {
   parts.producerState.restartAt(offset);
   parts.offsets.resetTo(offset);
   parts.hasStaleProducers = false;
-  parts.device.noteCut(parts.extent);
+  parts.progress.noteTruncation(parts.extent);
 }

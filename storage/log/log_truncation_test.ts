@@ -191,12 +191,12 @@ Deno.test("truncation: no checkpoint refers to truncated offsets", async () => {
   const directory = node.manager.directories[0];
   for (let i = 0; i < 4; i++) {
     log.appendAsLeader(keyedBatch(["a=1"]).bytes, 0, "client");
-    node.endTurn();
+    node.endIteration();
   }
   await log.sync();
   log.raiseHighWatermark(4);
   log.raiseLogStart(3);
-  directory.noteCleaned(log, 3);
+  directory.setCleanedOffset(log, 3);
   await node.manager.io.checkpointsOf(directory).writeAll();
   assertEquals(await node.manager.truncateTo(log, 2), true);
   assertEquals(directory.cleanedOffset(log), 2);
@@ -214,7 +214,7 @@ Deno.test("truncation: the journal restores producer state without reading the l
     test.appendBatch(producerBatch(producerId, 0, sequence, { transactional }).bytes);
   for (let sequence = 0; sequence < 3; sequence++) append(1, sequence);
   append(2, 0, true);
-  test.log.producerState.keepJournal();
+  test.log.producerState.enableJournal();
   for (let sequence = 3; sequence < 8; sequence++) append(1, sequence);
   test.endTransaction(2, 0, true);
   append(3, 0);

@@ -1,7 +1,7 @@
 /** Creates the files of a new log, with no fsync and without reading anything back. */
 import { joinPath } from "../../lib/fs/files.ts";
 import { LEADER_EPOCH_CHECKPOINT, writePartitionMetadata } from "../text_formats.ts";
-import { LeaderEpochs } from "./leader_epochs.ts";
+import { LeaderEpochCache } from "./leader_epochs.ts";
 import { PartitionLog } from "./log.ts";
 import type { LogEnvironment } from "./log_environment.ts";
 import type { LoadOptions } from "./log_loader.ts";
@@ -18,7 +18,7 @@ export function createLog(environment: LogEnvironment, options: LoadOptions): Pa
   if (checkpointed === null) writePartitionMetadata(files, directory, topicId);
   files.openWrite(joinPath(directory, LEADER_EPOCH_CHECKPOINT)).close();
   const segments = new LogSegments(environment, directory, config);
-  segments.add(segments.make(logStartOffset).createFirst());
+  segments.add(segments.newSegment(logStartOffset).createFirst());
   const producerState = new ProducerState(files, directory, name, []);
   producerState.restartAt(logStartOffset);
   const log = new PartitionLog(environment, partition, topicId, {
@@ -27,7 +27,7 @@ export function createLog(environment: LogEnvironment, options: LoadOptions): Pa
     logEndOffset: logStartOffset,
     recoveryPoint: logStartOffset,
     highWatermark: logStartOffset,
-    leaderEpochs: new LeaderEpochs(files, directory, true),
+    leaderEpochs: new LeaderEpochCache(files, directory, true),
     producerState,
     isTopicIdDurable: false,
   });

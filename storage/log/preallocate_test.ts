@@ -1,6 +1,6 @@
 /** Tests `preallocate`: segment files are created at full size and padded with zeros. */
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
-import { DamagedLogError } from "../recovery/damage.ts";
+import { CorruptLogError } from "../recovery/damage.ts";
 import { batchOfSize, TEST_TIME_MS } from "../testing/batches.ts";
 import { TestLog } from "../testing/test_log.ts";
 
@@ -106,5 +106,5 @@ Deno.test("preallocate: an intact batch between corruption and the padding is fo
   const file = test.files.openExisting(path);
   file.writeAt(bytes.subarray(0, 100), 0);
   file.close();
-  assertThrows(() => test.crash(), DamagedLogError, "valid batches follow it");
+  assertThrows(() => test.crash(), CorruptLogError, "valid batches follow it");
 });

@@ -31,7 +31,7 @@ export interface RetentionBounds {
 export type RetentionReason = "retention.ms" | "retention.bytes" | "log start offset";
 
 /** A number of consecutive segments that expired for the same reason. */
-export interface Expired {
+export interface ExpiredSegments {
   readonly count: number;
   readonly reason: RetentionReason;
 }
@@ -47,8 +47,8 @@ export function expiredSegments(
   segments: readonly RetainedSegment[],
   bounds: RetentionBounds,
   segmentsMax = Infinity,
-): Expired[] {
-  const expired: Expired[] = [];
+): ExpiredSegments[] {
+  const expired: ExpiredSegments[] = [];
   let expiredCount = 0;
   const expire = (reason: RetentionReason, condition: Condition) => {
     const from = expiredCount;

@@ -1,6 +1,6 @@
 import { assertEquals, assertGreater, assertLess } from "../../lib/testing/assert.ts";
 import {
-  type Expired,
+  type ExpiredSegments,
   expiredSegments,
   type RetainedSegment,
   type RetentionBounds,
@@ -31,7 +31,7 @@ const BOUNDS = {
 };
 
 /** Returns the number of expired segments by reason. */
-function counts(expired: readonly Expired[]): Partial<Record<RetentionReason, number>> {
+function counts(expired: readonly ExpiredSegments[]): Partial<Record<RetentionReason, number>> {
   return Object.fromEntries(expired.map(({ reason, count }) => [reason, count]));
 }
 

@@ -9,15 +9,15 @@ import { TailCache } from "../segment/tail_cache.ts";
 const OPEN_FILES_MAX = 8;
 const TAIL_BYTES_MAX = 8 * 1024 * 1024;
 
-export interface OneLogOptions {
+export interface StandaloneLogOptions {
   readonly files: FileSystem;
   readonly clock: Clock;
   readonly random: Random;
 }
 
 /** @param failures Collects disk errors. */
-export function environmentOfOneLog(
-  { files, clock, random }: OneLogOptions,
+export function createStandaloneLogEnvironment(
+  { files, clock, random }: StandaloneLogOptions,
   failures: unknown[],
 ): LogEnvironment {
   return {

@@ -124,7 +124,7 @@ Deno.test("swaps: a crash before any file operation leaves either the old log or
     };
     const segments = log.log.segments.closed;
     try {
-      cleanLog(log.world(), log.job(), () => void log.log.replaceSegments(segments));
+      cleanLog(log.environment(), log.job(), () => void log.log.replaceSegments(segments));
       log.test.clock.advance(0);
     } catch {
       // The simulated crash took the log offline or failed the compaction.

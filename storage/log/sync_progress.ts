@@ -14,12 +14,12 @@ export interface SyncScope {
   readonly activeSegmentOffset: number;
 }
 
-export class DeviceProgress {
+export class SyncProgress {
   private indexedOffset: number;
   private dataOffset: number;
   private waitingSinceMs: number | null = null;
   private untouched: boolean;
-  private cuts = 0;
+  private truncations = 0;
 
   /** @param nowMs Monotonic time. Recovered records count as unsynced from this time. */
   constructor(recoveryPoint: number, logEndOffset: number, nowMs: number) {
@@ -69,15 +69,15 @@ export class DeviceProgress {
   }
 
   /** Stops the `flush.ms` timer, because an fsync of all appended records has been requested. */
-  noteUnderWay(): void {
+  noteSyncRequested(): void {
     this.waitingSinceMs = null;
   }
 
   /** Records the start of an fsync. Call the returned function when it succeeds. */
   begin({ endOffset, activeSegmentOffset }: SyncScope): () => void {
-    const { cuts: truncations } = this;
+    const { truncations } = this;
     return () => {
-      if (truncations !== this.cuts) return;
+      if (truncations !== this.truncations) return;
       this.indexedOffset = Math.max(this.indexedOffset, activeSegmentOffset);
       this.dataOffset = Math.max(this.dataOffset, endOffset);
     };
@@ -87,8 +87,8 @@ export class DeviceProgress {
    * Records a truncation to this new end. The active segment may previously have been closed, in
    * which case its indexes on disk extend beyond the new end.
    */
-  noteCut({ endOffset, activeSegmentOffset }: SyncScope): void {
-    this.cuts++;
+  noteTruncation({ endOffset, activeSegmentOffset }: SyncScope): void {
+    this.truncations++;
     this.untouched = false;
     this.indexedOffset = Math.min(this.indexedOffset, activeSegmentOffset);
     this.dataOffset = Math.min(this.dataOffset, endOffset);

@@ -2,7 +2,7 @@
  * One offset checkpoint file of a log directory. Writes run off the event loop, one at a time. All
  * requests that arrive during a write share the next one, and unchanged content is not rewritten.
  */
-import { type Clock, pause } from "../../lib/async/clock.ts";
+import { type Clock, sleep } from "../../lib/async/clock.ts";
 import { DESCRIPTOR_BACKOFF_MS } from "../../lib/fs/descriptor_retry.ts";
 import { type FileSystem, isOutOfDescriptors } from "../../lib/fs/files.ts";
 import { replaceFile } from "../../lib/fs/replace_file.ts";
@@ -93,7 +93,7 @@ export class CheckpointFile {
           if (!isOutOfDescriptors(error)) throw error;
           if (!this.isUncertain) this.options.onRetry(error as Error);
           this.isUncertain = true;
-          await pause(clock, DESCRIPTOR_BACKOFF_MS);
+          await sleep(clock, DESCRIPTOR_BACKOFF_MS);
           continue;
         }
         this.onDisk = this.inFlight ?? this.onDisk;

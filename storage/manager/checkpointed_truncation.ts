@@ -7,20 +7,20 @@ import type { DirectoryCheckpoints } from "./directory_checkpoints.ts";
 import type { PartitionLog } from "../log/log.ts";
 import type { LogDirectory } from "./log_directory.ts";
 
-export interface CheckpointedCutsOptions {
+export interface CheckpointedTruncationOptions {
   readonly directoryOf: (log: PartitionLog) => LogDirectory | undefined;
   readonly checkpointsOf: (directory: LogDirectory) => DirectoryCheckpoints;
   /** Aborts any compaction of the log. */
   readonly stopCleaning: (log: PartitionLog) => void;
 }
 
-export class CheckpointedCuts {
-  constructor(private readonly options: CheckpointedCutsOptions) {}
+export class CheckpointedTruncation {
+  constructor(private readonly options: CheckpointedTruncationOptions) {}
 
   /** Truncates a log like `PartitionLog.truncateTo`. Returns whether anything was removed. */
   async truncateTo(log: PartitionLog, offset: number): Promise<boolean> {
     if (offset >= log.logEndOffset) return await log.truncateTo(offset);
-    this.beginCut(log, offset);
+    this.prepareTruncation(log, offset);
     const isTruncated = await log.truncateTo(offset);
     await this.waitFor(log, this.checkpointsOf(log)?.lower(log));
     return isTruncated;
@@ -34,7 +34,7 @@ export class CheckpointedCuts {
   async truncateReplica(log: PartitionLog, offset: number): Promise<boolean> {
     if (offset < log.highWatermark) return await this.truncateTo(log, offset);
     if (offset >= log.logEndOffset) return await log.truncateTo(offset, false);
-    this.beginCut(log, offset);
+    this.prepareTruncation(log, offset);
     await log.truncateTo(offset, false);
     const checkpoints = this.checkpointsOf(log);
     // A recovery point beyond the new end would vouch for records that are not fsynced.
@@ -48,7 +48,7 @@ export class CheckpointedCuts {
   /** Calls `PartitionLog.truncateFullyAndStartAt` and lowers the checkpoints. */
   async truncateFullyAndStartAt(log: PartitionLog, offset: number): Promise<void> {
     this.options.stopCleaning(log);
-    this.options.directoryOf(log)?.forgetCleaned(log.name);
+    this.options.directoryOf(log)?.clearCleanedOffset(log.name);
     // After a disk replacement, thousands of empty logs skip ahead to their leaders' start offsets.
     const skipsAhead = log.size === 0 && offset > log.logEndOffset;
     await log.truncateFullyAndStartAt(offset, !skipsAhead);
@@ -56,13 +56,13 @@ export class CheckpointedCuts {
   }
 
   /** If the node crashes before the cleaner offset is on disk, opening the log lowers it again. */
-  private beginCut(log: PartitionLog, offset: number): void {
+  private prepareTruncation(log: PartitionLog, offset: number): void {
     // The log end offset may drop below `offset` within this segment, possibly only after a
     // restart.
     const bases = [...log.segments.closed, { baseOffset: log.activeSegmentOffset }];
     const base = bases.findLast(({ baseOffset }) => baseOffset <= offset)?.baseOffset ?? 0;
     this.options.stopCleaning(log);
-    this.options.directoryOf(log)?.lowerCleaned(log, base);
+    this.options.directoryOf(log)?.lowerCleanedOffset(log, base);
   }
 
   private checkpointsOf(log: PartitionLog): DirectoryCheckpoints | undefined {

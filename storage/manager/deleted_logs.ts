@@ -25,7 +25,7 @@ interface PendingRemoval {
 }
 
 export class DeletedLogs {
-  private readonly waiting = new Set<PendingRemoval>();
+  private readonly pending = new Set<PendingRemoval>();
 
   constructor(private readonly options: DeletedLogsOptions) {}
 
@@ -36,7 +36,7 @@ export class DeletedLogs {
   }
 
   /** Schedules the removal of a directory that an earlier run renamed but did not remove. */
-  addFolder(directory: LogDirectory, path: string, delayMs: number): void {
+  addDirectory(directory: LogDirectory, path: string, delayMs: number): void {
     this.schedule(null, directory, path, delayMs);
   }
 
@@ -48,7 +48,7 @@ export class DeletedLogs {
   ): void {
     const { files, clock, onFailure } = this.options;
     const timer = clock.schedule(delayMs, () => {
-      this.waiting.delete(pending);
+      this.pending.delete(pending);
       log?.abandon();
       files.removeInBackground(path).catch((error) => {
         if (isOutOfDescriptors(error)) {
@@ -57,7 +57,7 @@ export class DeletedLogs {
       });
     });
     const pending = { directory, timer, log };
-    this.waiting.add(pending);
+    this.pending.add(pending);
   }
 
   /**
@@ -65,12 +65,12 @@ export class DeletedLogs {
    * them.
    */
   abandon(only?: LogDirectory): void {
-    for (const pending of this.waiting) {
+    for (const pending of this.pending) {
       const { directory, timer, log } = pending;
       if (only !== undefined && directory !== only) continue;
       timer.cancel();
       log?.abandon();
-      this.waiting.delete(pending);
+      this.pending.delete(pending);
     }
   }
 }

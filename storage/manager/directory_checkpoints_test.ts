@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "../../lib/testing/assert.ts";
-import { inLaterTurn } from "../../lib/async/clock.ts";
+import { inNextIteration } from "../../lib/async/clock.ts";
 import type { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { STEP_MS_MAX } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -15,7 +15,7 @@ const OTHER_TOPIC_ID = "5L6g3nShT-eMCtK--X86sw";
 const PARTITION = { topic: "t", partition: 0 };
 const METADATA = "/data/t-0/partition.metadata";
 
-const settle = () => new Promise<void>(inLaterTurn);
+const settle = () => new Promise<void>(inNextIteration);
 
 /** Makes background fsyncs hang until the returned function is called. */
 function stall(files: MemoryFiles): () => Promise<void> {
@@ -64,8 +64,8 @@ function afterPowerLoss({ files }: TestManager): TestManager {
   return new TestManager(disk);
 }
 
-function belongsTo({ manager: { folders } }: TestManager, topicId: string): boolean {
-  return folders.belongsTo(folders.current()[0], topicId);
+function belongsTo({ manager: { partitionDirectories } }: TestManager, topicId: string): boolean {
+  return partitionDirectories.belongsTo(partitionDirectories.current()[0], topicId);
 }
 
 Deno.test("checkpoints: an idle node writes none", async () => {
@@ -99,7 +99,7 @@ Deno.test("checkpoints: a follower acknowledges nothing below a stale recovery p
   await node.manager.start();
   const acked = recordAcks(node);
   const resume = stall(node.files);
-  await node.manager.cuts.truncateReplica(log, 1);
+  await node.manager.truncation.truncateReplica(log, 1);
   node.append(log, "x");
   await settle();
   assertEquals(acked, []);

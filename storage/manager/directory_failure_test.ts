@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertMatch, assertThrows } from "../../lib/testing/assert.ts";
-import { inLaterTurn } from "../../lib/async/clock.ts";
+import { inNextIteration } from "../../lib/async/clock.ts";
 import {
   type DiskOperation,
   FileSystemError,
@@ -28,15 +28,15 @@ class Node {
   readonly a: PartitionLog;
   readonly b: PartitionLog;
   readonly c: PartitionLog;
-  readonly told: string[] = [];
+  readonly notified: string[] = [];
 
   constructor(config: Partial<LogConfig> = {}) {
     this.test = new TestManager(new MemoryFiles(), ["/one", "/two"]);
     const { manager } = this.test;
     manager.start();
     [this.a, this.b, this.c] = ["a", "b", "c"].map((topic) => this.test.open(topic, 0, config));
-    manager.onOffline(({ name }) => void this.told.push(name));
-    manager.onDirectoryOffline(({ path }) => void this.told.push(path));
+    manager.onOffline(({ name }) => void this.notified.push(name));
+    manager.onDirectoryOffline(({ path }) => void this.notified.push(path));
     for (const log of [this.a, this.b, this.c]) {
       for (const text of ["x", "y", "z"]) this.test.append(log, text);
       log.raiseHighWatermark(3);
@@ -53,8 +53,8 @@ class Node {
 
   /** Lets background work finish. */
   async settle(): Promise<void> {
-    await new Promise<void>((resolve) => inLaterTurn(resolve));
-    this.test.endTurn();
+    await new Promise<void>((resolve) => inNextIteration(resolve));
+    this.test.endIteration();
   }
 }
 
@@ -71,7 +71,7 @@ const SMALL: Partial<LogConfig> = { segmentBytes: 100 };
 
 interface Failure {
   readonly operation: DiskOperation;
-  readonly part: string;
+  readonly pathPart: string;
   readonly code: string;
   readonly config?: Partial<LogConfig>;
   readonly work: (node: Node) => unknown;
@@ -81,26 +81,26 @@ interface Failure {
 const FAILURES: Record<string, Failure> = {
   "flushing at the end of an event loop iteration": {
     operation: "write",
-    part: "/a-0/",
+    pathPart: "/a-0/",
     code: "ENOSPC",
     work: (node) => node.append(node.a),
   },
   "fsyncing records": {
     operation: "sync",
-    part: "/a-0/",
+    pathPart: "/a-0/",
     code: "EIO",
     work: (node) => node.a.sync().catch(() => {}),
   },
   "creating a segment": {
     operation: "open",
-    part: "/a-0/00000000000000000003.log",
+    pathPart: "/a-0/00000000000000000003.log",
     code: "EROFS",
     config: SMALL,
     work: (node) => errorOf(() => node.append(node.a)),
   },
   "recording a leader epoch": {
     operation: "write",
-    part: "/a-0/leader-epoch",
+    pathPart: "/a-0/leader-epoch",
     code: "EDQUOT",
     config: SMALL,
     work: async (node) => {
@@ -110,21 +110,21 @@ const FAILURES: Record<string, Failure> = {
   },
   "fsyncing a rolled segment": {
     operation: "sync",
-    part: "/a-0/",
+    pathPart: "/a-0/",
     code: "EIO",
     config: SMALL,
     work: (node) => node.append(node.a),
   },
   "deleting records": {
     operation: "rename",
-    part: "/a-0/",
+    pathPart: "/a-0/",
     code: "EACCES",
     config: SMALL,
     work: (node) => errorOf(() => node.a.raiseLogStart(2)),
   },
   "removing deleted segment files": {
     operation: "remove",
-    part: ".deleted",
+    pathPart: ".deleted",
     code: "EIO",
     config: SMALL,
     work: (node) => {
@@ -134,13 +134,13 @@ const FAILURES: Record<string, Failure> = {
   },
   "deleting a partition": {
     operation: "rename",
-    part: "/a-0",
+    pathPart: "/a-0",
     code: "ENOENT",
     work: (node) => node.test.manager.delete(at("a")),
   },
   "removing a partition directory": {
     operation: "remove",
-    part: "-delete",
+    pathPart: "-delete",
     code: "EIO",
     work: (node) => {
       node.test.manager.delete(at("a"));
@@ -149,26 +149,26 @@ const FAILURES: Record<string, Failure> = {
   },
   "retention": {
     operation: "rename",
-    part: "/a-0/",
+    pathPart: "/a-0/",
     code: "EIO",
     config: { ...SMALL, retentionMs: 0 },
     work: (node) => node.test.clock.advance(INITIAL_DELAY_MS),
   },
   "checkpointing high watermarks": {
     operation: "write",
-    part: "/one/replication-offset-checkpoint",
+    pathPart: "/one/replication-offset-checkpoint",
     code: "ENOSPC",
     work: (node) => node.test.clock.advance(HIGH_WATERMARK_MS),
   },
   "checkpointing recovery points": {
     operation: "write",
-    part: "/one/recovery-point-offset-checkpoint",
+    pathPart: "/one/recovery-point-offset-checkpoint",
     code: "ENOSPC",
     work: (node) => node.test.clock.advance(CHECKPOINT_MS),
   },
   "checkpointing log start offsets": {
     operation: "write",
-    part: "/one/log-start-offset-checkpoint",
+    pathPart: "/one/log-start-offset-checkpoint",
     code: "ENOSPC",
     work: (node) => {
       node.a.raiseLogStart(1);
@@ -177,16 +177,16 @@ const FAILURES: Record<string, Failure> = {
   },
   "checkpointing cleaner offsets": {
     operation: "sync",
-    part: "/one/cleaner-offset-checkpoint",
+    pathPart: "/one/cleaner-offset-checkpoint",
     code: "EIO",
     work: ({ a, test: { manager } }) => {
-      manager.directories[0].noteCleaned(a, 1);
+      manager.directories[0].setCleanedOffset(a, 1);
       manager.io.checkpoint("cleanedOffsets");
     },
   },
   "creating a partition": {
     operation: "open",
-    part: "/one/d-0/",
+    pathPart: "/one/d-0/",
     code: "ENOSPC",
     work: (node) =>
       errorOf(() =>
@@ -200,12 +200,12 @@ const FAILURES: Record<string, Failure> = {
   },
 };
 
-for (const [name, { operation, part: pathPart, code, config, work }] of Object.entries(FAILURES)) {
+for (const [name, { operation, pathPart, code, config, work }] of Object.entries(FAILURES)) {
   Deno.test(`directory failure: ${name}`, async () => {
     const node = new Node(config);
     node.test.failOn(operation, pathPart, code);
     await work(node);
-    node.test.endTurn();
+    node.test.endIteration();
     await node.settle();
     const { manager, lines, released } = node.test;
     assertEquals(manager.directories.map(({ isOffline }) => isOffline), [true, false]);
@@ -214,13 +214,13 @@ for (const [name, { operation, part: pathPart, code, config, work }] of Object.e
       [OFFLINE, "/one"],
     ]);
     assertMatch(String(errors[0].fields?.error), new RegExp(`^${code}: /one/`));
-    assertEquals(node.told.at(-1), "/one");
-    assert(node.told.includes("c-0"), "listeners are notified of the directory's other logs");
+    assertEquals(node.notified.at(-1), "/one");
+    assert(node.notified.includes("c-0"), "listeners are notified of the directory's other logs");
     assertEquals(released, ["/one"]);
     assertEquals(errorOf(() => node.append(node.c)), "KAFKA_STORAGE_ERROR");
     assertEquals(errorOf(() => valuesOf(node.c)), "KAFKA_STORAGE_ERROR");
     node.append(node.b);
-    node.test.endTurn();
+    node.test.endIteration();
     assertEquals(lastOf(node.b), "more");
   });
 }
@@ -232,7 +232,7 @@ Deno.test("directory failure: the directory is no longer accessed, and its files
   valuesOf(node.a);
   node.append(node.a);
   node.test.failOn("write", "/one/a-0/", "ENOSPC");
-  node.test.endTurn();
+  node.test.endIteration();
   const touched: string[] = [];
   node.files.failure = (operation, path) => {
     if (path.startsWith("/one/")) touched.push(`${operation} ${path}`);
@@ -252,12 +252,12 @@ Deno.test("directory failure: listeners are notified at the end of the event loo
   const node = new Node(SMALL);
   node.test.failOn("open", "/a-0/00000000000000000003.log");
   errorOf(() => node.append(node.a));
-  assertEquals([node.c.isOffline, node.told], [true, []]);
-  node.test.endTurn();
-  assertEquals(node.told, ["a-0", "c-0", "/one"]);
+  assertEquals([node.c.isOffline, node.notified], [true, []]);
+  node.test.endIteration();
+  assertEquals(node.notified, ["a-0", "c-0", "/one"]);
   errorOf(() => node.append(node.a));
-  node.test.endTurn();
-  assertEquals(node.told.length, 3, "listeners are notified once");
+  node.test.endIteration();
+  assertEquals(node.notified.length, 3, "listeners are notified once");
 });
 
 Deno.test("directory failure: records with an fsync in flight are not acknowledged", async () => {
@@ -267,7 +267,7 @@ Deno.test("directory failure: records with an fsync in flight are not acknowledg
   node.test.manager.onFlushed(({ name }) => void flushed.push(name));
   node.append(node.b);
   node.append(node.c);
-  node.test.endTurn();
+  node.test.endIteration();
   node.test.failOn("write", "/one/replication", "EIO");
   node.test.clock.advance(HIGH_WATERMARK_MS);
   await node.settle();
@@ -320,7 +320,7 @@ Deno.test("directory failure: deleting a partition leaves its offline directory 
   node.test.clock.advance(HIGH_WATERMARK_MS);
   await node.settle();
   node.test.manager.delete(at("a"));
-  node.test.endTurn();
+  node.test.endIteration();
   assert(node.files.exists("/one/a-0"));
   assertEquals(
     node.test.open("a").directory,
@@ -333,11 +333,11 @@ Deno.test("directory failure: an error other than a disk failure takes only one 
   const node = new Node();
   node.append(node.a);
   node.test.failOn("write", "/a-0/", "");
-  node.test.endTurn();
+  node.test.endIteration();
   assertEquals([node.a.isOffline, node.c.isOffline], [true, false]);
   assertEquals(node.test.manager.directories[0].isOffline, false);
-  node.test.endTurn();
-  assertEquals(node.told, ["a-0"]);
+  node.test.endIteration();
+  assertEquals(node.notified, ["a-0"]);
 });
 
 Deno.test("directory failure: running out of file descriptors is not a disk failure", async () => {
@@ -357,9 +357,9 @@ Deno.test("directory failure: after a repair, only the failed directory is recov
   const node = new Node();
   node.append(node.a);
   node.test.failOn("write", "/a-0/", "ENOSPC");
-  node.test.endTurn();
+  node.test.endIteration();
   node.append(node.b);
-  node.test.endTurn();
+  node.test.endIteration();
   const { manager } = node.test;
   await manager.close(7);
   const restarted = new TestManager(node.files.copy(), ["/one", "/two"]);

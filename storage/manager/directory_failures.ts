@@ -31,7 +31,7 @@ export class DirectoryFailures {
     try {
       run();
     } catch (error) {
-      this.failedIn(directory, error);
+      this.handleError(directory, error);
     }
   };
 
@@ -39,7 +39,7 @@ export class DirectoryFailures {
    * Handles a failed operation: takes the directory offline on a disk failure, and otherwise logs
    * the error.
    */
-  readonly failedIn = (directory: LogDirectory, error: unknown): void => {
+  readonly handleError = (directory: LogDirectory, error: unknown): void => {
     if (isDiskFailure(error)) return this.takeOffline(directory, error as Error);
     const { path } = directory;
     this.options.logger.error("log directory operation failed", { path, error: String(error) });
@@ -55,7 +55,7 @@ export class DirectoryFailures {
       directory: log.directory,
       error: error.message,
     });
-    defer(() => this.logOffline.tell(log));
+    defer(() => this.logOffline.emit(log));
   }
 
   /**
@@ -66,15 +66,15 @@ export class DirectoryFailures {
     if (directory.isOffline) return;
     const lost = directory.fail(error);
     this.options.onLost(directory, lost);
-    this.announce(directory, lost.length);
+    this.reportDirectory(directory, lost.length);
     // Defer the notifications so that the caller can finish its current operation.
     this.options.defer(() => {
-      for (const log of lost) this.logOffline.tell(log);
-      this.directoryOffline.tell(directory);
+      for (const log of lost) this.logOffline.emit(log);
+      this.directoryOffline.emit(directory);
     });
   };
 
-  private announce({ path, failureCause }: LogDirectory, partitions?: number): void {
+  private reportDirectory({ path, failureCause }: LogDirectory, partitions?: number): void {
     this.options.logger.error(
       "log directory is offline; repair the disk or free up space, then restart the node",
       { directory: path, partitions, error: failureCause!.message },
@@ -82,9 +82,9 @@ export class DirectoryFailures {
   }
 
   /** Logs an error for each directory that could not be opened. */
-  announceOffline(): void {
+  reportOffline(): void {
     for (const directory of this.options.directories) {
-      if (directory.isOffline) this.announce(directory);
+      if (directory.isOffline) this.reportDirectory(directory);
     }
   }
 }

@@ -57,8 +57,10 @@ export class DirectoryIo {
    */
   add(log: PartitionLog, directory: LogDirectory): void {
     directory.logs.add(log);
-    if ((directory.cleanedOffset(log) ?? 0) > log.logEndOffset) directory.forgetCleaned(log.name);
-    directory.lowerCleaned(log, log.activeSegmentOffset);
+    if ((directory.cleanedOffset(log) ?? 0) > log.logEndOffset) {
+      directory.clearCleanedOffset(log.name);
+    }
+    directory.lowerCleanedOffset(log, log.activeSegmentOffset);
     const written = this.checkpointsOf(directory).lower(log);
     if (written !== null) log.syncs.blockAcksUntil(written);
   }
@@ -82,14 +84,14 @@ export class DirectoryIo {
 
   /** Removes the clean-shutdown markers. Never rejects: a failure takes its directory offline. */
   async markInUse(): Promise<void> {
-    await this.inEach((directory) => directory.markInUse());
+    await this.forEachDirectory((directory) => directory.markInUse());
   }
 
   /** Removes the clean-shutdown markers and writes all checkpoints. */
   async start(): Promise<void> {
     await Promise.all([
       this.markInUse(),
-      this.inEach((directory) => this.checkpointsOf(directory).writeAll()),
+      this.forEachDirectory((directory) => this.checkpointsOf(directory).writeAll()),
     ]);
   }
 
@@ -99,7 +101,7 @@ export class DirectoryIo {
     await this.attempt(directory, () => directory.markClean(brokerEpoch));
   }
 
-  private inEach(run: (directory: LogDirectory) => Promise<unknown>): Promise<unknown> {
+  private forEachDirectory(run: (directory: LogDirectory) => Promise<unknown>): Promise<unknown> {
     return Promise.all(this.options.directories.map((each) => this.attempt(each, run)));
   }
 

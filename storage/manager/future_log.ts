@@ -44,7 +44,7 @@ export function isPrefixOf(copy: PartitionLog, log: PartitionLog): boolean {
  * Copies the next chunk to the copy's segment file, and advances the copy's log start offset to
  * that of the log. Returns the number of bytes copied. Throws CORRUPT_MESSAGE for a corrupt batch.
  */
-export function copyPiece(log: PartitionLog, copy: PartitionLog): number {
+export function copyChunk(log: PartitionLog, copy: PartitionLog): number {
   let copied = 0;
   // A new segment lets the copy delete everything that the log has deleted meanwhile.
   const start = copy.logEndOffset < log.logStartOffset ? copyStart(log) : 0;

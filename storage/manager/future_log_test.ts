@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { KafkaError } from "../../protocol/errors.ts";
-import { COPY_BYTES_MAX, copyPiece, copyStart, isPrefixOf } from "./future_log.ts";
+import { COPY_BYTES_MAX, copyChunk, copyStart, isPrefixOf } from "./future_log.ts";
 import { batchOfSize, textBatch } from "../testing/batches.ts";
 import { TestLog } from "../testing/test_log.ts";
 
@@ -16,7 +16,7 @@ function logAndCopy(...epochs: number[]): { log: TestLog; copy: TestLog } {
 }
 
 function copyAll(log: TestLog, copy: TestLog): void {
-  while (copy.log.logEndOffset < log.log.logEndOffset) copyPiece(log.log, copy.log);
+  while (copy.log.logEndOffset < log.log.logEndOffset) copyChunk(log.log, copy.log);
 }
 
 Deno.test("future log: copied batches keep their offsets, epochs and bytes", () => {
@@ -35,9 +35,9 @@ Deno.test("future log: a chunk is bounded, but contains at least one batch", () 
   const sizes = [COPY_BYTES_MAX / 2, COPY_BYTES_MAX / 2 - 100, COPY_BYTES_MAX + 1, 100];
   for (const size of sizes) log.log.appendAsLeader(batchOfSize(size), 0, "client");
   const copied: number[] = [];
-  while (copy.log.logEndOffset < 4) copied.push(copyPiece(log.log, copy.log));
+  while (copy.log.logEndOffset < 4) copied.push(copyChunk(log.log, copy.log));
   assertEquals(copied, [COPY_BYTES_MAX - 100, COPY_BYTES_MAX + 1, 100]);
-  assertEquals(copyPiece(log.log, copy.log), 0);
+  assertEquals(copyChunk(log.log, copy.log), 0);
 });
 
 Deno.test("future log: the copy starts at the batch that contains the log's first record", () => {
@@ -71,9 +71,9 @@ Deno.test("future log: copying stops before a corrupt batch", () => {
   file.writeAt(new Uint8Array([9]), size - 1);
   file.close();
   log.log.flush(false);
-  copyPiece(log.log, copy.log);
+  copyChunk(log.log, copy.log);
   assertEquals(copy.log.logEndOffset, 1);
-  const error = assertThrows(() => copyPiece(log.log, copy.log), KafkaError);
+  const error = assertThrows(() => copyChunk(log.log, copy.log), KafkaError);
   assertEquals(error.errorName, "CORRUPT_MESSAGE");
   assertEquals(copy.log.isOffline, false);
 });
@@ -81,7 +81,7 @@ Deno.test("future log: copying stops before a corrupt batch", () => {
 Deno.test("isPrefixOf: returns false if the log was truncated or has diverged from the copy", () => {
   const { log, copy } = logAndCopy(1, 1, 3);
   assert(isPrefixOf(copy.log, log.log), "an empty copy is a prefix of every log");
-  copyPiece(log.log, copy.log);
+  copyChunk(log.log, copy.log);
   assert(isPrefixOf(copy.log, log.log));
   const shorter = logAndCopy(1, 1).log;
   assert(!isPrefixOf(copy.log, shorter.log), "longer");
@@ -90,7 +90,7 @@ Deno.test("isPrefixOf: returns false if the log was truncated or has diverged fr
   const branched = logAndCopy(1, 1, 3, 3).log;
   assert(isPrefixOf(copy.log, branched.log));
   const early = logAndCopy(1, 3, 3, 4).log;
-  copyPiece(early.log, new TestLog().log);
+  copyChunk(early.log, new TestLog().log);
   const longer = new TestLog();
   longer.log.appendAsLeader(textBatch(["x", "y"]), 1, "client");
   assert(!isPrefixOf(longer.log, early.log), "the copy has more records in an epoch than the log");

@@ -12,7 +12,7 @@ import type { Random } from "../../lib/random.ts";
 import type { DirectoryIo } from "./directory_io.ts";
 import type { PartitionLog } from "../log/log.ts";
 import { type LogDirectory, partitionPath } from "./log_directory.ts";
-import type { LogFolder } from "./partition_directories.ts";
+import type { PartitionDirectory } from "./partition_directories.ts";
 import type { LogToOpen } from "./log_opener.ts";
 import {
   asideDirectoryName,
@@ -22,7 +22,7 @@ import {
 } from "../topic_partition.ts";
 
 /** A log and the log directory that contains it. */
-export interface PlacedLog {
+export interface LogInDirectory {
   readonly log: PartitionLog;
   readonly directory: LogDirectory;
 }
@@ -35,43 +35,43 @@ export interface FutureLogsOptions {
   /** Returns the log directory of an open log. */
   readonly directoryOf: (log: PartitionLog) => LogDirectory | undefined;
   /** Called before a log is copied. */
-  readonly onBegin: (log: PartitionLog) => void;
+  readonly onCreate: (log: PartitionLog) => void;
   /**
    * Called after a future log has replaced the current log, whose directory was renamed to
    * `oldPath`.
    */
-  readonly onReplaced: (old: PlacedLog, oldPath: string, now: PlacedLog) => void;
+  readonly onReplaced: (old: LogInDirectory, oldPath: string, now: LogInDirectory) => void;
   /** Deletes a future log that is no longer needed. */
-  readonly giveUp: (future: PlacedLog) => void;
+  readonly deleteFuture: (future: LogInDirectory) => void;
   /** Called when a directory's disk fails. */
   readonly onDiskFailure: (directory: LogDirectory, error: Error) => void;
 }
 
 export class FutureLogs {
   /** By partition (`TOPIC-N`). */
-  private readonly logs = new Map<string, PlacedLog>();
+  private readonly logs = new Map<string, LogInDirectory>();
 
   constructor(private readonly options: FutureLogsOptions) {}
 
   /** The future log of a partition, if it has one. */
-  of(partition: TopicPartition): PlacedLog | undefined {
+  of(partition: TopicPartition): LogInDirectory | undefined {
     if (this.logs.size === 0) return undefined; // Fast path: this is called often, for every log.
     return this.logs.get(partitionDirectoryName(partition));
   }
 
-  get all(): IterableIterator<PlacedLog> {
+  get all(): IterableIterator<LogInDirectory> {
     return this.logs.values();
   }
 
   /** Creates a future log in another directory, starting at `baseOffset`. Propagates I/O errors. */
   create(log: PartitionLog, directory: LogDirectory, baseOffset: number): PartitionLog {
     const name = futureDirectoryName(log.partition, this.options.random);
-    this.options.onBegin(log);
+    this.options.onCreate(log);
     return this.openIn(directory, name, log, baseOffset);
   }
 
   /** Opens a future log from an earlier run. Throws the same errors as `loadLog`. */
-  open(log: PartitionLog, { directory, name }: LogFolder): PartitionLog {
+  open(log: PartitionLog, { directory, name }: PartitionDirectory): PartitionLog {
     return this.openIn(directory, name, log, 0);
   }
 
@@ -105,11 +105,11 @@ export class FutureLogs {
   /** Deletes the partition's future log, if any. */
   drop(partition: TopicPartition): void {
     const future = this.of(partition);
-    if (future !== undefined) this.options.giveUp(future);
+    if (future !== undefined) this.options.deleteFuture(future);
   }
 
   /** Unregisters the log if it is a future log. */
-  forget(log: PartitionLog): void {
+  unregister(log: PartitionLog): void {
     if (this.logs.get(log.name)?.log === log) this.logs.delete(log.name);
   }
 
@@ -146,7 +146,7 @@ export class FutureLogs {
   replace(log: PartitionLog): PartitionLog {
     const current = { log, directory: this.options.directoryOf(log)! };
     const future = this.of(log.partition)!;
-    future.log.takeOver(log);
+    future.log.copyStateFrom(log);
     const oldPath = this.rename(current, future);
     // If a power failure undid both renames, the old log would return without later records.
     const renamed = [current, future].map(({ directory }) => this.options.io.sync(directory));
@@ -157,7 +157,7 @@ export class FutureLogs {
   }
 
   /** Renames both directories. Returns the new path of the replaced log. */
-  private rename(current: PlacedLog, future: PlacedLog): string {
+  private rename(current: LogInDirectory, future: LogInDirectory): string {
     const { files, random } = this.options;
     const { name, partition } = current.log;
     const from = current.log.directory;

@@ -42,12 +42,12 @@ export class LogClosing {
     if (this.files.canSyncDisk && written.length >= DISK_SYNC_LOGS_MIN) {
       // Keeps the disk busy while the small files are written.
       const records = this.syncDisk(directory);
-      const finished = await this.pacer.run(this.forEach(written, (log) => log.finish()));
+      const finished = await this.pacer.run(this.forEach(written, (log) => log.beginClosing()));
       // If this fails, each log is fsynced individually.
       if (await records && await this.syncDisk(directory)) {
         await this.pacer.run(this.forEach(finished, (log) => {
           if (!log.leaderEpochs.canEndClosing) return;
-          log.closeFinished();
+          log.endClosing();
           logs.delete(log);
         }));
         isClean = await this.syncDisk(directory); // Makes the renames durable.
@@ -56,8 +56,8 @@ export class LogClosing {
     // An untouched log closes without waiting for the disk, and so would never yield the event loop.
     await this.pacer.run(this.forEach(open, (log) => {
       if (!logs.has(log) || isModified(log)) return;
-      log.finish();
-      log.closeFinished();
+      log.beginClosing();
+      log.endClosing();
       logs.delete(log);
     }));
     const remaining = logs.values();
@@ -93,7 +93,7 @@ export class LogClosing {
       run();
       return true;
     } catch (error) {
-      this.noteFailure(log, error);
+      this.reportFailure(log, error);
       return false;
     }
   }
@@ -111,14 +111,14 @@ export class LogClosing {
         await log.close();
       } catch (error) {
         isClean = false;
-        this.noteFailure(log, error);
+        this.reportFailure(log, error);
       }
     }
     return isClean;
   }
 
   /** An offline log has already reported its error. */
-  private noteFailure(log: PartitionLog, error: unknown): void {
+  private reportFailure(log: PartitionLog, error: unknown): void {
     if (log.isOffline) return;
     this.logger.error("failed to close log", { log: log.name, error: String(error) });
   }

@@ -38,7 +38,7 @@ export function lockDirectory(
   path: string,
 ): FileLock {
   if (!files.exists(path)) {
-    files.makeDirectory(path);
+    files.createDirectory(path);
     files.syncDirectory(parentPath(path));
   }
   const lockPath = joinPath(path, LOCK_FILE);
@@ -66,29 +66,33 @@ function runWithProbe<T>(run: () => T, probe: () => void): T {
 /**
  * Returns the names of the partition directories in a log directory, except those pending deletion.
  */
-export function partitionFolders(files: FileSystem, path: string): string[] {
-  return foldersOf(files, path, "partition");
+export function listPartitionDirectories(files: FileSystem, path: string): string[] {
+  return listSubdirectories(files, path, "partition");
 }
 
 /**
  * The kind of a subdirectory, derived from its name (`LocalLog.parseTopicPartitionName` in Kafka).
  */
-export type FolderKind = "partition" | "delete" | "stray" | "future" | "foreign" | "unknown";
+export type SubdirectoryKind = "partition" | "delete" | "stray" | "future" | "foreign" | "unknown";
 
 /** Kafka's tiered storage cache (`RemoteIndexCache`), which is not a partition. */
 const REMOTE_INDEX_CACHE = "remote-log-index-cache";
 
-function subdirectoryKind(name: string): FolderKind {
+function subdirectoryKind(name: string): SubdirectoryKind {
   if (name === REMOTE_INDEX_CACHE || name.startsWith(`${CLUSTER_METADATA_TOPIC}-`)) {
     return "foreign";
   }
   const suffix = /^\S+-\d+\.[^.\s]+-(delete|stray|future)$/.exec(name)?.[1];
-  if (suffix !== undefined) return suffix as FolderKind;
+  if (suffix !== undefined) return suffix as SubdirectoryKind;
   return /^.+-\d+$/.test(name) ? "partition" : "unknown";
 }
 
 /** Returns the names of a log directory's subdirectories of the given kind. */
-export function foldersOf(files: FileSystem, path: string, kind: FolderKind): string[] {
+export function listSubdirectories(
+  files: FileSystem,
+  path: string,
+  kind: SubdirectoryKind,
+): string[] {
   return files.list(path)
     .filter(({ name, isDirectory }) => isDirectory && subdirectoryKind(name) === kind)
     .map(({ name }) => name);
@@ -230,23 +234,23 @@ export class LogDirectory {
   /**
    * Records that a log is compacted up to `offset`, for the next write of the cleaner checkpoint.
    */
-  noteCleaned(log: PartitionLog, offset: number): void {
+  setCleanedOffset(log: PartitionLog, offset: number): void {
     this.state.cleanedOffsets.set(log.name, { partition: log.partition, offset });
   }
 
   /** Lowers the log's cleaner offset to `offset` if it is higher. */
-  lowerCleaned(log: PartitionLog, offset: number): void {
-    if ((this.cleanedOffset(log) ?? 0) > offset) this.noteCleaned(log, offset);
+  lowerCleanedOffset(log: PartitionLog, offset: number): void {
+    if ((this.cleanedOffset(log) ?? 0) > offset) this.setCleanedOffset(log, offset);
   }
 
   /** Removes the log from this directory. The next checkpoints omit it. */
-  forget(log: PartitionLog): void {
+  removeLog(log: PartitionLog): void {
     this.logs.delete(log);
-    this.forgetCleaned(log.name);
+    this.clearCleanedOffset(log.name);
   }
 
   /** Clears the log's cleaner offset, so that the whole log is dirty. */
-  forgetCleaned(name: string): void {
+  clearCleanedOffset(name: string): void {
     this.state.cleanedOffsets.delete(name);
   }
 

@@ -2,16 +2,16 @@ import { assertEquals, assertMatch, assertThrows } from "../../lib/testing/asser
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import {
   DirectoryUnusableError,
+  listPartitionDirectories,
   lockDirectory,
   LogDirectory,
-  partitionFolders,
   partitionPath,
 } from "./log_directory.ts";
 
 const PROPERTIES = { clusterId: "abc", nodeId: 1, directoryId: "dTUmRe_tSbeOeVGLK5nQPg" };
 
 function openDirectory(files: MemoryFiles, onRelease = () => {}): LogDirectory {
-  files.makeDirectory("/data");
+  files.createDirectory("/data");
   return new LogDirectory(files, "/data", PROPERTIES, { release: onRelease });
 }
 
@@ -42,9 +42,9 @@ Deno.test("listPartitionDirectories: skips the metadata log and deleted or stray
     "lost+found",
     "demo",
   ];
-  for (const name of names) files.makeDirectory(`/data/${name}`);
+  for (const name of names) files.createDirectory(`/data/${name}`);
   files.putText("/data/file-0", "not a directory");
-  assertEquals(partitionFolders(files, "/data"), [
+  assertEquals(listPartitionDirectories(files, "/data"), [
     "__consumer_offsets-3",
     "demo-0",
     "with-dash-12",

@@ -5,7 +5,7 @@
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { RareWarning } from "../../lib/logging/rate_limited_warning.ts";
+import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import type { PartitionLog } from "../log/log.ts";
 
 /** Delay before a failed write is retried. */
@@ -19,7 +19,7 @@ export class LogFlusher {
   private readonly syncing = new Map<PartitionLog, { again: boolean }>();
   /** Logs whose write ran out of file descriptors and will be retried. */
   private readonly postponed = new Set<PartitionLog>();
-  private readonly postponedWarning: RareWarning;
+  private readonly postponedWarning: RateLimitedWarning;
 
   /**
    * @param defer Runs a callback at the end of the current event loop iteration.
@@ -31,7 +31,11 @@ export class LogFlusher {
     private readonly logger: LogOutput,
     private readonly onFlushed: (log: PartitionLog, endOffset: number) => void,
   ) {
-    this.postponedWarning = new RareWarning("failed to write log; will retry", logger, clock);
+    this.postponedWarning = new RateLimitedWarning(
+      "failed to write log; will retry",
+      logger,
+      clock,
+    );
   }
 
   /** Marks a log as having unwritten batches. */
@@ -78,7 +82,7 @@ export class LogFlusher {
    * Retries a write that ran out of file descriptors. `onFlushed` is not called until it succeeds.
    */
   private postpone(log: PartitionLog, error: unknown): void {
-    this.postponedWarning.tell({ log: log.name, error: String(error) });
+    this.postponedWarning.log({ log: log.name, error: String(error) });
     if (this.postponed.size === 0) {
       this.clock.schedule(RETRY_MS, () => {
         for (const each of this.postponed) this.markDirty(each);
@@ -116,7 +120,7 @@ export class LogFlusher {
   }
 
   /** Drops the pending writes of a log that was deleted or went offline. */
-  forget(log: PartitionLog): void {
+  remove(log: PartitionLog): void {
     this.dirty.delete(log);
     this.postponed.delete(log);
   }

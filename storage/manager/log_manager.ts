@@ -10,18 +10,18 @@ import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { Pacer } from "../../lib/async/pacer.ts";
 import type { Random } from "../../lib/random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
-import { CheckpointedCuts } from "./checkpointed_truncation.ts";
+import { CheckpointedTruncation } from "./checkpointed_truncation.ts";
 import { DeletedLogs } from "./deleted_logs.ts";
 import { DirectoryFailures } from "./directory_failures.ts";
 import { DirectoryIo } from "./directory_io.ts";
-import { FutureLogs, type PlacedLog } from "./future_logs.ts";
+import { FutureLogs, type LogInDirectory } from "./future_logs.ts";
 import type { PartitionLog } from "../log/log.ts";
 import { LogClosing } from "./log_closing.ts";
 import type { LogEnvironment } from "../log/log_environment.ts";
 import type { LogConfig } from "../log/log_config.ts";
 import { leastUsedDirectory, type LogDirectory, partitionPath } from "./log_directory.ts";
 import { LogFlusher } from "./log_flusher.ts";
-import { LogFolders } from "./partition_directories.ts";
+import { PartitionDirectories } from "./partition_directories.ts";
 import { LogOpener, type LogToOpen } from "./log_opener.ts";
 import { OpenFiles } from "../segment/open_files.ts";
 import { PeriodicWork, type WorkIntervals } from "./periodic_work.ts";
@@ -64,29 +64,29 @@ export class LogManager {
   /** The directories of logs that failed to open, by partition name. */
   private readonly unopened = new Map<string, LogDirectory>();
   /** The partition directories on disk, for use before logs are opened. */
-  readonly folders: LogFolders;
+  readonly partitionDirectories: PartitionDirectories;
   private readonly deleted: DeletedLogs;
   /** The future logs of replicas that are moving to another directory (KIP-113). */
   readonly futures: FutureLogs;
   readonly io: DirectoryIo;
   private readonly pacer: Pacer;
   private readonly failures: DirectoryFailures;
-  readonly cuts: CheckpointedCuts;
+  readonly truncation: CheckpointedTruncation;
   private readonly flushed = new Listeners<[log: PartitionLog, endOffset: number]>();
 
   constructor(private readonly options: LogManagerOptions) {
     const { clock, random } = options;
     this.failures = new DirectoryFailures({
       ...options,
-      onLost: (directory, logs) => this.lose(directory, logs),
+      onLost: (directory, logs) => this.dropDirectory(directory, logs),
     });
-    const { within, failedIn, takeOffline } = this.failures;
+    const { within, handleError, takeOffline } = this.failures;
     this.environment = this.createEnvironment();
     this.flusher = new LogFlusher(
       options.defer,
       clock,
       options.logger,
-      (log, endOffset) => this.flushed.tell(log, endOffset),
+      (log, endOffset) => this.flushed.emit(log, endOffset),
     );
     const pacer = this.pacer = new Pacer(clock, (run) => afterSockets(clock, run));
     const { files } = this.environment;
@@ -95,32 +95,32 @@ export class LogManager {
       files,
       pacer,
       onFailure: takeOffline,
-      onRetry: failedIn,
+      onRetry: handleError,
     });
     const environment = { ...this.environment, syncLimitOf: io.syncLimitOf, onCreate: io.onCreate };
     this.opener = new LogOpener(environment, options.recovery, options.logger);
-    this.folders = new LogFolders(
+    this.partitionDirectories = new PartitionDirectories(
       options.files,
       random,
       options.directories,
       within,
-      (directory, path) => this.deleted.addFolder(directory, path, 0),
+      (directory, path) => this.deleted.addDirectory(directory, path, 0),
     );
-    this.cuts = new CheckpointedCuts({
+    this.truncation = new CheckpointedTruncation({
       directoryOf: (log) => this.directoryOf.get(log),
       checkpointsOf: io.checkpointsOf,
-      stopCleaning: (log) => this.cleaner?.forget(log),
+      stopCleaning: (log) => this.cleaner?.cancel(log),
     });
-    this.deleted = new DeletedLogs({ files: options.files, clock, onFailure: failedIn });
+    this.deleted = new DeletedLogs({ files: options.files, clock, onFailure: handleError });
     this.futures = new FutureLogs({
       files: options.files,
       random,
       io,
       open: (log) => this.opener.open(log),
       directoryOf: (log) => this.directoryOf.get(log),
-      onBegin: (log) => this.cleaner?.forget(log),
+      onCreate: (log) => this.cleaner?.cancel(log),
       onReplaced: (old, oldPath, replacement) => this.install(old, oldPath, replacement),
-      giveUp: (future) => this.renameToDelete(future),
+      deleteFuture: (future) => this.scheduleDeletion(future),
       onDiskFailure: takeOffline,
     });
     this.work = new PeriodicWork(options, {
@@ -140,7 +140,7 @@ export class LogManager {
     const { clock, random } = options;
     const openFiles = new OpenFiles(options.files, options.openFilesMax);
     return {
-      files: openFiles.sparing,
+      files: openFiles.retryingFiles,
       openFiles,
       clock,
       random,
@@ -286,12 +286,12 @@ export class LogManager {
 
   /** Calls `PartitionLog.truncateTo` and lowers the checkpoints. */
   truncateTo(log: PartitionLog, offset: number): Promise<boolean> {
-    return this.cuts.truncateTo(log, offset);
+    return this.truncation.truncateTo(log, offset);
   }
 
   /** Calls `PartitionLog.truncateFullyAndStartAt` and lowers the checkpoints. */
   truncateFullyAndStartAt(log: PartitionLog, offset: number): Promise<void> {
-    return this.cuts.truncateFullyAndStartAt(log, offset);
+    return this.truncation.truncateFullyAndStartAt(log, offset);
   }
 
   /**
@@ -305,61 +305,63 @@ export class LogManager {
       this.unopened.delete(name);
       this.failures.within(unopenedIn, () => {
         const exists = this.options.files.exists(partitionPath(unopenedIn, partition));
-        if (exists) this.folders.putAside({ directory: unopenedIn, name, partition: name });
+        if (exists) {
+          this.partitionDirectories.markStray({ directory: unopenedIn, name, partition: name });
+        }
       });
     }
     const log = this.logs.get(name);
     const directory = log === undefined ? undefined : this.directoryOf.get(log);
     if (log === undefined || directory === undefined) return;
     this.futures.drop(partition);
-    this.renameToDelete({ log, directory });
+    this.scheduleDeletion({ log, directory });
   }
 
-  private renameToDelete({ log, directory }: PlacedLog): void {
+  private scheduleDeletion({ log, directory }: LogInDirectory): void {
     const { files, random } = this.options;
     const path = joinPath(directory.path, asideDirectoryName(log.name, "delete", random));
-    this.leave({ log, directory });
+    this.detach({ log, directory });
     log.retire();
     this.failures.within(directory, () => files.rename(log.directory, path));
     this.deleted.add(log, directory, path);
   }
 
   /** Removes the log from its directory and from this manager. */
-  private leave({ log, directory }: PlacedLog): void {
-    directory.forget(log);
-    this.forget(log);
+  private detach({ log, directory }: LogInDirectory): void {
+    directory.removeLog(log);
+    this.unregister(log);
   }
 
   /**
    * Schedules the removal of directories that earlier runs renamed for deletion but did not remove.
    */
-  removeDeletedFolders(delayMs: number): void {
-    for (const { directory, name } of this.folders.ofKind("delete")) {
-      this.deleted.addFolder(directory, joinPath(directory.path, name), delayMs);
+  removeDeletedDirectories(delayMs: number): void {
+    for (const { directory, name } of this.partitionDirectories.ofKind("delete")) {
+      this.deleted.addDirectory(directory, joinPath(directory.path, name), delayMs);
     }
   }
 
   /** Removes all of this manager's references to the log. */
-  private forget(log: PartitionLog): void {
+  private unregister(log: PartitionLog): void {
     if (this.logs.get(log.name) === log) this.logs.delete(log.name);
-    this.futures.forget(log);
+    this.futures.unregister(log);
     this.directoryOf.delete(log);
-    this.flusher.forget(log);
-    this.cleaner?.forget(log);
+    this.flusher.remove(log);
+    this.cleaner?.cancel(log);
   }
 
   /**
    * Registers a future log that has replaced `old`, and schedules the removal of the old, renamed
    * directory.
    */
-  private install(old: PlacedLog, oldPath: string, replacement: PlacedLog): void {
+  private install(old: LogInDirectory, oldPath: string, replacement: LogInDirectory): void {
     const cleanedOffset = old.directory.cleanedOffset(old.log);
-    this.leave(old);
+    this.detach(old);
     this.deleted.add(old.log, old.directory, oldPath);
     this.logs.set(replacement.log.name, replacement.log);
     this.directoryOf.set(replacement.log, replacement.directory);
     if (cleanedOffset !== undefined) {
-      replacement.directory.noteCleaned(replacement.log, cleanedOffset);
+      replacement.directory.setCleanedOffset(replacement.log, cleanedOffset);
     }
     for (const { directory } of [old, replacement]) {
       void this.io.checkpointsOf(directory).writeAll();
@@ -381,15 +383,15 @@ export class LogManager {
   }
 
   /** Drops the logs and pending work of a directory that went offline. */
-  private lose(directory: LogDirectory, logs: readonly PartitionLog[]): void {
-    for (const log of logs) this.forget(log);
+  private dropDirectory(directory: LogDirectory, logs: readonly PartitionLog[]): void {
+    for (const log of logs) this.unregister(log);
     this.deleted.abandon(directory);
     this.opener.abandon(directory);
   }
 
   /** Logs an error for each directory that could not be opened. */
-  announceOffline(): void {
-    this.failures.announceOffline();
+  reportOffline(): void {
+    this.failures.reportOffline();
   }
 
   /** Closes all logs gracefully and writes the clean-shutdown markers. */

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertMatch, assertThrows } from "../../lib/testi
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { DEFAULT_LOG_CONFIG } from "../log/log_config.ts";
-import type { LogFolder } from "./partition_directories.ts";
+import type { PartitionDirectory } from "./partition_directories.ts";
 import { textBatch } from "../testing/batches.ts";
 import { TEST_TOPIC_ID } from "../testing/test_log.ts";
 import { START_CHECKPOINT_MS, TestManager } from "../testing/test_manager.ts";
@@ -12,8 +12,8 @@ const OTHER_TOPIC_ID = "5L6g3nShT-eMCtK--X86sw";
 const at = (topic: string, partition = 0) => ({ topic, partition });
 
 /** Returns the node's only partition directory. */
-function onlyPartitionDirectory(node: TestManager): LogFolder {
-  const [dir, ...rest] = node.manager.folders.current();
+function onlyPartitionDirectory(node: TestManager): PartitionDirectory {
+  const [dir, ...rest] = node.manager.partitionDirectories.current();
   assertEquals(rest, []);
   return dir;
 }
@@ -21,20 +21,20 @@ function onlyPartitionDirectory(node: TestManager): LogFolder {
 Deno.test("placement: a new log goes to the directory with the fewest logs", () => {
   const node = new TestManager(new MemoryFiles(), ["/one", "/two"]);
   for (let i = 0; i < 4; i++) node.open("demo", i);
-  assertEquals([node.folderNames("/one"), node.folderNames("/two")], [
+  assertEquals([node.directoryNames("/one"), node.directoryNames("/two")], [
     ["demo-0", "demo-2"],
     ["demo-1", "demo-3"],
   ]);
   node.manager.delete(at("demo", 3));
   node.open("demo", 4);
-  assertEquals(node.folderNames("/two").includes("demo-4"), true);
+  assertEquals(node.directoryNames("/two").includes("demo-4"), true);
 });
 
 Deno.test("placement: a new log never goes to an offline directory", () => {
   const node = new TestManager(new MemoryFiles(), ["/one", "/two"]);
   node.manager.directories[0].fail(new Error("disk failure"));
   for (let i = 0; i < 3; i++) node.open("demo", i);
-  assertEquals(node.folderNames("/one"), []);
+  assertEquals(node.directoryNames("/one"), []);
   node.manager.directories[1].fail(new Error("disk failure"));
   const error = assertThrows(() => node.open("demo", 3), KafkaError);
   assertEquals(error.errorName, "KAFKA_STORAGE_ERROR");
@@ -45,19 +45,19 @@ Deno.test("placement: a new log avoids cordoned directories unless all are cordo
   const [one, two, three] = node.manager.directories;
   two.isCordoned = true;
   for (let i = 0; i < 4; i++) node.open("demo", i);
-  assertEquals(node.folderNames("/two"), []);
+  assertEquals(node.directoryNames("/two"), []);
   assertEquals([one.logs.size, three.logs.size], [2, 2]);
   one.isCordoned = three.isCordoned = true;
   one.fail(new Error("disk failure"));
   for (let i = 4; i < 6; i++) node.open("demo", i);
-  assertEquals(node.folderNames("/two"), ["demo-4", "demo-5"], "the first online directory");
+  assertEquals(node.directoryNames("/two"), ["demo-4", "demo-5"], "the first online directory");
 });
 
 Deno.test("placement: partition directories are found in their log directories after a restart", () => {
   const node = new TestManager(new MemoryFiles(), ["/one", "/two"]);
   for (let i = 0; i < 2; i++) node.open("demo", i);
   const restarted = new TestManager(node.files, ["/one", "/two"]);
-  const found = restarted.manager.folders.current().map((
+  const found = restarted.manager.partitionDirectories.current().map((
     { name, directory },
   ) => [name, directory.path]);
   assertEquals(found, [["demo-0", "/one"], ["demo-1", "/two"]]);
@@ -69,12 +69,12 @@ Deno.test("deletion: the directory is renamed immediately, as in Kafka, and remo
   node.manager.delete(at("demo"));
   node.manager.delete(at("demo"));
   assertEquals(node.manager.get(at("demo")), undefined);
-  assertEquals(node.folderNames().length, 1);
-  assertMatch(node.folderNames()[0], /^demo-0\.[0-9a-f]{32}-delete$/);
+  assertEquals(node.directoryNames().length, 1);
+  assertMatch(node.directoryNames()[0], /^demo-0\.[0-9a-f]{32}-delete$/);
   node.clock.advance(DEFAULT_LOG_CONFIG.fileDeleteDelayMs - 1);
-  assertEquals(node.folderNames().length, 1);
+  assertEquals(node.directoryNames().length, 1);
   node.clock.advance(1);
-  assertEquals(node.folderNames(), []);
+  assertEquals(node.directoryNames(), []);
   assertEquals(node.files.openHandles, 0);
 });
 
@@ -83,7 +83,7 @@ Deno.test("deletion: unflushed appends are discarded", () => {
   const log = node.open("demo");
   log.appendAsLeader(textBatch(["a"]), 0, "client");
   node.manager.delete(at("demo"));
-  node.endTurn();
+  node.endIteration();
   assertEquals(log.isOffline, false);
   assertEquals(node.files.paths.some((path) => path.startsWith("/data/demo-0/")), false);
 });
@@ -135,7 +135,7 @@ Deno.test("deletion: no checkpoint is written, because that would block other pa
     return null;
   };
   for (let i = 0; i < 10; i++) node.manager.delete(at("demo", i));
-  node.endTurn();
+  node.endIteration();
   assertEquals(written, []);
 });
 
@@ -144,7 +144,7 @@ Deno.test("deletion: the directory name stays valid for Kafka with the longest t
   const topic = "t".repeat(249);
   node.open(topic, 12);
   node.manager.delete(at(topic, 12));
-  const [name] = node.folderNames();
+  const [name] = node.directoryNames();
   assertMatch(name, /^t+-12\.[0-9a-f]{32}-delete$/);
   assert(name.length <= 255, `${name.length} characters`);
 });
@@ -164,21 +164,21 @@ Deno.test("deletion: directories renamed by an earlier run are removed after the
   const kept = ["a-delete", "a-0.0123-stray", "b-0.0123-future", "c-0"];
   for (const name of [...kept, "a-0.0123-delete"]) node.files.putText(`/data/${name}/file`, "x");
   node.files.putText("/data/file-0.0123-delete", "not a directory");
-  node.manager.removeDeletedFolders(1000);
+  node.manager.removeDeletedDirectories(1000);
   node.clock.advance(999);
-  assertEquals(node.folderNames().length, 5);
+  assertEquals(node.directoryNames().length, 5);
   node.clock.advance(1);
-  assertEquals(node.folderNames().sort(), kept.sort());
+  assertEquals(node.directoryNames().sort(), kept.sort());
   assertEquals(node.files.exists("/data/file-0.0123-delete"), true);
 });
 
 Deno.test("deletion: directories renamed by an earlier run remain if the node shuts down first", async () => {
   const node = new TestManager();
   node.files.putText("/data/a-0.0123-delete/file", "x");
-  node.manager.removeDeletedFolders(1000);
+  node.manager.removeDeletedDirectories(1000);
   await node.manager.close(1);
   node.clock.advance(1000);
-  assertEquals(node.folderNames(), ["a-0.0123-delete"]);
+  assertEquals(node.directoryNames(), ["a-0.0123-delete"]);
 });
 
 Deno.test("PartitionDirectories: classifies subdirectories by name", () => {
@@ -194,7 +194,9 @@ Deno.test("PartitionDirectories: classifies subdirectories by name", () => {
     for (const name of names) node.files.putText(`/data/${name}/file`, "x");
   }
   for (const [kind, names] of Object.entries(kinds)) {
-    const found = node.manager.folders.ofKind(kind as keyof typeof kinds).map(({ name }) => name);
+    const found = node.manager.partitionDirectories.ofKind(kind as keyof typeof kinds).map((
+      { name },
+    ) => name);
     assertEquals(found.sort(), [...names].sort(), kind);
   }
 });
@@ -203,11 +205,11 @@ Deno.test("strays: an unassigned partition directory is renamed and keeps its da
   const node = new TestManager();
   node.append(node.open("demo"), "a");
   const fresh = node.crashed();
-  const kept = fresh.manager.folders.putAside(onlyPartitionDirectory(fresh));
+  const kept = fresh.manager.partitionDirectories.markStray(onlyPartitionDirectory(fresh));
   assertMatch(kept, /^demo-0\.[0-9a-f]{32}-stray$/);
-  assertEquals(fresh.folderNames(), [kept]);
+  assertEquals(fresh.directoryNames(), [kept]);
   assert(fresh.files.exists(`/data/${kept}/00000000000000000000.log`));
-  assertEquals(fresh.manager.folders.current(), []);
+  assertEquals(fresh.manager.partitionDirectories.current(), []);
 });
 
 Deno.test("strays: the partition starts empty alongside its stray directory", async () => {
@@ -218,7 +220,7 @@ Deno.test("strays: the partition starts empty alongside its stray directory", as
   log.raiseHighWatermark(2);
   log.raiseLogStart(1);
   const restarted = await node.restarted();
-  restarted.manager.folders.putAside(onlyPartitionDirectory(restarted));
+  restarted.manager.partitionDirectories.markStray(onlyPartitionDirectory(restarted));
   assertEquals(restarted.open("demo").logStartOffset, 0);
 });
 
@@ -226,7 +228,7 @@ Deno.test("strays: belongsTo checks the topic ID in partition.metadata", () => {
   const node = new TestManager();
   node.open("demo");
   const dir = onlyPartitionDirectory(node);
-  const belongs = (topicId: string) => node.manager.folders.belongsTo(dir, topicId);
+  const belongs = (topicId: string) => node.manager.partitionDirectories.belongsTo(dir, topicId);
   assertEquals([belongs(TEST_TOPIC_ID), belongs(OTHER_TOPIC_ID)], [true, false]);
   node.files.putText("/data/demo-0/partition.metadata", "?");
   assertEquals(belongs(OTHER_TOPIC_ID), true, "opening the log reports the malformed file");

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertMatch, assertThrows } from "../../lib/testing/assert.ts";
-import { inLaterTurn } from "../../lib/async/clock.ts";
+import { inNextIteration } from "../../lib/async/clock.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { MalformedFileError } from "../text_formats.ts";
@@ -75,10 +75,10 @@ Deno.test("flush: the appends of one event loop iteration take one write per fil
     node.manager.whenFlushed(() => flushed.push("responded"));
   }
   writes = 0; // Ignore the write of the new leader epoch.
-  node.endTurn();
+  node.endIteration();
   assertEquals(writes, 2);
   assertEquals(flushed, ["a-0", "b-0", ...Array(4).fill("responded")]);
-  node.endTurn();
+  node.endIteration();
   assertEquals(writes, 2);
 });
 
@@ -87,7 +87,7 @@ Deno.test("flush: whenFlushed runs its callback even if nothing was appended", (
   let calls = 0;
   node.manager.whenFlushed(() => calls++);
   assertEquals(calls, 0);
-  node.endTurn();
+  node.endIteration();
   assertEquals(calls, 1);
 });
 
@@ -100,7 +100,7 @@ Deno.test("flush: a log on a failed disk goes offline, and logs on other disks a
   for (const log of [a, b]) log.appendAsLeader(textBatch(["x"]), 0, "client");
   node.manager.whenFlushed(() => calls++);
   node.failOn("write", "/a-0/");
-  node.endTurn();
+  node.endIteration();
   assertEquals([flushed, calls, a.isOffline, b.isOffline], [["b-0"], 1, true, false]);
   assertEquals(node.lines.map(({ level, fields }) => [level, fields?.directory]), [
     ["error", "/one"],
@@ -114,7 +114,7 @@ Deno.test("flush: a log that is already offline is reported only once", async ()
   log.appendAsLeader(textBatch(["x"]), 0, "client");
   node.failOn("sync", ".log");
   await log.sync().catch(() => {});
-  node.endTurn();
+  node.endIteration();
   assertEquals([log.isOffline, node.lines.length], [true, 1]);
 });
 
@@ -223,7 +223,7 @@ Deno.test("checkpoints: a slow disk does not block appends, and stale offsets ne
   node.manager.io.checkpoint("highWatermarks");
   slowDisk.resolve();
   node.files.slowness = null;
-  await new Promise<void>(inLaterTurn);
+  await new Promise<void>(inNextIteration);
   assertEquals(checkpointText(), "0\n1\ndemo 0 2\n");
   appendOne();
   node.clock.advance(HIGH_WATERMARK_MS);
@@ -237,7 +237,7 @@ Deno.test("checkpoints: a disk failure takes only its own directory offline", as
   node.append(node.open("b"), "x");
   node.failOn("write", "/one/replication");
   node.clock.advance(HIGH_WATERMARK_MS);
-  await new Promise<void>(inLaterTurn);
+  await new Promise<void>(inNextIteration);
   assertEquals(node.manager.directories.map(({ isOffline }) => isOffline), [true, false]);
   assertMatch(node.lines[0].message, /log directory is offline/);
   node.files.failure = () => null;
@@ -299,7 +299,7 @@ Deno.test("shutdown: abandon writes nothing and closes all files", () => {
   node.append(log, "a");
   log.appendAsLeader(textBatch(["b"]), 0, "client");
   node.manager.abandon();
-  node.endTurn();
+  node.endIteration();
   assertEquals(node.files.openHandles, 0);
   assertEquals(node.files.exists("/data/.kafka_cleanshutdown"), false);
   assertEquals(values(new TestManager(node.files).open("demo")), ["a"]);
@@ -322,7 +322,7 @@ Deno.test("LogManager: the tail cache is bounded across all logs", () => {
   const logs = Array.from({ length: 8 }, (_, i) => node.open("demo", i));
   for (let round = 0; round < 20; round++) {
     for (const log of logs) log.appendAsLeader(batchOfSize(1_000_000), 0, "client");
-    node.endTurn();
+    node.endIteration();
   }
   assertEquals(logs.map((log) => log.size), Array(8).fill(20_000_000));
   assert(node.manager.logEnvironment.tail.size <= 64 << 20);

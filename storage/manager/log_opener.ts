@@ -80,13 +80,13 @@ export class LogOpener {
     const topicIds = new Map(logs.map((log) => [pathOf(log), log.topicId]));
     const jobs = new Map<LogDirectory, RecoveryJob[]>();
     for (const [i, log] of logs.entries()) {
-      if (i % LOGS_PER_ITERATION === LOGS_PER_ITERATION - 1) await this.letOthersIn();
+      if (i % LOGS_PER_ITERATION === LOGS_PER_ITERATION - 1) await this.yieldToEventLoop();
       if (!jobs.has(log.directory)) jobs.set(log.directory, []);
       const prepared = this.prepare(log);
       if ("scanned" in prepared) jobs.get(log.directory)!.push(withReplication(prepared, log));
       else this.prepared.set(pathOf(log), { topicId: log.topicId, state: prepared });
     }
-    for (const [directory, directoryJobs] of jobs) this.announce(directory, directoryJobs);
+    for (const [directory, directoryJobs] of jobs) this.reportRecovery(directory, directoryJobs);
     const work = [...jobs].map(([{ path }, directoryJobs]) => ({ path, jobs: directoryJobs }));
     const outcomes = await this.recoveries.run(work);
     for (const [path, state] of outcomes) {
@@ -96,7 +96,7 @@ export class LogOpener {
   }
 
   /** Yields to pending I/O events, which may include a shutdown request. */
-  private letOthersIn(): Promise<void> {
+  private yieldToEventLoop(): Promise<void> {
     return new Promise((resolve) => afterSockets(this.environment.clock, resolve));
   }
 
@@ -124,7 +124,7 @@ export class LogOpener {
     );
   }
 
-  private announce({ path, state }: LogDirectory, jobs: readonly RecoveryJob[]): void {
+  private reportRecovery({ path, state }: LogDirectory, jobs: readonly RecoveryJob[]): void {
     for (const problem of state.problems) {
       this.logger.warn(`${problem}; treating it as empty`, { directory: path });
     }

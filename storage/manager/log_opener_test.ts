@@ -3,7 +3,7 @@ import { JobAbortedError } from "../../lib/async/jobs.ts";
 import { MalformedFileError } from "../text_formats.ts";
 import { DEFAULT_LOG_CONFIG } from "../log/log_config.ts";
 import { InconsistentTopicIdError, type LogToOpen } from "./log_opener.ts";
-import { DamagedLogError } from "../recovery/damage.ts";
+import { CorruptLogError } from "../recovery/damage.ts";
 import { batchOfSize } from "../testing/batches.ts";
 import { TEST_TOPIC_ID } from "../testing/test_log.ts";
 import { TestManager } from "../testing/test_manager.ts";
@@ -17,14 +17,14 @@ function filled(topics: readonly string[], paths = ["/data"]): TestManager {
   for (const topic of topics) {
     const log = node.open(topic);
     for (let i = 0; i < 4; i++) log.appendAsLeader(batchOfSize(100), 0, "client");
-    node.endTurn();
+    node.endIteration();
   }
   return node;
 }
 
 /** Returns the logs that the node would open at startup. */
 function logsOf({ manager }: TestManager): LogToOpen[] {
-  return manager.folders.current().map(({ name, directory }) => ({
+  return manager.partitionDirectories.current().map(({ name, directory }) => ({
     partition: { topic: name.slice(0, -2), partition: 0 },
     topicId: TEST_TOPIC_ID,
     config: DEFAULT_LOG_CONFIG,
@@ -105,7 +105,7 @@ Deno.test("startup: a corrupt log fails to open without affecting other logs", a
   node.files.putText("/data/c-0/partition.metadata", "version: 0\ntopic_id");
   await node.manager.recover(logsOf(node));
   assertEquals(openWithoutScan(node, "a").logEndOffset, 4);
-  assertThrows(() => node.open("b"), DamagedLogError, `/data/b-0/${LOG}`);
+  assertThrows(() => node.open("b"), CorruptLogError, `/data/b-0/${LOG}`);
   assertThrows(() => node.open("c"), MalformedFileError, "/data/c-0/partition.metadata");
 });
 
@@ -121,19 +121,19 @@ Deno.test("startup: a directory with an unopened log is not marked clean, so the
       DEFAULT_LOG_CONFIG,
       node.manager.directories[1],
     );
-  assertThrows(() => open(node), DamagedLogError);
+  assertThrows(() => open(node), CorruptLogError);
   node.manager.start();
   const restarted = await node.restarted();
   assertEquals(restarted.manager.directories.map(({ state }) => state.clean), [true, false]);
-  assertThrows(() => open(restarted), DamagedLogError);
+  assertThrows(() => open(restarted), CorruptLogError);
 });
 
 Deno.test("startup: a corrupt log's directory is kept as a stray when its topic is deleted", () => {
   const node = filled(["a"]).crashed();
   flip(node, `/data/a-0/${LOG}`, 170);
-  assertThrows(() => node.open("a"), DamagedLogError);
+  assertThrows(() => node.open("a"), CorruptLogError);
   node.manager.delete({ topic: "a", partition: 0 });
-  const [stray] = node.folderNames();
+  const [stray] = node.directoryNames();
   assert(stray.startsWith("a-0.") && stray.endsWith("-stray"), stray);
   assertEquals(node.open("a").logEndOffset, 0);
 });
@@ -165,7 +165,7 @@ Deno.test("startup: a replicated log is truncated at a segment that a power fail
     const log = running.manager.get({ topic: "a", partition: 0 })!;
     log.config = { ...log.config, segmentBytes: 400 };
     log.appendAsLeader(batchOfSize(100), 0, "client");
-    running.endTurn();
+    running.endIteration();
     const node = running.crashed();
     const path = `/data/a-0/${LOG}`;
     node.files.put(path, node.files.readFile(path).subarray(0, 200));

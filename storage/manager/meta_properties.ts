@@ -4,7 +4,7 @@
  */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { formatProperties, parseProperties } from "../../lib/text/properties.ts";
-import { MalformedFileError, wholeNumber } from "../text_formats.ts";
+import { MalformedFileError, parseSafeInteger } from "../text_formats.ts";
 
 const FILE = "meta.properties";
 
@@ -30,7 +30,7 @@ export function readMetaProperties(files: FileSystem, directory: string): MetaPr
     );
   }
   const clusterId = entries.get("cluster.id");
-  const nodeId = wholeNumber(entries.get("node.id"));
+  const nodeId = parseSafeInteger(entries.get("node.id"));
   if (clusterId === undefined || clusterId === "") {
     throw new MalformedFileError(`${path} has no cluster.id`);
   }

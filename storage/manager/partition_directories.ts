@@ -9,7 +9,7 @@ import {
   MalformedFileError,
   readPartitionMetadata,
 } from "../text_formats.ts";
-import { type FolderKind, foldersOf, type LogDirectory } from "./log_directory.ts";
+import { listSubdirectories, type LogDirectory, type SubdirectoryKind } from "./log_directory.ts";
 import {
   asideDirectoryName,
   parseFutureDirectoryName,
@@ -17,21 +17,21 @@ import {
 } from "../topic_partition.ts";
 
 /** The directory of a partition's current or future log (KIP-113). */
-export interface LogFolder {
+export interface PartitionDirectory {
   readonly directory: LogDirectory;
   readonly name: string;
   /** `TOPIC-N`. Equals `name`, except for a future log. */
   readonly partition: string;
 }
 
-export function folderPath({ directory, name }: LogFolder): string {
+export function partitionDirectoryPath({ directory, name }: PartitionDirectory): string {
   return joinPath(directory.path, name);
 }
 
 /** Runs an operation on a log directory unless it is offline. A disk failure takes it offline. */
 export type InDirectory = (directory: LogDirectory, run: () => void) => void;
 
-export class LogFolders {
+export class PartitionDirectories {
   constructor(
     private readonly files: FileSystem,
     private readonly random: Random,
@@ -41,8 +41,10 @@ export class LogFolders {
     private readonly remove: (directory: LogDirectory, path: string) => void,
   ) {}
 
-  private inEach(find: (path: string) => Omit<LogFolder, "directory">[]): LogFolder[] {
-    const found: LogFolder[] = [];
+  private collect(
+    find: (path: string) => Omit<PartitionDirectory, "directory">[],
+  ): PartitionDirectory[] {
+    const found: PartitionDirectory[] = [];
     for (const directory of this.directories) {
       this.inDirectory(directory, () => {
         found.push(...find(directory.path).map((dir) => ({ directory, ...dir })));
@@ -52,7 +54,7 @@ export class LogFolders {
   }
 
   /** Lists the directories of current logs, in `log.dirs` order. */
-  current(): LogFolder[] {
+  current(): PartitionDirectory[] {
     return this.ofKind("partition");
   }
 
@@ -60,15 +62,15 @@ export class LogFolders {
    * Lists the directories of one kind, in `log.dirs` order. `partition` is set to the directory
    * name.
    */
-  ofKind(kind: Exclude<FolderKind, "future">): LogFolder[] {
-    return this.inEach((path) =>
-      foldersOf(this.files, path, kind).map((name) => ({ name, partition: name }))
+  ofKind(kind: Exclude<SubdirectoryKind, "future">): PartitionDirectory[] {
+    return this.collect((path) =>
+      listSubdirectories(this.files, path, kind).map((name) => ({ name, partition: name }))
     );
   }
 
   /** Lists the future log directories left by an earlier run. */
-  future(): LogFolder[] {
-    return this.inEach((path) =>
+  future(): PartitionDirectory[] {
+    return this.collect((path) =>
       this.files.list(path).flatMap(({ name, isDirectory }) => {
         const partition = isDirectory ? parseFutureDirectoryName(name) : null;
         return partition === null ? [] : [{ name, partition: partitionDirectoryName(partition) }];
@@ -80,15 +82,16 @@ export class LogFolders {
    * Whether a directory belongs to this topic. One whose topic ID is missing or torn does not: the ID is
    * fsynced before any record, so it holds nothing durable. A future log may lack the ID, as in Kafka.
    */
-  belongsTo(dir: LogFolder, topicId: string): boolean {
+  belongsTo(dir: PartitionDirectory, topicId: string): boolean {
     const isFuture = dir.name !== dir.partition;
     let belongs = true; // If the ID is unreadable, opening the log reports the error.
     this.inDirectory(dir.directory, () => {
       try {
-        const recorded = readPartitionMetadata(this.files, folderPath(dir));
+        const recorded = readPartitionMetadata(this.files, partitionDirectoryPath(dir));
         belongs = recorded === topicId ||
           (isFuture &&
-            (recorded === null || isPartitionMetadataTorn(this.files, folderPath(dir))));
+            (recorded === null ||
+              isPartitionMetadataTorn(this.files, partitionDirectoryPath(dir))));
       } catch (error) {
         if (!(error instanceof MalformedFileError)) throw error;
         // A future log that cannot be opened is deleted and copied again.
@@ -102,36 +105,38 @@ export class LogFolders {
    * If the log is known to have been fsynced, a torn file is corruption that the operator must
    * repair.
    */
-  private wasTornByCrash(dir: LogFolder): boolean {
+  private wasTornByCrash(dir: PartitionDirectory): boolean {
     const { clean, problems, recoveryPoints } = dir.directory.state;
     const recoveryPoint = recoveryPoints.get(dir.partition)?.offset ?? 0;
     return !clean && problems.length === 0 && recoveryPoint === 0 &&
-      isPartitionMetadataTorn(this.files, folderPath(dir));
+      isPartitionMetadataTorn(this.files, partitionDirectoryPath(dir));
   }
 
   /**
    * Renames a future log's directory to the partition name. The partition must have no current log.
    */
-  promote(dir: LogFolder): LogFolder {
+  promote(dir: PartitionDirectory): PartitionDirectory {
     this.rename(dir, dir.partition);
     return { ...dir, name: dir.partition };
   }
 
   /** Renames an unassigned directory to a stray, which keeps its data. Returns the new name. */
-  putAside(dir: LogFolder): string {
+  markStray(dir: PartitionDirectory): string {
     return this.rename(dir, asideDirectoryName(dir.partition, "stray", this.random));
   }
 
   /** Renames a directory that is no longer needed, and removes it in the background. */
-  giveUp(dir: LogFolder): void {
+  discard(dir: PartitionDirectory): void {
     const name = this.rename(dir, asideDirectoryName(dir.partition, "delete", this.random));
-    if (!dir.directory.isOffline) this.remove(dir.directory, folderPath({ ...dir, name }));
+    if (!dir.directory.isOffline) {
+      this.remove(dir.directory, partitionDirectoryPath({ ...dir, name }));
+    }
   }
 
-  private rename(dir: LogFolder, name: string): string {
+  private rename(dir: PartitionDirectory, name: string): string {
     const { directory } = dir;
     this.inDirectory(directory, () => {
-      this.files.rename(folderPath(dir), joinPath(directory.path, name));
+      this.files.rename(partitionDirectoryPath(dir), joinPath(directory.path, name));
     });
     return name;
   }

@@ -6,23 +6,23 @@ import type { Clock } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { STEP_MS_MAX } from "../../lib/async/pacer.ts";
 import type { PartitionLog } from "../log/log.ts";
-import type { Expired, RetentionReason } from "../log/retention.ts";
+import type { ExpiredSegments, RetentionReason } from "../log/retention.ts";
 
 /** Maximum number of logs checked per event loop iteration. */
 const LOGS_PER_ITERATION = 100;
 
 export class RetentionWork {
   /** Logs whose deletion spans several event loop iterations, with the segments deleted so far. */
-  private readonly underWay = new Map<PartitionLog, Map<RetentionReason, number>>();
-  private isPassing = false;
+  private readonly inProgress = new Map<PartitionLog, Map<RetentionReason, number>>();
+  private isPassRunning = false;
   private isResumeScheduled = false;
 
   constructor(private readonly clock: Clock, private readonly logger: LogOutput) {}
 
   /** Checks the logs in order. Does nothing if the previous pass is still running. */
   enforce(logs: Iterable<PartitionLog>): void {
-    if (this.isPassing) return;
-    this.isPassing = true;
+    if (this.isPassRunning) return;
+    this.isPassRunning = true;
     this.pass(logs[Symbol.iterator]());
   }
 
@@ -31,7 +31,7 @@ export class RetentionWork {
     for (let i = 0; i < LOGS_PER_ITERATION && this.clock.monotonic() < deadlineMs; i++) {
       const next = logs.next();
       if (next.done) {
-        this.isPassing = false;
+        this.isPassRunning = false;
         return;
       }
       this.enforceOn(next.value);
@@ -41,7 +41,7 @@ export class RetentionWork {
 
   /** Deletes a log's expired segments. The log reports its own disk failures. */
   enforceOn(log: PartitionLog): void {
-    if (!this.underWay.has(log)) this.step(log, new Map());
+    if (!this.inProgress.has(log)) this.step(log, new Map());
   }
 
   /** One timer serves all logs, so that their deletions do not add up in one event loop iteration. */
@@ -51,11 +51,11 @@ export class RetentionWork {
     this.clock.schedule(0, () => {
       this.isResumeScheduled = false;
       const deadlineMs = this.clock.monotonic() + STEP_MS_MAX;
-      for (const [log, deleted] of this.underWay.entries().take(LOGS_PER_ITERATION)) {
+      for (const [log, deleted] of this.inProgress.entries().take(LOGS_PER_ITERATION)) {
         this.step(log, deleted);
         if (this.clock.monotonic() >= deadlineMs) break;
       }
-      if (this.underWay.size > 0) this.resumeSoon();
+      if (this.inProgress.size > 0) this.resumeSoon();
     });
   }
 
@@ -65,10 +65,10 @@ export class RetentionWork {
       deleted.set(reason, (deleted.get(reason) ?? 0) + count);
     }
     if (expired.length > 0) {
-      this.underWay.set(log, deleted);
+      this.inProgress.set(log, deleted);
       return this.resumeSoon();
     }
-    this.underWay.delete(log);
+    this.inProgress.delete(log);
     for (const [because, segments] of deleted) {
       const { logStartOffset } = log;
       this.logger.info("old segments deleted", {
@@ -80,7 +80,7 @@ export class RetentionWork {
     }
   }
 
-  private deleteSome(log: PartitionLog): readonly Expired[] {
+  private deleteSome(log: PartitionLog): readonly ExpiredSegments[] {
     if (!log.isInUse) return [];
     try {
       return log.enforceRetention();

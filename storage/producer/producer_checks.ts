@@ -24,13 +24,13 @@ export interface TransactionContext {
 }
 
 /** The producer fields of a batch header. */
-export interface ProducedBy {
+export interface ProducerFields {
   readonly producerId: number;
   readonly producerEpoch: number;
   readonly baseSequence: number;
 }
 
-function describeProducer({ producerId }: ProducedBy, log: string): string {
+function describeProducer({ producerId }: ProducerFields, log: string): string {
   return `producer ${producerId} in partition ${log}`;
 }
 
@@ -41,7 +41,7 @@ export function hasOpenTransaction(entry: ProducerEntry | undefined, epoch: numb
 
 /** Throws INVALID_PRODUCER_EPOCH if the producer has been fenced. */
 export function requireEpoch(
-  batch: ProducedBy,
+  batch: ProducerFields,
   entry: ProducerEntry | undefined,
   log: string,
 ): void {

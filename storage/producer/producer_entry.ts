@@ -15,7 +15,7 @@ export interface ProducedBatch {
 }
 
 /** A producer's recent batches. A snapshot stores only the last one. */
-export interface RecalledBatches {
+export interface RecentBatches {
   readonly producerId: number;
   readonly epoch: number;
   readonly batches: readonly ProducedBatch[];

@@ -19,34 +19,34 @@ interface JournalEntry {
 
 export class ProducerJournal {
   /** In offset order. */
-  private notes: JournalEntry[] = [];
+  private entries: JournalEntry[] = [];
   /** The number of leading entries that are obsolete. */
-  private spent = 0;
+  private obsolete = 0;
 
   /** @param since The current log end offset. The journal covers all batches from there on. */
   constructor(private since: number) {}
 
   /** Saves a producer's state before the batch at `offset` changes it. */
-  note(offset: number, producerId: number, current: ProducerEntry | undefined): void {
+  record(offset: number, producerId: number, current: ProducerEntry | undefined): void {
     const before = current && { ...current, batches: [...current.batches] };
-    this.notes.push({ offset, producerId, before });
-    if (this.notes.length - this.spent > ENTRIES_MAX) this.forget(this.spent + 1);
+    this.entries.push({ offset, producerId, before });
+    if (this.entries.length - this.obsolete > ENTRIES_MAX) this.discard(this.obsolete + 1);
   }
 
   /** Discards the entries below `offset`, which can no longer be truncated. */
   commit(offset: number): void {
-    const { notes: entries } = this;
-    let { spent: obsolete } = this;
+    const { entries } = this;
+    let { obsolete } = this;
     while (obsolete < entries.length && entries[obsolete].offset < offset) obsolete++;
-    if (obsolete > this.spent) this.forget(obsolete);
+    if (obsolete > this.obsolete) this.discard(obsolete);
   }
 
-  private forget(count: number): void {
-    this.since = this.notes[count - 1].offset + 1;
-    this.spent = count;
-    if (count < OBSOLETE_MAX && count < this.notes.length) return;
-    this.notes.splice(0, count);
-    this.spent = 0;
+  private discard(count: number): void {
+    this.since = this.entries[count - 1].offset + 1;
+    this.obsolete = count;
+    if (count < OBSOLETE_MAX && count < this.entries.length) return;
+    this.entries.splice(0, count);
+    this.obsolete = 0;
   }
 
   /**
@@ -56,8 +56,8 @@ export class ProducerJournal {
   rewind(offset: number): ReadonlyMap<number, ProducerEntry | undefined> | null {
     if (offset < this.since) return null;
     const producers = new Map<number, ProducerEntry | undefined>();
-    while (this.notes.length > this.spent && this.notes.at(-1)!.offset >= offset) {
-      const { producerId, before } = this.notes.pop()!;
+    while (this.entries.length > this.obsolete && this.entries.at(-1)!.offset >= offset) {
+      const { producerId, before } = this.entries.pop()!;
       producers.set(producerId, before);
     }
     return producers;

@@ -34,7 +34,7 @@ const ENTRIES: ProducerSnapshotEntry[] = [
 
 function written(entries: readonly ProducerSnapshotEntry[]): MemoryFiles {
   const files = new MemoryFiles();
-  files.makeDirectory("/data/demo-0");
+  files.createDirectory("/data/demo-0");
   writeProducerSnapshot(files, PATH, entries);
   return files;
 }

@@ -59,7 +59,7 @@ export class ProducerSnapshots {
   }
 
   /** Deletes the snapshots for which `isRetained` returns false. */
-  keep(isRetained: (offset: number) => boolean): void {
+  retain(isRetained: (offset: number) => boolean): void {
     for (const offset of this.offsets) {
       if (!isRetained(offset)) this.files.remove(this.path(offset));
     }

@@ -10,7 +10,7 @@ import { endTxnMarkerOf } from "../../protocol/records/end_txn_marker.ts";
 import { ProducerJournal } from "./producer_journal.ts";
 import {
   hasOpenTransaction,
-  type ProducedBy,
+  type ProducerFields,
   requireEpoch,
   requireMarker,
   requireSequence,
@@ -24,7 +24,7 @@ import {
   producedBatch,
   type ProducerEntry,
   producerEntryOf,
-  type RecalledBatches,
+  type RecentBatches,
   snapshotEntryOf,
 } from "./producer_entry.ts";
 import type { ProducerSnapshotEntry } from "./producer_snapshot.ts";
@@ -46,7 +46,7 @@ export class ProducerState {
   /** The first offset of each open transaction, by producer ID. */
   private readonly openTransactions = new LazyMap<number, number>();
   /** Completed transactions whose markers may not be below the high watermark yet. */
-  private undelivered: { readonly firstOffset: number; readonly lastOffset: number }[] = [];
+  private unreplicated: { readonly firstOffset: number; readonly lastOffset: number }[] = [];
   private verifications = new TransactionVerifications();
   private journal: ProducerJournal | null = null;
   /** The offset up to which batches have been applied to this state. */
@@ -80,9 +80,9 @@ export class ProducerState {
    */
   firstUndecidedOffset(highWatermark: number): number | undefined {
     const open = this.firstOpenOffset;
-    if (this.undelivered.length === 0) return open;
-    this.undelivered = this.undelivered.filter(({ lastOffset }) => lastOffset >= highWatermark);
-    const ended = this.undelivered.map(({ firstOffset }) => firstOffset);
+    if (this.unreplicated.length === 0) return open;
+    this.unreplicated = this.unreplicated.filter(({ lastOffset }) => lastOffset >= highWatermark);
+    const ended = this.unreplicated.map(({ firstOffset }) => firstOffset);
     const first = Math.min(open ?? Infinity, ...ended);
     return first === Infinity ? undefined : first;
   }
@@ -107,7 +107,7 @@ export class ProducerState {
    * transaction is already open. Throws INVALID_PRODUCER_EPOCH.
    */
   beginVerification(
-    batch: ProducedBy,
+    batch: ProducerFields,
     bumpsEpoch: boolean,
     nowMs: number,
   ): VerificationGuard | null {
@@ -130,7 +130,7 @@ export class ProducerState {
       return requireMarker(batch, marker, entry, context?.markerVersion ?? 0, log);
     }
     if (context !== null) {
-      const isVerified = verifications.isGood(batch.producerId, context.guard);
+      const isVerified = verifications.isValid(batch.producerId, context.guard);
       requireVerified(batch, entry, isVerified, log);
     }
     requireEpoch(batch, entry, log);
@@ -146,7 +146,7 @@ export class ProducerState {
     const { producerId, nextOffset } = batch;
     this.endOffset = nextOffset;
     if (producerId < 0) return null;
-    this.journal?.note(batch.baseOffset, producerId, this.producers.get(producerId));
+    this.journal?.record(batch.baseOffset, producerId, this.producers.get(producerId));
     if (batch.isControl) return this.endTransaction(batch);
     this.addBatch(batch);
     return null;
@@ -188,14 +188,14 @@ export class ProducerState {
   }
 
   /** The recent batches that a snapshot would not preserve. */
-  get recalledBatches(): RecalledBatches[] {
+  get recentBatches(): RecentBatches[] {
     return [...this.producers.all].flatMap(([producerId, { epoch, batches }]) =>
       batches.length > 1 ? [{ producerId, epoch, batches }] : []
     );
   }
 
   /** Adds recent batches to a state that was just loaded from a snapshot. */
-  remember(recent: readonly RecalledBatches[]): void {
+  restoreRecentBatches(recent: readonly RecentBatches[]): void {
     for (const { producerId, epoch, batches } of recent) {
       const entry = this.producers.get(producerId);
       if (entry?.epoch === epoch) entry.batches = [...batches];
@@ -215,7 +215,7 @@ export class ProducerState {
     entry.lastTimestamp = marker.timestamp;
     this.openTransactions.delete(producerId);
     if (firstOffset < 0) return null;
-    this.undelivered.push({ firstOffset, lastOffset: baseOffset });
+    this.unreplicated.push({ firstOffset, lastOffset: baseOffset });
     return { producerId, firstOffset, lastOffset: baseOffset, isAborted: !marker.committed };
   }
 
@@ -265,7 +265,7 @@ export class ProducerState {
     this.loadBefore(logEndOffset, logStartOffset);
     const { endOffset } = this;
     // Later snapshots are corrupt or beyond the log end offset.
-    this.snapshots.keep((offset) => offset > logStartOffset && offset <= endOffset);
+    this.snapshots.retain((offset) => offset > logStartOffset && offset <= endOffset);
     if (endOffset > logStartOffset) this.removeExpired(nowMs, expirationMs);
   }
 
@@ -275,7 +275,7 @@ export class ProducerState {
     const snapshot = this.snapshots.readBefore(offset, logStartOffset);
     this.endOffset = snapshot?.offset ?? logStartOffset;
     this.restartJournal();
-    if (snapshot !== null) this.takeOver(snapshot.entries);
+    if (snapshot !== null) this.loadEntries(snapshot.entries);
   }
 
   /** Updates the path after the log's directory has been renamed. */
@@ -295,17 +295,17 @@ export class ProducerState {
     for (const [producerId, offset] of other.openTransactions.all) {
       this.openTransactions.set(producerId, offset);
     }
-    this.undelivered = [...other.undelivered];
+    this.unreplicated = [...other.unreplicated];
     this.verifications = other.verifications;
     this.endOffset = other.endOffset;
-    this.snapshots.keep((offset) => offset !== this.endOffset);
+    this.snapshots.retain((offset) => offset !== this.endOffset);
     this.takeSnapshot();
   }
 
   /** Clears the state and deletes all snapshots, because the log now starts empty at `offset`. */
   restartAt(offset: number): void {
     this.clear();
-    this.snapshots.keep(() => false);
+    this.snapshots.retain(() => false);
     this.endOffset = offset;
     this.restartJournal();
   }
@@ -313,10 +313,10 @@ export class ProducerState {
   private clear(): void {
     this.producers.clear();
     this.openTransactions.clear();
-    this.undelivered = [];
+    this.unreplicated = [];
   }
 
-  private takeOver(entries: readonly ProducerSnapshotEntry[]): void {
+  private loadEntries(entries: readonly ProducerSnapshotEntry[]): void {
     for (const entry of entries) this.producers.set(entry.producerId, producerEntryOf(entry));
     this.findOpenTransactions();
   }
@@ -331,7 +331,7 @@ export class ProducerState {
   }
 
   /** Starts journaling the changes made by uncommitted batches, for `rewindTo`. */
-  keepJournal(): void {
+  enableJournal(): void {
     this.journal ??= new ProducerJournal(this.endOffset);
   }
 
@@ -343,7 +343,7 @@ export class ProducerState {
   commit(offset: number): void {
     this.journal?.commit(offset);
     // Without this, a replica that no consumer reads would keep an entry for every transaction.
-    const { undelivered: unreplicated } = this;
+    const { unreplicated } = this;
     while (unreplicated.length > 0 && unreplicated[0].lastOffset < offset) unreplicated.shift();
   }
 
@@ -356,8 +356,8 @@ export class ProducerState {
       else this.producers.set(producerId, entry);
     }
     this.findOpenTransactions();
-    this.undelivered = this.undelivered.filter(({ lastOffset }) => lastOffset < offset);
-    this.snapshots.keep((candidate) => candidate <= offset);
+    this.unreplicated = this.unreplicated.filter(({ lastOffset }) => lastOffset < offset);
+    this.snapshots.retain((candidate) => candidate <= offset);
     this.endOffset = offset;
     return true;
   }
@@ -365,7 +365,7 @@ export class ProducerState {
   /** Deletes all snapshots except the latest and those at the offsets in `keep`. */
   removeStraySnapshots(keep: ReadonlySet<number>): void {
     const { latestOffset } = this.snapshots;
-    this.snapshots.keep((offset) => offset === latestOffset || keep.has(offset));
+    this.snapshots.retain((offset) => offset === latestOffset || keep.has(offset));
   }
 
   /** Deletes the snapshots of deleted segments in the background. */

@@ -21,7 +21,7 @@ const SCAN_BYTES_MAX = 8 * 1024 * 1024;
  * Restores a producer's recent batches from the log, unless `batch` is simply the next in sequence.
  * Returns whether the log was scanned.
  */
-export function recallBatches(
+export function loadRecentBatches(
   batch: BatchView,
   entry: ProducerEntry | undefined,
   segments: Iterable<Segment>,

@@ -7,7 +7,7 @@
  * appended for the producer, so a response that arrives after an abort cannot admit a batch.
  */
 import { LazyMap } from "../../lib/collections/lazy_map.ts";
-import type { ProducedBy } from "./producer_checks.ts";
+import type { ProducerFields } from "./producer_checks.ts";
 
 /** Identifies one verification request. Compared by identity. */
 export type VerificationGuard = Readonly<Record<never, never>>;
@@ -26,7 +26,7 @@ export class TransactionVerifications {
   private readonly byProducer = new LazyMap<number, Verification>();
 
   /** Returns the guard for verifying a producer's first batch, creating it if necessary. */
-  begin(batch: ProducedBy, bumpsEpoch: boolean, nowMs: number): VerificationGuard {
+  begin(batch: ProducerFields, bumpsEpoch: boolean, nowMs: number): VerificationGuard {
     const { producerId, baseSequence, producerEpoch } = batch;
     const existing = this.byProducer.get(producerId);
     if (existing === undefined) {
@@ -52,7 +52,7 @@ export class TransactionVerifications {
     return this.byProducer.get(producerId);
   }
 
-  isGood(producerId: number, guard: VerificationGuard | null): boolean {
+  isValid(producerId: number, guard: VerificationGuard | null): boolean {
     return guard !== null && this.byProducer.get(producerId)?.guard === guard;
   }
 

@@ -5,7 +5,7 @@
 import { describeFault, type FaultKind } from "./batch_check.ts";
 
 /** A corrupt byte range in a segment that a crash does not explain. */
-export interface LogDamage {
+export interface LogCorruption {
   /** The partition directory. `path` is the segment's log file in it. */
   readonly directory: string;
   readonly path: string;
@@ -18,7 +18,7 @@ export interface LogDamage {
   /** The last affected offset, or null if it is unknown. */
   readonly lastOffset: number | null;
   /** Why this is not treated as a torn write and truncated. */
-  readonly because: string;
+  readonly reason: string;
 }
 
 /** The leader epoch of a corrupt log's last valid batch (-1 if none), and the offset after it. */
@@ -42,11 +42,11 @@ export function remedyFor(directory: string): string {
 }
 
 /** The log is corrupt and cannot be safely truncated, so its partition cannot be served. */
-export class DamagedLogError extends Error {
+export class CorruptLogError extends Error {
   override name = "CorruptLogError";
 
-  constructor(readonly damage: LogDamage) {
-    const { path, position, kind, firstOffset, lastOffset, because: reason, directory } = damage;
+  constructor(readonly corruption: LogCorruption) {
+    const { path, position, kind, firstOffset, lastOffset, reason, directory } = corruption;
     super(
       `the batch at position ${position} of ${path} ${describeFault(kind)}, and ${reason}: ` +
         `corruption affects ${describeOffsets(firstOffset, lastOffset)}; ` +

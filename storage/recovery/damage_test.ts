@@ -2,31 +2,31 @@ import { assertEquals, assertMatch, assertThrows } from "../../lib/testing/asser
 import { BatchView } from "../../protocol/records/batch.ts";
 import { batchOfSize } from "../testing/batches.ts";
 import {
-  assertDamage,
+  assertCorruption,
   BATCH,
-  damageOf,
+  corruptionOf,
   flip,
-  lengthOf,
   offsets,
   rewrite,
   segmented,
+  setBatchLength,
   upTo,
 } from "../testing/segmented_log.ts";
 import { TestLog } from "../testing/test_log.ts";
-import { DamagedLogError } from "./damage.ts";
+import { CorruptLogError } from "./damage.ts";
 
 Deno.test("corruption: a flipped bit followed by valid batches is reported without truncating", () => {
   const test = segmented(9);
   rewrite(test, 3, flip(BATCH + 70));
-  const corruption = damageOf(test);
-  assertDamage(corruption, 3, [100, 200], [4, 4]);
+  const corruption = corruptionOf(test);
+  assertCorruption(corruption, 3, [100, 200], [4, 4]);
   assertEquals(corruption.kind, "checksum");
 });
 
 Deno.test("corruption: the error includes the file, position, offsets and remedy", () => {
   const test = segmented(9);
   rewrite(test, 3, flip(BATCH + 70));
-  const { message } = assertThrows(() => test.crash(), DamagedLogError);
+  const { message } = assertThrows(() => test.crash(), CorruptLogError);
   assertMatch(
     message,
     /^the batch at position 100 of \/data\/topic-0\/0+3\.log has a CRC mismatch/,
@@ -38,8 +38,8 @@ Deno.test("corruption: the error includes the file, position, offsets and remedy
 Deno.test("corruption: a corrupt batch length does not hide the following batches", () => {
   for (const length of [0, 13, 30, 60, 87, 89, 150, 200, 1 << 30, -1]) {
     const test = segmented(9);
-    rewrite(test, 3, (bytes) => lengthOf(bytes, 0, length));
-    assertDamage(damageOf(test), 3, [0, 100], [3, 3]);
+    rewrite(test, 3, (bytes) => setBatchLength(bytes, 0, length));
+    assertCorruption(corruptionOf(test), 3, [0, 100], [3, 3]);
   }
 });
 
@@ -47,15 +47,15 @@ Deno.test("corruption: garbage across several batches is reported as one range",
   for (const garbage of [0, 2, 0xab]) {
     const test = segmented(12);
     rewrite(test, 6, (bytes) => void bytes.fill(garbage, 20, 190));
-    assertDamage(damageOf(test), 6, [0, 200], [6, 7]);
+    assertCorruption(corruptionOf(test), 6, [0, 200], [6, 7]);
   }
 });
 
 Deno.test("corruption: a decreasing offset is corruption, even in the last batch", () => {
   const test = segmented(5);
   rewrite(test, 3, (bytes) => void (new BatchView(bytes, BATCH).baseOffset = 3));
-  const corruption = damageOf(test);
-  assertDamage(corruption, 3, [100, 200], [4, null]);
+  const corruption = corruptionOf(test);
+  assertCorruption(corruption, 3, [100, 200], [4, null]);
   assertEquals(corruption.kind, "offset");
 });
 
@@ -64,22 +64,22 @@ Deno.test("corruption: an offset jump is attributed to the batch that jumps, not
     const test = new TestLog();
     for (let i = 0; i < 6; i++) test.appendBatch(batchOfSize(BATCH));
     rewrite(test, 0, (bytes) => void (new BatchView(bytes, 2 * BATCH).baseOffset = offset));
-    assertDamage(damageOf(test), 0, [200, 300], [2, 2]);
+    assertCorruption(corruptionOf(test), 0, [200, 300], [2, 2]);
   }
 });
 
 Deno.test("corruption: batches in an unsupported message format are not truncated", () => {
   const test = segmented(5);
   rewrite(test, 3, (bytes) => void (bytes[BATCH + 16] = 1));
-  assertEquals(damageOf(test).kind, "format");
+  assertEquals(corruptionOf(test).kind, "format");
 });
 
 Deno.test("corruption: later segments are not dropped after a corrupt segment", () => {
   const test = segmented(12);
   rewrite(test, 3, flip(BATCH + 70));
   rewrite(test, 6, flip(BATCH + 70));
-  assertDamage(damageOf(test), 3, [100, 200], [4, 4]);
-  assertDamage(damageOf(test, { recoveryPoint: 6 }), 6, [100, 200], [7, 7]);
+  assertCorruption(corruptionOf(test), 3, [100, 200], [4, 4]);
+  assertCorruption(corruptionOf(test, { recoveryPoint: 6 }), 6, [100, 200], [7, 7]);
 });
 
 Deno.test("corruption: a fault below the recovery point is never treated as a torn write", () => {
@@ -90,13 +90,13 @@ Deno.test("corruption: a fault below the recovery point is never treated as a to
     const test = segmented(5);
     rewrite(test, 3, change);
     const filesCopy = test.files.copy();
-    const corruption = damageOf(test, { recoveryPoint: 5 });
+    const corruption = corruptionOf(test, { recoveryPoint: 5 });
     assertEquals([corruption.position, corruption.firstOffset, corruption.lastOffset], [
       100,
       4,
       null,
     ]);
-    assertMatch(corruption.because, /below offset 5 were fsynced/);
+    assertMatch(corruption.reason, /below offset 5 were fsynced/);
     const recovered = new TestLog(
       { ...test.config },
       { clean: false, recoveryPoint: 4 },
@@ -107,13 +107,13 @@ Deno.test("corruption: a fault below the recovery point is never treated as a to
 });
 
 Deno.test("corruption: a full-length invalid batch at the end of a segment is corrupt, not torn", () => {
-  const longer = (bytes: Uint8Array) => lengthOf(bytes, 2 * BATCH, 900);
+  const longer = (bytes: Uint8Array) => setBatchLength(bytes, 2 * BATCH, 900);
   for (const change of [flip(2 * BATCH + 70), longer]) {
     const test = segmented(9);
     rewrite(test, 3, change);
-    const corruption = damageOf(test);
-    assertDamage(corruption, 3, [200, 300], [5, 5]);
-    assertMatch(corruption.because, /valid batches follow it in .*6\.log/);
+    const corruption = corruptionOf(test);
+    assertCorruption(corruption, 3, [200, 300], [5, 5]);
+    assertMatch(corruption.reason, /valid batches follow it in .*6\.log/);
   }
 });
 
@@ -121,5 +121,5 @@ Deno.test("corruption: one valid batch anywhere in a later segment prevents trun
   const test = segmented(9);
   rewrite(test, 3, flip(2 * BATCH + 70));
   rewrite(test, 6, (bytes) => void bytes.fill(9, 0, 150));
-  assertDamage(damageOf(test), 3, [200, 300], [5, 5]);
+  assertCorruption(corruptionOf(test), 3, [200, 300], [5, 5]);
 });

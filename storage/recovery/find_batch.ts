@@ -140,7 +140,7 @@ export function isTornEnd(bytes: BatchBytes, { kind, position }: BatchFault): bo
  * Whether any page of the batch is all zeros, meaning that it was never written. Bytes after `end`,
  * where the next valid batch starts, belong to other batches.
  */
-export function lacksPage(bytes: BatchBytes, fault: BatchFault, end: number): boolean {
+export function hasUnwrittenPage(bytes: BatchBytes, fault: BatchFault, end: number): boolean {
   const { kind, position } = fault;
   if (kind === "offset") return false;
   // If the header is invalid, only the pages that hold the header are checked.

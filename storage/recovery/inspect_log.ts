@@ -12,10 +12,10 @@ import { segmentBaseOffsets, segmentPaths } from "../segment/file_names.ts";
 import type { BatchBytes } from "../segment/segment_scan.ts";
 import { checkBatches, type FaultKind } from "./batch_check.ts";
 import { findBatchAfter } from "./find_batch.ts";
-import type { KeptRange } from "./keep_batches.ts";
+import type { ValidRange } from "./keep_batches.ts";
 
 /** A byte range of a segment that contains no valid batches. */
-export interface DamagedRange {
+export interface CorruptRange {
   readonly kind: FaultKind;
   readonly position: number;
   readonly end: number;
@@ -29,12 +29,12 @@ export interface InspectedSegment {
   readonly path: string;
   readonly size: number;
   readonly batches: number;
-  readonly kept: readonly KeptRange[];
-  readonly damaged: readonly DamagedRange[];
+  readonly valid: readonly ValidRange[];
+  readonly corrupt: readonly CorruptRange[];
 }
 
 /** A malformed metadata file in the partition directory. */
-export interface DamagedFile {
+export interface CorruptFile {
   readonly name: string;
   /** The error message, which includes the file's path. */
   readonly problem: string;
@@ -43,14 +43,14 @@ export interface DamagedFile {
 export interface LogInspection {
   readonly directory: string;
   readonly segments: readonly InspectedSegment[];
-  readonly files: readonly DamagedFile[];
+  readonly files: readonly CorruptFile[];
   /** The leader epochs of the valid batches, with their start offsets. */
   readonly epochs: readonly EpochEntry[];
 }
 
 /** Returns the segments that contain corruption. */
-export function damagedSegments({ segments }: LogInspection): InspectedSegment[] {
-  return segments.filter(({ damaged: corrupt }) => corrupt.length > 0);
+export function corruptSegments({ segments }: LogInspection): InspectedSegment[] {
+  return segments.filter(({ corrupt }) => corrupt.length > 0);
 }
 
 /** Inspects all segments and metadata files in a partition directory. */
@@ -89,10 +89,10 @@ function ranges(
   baseOffset: number,
   nextBase: number | undefined,
   epochs: EpochEntry[],
-): Pick<InspectedSegment, "batches" | "kept" | "damaged"> {
+): Pick<InspectedSegment, "batches" | "valid" | "corrupt"> {
   const offsetLimit = Math.min(nextBase ?? Infinity, baseOffset + 2 ** 31);
-  const valid: KeptRange[] = [];
-  const corrupt: DamagedRange[] = [];
+  const valid: ValidRange[] = [];
+  const corrupt: CorruptRange[] = [];
   let batches = 0;
   for (let at = { position: 0, nextOffset: baseOffset, offsetLimit };;) {
     const newEpochs: (EpochEntry & { readonly position: number })[] = [];
@@ -109,7 +109,7 @@ function ranges(
     if (lastPosition >= end) batches--;
     for (const { position, ...entry } of newEpochs) if (position < end) epochs.push(entry);
     if (end > at.position) valid.push({ from: at.position, to: end });
-    if (fault === null) return { batches, kept: valid, damaged: corrupt };
+    if (fault === null) return { batches, valid, corrupt };
     const next = findBatchAfter(bytes, fault, { nextOffset, offsetLimit, onProgress() {} });
     const beyond = next?.baseOffset ?? nextBase;
     corrupt.push({
@@ -119,12 +119,12 @@ function ranges(
       firstOffset: nextOffset,
       lastOffset: beyond === undefined || beyond <= nextOffset ? null : beyond - 1,
     });
-    if (next === null) return { batches, kept: valid, damaged: corrupt };
+    if (next === null) return { batches, valid, corrupt };
     at = { position: next.position, nextOffset, offsetLimit };
   }
 }
 
-function corruptFiles(files: FileSystem, directory: string): DamagedFile[] {
+function corruptFiles(files: FileSystem, directory: string): CorruptFile[] {
   const checks: [name: string, read: () => void][] = [
     [PARTITION_METADATA, () => readPartitionMetadata(files, directory)],
     [

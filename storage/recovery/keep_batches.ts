@@ -13,16 +13,16 @@ import type { AbortedTransaction } from "../segment/transaction_index.ts";
 export const COPY_BYTES = 1024 * 1024;
 
 /** A byte range of a segment that contains only valid batches. */
-export interface KeptRange {
+export interface ValidRange {
   readonly from: number;
   readonly to: number;
 }
 
-export interface KeptBatches {
+export interface SegmentRewrite {
   /** The partition directory. */
   readonly directory: string;
   readonly baseOffset: number;
-  readonly kept: readonly KeptRange[];
+  readonly valid: readonly ValidRange[];
   /** The entries of the new transaction index. */
   readonly transactions: readonly AbortedTransaction[];
   readonly nowMs: number;
@@ -31,8 +31,8 @@ export interface KeptBatches {
 }
 
 /** Rewrites a segment with only the given ranges, and fsyncs it. */
-export function keepBatches(files: FileSystem, segment: KeptBatches): void {
-  const { directory, baseOffset, kept: valid, transactions, nowMs, onBatch } = segment;
+export function rewriteSegment(files: FileSystem, segment: SegmentRewrite): void {
+  const { directory, baseOffset, valid, transactions, nowMs, onBatch } = segment;
   const current = segmentPaths(directory, baseOffset);
   const cleaned = new CleanedSegment({
     files,

@@ -13,13 +13,13 @@ import {
   type CheckedBatches,
   type CheckStart,
 } from "./batch_check.ts";
-import { describeOffsets, type LogDamage } from "./damage.ts";
+import { describeOffsets, type LogCorruption } from "./damage.ts";
 import {
   findBatchAfter,
   findBatchFrom,
   type FoundBatch,
+  hasUnwrittenPage,
   isTornEnd,
-  lacksPage,
   type SearchLimits,
 } from "./find_batch.ts";
 import type { RecoveryJob } from "./recovery.ts";
@@ -67,7 +67,7 @@ export function examineFaults(
   log: ExaminedLog,
   at: number,
   checked: CheckedBatches,
-): LostRange[] | LogDamage {
+): LostRange[] | LogCorruption {
   const segment = log.segments[at];
   const lost: LostRange[] = [];
   for (let { fault, nextOffset } = checked; fault !== null;) {
@@ -87,7 +87,7 @@ export function examineFaults(
     const reason = corruptionReason(log, at, fault, nextOffset, next);
     if (reason !== null) {
       const { directory } = log.job;
-      return { directory, path: segment.logPath, kind: fault.kind, ...range, because: reason };
+      return { directory, path: segment.logPath, kind: fault.kind, ...range, reason };
     }
     lost.push(range);
     if (next === null) break;
@@ -109,7 +109,7 @@ function corruptionReason(
   const segment = log.segments[at];
   const { recoveryPoint, logStartOffset } = log.job;
   const wasSynced = Math.max(nextOffset, logStartOffset) < recoveryPoint;
-  const isHole = lacksPage(segment, fault, next?.position ?? segment.size);
+  const isHole = hasUnwrittenPage(segment, fault, next?.position ?? segment.size);
   if (next !== null && (wasSynced || !isHole)) {
     return `valid batches follow it at position ${next.position}`;
   }

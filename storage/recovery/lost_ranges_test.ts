@@ -5,7 +5,7 @@ import { buildBatch } from "../../protocol/records/builder.ts";
 import { batchOfSize, producerBatch, TEST_TIME_MS } from "../testing/batches.ts";
 import {
   BATCH,
-  damageOf,
+  corruptionOf,
   flip,
   jobOf,
   logName,
@@ -74,7 +74,7 @@ Deno.test("torn write: a loss below the log start offset is ignored", () => {
 Deno.test("torn write: a truncation at the recovery point survives a power failure", () => {
   const test = segmented(4);
   rewrite(test, 3, (bytes) => Uint8Array.of(...bytes, ...new Uint8Array(50)));
-  recoverLog(test.files, jobOf(test, { recoveryPoint: 4 }), { tell() {}, isAborted: () => false });
+  recoverLog(test.files, jobOf(test, { recoveryPoint: 4 }), { emit() {}, isAborted: () => false });
   test.files.crash();
   assertEquals(test.files.readFile(test.path(logName(3))).length, BATCH);
 });
@@ -112,7 +112,7 @@ Deno.test("torn write: recovery gives the same result if it is killed and run ag
         : null;
     let done = true;
     try {
-      recoverLog(test.files, job, { tell() {}, isAborted: () => false });
+      recoverLog(test.files, job, { emit() {}, isAborted: () => false });
     } catch {
       done = false;
     }
@@ -219,7 +219,7 @@ Deno.test("hole: is detected in a sparse file", () => {
       if (found === null || !path.endsWith(".log")) return found;
       return { ...found, allocatedBytes: found.allocatedBytes - pages.length * PAGE };
     };
-    recoverLog(test.files, jobOf(test, {}), { tell() {}, isAborted: () => false });
+    recoverLog(test.files, jobOf(test, {}), { emit() {}, isAborted: () => false });
     test.crash();
     assertEquals(offsets(test), untouched(sizes, pages));
   }
@@ -230,9 +230,9 @@ Deno.test("hole: below the recovery point, it is corruption and the log is left 
   const test = logOf(sizes);
   rewrite(test, 0, withoutPages([2]));
   const firstLost = Math.floor(2 * PAGE / 300);
-  const { position, firstOffset, because } = damageOf(test, { recoveryPoint: firstLost + 1 });
+  const { position, firstOffset, reason } = corruptionOf(test, { recoveryPoint: firstLost + 1 });
   assertEquals([position, firstOffset], [firstLost * 300, firstLost]);
-  assertMatch(because, /valid batches follow it/);
+  assertMatch(reason, /valid batches follow it/);
   test.crash({ recoveryPoint: firstLost });
   assertEquals(offsets(test), untouched(sizes, [2]));
 });
@@ -241,7 +241,7 @@ Deno.test("hole: nothing is dropped if the log also has corruption", () => {
   const test = logOf(Array(100).fill(300));
   rewrite(test, 0, withoutPages([2]));
   rewrite(test, 0, flip(60 * 300 + 100));
-  assertEquals(damageOf(test).firstOffset, 60);
+  assertEquals(corruptionOf(test).firstOffset, 60);
 });
 
 Deno.test("hole: is fully dropped if recovery is killed and run again", () => {
@@ -257,7 +257,7 @@ Deno.test("hole: is fully dropped if recovery is killed and run again", () => {
         : null;
     let done = true;
     try {
-      recoverLog(test.files, job, { tell() {}, isAborted: () => false });
+      recoverLog(test.files, job, { emit() {}, isAborted: () => false });
     } catch {
       done = false;
     }

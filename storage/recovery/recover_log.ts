@@ -12,7 +12,7 @@ import type { FileSystem } from "../../lib/fs/files.ts";
 import { JobAbortedError, type JobContext } from "../../lib/async/jobs.ts";
 import type { BatchView } from "../../protocol/records/batch.ts";
 import type { EpochEntry } from "../text_formats.ts";
-import { LeaderEpochs } from "../log/leader_epochs.ts";
+import { LeaderEpochCache } from "../log/leader_epochs.ts";
 import { OpenFiles } from "../segment/open_files.ts";
 import { ProducerSnapshots } from "../producer/producer_snapshots.ts";
 import { ProducerState } from "../producer/producer_state.ts";
@@ -21,8 +21,8 @@ import { readNextOffset } from "../segment/segment_scan.ts";
 import { TailCache } from "../segment/tail_cache.ts";
 import { partitionDirectoryName } from "../topic_partition.ts";
 import { checkBatches, type CheckedBatches, describeFault } from "./batch_check.ts";
-import type { LogDamage } from "./damage.ts";
-import { keepBatches } from "./keep_batches.ts";
+import type { LogCorruption } from "./damage.ts";
+import { rewriteSegment } from "./keep_batches.ts";
 import { describeLost, examineFaults, type LostRange, startOf } from "./lost_ranges.ts";
 import { readableEnd } from "./readable_end.ts";
 import { replayProducers } from "./recover_producers.ts";
@@ -42,7 +42,7 @@ const PROGRESS_BYTES = 16 * 1024 * 1024;
 export function recoverLog(
   files: FileSystem,
   job: RecoveryJob,
-  context: Pick<JobContext<number>, "tell" | "isAborted">,
+  context: Pick<JobContext<number>, "emit" | "isAborted">,
 ): RecoveryResult {
   const recovery = new LogRecovery(files, job, context);
   try {
@@ -69,19 +69,19 @@ class LogRecovery {
   /** Base offsets of scanned segments that contain transaction markers. */
   private readonly withMarkers = new Set<number>();
   private readonly openFiles: OpenFiles;
-  private bytesUntold = 0;
+  private bytesUnreported = 0;
   private isTruncated = false;
 
   constructor(
     private readonly files: FileSystem,
     private readonly job: RecoveryJob,
-    private readonly context: Pick<JobContext<number>, "tell" | "isAborted">,
+    private readonly context: Pick<JobContext<number>, "emit" | "isAborted">,
   ) {
     this.scanned = new Set(job.scanned);
     this.openFiles = new OpenFiles(files, OPEN_FILES_MAX);
     this.segments = job.baseOffsets.map((baseOffset, i) => {
       const segment = this.open(baseOffset);
-      segment.indexes.distrust(job.baseOffsets[i + 1] ?? Infinity);
+      segment.indexes.markUnchecked(job.baseOffsets[i + 1] ?? Infinity);
       return segment;
     });
   }
@@ -107,14 +107,14 @@ class LogRecovery {
   }
 
   run(): RecoveryResult {
-    const leaderEpochs = new LeaderEpochs(this.files, this.job.directory);
+    const leaderEpochs = new LeaderEpochCache(this.files, this.job.directory);
     let latestEpoch = leaderEpochs.latestEpoch;
     const trackEpoch = ({ leaderEpoch, baseOffset }: BatchView) => {
       if (leaderEpoch <= latestEpoch) return;
       latestEpoch = leaderEpoch;
       this.epochs.push({ epoch: leaderEpoch, startOffset: baseOffset });
     };
-    const onProgress = () => this.requireWanted();
+    const onProgress = () => this.throwIfAborted();
     const onBatch = (batch: BatchView) => {
       trackEpoch(batch);
       onProgress();
@@ -128,7 +128,7 @@ class LogRecovery {
         continue;
       }
       if (this.job.hasCopies) {
-        this.endAt(at, checked);
+        this.truncateLog(at, checked);
         break;
       }
       const { job, segments } = this;
@@ -154,14 +154,14 @@ class LogRecovery {
 
   /** Removes what a crash has left of incomplete batches. Only an unreplicated log keeps the rest. */
   private dropLost(faulty: readonly FaultySegment[], trackEpoch: (batch: BatchView) => void): void {
-    if (this.job.isReplicated) return this.endAt(faulty[0].at, faulty[0].checked);
+    if (this.job.isReplicated) return this.truncateLog(faulty[0].at, faulty[0].checked);
     this.removeSnapshotsAfter(faulty[0].lost[0].firstOffset);
     for (const { at, checked, lost } of faulty) {
       if (lost[0].end < this.segments[at].size) {
         this.dropHoles(at, lost);
         this.finish(at, this.scan(at, trackEpoch));
       } else {
-        this.cut(at, lost, checked);
+        this.truncateTail(at, lost, checked);
         this.finish(at, checked);
       }
     }
@@ -172,7 +172,7 @@ class LogRecovery {
    * duplicates.
    */
   private removeSnapshotsAfter(offset: number): void {
-    new ProducerSnapshots(this.files, this.job.directory).keep((known) => known <= offset);
+    new ProducerSnapshots(this.files, this.job.directory).retain((known) => known <= offset);
   }
 
   /** Writes a segment's rebuilt indexes. */
@@ -192,30 +192,30 @@ class LogRecovery {
       if (!withMarkers.has(segment.baseOffset)) segment.transactionIndex.replace([]);
     }
     if (first === undefined) return;
-    const producers = this.makeProducers();
+    const producers = this.createProducerState();
     producers.loadBefore(
       first.baseOffset,
       Math.max(job.logStartOffset, this.segments[0].baseOffset),
     );
-    recoverTransactions(this.segments, withMarkers, producers, () => this.requireWanted());
+    recoverTransactions(this.segments, withMarkers, producers, () => this.throwIfAborted());
   }
 
-  private makeProducers(): ProducerState {
+  private createProducerState(): ProducerState {
     const { files, job } = this;
     return new ProducerState(files, job.directory, partitionDirectoryName(job.partition));
   }
 
-  private result(corruption: LogDamage | null, producers?: ProducerState): RecoveryResult {
+  private result(corruption: LogCorruption | null, producers?: ProducerState): RecoveryResult {
     const { rewritten, reports, isTruncated, job, segments } = this;
     const result = {
-      damage: corruption,
+      corruption,
       reports,
       rewritten,
-      recalled: producers?.recalledBatches ?? [],
+      recalled: producers?.recentBatches ?? [],
     };
     if (!job.isReplicated) return result;
     if (corruption === null) return { ...result, isTruncated };
-    return { ...result, readableEnd: readableEnd(segments, () => this.requireWanted()) };
+    return { ...result, readableEnd: readableEnd(segments, () => this.throwIfAborted()) };
   }
 
   /** Validates a segment's batches and rebuilds its indexes in memory. */
@@ -225,7 +225,7 @@ class LogRecovery {
     // The transaction index may be torn. It is rebuilt at the end.
     segment.transactionIndex.reset();
     return checkBatches(segment, startOf(this.segments, at), (batch, position) => {
-      segment.noteBatch(batch, position);
+      segment.indexBatch(batch, position);
       trackEpoch(batch);
       if (batch.isControl && batch.hasProducerId) this.withMarkers.add(segment.baseOffset);
       this.progress(batch.size);
@@ -245,19 +245,23 @@ class LogRecovery {
   }
 
   private progress(bytes: number): void {
-    this.requireWanted();
-    this.bytesUntold += bytes;
-    if (this.bytesUntold < PROGRESS_BYTES) return;
-    this.context.tell(this.bytesUntold);
-    this.bytesUntold = 0;
+    this.throwIfAborted();
+    this.bytesUnreported += bytes;
+    if (this.bytesUnreported < PROGRESS_BYTES) return;
+    this.context.emit(this.bytesUnreported);
+    this.bytesUnreported = 0;
   }
 
-  private requireWanted(): void {
+  private throwIfAborted(): void {
     if (this.context.isAborted()) throw new JobAbortedError("log recovery was aborted");
   }
 
   /** Truncates a torn write at the end of a segment. */
-  private cut(at: number, lost: readonly LostRange[], { end, nextOffset }: CheckedBatches): void {
+  private truncateTail(
+    at: number,
+    lost: readonly LostRange[],
+    { end, nextOffset }: CheckedBatches,
+  ): void {
     const segment = this.segments[at];
     const { size, baseOffset } = segment;
     segment.truncate(end, nextOffset);
@@ -272,7 +276,7 @@ class LogRecovery {
   }
 
   /** Truncates the log at a segment's first fault. Later segments are deleted, newest first. */
-  private endAt(at: number, { end, nextOffset, fault }: CheckedBatches): void {
+  private truncateLog(at: number, { end, nextOffset, fault }: CheckedBatches): void {
     const { files, segments, job } = this;
     this.isTruncated = true;
     this.removeSnapshotsAfter(nextOffset);
@@ -303,13 +307,13 @@ class LogRecovery {
     this.segments[at].close();
     const starts = [0, ...lost.map(({ end }) => end)];
     const ends = [...lost.map(({ position }) => position), size];
-    keepBatches(files, {
+    rewriteSegment(files, {
       directory: job.directory,
       baseOffset,
-      kept: starts.map((from, i) => ({ from, to: ends[i] })).filter(({ from, to }) => from < to),
+      valid: starts.map((from, i) => ({ from, to: ends[i] })).filter(({ from, to }) => from < to),
       transactions: [], // The transaction index is rebuilt at the end.
       nowMs: job.nowMs,
-      onBatch: () => this.requireWanted(),
+      onBatch: () => this.throwIfAborted(),
     });
     this.segments[at] = this.open(baseOffset);
     this.reports.push(describeLost(baseOffset, lost));
@@ -321,19 +325,19 @@ class LogRecovery {
     const logEndOffset = segments.length === 0 ? 0 : readNextOffset(segments.at(-1)!);
     const logStartOffset = Math.max(job.logStartOffset, segments[0]?.baseOffset ?? 0);
     if (logEndOffset <= logStartOffset) return this.result(null);
-    const producers = this.makeProducers();
+    const producers = this.createProducerState();
     producers.removeStraySnapshots(new Set(segments.map(({ baseOffset }) => baseOffset)));
     producers.reload(logStartOffset, logEndOffset, job.nowMs, job.producerIdExpirationMs);
-    const onBatch = () => this.requireWanted();
+    const onBatch = () => this.throwIfAborted();
     const from = producers.endOffset;
     try {
       replayProducers(segments, producers, logEndOffset, onBatch);
     } catch (error) {
-      const corruption = this.damageFrom(from);
+      const corruption = this.findCorruption(from);
       if (corruption === null) throw error;
       if (job.hasCopies) {
         const at = segments.findIndex(({ logPath }) => logPath === corruption.path);
-        this.endAt(at, checkBatches(segments[at], startOf(segments, at), onBatch));
+        this.truncateLog(at, checkBatches(segments[at], startOf(segments, at), onBatch));
         return this.recoverProducers();
       }
       return this.result(corruption);
@@ -343,9 +347,9 @@ class LogRecovery {
   }
 
   /** Returns the first corruption in the segments from `offset` onward, or null. */
-  private damageFrom(offset: number): LogDamage | null {
+  private findCorruption(offset: number): LogCorruption | null {
     const { job, segments } = this;
-    const onProgress = () => this.requireWanted();
+    const onProgress = () => this.throwIfAborted();
     const onBatch = onProgress;
     for (const at of segments.keys()) {
       if ((segments[at + 1]?.baseOffset ?? Infinity) <= offset) continue;

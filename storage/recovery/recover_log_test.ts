@@ -4,17 +4,17 @@ import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { MalformedFileError } from "../text_formats.ts";
 import { batchOfSize, producerBatch } from "../testing/batches.ts";
 import {
-  assertDamage,
+  assertCorruption,
   BATCH,
   contents,
-  damageOf,
+  corruptionOf,
   flip,
   jobOf,
-  lengthOf,
   logName,
   offsets,
   rewrite,
   segmented,
+  setBatchLength,
   upTo,
 } from "../testing/segmented_log.ts";
 import { TestLog } from "../testing/test_log.ts";
@@ -72,16 +72,16 @@ Deno.test("recoverLog: reports corruption found while rebuilding an index", asyn
   await test.log.close();
   rewrite(test, 3, (bytes) => void bytes.fill(0, 2 * BATCH));
   test.files.remove(test.path(logName(3).replace("log", "index")));
-  const corruption = damageOf(test, { clean: true });
-  assertDamage(corruption, 3, [200, 300], [5, 5]);
-  assertMatch(corruption.because, /shut down cleanly/);
+  const corruption = corruptionOf(test, { clean: true });
+  assertCorruption(corruption, 3, [200, 300], [5, 5]);
+  assertMatch(corruption.reason, /shut down cleanly/);
 });
 
 Deno.test("recoverLog: trailing bytes after a clean shutdown are reported as corruption", async () => {
   const test = segmented(5);
   await test.log.close();
   rewrite(test, 3, (bytes) => Uint8Array.of(...bytes, 1, 2, 3));
-  assertDamage(damageOf(test, { clean: true }), 3, [200, 203], [5, null]);
+  assertCorruption(corruptionOf(test, { clean: true }), 3, [200, 203], [5, null]);
 });
 
 Deno.test("recoverLog: reports corruption found while replaying producer state", async () => {
@@ -90,8 +90,8 @@ Deno.test("recoverLog: reports corruption found while replaying producer state",
   for (const file of test.names.filter((name) => name.endsWith(".snapshot"))) {
     test.files.remove(test.path(file));
   }
-  rewrite(test, 3, (bytes) => lengthOf(bytes, BATCH, 5));
-  assertDamage(damageOf(test, { clean: true }), 3, [100, 200], [4, 4]);
+  rewrite(test, 3, (bytes) => setBatchLength(bytes, BATCH, 5));
+  assertCorruption(corruptionOf(test, { clean: true }), 3, [100, 200], [4, 4]);
 });
 
 Deno.test("recoverLog: reports progress and can be aborted at any batch", () => {
@@ -104,7 +104,7 @@ Deno.test("recoverLog: reports progress and can be aborted at any batch", () => 
   let batchesLeft = 44;
   const aborted = () =>
     recoverLog(test.files, job, {
-      tell: (bytes) => void progress.push(bytes),
+      emit: (bytes) => void progress.push(bytes),
       isAborted: () => batchesLeft-- <= 0,
     });
   assertThrows(aborted, JobAbortedError);
@@ -174,7 +174,7 @@ Deno.test("recoverLog: also truncates at corruption found while replaying produc
   for (const file of test.names.filter((name) => name.endsWith(".snapshot"))) {
     test.files.remove(test.path(file));
   }
-  rewrite(test, 3, (bytes) => lengthOf(bytes, BATCH, 5));
+  rewrite(test, 3, (bytes) => setBatchLength(bytes, BATCH, 5));
   test.crash({ hasCopies: true, clean: true });
   assertEquals([test.log.logEndOffset, offsets(test)], [4, upTo(4)]);
 });

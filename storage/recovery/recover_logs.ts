@@ -29,10 +29,10 @@ export interface RecoveryRunners {
    */
   readonly needsWorker?: boolean;
   /** Called repeatedly with a directory's remaining work. */
-  readonly onLeft?: (directory: string, remaining: RecoveryLeft) => void;
+  readonly onProgress?: (directory: string, remaining: RemainingRecovery) => void;
 }
 
-export interface RecoveryLeft {
+export interface RemainingRecovery {
   readonly logs: number;
   readonly bytes: number;
 }
@@ -47,7 +47,7 @@ export interface DirectoryToRecover {
 export type RecoveryOutcome = RecoveryResult | Error;
 
 export class LogRecoveries {
-  private readonly underWay = new Set<Recovery>();
+  private readonly inProgress = new Set<Recovery>();
   private stopped = false;
 
   constructor(
@@ -71,7 +71,7 @@ export class LogRecoveries {
   /** Aborts the running jobs and starts no new ones. */
   stop(): void {
     this.stopped = true;
-    for (const recovery of this.underWay) recovery.abort();
+    for (const recovery of this.inProgress) recovery.abort();
   }
 
   private async recoverDirectory(
@@ -86,7 +86,7 @@ export class LogRecoveries {
       this.logger.info("recovering logs", { directory: path, logsRemaining, bytesRemaining });
     });
     const reportProgress = () =>
-      this.runners.onLeft?.(path, { logs: logsRemaining, bytes: bytesRemaining });
+      this.runners.onProgress?.(path, { logs: logsRemaining, bytes: bytesRemaining });
     reportProgress();
     const queue = jobs.toSorted((a, b) => b.bytes - a.bytes).values();
     let damaged = 0;
@@ -103,7 +103,7 @@ export class LogRecoveries {
         bytesRemaining -= unreported;
         logsRemaining--;
         reportProgress();
-        if (outcome instanceof Error || outcome.damage !== null) damaged++;
+        if (outcome instanceof Error || outcome.corruption !== null) damaged++;
         outcomes.set(job.directory, outcome);
       }
     };
@@ -138,13 +138,13 @@ export class LogRecoveries {
     onRead: (bytes: number) => void,
   ): Promise<RecoveryOutcome> {
     const recovery = runner.run(job, onRead);
-    this.underWay.add(recovery);
+    this.inProgress.add(recovery);
     try {
       return await recovery.done;
     } catch (error) {
       return error as Error;
     } finally {
-      this.underWay.delete(recovery);
+      this.inProgress.delete(recovery);
     }
   }
 }

@@ -22,11 +22,11 @@ const job = (topic: string, bytes: number): RecoveryJob => ({
   nowMs: 0,
 });
 
-const DONE: RecoveryResult = { damage: null, rewritten: [], reports: [], recalled: [] };
+const DONE: RecoveryResult = { corruption: null, rewritten: [], reports: [], recalled: [] };
 
 interface StartedJob {
   readonly job: RecoveryJob;
-  readonly tell: (bytes: number) => void;
+  readonly emit: (bytes: number) => void;
   readonly end: (outcome?: RecoveryResult | Error) => Promise<void>;
 }
 
@@ -34,7 +34,7 @@ interface StartedJob {
 class TestRecoveries {
   readonly clock = new ManualClock();
   readonly lines: [message: string, fields?: LogFields][] = [];
-  readonly begun: StartedJob[] = [];
+  readonly jobs: StartedJob[] = [];
   started = 0;
   closed = 0;
   inProcess = 0;
@@ -61,9 +61,9 @@ class TestRecoveries {
       run: (job, emit) => {
         onRun();
         const { promise, resolve, reject } = Promise.withResolvers<RecoveryResult>();
-        this.begun.push({
+        this.jobs.push({
           job,
-          tell: emit,
+          emit,
           end: async (outcome = DONE) => {
             if (outcome instanceof Error) reject(outcome);
             else resolve(outcome);
@@ -77,7 +77,7 @@ class TestRecoveries {
   }
 
   get names(): string[] {
-    return this.begun.map(({ job }) => job.partition.topic);
+    return this.jobs.map(({ job }) => job.partition.topic);
   }
 }
 
@@ -89,9 +89,9 @@ Deno.test("LogRecoveries: recovers directories concurrently with dedicated worke
   ]);
   assertEquals(test.names, ["a2", "a3", "b1"]);
   assertEquals(test.started, 3, "never more workers than jobs");
-  await test.begun[1].end();
+  await test.jobs[1].end();
   assertEquals(test.names, ["a2", "a3", "b1", "a1"]);
-  for (const at of [0, 2, 3]) await test.begun[at].end();
+  for (const at of [0, 2, 3]) await test.jobs[at].end();
   assertEquals([...(await done).keys()].sort(), [
     "/data/a1-0",
     "/data/a2-0",
@@ -108,8 +108,8 @@ Deno.test("LogRecoveries: starts no worker for a small or empty recovery", async
   const half = IN_PROCESS_BYTES_MAX / 2;
   const done = test.recoveries.run([{ path: "/a", jobs: [job("x", half), job("y", half)] }]);
   assertEquals(test.names, ["x"]);
-  await test.begun[0].end();
-  await test.begun[1].end();
+  await test.jobs[0].end();
+  await test.jobs[1].end();
   await done;
   assertEquals([test.started, test.inProcess], [0, 2]);
 });
@@ -121,11 +121,11 @@ Deno.test("LogRecoveries: logs progress periodically, and a summary at the end",
   ]);
   test.clock.advance(4000);
   assertEquals(test.lines, []);
-  test.begun[0].tell(3 * MIB);
+  test.jobs[0].emit(3 * MIB);
   test.clock.advance(1000);
-  await test.begun[0].end();
+  await test.jobs[0].end();
   test.clock.advance(5000);
-  await test.begun[1].end();
+  await test.jobs[1].end();
   await done;
   test.clock.advance(60_000);
   assertEquals(test.lines, [
@@ -147,8 +147,8 @@ Deno.test("LogRecoveries: a failure becomes that log's outcome, and other logs c
   const done = test.recoveries.run([
     { path: "/a", jobs: [job("x", 10 * MIB), job("y", 6 * MIB)] },
   ]);
-  await test.begun[0].end(new JobFailedError("EIO: broken", "EIO"));
-  await test.begun[1].end();
+  await test.jobs[0].end(new JobFailedError("EIO: broken", "EIO"));
+  await test.jobs[1].end();
   const outcomes = await done;
   assert(outcomes.get("/data/x-0") instanceof JobFailedError);
   assertEquals(outcomes.get("/data/y-0"), DONE);

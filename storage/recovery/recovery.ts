@@ -3,9 +3,9 @@
  * threads.
  */
 import type { JobRunner, RunningJob } from "../../lib/async/jobs.ts";
-import type { RecalledBatches } from "../producer/producer_entry.ts";
+import type { RecentBatches } from "../producer/producer_entry.ts";
 import type { TopicPartition } from "../topic_partition.ts";
-import type { LogDamage, ReadableEnd } from "./damage.ts";
+import type { LogCorruption, ReadableEnd } from "./damage.ts";
 
 /** A log that cannot be loaded from its metadata files and the ends of its segments alone. */
 export interface RecoveryJob {
@@ -46,7 +46,7 @@ export interface RecoveryJob {
 
 /** The result of recovering a log. If it is corrupt, none of its batches was modified. */
 export interface RecoveryResult {
-  readonly damage: LogDamage | null;
+  readonly corruption: LogCorruption | null;
   /** The end of the last valid batch of a corrupt log that is replicated. */
   readonly readableEnd?: ReadableEnd;
   /**
@@ -58,7 +58,7 @@ export interface RecoveryResult {
   /** Log messages that describe what recovery changed. */
   readonly reports: readonly string[];
   /** The recent batches of each producer that the snapshot at the log end offset does not store. */
-  readonly recalled: readonly RecalledBatches[];
+  readonly recalled: readonly RecentBatches[];
 }
 
 /** A recovery in progress. If aborted, the log remains recoverable. */

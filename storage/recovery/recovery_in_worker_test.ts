@@ -14,7 +14,7 @@ class WorkerFixture implements AsyncDisposable {
   readonly runner = new RecoveryInWorker();
   private constructor(readonly directory: string, readonly job: RecoveryJob) {}
 
-  static async make(): Promise<WorkerFixture> {
+  static async create(): Promise<WorkerFixture> {
     const directory = await Deno.makeTempDir();
     const test = new TestLog();
     for (let i = 0; i < 5; i++) test.appendBatch(batchOfSize(100));
@@ -50,9 +50,9 @@ class WorkerFixture implements AsyncDisposable {
 }
 
 Deno.test("RecoveryInWorker: runs consecutive jobs", async () => {
-  await using disk = await WorkerFixture.make();
-  const { damage, reports, rewritten } = await disk.runner.run(disk.job, () => {}).done;
-  assertEquals([damage, rewritten], [null, [0]]);
+  await using disk = await WorkerFixture.create();
+  const { corruption, reports, rewritten } = await disk.runner.run(disk.job, () => {}).done;
+  assertEquals([corruption, rewritten], [null, [0]]);
   assertEquals(reports, [
     "truncated 90 invalid bytes from segment 0; the log end offset is 4",
   ]);
@@ -61,23 +61,23 @@ Deno.test("RecoveryInWorker: runs consecutive jobs", async () => {
 });
 
 Deno.test("RecoveryInWorker: reports corruption and leaves the log unchanged", async () => {
-  await using disk = await WorkerFixture.make();
+  await using disk = await WorkerFixture.create();
   await disk.rewrite((bytes) => bytes.map((byte, i) => i === 170 ? byte ^ 1 : byte));
   const before = await Deno.readFile(`${disk.directory}/${LOG}`);
-  const { damage } = await disk.runner.run(disk.job, () => {}).done;
-  assertEquals([damage?.position, damage?.end, damage?.firstOffset], [100, 200, 1]);
+  const { corruption } = await disk.runner.run(disk.job, () => {}).done;
+  assertEquals([corruption?.position, corruption?.end, corruption?.firstOffset], [100, 200, 1]);
   assertEquals(await Deno.readFile(`${disk.directory}/${LOG}`), before);
 });
 
 Deno.test("RecoveryInWorker: a job can be aborted", async () => {
-  await using disk = await WorkerFixture.make();
+  await using disk = await WorkerFixture.create();
   const running = disk.runner.run(disk.job, () => {});
   running.abort();
   await assertRejects(() => running.done, JobAbortedError);
 });
 
 Deno.test("RecoveryInWorker: reports I/O errors with their error code", async () => {
-  await using disk = await WorkerFixture.make();
+  await using disk = await WorkerFixture.create();
   const missing = { ...disk.job, directory: `${disk.directory}/nowhere` };
   const run = () => disk.runner.run(missing, () => {}).done;
   const failure = await assertRejects(run, JobFailedError);

@@ -16,18 +16,18 @@ import { TailCache } from "../segment/tail_cache.ts";
 import { readTransactionIndex } from "../segment/transaction_index.ts";
 import { REPAIR_MARKER } from "./damage.ts";
 import {
-  type DamagedRange,
-  damagedSegments,
+  type CorruptRange,
+  corruptSegments,
   type InspectedSegment,
   type LogInspection,
 } from "./inspect_log.ts";
-import { COPY_BYTES, keepBatches } from "./keep_batches.ts";
+import { COPY_BYTES, rewriteSegment } from "./keep_batches.ts";
 
 /** Maximum number of zeros saved after the last nonzero byte. */
 const TRAILING_ZEROS_MAX = 4096;
 
 /** The name prefix of the files that hold the removed data. */
-export const DAMAGED_PREFIX = "damaged-";
+export const SAVED_FILE_PREFIX = "damaged-";
 
 /** Completes any swap of compacted segments that a crash interrupted. */
 export function finishSwaps(
@@ -70,23 +70,23 @@ export function repairLog(
 ): string[] {
   const { directory } = inspection;
   const saved: string[] = [];
-  if (damagedSegments(inspection).length > 0) {
+  if (corruptSegments(inspection).length > 0) {
     files.writeFileAtomic(joinPath(directory, REPAIR_MARKER), new Uint8Array(0), true);
   }
-  for (const segment of damagedSegments(inspection)) {
+  for (const segment of corruptSegments(inspection)) {
     saved.push(...saveCorruptRanges(files, directory, segment));
     const { baseOffset } = segment;
-    keepBatches(files, {
+    rewriteSegment(files, {
       directory,
       baseOffset,
-      kept: segment.kept,
+      valid: segment.valid,
       transactions: readTransactionIndex(files, segmentPaths(directory, baseOffset)[3]),
       nowMs: clock.now(),
       onBatch() {},
     });
   }
   for (const { name } of inspection.files) {
-    const savedPath = unusedPath(files, joinPath(directory, DAMAGED_PREFIX + name));
+    const savedPath = unusedPath(files, joinPath(directory, SAVED_FILE_PREFIX + name));
     files.writeFileAtomic(savedPath, files.readFile(joinPath(directory, name)), true);
     saved.push(savedPath);
     if (name === LEADER_EPOCH_CHECKPOINT) {
@@ -112,10 +112,10 @@ function saveCorruptRanges(
 ): string[] {
   const source = files.openRead(segment.path);
   try {
-    return segment.damaged.flatMap((range) => {
+    return segment.corrupt.flatMap((range) => {
       const end = endWithoutZeros(source, range);
       if (end === range.position) return [];
-      const name = DAMAGED_PREFIX + offsetFileName(segment.baseOffset, `-${range.position}`);
+      const name = SAVED_FILE_PREFIX + offsetFileName(segment.baseOffset, `-${range.position}`);
       const path = unusedPath(files, joinPath(directory, name));
       const target = files.openWrite(path);
       try {
@@ -135,7 +135,7 @@ function saveCorruptRanges(
  * Returns the end of the part to save. A batch may end in some zeros, but a long run of them is
  * dropped.
  */
-function endWithoutZeros(source: FileHandle, { position, end }: DamagedRange): number {
+function endWithoutZeros(source: FileHandle, { position, end }: CorruptRange): number {
   const block = new Uint8Array(COPY_BYTES);
   for (let to = end; to > position;) {
     const from = Math.max(position, to - block.length);

@@ -6,8 +6,8 @@ import { BatchView } from "../../protocol/records/batch.ts";
 import { isLeftover } from "../log/swap_recovery.ts";
 import { batchOfSize, producerBatch, TEST_TIME_MS } from "../testing/batches.ts";
 import { TEST_DIRECTORY, TestLog } from "../testing/test_log.ts";
-import { DamagedLogError } from "./damage.ts";
-import { damagedSegments, inspectLog } from "./inspect_log.ts";
+import { CorruptLogError } from "./damage.ts";
+import { corruptSegments, inspectLog } from "./inspect_log.ts";
 import { finishSwaps, repairLog } from "./repair_log.ts";
 
 const logName = (offset: number) => `${String(offset).padStart(20, "0")}.log`;
@@ -47,7 +47,7 @@ Deno.test("repairLog: finds and changes nothing in an intact log", async () => {
     [3, 3],
     [6, 2],
   ]);
-  assertEquals([damagedSegments(inspect(test)), files], [[], []]);
+  assertEquals([corruptSegments(inspect(test)), files], [[], []]);
   assertEquals(epochs, [{ epoch: 0, startOffset: 0 }]);
   assertEquals(repair(test), []);
   assertEquals(test.files.paths, before.paths);
@@ -57,15 +57,15 @@ Deno.test("repairLog: finds and changes nothing in an intact log", async () => {
 Deno.test("repairLog: removes a corrupt batch, keeps the other offsets, and makes the log usable", () => {
   const test = segmented(9);
   rewrite(test, 3, flip(170));
-  assertThrows(() => test.crash(), DamagedLogError);
-  const [{ damaged }] = damagedSegments(inspect(test));
-  assertEquals(damaged, [
+  assertThrows(() => test.crash(), CorruptLogError);
+  const [{ corrupt }] = corruptSegments(inspect(test));
+  assertEquals(corrupt, [
     { kind: "checksum", position: 100, end: 200, firstOffset: 4, lastOffset: 4 },
   ]);
   const removed = test.files.readFile(test.path(logName(3))).slice(100, 200);
   assertEquals(repair(test), [test.path("damaged-00000000000000000003-100")]);
   assertEquals(test.files.readFile(test.path("damaged-00000000000000000003-100")), removed);
-  assertEquals(damagedSegments(inspect(test)), []);
+  assertEquals(corruptSegments(inspect(test)), []);
   test.crash();
   assertEquals(offsets(test), allBut(9, 4));
   assertEquals(test.log.findByTimestamp(TEST_TIME_MS + 4)?.offset, 5);
@@ -103,7 +103,7 @@ Deno.test("repairLog: a segment without valid batches becomes empty, and reads s
 Deno.test("repairLog: truncates a torn end below the recovery point", () => {
   const test = segmented(5);
   rewrite(test, 3, (bytes) => bytes.slice(0, 150));
-  assertThrows(() => test.crash({ recoveryPoint: 5 }), DamagedLogError);
+  assertThrows(() => test.crash({ recoveryPoint: 5 }), CorruptLogError);
   repair(test);
   test.crash({ recoveryPoint: 5 });
   assertEquals(offsets(test), allBut(4));

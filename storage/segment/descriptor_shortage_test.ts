@@ -32,13 +32,13 @@ for (const flushMessages of [Infinity, 1]) {
     test.append(log, "a");
     await settle();
     test.clock.advance(LONG_MS);
-    test.endTurn();
+    test.endIteration();
     await settle();
     assertEquals([flushed, log.isOffline], [[], false]);
 
     restore();
     test.clock.advance(LONG_MS);
-    test.endTurn();
+    test.endIteration();
     await settle();
     test.clock.advance(LONG_MS);
     await settle();
@@ -94,16 +94,16 @@ Deno.test("EMFILE: removal of a deleted partition's directory is retried", async
   const test = new TestManager();
   test.append(test.open("t"), "a");
   test.manager.delete({ topic: "t", partition: 0 });
-  test.endTurn();
+  test.endIteration();
   const fail = (path: string) => new FileSystemError("EMFILE", path);
   test.files.failure = (operation, path) => operation === "remove" ? fail(path) : null;
   test.clock.advance(DEFAULT_LOG_CONFIG.fileDeleteDelayMs);
   await settle();
-  assertEquals(test.folderNames().length, 1);
+  assertEquals(test.directoryNames().length, 1);
   test.files.failure = () => null;
   test.clock.advance(DEFAULT_LOG_CONFIG.fileDeleteDelayMs);
   await settle();
-  assertEquals([test.folderNames(), test.manager.directories[0].isOffline], [[], false]);
+  assertEquals([test.directoryNames(), test.manager.directories[0].isOffline], [[], false]);
 });
 
 Deno.test("EMFILE: a read fails and can be retried", async () => {

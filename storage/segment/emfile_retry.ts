@@ -10,7 +10,7 @@ import { type FileSystem, isOutOfDescriptors } from "../../lib/fs/files.ts";
  * Wraps `files` so that an operation that runs out of file descriptors calls `releaseHandle` and
  * retries. The error is thrown once `releaseHandle` returns false.
  */
-export function sparingFiles(files: FileSystem, releaseHandle: () => boolean): FileSystem {
+export function withEmfileRetry(files: FileSystem, releaseHandle: () => boolean): FileSystem {
   const retry = <T>(open: () => T): T => {
     for (;;) {
       try {
@@ -44,7 +44,7 @@ export function sparingFiles(files: FileSystem, releaseHandle: () => boolean): F
     replaceInBackground: (path, content) =>
       retryAsync(() => files.replaceInBackground(path, content)),
     list: (directory) => retry(() => files.list(directory)),
-    makeDirectory: (path) => files.makeDirectory(path),
+    createDirectory: (path) => files.createDirectory(path),
     syncDirectory: (path) => retry(() => files.syncDirectory(path)),
     syncDirectoryInBackground: (path) => retryAsync(() => files.syncDirectoryInBackground(path)),
     get canSyncDisk() {

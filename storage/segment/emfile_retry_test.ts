@@ -24,7 +24,7 @@ Deno.test("EMFILE retry: closes the least recently used file", () => {
   const open = new OpenFiles(files, 1000);
   PATHS.forEach((path, i) => open.use(owners[i], path));
   assertEquals(owners.map((owner) => open.has(owner)), [false, true, true]);
-  const created = open.sparing.openWrite("/data/d");
+  const created = open.retryingFiles.openWrite("/data/d");
   assertEquals(owners.map((owner) => open.has(owner)), [false, false, true]);
   created.close();
   assertEquals(files.openHandles, 1);
@@ -46,8 +46,12 @@ Deno.test("EMFILE retry: other errors are thrown immediately and close no file",
   const open = new OpenFiles(files, 1000);
   open.use(owners[0], PATHS[0]);
   files.failure = (_, path) => path === PATHS[1] ? new FileSystemError("EIO", path) : null;
-  assertThrows(() => open.sparing.openRead(PATHS[1]), FileSystemError, "EIO");
-  await assertRejects(() => open.sparing.removeInBackground(PATHS[1]), FileSystemError, "EIO");
+  assertThrows(() => open.retryingFiles.openRead(PATHS[1]), FileSystemError, "EIO");
+  await assertRejects(
+    () => open.retryingFiles.removeInBackground(PATHS[1]),
+    FileSystemError,
+    "EIO",
+  );
   assertEquals(open.count, 1);
 });
 
@@ -57,6 +61,6 @@ Deno.test("EMFILE retry: also applies to background removal", async () => {
   open.use(owners[0], PATHS[0]);
   files.failure = (operation, path) =>
     operation === "remove" && files.openHandles > 0 ? new FileSystemError("ENFILE", path) : null;
-  await open.sparing.removeInBackground(PATHS[1]);
+  await open.retryingFiles.removeInBackground(PATHS[1]);
   assertEquals([files.exists(PATHS[1]), open.count], [false, 0]);
 });

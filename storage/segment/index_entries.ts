@@ -6,7 +6,7 @@
  * rebuilds their indexes.
  */
 import type { FileSystem } from "../../lib/fs/files.ts";
-import type { IndexPages } from "./index_pages.ts";
+import type { IndexPageCache } from "./index_pages.ts";
 
 /** The number of entries per read or write. */
 export const PAGE_ENTRIES = 512;
@@ -22,10 +22,10 @@ export class CorruptIndexError extends Error {
 }
 
 /** The entry format of one type of index. */
-export interface EntryKind {
+export interface EntryFormat {
   readonly bytes: number;
   /** Describes the first invalid entry in a page, or returns null if all are valid. */
-  readonly fault: (entries: DataView) => string | null;
+  readonly problem: (entries: DataView) => string | null;
 }
 
 export class IndexEntries {
@@ -39,15 +39,15 @@ export class IndexEntries {
   constructor(
     protected readonly files: FileSystem,
     public path: string,
-    private readonly pages: IndexPages,
-    private readonly kind: EntryKind,
+    private readonly pages: IndexPageCache,
+    private readonly format: EntryFormat,
   ) {
     this.key = pages.newKey();
   }
 
   /** Checks the file's existence and size without reading it. Throws `CorruptIndexError`. */
   checkFile(): void {
-    const { path, kind: format } = this;
+    const { path, format } = this;
     const status = this.files.status(path);
     if (status === null) throw new CorruptIndexError(`${path} does not exist`);
     if (status.size % format.bytes === 0) return;
@@ -56,20 +56,20 @@ export class IndexEntries {
     );
   }
 
-  private get onFile(): number {
+  private get persistedCount(): number {
     if (this.fileCount < 0) {
-      this.fileCount = Math.floor((this.files.status(this.path)?.size ?? 0) / this.kind.bytes);
+      this.fileCount = Math.floor((this.files.status(this.path)?.size ?? 0) / this.format.bytes);
     }
     return this.fileCount;
   }
 
   get count(): number {
-    return this.onFile + this.addedCount;
+    return this.persistedCount + this.addedCount;
   }
 
   /** Calls `read` with the buffer and position of an entry. Throws `CorruptIndexError`. */
   protected read<T>(index: number, read: (entries: DataView, at: number) => T): T {
-    const { onFile: persistedCount, kind: format } = this;
+    const { persistedCount, format } = this;
     if (index >= persistedCount) return read(this.added, (index - persistedCount) * format.bytes);
     const page = Math.floor(index / PAGE_ENTRIES);
     return read(this.page(page), (index - page * PAGE_ENTRIES) * format.bytes);
@@ -80,7 +80,7 @@ export class IndexEntries {
    * Throws `CorruptIndexError`.
    */
   protected countWhile(predicate: (entries: DataView, at: number) => boolean): number {
-    const { onFile: persistedCount, addedCount, kind: format } = this;
+    const { persistedCount, addedCount, format } = this;
     if (addedCount > 0 && predicate(this.added, 0)) {
       return persistedCount + searchIn(this.added, addedCount, format.bytes, predicate);
     }
@@ -102,7 +102,7 @@ export class IndexEntries {
   }
 
   private readPage(page: number): DataView {
-    const { path, kind: format, onFile: persistedCount } = this;
+    const { path, format, persistedCount } = this;
     const first = page * PAGE_ENTRIES;
     const bytes = new Uint8Array(Math.min(PAGE_ENTRIES, persistedCount - first) * format.bytes);
     const file = this.files.openRead(path);
@@ -114,7 +114,7 @@ export class IndexEntries {
       file.close();
     }
     const entries = new DataView(bytes.buffer);
-    const problem = format.fault(entries);
+    const problem = format.problem(entries);
     if (problem !== null) throw new CorruptIndexError(`${path} has an invalid entry: ${problem}`);
     this.pages.add(this.key, page, entries);
     return entries;
@@ -122,7 +122,7 @@ export class IndexEntries {
 
   /** Reserves space for an entry in `added` and returns its position. */
   protected addEntry(): number {
-    const { bytes } = this.kind;
+    const { bytes } = this.format;
     if (this.addedCount === PAGE_ENTRIES) this.persist();
     const at = this.addedCount * bytes;
     if (at === this.added.byteLength) {
@@ -136,7 +136,7 @@ export class IndexEntries {
 
   /** Drops all but the first `count` entries. The file is not changed until `persist`. */
   protected truncate(count: number): void {
-    const { onFile: persistedCount } = this;
+    const { persistedCount } = this;
     if (count >= persistedCount) {
       this.addedCount = Math.min(this.addedCount, count - persistedCount);
       return;
@@ -147,7 +147,7 @@ export class IndexEntries {
   }
 
   /** Discards the in-memory state, so that it is reloaded from the file. */
-  protected forget(): void {
+  protected invalidate(): void {
     this.reset();
     this.fileCount = -1;
   }
@@ -161,7 +161,7 @@ export class IndexEntries {
 
   /** Writes pending changes. Throws `CorruptIndexError` if the file was truncated or deleted. */
   persist(): void {
-    const { files, path, onFile: persistedCount, addedCount, kind: format } = this;
+    const { files, path, persistedCount, addedCount, format } = this;
     const size = files.status(path)?.size ?? -1;
     const persistedBytes = persistedCount * format.bytes;
     if (size < persistedBytes && persistedCount > 0) {

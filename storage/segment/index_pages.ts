@@ -14,7 +14,7 @@ interface Page {
   isUsed: boolean;
 }
 
-export class IndexPages {
+export class IndexPageCache {
   private readonly pages = new Map<number, Page>();
   private indexes = 0;
   private bytes = 0;
@@ -41,11 +41,11 @@ export class IndexPages {
   add(key: number, page: number, entries: DataView): void {
     this.bytes += entries.byteLength;
     this.pages.set(key + page, { entries, isUsed: false });
-    if (this.bytes > this.bytesMax) this.makeRoom();
+    if (this.bytes > this.bytesMax) this.evict();
   }
 
   /** Evicts the oldest pages, but gives recently used ones a second chance. */
-  private makeRoom(): void {
+  private evict(): void {
     for (const [at, page] of this.pages) {
       if (this.bytes <= this.bytesMax) return;
       this.pages.delete(at);

@@ -39,7 +39,7 @@ interface PendingDeletion {
 export class LogSegments {
   private segments: Segment[] = [];
   /** Deleted segments whose files still exist, with the timers that will remove them. */
-  private doomed: readonly PendingDeletion[] = [];
+  private pendingDeletions: readonly PendingDeletion[] = [];
   /** Called if a background operation or a slice read fails. */
   private onFailure: ((error: unknown) => void) | null = null;
 
@@ -50,7 +50,7 @@ export class LogSegments {
   ) {}
 
   /** Sets the owning log's handler for failures outside its own calls. May be called only once. */
-  belongTo(onFailure: (error: unknown) => void): void {
+  setFailureHandler(onFailure: (error: unknown) => void): void {
     if (this.onFailure !== null) {
       throw new Error(`The segments in ${this.directory} already belong to a log`);
     }
@@ -93,7 +93,7 @@ export class LogSegments {
   }
 
   /** Constructs a segment object, without creating its files or adding it to the log. */
-  make(baseOffset: number, suffix = ""): Segment {
+  newSegment(baseOffset: number, suffix = ""): Segment {
     const { files, openFiles, tail, clock, random, report } = this.environment;
     const jitterMs = Math.min(this.config.segmentJitterMs, this.config.segmentMs);
     return new Segment({
@@ -114,7 +114,7 @@ export class LogSegments {
 
   /** Opens the existing segments with these base offsets, which must be in ascending order. */
   open(baseOffsets: readonly number[]): void {
-    this.segments = baseOffsets.map((baseOffset) => this.make(baseOffset).open());
+    this.segments = baseOffsets.map((baseOffset) => this.newSegment(baseOffset).open());
   }
 
   /** Adds a segment at the end of the log. */
@@ -146,7 +146,7 @@ export class LogSegments {
   /** Closes the active segment and starts a new one at `baseOffset`. */
   roll(baseOffset: number): void {
     this.active.seal();
-    this.add(this.make(baseOffset).create());
+    this.add(this.newSegment(baseOffset).create());
   }
 
   /** Returns the index of the last segment whose base offset is at most `offset`. */
@@ -260,7 +260,7 @@ export class LogSegments {
     this.renameSegment(baseOffset, CLEANED_SUFFIX, SWAP_SUFFIX);
     for (const segment of replaced) this.delete(segment);
     this.renameSegment(baseOffset, SWAP_SUFFIX, "");
-    this.segments.splice(at, replaced.length, this.make(baseOffset).open());
+    this.segments.splice(at, replaced.length, this.newSegment(baseOffset).open());
     return true;
   }
 
@@ -299,10 +299,10 @@ export class LogSegments {
    * first, so running out of file descriptors leaves the log unchanged.
    */
   restartAt(offset: number): void {
-    this.make(offset, CLEANED_SUFFIX).create(0);
+    this.newSegment(offset, CLEANED_SUFFIX).create(0);
     for (const segment of [...this.segments].reverse()) this.delete(segment);
     this.renameSegment(offset, CLEANED_SUFFIX, "");
-    this.segments.splice(0, Infinity, this.make(offset).open());
+    this.segments.splice(0, Infinity, this.newSegment(offset).open());
   }
 
   /** Renames a segment's files immediately and removes them after `file.delete.delay.ms`. */
@@ -313,20 +313,20 @@ export class LogSegments {
       if (files.exists(path)) files.rename(path, path + DELETED_SUFFIX);
     }
     const timer = clock.schedule(this.config.fileDeleteDelayMs, () => {
-      this.doomed = this.doomed.filter((each) => each.segment !== segment);
+      this.pendingDeletions = this.pendingDeletions.filter((each) => each.segment !== segment);
       segment.close();
       for (const path of segment.paths) {
         files.removeInBackground(path + DELETED_SUFFIX).catch(this.fail);
       }
     });
-    this.doomed = [...this.doomed, { segment, timer }];
+    this.pendingDeletions = [...this.pendingDeletions, { segment, timer }];
   }
 
   /** Updates paths after the directory has been renamed. Reads in progress continue. */
   movedTo(directory: string): void {
     this.directory = directory;
     for (const segment of this.segments) segment.movedTo(directory);
-    for (const { segment } of this.doomed) segment.movedTo(directory);
+    for (const { segment } of this.pendingDeletions) segment.movedTo(directory);
   }
 
   /** Called before the directory is renamed for removal. */
@@ -336,16 +336,16 @@ export class LogSegments {
 
   /** Releases all files and memory without writing. */
   close(): void {
-    this.closeDoomed();
+    this.closePendingDeletions();
     for (const segment of this.segments) segment.close();
   }
 
   /** Closes the segments that are pending deletion. The next startup removes their files. */
-  private closeDoomed(): void {
-    for (const { segment, timer } of this.doomed) {
+  private closePendingDeletions(): void {
+    for (const { segment, timer } of this.pendingDeletions) {
       timer.cancel();
       segment.close();
     }
-    this.doomed = [];
+    this.pendingDeletions = [];
   }
 }

@@ -3,8 +3,8 @@
  * an offset relative to the base offset, and a position in the log file.
  */
 import type { FileSystem } from "../../lib/fs/files.ts";
-import { type EntryKind, IndexEntries } from "./index_entries.ts";
-import { IndexPages } from "./index_pages.ts";
+import { type EntryFormat, IndexEntries } from "./index_entries.ts";
+import { IndexPageCache } from "./index_pages.ts";
 
 export const OFFSET_ENTRY_BYTES = 8;
 
@@ -13,9 +13,9 @@ export interface OffsetPosition {
   readonly position: number;
 }
 
-const OFFSET_ENTRIES: EntryKind = {
+const OFFSET_ENTRIES: EntryFormat = {
   bytes: OFFSET_ENTRY_BYTES,
-  fault(entries) {
+  problem(entries) {
     // The first batch has no entry.
     let offset = -1;
     let position = 0;
@@ -39,7 +39,7 @@ export class OffsetIndex extends IndexEntries {
     path: string,
     private readonly baseOffset: number,
     private readonly bytesMax: number,
-    pages: IndexPages = new IndexPages(),
+    pages: IndexPageCache = new IndexPageCache(),
   ) {
     super(files, path, pages, OFFSET_ENTRIES);
   }

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts"
 import { fc } from "../../lib/testing/fast_check.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { CorruptIndexError, PAGE_ENTRIES } from "./index_entries.ts";
-import { IndexPages } from "./index_pages.ts";
+import { IndexPageCache } from "./index_pages.ts";
 import { OffsetIndex } from "./offset_index.ts";
 
 const PATH = "/data/demo-0/00000000000000001000.index";
@@ -10,7 +10,7 @@ const BASE = 1000;
 
 function createFiles(hex?: string): MemoryFiles {
   const files = new MemoryFiles();
-  files.makeDirectory("/data/demo-0");
+  files.createDirectory("/data/demo-0");
   if (hex !== undefined) files.put(PATH, Uint8Array.fromHex(hex));
   return files;
 }
@@ -105,7 +105,7 @@ Deno.test("offset index: persist() throws if the file was deleted or truncated e
 
 Deno.test("offset index: persisted entries use no memory beyond the page cache limit", () => {
   const files = createFiles();
-  const pages = new IndexPages(8192);
+  const pages = new IndexPageCache(8192);
   const index = new OffsetIndex(files, PATH, BASE, 1 << 20, pages);
   index.reset();
   const count = 10 * PAGE_ENTRIES + 7;

@@ -3,8 +3,8 @@
  * partitions than its file descriptor limit.
  */
 import type { FileHandle, FileSystem } from "../../lib/fs/files.ts";
-import { IndexPages } from "./index_pages.ts";
-import { sparingFiles } from "./emfile_retry.ts";
+import { IndexPageCache } from "./index_pages.ts";
+import { withEmfileRetry } from "./emfile_retry.ts";
 
 /** The cache key of a handle. */
 export type FileOwner = object;
@@ -20,12 +20,12 @@ export class OpenFiles {
   private readonly open = new Map<FileOwner, OpenFile>();
   private latest: FileOwner | null = null;
   /** A file system that closes cached handles and retries if it runs out of file descriptors. */
-  readonly sparing: FileSystem;
+  readonly retryingFiles: FileSystem;
   /** Recently read index pages. Index files are not held open. */
-  readonly indexPages = new IndexPages();
+  readonly indexPages = new IndexPageCache();
 
   constructor(files: FileSystem, private readonly filesMax: number) {
-    this.sparing = sparingFiles(files, () => this.closeOne());
+    this.retryingFiles = withEmfileRetry(files, () => this.closeOne());
   }
 
   /** The number of open files. */
@@ -50,15 +50,15 @@ export class OpenFiles {
   }
 
   private openFile(owner: FileOwner, path: string): OpenFile {
-    this.makeRoom();
-    const opened = { handle: this.sparing.openExisting(path), pins: 0 };
+    this.evict();
+    const opened = { handle: this.retryingFiles.openExisting(path), pins: 0 };
     this.open.set(owner, opened);
     this.latest = owner;
     return opened;
   }
 
   /** Pinned files stay open, even if that exceeds the limit. */
-  private makeRoom(): void {
+  private evict(): void {
     while (this.open.size >= this.filesMax && this.closeOne()) { /* Keep evicting. */ }
   }
 

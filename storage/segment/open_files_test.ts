@@ -72,7 +72,7 @@ Deno.test("open files: many logs can be written and read with few handles", asyn
     for (const [i, log] of logs.entries()) {
       log.appendAsLeader(textBatch([`${i}.${round}`]), 0, "client");
     }
-    node.endTurn();
+    node.endIteration();
     assertEquals(node.files.openHandles <= 4, true);
   }
   const expected = logs.map((_, i) => `${i}.0,${i}.1,${i}.2`);

@@ -162,9 +162,9 @@ export class Segment {
   }
 
   /** Indexes a batch that was appended at `position`. */
-  noteBatch(batch: BatchView, position: number): void {
+  indexBatch(batch: BatchView, position: number): void {
     if (position === 0) this.first = firstBatchOf(batch);
-    this.indexes.note(batch, position);
+    this.indexes.indexBatch(batch, position);
   }
 
   /**

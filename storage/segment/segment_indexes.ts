@@ -67,7 +67,7 @@ export class SegmentIndexes {
   }
 
   /** Requires validation before the next use. All offsets must be below `offsetLimit`. */
-  distrust(offsetLimit: number): void {
+  markUnchecked(offsetLimit: number): void {
     this.offsetLimit = offsetLimit;
     this.offsetsUnchecked = true;
     this.timesUnchecked = true;
@@ -112,7 +112,7 @@ export class SegmentIndexes {
   }
 
   /** Runs an index operation. If an index is corrupt, rebuilds both and retries once. */
-  private ask<T>(operation: () => T): T {
+  private withRebuild<T>(operation: () => T): T {
     try {
       return operation();
     } catch (error) {
@@ -126,7 +126,9 @@ export class SegmentIndexes {
     const { baseOffset, report } = this.options;
     report?.(describeRebuild(problem, baseOffset));
     this.reset();
-    for (const { batch, position } of scanBatches(this.batches, 0)) this.note(batch, position);
+    for (const { batch, position } of scanBatches(this.batches, 0)) {
+      this.indexBatch(batch, position);
+    }
     this.persist();
   }
 
@@ -142,7 +144,7 @@ export class SegmentIndexes {
   }
 
   /** Indexes a batch that was appended at `position`. */
-  note(batch: BatchView, position: number): void {
+  indexBatch(batch: BatchView, position: number): void {
     const { recordsMaxTimestamp: timestamp, lastOffset } = batch;
     if (timestamp > this.largestTime.timestamp) this.largest = { timestamp, offset: lastOffset };
     const isDue = this.bytesSinceEntry > this.options.indexIntervalBytes;
@@ -169,18 +171,18 @@ export class SegmentIndexes {
 
   /** The max timestamp so far and its offset. The timestamp is -1 if no record has one. */
   get largestTime(): TimestampOffset {
-    return this.largest ??= this.askTimes((times) => times.last);
+    return this.largest ??= this.withTimeIndex((times) => times.last);
   }
 
-  private askOffsets<T>(operation: (offsets: OffsetIndex) => T): T {
-    return this.ask(() => {
+  private withOffsetIndex<T>(operation: (offsets: OffsetIndex) => T): T {
+    return this.withRebuild(() => {
       this.checkOffsets();
       return operation(this.offsets);
     });
   }
 
-  private askTimes<T>(operation: (times: TimeIndex) => T): T {
-    return this.ask(() => {
+  private withTimeIndex<T>(operation: (times: TimeIndex) => T): T {
+    return this.withRebuild(() => {
       this.checkTimes();
       return operation(this.times);
     });
@@ -188,36 +190,36 @@ export class SegmentIndexes {
 
   /** Returns the last entry at or before `offset`, or the start of the segment if there is none. */
   lookup(offset: number): OffsetPosition {
-    return this.askOffsets((offsets) => offsets.lookup(offset));
+    return this.withOffsetIndex((offsets) => offsets.lookup(offset));
   }
 
   /** The last entry, or the start of the segment if the index is empty. */
   get last(): OffsetPosition {
-    return this.askOffsets((offsets) => offsets.last);
+    return this.withOffsetIndex((offsets) => offsets.last);
   }
 
   /** Returns the offset of the first entry at or after `position`, or null if there is none. */
   upperBoundOffset(position: number): number | null {
-    return this.askOffsets((offsets) => offsets.upperBoundOffset(position));
+    return this.withOffsetIndex((offsets) => offsets.upperBoundOffset(position));
   }
 
   /** Returns the position of the last entry at or before `position`, or 0 if there is none. */
   floorPosition(position: number): number {
-    return this.askOffsets((offsets) => offsets.floorPosition(position));
+    return this.withOffsetIndex((offsets) => offsets.floorPosition(position));
   }
 
   /**
    * Returns the last entry at or before `timestamp`, or the start of the segment if there is none.
    */
   lookupTime(timestamp: number): TimestampOffset {
-    return this.askTimes((times) => times.lookup(timestamp));
+    return this.withTimeIndex((times) => times.lookup(timestamp));
   }
 
   /** Removes all entries at or after `offset`, then calls `truncateBatches`. */
   truncateTo(offset: number, truncateBatches: () => void): void {
     const { largestTime } = this;
-    this.askOffsets((offsets) => offsets.truncateTo(offset));
-    this.askTimes((times) => times.truncateTo(offset));
+    this.withOffsetIndex((offsets) => offsets.truncateTo(offset));
+    this.withTimeIndex((times) => times.truncateTo(offset));
     truncateBatches();
     this.bytesSinceEntry = 0;
     if (largestTime.offset >= offset) this.largest = this.findLargestTime();
@@ -236,7 +238,7 @@ export class SegmentIndexes {
 
   /** Writes both indexes to their files and releases their buffers. */
   seal(): void {
-    this.ask(() => this.persist());
+    this.withRebuild(() => this.persist());
   }
 
   private persist(): void {

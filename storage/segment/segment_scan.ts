@@ -137,7 +137,7 @@ export function* scanBatches(
     let inBlock = 0;
     for (;;) {
       batch.moveTo(inBlock);
-      const size = batch.wholeSize();
+      const size = batch.sizeIfComplete();
       if (size < 0) break;
       yield { batch, position: at + inBlock };
       inBlock += size;

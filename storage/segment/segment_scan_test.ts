@@ -20,7 +20,7 @@ const BASE = 100;
 
 function createSegment(indexIntervalBytes = 4096): Segment {
   const files = new MemoryFiles();
-  files.makeDirectory("/data/demo-0");
+  files.createDirectory("/data/demo-0");
   return new Segment({
     files,
     openFiles: new OpenFiles(files, 100),
@@ -41,7 +41,7 @@ function append(segment: Segment, offset: number, bytes: Uint8Array): void {
   batch.leaderEpoch = 7;
   const position = segment.size;
   segment.append(bytes);
-  segment.noteBatch(batch, position);
+  segment.indexBatch(batch, position);
   segment.flush();
 }
 

@@ -19,7 +19,7 @@ interface Fixture {
 
 function createSegment(options: Partial<SegmentOptions> & { tailBytesMax?: number } = {}): Fixture {
   const files = new MemoryFiles();
-  files.makeDirectory(DIRECTORY);
+  files.createDirectory(DIRECTORY);
   const tail = new TailCache(options.tailBytesMax ?? 1 << 20);
   const segment = segmentOn(files, tail, options).create();
   return { files, tail, segment };
@@ -47,7 +47,7 @@ function append(segment: Segment, offset: number, size: number, timestamp = 5000
   batch.baseOffset = offset;
   const position = segment.size;
   segment.append(bytes);
-  segment.noteBatch(batch, position);
+  segment.indexBatch(batch, position);
   return bytes;
 }
 

@@ -58,7 +58,7 @@ export class TailCache {
     }
     if (sizeClass >= CHUNK_BYTES.length) sizeClass = -1;
     const size = sizeClass < 0 ? needed : CHUNK_BYTES[sizeClass];
-    this.makeRoom(size);
+    this.evictFor(size);
     const buffer = this.takeSpare(sizeClass) ?? new Uint8Array(size);
     const chunk = { buffer, position, length: 0, written: 0, sizeClass, evict };
     this.chunks.add(chunk);
@@ -80,7 +80,7 @@ export class TailCache {
     }
   }
 
-  private makeRoom(size: number): void {
+  private evictFor(size: number): void {
     for (const chunk of this.chunks) {
       if (this.bytes + size <= this.bytesMax) return;
       if (chunk.written === chunk.length) this.release(chunk);

@@ -4,8 +4,8 @@
  */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { getInt64, setInt64 } from "../../protocol/records/batch.ts";
-import { type EntryKind, IndexEntries } from "./index_entries.ts";
-import { IndexPages } from "./index_pages.ts";
+import { type EntryFormat, IndexEntries } from "./index_entries.ts";
+import { IndexPageCache } from "./index_pages.ts";
 
 export const TIME_ENTRY_BYTES = 12;
 
@@ -15,9 +15,9 @@ export interface TimestampOffset {
   readonly offset: number;
 }
 
-const TIME_ENTRIES: EntryKind = {
+const TIME_ENTRIES: EntryFormat = {
   bytes: TIME_ENTRY_BYTES,
-  fault(entries) {
+  problem(entries) {
     let timestamp = -1;
     let offset = 0;
     for (let at = 0; at < entries.byteLength; at += TIME_ENTRY_BYTES) {
@@ -40,7 +40,7 @@ export class TimeIndex extends IndexEntries {
     path: string,
     private readonly baseOffset: number,
     private readonly bytesMax: number,
-    pages: IndexPages = new IndexPages(),
+    pages: IndexPageCache = new IndexPageCache(),
   ) {
     super(files, path, pages, TIME_ENTRIES);
   }

@@ -8,7 +8,7 @@ const BASE = 1000;
 
 function createFiles(hex?: string): MemoryFiles {
   const files = new MemoryFiles();
-  files.makeDirectory("/data/demo-0");
+  files.createDirectory("/data/demo-0");
   if (hex !== undefined) files.put(PATH, Uint8Array.fromHex(hex));
   return files;
 }

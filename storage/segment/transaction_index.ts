@@ -5,8 +5,8 @@
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { getInt64, setInt64 } from "../../protocol/records/batch.ts";
 import { MalformedFileError } from "../text_formats.ts";
-import { CorruptIndexError, type EntryKind, IndexEntries } from "./index_entries.ts";
-import type { IndexPages } from "./index_pages.ts";
+import { CorruptIndexError, type EntryFormat, IndexEntries } from "./index_entries.ts";
+import type { IndexPageCache } from "./index_pages.ts";
 
 const VERSION = 0;
 const ENTRY_BYTES = 34;
@@ -64,9 +64,9 @@ export function transactionIndexBytes(entries: readonly AbortedTransaction[]): U
   return bytes;
 }
 
-const TRANSACTION_ENTRIES: EntryKind = {
+const TRANSACTION_ENTRIES: EntryFormat = {
   bytes: ENTRY_BYTES,
-  fault(entries) {
+  problem(entries) {
     let marker = -1;
     for (let at = 0; at < entries.byteLength; at += ENTRY_BYTES) {
       const version = entries.getInt16(at);
@@ -86,7 +86,7 @@ const TRANSACTION_ENTRIES: EntryKind = {
 
 /** The transaction index of one segment. Entries are written immediately, since aborts are rare. */
 export class TransactionIndex extends IndexEntries {
-  constructor(files: FileSystem, path: string, pages: IndexPages) {
+  constructor(files: FileSystem, path: string, pages: IndexPageCache) {
     super(files, path, pages, TRANSACTION_ENTRIES);
   }
 
@@ -130,7 +130,7 @@ export class TransactionIndex extends IndexEntries {
   /** Replaces all entries. Rewrites and fsyncs the file only if its contents differ. */
   replace(entries: readonly AbortedTransaction[]): void {
     const bytes = transactionIndexBytes(entries);
-    if (this.holds(bytes)) return;
+    if (this.fileEquals(bytes)) return;
     this.reset();
     if (entries.length === 0) return this.files.remove(this.path);
     const file = this.files.openWrite(this.path);
@@ -141,10 +141,10 @@ export class TransactionIndex extends IndexEntries {
     } finally {
       file.close();
     }
-    this.forget();
+    this.invalidate();
   }
 
-  private holds(expected: Uint8Array): boolean {
+  private fileEquals(expected: Uint8Array): boolean {
     const status = this.files.status(this.path);
     if (status === null) return expected.length === 0;
     if (status.size !== expected.length) return false;

@@ -1,5 +1,5 @@
 /** Helpers for testing a node with compacted logs. */
-import { inLaterTurn } from "../../lib/async/clock.ts";
+import { inNextIteration } from "../../lib/async/clock.ts";
 import type { PartitionLog } from "../log/log.ts";
 import type { LogConfig } from "../log/log_config.ts";
 import { keyedBatch, textsIn } from "./cleaning.ts";
@@ -19,7 +19,7 @@ export function segment(node: TestManager, log: PartitionLog, texts: string): vo
   node.clock.advance(2000);
   const batch = keyedBatch(texts.split(" "), { timestamp: node.clock.now() });
   log.appendAsLeader(batch.bytes, 0, "client");
-  node.endTurn();
+  node.endIteration();
   log.raiseHighWatermark(Infinity);
 }
 
@@ -30,7 +30,7 @@ export function fill(node: TestManager, log: PartitionLog, ...segments: string[]
 /** Advances the clock so that the log cleaner runs one pass. */
 export async function pass(node: TestManager, ms = CLEANER_BACKOFF_MS): Promise<void> {
   node.clock.advance(ms);
-  await new Promise<void>((resolve) => inLaterTurn(resolve));
+  await new Promise<void>((resolve) => inNextIteration(resolve));
 }
 
 export function texts(log: PartitionLog): string[] {

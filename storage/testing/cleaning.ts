@@ -6,7 +6,7 @@ import { controlRecordKey, ControlType } from "../../protocol/control_records/mo
 import { batchesOf, readRecords, type Record } from "../../protocol/records/read.ts";
 import { type BatchOptions, buildBatch } from "../../protocol/records/builder.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
-import { type CleaningWorld, cleanLog } from "../cleaner/clean_log.ts";
+import { type CleaningEnvironment, cleanLog } from "../cleaner/clean_log.ts";
 import type { CleanerSettings } from "../cleaner/cleaner_settings.ts";
 import type { CleaningJob, CleaningResult } from "../cleaner/cleaning.ts";
 import { KeyHash } from "../cleaner/key_hash.ts";
@@ -150,12 +150,12 @@ export class CompactedLog {
   }
 
   /** Returns a cleaner environment that uses the log's disk and clock. */
-  world(overrides: Partial<CleaningWorld> = {}): CleaningWorld {
+  environment(overrides: Partial<CleaningEnvironment> = {}): CleaningEnvironment {
     return {
       files: this.test.files,
       clock: this.test.clock,
       random: new SeededRandom(1),
-      pause: (ms) => this.test.clock.advance(ms),
+      sleep: (ms) => this.test.clock.advance(ms),
       isAborted: () => false,
       ...overrides,
     };
@@ -165,7 +165,7 @@ export class CompactedLog {
   clean(overrides: Partial<CleaningJob> = {}): CleaningResult {
     const { log } = this;
     const segments = new Map(log.segments.closed.map((segment) => [segment.baseOffset, segment]));
-    const result = cleanLog(this.world(), this.job(overrides), (replaced) => {
+    const result = cleanLog(this.environment(), this.job(overrides), (replaced) => {
       assert(log.replaceSegments(replaced.map((baseOffset) => segments.get(baseOffset)!)));
     });
     this.cleanedOffset = result.endOffset;

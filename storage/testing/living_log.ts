@@ -4,9 +4,9 @@ import { type MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
 import { CompactedLog, textOf } from "./cleaning.ts";
 import {
+  failLinks,
   LogSource,
-  refuseLinks,
-  SNAPSHOT_FOLDER,
+  SNAPSHOT_DIRECTORY,
   snapshotRecords,
   takeSnapshot,
 } from "./snapshots.ts";
@@ -15,7 +15,7 @@ import { readManifest } from "../backup/manifest.ts";
 import { verifySnapshot } from "../backup/verify.ts";
 
 /** A log, a fake broker that serves it, and the disk that holds both the log and the snapshot. */
-export class Living {
+export class LiveLog {
   readonly compacted: CompactedLog;
   readonly source: LogSource;
 
@@ -36,8 +36,8 @@ export class Living {
   async take(pause = () => {}) {
     const created = await takeSnapshot(this.files, this.source, pause);
     this.files.failure = () => null;
-    assertEquals(verifySnapshot(this.files, SNAPSHOT_FOLDER).problems, []);
-    const [topic] = readManifest(this.files, SNAPSHOT_FOLDER).topics;
+    assertEquals(verifySnapshot(this.files, SNAPSHOT_DIRECTORY).problems, []);
+    const [topic] = readManifest(this.files, SNAPSHOT_DIRECTORY).topics;
     const [partition] = topic.partitions;
     const texts = snapshotRecords(this.files, partition)
       .map((record) => `${record.offset} ${textOf(record)}`);
@@ -55,7 +55,7 @@ export class Living {
 
   /** Whether a snapshot file is a hard link to the log's file. */
   isShared(name: string): boolean {
-    const [original, snapshot] = [TEST_DIRECTORY, `${SNAPSHOT_FOLDER}/topic-0`]
+    const [original, snapshot] = [TEST_DIRECTORY, `${SNAPSHOT_DIRECTORY}/topic-0`]
       .map((directory) => this.files.status(`${directory}/${name}`));
     return original!.inode === snapshot!.inode;
   }
@@ -69,10 +69,10 @@ export const logName = (offset: number) => `${String(offset).padStart(20, "0")}.
 /** Registers a test twice: with hard links, and on a file system that does not support them. */
 export function linkedAndCopied(
   name: string,
-  run: (prepare: (live: Living) => void) => unknown,
+  run: (prepare: (live: LiveLog) => void) => unknown,
 ) {
   Deno.test(`snapshot: ${name}`, async () => void await run(() => {}));
   Deno.test(`snapshot, copied: ${name}`, async () => {
-    await run((live) => refuseLinks(live.files));
+    await run((live) => failLinks(live.files));
   });
 }

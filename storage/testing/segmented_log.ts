@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { PartitionLog } from "../log/log.ts";
 import { type LoadOptions, tryLoadLog } from "../log/log_loader.ts";
-import { DamagedLogError, type LogDamage } from "../recovery/damage.ts";
+import { CorruptLogError, type LogCorruption } from "../recovery/damage.ts";
 import type { RecoveryJob } from "../recovery/recovery.ts";
 import { batchOfSize, TEST_TIME_MS } from "./batches.ts";
 import { TEST_DIRECTORY, TEST_TOPIC_ID, TestLog } from "./test_log.ts";
@@ -59,19 +59,19 @@ export function jobOf(test: TestLog, options: Partial<LoadOptions>): RecoveryJob
 }
 
 /** Overwrites the length field of the batch at position `at`. */
-export const lengthOf = (bytes: Uint8Array, at: number, length: number) =>
+export const setBatchLength = (bytes: Uint8Array, at: number, length: number) =>
   new DataView(bytes.buffer, bytes.byteOffset).setInt32(at + 8, length);
 
 /** Returns the corruption that recovery reports, and asserts that no file was modified. */
-export function damageOf(test: TestLog, options: Partial<LoadOptions> = {}): LogDamage {
+export function corruptionOf(test: TestLog, options: Partial<LoadOptions> = {}): LogCorruption {
   const before = contents(test);
-  const error = assertThrows(() => test.crash(options), DamagedLogError);
+  const error = assertThrows(() => test.crash(options), CorruptLogError);
   assertEquals(contents(test), before);
-  return (error as DamagedLogError).damage;
+  return (error as CorruptLogError).corruption;
 }
 
-export function assertDamage(
-  corruption: LogDamage,
+export function assertCorruption(
+  corruption: LogCorruption,
   segment: number,
   range: [position: number, end: number],
   offsets: [first: number, last: number | null],

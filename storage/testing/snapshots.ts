@@ -16,7 +16,7 @@ import type { SnapshotPartition } from "../backup/manifest.ts";
 import { TEST_TIME_MS } from "./batches.ts";
 import { TEST_TOPIC_ID } from "./test_log.ts";
 
-export const SNAPSHOT_FOLDER = "/snapshot";
+export const SNAPSHOT_DIRECTORY = "/snapshot";
 
 /** A fake broker for one log, with hooks that run before and after its responses. */
 export class LogSource implements SnapshotSource {
@@ -65,27 +65,27 @@ export function takeSnapshot(
     files,
     source,
     logDirs: ["/other", "/data"],
-    folder: SNAPSHOT_FOLDER,
+    directory: SNAPSHOT_DIRECTORY,
     about: {
       createdAt: new Date(TEST_TIME_MS).toISOString(),
       clusterId: "cluster",
       nodeId: 1,
       programVersion: "test",
     },
-    pause: () => Promise.resolve(pause()),
+    backoff: () => Promise.resolve(pause()),
     onStep() {},
   });
 }
 
 /** Makes hard links fail, as they do across file systems. */
-export function refuseLinks(files: MemoryFiles): void {
+export function failLinks(files: MemoryFiles): void {
   files.failure = (operation, path) =>
     operation === "link" ? new FileSystemError("EXDEV", path) : null;
 }
 
 /** Returns the records of a snapshot's only partition, from its start offset. */
 export function snapshotRecords(files: FileSystem, partition: SnapshotPartition): Record[] {
-  const directory = joinPath(SNAPSHOT_FOLDER, "topic-0");
+  const directory = joinPath(SNAPSHOT_DIRECTORY, "topic-0");
   return partition.files.filter(({ name }) => name.endsWith(".log")).flatMap(({ name }) => {
     const records: Record[] = [];
     for (const { batch } of batchesInFile(files, joinPath(directory, name))) {

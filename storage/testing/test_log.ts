@@ -8,7 +8,7 @@ import type { AppendInfo, LogEnvironment } from "../log/log_environment.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { endTxnMarkerBatch } from "../../protocol/records/end_txn_marker.ts";
 import { type BatchCipher, KEYLESS } from "../encryption/batch_cipher.ts";
-import { OpenedSlice } from "../encryption/opened_slice.ts";
+import { DecryptedSlice } from "../encryption/opened_slice.ts";
 import { DEFAULT_LOG_CONFIG, type LogConfig } from "../log/log_config.ts";
 import { loadLog, type LoadOptions } from "../log/log_loader.ts";
 import type { LogSlice } from "../log/log_slice.ts";
@@ -146,16 +146,16 @@ export class TestLog {
   }
 
   /** Like `read`, but decrypts the slice as for a client. */
-  readOpened(offset: number, bytesMax = Infinity): LogSlice | null {
+  readDecrypted(offset: number, bytesMax = Infinity): LogSlice | null {
     const slice = this.read(offset, bytesMax);
-    return slice?.isSealed ? OpenedSlice.of(slice, this.cipher ?? KEYLESS, Infinity) : slice;
+    return slice?.isSealed ? DecryptedSlice.of(slice, this.cipher ?? KEYLESS, Infinity) : slice;
   }
 
   /** Returns all records from `offset`, reading about `bytesMax` bytes at a time. */
   records(offset: number = this.log.logStartOffset, bytesMax = 1 << 20): Record[] {
     const all: Record[] = [];
     for (let at = offset;;) {
-      const batches = [...batchesOf(bytesOf(this.readOpened(at, bytesMax)))];
+      const batches = [...batchesOf(bytesOf(this.readDecrypted(at, bytesMax)))];
       if (batches.length === 0) return all;
       const records = batches.flatMap((batch) => readRecords(batch));
       all.push(...records.filter((record) => record.offset >= at));

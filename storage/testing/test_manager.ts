@@ -32,7 +32,7 @@ export const INITIAL_DELAY_MS = 30_000;
 export const CLEANER_BACKOFF_MS = 15_000;
 
 /** Optional overrides for the manager's dependencies. */
-export interface TestWorld {
+export interface TestEnvironment {
   readonly clock?: ManualClock;
   /** The size limit of the tail cache (default: the broker's limit). */
   readonly tailBytesMax?: number;
@@ -60,14 +60,14 @@ export class TestManager {
     readonly files = new MemoryFiles(),
     readonly paths: readonly string[] = ["/data"],
     private readonly openFilesMax = 1000,
-    environment: TestWorld = {},
+    environment: TestEnvironment = {},
   ) {
     this.clock = environment.clock ?? new ManualClock(TEST_TIME_MS);
     const inProcess = new CleaningInProcess({
       files,
       clock: this.clock,
       random: new SeededRandom(1),
-      pause: (ms) => this.clock.advance(ms),
+      sleep: (ms) => this.clock.advance(ms),
     });
     const capture = (level: string) => (message: string, fields?: LogFields) =>
       void this.lines.push({ level, message, fields });
@@ -106,7 +106,7 @@ export class TestManager {
   }
 
   private directory(path: string): LogDirectory {
-    this.files.makeDirectory(path);
+    this.files.createDirectory(path);
     this.files.syncDirectory(parentPath(path));
     const properties = { clusterId: "abc", nodeId: 1, directoryId: `id-of-${path}` };
     return new LogDirectory(this.files, path, properties, {
@@ -115,7 +115,7 @@ export class TestManager {
   }
 
   /** Ends the event loop iteration by running the deferred callbacks. */
-  endTurn(): void {
+  endIteration(): void {
     const { deferred } = this;
     this.deferred = [];
     for (const run of deferred) run();
@@ -131,7 +131,7 @@ export class TestManager {
   /** Appends a batch and flushes it. */
   append(log: PartitionLog, ...values: string[]): void {
     log.appendAsLeader(textBatch(values), 0, "client");
-    this.endTurn();
+    this.endIteration();
   }
 
   /** Returns a new manager on the files that a crash would leave. */
@@ -145,7 +145,7 @@ export class TestManager {
     return new TestManager(this.files, this.paths, this.openFilesMax);
   }
 
-  folderNames(path = "/data"): string[] {
+  directoryNames(path = "/data"): string[] {
     return this.files.list(path).filter(({ isDirectory }) => isDirectory).map(({ name }) => name);
   }
 

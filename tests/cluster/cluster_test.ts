@@ -9,11 +9,11 @@
  * The five-node tests need `CLUSTER_ROUNDS`; CI runs five nodes in the `five_nodes` part of
  * `compat`.
  */
-import { TemporaryFolder } from "../support/temporary_directory.ts";
-import { CUTS } from "./network_faults.ts";
-import { hurtCluster, type HurtName } from "./history.ts";
-import { HURTS } from "./node_faults.ts";
-import { networkRefusal } from "./network.ts";
+import { TemporaryDirectory } from "../support/temporary_directory.ts";
+import { NETWORK_FAULTS } from "./network_faults.ts";
+import { type FaultName, runFaultHistory } from "./history.ts";
+import { NODE_FAULTS } from "./node_faults.ts";
+import { whyNetworkUnavailable } from "./network.ts";
 import { runInOwnNetwork } from "./own_network.ts";
 
 const rounds = Number(Deno.env.get("CLUSTER_ROUNDS") ?? 0);
@@ -21,7 +21,7 @@ const seed = Number(Deno.env.get("CLUSTER_SEED") ?? 1);
 const chosen = Deno.env.get("CLUSTER_FAULT_NAMES")?.split(",").filter(Boolean);
 
 /** The default faults, which take about a minute. */
-const DEFAULT_NODE_FAULTS: readonly HurtName[] = [
+const DEFAULT_NODE_FAULTS: readonly FaultName[] = [
   "kill a leader",
   // The wiped node must be a voter again when it is ready, or the next kill loses the quorum.
   "wipe a follower",
@@ -29,30 +29,30 @@ const DEFAULT_NODE_FAULTS: readonly HurtName[] = [
   "pause a leader",
   "kill all nodes",
 ];
-const DEFAULT_NETWORK_FAULTS: readonly HurtName[] = [
+const DEFAULT_NETWORK_FAULTS: readonly FaultName[] = [
   "isolate a leader",
   "flap a leader-follower link",
   "fill a leader's disk",
 ];
 
 /** Returns the faults of this run: the selected ones, or `short` by default. */
-function selectFaults(all: object, short: readonly HurtName[]): HurtName[] {
-  const names = Object.keys(all).filter((name) => chosen?.includes(name) ?? true) as HurtName[];
+function selectFaults(all: object, short: readonly FaultName[]): FaultName[] {
+  const names = Object.keys(all).filter((name) => chosen?.includes(name) ?? true) as FaultName[];
   if (rounds === 0) return chosen === undefined ? [...short] : names;
   return Array.from({ length: rounds }, () => names).flat();
 }
 
 const [nodeFaults, networkFaults] = [
-  selectFaults(HURTS, DEFAULT_NODE_FAULTS),
-  selectFaults(CUTS, DEFAULT_NETWORK_FAULTS),
+  selectFaults(NODE_FAULTS, DEFAULT_NODE_FAULTS),
+  selectFaults(NETWORK_FAULTS, DEFAULT_NETWORK_FAULTS),
 ];
 
 Deno.test({
   name: "three nodes: no acknowledged record is lost under node faults",
   ignore: nodeFaults.length === 0,
   async fn() {
-    await using directory = await TemporaryFolder.make();
-    await hurtCluster({ folder: directory.path, nodes: 3, seed, hurts: nodeFaults });
+    await using directory = await TemporaryDirectory.create();
+    await runFaultHistory({ directory: directory.path, nodes: 3, seed, faults: nodeFaults });
   },
 });
 
@@ -60,22 +60,22 @@ Deno.test({
   name: "five nodes: no acknowledged record is lost under node faults",
   ignore: rounds === 0 || nodeFaults.length === 0,
   async fn() {
-    await using directory = await TemporaryFolder.make();
-    await hurtCluster({ folder: directory.path, nodes: 5, seed, hurts: nodeFaults });
+    await using directory = await TemporaryDirectory.create();
+    await runFaultHistory({ directory: directory.path, nodes: 5, seed, faults: nodeFaults });
   },
 });
 
-const skipReason = await networkRefusal();
+const skipReason = await whyNetworkUnavailable();
 if (skipReason !== null) console.log(`cluster: skipping network faults: ${skipReason}`);
 
 Deno.test({
   name: "three nodes: no acknowledged record is lost under network and disk faults",
   ignore: skipReason !== null || networkFaults.length === 0,
-  fn: () => runInOwnNetwork({ nodes: 3, seed, hurts: networkFaults }),
+  fn: () => runInOwnNetwork({ nodes: 3, seed, faults: networkFaults }),
 });
 
 Deno.test({
   name: "five nodes: no acknowledged record is lost under network and disk faults",
   ignore: skipReason !== null || rounds === 0 || networkFaults.length === 0,
-  fn: () => runInOwnNetwork({ nodes: 5, seed, hurts: networkFaults }),
+  fn: () => runInOwnNetwork({ nodes: 5, seed, faults: networkFaults }),
 });

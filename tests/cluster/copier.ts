@@ -2,7 +2,12 @@
  * Copies a topic exactly once with a transactional consume-transform-produce loop (KIP-98, KIP-447,
  * KIP-890). After a recoverable error, it resumes from the last committed transaction.
  */
-import { type ClusterClient, mayPass, type Node, requireNoError } from "../../client/cluster.ts";
+import {
+  type ClusterClient,
+  isRetriableError,
+  type Node,
+  requireNoError,
+} from "../../client/cluster.ts";
 import { fetchPartitions } from "../../client/consumer/reader.ts";
 import type { Random } from "../../lib/random.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
@@ -15,7 +20,7 @@ import { TxnOffsetCommit } from "../../protocol/messages/28_txn_offset_commit.ts
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import type { Record } from "../../protocol/records/read.ts";
-import { pause } from "../support/pause.ts";
+import { sleep } from "../support/pause.ts";
 
 const GROUP = "copier";
 const TRANSACTIONAL_ID = "copier";
@@ -71,17 +76,17 @@ export class Copier {
   async run(ends: () => ReadonlyMap<number, number> | null): Promise<void> {
     for (;;) {
       try {
-        if (this.positions === null) await this.begin();
+        if (this.positions === null) await this.initialize();
         const goal = ends();
         const positions = this.positions!;
         if (goal !== null && [...goal].every(([each, end]) => positions.get(each)! >= end)) return;
         await this.copySome(positions);
       } catch (error) {
-        const isRecoverable = mayPass(error) ||
+        const isRecoverable = isRetriableError(error) ||
           (error instanceof KafkaError && REINITIALIZE_ERRORS.includes(error.code));
         if (!isRecoverable) throw error;
         this.positions = null;
-        await pause(RETRY_MS);
+        await sleep(RETRY_MS);
       }
     }
   }
@@ -90,25 +95,25 @@ export class Copier {
    * Sends a request to the group or transaction coordinator. Looks it up each time, because it may
    * have moved.
    */
-  private async ask<Q extends Fields, S extends Fields>(
+  private async requestCoordinator<Q extends Fields, S extends Fields>(
     keyType: number,
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
   ): Promise<Decoded<Message<S>>> {
     const { client } = this.options;
     const coordinatorKeys = [keyType === GROUP_KEY ? GROUP : TRANSACTIONAL_ID];
-    const { coordinators } = await client.ask(FindCoordinator, { keyType, coordinatorKeys });
+    const { coordinators } = await client.request(FindCoordinator, { keyType, coordinatorKeys });
     const [{ errorCode, nodeId: id, host, port }] = coordinators;
     requireNoError(errorCode);
     const node: Node = { id, host, port };
-    return await client.askNode(node, api, body);
+    return await client.sendToNode(node, api, body);
   }
 
-  private async begin(): Promise<void> {
+  private async initialize(): Promise<void> {
     const { client, from, partitions } = this.options;
-    client.forget(from);
-    client.forget(this.options.to);
-    const response = await this.ask(TRANSACTION_KEY, InitProducerId, {
+    client.invalidateTopic(from);
+    client.invalidateTopic(this.options.to);
+    const response = await this.requestCoordinator(TRANSACTION_KEY, InitProducerId, {
       transactionalId: TRANSACTIONAL_ID,
       transactionTimeoutMs: TRANSACTION_MS_MAX,
     });
@@ -116,10 +121,14 @@ export class Copier {
     this.producer = response;
     const { topicId } = await client.topic(from);
     const partitionIndexes = Array.from({ length: partitions }, (_, i) => i);
-    const { groups: [{ errorCode, topics }] } = await this.ask(GROUP_KEY, OffsetFetch, {
-      groups: [{ groupId: GROUP, topics: [{ name: from, topicId, partitionIndexes }] }],
-      requireStable: true,
-    });
+    const { groups: [{ errorCode, topics }] } = await this.requestCoordinator(
+      GROUP_KEY,
+      OffsetFetch,
+      {
+        groups: [{ groupId: GROUP, topics: [{ name: from, topicId, partitionIndexes }] }],
+        requireStable: true,
+      },
+    );
     requireNoError(errorCode);
     this.positions = new Map(topics[0].partitions.map((partition) => {
       requireNoError(partition.errorCode);
@@ -141,7 +150,7 @@ export class Copier {
     }
     const { producerId, producerEpoch } = this.producer;
     const ids = { transactionalId: TRANSACTIONAL_ID, producerId, producerEpoch };
-    const { topics } = await this.ask(GROUP_KEY, TxnOffsetCommit, {
+    const { topics } = await this.requestCoordinator(GROUP_KEY, TxnOffsetCommit, {
       ...ids,
       groupId: GROUP,
       topics: [{
@@ -155,7 +164,7 @@ export class Copier {
     });
     for (const { errorCode } of topics[0].partitions) requireNoError(errorCode);
     const committed = random.fraction() * ABORT_EVERY >= 1;
-    const response = await this.ask(TRANSACTION_KEY, EndTxn, { ...ids, committed });
+    const response = await this.requestCoordinator(TRANSACTION_KEY, EndTxn, { ...ids, committed });
     requireNoError(response.errorCode);
     // Each transaction has a new producer epoch.
     this.producer = response;
@@ -173,7 +182,7 @@ export class Copier {
       transactional: true,
     });
     const { topicId } = await client.topic(topic);
-    const response = await client.askLeader(topic, partition, Produce, {
+    const response = await client.sendToLeader(topic, partition, Produce, {
       transactionalId: TRANSACTIONAL_ID,
       acks: -1,
       timeoutMs: TRANSACTION_MS_MAX,

@@ -34,6 +34,6 @@ export async function fillDisk(directory: string): Promise<void> {
   }
 }
 
-export async function makeRoom(directory: string): Promise<void> {
+export async function expandDisk(directory: string): Promise<void> {
   await mustRun(["mount", "-o", `remount,size=${DISK}`, directory]);
 }

@@ -2,13 +2,13 @@
  * A consumer group member (KIP-848) that reports records before it commits their offsets. The group
  * as a whole must therefore see every record, regardless of rebalances.
  */
-import { type ClusterClient, mayPass, requireNoError } from "../../client/cluster.ts";
+import { type ClusterClient, isRetriableError, requireNoError } from "../../client/cluster.ts";
 import { committedOffsets, partitionName } from "../../client/admin/group_offsets.ts";
 import { fetchPartitions } from "../../client/consumer/reader.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
 import { ConsumerGroupHeartbeat } from "../../protocol/messages/68_consumer_group_heartbeat.ts";
-import { pause } from "../support/pause.ts";
+import { sleep } from "../support/pause.ts";
 
 const GROUP = "readers";
 const REBALANCE_MS_MAX = 10_000;
@@ -50,8 +50,8 @@ export class GroupMember {
         if (REJOIN_ERRORS.includes(code)) {
           this.epoch = 0;
           this.positions.clear();
-        } else if (!mayPass(error)) throw error;
-        await pause(RETRY_MS);
+        } else if (!isRetriableError(error)) throw error;
+        await sleep(RETRY_MS);
       }
     }
   }
@@ -60,8 +60,8 @@ export class GroupMember {
     const { client, memberId, topic } = this.options;
     const { topicId } = await client.topic(topic);
     const owned = [...this.positions.keys()];
-    const response = await client.retrying(async () => {
-      const response = await client.askCoordinator(GROUP, ConsumerGroupHeartbeat, {
+    const response = await client.withRetries(async () => {
+      const response = await client.sendToCoordinator(GROUP, ConsumerGroupHeartbeat, {
         groupId: GROUP,
         memberId,
         memberEpoch: this.epoch,
@@ -88,13 +88,13 @@ export class GroupMember {
 
   private async readSome(): Promise<void> {
     const { client, memberId, topic, onRead } = this.options;
-    if (this.positions.size === 0) return await pause(RETRY_MS);
+    if (this.positions.size === 0) return await sleep(RETRY_MS);
     const fetched = await fetchPartitions(client, topic, this.positions);
     for (const [partition, { records, nextOffset }] of fetched) {
       onRead(partition, records.map(({ offset }) => offset));
       this.positions.set(partition, nextOffset);
     }
-    const response = await client.askCoordinator(GROUP, OffsetCommit, {
+    const response = await client.sendToCoordinator(GROUP, OffsetCommit, {
       groupId: GROUP,
       memberId,
       generationIdOrMemberEpoch: this.epoch,

@@ -9,13 +9,13 @@ import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
 import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
-import { KeptRecords } from "../support/load/acknowledged_records.ts";
+import { AcknowledgedRecords } from "../support/load/acknowledged_records.ts";
 import { LoadWriter } from "../support/load/load_writer.ts";
-import { pause } from "../support/pause.ts";
+import { sleep } from "../support/pause.ts";
 import { readPartition, type ReadRecord } from "../support/records.ts";
 import { Consumers } from "./consumers.ts";
-import { CUTS } from "./network_faults.ts";
-import { HURTS } from "./node_faults.ts";
+import { NETWORK_FAULTS } from "./network_faults.ts";
+import { NODE_FAULTS } from "./node_faults.ts";
 import { Leaders, type PartitionState } from "./leaders.ts";
 import type { ClusterNetwork } from "./network.ts";
 import { ClusterProcesses } from "./processes.ts";
@@ -31,22 +31,22 @@ const PACE_MS = 10;
 /** The timeout of every wait, in milliseconds. */
 const TIMEOUT_MS = 60_000;
 
-const ALL_FAULTS = { ...HURTS, ...CUTS };
+const ALL_FAULTS = { ...NODE_FAULTS, ...NETWORK_FAULTS };
 
-export type HurtName = keyof typeof ALL_FAULTS;
+export type FaultName = keyof typeof ALL_FAULTS;
 
 export interface HistoryOptions {
-  readonly folder: string;
+  readonly directory: string;
   readonly nodes: number;
   readonly seed: number;
-  readonly hurts: readonly HurtName[];
+  readonly faults: readonly FaultName[];
   /** Required for network faults. */
   readonly network?: ClusterNetwork;
 }
 
 /** The effect of one fault. */
 export interface Gap {
-  readonly hurt: HurtName;
+  readonly fault: FaultName;
   /** The longest time during which a partition accepted no writes, in milliseconds. */
   readonly longestMs: number;
   /** The time from healing a network fault until all replicas were in the ISR, in milliseconds. */
@@ -54,15 +54,15 @@ export interface Gap {
 }
 
 /** Runs the history. Throws an error with the seed and the injected faults if a check fails. */
-export async function hurtCluster(options: HistoryOptions): Promise<Gap[]> {
-  const { folder: directory, nodes: count, seed, network } = options;
-  await using cluster = await ClusterProcesses.start({ folder: directory, count, network });
+export async function runFaultHistory(options: HistoryOptions): Promise<Gap[]> {
+  const { directory, nodes: count, seed, network } = options;
+  await using cluster = await ClusterProcesses.start({ directory, count, network });
   const history = new History(cluster, options);
   try {
     return await history.run();
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    const done = history.gaps.map(({ hurt: fault }) => fault).join(", ");
+    const done = history.gaps.map(({ fault }) => fault).join(", ");
     throw new Error(`With seed ${seed}, after [${done}]: ${reason}`, { cause: error });
   } finally {
     history.close();
@@ -74,7 +74,7 @@ class History {
   private readonly random: SeededRandom;
   private readonly leaders: Leaders;
   private readonly client: ClusterClient;
-  private readonly kept: KeptRecords[] = [];
+  private readonly ledger: AcknowledgedRecords[] = [];
   private readonly writers: SteadyWriter[] = [];
   private readonly consumers: Consumers;
 
@@ -105,7 +105,7 @@ class History {
     for (let partition = 0; partition < PARTITIONS; partition++) await this.startWriter(partition);
     this.consumers.start();
     await this.progress();
-    for (const fault of this.options.hurts) await this.injectFault(fault);
+    for (const fault of this.options.faults) await this.injectFault(fault);
     for (const writer of this.writers) await writer.stop();
     await this.checkRecords();
     await this.inSync();
@@ -115,8 +115,8 @@ class History {
   }
 
   private async createTopic(name: string): Promise<void> {
-    await this.client.retrying(async () => {
-      const { topics } = await this.client.ask(CreateTopics, {
+    await this.client.withRetries(async () => {
+      const { topics } = await this.client.request(CreateTopics, {
         topics: [{ name, numPartitions: PARTITIONS, replicationFactor: 3 }],
         timeoutMs: TIMEOUT_MS,
       });
@@ -126,16 +126,16 @@ class History {
 
   private async startWriter(partition: number): Promise<void> {
     const { client, leaders, cluster, random } = this;
-    const producer = await client.retrying(async () => {
-      const response = await client.ask(InitProducerId, {
+    const producer = await client.withRetries(async () => {
+      const response = await client.request(InitProducerId, {
         transactionalId: null,
         transactionTimeoutMs: TIMEOUT_MS,
       });
       requireNoError(response.errorCode);
       return response;
     });
-    const ledger = new KeptRecords(`${TOPIC}-${partition}`, "all");
-    this.kept.push(ledger);
+    const ledger = new AcknowledgedRecords(`${TOPIC}-${partition}`, "all");
+    this.ledger.push(ledger);
     const createWriter = (onAcknowledged: () => void) =>
       new LoadWriter({
         id: partition,
@@ -143,9 +143,9 @@ class History {
         partition,
         producer,
         random: new SeededRandom(Math.floor(random.fraction() * 1e9)),
-        kept: ledger,
+        ledger,
         onAcknowledged,
-        pace: () => pause(PACE_MS),
+        pace: () => sleep(PACE_MS),
       });
     this.writers.push(
       new SteadyWriter({
@@ -153,7 +153,7 @@ class History {
         partition,
         leaders,
         addressOf: (id) => cluster.addressOf(id),
-        makeWriter: createWriter,
+        createWriter,
       }),
     );
   }
@@ -168,7 +168,7 @@ class History {
       if (performance.now() > endMs) {
         throw new Error(`timed out after ${TIMEOUT_MS} ms waiting until ${what}`);
       }
-      await pause(20);
+      await sleep(20);
     }
   }
 
@@ -189,8 +189,8 @@ class History {
   private async controller(): Promise<number> {
     let leader = -1;
     await this.until("the metadata quorum has a leader", async () => {
-      const { topics } = await this.client.retrying(async () => {
-        const response = await this.client.ask(DescribeQuorum, {
+      const { topics } = await this.client.withRetries(async () => {
+        const response = await this.client.request(DescribeQuorum, {
           topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }],
         });
         requireNoError(response.errorCode);
@@ -202,7 +202,7 @@ class History {
     return leader;
   }
 
-  private async injectFault(fault: HurtName): Promise<void> {
+  private async injectFault(fault: FaultName): Promise<void> {
     const { cluster, random } = this;
     const index = Math.floor(random.fraction() * PARTITIONS);
     let partition: PartitionState | undefined;
@@ -223,8 +223,8 @@ class History {
     });
     await this.progress();
     const longestMs = Math.max(...this.writers.map(({ longestGapMs }) => longestGapMs));
-    const syncMs = fault in CUTS ? await this.timeToSync() : undefined;
-    this.gaps.push({ hurt: fault, longestMs, syncMs });
+    const syncMs = fault in NETWORK_FAULTS ? await this.timeToSync() : undefined;
+    this.gaps.push({ fault, longestMs, syncMs });
     const inSync = syncMs === undefined ? "" : `, all in sync after ${Math.round(syncMs)} ms`;
     console.log(`${fault}: longest write outage ${Math.round(longestMs)} ms${inSync}`);
   }
@@ -241,7 +241,7 @@ class History {
    */
   private async checkRecords(): Promise<void> {
     const written: ReadRecord[][] = [];
-    for (const [partition, ledger] of this.kept.entries()) {
+    for (const [partition, ledger] of this.ledger.entries()) {
       const start = await listOffset(this.client, TOPIC, partition, EARLIEST);
       const end = await listOffset(this.client, TOPIC, partition, LATEST);
       const records = await readPartition(this.client, TOPIC, partition, start);
@@ -259,7 +259,7 @@ class History {
     for (const name of names) {
       const logs = new Map<string, number[]>();
       for (const id of this.cluster.ids) {
-        const log = await logDigest(`${this.cluster.folderOf(id)}/${name}`);
+        const log = await logDigest(`${this.cluster.directoryOf(id)}/${name}`);
         if (log !== null) logs.set(log, [...logs.get(log) ?? [], id]);
       }
       const groups = [...logs].map(([log, ids]) => `${log} on ${ids}`);

@@ -4,7 +4,7 @@
  */
 import { ClientConnection } from "../../peers/connection.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
-import { pause } from "../support/pause.ts";
+import { sleep } from "../support/pause.ts";
 import type { Address } from "./processes.ts";
 
 const METADATA_VERSION = 12;
@@ -40,7 +40,7 @@ export class Leaders {
   }
 
   /** Returns one node's view of a topic's partitions, or an empty array if it does not respond. */
-  private async ask(node: Address, topic: string): Promise<PartitionState[]> {
+  private async describe(node: Address, topic: string): Promise<PartitionState[]> {
     try {
       const connection = await this.connection(node);
       const { topics } = await connection.request(Metadata, METADATA_VERSION, {
@@ -66,13 +66,13 @@ export class Leaders {
   async partitions(topic: string): Promise<PartitionState[]> {
     const responses: PartitionState[][] = [];
     const requests = this.nodes.map(async (node) => {
-      const response = await this.ask(node, topic);
+      const response = await this.describe(node, topic);
       if (response.length > 0) responses.push(response);
       else return await new Promise<never>(() => {});
     });
     const all = Promise.allSettled(requests);
-    const soon = Promise.race(requests).then(() => pause(GRACE_MS_MAX));
-    await Promise.race([all, soon, pause(RESPONSE_MS_MAX)]);
+    const soon = Promise.race(requests).then(() => sleep(GRACE_MS_MAX));
+    await Promise.race([all, soon, sleep(RESPONSE_MS_MAX)]);
     return (responses[0] ?? []).map((_, i) =>
       responses.map((each) => each[i]).reduce((best, each) => each.epoch > best.epoch ? each : best)
     );
@@ -82,7 +82,7 @@ export class Leaders {
    * Returns whether every node reports a leader and a full ISR for every partition of the topic.
    */
   async areInSync(topic: string): Promise<boolean> {
-    const responses = await Promise.all(this.nodes.map((node) => this.ask(node, topic)));
+    const responses = await Promise.all(this.nodes.map((node) => this.describe(node, topic)));
     return responses.every((partitions) =>
       partitions.length > 0 &&
       partitions.every(({ leader, replicas, inSync }) =>

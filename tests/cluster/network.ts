@@ -21,7 +21,7 @@ const TABLE = `table ip faults {
 export const inOwnNetwork = ["unshare", "--map-root-user", "--net", "--mount"] as const;
 
 /** Returns the reason why network namespaces are unavailable, or null if they work. */
-export async function networkRefusal(): Promise<string | null> {
+export async function whyNetworkUnavailable(): Promise<string | null> {
   try {
     await mustRun([
       ...inOwnNetwork,
@@ -40,7 +40,7 @@ export class ClusterNetwork implements AsyncDisposable {
   private readonly keepers = new Map<number, Deno.ChildProcess>();
 
   /** The process must have its own network namespace. */
-  static async make(ids: readonly number[]): Promise<ClusterNetwork> {
+  static async create(ids: readonly number[]): Promise<ClusterNetwork> {
     const network = new ClusterNetwork();
     try {
       await mustRun(["ip", "link", "set", "lo", "up"]);
@@ -88,12 +88,12 @@ export class ClusterNetwork implements AsyncDisposable {
   }
 
   /** Silently drops all packets from one node to another. */
-  async lose(from: number, to: number): Promise<void> {
+  async drop(from: number, to: number): Promise<void> {
     await this.run(to, "nft", `add element ip faults senders { ${this.hostOf(from)} }`);
   }
 
   /** Stops dropping packets. */
-  async mend(): Promise<void> {
+  async heal(): Promise<void> {
     const all = [...this.keepers.keys(), CLIENTS];
     await Promise.all(all.map((id) => this.run(id, "nft", "flush set ip faults senders")));
   }

@@ -1,7 +1,7 @@
 /** Network and disk faults. Each one restores the cluster before it returns. */
-import { pause } from "../support/pause.ts";
-import { between, type Hurt, type Scene } from "./node_faults.ts";
-import { fillDisk, makeRoom } from "./disks.ts";
+import { sleep } from "../support/pause.ts";
+import { between, type Fault, type FaultContext } from "./node_faults.ts";
+import { expandDisk, fillDisk } from "./disks.ts";
 import { CLIENTS } from "./network.ts";
 
 /**
@@ -19,51 +19,52 @@ type Direction = "to" | "from" | "both";
 
 /** Isolates a node from other nodes in one or both directions. */
 async function isolate(
-  { cluster: { network } }: Scene,
+  { cluster: { network } }: FaultContext,
   id: number,
   others: readonly number[],
   direction: Direction,
 ): Promise<void> {
   for (const other of others) {
-    if (direction !== "from") await network.lose(other, id);
-    if (direction !== "to") await network.lose(id, other);
+    if (direction !== "from") await network.drop(other, id);
+    if (direction !== "to") await network.drop(id, other);
   }
 }
 
 async function isolateTemporarily(
-  context: Scene,
+  context: FaultContext,
   id: number,
   others: readonly number[],
   direction: Direction = "both",
 ): Promise<void> {
   await isolate(context, id, others, direction);
-  await pause(between(context.random, ...PARTITION_MS));
-  await context.cluster.network.mend();
+  await sleep(between(context.random, ...PARTITION_MS));
+  await context.cluster.network.heal();
 }
 
-async function flap(context: Scene, id: number, others: readonly number[]): Promise<void> {
+async function flap(context: FaultContext, id: number, others: readonly number[]): Promise<void> {
   for (let i = 0; i < FLAPS; i++) {
     await isolate(context, id, others, "both");
-    await pause(between(context.random, ...DOWN_MS));
-    await context.cluster.network.mend();
-    await pause(between(context.random, ...UP_MS));
+    await sleep(between(context.random, ...DOWN_MS));
+    await context.cluster.network.heal();
+    await sleep(between(context.random, ...UP_MS));
   }
 }
 
 /** Fills a node's disk until the node exits, then adds space and restarts it. */
-async function runOutOfSpace({ cluster, progress }: Scene, id: number): Promise<void> {
-  const directory = cluster.folderOf(id);
+async function runOutOfSpace({ cluster, progress }: FaultContext, id: number): Promise<void> {
+  const directory = cluster.directoryOf(id);
   await fillDisk(directory);
-  await cluster.ended(id);
+  await cluster.awaitExit(id);
   await progress();
-  await makeRoom(directory);
+  await expandDisk(directory);
   await cluster.start(id);
 }
 
-const peersOf = ({ cluster }: Scene, id: number) => cluster.ids.filter((each) => each !== id);
-const allBut = (context: Scene, id: number) => [...peersOf(context, id), CLIENTS];
+const peersOf = ({ cluster }: FaultContext, id: number) =>
+  cluster.ids.filter((each) => each !== id);
+const allBut = (context: FaultContext, id: number) => [...peersOf(context, id), CLIENTS];
 
-export const CUTS = {
+export const NETWORK_FAULTS = {
   "isolate a leader": (context) =>
     isolateTemporarily(context, context.leader, allBut(context, context.leader)),
   "isolate a follower": (context) =>
@@ -87,4 +88,4 @@ export const CUTS = {
     flap(context, context.controller, peersOf(context, context.controller)),
   "fill a leader's disk": (context) => runOutOfSpace(context, context.leader),
   "fill the controller's disk": (context) => runOutOfSpace(context, context.controller),
-} as const satisfies Record<string, Hurt>;
+} as const satisfies Record<string, Fault>;

@@ -37,7 +37,7 @@ function logSettings(nodeId: string): Configs {
 
 async function startTakhin(configs: Configs, through?: readonly string[]): Promise<ClusterNode> {
   const settings = { ...configs, ...logSettings(configs["node.id"]) };
-  const node = await NodeProcess.launch({ dataFolder: configs["log.dirs"], settings, through });
+  const node = await NodeProcess.launch({ dataDirectory: configs["log.dirs"], settings, through });
   try {
     await node.logged("takhin is ready");
   } catch (error) {

@@ -1,9 +1,9 @@
 /** Process faults. All nodes are running again when a fault returns. */
 import type { Random } from "../../lib/random.ts";
-import { pause } from "../support/pause.ts";
+import { sleep } from "../support/pause.ts";
 import type { ClusterProcesses } from "./processes.ts";
 
-export interface Scene {
+export interface FaultContext {
   readonly cluster: ClusterProcesses;
   readonly random: Random;
   /** The leader and a follower of one partition. */
@@ -16,7 +16,7 @@ export interface Scene {
   readonly inSync: () => Promise<void>;
 }
 
-export type Hurt = (context: Scene) => Promise<void>;
+export type Fault = (context: FaultContext) => Promise<void>;
 
 /** Returns a random integer from `min` up to, but not including, `max`. */
 export const between = (random: Random, min: number, max: number) =>
@@ -25,28 +25,28 @@ export const between = (random: Random, min: number, max: number) =>
 /** The range of a pause's duration, in milliseconds. It can exceed the broker session timeout. */
 const PAUSE_MS = [1_000, 15_000] as const;
 
-async function killAndStart({ cluster, progress }: Scene, id: number): Promise<void> {
+async function killAndStart({ cluster, progress }: FaultContext, id: number): Promise<void> {
   await cluster.kill(id);
   await progress();
   await cluster.start(id);
 }
 
-async function pauseNode(context: Scene, id: number): Promise<void> {
+async function pauseNode(context: FaultContext, id: number): Promise<void> {
   const { cluster, random, progress } = context;
   cluster.signal(id, "SIGSTOP");
-  await pause(between(random, ...PAUSE_MS));
+  await sleep(between(random, ...PAUSE_MS));
   cluster.signal(id, "SIGCONT");
   await progress();
 }
 
-export const HURTS = {
+export const NODE_FAULTS = {
   "kill a leader": (context) => killAndStart(context, context.leader),
   "kill the controller": (context) => killAndStart(context, context.controller),
   "kill a follower": (context) => killAndStart(context, context.follower),
   "kill two nodes": async ({ cluster, random, leader, follower }) => {
     await cluster.kill(leader, follower);
     // A partition that lost two replicas accepts no writes until one is back.
-    await pause(between(random, 0, 3_000));
+    await sleep(between(random, 0, 3_000));
     await cluster.start(leader, follower);
   },
   "kill all nodes": async ({ cluster }) => {
@@ -67,8 +67,8 @@ export const HURTS = {
   "wipe a follower": async ({ cluster, follower, progress, inSync }) => {
     await inSync(); // Otherwise, the wiped replica may be needed.
     await cluster.kill(follower);
-    await Deno.remove(cluster.folderOf(follower), { recursive: true });
+    await Deno.remove(cluster.directoryOf(follower), { recursive: true });
     await progress();
     await cluster.start(follower);
   },
-} as const satisfies Record<string, Hurt>;
+} as const satisfies Record<string, Fault>;

@@ -1,15 +1,15 @@
 /** Runs a history of network and disk faults in a process with its own network and mount namespaces. */
-import { TemporaryFolder } from "../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../support/temporary_directory.ts";
 import type { HistoryOptions } from "./history.ts";
 import { inOwnNetwork } from "./network.ts";
 
 const PROGRAM = new URL("./network_fault_history.ts", import.meta.url).pathname;
 
 export async function runInOwnNetwork(
-  history: Pick<HistoryOptions, "nodes" | "seed" | "hurts">,
+  history: Pick<HistoryOptions, "nodes" | "seed" | "faults">,
 ): Promise<void> {
-  await using directory = await TemporaryFolder.make();
-  const options: HistoryOptions = { ...history, folder: directory.path };
+  await using directory = await TemporaryDirectory.create();
+  const options: HistoryOptions = { ...history, directory: directory.path };
   const [command, ...args] = [
     ...inOwnNetwork,
     ...[Deno.execPath(), "run", "--allow-all", "--no-check", PROGRAM, JSON.stringify(options)],

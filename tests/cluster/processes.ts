@@ -22,7 +22,7 @@ export interface Address {
 }
 
 export interface ClusterProcessesOptions {
-  readonly folder: string;
+  readonly directory: string;
   readonly count: number;
   /** Broker configs for all nodes. */
   readonly settings?: Configs;
@@ -61,7 +61,7 @@ export class ClusterProcesses implements AsyncDisposable {
   private readonly ports: readonly number[];
 
   private constructor(private readonly options: ClusterProcessesOptions) {
-    const { folder: directory, count, settings, network } = options;
+    const { directory, count, settings, network } = options;
     const common = { "listeners": `PLAINTEXT://${LOCAL}:0`, "log.dirs": directory, ...settings };
     const plan = planCluster(common, count, { files: systemFiles, random: systemRandom });
     const { nodes, bootstrapServers, reserved } = plan;
@@ -96,7 +96,7 @@ export class ClusterProcesses implements AsyncDisposable {
     for (const each of started) if (each.status === "rejected") throw each.reason;
   }
 
-  private take(id: number): ClusterNode {
+  private remove(id: number): ClusterNode {
     const node = this.nodes.get(id)!;
     this.nodes.delete(id);
     return node;
@@ -104,11 +104,11 @@ export class ClusterProcesses implements AsyncDisposable {
 
   /** Kills the nodes with SIGKILL. */
   async kill(...ids: number[]): Promise<void> {
-    await Promise.all(ids.map((id) => this.take(id).kill()));
+    await Promise.all(ids.map((id) => this.remove(id).kill()));
   }
 
   /** Resolves once a node has exited on its own. */
-  async ended(id: number): Promise<void> {
+  async awaitExit(id: number): Promise<void> {
     const node = this.nodes.get(id)!;
     const hasExited = async () => !await exists(`/proc/${node.pid}`);
     await waitUntil(hasExited, `node ${id} to exit`, { intervalMs: POLL_MS });
@@ -117,7 +117,7 @@ export class ClusterProcesses implements AsyncDisposable {
 
   /** Shuts a node down gracefully. Throws if that fails. */
   stop(id: number): Promise<void> {
-    return this.take(id).stop();
+    return this.remove(id).stop();
   }
 
   /** Pauses or resumes a node's process. */
@@ -125,7 +125,7 @@ export class ClusterProcesses implements AsyncDisposable {
     Deno.kill(this.nodes.get(id)!.pid, signal);
   }
 
-  folderOf(id: number): string {
+  directoryOf(id: number): string {
     return this.configs.get(id)!["log.dirs"];
   }
 

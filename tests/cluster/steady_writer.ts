@@ -1,10 +1,10 @@
 /**
  * A producer that keeps retrying through all faults, and measures how long writes were unavailable.
  */
-import { mayPass } from "../../client/cluster.ts";
+import { isRetriableError } from "../../client/cluster.ts";
 import { ClientConnection } from "../../peers/connection.ts";
 import type { LoadWriter } from "../support/load/load_writer.ts";
-import { pause } from "../support/pause.ts";
+import { sleep } from "../support/pause.ts";
 import type { Leaders } from "./leaders.ts";
 import type { Address } from "./processes.ts";
 
@@ -18,7 +18,7 @@ export interface SteadyWriterOptions {
   readonly partition: number;
   readonly leaders: Leaders;
   readonly addressOf: (nodeId: number) => Address;
-  readonly makeWriter: (onAcknowledged: () => void) => LoadWriter;
+  readonly createWriter: (onAcknowledged: () => void) => LoadWriter;
 }
 
 export class SteadyWriter {
@@ -33,12 +33,12 @@ export class SteadyWriter {
   private readonly work: Promise<void>;
 
   constructor(private readonly options: SteadyWriterOptions) {
-    this.writer = options.makeWriter(() => this.note());
+    this.writer = options.createWriter(() => this.onAcknowledged());
     this.work = this.run();
     this.work.catch((error) => this.failure = error);
   }
 
-  private note(): void {
+  private onAcknowledged(): void {
     const nowMs = performance.now();
     this.longestGapMs = Math.max(this.longestGapMs, nowMs - this.lastMs);
     this.lastMs = nowMs;
@@ -54,7 +54,7 @@ export class SteadyWriter {
     for (let isDone = false; !isDone;) {
       const { leader, epoch } = await this.findLeader();
       if (leader !== null) isDone = await this.writeTo(leader, epoch);
-      if (!isDone) await pause(RETRY_MS);
+      if (!isDone) await sleep(RETRY_MS);
     }
   }
 
@@ -80,7 +80,7 @@ export class SteadyWriter {
       await this.writer.write(connection, () => !this.isStopped);
       return true;
     } catch (error) {
-      if (!mayPass(error)) throw error;
+      if (!isRetriableError(error)) throw error;
       return false;
     } finally {
       isFinished = true;
@@ -95,7 +95,7 @@ export class SteadyWriter {
     isFinished: () => boolean,
   ): Promise<void> {
     while (!isFinished()) {
-      await pause(LEADER_CHECK_MS);
+      await sleep(LEADER_CHECK_MS);
       if (performance.now() - this.lastMs < LEADER_CHECK_MS) continue;
       if ((await this.findLeader()).epoch > epoch) connection.close();
     }

@@ -66,13 +66,13 @@ export class KafkaTools {
   /** Runs a tool. Throws `ProgramError` if it times out or terminates the JVM. */
   async run(tool: KafkaTool, args: readonly string[], input = ""): Promise<ToolResult> {
     const words = [input, CLASSES[tool], ...args].map(encodeWord);
-    const jvm = await this.take();
-    const response = await jvm.ask(words.join(" "));
-    if (tool === LEAKING_TOOL) jvm.leftClients++;
-    if (response === undefined || jvm.leftClients === LEAKED_CLIENTS_MAX) {
+    const jvm = await this.acquire();
+    const response = await jvm.send(words.join(" "));
+    if (tool === LEAKING_TOOL) jvm.leakedClients++;
+    if (response === undefined || jvm.leakedClients === LEAKED_CLIENTS_MAX) {
       await jvm.close();
-      this.giveBack(new ToolJvm());
-    } else this.giveBack(jvm);
+      this.release(new ToolJvm());
+    } else this.release(jvm);
     if (response === undefined) {
       throw new ProgramError(`${tool} terminated the JVM or timed out`);
     }
@@ -87,7 +87,7 @@ export class KafkaTools {
     throw new ProgramError(`${tool} exited with ${code}: ${stderr}${stdout}`);
   }
 
-  private take(): Promise<ToolJvm> | ToolJvm {
+  private acquire(): Promise<ToolJvm> | ToolJvm {
     const jvm = this.idle.pop();
     if (jvm !== undefined) return jvm;
     if (this.started === JVMS_MAX) return new Promise((resolve) => this.waiting.push(resolve));
@@ -95,7 +95,7 @@ export class KafkaTools {
     return new ToolJvm();
   }
 
-  private giveBack(jvm: ToolJvm): void {
+  private release(jvm: ToolJvm): void {
     const next = this.waiting.shift();
     if (next === undefined) this.idle.push(jvm);
     else next(jvm);
@@ -109,10 +109,10 @@ export class KafkaTools {
 
 /** A JVM that runs ToolServer, which responds to each request line with one line. */
 class ToolJvm {
-  leftClients = 0;
+  leakedClients = 0;
   private readonly child: Deno.ChildProcess;
   private readonly input: WritableStreamDefaultWriter<Uint8Array>;
-  private readonly answers: AsyncIterator<string>;
+  private readonly responses: AsyncIterator<string>;
 
   constructor() {
     const [program, ...args] = [...javaCommand(HEAP_MIB, "warn"), "ToolServer"];
@@ -123,15 +123,15 @@ class ToolJvm {
       stderr: "inherit",
     }).spawn();
     this.input = this.child.stdin.getWriter();
-    this.answers = lines(this.child.stdout);
+    this.responses = lines(this.child.stdout);
   }
 
   /** Returns undefined if the JVM has exited or was killed on timeout. */
-  async ask(request: string): Promise<string | undefined> {
+  async send(request: string): Promise<string | undefined> {
     await this.input.write(new TextEncoder().encode(`${request}\n`));
     const timer = setTimeout(() => this.child.kill("SIGKILL"), COMMAND_TIMEOUT_MS);
     try {
-      const response = await this.answers.next();
+      const response = await this.responses.next();
       return response.done ? undefined : response.value;
     } finally {
       clearTimeout(timer);

@@ -32,10 +32,10 @@ function configuration(directory: string, address: string): string {
 
 export class KerberosRealm implements AsyncDisposable {
   private constructor(
-    private readonly folder: string,
+    private readonly directory: string,
     /** The path of `krb5.conf`. */
     readonly config: string,
-    private readonly center: RunningProgram,
+    private readonly kdc: RunningProgram,
   ) {}
 
   /** `directory` must be empty. */
@@ -60,7 +60,7 @@ export class KerberosRealm implements AsyncDisposable {
   }
 
   keytabOf(principal: string): string {
-    return keytab(this.folder, principal);
+    return keytab(this.directory, principal);
   }
 
   /**
@@ -77,7 +77,7 @@ export class KerberosRealm implements AsyncDisposable {
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    return this.center.kill();
+    return this.kdc.kill();
   }
 }
 

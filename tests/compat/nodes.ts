@@ -7,7 +7,7 @@ import { joinPath } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { ReservedPorts } from "../../server/local_cluster/free_ports.ts";
-import { cached, CLASS_PATH, ownFile, PROJECT } from "./paths.ts";
+import { cached, CLASS_PATH, compatFile, PROJECT } from "./paths.ts";
 import { mustRun } from "./processes.ts";
 import { RunningProgram } from "./running_program.ts";
 
@@ -46,7 +46,7 @@ export interface NodeSite {
  * Writes a standard `server.properties` for a combined broker and controller with one or more log
  * directories.
  */
-export async function makeSite(
+export async function createSite(
   directory: string,
   extra: Readonly<Record<string, string>> = {},
   directories = 1,
@@ -95,7 +95,7 @@ const REPLICATED = {
 };
 
 /** Like `createSite`, for a cluster of at least three nodes, each in a separate subdirectory. */
-export function makeSites(
+export function createSites(
   directory: string,
   count: number,
   extra: Readonly<Record<string, string>> = {},
@@ -107,7 +107,7 @@ export function makeSites(
     const id = String(i + 1);
     const identity = { "node.id": id, "cluster.id": clusterId, "controller.quorum.voters": voters };
     const configs = { ...REPLICATED, ...extra, ...identity };
-    return makeSite(joinPath(directory, `node-${id}`), configs, 1, { clusterId, controllerPort });
+    return createSite(joinPath(directory, `node-${id}`), configs, 1, { clusterId, controllerPort });
   }));
 }
 
@@ -212,7 +212,7 @@ export function javaCommand(
     "-XX:+UseSerialGC",
     "-XX:TieredStopAtLevel=1",
     `-Dcompat.log.level=${logLevel}`,
-    `-Dlog4j2.configurationFile=${ownFile("install/log4j2.properties")}`,
+    `-Dlog4j2.configurationFile=${compatFile("install/log4j2.properties")}`,
     "-cp",
     CLASS_PATH,
   ];

@@ -1,7 +1,7 @@
 /** A new Kafka broker and a new Takhin node whose configurations differ only in paths and ports. */
 import { joinPath } from "../../lib/fs/files.ts";
-import { makeSite, type RunningNode, startKafka } from "./nodes.ts";
-import { dataFolder, emptyFolder } from "./paths.ts";
+import { createSite, type RunningNode, startKafka } from "./nodes.ts";
+import { dataDirectory, emptyDirectory } from "./paths.ts";
 import { startSubject } from "./subject.ts";
 
 export interface Pair {
@@ -16,8 +16,8 @@ export async function withPair(
   configs: Readonly<Record<string, string>> = {},
   directories = 1,
 ): Promise<Pair> {
-  const directory = await emptyFolder(dataFolder(name));
-  const site = (name: string) => makeSite(joinPath(directory, name), configs, directories);
+  const directory = await emptyDirectory(dataDirectory(name));
+  const site = (name: string) => createSite(joinPath(directory, name), configs, directories);
   await using kafka = await startKafka(await site("kafka"));
   await using takhin = await startSubject(await site("takhin"));
   await run({ kafka, takhin });

@@ -12,7 +12,7 @@ export const PROJECT = decodeURIComponent(new URL("../../", import.meta.url).pat
 const CACHE = joinPath(PROJECT, ".cache/compat");
 
 /** Returns a path under tests/compat/. */
-export const ownFile = (name: string) => joinPath(here, name);
+export const compatFile = (name: string) => joinPath(here, name);
 
 /** Returns a path under the cache. */
 export const cached = (name: string) => joinPath(CACHE, name);
@@ -25,17 +25,17 @@ export const CLASS_PATH = `${cached("classes/own.jar")}:${KAFKA_CLASS_PATH}`;
 export const PYTHON = cached("python/bin/python");
 
 /** Returns a part's data directory, which is retained until the part runs again. */
-export const dataFolder = (name: string) => cached(`data/${name}`);
+export const dataDirectory = (name: string) => cached(`data/${name}`);
 
 /** Creates an empty directory, replacing any existing one. */
-export async function emptyFolder(path: string): Promise<string> {
-  await removeFolder(path);
+export async function emptyDirectory(path: string): Promise<string> {
+  await removeDirectory(path);
   await Deno.mkdir(path, { recursive: true });
   return path;
 }
 
 /** Removes a directory recursively, if it exists. */
-export async function removeFolder(path: string): Promise<void> {
+export async function removeDirectory(path: string): Promise<void> {
   try {
     await Deno.remove(path, { recursive: true });
   } catch (error) {
@@ -61,12 +61,12 @@ function emptyIfNotFound(error: unknown): string[] {
 }
 
 /** Copies a directory recursively. The target must not exist. */
-export async function copyFolder(from: string, to: string): Promise<void> {
+export async function copyDirectory(from: string, to: string): Promise<void> {
   await Deno.mkdir(to, { recursive: true });
   for await (const { name, isDirectory } of Deno.readDir(from)) {
     const source = joinPath(from, name);
     const target = joinPath(to, name);
-    if (isDirectory) await copyFolder(source, target);
+    if (isDirectory) await copyDirectory(source, target);
     else await Deno.copyFile(source, target);
   }
 }

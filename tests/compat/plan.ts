@@ -10,7 +10,7 @@ import { rotated } from "./rotation.ts";
 type Timed = Pick<Part, "lane" | "seconds" | "protects">;
 
 /** Returns the parts that protect a changed file, or all parts if `changed` is null (unknown). */
-export function concerned(
+export function affectedParts(
   parts: Readonly<Record<string, Timed>>,
   changed: readonly string[] | null,
 ): string[] {
@@ -34,7 +34,7 @@ export function chooseFull(
   changed: readonly string[] | null,
   budgetSeconds: number,
 ): string[] {
-  const first = concerned(parts, changed);
+  const first = affectedParts(parts, changed);
   const rest = Object.keys(parts).filter((name) => !first.includes(name));
   const chosen: string[] = [];
   for (const name of [...rotated(first, head), ...rotated(rest, head)]) {

@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import type { Lane } from "./parts.ts";
-import { chooseFull, concerned, duration } from "./plan.ts";
+import { affectedParts, chooseFull, duration } from "./plan.ts";
 import { rotated } from "./rotation.ts";
 
 const part = (lane: Lane, full: number, ...protects: string[]) => ({
@@ -17,15 +17,15 @@ const PARTS = {
 };
 
 Deno.test("plan: a part is affected if a file that it protects has changed", () => {
-  assertEquals(concerned(PARTS, ["storage/log/log.ts", "lib/fs/files.ts"]), [
+  assertEquals(affectedParts(PARTS, ["storage/log/log.ts", "lib/fs/files.ts"]), [
     "directories",
     "crash",
   ]);
-  assertEquals(concerned(PARTS, []), []);
+  assertEquals(affectedParts(PARTS, []), []);
 });
 
 Deno.test("plan: every part is affected if the changes are unknown", () => {
-  assertEquals(concerned(PARTS, null), Object.keys(PARTS));
+  assertEquals(affectedParts(PARTS, null), Object.keys(PARTS));
 });
 
 Deno.test("plan: parallel parts share two lanes and the other parts run sequentially", () => {

@@ -8,7 +8,7 @@ const TIMEOUT_MS = 300_000;
 /** The maximum length of the output that an error quotes. */
 const QUOTED_CHARS = 2000;
 
-export interface Finished {
+export interface RunResult {
   readonly code: number;
   readonly stdout: Uint8Array;
   readonly stderr: string;
@@ -33,7 +33,7 @@ export class ProgramError extends Error {
 export async function run(
   [program, ...args]: readonly string[],
   { timeoutMs = TIMEOUT_MS, env, output }: RunOptions = {},
-): Promise<Finished> {
+): Promise<RunResult> {
   const abort = AbortSignal.timeout(timeoutMs);
   let child: Deno.ChildProcess;
   try {

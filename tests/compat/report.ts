@@ -44,7 +44,7 @@ export class Totals {
   readonly failures: string[] = [];
   skipped = 0;
   /** Whether any part omitted checks because it ran at small size. */
-  hasLeftOut = false;
+  hasOmittedChecks = false;
 
   /** Counts a failure and stores its first line. */
   fail(what: string): void {
@@ -76,26 +76,26 @@ export class Report {
   constructor(
     private readonly part: string,
     private readonly totals: Totals,
-    private readonly turn?: string,
+    private readonly commit?: string,
   ) {}
 
   /** Whether the part runs at small size. */
   get isSmall(): boolean {
-    return this.turn !== undefined;
+    return this.commit !== undefined;
   }
 
   /** Whether any part has omitted checks so far. */
-  get hasLeftOut(): boolean {
-    return this.totals.hasLeftOut;
+  get hasOmittedChecks(): boolean {
+    return this.totals.hasOmittedChecks;
   }
 
   /**
    * Returns all items at full size. At small size, returns `count` of them in their original order
    * and reports the omitted ones. The sample rotates with the commit.
    */
-  some<T>(items: readonly T[], count: number, nameOf: (item: T) => string = String): T[] {
-    if (this.turn === undefined) return [...items];
-    const chosen = new Set(rotated(items, this.turn).slice(0, count));
+  sample<T>(items: readonly T[], count: number, nameOf: (item: T) => string = String): T[] {
+    if (this.commit === undefined) return [...items];
+    const chosen = new Set(rotated(items, this.commit).slice(0, count));
     const omitted = items.filter((item) => !chosen.has(item)).map(nameOf);
     if (omitted.length > 0) this.notRun(omitted.join(", "));
     return items.filter((item) => chosen.has(item));
@@ -103,7 +103,7 @@ export class Report {
 
   /** Reports checks that are omitted at small size. */
   notRun(what: string): void {
-    this.totals.hasLeftOut = true;
+    this.totals.hasOmittedChecks = true;
     this.note(`not run: ${what}`);
   }
 

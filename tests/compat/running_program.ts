@@ -10,7 +10,7 @@ const LINES_MAX = 1000;
 
 interface Waiter {
   readonly line: RegExp;
-  readonly said: PromiseWithResolvers<string>;
+  readonly matched: PromiseWithResolvers<string>;
 }
 
 /** A running process. Disposing of it kills the process. */
@@ -18,7 +18,7 @@ export class RunningProgram implements AsyncDisposable {
   private readonly output: Promise<void>;
   private lines: string[] = [];
   private waiter: Waiter | undefined;
-  private ended: ProgramError | undefined;
+  private exitError: ProgramError | undefined;
 
   private constructor(
     readonly name: string,
@@ -26,12 +26,12 @@ export class RunningProgram implements AsyncDisposable {
     private readonly child: Deno.ChildProcess,
     private readonly log: Deno.FsFile,
   ) {
-    this.output = Promise.all([this.keep(child.stdout), this.keep(child.stderr)])
+    this.output = Promise.all([this.capture(child.stdout), this.capture(child.stderr)])
       .then(() => log.close());
     child.status.then(async ({ code, signal }) => {
       await this.output;
-      this.ended = new ProgramError(`${name} exited with ${signal ?? code}; see ${logPath}`);
-      this.waiter?.said.reject(this.ended);
+      this.exitError = new ProgramError(`${name} exited with ${signal ?? code}; see ${logPath}`);
+      this.waiter?.matched.reject(this.exitError);
     });
   }
 
@@ -83,9 +83,9 @@ export class RunningProgram implements AsyncDisposable {
         new ProgramError(`${name} did not print ${line} within ${timeoutMs} ms; see ${logPath}`),
       );
     }, timeoutMs);
-    this.waiter = { line, said: matched };
-    this.look();
-    if (this.ended !== undefined) matched.reject(this.ended);
+    this.waiter = { line, matched };
+    this.matchWaiter();
+    if (this.exitError !== undefined) matched.reject(this.exitError);
     try {
       return await matched.promise;
     } finally {
@@ -94,17 +94,17 @@ export class RunningProgram implements AsyncDisposable {
     }
   }
 
-  private look(): void {
+  private matchWaiter(): void {
     const { waiter, lines } = this;
     if (waiter === undefined) return;
     const at = lines.findIndex((line) => waiter.line.test(line));
     if (at < 0) return;
     this.waiter = undefined;
     this.lines = lines.slice(at + 1);
-    waiter.said.resolve(lines[at]);
+    waiter.matched.resolve(lines[at]);
   }
 
-  private async keep(stream: ReadableStream<Uint8Array>): Promise<void> {
+  private async capture(stream: ReadableStream<Uint8Array>): Promise<void> {
     const decoder = new TextDecoder();
     let rest = "";
     for await (const chunk of stream) {
@@ -112,7 +112,7 @@ export class RunningProgram implements AsyncDisposable {
       const lines = (rest + decoder.decode(chunk, { stream: true })).split("\n");
       rest = lines.pop()!;
       this.lines = [...this.lines, ...lines].slice(-LINES_MAX);
-      this.look();
+      this.matchWaiter();
     }
   }
 

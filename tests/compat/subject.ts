@@ -5,8 +5,8 @@
 import { ClusterClient, type TopicMetadata } from "../../client/cluster.ts";
 import { eventually } from "./eventually.ts";
 import {
-  makeSite,
-  makeSites,
+  createSite,
+  createSites,
   type NodeSite,
   type RunningNode,
   startKafka,
@@ -26,7 +26,7 @@ export function startSubject(site: NodeSite): Promise<RunningNode> {
 /** The broker or cluster under test. Its directories and ports stay the same across restarts. */
 export class Subject implements AsyncDisposable {
   /** The number of kills so far, which selects the next node to kill. */
-  private turn = 0;
+  private killCount = 0;
 
   private constructor(private readonly nodes: RunningNode[]) {}
 
@@ -36,8 +36,8 @@ export class Subject implements AsyncDisposable {
     count = 1,
   ): Promise<Subject> {
     const sites = count === 1
-      ? [await makeSite(directory, configs)]
-      : await makeSites(directory, count, configs);
+      ? [await createSite(directory, configs)]
+      : await createSites(directory, count, configs);
     return new Subject(await Promise.all(sites.map(startSubject)));
   }
 
@@ -60,7 +60,7 @@ export class Subject implements AsyncDisposable {
    * waits for its partitions to fail over before the restart.
    */
   async killAndStart(): Promise<void> {
-    const i = this.turn++ % this.nodes.length;
+    const i = this.killCount++ % this.nodes.length;
     if (this.nodes.length > 1) await waitForFullIsr(this.bootstrap);
     await this.nodes[i].kill();
     if (this.nodes.length > 1) await waitForFailover(this.bootstrap, i + 1);
@@ -87,7 +87,7 @@ async function waitForAllPartitions(
 ): Promise<void> {
   await eventually(what, async (observe) => {
     using client = new ClusterClient({ bootstrapServers, clientId: "subject" });
-    const { topics } = await client.retrying(() => client.metadata(null));
+    const { topics } = await client.withRetries(() => client.metadata(null));
     const failing = topics.flatMap(({ name, partitions }) =>
       partitions.filter((each) => !condition(each)).map((each) => ({ name, ...each }))
     );

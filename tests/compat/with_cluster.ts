@@ -18,7 +18,7 @@ import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { planCluster } from "../../server/local_cluster/cluster_plan.ts";
 import { type ClusterNode, startNode } from "../cluster/node.ts";
-import { TemporaryFolder } from "../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../support/temporary_directory.ts";
 
 const separator = Deno.args.indexOf("--");
 const [program, ...args] = Deno.args.slice(separator + 1);
@@ -31,7 +31,7 @@ const settings = Deno.args.slice(0, separator).map((each) => {
   return [key, value.join("=")];
 });
 
-await using directory = await TemporaryFolder.make();
+await using directory = await TemporaryDirectory.create();
 const common = {
   "listeners": "PLAINTEXT://127.0.0.1:0",
   "log.dirs": directory.path,

@@ -6,9 +6,9 @@
  */
 import { assert, assertEquals, assertGreater, assertLess } from "../../lib/testing/assert.ts";
 import { NodeProcess } from "../support/node_process.ts";
-import { pause } from "../support/pause.ts";
+import { sleep } from "../support/pause.ts";
 import { runProgram } from "../support/program.ts";
-import { TemporaryFolder } from "../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../support/temporary_directory.ts";
 
 /** In the order of their ids in a record batch's attributes. */
 const CODECS = ["none", "gzip", "snappy", "lz4", "zstd"];
@@ -29,10 +29,10 @@ const linesOf = (text: string) => text.split("\n").slice(0, -1);
 
 /** Runs commands against one bootstrap server, in a directory without Takhin's source. */
 class Clients {
-  constructor(private readonly address: string, private readonly directory: TemporaryFolder) {}
+  constructor(private readonly address: string, private readonly directory: TemporaryDirectory) {}
 
   async takhin(args: readonly string[], input?: string): Promise<string> {
-    const options = { folder: this.directory.path, input };
+    const options = { cwd: this.directory.path, input };
     const { code, stdout, stderr } = await runProgram([...args, "-b", this.address], options);
     assertEquals(code, 0, `takhin ${args.join(" ")} failed: ${stderr}`);
     return stdout;
@@ -60,16 +60,16 @@ class Clients {
   }
 }
 
-function startNode(directory: TemporaryFolder, settings: Record<string, string> = {}) {
+function startNode(directory: TemporaryDirectory, settings: Record<string, string> = {}) {
   return NodeProcess.start({
-    dataFolder: directory.join("data"),
-    folder: directory.path,
+    dataDirectory: directory.join("data"),
+    cwd: directory.path,
     settings,
   });
 }
 
 Deno.test("kcat and the command line exchange records with every codec", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   await using node = await startNode(directory);
   const clients = new Clients(node.address, directory);
   const lines = records(100);
@@ -88,7 +88,7 @@ Deno.test("kcat and the command line exchange records with every codec", async (
 });
 
 Deno.test("the cleaner worker compacts a topic and keeps the last value of every key", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   await using node = await startNode(directory, {
     "log.cleanup.policy": "compact",
     "log.cleaner.backoff.ms": "20",
@@ -108,7 +108,7 @@ Deno.test("the cleaner worker compacts a topic and keeps the last value of every
 });
 
 Deno.test("the recovery worker restores every acknowledged record after kill -9", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   // Smaller logs are recovered without a worker.
   const lines = records(10_000);
   {
@@ -130,7 +130,7 @@ async function request(url: string, body?: unknown): Promise<Response> {
 }
 
 Deno.test("the HTTP server loads its assets, the search worker and the schema types", async (t) => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   await using node = await startNode(directory, { "takhin.http.address": "127.0.0.1:0" });
   const origin = new URL((await node.logged("takhin is ready")).http as string).origin;
 
@@ -152,7 +152,7 @@ Deno.test("the HTTP server loads its assets, the search worker and the schema ty
     const created = await request(`${origin}/api/v1/topics/orders/searches`, { text: "v417-" });
     let search = await created.json();
     for (let i = 0; i < SEARCH_POLLS_MAX && ["waiting", "running"].includes(search.state); i++) {
-      await pause(SEARCH_POLL_MS);
+      await sleep(SEARCH_POLL_MS);
       search = await (await request(`${origin}/api/v1/searches/${search.id}`)).json();
     }
     assertEquals([search.state, search.error, search.found], ["done", null, 1]);
@@ -172,10 +172,10 @@ Deno.test("the HTTP server loads its assets, the search worker and the schema ty
 });
 
 Deno.test("start --nodes 3 runs three processes that replicate a topic", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   await using cluster = await NodeProcess.launch({
-    dataFolder: directory.join("data"),
-    folder: directory.path,
+    dataDirectory: directory.join("data"),
+    cwd: directory.path,
     arguments: ["--nodes", "3"],
   });
   const { bootstrapServers } = await cluster.logged("the cluster is ready");

@@ -1,11 +1,11 @@
 /** A client for an in-process test cluster that finds leaders and coordinators. */
-import { OneAtATime } from "../../lib/async/serial_queue.ts";
+import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import { ErrorCode, errorName, isRetriable } from "../../protocol/errors.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { NotListeningError, type TestCluster } from "./test_cluster.ts";
-import { NoAnswerError, type WireClient } from "./wire_client.ts";
+import { NoResponseError, type WireClient } from "./wire_client.ts";
 
 /** Limits the retries after retriable errors. */
 const RETRIES_MAX = 200;
@@ -17,7 +17,7 @@ export const TRANSACTION = 1;
 export class ClusterClient {
   private readonly clients = new Map<number, WireClient>();
   /** Each connection has one request in flight at a time. */
-  private readonly turns = new WeakMap<WireClient, OneAtATime>();
+  private readonly queues = new WeakMap<WireClient, SerialQueue>();
 
   constructor(private readonly cluster: TestCluster) {}
 
@@ -44,12 +44,12 @@ export class ClusterClient {
   }
 
   /** Waits for the retry backoff. */
-  pause(): Promise<void> {
+  backOff(): Promise<void> {
     return new Promise((resolve) => setTimeout(resolve, RETRY_MS));
   }
 
   /** Retries a request until it gets a response for which `codeOf` returns no retriable error. */
-  async ask<Q extends Fields, S extends Fields>(
+  async request<Q extends Fields, S extends Fields>(
     connect: () => WireClient | Promise<WireClient>,
     api: Api<Q, S>,
     version: number,
@@ -57,18 +57,18 @@ export class ClusterClient {
     codeOf: (response: Decoded<Message<S>>) => number,
   ): Promise<Decoded<Message<S>>> {
     for (let retries = 0;; retries++) {
-      const response = await this.tryToAsk(connect, api, version, body);
+      const response = await this.tryRequest(connect, api, version, body);
       const code = response === null ? ErrorCode.NETWORK_EXCEPTION : codeOf(response);
       if (response !== null && !isRetriable(code)) return response;
       if (retries === RETRIES_MAX) {
         throw new Error(`${api.name}: retries exhausted with ${errorName(code)}`);
       }
-      await this.pause();
+      await this.backOff();
     }
   }
 
   /** Returns null if the node is unreachable. */
-  private async tryToAsk<Q extends Fields, S extends Fields>(
+  private async tryRequest<Q extends Fields, S extends Fields>(
     connect: () => WireClient | Promise<WireClient>,
     api: Api<Q, S>,
     version: number,
@@ -76,11 +76,12 @@ export class ClusterClient {
   ): Promise<Decoded<Message<S>> | null> {
     try {
       const client = await connect();
-      const queues = this.turns.get(client) ?? new OneAtATime();
-      this.turns.set(client, queues);
+      const queues = this.queues.get(client) ?? new SerialQueue();
+      this.queues.set(client, queues);
       return await queues.run(() => client.request(api, version, body));
     } catch (error) {
-      const isUnreachable = error instanceof NoAnswerError || error instanceof NotListeningError ||
+      const isUnreachable = error instanceof NoResponseError ||
+        error instanceof NotListeningError ||
         error instanceof Deno.errors.BrokenPipe;
       if (!isUnreachable) throw error;
       return null;
@@ -89,7 +90,7 @@ export class ClusterClient {
 
   /** Returns a connection to the partition's leader. */
   async leader(topic: string, partition: number): Promise<WireClient> {
-    const { topics: [{ partitions }] } = await this.ask(
+    const { topics: [{ partitions }] } = await this.request(
       () => this.anyNode(),
       Metadata,
       12,
@@ -103,7 +104,7 @@ export class ClusterClient {
    * Returns the coordinator of a group or transactional ID, according to node `via` or any node.
    */
   async coordinator(keyType: number, key: string, via?: number): Promise<number> {
-    const { coordinators } = await this.ask(
+    const { coordinators } = await this.request(
       () => via === undefined ? this.anyNode() : this.node(via),
       FindCoordinator,
       4,
@@ -127,6 +128,6 @@ export class ClusterClient {
     codeOf: (response: Decoded<Message<S>>) => number,
   ): Promise<Decoded<Message<S>>> {
     const connect = async () => this.node(await this.coordinator(keyType, key));
-    return this.ask(connect, api, version, body, codeOf);
+    return this.request(connect, api, version, body, codeOf);
   }
 }

@@ -30,7 +30,7 @@ export async function listOffsetAt(
   timestamp: number,
   isolationLevel: number,
 ): Promise<number> {
-  const { topics } = await client.askLeader(topic, partition, ListOffsets, {
+  const { topics } = await client.sendToLeader(topic, partition, ListOffsets, {
     replicaId: -1,
     isolationLevel,
     topics: [{ name: topic, partitions: [{ partitionIndex: partition, timestamp }] }],
@@ -52,7 +52,7 @@ export async function readCommitted(
   let abortedCount = 0;
   let requestCount = 0;
   for (let offset = fromOffset;;) {
-    const response = await client.askLeader(topic, partition, Fetch, {
+    const response = await client.sendToLeader(topic, partition, Fetch, {
       maxWaitMs: 0,
       minBytes: 0,
       maxBytes: FETCH_BYTES,

@@ -1,11 +1,11 @@
 /** Creates and revokes credentials on a running node, for tests. */
 import type { ClusterClient } from "../../client/cluster.ts";
 import { apiKeyConfig, type Role } from "../../config/api_keys.ts";
-import { atMost, systemClock } from "../../lib/async/clock.ts";
+import { awaitWithTimeout, systemClock } from "../../lib/async/clock.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { AlterUserScramCredentials } from "../../protocol/messages/51_alter_user_scram_credentials.ts";
-import { makeApiKey } from "../../security/api_keys.ts";
+import { createApiKey } from "../../security/api_keys.ts";
 import { userNamed } from "../../security/principal.ts";
 import { saltPassword, SCRAM_SHA_256 } from "../../security/sasl/scram_keys.ts";
 import type { Broker } from "../../server/broker.ts";
@@ -36,7 +36,7 @@ export async function scramUpsertion(name: string, password: string) {
 }
 
 export async function eventually<T>(what: string, promise: Promise<T>): Promise<T> {
-  const result = await atMost(systemClock, HANG_MS, promise.then((value) => ({ value })));
+  const result = await awaitWithTimeout(systemClock, HANG_MS, promise.then((value) => ({ value })));
   if (result === null) throw new Error(`timed out waiting for: ${what}`);
   return result.value;
 }
@@ -48,15 +48,15 @@ export class Credentials implements Disposable {
   constructor(private readonly broker: Broker, user?: string) {
     const caller = { role: "admin", host: "127.0.0.1", port: 0, clientId: "test" } as const;
     this.client = user === undefined
-      ? broker.surface.ownClient("test")
-      : broker.surface.clientOf({ ...caller, principal: userNamed(user) });
+      ? broker.serviceHost.internalClient("test")
+      : broker.serviceHost.clientOf({ ...caller, principal: userNamed(user) });
   }
 
   /** Alters a config of this broker, or of all brokers. Null deletes it. */
   async setConfig(name: string, value: string | null, ofAll = false): Promise<void> {
-    const resourceName = ofAll ? "" : String(this.broker.surface.nodeId);
+    const resourceName = ofAll ? "" : String(this.broker.serviceHost.nodeId);
     const configs = [{ name, configOperation: value === null ? 1 : 0, value }];
-    const { responses: [{ errorCode, errorMessage }] } = await this.client.ask(
+    const { responses: [{ errorCode, errorMessage }] } = await this.client.request(
       IncrementalAlterConfigs,
       { resources: [{ resourceType: 4, resourceName, configs }] },
     );
@@ -69,7 +69,7 @@ export class Credentials implements Disposable {
     { user = "admin", role = "admin" as Role, expiresMs = null as number | null } = {},
   ): Promise<string> {
     const grant = { role, principal: userNamed(user), expiresMs };
-    const { key, value } = makeApiKey(name, grant, Date.now(), systemRandom);
+    const { key, value } = createApiKey(name, grant, Date.now(), systemRandom);
     await this.setConfig(apiKeyConfig(name), JSON.stringify(value), true);
     return key;
   }
@@ -83,7 +83,7 @@ export class Credentials implements Disposable {
     const body = password === null
       ? { deletions: [{ name, mechanism: SCRAM_SHA_256.code }] }
       : { upsertions: [await scramUpsertion(name, password)] };
-    const { results: [{ errorCode }] } = await this.client.ask(AlterUserScramCredentials, body);
+    const { results: [{ errorCode }] } = await this.client.request(AlterUserScramCredentials, body);
     if (errorCode !== 0) throw new Error(`failed to alter ${name}: error ${errorCode}`);
   }
 

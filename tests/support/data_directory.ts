@@ -14,7 +14,7 @@ import {
 } from "./committed_records.ts";
 import { NodeProcess } from "./node_process.ts";
 import { assertSameRecords, readPartition, type ReadRecord } from "./records.ts";
-import type { TemporaryFolder } from "./temporary_directory.ts";
+import type { TemporaryDirectory } from "./temporary_directory.ts";
 
 export type Isolation = "read_uncommitted" | "read_committed";
 
@@ -28,7 +28,7 @@ export interface Expected {
 }
 
 /** Unpacks an archive from the test data. */
-export async function unpackArchive(archive: string, directory: TemporaryFolder): Promise<void> {
+export async function unpackArchive(archive: string, directory: TemporaryDirectory): Promise<void> {
   for (const [path, bytes] of await readTestArchive(archive)) {
     const target = directory.join(path);
     await Deno.mkdir(target.slice(0, target.lastIndexOf("/")), { recursive: true });
@@ -52,7 +52,7 @@ export async function readExpected(testdata: string, wanted: Isolation): Promise
 /** Starts a node on the directory with compaction and retention disabled. */
 export function startOn(dataDirectory: string): Promise<NodeProcess> {
   const settings = { "log.cleaner.enable": "false", "log.retention.ms": "-1" };
-  return NodeProcess.start({ dataFolder: dataDirectory, settings });
+  return NodeProcess.start({ dataDirectory, settings });
 }
 
 /** Compares every partition with its expected contents. Returns the number of records. */

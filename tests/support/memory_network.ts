@@ -59,7 +59,7 @@ function createSocket(
 }
 
 class Listener implements ListeningSocket {
-  private readonly arrived: Socket[] = [];
+  private readonly backlog: Socket[] = [];
   private onChange: (() => void) | null = null;
   isClosed = false;
 
@@ -69,22 +69,22 @@ class Listener implements ListeningSocket {
     return { ...ADDRESS, port: this.port };
   }
 
-  arrive(socket: Socket): void {
-    this.arrived.push(socket);
+  enqueue(socket: Socket): void {
+    this.backlog.push(socket);
     this.onChange?.();
   }
 
   async accept(): Promise<Socket> {
-    while (this.arrived.length === 0 && !this.isClosed) {
+    while (this.backlog.length === 0 && !this.isClosed) {
       await new Promise<void>((resolve) => this.onChange = resolve);
     }
     if (this.isClosed) throw new Deno.errors.BadResource("the listener is closed");
-    return this.arrived.shift()!;
+    return this.backlog.shift()!;
   }
 
   close(): void {
     this.isClosed = true;
-    for (const socket of this.arrived.splice(0)) socket.close();
+    for (const socket of this.backlog.splice(0)) socket.close();
     this.onChange?.();
   }
 }
@@ -117,7 +117,7 @@ export class MemoryNetwork {
     const localPort = ++this.lastPort;
     const client = createSocket(down, up, localPort, port);
     this.sockets.add(client);
-    listener.arrive(createSocket(up, down, port, localPort));
+    listener.enqueue(createSocket(up, down, port, localPort));
     return client;
   }
 
@@ -125,7 +125,7 @@ export class MemoryNetwork {
    * Closes all listeners and connections, as a crash would. Bytes that were already sent are still
    * delivered.
    */
-  cut(): void {
+  closeAll(): void {
     for (const listener of this.listeners.values()) listener.close();
     for (const socket of this.sockets) socket.close();
     this.sockets.clear();

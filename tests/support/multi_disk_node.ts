@@ -15,7 +15,7 @@ interface MultiDiskNodeOptions {
   readonly metadata?: number;
 }
 
-export class Machine implements AsyncDisposable {
+export class MultiDiskNode implements AsyncDisposable {
   readonly files = new MemoryFiles();
   private readonly broken = new Set<string>();
   private running: { node: TestBroker; client: WireClient } | null = null;
@@ -35,11 +35,11 @@ export class Machine implements AsyncDisposable {
 
   static async start(
     { disks = 3, logDirs, metadata }: MultiDiskNodeOptions = {},
-  ): Promise<Machine> {
+  ): Promise<MultiDiskNode> {
     const paths = await Promise.all(
       Array.from({ length: disks }, () => Deno.makeTempDir({ prefix: "takhin_" })),
     );
-    const machine = new Machine(paths);
+    const machine = new MultiDiskNode(paths);
     const metadataConfig: Configs = metadata === undefined
       ? {}
       : { "metadata.log.dir": paths[metadata] };
@@ -64,7 +64,7 @@ export class Machine implements AsyncDisposable {
     this.broken.add(this.paths[disk]);
   }
 
-  mend(disk: number): void {
+  repair(disk: number): void {
     this.broken.delete(this.paths[disk]);
   }
 
@@ -91,7 +91,7 @@ export class Machine implements AsyncDisposable {
   }
 
   /** Returns the disk of each partition of a topic, or -1 if it has none. */
-  async placesOf(topic: string, partitions: number): Promise<number[]> {
+  async disksOf(topic: string, partitions: number): Promise<number[]> {
     const disks = Array<number>(partitions).fill(-1);
     for (const { logDir, topics } of await this.describe()) {
       const found = topics.find(({ name }) => name === topic)?.partitions ?? [];
@@ -115,7 +115,7 @@ export class Machine implements AsyncDisposable {
    * Waits until a partition has no leader, which means that the controller knows of the directory
    * failure.
    */
-  noLeader(topic: string, partition: number): Promise<void> {
+  awaitNoLeader(topic: string, partition: number): Promise<void> {
     return waitUntil(async () => (await this.leaders(topic))[partition] === -1);
   }
 

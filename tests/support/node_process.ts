@@ -1,6 +1,6 @@
 /** Runs `takhin start` as a separate process on an ephemeral port. */
 import { ClusterClient, parseAddress } from "../../client/cluster.ts";
-import { isOtherProgram, type ProgramOptions, startProgram } from "./program.ts";
+import { isPackagedProgram, type ProgramOptions, startProgram } from "./program.ts";
 
 /** A line of the structured log. */
 export interface LogLine {
@@ -10,7 +10,7 @@ export interface LogLine {
 }
 
 export interface NodeOptions extends ProgramOptions {
-  readonly dataFolder: string;
+  readonly dataDirectory: string;
   /** Broker configs that extend or override the defaults of `launch`. Null omits a key. */
   readonly settings?: Readonly<Record<string, string | null>>;
   /** Additional arguments of `start`. */
@@ -68,7 +68,7 @@ export class NodeProcess implements AsyncDisposable {
 
   /** Starts a node without waiting for it to become ready. */
   static async launch(options: NodeOptions): Promise<NodeProcess> {
-    const { dataFolder: dataDirectory, settings = {}, arguments: more = [] } = options;
+    const { dataDirectory, settings = {}, arguments: more = [] } = options;
     const configs = {
       "listeners": "PLAINTEXT://127.0.0.1:0",
       "log.dirs": dataDirectory,
@@ -87,13 +87,13 @@ export class NodeProcess implements AsyncDisposable {
     for await (const text of this.process.stdout.pipeThrough(new TextDecoderStream())) {
       const lines = (rest + text).split("\n");
       rest = lines.pop()!;
-      for (const line of lines) this.take(JSON.parse(line));
+      for (const line of lines) this.handleLine(JSON.parse(line));
     }
     this.failure = new Error(`the node exited: ${await this.errors}`);
     for (const { reject } of this.waiters) reject(this.failure);
   }
 
-  private take(line: LogLine): void {
+  private handleLine(line: LogLine): void {
     this.log.push(line);
     for (const waiter of this.waiters) {
       if (waiter.matches(line)) waiter.resolve(line);
@@ -178,28 +178,28 @@ export class NodeProcess implements AsyncDisposable {
 
   /** Resolves with the exit code once the node exits on its own. */
   get exitCode(): Promise<number> {
-    return this.ended();
+    return this.awaitExit();
   }
 
   /** Sends the signal, and resolves with the exit code. */
   async stop(signal: "SIGTERM" | "SIGINT" = "SIGTERM"): Promise<number> {
     if (this.isRunning) this.process.kill(signal);
-    return await this.ended();
+    return await this.awaitExit();
   }
 
   /** Kills the node with SIGKILL. */
   async kill(): Promise<void> {
     if (this.isRunning) {
       // A package's launcher runs the node as a child, which would otherwise shut down gracefully.
-      const children = isOtherProgram ? await childrenOf(this.process.pid) : [];
+      const children = isPackagedProgram ? await childrenOf(this.process.pid) : [];
       for (const pid of children) Deno.kill(pid, "SIGKILL");
-      this.killStarter();
+      this.killLauncher();
     }
-    await this.ended();
+    await this.awaitExit();
   }
 
   /** Kills only the spawned process, which is not the node if it was started through a wrapper. */
-  killStarter(): void {
+  killLauncher(): void {
     try {
       this.process.kill("SIGKILL");
     } catch (error) {
@@ -208,7 +208,7 @@ export class NodeProcess implements AsyncDisposable {
     }
   }
 
-  private async ended(): Promise<number> {
+  private async awaitExit(): Promise<number> {
     const { code } = await this.process.status;
     await this.output;
     await this.errors;

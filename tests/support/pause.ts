@@ -2,6 +2,6 @@
  * Resolves after `ms` milliseconds. Unlike the system clock's timers, this one keeps the process
  * alive.
  */
-export function pause(ms: number): Promise<void> {
+export function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }

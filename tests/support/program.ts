@@ -11,7 +11,7 @@ const ROOT = decodeURIComponent(new URL("../../", import.meta.url).pathname);
 const packagedProgram = Deno.env.get("TEST_PROGRAM");
 
 /** Whether a packaged build is tested instead of the source. */
-export const isOtherProgram = packagedProgram !== undefined;
+export const isPackagedProgram = packagedProgram !== undefined;
 
 /**
  * Returns the command line that starts Takhin. By default, that is `deno run` with the main module.
@@ -46,7 +46,7 @@ export interface ProgramOptions {
   /** Additional environment variables. */
   readonly environment?: Readonly<Record<string, string>>;
   /** The working directory (default: the project root). */
-  readonly folder?: string;
+  readonly cwd?: string;
   /** A wrapper command, to which Takhin's command line is appended. */
   readonly through?: readonly string[];
 }
@@ -54,7 +54,7 @@ export interface ProgramOptions {
 /** Starts Takhin with piped standard output and standard error. */
 export async function startProgram(
   args: readonly string[],
-  { environment, folder: cwd, through = [] }: ProgramOptions,
+  { environment, cwd, through = [] }: ProgramOptions,
   stdin: "null" | "piped",
 ): Promise<Deno.ChildProcess> {
   const command = [...through, ...await programCommand(), ...args];

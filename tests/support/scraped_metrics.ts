@@ -5,11 +5,11 @@ const TYPE = /^# TYPE ([a-zA-Z_:][\w:]*) (counter|gauge|summary|histogram)$/;
 const SERIES =
   /^([a-zA-Z_:][\w:]*)((?:\{[a-zA-Z_]\w*="(?:[^"\\\n]|\\[\\"n])*"(?:,[a-zA-Z_]\w*="(?:[^"\\\n]|\\[\\"n])*")*\})?) (\S+)$/;
 
-export class Scraped {
+export class ScrapedMetrics {
   private constructor(readonly values: ReadonlyMap<string, number>) {}
 
   /** Throws if a family or series is duplicated, or a series is outside its family. */
-  static parse(text: string): Scraped {
+  static parse(text: string): ScrapedMetrics {
     const values = new Map<string, number>();
     const families = new Set<string>();
     let family = "";
@@ -31,15 +31,15 @@ export class Scraped {
       if (values.has(name + labels)) throw new Error(`duplicate series ${name}${labels}`);
       values.set(name + labels, Number(value.replace("Inf", "Infinity")));
     }
-    return new Scraped(values);
+    return new ScrapedMetrics(values);
   }
 
   /** `query` is appended to `/metrics`. */
-  static async from(url: string, query = ""): Promise<Scraped> {
+  static async from(url: string, query = ""): Promise<ScrapedMetrics> {
     const response = await fetch(`${url}/metrics${query}`);
     const text = await response.text();
     if (response.status !== 200) throw new Error(`${response.status}: ${text}`);
-    return Scraped.parse(text);
+    return ScrapedMetrics.parse(text);
   }
 
   /** Returns the value of a series such as `name{label="value"}`. Throws if it is missing. */

@@ -2,8 +2,8 @@
 import { systemRandom } from "../../lib/random.ts";
 import { CreateAcls } from "../../protocol/messages/30_create_acls.ts";
 import type { AclDraft } from "../../security/testing/acls.ts";
-import { makeAcl } from "../../security/testing/acls.ts";
-import { logInAt } from "../../security/sasl/client_login.ts";
+import { createAcl } from "../../security/testing/acls.ts";
+import { authenticateClient } from "../../security/sasl/client_login.ts";
 import { type Configs, TestBroker } from "./test_broker.ts";
 import type { WireClient } from "./wire_client.ts";
 
@@ -38,7 +38,7 @@ export class SecuredBroker implements AsyncDisposable {
 
   async allow(...drafts: AclDraft[]): Promise<void> {
     const creations = drafts.map((draft) => {
-      const { id: _, patternType: resourcePatternType, ...acl } = makeAcl("", draft);
+      const { id: _, patternType: resourcePatternType, ...acl } = createAcl("", draft);
       return { ...acl, resourcePatternType };
     });
     const { results } = await this.admin.request(CreateAcls, 3, { creations });
@@ -54,6 +54,6 @@ export class SecuredBroker implements AsyncDisposable {
 async function connectAs(node: TestBroker, user: string): Promise<WireClient> {
   const client = await node.connect();
   const credentials = { mechanism: "PLAIN", user, password: `${user}-secret` };
-  await logInAt(client, credentials, systemRandom);
+  await authenticateClient(client, credentials, systemRandom);
   return client;
 }

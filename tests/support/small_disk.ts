@@ -8,7 +8,7 @@ export interface SmallDisk extends AsyncDisposable {
   /** The wrapper command that runs the node while the disk is small. */
   readonly through: readonly string[];
   /** Adds disk space. The node must be stopped. */
-  mend(): Promise<void>;
+  expand(): Promise<void>;
 }
 
 /** The maximum file size, in blocks of 512 bytes (1024 in some shells). */
@@ -21,7 +21,7 @@ const LIMITED = ["sh", "-c", `trap "" XFSZ; ulimit -f ${FILE_BLOCKS_MAX}; exec "
 /** A file size limit. It applies only to a node that is started with the wrapper command. */
 export const LIMITED_FILES: SmallDisk = {
   through: LIMITED,
-  mend: () => Promise.resolve(),
+  expand: () => Promise.resolve(),
   [Symbol.asyncDispose]: () => Promise.resolve(),
 };
 
@@ -39,13 +39,13 @@ export async function mountSmallDisk(directory: string): Promise<SmallDisk> {
   await run("mount", "-t", "tmpfs", "-o", `size=${DISK_BYTES}`, "tmpfs", directory);
   return {
     through: [],
-    mend: () => run("mount", "-o", `remount,size=${16 * DISK_BYTES}`, directory),
+    expand: () => run("mount", "-o", `remount,size=${16 * DISK_BYTES}`, directory),
     [Symbol.asyncDispose]: () => run("umount", directory),
   };
 }
 
 /** Returns the reason why a tmpfs cannot be mounted, or null if it can. */
-export async function mountRefusal(): Promise<string | null> {
+export async function whyMountUnavailable(): Promise<string | null> {
   const directory = await Deno.makeTempDir({ prefix: "takhin_" });
   try {
     const disk = await mountSmallDisk(directory);

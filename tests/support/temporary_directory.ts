@@ -2,11 +2,11 @@
  * A directory that is deleted on disposal: `await using directory = await
  * TemporaryDirectory.create()`.
  */
-export class TemporaryFolder implements AsyncDisposable {
+export class TemporaryDirectory implements AsyncDisposable {
   private constructor(readonly path: string) {}
 
-  static async make(): Promise<TemporaryFolder> {
-    return new TemporaryFolder(await Deno.makeTempDir({ prefix: "takhin_" }));
+  static async create(): Promise<TemporaryDirectory> {
+    return new TemporaryDirectory(await Deno.makeTempDir({ prefix: "takhin_" }));
   }
 
   /** Returns a path inside the directory. */

@@ -13,7 +13,7 @@ export class TestBroker implements AsyncDisposable {
   private readonly clients: WireClient[] = [];
 
   private constructor(
-    readonly folder: string,
+    readonly directory: string,
     readonly logger: LogRecorder,
     private configs: Configs,
     private readonly options: Omit<StartOptions, "config" | "logger">,
@@ -63,7 +63,7 @@ export class TestBroker implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     for (const client of this.clients) client[Symbol.dispose]();
     await this.running.close();
-    await Deno.remove(this.folder, { recursive: true });
+    await Deno.remove(this.directory, { recursive: true });
   }
 }
 

@@ -31,10 +31,10 @@ export class TestCluster implements AsyncDisposable {
   /**
    * Keeps the process alive, because the nodes' timers are unref'd and there are no real sockets.
    */
-  private readonly alive = setInterval(() => {}, 1000);
+  private readonly keepAlive = setInterval(() => {}, 1000);
 
   /** @param directory A real directory for the lock files. */
-  private constructor(private readonly folder: string, readonly nodes: readonly TestNode[]) {}
+  private constructor(private readonly directory: string, readonly nodes: readonly TestNode[]) {}
 
   /**
    * Starts all nodes of a new cluster concurrently. `configsOf` returns each node's config
@@ -67,7 +67,7 @@ export class TestCluster implements AsyncDisposable {
   async startNode(node: TestNode, configs: Configs = {}): Promise<Broker> {
     const { id, logger, files } = node;
     const { listen, dial: connect } = this.network;
-    const directory = `${this.folder}/${id}`;
+    const directory = `${this.directory}/${id}`;
     await Deno.mkdir(directory, { recursive: true });
     const roles = configs["process.roles"] ?? "broker,controller";
     const listeners = [
@@ -121,9 +121,9 @@ export class TestCluster implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    clearInterval(this.alive);
+    clearInterval(this.keepAlive);
     for (const client of this.clients) client[Symbol.dispose]();
     for (const { broker } of this.nodes) broker?.abandon();
-    await Deno.remove(this.folder, { recursive: true });
+    await Deno.remove(this.directory, { recursive: true });
   }
 }

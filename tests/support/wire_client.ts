@@ -9,8 +9,8 @@ import type { Socket } from "../../lib/net/sockets.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 
 /** The node closed the connection without a response. */
-export class NoAnswerError extends Error {
-  override name = "NoAnswerError";
+export class NoResponseError extends Error {
+  override name = "NoResponseError";
   override message = "the node closed the connection without a response";
 }
 
@@ -102,7 +102,7 @@ export class WireClient implements Disposable {
     version: number,
   ): Promise<{ correlationId: number; body: Decoded<Message<S>> }> {
     const frame = await this.receiveFrame();
-    if (frame === null) throw new NoAnswerError();
+    if (frame === null) throw new NoResponseError();
     const reader = new Reader(frame);
     const flexible = isFlexible(api.response, version);
     const headerVersion = flexible && api.key !== ApiVersions.key ? 1 : 0;

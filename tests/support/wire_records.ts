@@ -54,7 +54,7 @@ export async function produceBatch(
   return responses[0].partitionResponses[0];
 }
 
-export interface Wanted {
+export interface FetchTarget {
   readonly topic: string;
   readonly partition?: number;
   readonly offset?: number;
@@ -72,7 +72,7 @@ const BYTES_MAX = 50 * 1024 * 1024;
 /** Fetches partitions by topic name. Returns their responses in order. */
 export async function fetchPartitions(
   client: WireClient,
-  targets: readonly Wanted[],
+  targets: readonly FetchTarget[],
   { maxWaitMs = 0, minBytes = 1, maxBytes = BYTES_MAX }: FetchLimits = {},
 ) {
   const { responses } = await client.request(Fetch, NAMED_VERSION, {

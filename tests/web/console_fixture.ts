@@ -1,6 +1,6 @@
 /** A running node, and browser pages of its console. */
 import { NodeProcess } from "../support/node_process.ts";
-import { TemporaryFolder } from "../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../support/temporary_directory.ts";
 import type { Browser, Page } from "./browser.ts";
 
 /** The timeout for any page action, generous enough for a busy machine. */
@@ -47,15 +47,15 @@ export class ConsoleFixture implements AsyncDisposable {
 
   private constructor(
     private readonly browser: Browser,
-    private readonly directory: TemporaryFolder,
+    private readonly directory: TemporaryDirectory,
     private readonly settings: Readonly<Record<string, string>>,
     private running: NodeProcess,
   ) {}
 
   static async open(browser: Browser, settings: Readonly<Record<string, string>> = {}) {
-    const directory = await TemporaryFolder.make();
+    const directory = await TemporaryDirectory.create();
     const all = { "takhin.http.address": "127.0.0.1:0", ...settings };
-    const node = await NodeProcess.start({ dataFolder: directory.path, settings: all });
+    const node = await NodeProcess.start({ dataDirectory: directory.path, settings: all });
     return new ConsoleFixture(browser, directory, all, node);
   }
 
@@ -73,7 +73,7 @@ export class ConsoleFixture implements AsyncDisposable {
     await this.running.stop();
     await whileDown();
     const settings = { ...this.settings, "takhin.http.address": address };
-    this.running = await NodeProcess.start({ dataFolder: this.directory.path, settings });
+    this.running = await NodeProcess.start({ dataDirectory: this.directory.path, settings });
   }
 
   /** Opens a view, such as `topics/orders`, in a fresh browser context. */

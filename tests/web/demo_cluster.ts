@@ -6,7 +6,7 @@ import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { ReservedPorts } from "../../server/local_cluster/free_ports.ts";
 import { kafkaJs } from "../support/kafkajs.ts";
 import { NodeProcess } from "../support/node_process.ts";
-import { TemporaryFolder } from "../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../support/temporary_directory.ts";
 
 const NODE_IDS = [1, 2, 3];
 const RETRIES = 20;
@@ -94,7 +94,7 @@ const GROUPS: readonly GroupLoad[] = [
 type Kafka = ReturnType<typeof kafkaJs>;
 
 async function startBrokers(resources: AsyncDisposableStack): Promise<NodeProcess[]> {
-  const directory = resources.use(await TemporaryFolder.make());
+  const directory = resources.use(await TemporaryDirectory.create());
   const ports = resources.use(ReservedPorts.find([0, 1, 2, 3, 4, 5], systemRandom));
   const client = (id: number) => `127.0.0.1:${ports.first + id - 1}`;
   const controller = (id: number) => `127.0.0.1:${ports.first + NODE_IDS.length + id - 1}`;
@@ -109,8 +109,8 @@ async function startBrokers(resources: AsyncDisposableStack): Promise<NodeProces
   for (const id of NODE_IDS) {
     const listeners = `PLAINTEXT://${client(id)},CONTROLLER://${controller(id)}`;
     const settings = { ...common, "node.id": String(id), listeners };
-    const dataFolder = directory.join(`broker-${id}`);
-    nodes.push(resources.use(await NodeProcess.launch({ dataFolder, settings })));
+    const dataDirectory = directory.join(`broker-${id}`);
+    nodes.push(resources.use(await NodeProcess.launch({ dataDirectory, settings })));
   }
   await Promise.all(nodes.map((node) => node.logged("takhin is ready")));
   return nodes;

@@ -29,7 +29,7 @@ const percentiles = (histogram: Histogram): Percentiles => ({
 export class DueTimes {
   private readonly all = new Histogram();
   private readonly period = new Histogram();
-  private readonly ended: Percentiles[] = [];
+  private readonly completedPeriods: Percentiles[] = [];
   private periodEndMs: number;
 
   constructor(private readonly schedule: Schedule) {
@@ -58,13 +58,13 @@ export class DueTimes {
   }
 
   private endPeriod(): void {
-    this.ended.push(percentiles(this.period));
+    this.completedPeriods.push(percentiles(this.period));
     this.period.reset();
   }
 
   /** Returns the percentiles overall and for each period, including a final partial one. */
   result(): Percentiles & { readonly periods: readonly Percentiles[] } {
     if (this.period.count > 0) this.endPeriod();
-    return { ...percentiles(this.all), periods: this.ended };
+    return { ...percentiles(this.all), periods: this.completedPeriods };
   }
 }

@@ -62,7 +62,7 @@ async function consume(
     const frame = await connection.receive();
     const nowMs = performance.now();
     const batch = new BatchView(fetchedRecords(frame));
-    while (batch.wholeSize() > 0) {
+    while (batch.sizeIfComplete() > 0) {
       due.arrived(batch.baseOffset, nowMs);
       offset = batch.nextOffset;
       batch.moveTo(batch.end);

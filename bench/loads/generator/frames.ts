@@ -8,7 +8,7 @@ import { Writer } from "../../../protocol/codec/writer.ts";
 import { Fetch } from "../../../protocol/messages/01_fetch.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { Compression } from "../../../protocol/records/compression/compression.ts";
-import { makeBatch } from "../../micro/records.ts";
+import { createBatch } from "../../micro/records.ts";
 import type { Target } from "./spec.ts";
 
 /** The versions that the Kafka 4.3 clients use. */
@@ -41,7 +41,7 @@ export async function produceFrames(
   partitionsPerRequest: number,
 ): Promise<Uint8Array[]> {
   const { recordBytes, recordsPerBatch, acks, partitions } = target;
-  const records = makeBatch(recordBytes, recordsPerBatch, Compression.NONE, Date.now());
+  const records = createBatch(recordBytes, recordsPerBatch, Compression.NONE, Date.now());
   const all = (await topicIds(target)).flatMap((topicId) =>
     Array.from({ length: partitions }, (_, index) => ({ topicId, index }))
   );

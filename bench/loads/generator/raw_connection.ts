@@ -39,7 +39,7 @@ export class RawConnection {
   /** Reads until at least `bytes` bytes are buffered. */
   private async fill(bytes: number): Promise<void> {
     while (this.end - this.start < bytes) {
-      this.makeRoom(bytes);
+      this.ensureCapacity(bytes);
       const read = await this.socket.read(this.buffer.subarray(this.end));
       if (read === null) throw new Error("the broker closed the connection");
       this.end += read;
@@ -47,7 +47,7 @@ export class RawConnection {
   }
 
   /** Moves the buffered bytes to the front, and grows the buffer if it cannot hold `bytes`. */
-  private makeRoom(bytes: number): void {
+  private ensureCapacity(bytes: number): void {
     if (this.start + bytes <= this.buffer.length && this.end < this.buffer.length) return;
     const buffered = this.buffer.subarray(this.start, this.end);
     if (bytes > this.buffer.length) {

@@ -49,4 +49,4 @@ export const GROUP_OPERATIONS = bitField([
 ]);
 
 /** The value to return if the client did not request authorized operations. */
-export const OPERATIONS_NOT_ASKED = -0x80000000;
+export const AUTHORIZED_OPERATIONS_OMITTED = -0x80000000;

@@ -34,7 +34,7 @@ export type SendCreateTopics = (
   request: CreateTopicsRequest,
 ) => Promise<Decoded<typeof CreateTopics.response>>;
 
-export interface AutoTopicsOptions {
+export interface AutoTopicCreatorOptions {
   readonly controllerChannel: ControllerChannel;
   readonly config: BrokerConfig;
   readonly logger: LogOutput;
@@ -44,38 +44,38 @@ export interface AutoTopicsOptions {
  * Creates topics in the background (`AutoTopicCreationManager`). Clients retry until the topic
  * exists.
  */
-export class AutoTopics {
+export class AutoTopicCreator {
   /** Topics with a CreateTopics request in flight. Clients keep retrying in the meantime. */
-  private readonly underWay = new Set<string>();
+  private readonly inFlight = new Set<string>();
   /** The last logged failure, so that it is not repeated for every request. */
-  private lastTold = "";
+  private lastFailure = "";
 
-  constructor(private readonly options: AutoTopicsOptions) {}
+  constructor(private readonly options: AutoTopicCreatorOptions) {}
 
   /** Sends the request as this node, unless `send` is given. The caller never waits for the result. */
   create(names: readonly string[], send?: SendCreateTopics): void {
     const { controllerChannel, config } = this.options;
-    const missing = names.filter((name) => !this.underWay.has(name));
+    const missing = names.filter((name) => !this.inFlight.has(name));
     if (missing.length === 0) return;
     const timeoutMs = config.number("request.timeout.ms");
     const topics = missing.map((name) => autoTopic(name, config));
     const request = { topics, timeoutMs, validateOnly: false };
-    const pending = send?.(request) ?? controllerChannel.ask(CreateTopics, request, timeoutMs);
-    for (const name of missing) this.underWay.add(name);
+    const pending = send?.(request) ?? controllerChannel.request(CreateTopics, request, timeoutMs);
+    for (const name of missing) this.inFlight.add(name);
     pending.then((response) => {
       for (const { name, errorCode, errorMessage } of response.topics) {
         const failed = errorCode !== 0 && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS;
-        if (failed) this.tell(name!, errorMessage ?? "");
+        if (failed) this.logFailure(name!, errorMessage ?? "");
       }
-    }, (error) => this.tell(missing.join(), String(error))).finally(() => {
-      for (const name of missing) this.underWay.delete(name);
+    }, (error) => this.logFailure(missing.join(), String(error))).finally(() => {
+      for (const name of missing) this.inFlight.delete(name);
     });
   }
 
-  private tell(topic: string, error: string): void {
+  private logFailure(topic: string, error: string): void {
     const failure = `${topic}: ${error}`;
-    if (failure === this.lastTold) return;
-    this.lastTold = failure;
+    if (failure === this.lastFailure) return;
+    this.lastFailure = failure;
     this.options.logger.warn("failed to auto-create topic", { topic, error });
   }
 }

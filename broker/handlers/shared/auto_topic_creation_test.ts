@@ -1,16 +1,16 @@
 import { BrokerConfig } from "../../../config/broker_config.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
-import { AutoTopics } from "./auto_topic_creation.ts";
+import { AutoTopicCreator } from "./auto_topic_creation.ts";
 import type { ControllerChannel } from "../../dispatch/controller_channel.ts";
 import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
 
 Deno.test("auto topic creation: has one request in flight per topic, and logs a repeated failure once", async () => {
   const requests: PromiseWithResolvers<unknown>[] = [];
   const logger = new LogRecorder();
-  const topics = new AutoTopics({
+  const topics = new AutoTopicCreator({
     controllerChannel: {
-      ask() {
+      request() {
         requests.push(Promise.withResolvers());
         return requests.at(-1)!.promise;
       },

@@ -18,7 +18,7 @@ const isDone = ({ partition, offset }: Deletion) =>
  * Resolves when each deletion has reached all replicas or this broker can no longer track it, or on
  * timeout.
  */
-export async function deletedEverywhere(
+export async function waitForDeletions(
   deletions: readonly Deletion[],
   timeoutMs: number,
   clock: Clock,
@@ -34,7 +34,7 @@ class DelayedDeleteRecords implements PartitionWatcher {
   /** The unfinished deletions. Only the partition that changes is checked again. */
   private readonly pending = new Map<Partition, Deletion>();
 
-  constructor(deletions: readonly Deletion[], private readonly onOver: () => void) {
+  constructor(deletions: readonly Deletion[], private readonly onComplete: () => void) {
     for (const deletion of deletions) {
       if (!isDone(deletion)) this.pending.set(deletion.partition, deletion);
     }
@@ -55,6 +55,6 @@ class DelayedDeleteRecords implements PartitionWatcher {
   private end(): void {
     this.timer?.cancel();
     for (const partition of this.pending.keys()) partition.unwatch(this);
-    this.onOver();
+    this.onComplete();
   }
 }

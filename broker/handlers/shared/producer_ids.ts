@@ -15,7 +15,7 @@ export class ProducerIds {
   private fetching: Promise<void> | null = null;
 
   constructor(
-    private readonly controller: Pick<ControllerChannel, "ask">,
+    private readonly controller: Pick<ControllerChannel, "request">,
     private readonly nodeId: number,
     private readonly brokerEpoch: () => number,
   ) {}
@@ -30,7 +30,7 @@ export class ProducerIds {
   }
 
   private async fetchBlock(): Promise<void> {
-    const { errorCode, producerIdStart, producerIdLen } = await this.controller.ask(
+    const { errorCode, producerIdStart, producerIdLen } = await this.controller.request(
       AllocateProducerIds,
       { brokerId: this.nodeId, brokerEpoch: this.brokerEpoch() },
       ALLOCATION_TIMEOUT_MS,

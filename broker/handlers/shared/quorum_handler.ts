@@ -8,13 +8,16 @@ import {
 import type { Api, Fields } from "../../../protocol/schema/schema.ts";
 import { parseVersions } from "../../../protocol/schema/versions.ts";
 import type { PeerRequest } from "../../../raft/consensus/messages.ts";
-import { type Dialect, DIALECTS } from "../../../raft/transport/peer_messages.ts";
-import { answerPeer } from "../../../raft/transport/peers.ts";
+import { PEER_CODECS, type PeerCodec } from "../../../raft/transport/peer_messages.ts";
+import { handlePeerRequest } from "../../../raft/transport/peers.ts";
 import { type ApiHandler, apiHandler } from "../../dispatch/api_handler.ts";
 import type { Services } from "../../dispatch/services.ts";
 
 /** Rejects a request from another cluster. A request without a cluster ID is accepted. */
-export function requireOwnCluster(request: { clusterId: string | null }, services: Services): void {
+export function requireSameCluster(
+  request: { clusterId: string | null },
+  services: Services,
+): void {
   if (request.clusterId === null || request.clusterId === services.clusterId) return;
   throw new KafkaError("INCONSISTENT_CLUSTER_ID");
 }
@@ -33,12 +36,12 @@ export function quorumHandler<
   K extends PeerRequest,
   Q extends Fields & { clusterId: unknown },
   S extends Fields,
->(dialect: Dialect<K, Q, S>): ApiHandler {
+>(dialect: PeerCodec<K, Q, S>): ApiHandler {
   return apiHandler({
     api: dialect.api,
     async handle(request, { services, version }) {
-      requireOwnCluster(request as unknown as { clusterId: string | null }, services);
-      const response = await answerPeer(dialect, services.raft, request);
+      requireSameCluster(request as unknown as { clusterId: string | null }, services);
+      const response = await handlePeerRequest(dialect, services.raft, request);
       return forVersion(response, version, dialect.api as Api);
     },
     failed: ({ code }) => ({ errorCode: code }) as never,
@@ -55,8 +58,8 @@ export async function fetchMetadata(
   services: Services,
 ): Promise<FetchResponse> {
   if (version < METADATA_FETCH_VERSION) throw new KafkaError("UNSUPPORTED_VERSION");
-  requireOwnCluster(request, services);
-  services.brokerWatch.fetched(request.replicaState.replicaId);
-  const response = await answerPeer(DIALECTS.fetch, services.raft, request);
+  requireSameCluster(request, services);
+  services.brokerWatch.onFetch(request.replicaState.replicaId);
+  const response = await handlePeerRequest(PEER_CODECS.fetch, services.raft, request);
   return forVersion(response, version, Fetch as Api);
 }

@@ -1,6 +1,6 @@
 /** A small request cannot make the node build a huge response. */
 import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
-import { atOnce } from "../../../lib/async/pacer.ts";
+import { runToCompletion } from "../../../lib/async/pacer.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { OffsetFetch } from "../../../protocol/messages/09_offset_fetch.ts";
 import { DescribeGroups } from "../../../protocol/messages/15_describe_groups.ts";
@@ -67,6 +67,10 @@ Deno.test("response size: encoding stops at the limit", () => {
   const groups = Array(100).fill({ groupId: "g".repeat(100), errorCode: ErrorCode.NONE });
   const { response: message } = DescribeGroups;
   const response = { message, version: 5, headerVersion: 1, correlationId: 1, body: { groups } };
-  atOnce(encodedInSteps(response, 20_000));
-  assertThrows(() => atOnce(encodedInSteps(response, 5000)), CloseConnectionError, "5000 bytes");
+  runToCompletion(encodedInSteps(response, 20_000));
+  assertThrows(
+    () => runToCompletion(encodedInSteps(response, 5000)),
+    CloseConnectionError,
+    "5000 bytes",
+  );
 });

@@ -2,21 +2,27 @@
 import { javaAddress } from "../../../lib/net/ip_address.ts";
 import type { RequestOrigin, TopicAccess } from "../../../coordinator/group/group.ts";
 import { AclOperation, ResourceType } from "../../../security/acl.ts";
-import type { Rights } from "../../../security/authorizer.ts";
+import type { ClientPermissions } from "../../../security/authorizer.ts";
 import type { RequestContext } from "../../dispatch/api_handler.ts";
 
 export function originOf({ client, clientId, version }: RequestContext): RequestOrigin {
   return { clientId: clientId ?? "", clientHost: `/${javaAddress(client.host)}`, version };
 }
 
-const topicAccesses = new WeakMap<Rights, TopicAccess & { readonly aclVersion: number }>();
+const topicAccesses = new WeakMap<
+  ClientPermissions,
+  TopicAccess & { readonly aclVersion: number }
+>();
 
 /** Returns undefined if the request is not subject to authorization. */
 export function topicAccessOf(
   { services: { authorizer }, client }: RequestContext,
 ): TopicAccess | undefined {
   if (authorizer === null || client.isNode) return undefined;
-  const rights = client.rights ??= authorizer.rightsOf(client.principal, javaAddress(client.host));
+  const rights = client.permissions ??= authorizer.permissionsOf(
+    client.principal,
+    javaAddress(client.host),
+  );
   const aclVersion = authorizer.acls.version;
   let access = topicAccesses.get(rights);
   if (access?.aclVersion !== aclVersion) {

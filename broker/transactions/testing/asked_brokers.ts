@@ -1,9 +1,9 @@
 /** Fake peer connections: each request stays pending until the test completes it. */
-import { inLaterTurn } from "../../../lib/async/clock.ts";
-import { PeerGoneError } from "../../../peers/peer_gone.ts";
+import { inNextIteration } from "../../../lib/async/clock.ts";
+import { PeerUnreachableError } from "../../../peers/peer_gone.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../../protocol/schema/schema.ts";
 
-export interface Question<Q extends Fields, S extends Fields> {
+export interface PendingRequest<Q extends Fields, S extends Fields> {
   readonly to: number;
   readonly body: Draft<Message<Q>>;
   /**
@@ -12,15 +12,15 @@ export interface Question<Q extends Fields, S extends Fields> {
   readonly isPrompt?: boolean;
   respond(body: Decoded<Message<S>>): void;
   /** Fails the request with a lost connection. */
-  breakOff(): void;
+  disconnect(): void;
 }
 
-export class AskedBrokers<Q extends Fields, S extends Fields> {
-  readonly questions: Question<Q, S>[] = [];
+export class FakeBrokers<Q extends Fields, S extends Fields> {
+  readonly requests: PendingRequest<Q, S>[] = [];
 
   constructor(private readonly expected: Api<Q, S>) {}
 
-  readonly ask = <OtherQ extends Fields, OtherS extends Fields>(
+  readonly request = <OtherQ extends Fields, OtherS extends Fields>(
     to: number,
     api: Api<OtherQ, OtherS>,
     body: Draft<Message<OtherQ>>,
@@ -28,16 +28,16 @@ export class AskedBrokers<Q extends Fields, S extends Fields> {
   ): Promise<Decoded<Message<OtherS>>> => {
     if (api.key !== this.expected.key) throw new Error(`unexpected ${api.name} request`);
     return new Promise((resolve, reject) => {
-      this.questions.push({
+      this.requests.push({
         to,
         body: body as unknown as Draft<Message<Q>>,
         isPrompt,
         respond: (response) => resolve(response as unknown as Decoded<Message<OtherS>>),
-        breakOff: () => reject(new PeerGoneError(`lost connection to node ${to}`)),
+        disconnect: () => reject(new PeerUnreachableError(`lost connection to node ${to}`)),
       });
     });
   };
 }
 
 /** Waits one event loop iteration, so that deferred callbacks run. */
-export const turn = () => new Promise<void>(inLaterTurn);
+export const nextIteration = () => new Promise<void>(inNextIteration);

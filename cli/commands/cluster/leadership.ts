@@ -12,7 +12,7 @@ interface LeaderTransfer {
  * keep their leaderships, as do partitions for which `mayChange` is false. Returns all partitions
  * in their original order.
  */
-export function evenLeaders(
+export function balanceLeaders(
   partitions: readonly PlacedPartition[],
   nodeIds: readonly number[],
   mayChange: (partition: PlacedPartition) => boolean = () => true,

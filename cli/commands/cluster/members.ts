@@ -38,7 +38,7 @@ async function requireObserver(cluster: ClusterClient, id: number) {
       );
     }
     if (isUpgraded || observer.replicaDirectoryId !== ZERO_UUID) return { observer, nodes };
-    const response = await cluster.ask(UpdateFeatures, {
+    const response = await cluster.request(UpdateFeatures, {
       timeoutMs: TIMEOUT_MS,
       featureUpdates: [{ feature: "kraft.version", maxVersionLevel: 1 }],
     });
@@ -65,7 +65,7 @@ export const clusterAddVoter: Command = {
       const { observer, nodes } = await requireObserver(cluster, voterId);
       // All controllers use the same listener name.
       const name = nodes.flatMap(({ listeners }) => listeners)[0]?.name ?? "CONTROLLER";
-      const response = await cluster.ask(AddRaftVoter, {
+      const response = await cluster.request(AddRaftVoter, {
         clusterId: null,
         timeoutMs: TIMEOUT_MS,
         voterId,
@@ -91,7 +91,7 @@ export const clusterRemoveVoter: Command = {
       const { currentVoters } = await requireQuorum(cluster);
       const voter = currentVoters.find(({ replicaId }) => replicaId === voterId);
       if (voter === undefined) throw new InputError(`node ${voterId} is not a voter`);
-      const response = await cluster.ask(RemoveRaftVoter, {
+      const response = await cluster.request(RemoveRaftVoter, {
         clusterId: null,
         voterId,
         voterDirectoryId: voter.replicaDirectoryId,
@@ -117,7 +117,7 @@ export const clusterUnregister: Command = {
           `broker ${brokerId} is running and would register again; stop it first`,
         );
       }
-      const response = await cluster.ask(UnregisterBroker, { brokerId });
+      const response = await cluster.request(UnregisterBroker, { brokerId });
       requireNoError(response.errorCode, response.errorMessage);
       printLine(`Unregistered broker ${brokerId}.`);
       return ExitCode.OK;

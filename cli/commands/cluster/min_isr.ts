@@ -10,7 +10,7 @@ import { ArgumentError } from "../../../lib/text/args.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { type Command, ExitCode, onlyArgument } from "../../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
-import { complain, printLine } from "../../format/output.ts";
+import { printError, printLine } from "../../format/output.ts";
 import type { PlacedPartition } from "./placement.ts";
 
 /** Further topics are only counted; the JSON output has all of them. */
@@ -37,7 +37,7 @@ export async function readMinIsrOneTopics(
     return topics.filter((topic) => values.get(topic) === 1);
   } catch (error) {
     if (!(error instanceof KafkaError || error instanceof ConnectionError)) throw error;
-    complain(`failed to read min.insync.replicas of the topics: ${error.message}`);
+    printError(`failed to read min.insync.replicas of the topics: ${error.message}`);
     return null;
   }
 }
@@ -68,9 +68,9 @@ export const clusterSetMinIsr: Command = {
       throw new ArgumentError(`invalid minimum "${text}": expected an integer from 1 to 9999`);
     }
     return withCluster(args, async (cluster) => {
-      const changes = await cluster.retrying(() => planMinIsr(cluster, Number(text)));
+      const changes = await cluster.withRetries(() => planMinIsr(cluster, Number(text)));
       if (args.has("dry-run")) printLine("Would change:");
-      else await cluster.retrying(() => applyMinIsr(cluster, changes));
+      else await cluster.withRetries(() => applyMinIsr(cluster, changes));
       printMinIsrChanges(changes);
       return ExitCode.OK;
     });

@@ -4,8 +4,8 @@ import { ErrorCode } from "../../../protocol/errors.ts";
 import { ElectLeaders } from "../../../protocol/messages/43_elect_leaders.ts";
 import { AlterPartitionReassignments } from "../../../protocol/messages/45_alter_partition_reassignments.ts";
 import { ListPartitionReassignments } from "../../../protocol/messages/46_list_partition_reassignments.ts";
-import { complain, counted, Progress } from "../../format/output.ts";
-import { pieces } from "../../chunks.ts";
+import { counted, printError, Progress } from "../../format/output.ts";
+import { chunks } from "../../chunks.ts";
 import type { PlacedPartition } from "./placement.ts";
 import { nameOf, readPartitions } from "./state.ts";
 
@@ -24,8 +24,8 @@ const byTopic = <T extends PlacedPartition>(
 ) => [...Map.groupBy(partitions, ({ topic }) => topic)];
 
 /** Returns the partitions that have a reassignment in progress. */
-export async function movingPartitions(cluster: ClusterClient): Promise<Set<string>> {
-  const response = await cluster.ask(ListPartitionReassignments, { timeoutMs: TIMEOUT_MS });
+export async function reassigningPartitions(cluster: ClusterClient): Promise<Set<string>> {
+  const response = await cluster.request(ListPartitionReassignments, { timeoutMs: TIMEOUT_MS });
   requireNoError(response.errorCode, response.errorMessage);
   return new Set(
     response.topics.flatMap(({ name: topic, partitions }) =>
@@ -37,12 +37,12 @@ export async function movingPartitions(cluster: ClusterClient): Promise<Set<stri
 }
 
 /** Reassigns the partitions and resolves when all reassignments have completed. */
-export async function move(
+export async function reassign(
   cluster: ClusterClient,
   partitions: readonly PlacedPartition[],
 ): Promise<void> {
-  for (const chunk of pieces(partitions, PARTITIONS_PER_REQUEST)) {
-    const response = await cluster.ask(AlterPartitionReassignments, {
+  for (const chunk of chunks(partitions, PARTITIONS_PER_REQUEST)) {
+    const response = await cluster.request(AlterPartitionReassignments, {
       timeoutMs: TIMEOUT_MS,
       topics: byTopic(chunk).map(([name, selected]) => ({
         name,
@@ -60,7 +60,7 @@ export async function move(
   let remaining = selected.size;
   const progress = new Progress(() => `${counted(remaining, "partition")} left to reassign`);
   for (;;) {
-    const moving = await cluster.retrying(() => movingPartitions(cluster));
+    const moving = await cluster.withRetries(() => reassigningPartitions(cluster));
     remaining = selected.intersection(moving).size;
     if (remaining === 0) break;
     progress.tick();
@@ -79,8 +79,8 @@ export async function electPreferred(cluster: ClusterClient): Promise<number> {
     leader !== replicas[0] && inSync.includes(replicas[0])
   );
   let elected = 0;
-  for (const chunk of pieces(candidates, PARTITIONS_PER_REQUEST)) {
-    const response = await cluster.ask(ElectLeaders, {
+  for (const chunk of chunks(candidates, PARTITIONS_PER_REQUEST)) {
+    const response = await cluster.request(ElectLeaders, {
       electionType: PREFERRED,
       topicPartitions: byTopic(chunk).map(([topic, selected]) => {
         return { topic, partitions: selected.map(({ partition }) => partition) };
@@ -92,7 +92,7 @@ export async function electPreferred(cluster: ClusterClient): Promise<number> {
       for (const { partitionId, errorCode, errorMessage } of partitionResult) {
         if (errorCode === 0) elected++;
         else if (errorCode !== ErrorCode.ELECTION_NOT_NEEDED) {
-          complain(
+          printError(
             `failed to elect the preferred leader of ${topic}-${partitionId}: ${errorMessage}`,
           );
         }

@@ -45,11 +45,11 @@ class Placement {
     this.partitions = partitions.map((each) => ({ ...each, replicas: [...each.replicas] }));
     for (const { id } of nodes) this.held.set(id, new Set());
     for (const partition of this.partitions) {
-      for (const id of partition.replicas) this.note(partition, id);
+      for (const id of partition.replicas) this.addReplica(partition, id);
     }
   }
 
-  private note(partition: MutablePartition, id: number): void {
+  private addReplica(partition: MutablePartition, id: number): void {
     this.held.get(id)?.add(partition);
     this.addTopicLoad(partition, id, 1);
   }
@@ -86,7 +86,7 @@ class Placement {
     partition.replicas = partition.replicas.map((id) => id === from ? to : id);
     this.held.get(from)?.delete(partition);
     this.addTopicLoad(partition, from, -1);
-    this.note(partition, to);
+    this.addReplica(partition, to);
   }
 
   /**
@@ -189,7 +189,7 @@ const UNASSIGNED = -1;
  * Raises the replication factor of each partition to `replicas`, capped at the number of brokers.
  * Returns the changed partitions.
  */
-export function replicated(
+export function planReplicationFactor(
   partitions: readonly PlacedPartition[],
   replicas: number,
   nodes: readonly PlacementNode[],
@@ -201,21 +201,23 @@ export function replicated(
       placement.move(partition, UNASSIGNED, placement.bestNode(partition, UNASSIGNED)!);
     }
   }
-  return changed(partitions, placement.partitions);
+  return changedPartitions(partitions, placement.partitions);
 }
 
 /**
  * Returns the partitions whose replicas changed. Both lists must have the same partitions in the
  * same order.
  */
-export const changed = (before: readonly PlacedPartition[], after: readonly PlacedPartition[]) =>
-  after.filter(({ replicas }, i) => `${replicas}` !== `${before[i].replicas}`);
+export const changedPartitions = (
+  before: readonly PlacedPartition[],
+  after: readonly PlacedPartition[],
+) => after.filter(({ replicas }, i) => `${replicas}` !== `${before[i].replicas}`);
 
 /**
  * Balances replicas across `nodes`, leaving replicas on `others` in place. Returns the changed
  * partitions.
  */
-export function rebalanced(
+export function planRebalance(
   partitions: readonly PlacedPartition[],
   nodes: readonly PlacementNode[],
   others: readonly PlacementNode[] = [],
@@ -223,14 +225,14 @@ export function rebalanced(
   const placement = new Placement(partitions, nodes, others);
   spreadOverRacks(placement);
   balanceReplicas(placement);
-  return changed(partitions, placement.partitions);
+  return changedPartitions(partitions, placement.partitions);
 }
 
 /**
  * Moves all replicas of broker `leaving` to `nodes`. Returns the changed partitions. Throws
  * `PlacementError` if there are too few brokers.
  */
-export function drained(
+export function planDrain(
   partitions: readonly PlacedPartition[],
   leaving: number,
   nodes: readonly PlacementNode[],
@@ -248,5 +250,5 @@ export function drained(
     }
     placement.move(partition, leaving, to);
   }
-  return changed(partitions, placement.partitions);
+  return changedPartitions(partitions, placement.partitions);
 }

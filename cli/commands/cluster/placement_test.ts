@@ -1,13 +1,13 @@
 import { assert, assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
-import { evenLeaders } from "./leadership.ts";
+import { balanceLeaders } from "./leadership.ts";
 import {
-  drained,
   type PlacedPartition,
   PlacementError,
   type PlacementNode,
-  rebalanced,
-  replicated,
+  planDrain,
+  planRebalance,
+  planReplicationFactor,
 } from "./placement.ts";
 
 interface Layout {
@@ -75,7 +75,7 @@ function fewestMoves(loads: readonly number[]): number {
 
 Deno.test("placement: balances the brokers of one rack with the fewest moves", () => {
   fc.assert(fc.property(layouts(1), ({ nodes, partitions }) => {
-    const planned = after(partitions, rebalanced(partitions, nodes));
+    const planned = after(partitions, planRebalance(partitions, nodes));
     assert(spread(loadsOf(planned, nodes)) <= 1);
     assertEquals(movesOf(partitions, planned), fewestMoves(loadsOf(partitions, nodes)));
   }));
@@ -83,21 +83,21 @@ Deno.test("placement: balances the brokers of one rack with the fewest moves", (
 
 Deno.test("placement: keeps the replication factor and uses as many racks as possible", () => {
   fc.assert(fc.property(layouts(4), ({ nodes, partitions }) => {
-    const planned = after(partitions, rebalanced(partitions, nodes));
+    const planned = after(partitions, planRebalance(partitions, nodes));
     const rackCount = new Set(nodes.map(({ rack }) => rack)).size;
     for (const [i, partition] of planned.entries()) {
       const { replicas } = partition;
       assertEquals(new Set(replicas).size, partitions[i].replicas.length);
       assertEquals(racksOf(partition, nodes), Math.min(rackCount, replicas.length));
     }
-    assertEquals(rebalanced(planned, nodes), [], "a balanced placement must not change");
+    assertEquals(planRebalance(planned, nodes), [], "a balanced placement must not change");
   }));
 });
 
 Deno.test("placement: does not move replicas of excluded brokers", () => {
   fc.assert(fc.property(layouts(3), ({ nodes, partitions }) => {
     const [absent, ...present] = nodes;
-    const planned = after(partitions, rebalanced(partitions, present, [absent]));
+    const planned = after(partitions, planRebalance(partitions, present, [absent]));
     const has = ({ replicas }: PlacedPartition) => replicas.indexOf(absent.id);
     assertEquals(planned.map(has), partitions.map(has));
   }));
@@ -109,13 +109,13 @@ Deno.test("placement: draining empties the broker and moves no other replicas", 
     const mayLeave = partitions.every(({ replicas }) => replicas.length <= others.length);
     if (!mayLeave) {
       assertThrows(
-        () => drained(partitions, leaving.id, others),
+        () => planDrain(partitions, leaving.id, others),
         PlacementError,
         "too few brokers",
       );
       return;
     }
-    const planned = after(partitions, drained(partitions, leaving.id, others));
+    const planned = after(partitions, planDrain(partitions, leaving.id, others));
     const [left] = loadsOf(partitions, nodes);
     assertEquals([loadsOf(planned, nodes)[0], movesOf(partitions, planned)], [0, left]);
   }));
@@ -123,7 +123,7 @@ Deno.test("placement: draining empties the broker and moves no other replicas", 
 
 Deno.test("placement: raising the replication factor keeps the existing replicas", () => {
   fc.assert(fc.property(layouts(3), ({ nodes, partitions }) => {
-    const planned = after(partitions, replicated(partitions, 3, nodes));
+    const planned = after(partitions, planReplicationFactor(partitions, 3, nodes));
     for (const [i, { replicas }] of planned.entries()) {
       const before = partitions[i].replicas;
       assertEquals(replicas.slice(0, before.length), before);
@@ -135,7 +135,7 @@ Deno.test("placement: raising the replication factor keeps the existing replicas
 Deno.test("placement: the leader balance is optimal", () => {
   fc.assert(fc.property(layouts(1), ({ nodes, partitions }) => {
     const ids = nodes.map(({ id }) => id);
-    const planned = evenLeaders(partitions, ids);
+    const planned = balanceLeaders(partitions, ids);
     const most = Math.max(...countsBy(planned.map(({ replicas }) => replicas[0]), nodes));
     for (const [i, { replicas }] of planned.entries()) {
       assertEquals(replicas.toSorted(), partitions[i].replicas.toSorted());
@@ -156,9 +156,9 @@ Deno.test("placement: changes only the leaders of selected partitions, and as fe
   const partitions = Array.from({ length: 6 }, (_, partition) => {
     return { topic: "t", partition, replicas: [1, 2, 3] };
   });
-  const planned = evenLeaders(partitions, [1, 2, 3]);
+  const planned = balanceLeaders(partitions, [1, 2, 3]);
   assertEquals(planned.filter(({ replicas }) => replicas[0] === 1).length, 2);
-  assertEquals(evenLeaders(planned, [1, 2, 3]), planned);
-  const last = evenLeaders(partitions, [1, 2, 3], ({ partition }) => partition === 5);
+  assertEquals(balanceLeaders(planned, [1, 2, 3]), planned);
+  const last = balanceLeaders(partitions, [1, 2, 3], ({ partition }) => partition === 5);
   assertEquals(last.map(({ replicas }) => replicas[0]), [1, 1, 1, 1, 1, 2]);
 });

@@ -5,18 +5,18 @@ import type { Arguments } from "../../../lib/text/args.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { type Command, ExitCode, InputError, noArguments, onlyArgument } from "../../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
-import { complain, counted, printLine } from "../../format/output.ts";
-import { evenLeaders } from "./leadership.ts";
+import { counted, printError, printLine } from "../../format/output.ts";
+import { balanceLeaders } from "./leadership.ts";
 import { printMinIsrChanges } from "./min_isr.ts";
 import { nodeId } from "./node_id.ts";
-import { electPreferred, move, movingPartitions } from "./moving.ts";
+import { electPreferred, reassign, reassigningPartitions } from "./moving.ts";
 import {
-  changed,
-  drained,
+  changedPartitions,
   type PlacedPartition,
   PlacementError,
-  rebalanced,
-  replicated,
+  planDrain,
+  planRebalance,
+  planReplicationFactor,
 } from "./placement.ts";
 import { type ClusterNode, nameOf, readNodes, readPartitions } from "./state.ts";
 
@@ -42,7 +42,7 @@ function withChanges(
 
 /** Prints the plan and, unless this is a dry run, executes it. */
 async function executePlan(args: Arguments, cluster: ClusterClient, plan: Plan): Promise<void> {
-  const moving = await movingPartitions(cluster);
+  const moving = await reassigningPartitions(cluster);
   if (moving.size > 0) {
     throw new InputError(
       `${counted(moving.size, "reassignment is", "reassignments are")} in progress; retry ` +
@@ -54,9 +54,9 @@ async function executePlan(args: Arguments, cluster: ClusterClient, plan: Plan):
   const partitions = all.filter(({ leader }) => leader !== null);
   const offline = all.filter(({ leader }) => leader === null);
   if (offline.length > 0) {
-    complain(`skipping offline partitions: ${offline.map(nameOf)}`);
+    printError(`skipping offline partitions: ${offline.map(nameOf)}`);
   }
-  const changes = changed(partitions, plan(partitions, nodes));
+  const changes = changedPartitions(partitions, plan(partitions, nodes));
   const before = new Map(partitions.map((each) => [nameOf(each), each.replicas]));
   let newReplicas = 0;
   for (const change of changes) {
@@ -68,7 +68,7 @@ async function executePlan(args: Arguments, cluster: ClusterClient, plan: Plan):
     counted(newReplicas, "new replica")
   })`;
   if (args.has("dry-run")) return printLine(`Would reassign ${summary}.`);
-  await move(cluster, changes);
+  await reassign(cluster, changes);
   const elected = await electPreferred(cluster);
   printLine(`Reassigned ${summary} and elected ${counted(elected, "preferred leader")}.`);
 }
@@ -76,15 +76,15 @@ async function executePlan(args: Arguments, cluster: ClusterClient, plan: Plan):
 /** Must run after the replicas are copied: until then, a higher minimum would block acks=all. */
 async function raiseMinIsr(args: Arguments, cluster: ClusterClient): Promise<void> {
   try {
-    const changes = await cluster.retrying(() => planConfiguredMinIsr(cluster));
-    if (!args.has("dry-run")) await cluster.retrying(() => applyMinIsr(cluster, changes));
+    const changes = await cluster.withRetries(() => planConfiguredMinIsr(cluster));
+    if (!args.has("dry-run")) await cluster.withRetries(() => applyMinIsr(cluster, changes));
     printMinIsrChanges(changes);
   } catch (error) {
     // Rebalancing itself needs only the Alter permission, and has succeeded.
     if (!(error instanceof KafkaError && error.errorName.endsWith("AUTHORIZATION_FAILED"))) {
       throw error;
     }
-    complain(
+    printError(
       `min.insync.replicas was not raised (${error.errorName}); run "takhin cluster set-min-isr" ` +
         "with the DescribeConfigs and AlterConfigs permissions",
     );
@@ -114,16 +114,16 @@ export const clusterRebalance: Command = {
       await executePlan(args, cluster, (partitions, nodes) => {
         const [up, down] = [nodes.filter(({ isUp }) => isUp), nodes.filter(({ isUp }) => !isUp)];
         if (down.length > 0) {
-          complain(`skipping replicas on brokers that are down: ${down.map(({ id }) => id)}`);
+          printError(`skipping replicas on brokers that are down: ${down.map(({ id }) => id)}`);
         }
         if (up.length < replicas) {
-          complain(
+          printError(
             `replication factor ${replicas} needs ${replicas} running brokers, found ${up.length}; run this again once they are up`,
           );
         }
-        const expanded = withChanges(partitions, replicated(partitions, replicas, up));
-        const placed = withChanges(expanded, rebalanced(expanded, up, down));
-        return evenLeaders(placed, up.map(({ id }) => id));
+        const expanded = withChanges(partitions, planReplicationFactor(partitions, replicas, up));
+        const placed = withChanges(expanded, planRebalance(expanded, up, down));
+        return balanceLeaders(placed, up.map(({ id }) => id));
       });
       if (replicas > 1) await raiseMinIsr(args, cluster);
       return ExitCode.OK;
@@ -146,11 +146,11 @@ export const clusterDrain: Command = {
           );
         }
         const others = nodes.filter(({ id, isUp }) => isUp && id !== leaving);
-        const changes = orInputError(() => drained(partitions, leaving, others));
+        const changes = orInputError(() => planDrain(partitions, leaving, others));
         const names = new Set(changes.map(nameOf));
         const placed = withChanges(partitions, changes);
         const ids = others.map(({ id }) => id);
-        return evenLeaders(placed, ids, (each) => names.has(nameOf(each)));
+        return balanceLeaders(placed, ids, (each) => names.has(nameOf(each)));
       });
       return ExitCode.OK;
     });

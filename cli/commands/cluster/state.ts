@@ -1,5 +1,5 @@
 /** Reads cluster state through the Kafka protocol. */
-import { type ClusterClient, mayPass, requireNoError } from "../../../client/cluster.ts";
+import { type ClusterClient, isRetriableError, requireNoError } from "../../../client/cluster.ts";
 import { DescribeQuorum } from "../../../protocol/messages/55_describe_quorum.ts";
 import { DescribeCluster } from "../../../protocol/messages/60_describe_cluster.ts";
 import type { PlacedPartition, PlacementNode } from "./placement.ts";
@@ -27,7 +27,7 @@ export interface ClusterPartition extends PlacedPartition {
 export async function readNodes(
   cluster: ClusterClient,
 ): Promise<{ clusterId: string; nodes: ClusterNode[] }> {
-  const response = await cluster.ask(DescribeCluster, { includeFencedBrokers: true });
+  const response = await cluster.request(DescribeCluster, { includeFencedBrokers: true });
   requireNoError(response.errorCode, response.errorMessage);
   const nodes = response.brokers
     .map(({ brokerId: id, host, port, rack, isFenced }) => ({
@@ -60,7 +60,7 @@ export async function readPartitions(cluster: ClusterClient): Promise<ClusterPar
 
 /** Describes the metadata quorum from its leader's point of view. */
 async function describeQuorum(cluster: ClusterClient) {
-  const { errorCode, errorMessage, topics, nodes } = await cluster.ask(DescribeQuorum, {
+  const { errorCode, errorMessage, topics, nodes } = await cluster.request(DescribeQuorum, {
     topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }],
   });
   requireNoError(errorCode, errorMessage);
@@ -105,7 +105,7 @@ export async function readQuorum(cluster: ClusterClient): Promise<Quorum | null>
   try {
     return await Promise.race([request, limit.promise]);
   } catch (error) {
-    if (mayPass(error)) return null;
+    if (isRetriableError(error)) return null;
     throw error;
   } finally {
     clearTimeout(timer);

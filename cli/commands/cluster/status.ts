@@ -2,7 +2,7 @@
 import type { BrokerMonitor } from "../../../client/broker_monitor.ts";
 import { type Command, ExitCode, JSON_OPTION, noArguments } from "../../command.ts";
 import { CONNECT_OPTIONS, withMonitoredCluster } from "../../connection/connect.ts";
-import { complain, counted, printLine } from "../../format/output.ts";
+import { counted, printError, printLine } from "../../format/output.ts";
 import { table } from "../../format/table.ts";
 import { printMinIsrOneTopics, readMinIsrOneTopics } from "./min_isr.ts";
 import {
@@ -148,7 +148,7 @@ export const clusterStatus: Command = {
       ];
       printLine(`${parts.join("  ")}\n`);
       if (quorum === null) {
-        complain(
+        printError(
           "no active controller: most controllers are unreachable; showing the last known state",
         );
       }

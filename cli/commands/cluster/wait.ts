@@ -1,5 +1,5 @@
 /** `cluster wait`: blocks until nodes are back in sync, for rolling restarts. */
-import { mayPass } from "../../../client/cluster.ts";
+import { isRetriableError } from "../../../client/cluster.ts";
 import { NodeSyncCheck } from "../../../client/admin/node_sync.ts";
 import { type Command, ExitCode, InputError } from "../../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
@@ -19,7 +19,7 @@ async function pendingReason(check: NodeSyncCheck): Promise<string | null> {
     return await check.pendingReason();
   } catch (error) {
     // Connection failures and controller elections are expected while a node restarts.
-    if (mayPass(error)) return error.message;
+    if (isRetriableError(error)) return error.message;
     throw error;
   }
 }

@@ -1,6 +1,6 @@
 /** Imports the records of a file into a topic, or checks them in a dry run. The CLI and the API share it. */
 import type { Clock } from "../../../lib/async/clock.ts";
-import type { Turns } from "../../../lib/async/event_loop_yield.ts";
+import type { EventLoopYielder } from "../../../lib/async/event_loop_yield.ts";
 import type { CompressionId } from "../../../protocol/records/compression/compression.ts";
 import { BatchWriter } from "../../producer/batch_writer.ts";
 import { partitionName } from "../../admin/group_offsets.ts";
@@ -55,7 +55,7 @@ export interface ImportOptions {
   /** How messages spell the option that discards timestamps. */
   readonly discardTimestampsName?: string;
   readonly clock: Clock;
-  readonly turns: Pick<Turns, "next">;
+  readonly yielder: Pick<EventLoopYielder, "yieldIfDue">;
   readonly onRejected?: (problem: ImportProblem) => void;
   readonly onProgress?: () => void;
 }
@@ -130,7 +130,7 @@ export class RecordImport {
   }
 
   private async prepare(): Promise<void> {
-    const { cluster, topic, dryRun, compression, clock, turns: yielder, onProgress } = this.options;
+    const { cluster, topic, dryRun, compression, clock, yielder, onProgress } = this.options;
     const { report, ledger } = this;
     if (dryRun) {
       if (this.options.predictsRejections === false) return;
@@ -144,7 +144,7 @@ export class RecordImport {
     this.writer = new ImportWriter({
       ledger,
       clock,
-      turns: yielder,
+      yielder,
       stop: this.stopped,
       batches: new BatchWriter({ cluster, topic, identity, compression }),
       onWritten(count) {
@@ -175,25 +175,25 @@ export class RecordImport {
   }
 
   private async *chunksOf(input: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    const { isPrefix, turns: yielder, onProgress } = this.options;
+    const { isPrefix, yielder, onProgress } = this.options;
     for await (const chunk of input) {
       this.stopped.signal.throwIfAborted();
       this.report.bytesRead += chunk.length;
       onProgress?.();
       yield chunk;
-      await yielder.next();
+      await yielder.yieldIfDue();
     }
     if (isPrefix) throw new EndOfPrefix();
   }
 
   private async readAll(input: AsyncIterable<Uint8Array>): Promise<void> {
-    const { read, turns: yielder } = this.options;
+    const { read, yielder } = this.options;
     try {
       for await (const item of read(this.chunksOf(input))) {
         this.stopped.signal.throwIfAborted();
         const busy = this.handle(item);
         if (busy !== undefined) await busy;
-        const yielded = yielder.next();
+        const yielded = yielder.yieldIfDue();
         if (yielded !== undefined) await yielded;
       }
     } catch (error) {
@@ -282,7 +282,7 @@ export class RecordImport {
 
   private loadRules(): Promise<TopicRules | null> {
     const { cluster, topic } = this.options;
-    return this.loadedRules ??= cluster.retrying(() => TopicRules.load(cluster, topic));
+    return this.loadedRules ??= cluster.withRetries(() => TopicRules.load(cluster, topic));
   }
 
   /** Warns about the first record that retention may delete as soon as it is written. */

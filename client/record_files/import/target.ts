@@ -30,7 +30,7 @@ export async function findTarget(cluster: ClusterClient, topic: string): Promise
 
 /** Throws TOPIC_AUTHORIZATION_FAILED if the principal may not write to the topic. */
 export async function requireWriteAccess(cluster: ClusterClient, topic: string): Promise<void> {
-  const { topics: [{ topicAuthorizedOperations: allowed }] } = await cluster.ask(Metadata, {
+  const { topics: [{ topicAuthorizedOperations: allowed }] } = await cluster.request(Metadata, {
     topics: [{ name: topic }],
     allowAutoTopicCreation: false,
     includeTopicAuthorizedOperations: true,
@@ -68,9 +68,12 @@ export class TopicRules {
 
   /** Returns null if the principal may not describe the topic's configs. */
   static async load(cluster: ClusterClient, topic: string): Promise<TopicRules | null> {
-    const { results: [{ errorCode, errorMessage, configs }] } = await cluster.ask(DescribeConfigs, {
-      resources: [{ resourceType: TOPIC_RESOURCE, resourceName: topic, configurationKeys: null }],
-    });
+    const { results: [{ errorCode, errorMessage, configs }] } = await cluster.request(
+      DescribeConfigs,
+      {
+        resources: [{ resourceType: TOPIC_RESOURCE, resourceName: topic, configurationKeys: null }],
+      },
+    );
     if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) return null;
     requireNoError(errorCode, errorMessage);
     return new TopicRules(new Map(configs.map(({ name, value }) => [name, value])));

@@ -2,8 +2,8 @@
  * Writes the records of an import in windows: one is in flight while the next one fills. A window starts only after
  * the previous one is complete, so memory is bounded and a failure leaves at most one window partly written.
  */
-import { atMost, type Clock, type Timer } from "../../../lib/async/clock.ts";
-import type { Turns } from "../../../lib/async/event_loop_yield.ts";
+import { awaitWithTimeout, type Clock, type Timer } from "../../../lib/async/clock.ts";
+import type { EventLoopYielder } from "../../../lib/async/event_loop_yield.ts";
 import { ErrorCode, type KafkaError } from "../../../protocol/errors.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import type { BatchWriter } from "../../producer/batch_writer.ts";
@@ -49,7 +49,7 @@ export interface ImportWriterOptions {
   readonly batches: Pick<BatchWriter, "write">;
   readonly ledger: ImportLedger;
   readonly clock: Clock;
-  readonly turns: Pick<Turns, "next">;
+  readonly yielder: Pick<EventLoopYielder, "yieldIfDue">;
   /** Stops the writer. The writer aborts it if a write fails. */
   readonly stop: AbortController;
   readonly onWritten: (count: number) => void;
@@ -145,7 +145,7 @@ export class ImportWriter {
     await Promise.race([workers, stopped.promise]);
     stop.signal.removeEventListener("abort", onStop);
     if (stop.signal.aborted) {
-      await atMost(clock, STOP_GRACE_MS, workers);
+      await awaitWithTimeout(clock, STOP_GRACE_MS, workers);
       this.isAbandoned = true;
       for (const [partition, records] of partitions) this.noteUnconfirmed(partition, records);
     }
@@ -160,7 +160,7 @@ export class ImportWriter {
   }
 
   private async writePartition(partition: number, records: readonly QueuedRecord[]): Promise<void> {
-    const { batches, turns: yielder, stop, onWritten, onRejected } = this.options;
+    const { batches, yielder, stop, onWritten, onRejected } = this.options;
     const mark = (marked: readonly QueuedRecord[], state: QueuedRecord["state"]) => {
       // Throwing also keeps the batch writer from sending the rest of a split batch.
       if (this.isAbandoned) throw stop.signal.reason;
@@ -168,7 +168,7 @@ export class ImportWriter {
     };
     try {
       for (const batch of batchesOf(records)) {
-        await yielder.next();
+        await yielder.yieldIfDue();
         if (stop.signal.aborted) return;
         await batches.write(partition, batch, {
           inDoubt: (sent, isInDoubt) => mark(sent, isInDoubt ? "sent" : "queued"),
@@ -176,7 +176,7 @@ export class ImportWriter {
             mark(written, "written");
             onWritten(written.length);
           },
-          refused(record, error) {
+          rejected(record, error) {
             if (!RECORD_ERRORS.includes(error.code)) throw error;
             mark([record], "rejected");
             onRejected(record, error);

@@ -27,7 +27,7 @@ import { groupTombstone } from "./group_record.ts";
 import { checkCommit, checkOffsetDeletion, offsetExpiry } from "./offset_rules.ts";
 import { chooseProtocol, ProtocolSupport } from "./protocol_support.ts";
 import { CONSUMER_PROTOCOL_TYPE, subscribedTopics } from "./subscription.ts";
-import { type Answer, WaitingAnswers } from "./waiting_answers.ts";
+import { PendingResponses, type ResponseCallback } from "./waiting_answers.ts";
 
 /**
  * The states of Kafka's `ClassicGroupState`. A group becomes Dead when its coordinator is unloaded.
@@ -48,11 +48,11 @@ const VALID_PREVIOUS_STATES: Readonly<Record<ClassicGroupState, readonly Classic
   Dead: ["Stable", "PreparingRebalance", "CompletingRebalance", "Empty", "Dead"],
 };
 
-export type JoinAnswer = Answer<JoinGroupResponse>;
-export type SyncAnswer = Answer<SyncGroupResponse>;
+export type JoinCallback = ResponseCallback<JoinGroupResponse>;
+export type SyncCallback = ResponseCallback<SyncGroupResponse>;
 
 /** The initial state of a group. */
-export interface GroupBeginning {
+export interface InitialGroupState {
   readonly state?: "Empty" | "Stable";
   readonly generation?: number;
   readonly protocolType?: string | null;
@@ -82,12 +82,12 @@ export class ClassicGroup implements Group {
   private readonly memberIdsByInstance = new Map<string, string>();
   private readonly support = new ProtocolSupport();
   /** Pending JoinGroup requests of the members that have joined the current rebalance. */
-  readonly joins = new WaitingAnswers<JoinGroupResponse>((memberId, errorCode) => ({
+  readonly joins = new PendingResponses<JoinGroupResponse>((memberId, errorCode) => ({
     memberId,
     errorCode,
   }));
   /** Pending SyncGroup requests of the members that are waiting for the leader's assignment. */
-  readonly syncs = new WaitingAnswers<SyncGroupResponse>((_, errorCode) => ({ errorCode }));
+  readonly syncs = new PendingResponses<SyncGroupResponse>((_, errorCode) => ({ errorCode }));
   /** Member IDs issued to clients that have not yet rejoined with them (KIP-394). */
   readonly pendingMembers = new Set<string>();
   /** Members that have not sent SyncGroup in this generation. */
@@ -97,7 +97,7 @@ export class ClassicGroup implements Group {
   /** The last generation whose assignment was submitted to the log. */
   assignedGeneration = -1;
 
-  constructor(readonly groupId: string, initial: GroupBeginning) {
+  constructor(readonly groupId: string, initial: InitialGroupState) {
     this.current = initial.state ?? "Empty";
     this.generation = initial.generation ?? 0;
     this.protocolType = initial.protocolType ?? null;
@@ -204,7 +204,7 @@ export class ClassicGroup implements Group {
     return member;
   }
 
-  add(member: ClassicMember, protocolType: string, respond: JoinAnswer | null = null): void {
+  add(member: ClassicMember, protocolType: string, respond: JoinCallback | null = null): void {
     const { memberId, instanceId } = member;
     if (this.membersById.size === 0) this.protocolType = protocolType;
     this.leaderId ??= memberId;
@@ -226,7 +226,7 @@ export class ClassicGroup implements Group {
       this.support.remove(member.protocols);
       if (member.instanceId !== null) this.memberIdsByInstance.delete(member.instanceId);
     }
-    this.joins.answer(memberId, { errorCode: ErrorCode.UNKNOWN_MEMBER_ID });
+    this.joins.respond(memberId, { errorCode: ErrorCode.UNKNOWN_MEMBER_ID });
     this.syncs.fail(memberId, "UNKNOWN_MEMBER_ID");
     this.pendingMembers.delete(memberId);
     this.pendingSyncs.delete(memberId);
@@ -299,12 +299,12 @@ export class ClassicGroup implements Group {
     return chooseProtocol(this.membersById.values(), isCommon);
   }
 
-  get isOfConsumers(): boolean {
+  get usesConsumerProtocol(): boolean {
     return this.protocolType === CONSUMER_PROTOCOL_TYPE;
   }
 
   refreshSubscription(): void {
-    this.topics = this.isOfConsumers
+    this.topics = this.usesConsumerProtocol
       ? subscribedTopics(this.membersById.values(), this.protocolName)
       : null;
   }
@@ -314,7 +314,7 @@ export class ClassicGroup implements Group {
   }
 
   isSubscribedTo(topic: string): boolean {
-    return this.topics === null ? this.isOfConsumers : this.topics.has(topic);
+    return this.topics === null ? this.usesConsumerProtocol : this.topics.has(topic);
   }
 
   setAssignments(assignments: ReadonlyMap<string, Uint8Array>): void {
@@ -331,7 +331,7 @@ export class ClassicGroup implements Group {
   }
 
   /** Whether the member counts as alive without heartbeats because it is waiting for a response. */
-  isWaitingOnUs({ memberId, isNew }: ClassicMember): boolean {
+  isAwaitingResponse({ memberId, isNew }: ClassicMember): boolean {
     return !isNew && (this.joins.has(memberId) || this.syncs.has(memberId));
   }
 

@@ -19,23 +19,23 @@ import type { SyncGroupRequest } from "../../../protocol/messages/14_sync_group.
 import type { CoordinatorResult } from "../../runtime/shard.ts";
 import type { Group, RequestOrigin } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
-import { toldAs } from "../../runtime/told_error.ts";
-import { ClassicGroup, type JoinAnswer, type SyncAnswer } from "./classic_group.ts";
+import { toClientError } from "../../runtime/told_error.ts";
+import { ClassicGroup, type JoinCallback, type SyncCallback } from "./classic_group.ts";
 import type { GroupMetadataRecord } from "./group_record.ts";
-import { Joins } from "./joins.ts";
+import { JoinHandler } from "./joins.ts";
 import {
+  LeaveHandler,
   leaveResponse,
   leaveResponseOfVersion,
   type LeaveResult,
-  Leaves,
   withMembers,
 } from "./leaves.ts";
 import { LiveRecords } from "./live_records.ts";
-import { NOTHING, Rebalances, type Result } from "./rebalances.ts";
+import { EMPTY_RESULT, Rebalances, type Result } from "./rebalances.ts";
 import { groupFromRecord } from "./replay.ts";
 import { type DescribedGroup, describeGroup, joinResponseOfVersion } from "./responses.ts";
-import { StaticReturns } from "./static_returns.ts";
-import { Syncs } from "./syncs.ts";
+import { StaticRejoinHandler } from "./static_returns.ts";
+import { SyncHandler } from "./syncs.ts";
 
 export type HeartbeatResult = CoordinatorResult<GroupRecord, HeartbeatResponse>;
 
@@ -48,13 +48,13 @@ export interface ClassicMembersOfConsumerGroups {
     group: Group,
     origin: RequestOrigin,
     request: JoinGroupRequest,
-    respond: JoinAnswer,
+    respond: JoinCallback,
   ): Result;
   sync(
     group: Group,
     origin: RequestOrigin,
     request: SyncGroupRequest,
-    respond: SyncAnswer,
+    respond: SyncCallback,
   ): Result;
   heartbeat(group: Group, origin: RequestOrigin, request: HeartbeatRequest): HeartbeatResult;
   leave(group: Group, origin: RequestOrigin, request: LeaveGroupRequest): LeaveResult;
@@ -70,16 +70,16 @@ export class ClassicGroups {
   consumerGroups: ClassicMembersOfConsumerGroups | null = null;
   private readonly records = new LiveRecords();
   private readonly rebalances: Rebalances;
-  private readonly joins: Joins;
-  private readonly syncs: Syncs;
-  private readonly leaves: Leaves;
+  private readonly joins: JoinHandler;
+  private readonly syncs: SyncHandler;
+  private readonly leaves: LeaveHandler;
 
   constructor(private readonly environment: GroupEnvironment) {
     this.rebalances = new Rebalances(environment, this.records);
-    const staticReturns = new StaticReturns(this.rebalances, this.records);
-    this.joins = new Joins(environment, this.rebalances, staticReturns);
-    this.syncs = new Syncs(this.rebalances, this.records);
-    this.leaves = new Leaves(this.rebalances);
+    const staticReturns = new StaticRejoinHandler(this.rebalances, this.records);
+    this.joins = new JoinHandler(environment, this.rebalances, staticReturns);
+    this.syncs = new SyncHandler(this.rebalances, this.records);
+    this.leaves = new LeaveHandler(this.rebalances);
   }
 
   /**
@@ -89,10 +89,10 @@ export class ClassicGroups {
    * The exception is a client that becomes static after receiving its member ID. As in Kafka, this
    * throws UNKNOWN_SERVER_ERROR, and `respond` is not called.
    */
-  join(origin: RequestOrigin, request: JoinGroupRequest, respond: JoinAnswer): Result {
+  join(origin: RequestOrigin, request: JoinGroupRequest, respond: JoinCallback): Result {
     const { version } = origin;
     const normalized = withRebalanceTimeout(request, version);
-    const respondInVersion: JoinAnswer = (response) =>
+    const respondInVersion: JoinCallback = (response) =>
       respond(joinResponseOfVersion(response, version));
     const { groupId, memberId } = request;
     const found = this.environment.groups.find(groupId);
@@ -101,7 +101,7 @@ export class ClassicGroups {
         origin,
         request: normalized,
         group: found,
-        answer: respondInVersion,
+        respond: respondInVersion,
       });
     }
     if (found !== undefined && !found.isEmpty) {
@@ -109,11 +109,11 @@ export class ClassicGroups {
         return this.consumerGroups.join(found, origin, normalized, respondInVersion);
       }
       respondInVersion({ errorCode: ErrorCode.INCONSISTENT_GROUP_PROTOCOL });
-      return NOTHING;
+      return EMPTY_RESULT;
     }
     if (memberId !== "") {
       respondInVersion({ memberId, errorCode: ErrorCode.UNKNOWN_MEMBER_ID });
-      return NOTHING;
+      return EMPTY_RESULT;
     }
     return this.joinNewGroup(found, origin, normalized, respondInVersion);
   }
@@ -123,25 +123,25 @@ export class ClassicGroups {
     replaced: Group | undefined,
     origin: RequestOrigin,
     request: JoinGroupRequest,
-    respond: JoinAnswer,
+    respond: JoinCallback,
   ): Result {
     const { context } = this.environment;
     const group = new ClassicGroup(request.groupId, { stateSinceMs: context.now() });
     const record = this.records.ofNew(group);
-    this.joins.join({ origin, request, group, answer: respond });
+    this.joins.join({ origin, request, group, respond });
     replaced?.cancelTimers(context.timers);
     return {
       records: [...replaced?.tombstones() ?? [], record],
       response: undefined,
       onCommitted: (error) => {
         if (error === null) return;
-        group.joins.answerRequest(respond, { errorCode: toldAs(error).code });
+        group.joins.respondToRequest(respond, { errorCode: toClientError(error).code });
       },
     };
   }
 
   /** Handles SyncGroup (14). `respond` is called exactly once, as in `join`. */
-  sync(origin: RequestOrigin, request: SyncGroupRequest, respond: SyncAnswer): Result {
+  sync(origin: RequestOrigin, request: SyncGroupRequest, respond: SyncCallback): Result {
     const found = this.environment.groups.find(request.groupId);
     if (found !== undefined && !found.isEmpty) {
       if (found instanceof ClassicGroup) return this.syncs.sync(found, request, respond);
@@ -150,7 +150,7 @@ export class ClassicGroups {
       }
     }
     respond({ errorCode: ErrorCode.UNKNOWN_MEMBER_ID });
-    return NOTHING;
+    return EMPTY_RESULT;
   }
 
   /** Handles Heartbeat (12). Throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID or ILLEGAL_GENERATION. */
@@ -163,7 +163,7 @@ export class ClassicGroups {
       this.rebalances.keepAlive(found, member);
       const mustRejoin = found.state === "PreparingRebalance";
       const errorCode = mustRejoin ? ErrorCode.REBALANCE_IN_PROGRESS : ErrorCode.NONE;
-      return { records: [], response: { errorCode }, fleeting: true };
+      return { records: [], response: { errorCode }, ephemeral: true };
     }
     if (found !== undefined && this.consumerGroups !== null) {
       return this.consumerGroups.heartbeat(found, origin, request);
@@ -231,7 +231,7 @@ export class ClassicGroups {
 
   /** Triggers a rebalance. `reason` is logged. */
   rebalance(group: ClassicGroup, reason: string): Result {
-    return this.rebalances.begin(group, reason);
+    return this.rebalances.prepareRebalance(group, reason);
   }
 
   replay(record: GroupMetadataRecord): void {
@@ -240,7 +240,7 @@ export class ClassicGroups {
     if (value === null) {
       const found = groups.find(groupId);
       if (!(found instanceof ClassicGroup)) return;
-      this.rebalances.forget(found);
+      this.rebalances.cancelTimers(found);
       return groups.remove(groupId);
     }
     groups.set(this.records.writerOf(record) ?? groupFromRecord(groupId, value));
@@ -253,7 +253,7 @@ export class ClassicGroups {
       if (!(group instanceof ClassicGroup)) continue;
       for (const member of group.members.values()) this.rebalances.keepAlive(group, member);
       if (group.memberCount > settings.classicSizeMax) {
-        this.rebalances.begin(
+        this.rebalances.prepareRebalance(
           group,
           `group exceeds the maximum size of ${settings.classicSizeMax}`,
         );
@@ -266,7 +266,7 @@ export class ClassicGroups {
     const { context, groups } = this.environment;
     for (const group of groups.all) {
       if (!(group instanceof ClassicGroup)) continue;
-      group.failPendingRequests(toldAs(error).errorName);
+      group.failPendingRequests(toClientError(error).errorName);
       group.transitionTo("Dead", context.now());
     }
   }

@@ -5,7 +5,7 @@ import type { Group } from "../group.ts";
 import { ClassicGroup } from "./classic_group.ts";
 import { ClassicMember } from "./classic_member.ts";
 import type { GroupMetadataRecord } from "./group_record.ts";
-import { NOTHING } from "./rebalances.ts";
+import { EMPTY_RESULT } from "./rebalances.ts";
 import {
   bytes,
   commit,
@@ -176,7 +176,7 @@ Deno.test("classic group: keeps its state and timers if its tombstone is rejecte
   test.newId();
   const group = test.group();
   group.cancelTimers();
-  test.runtime.refuseNext = new KafkaError("RECORD_LIST_TOO_LARGE");
+  test.runtime.rejectNext = new KafkaError("RECORD_LIST_TOO_LARGE");
   assertThrows(() => test.runtime.run({ records: group.tombstones(), response: undefined }));
   test.advance(SESSION_MS);
   assertEquals([test.group(), group.pendingMembers.size], [group, 0]);
@@ -184,8 +184,8 @@ Deno.test("classic group: keeps its state and timers if its tombstone is rejecte
 
 Deno.test("classic group: is not created, and the join fails, if its first record is rejected", () => {
   const test = new TestClassicGroups();
-  test.runtime.refuseNext = new KafkaError("RECORD_LIST_TOO_LARGE");
-  const { errorCode } = test.joinRefused({ instanceId: "a" }).response;
+  test.runtime.rejectNext = new KafkaError("RECORD_LIST_TOO_LARGE");
+  const { errorCode } = test.joinRejected({ instanceId: "a" }).response;
   assertEquals([errorCode, test.groups.size], [ErrorCode.UNKNOWN_SERVER_ERROR, 0]);
   test.advance(REBALANCE_MS);
   assertEquals(test.groups.size, 0);
@@ -314,12 +314,12 @@ Deno.test("classic group: requests for a non-empty consumer group are rejected u
     join(group, _origin, { rebalanceTimeoutMs }, respond) {
       calls.push(["join", group === other, rebalanceTimeoutMs]);
       respond({ errorCode: 0 });
-      return NOTHING;
+      return EMPTY_RESULT;
     },
     sync(_group, _origin, _request, respond) {
       calls.push("sync");
       respond({ errorCode: 0 });
-      return NOTHING;
+      return EMPTY_RESULT;
     },
     heartbeat() {
       calls.push("heartbeat");

@@ -86,7 +86,7 @@ export class ClassicMember {
   }
 
   /** Whether the member already has exactly these protocols and metadata, in the same order. */
-  says(protocols: readonly MemberProtocol[]): boolean {
+  hasSameProtocols(protocols: readonly MemberProtocol[]): boolean {
     return protocols.length === this.protocols.length &&
       protocols.every(({ name, metadata }, i) =>
         name === this.protocols[i].name && sameBytes(metadata, this.protocols[i].metadata)

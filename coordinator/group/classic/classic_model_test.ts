@@ -1,21 +1,21 @@
 /** Model-based tests of classic groups, and checks that the model detects injected bugs. */
 import { assert } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
-import { holds } from "./testing/arbitrary_steps.ts";
-import { PLANTED_FAULTS } from "./testing/planted_faults.ts";
+import { classicGroupProperty } from "./testing/arbitrary_steps.ts";
+import { INJECTED_BUGS } from "./testing/planted_faults.ts";
 
 const RUNS = { numRuns: 300, seed: 1 };
 
 Deno.test("classic group model: invariants hold under random operations and the group converges", () => {
   const counts = new Map<string, number>();
-  fc.assert(holds(counts), RUNS);
+  fc.assert(classicGroupProperty(counts), RUNS);
   console.log(Object.fromEntries([...counts].sort(([a], [b]) => a < b ? -1 : 1)));
 });
 
-for (const [bug, withBug] of Object.entries(PLANTED_FAULTS)) {
+for (const [bug, withBug] of Object.entries(INJECTED_BUGS)) {
   Deno.test(`classic group model: detects an injected bug: ${bug}`, () => {
     withBug(() => {
-      const { failed } = fc.check(holds(), { ...RUNS, endOnFailure: true });
+      const { failed } = fc.check(classicGroupProperty(), { ...RUNS, endOnFailure: true });
       assert(failed, "the injected bug was not detected");
     });
   });

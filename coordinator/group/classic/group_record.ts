@@ -49,7 +49,7 @@ export function groupRecord(
 }
 
 /** Builds a record with the members' current assignments. */
-export function groupRecordAsIs(group: ClassicGroup): GroupMetadataRecord {
+export function currentGroupRecord(group: ClassicGroup): GroupMetadataRecord {
   const assigned = Array.from(group.members.values(), (m) => [m.memberId, m.assignment] as const);
   return groupRecord(group, new Map(assigned));
 }

@@ -4,11 +4,11 @@ import type { JoinGroupRequest } from "../../../protocol/messages/11_join_group.
 import { hyphenatedUuid, randomUuidBytes } from "../../../lib/uuid.ts";
 import type { RequestOrigin } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
-import type { ClassicGroup, JoinAnswer } from "./classic_group.ts";
+import type { ClassicGroup, JoinCallback } from "./classic_group.ts";
 import { ClassicMember, type MemberSettings } from "./classic_member.ts";
-import { NOTHING, type Rebalances, type Result } from "./rebalances.ts";
+import { EMPTY_RESULT, type Rebalances, type Result } from "./rebalances.ts";
 import { joinedResponse } from "./responses.ts";
-import type { StaticReturns } from "./static_returns.ts";
+import type { StaticRejoinHandler } from "./static_returns.ts";
 
 /**
  * From this version on, a dynamic member first receives its ID and then rejoins with it (KIP-394).
@@ -19,11 +19,11 @@ export const MEMBER_ID_REQUIRED_VERSION = 4;
 const NEW_MEMBER_JOIN_TIMEOUT_MS = 5 * 60_000;
 
 /** A JoinGroup request and its context. */
-export interface Joining {
+export interface JoinContext {
   readonly origin: RequestOrigin;
   readonly request: JoinGroupRequest;
   readonly group: ClassicGroup;
-  readonly answer: JoinAnswer;
+  readonly respond: JoinCallback;
 }
 
 /** Returns the client's reason for joining (KIP-800), for logging. */
@@ -37,36 +37,36 @@ function settingsOf(
   return { sessionTimeoutMs, rebalanceTimeoutMs, protocols };
 }
 
-export class Joins {
+export class JoinHandler {
   constructor(
     private readonly environment: GroupEnvironment,
     private readonly rebalances: Rebalances,
-    private readonly staticReturns: StaticReturns,
+    private readonly staticRejoins: StaticRejoinHandler,
   ) {}
 
   /**
    * As in Kafka, throws UNKNOWN_SERVER_ERROR if a client becomes static after receiving its member
    * ID.
    */
-  join(join: Joining): Result {
-    const { group, request: { memberId, protocolType, protocols }, answer: respond } = join;
-    if (!this.hasRoomFor(group, memberId)) {
+  join(join: JoinContext): Result {
+    const { group, request: { memberId, protocolType, protocols }, respond } = join;
+    if (!this.acceptsMember(group, memberId)) {
       group.remove(memberId);
       respond({ errorCode: ErrorCode.GROUP_MAX_SIZE_REACHED });
-      return NOTHING;
+      return EMPTY_RESULT;
     }
     if (!group.supports(protocolType, protocols)) {
       respond({ memberId, errorCode: ErrorCode.INCONSISTENT_GROUP_PROTOCOL });
-      return NOTHING;
+      return EMPTY_RESULT;
     }
-    return memberId === "" ? this.joinNew(join) : this.joinKnown(join);
+    return memberId === "" ? this.joinNew(join) : this.joinExisting(join);
   }
 
   /**
    * Whether `group.max.size` allows the member to join. In PreparingRebalance only members that
    * have rejoined count, so an oversized group drops the members that rejoin last.
    */
-  private hasRoomFor(group: ClassicGroup, memberId: string): boolean {
+  private acceptsMember(group: ClassicGroup, memberId: string): boolean {
     const { classicSizeMax } = this.environment.settings;
     switch (group.state) {
       case "PreparingRebalance":
@@ -79,22 +79,22 @@ export class Joins {
     }
   }
 
-  private joinNew(join: Joining): Result {
-    const { group, origin, request: { groupInstanceId, sessionTimeoutMs }, answer: respond } = join;
+  private joinNew(join: JoinContext): Result {
+    const { group, origin, request: { groupInstanceId, sessionTimeoutMs }, respond } = join;
     const uuid = hyphenatedUuid(randomUuidBytes(this.environment.context.random));
     const newId = `${groupInstanceId ?? origin.clientId}-${uuid}`;
     if (groupInstanceId !== null) {
-      const holder = group.staticMember(groupInstanceId);
-      if (holder === undefined) return this.add(join, newId);
+      const oldMember = group.staticMember(groupInstanceId);
+      if (oldMember === undefined) return this.add(join, newId);
       const settings = settingsOf(join.request);
       const reason = `static member ${groupInstanceId} rejoined: ${reasonOf(join.request)}`;
-      return this.staticReturns.replace({
+      return this.staticRejoins.replace({
         origin,
         group,
-        holder,
+        oldMember,
         newId,
         settings,
-        answer: respond,
+        respond,
         reason,
       });
     }
@@ -102,10 +102,10 @@ export class Joins {
     group.pendingMembers.add(newId);
     this.rebalances.scheduleSessionTimeout(group, newId, sessionTimeoutMs);
     respond({ memberId: newId, errorCode: ErrorCode.MEMBER_ID_REQUIRED });
-    return NOTHING;
+    return EMPTY_RESULT;
   }
 
-  private add({ group, origin, request, answer: respond }: Joining, memberId: string): Result {
+  private add({ group, origin, request, respond }: JoinContext, memberId: string): Result {
     const member = new ClassicMember({
       memberId,
       instanceId: request.groupInstanceId,
@@ -125,8 +125,8 @@ export class Joins {
     );
   }
 
-  private joinKnown(join: Joining): Result {
-    const { group, request, answer: respond } = join;
+  private joinExisting(join: JoinContext): Result {
+    const { group, request, respond } = join;
     const { memberId, groupInstanceId, protocols } = request;
     if (group.pendingMembers.has(memberId)) {
       if (groupInstanceId !== null) {
@@ -144,31 +144,34 @@ export class Joins {
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
       respond({ memberId, errorCode: error.code });
-      return NOTHING;
+      return EMPTY_RESULT;
     }
-    const isUnchanged = member.says(protocols);
+    const isUnchanged = member.hasSameProtocols(protocols);
     switch (group.state) {
       case "CompletingRebalance":
         // The member may have missed the response to its first request.
-        if (isUnchanged) return this.answerAtOnce(join, member);
+        if (isUnchanged) return this.respondWithCurrentGeneration(join, member);
         return this.rejoin(join, member, "changed its metadata");
       case "Stable":
         // The leader can force a rebalance for changes that its metadata does not reflect.
         if (group.isLeader(memberId)) return this.rejoin(join, member, "rejoined as the leader");
-        if (isUnchanged) return this.answerAtOnce(join, member);
+        if (isUnchanged) return this.respondWithCurrentGeneration(join, member);
         return this.rejoin(join, member, "changed its metadata");
       default:
         return this.rejoin(join, member, "rejoined");
     }
   }
 
-  private answerAtOnce({ group, answer: respond }: Joining, { memberId }: ClassicMember): Result {
+  private respondWithCurrentGeneration(
+    { group, respond }: JoinContext,
+    { memberId }: ClassicMember,
+  ): Result {
     respond(joinedResponse(group, memberId));
-    return NOTHING;
+    return EMPTY_RESULT;
   }
 
   private rejoin(
-    { group, request, answer: respond }: Joining,
+    { group, request, respond }: JoinContext,
     member: ClassicMember,
     cause: string,
   ): Result {

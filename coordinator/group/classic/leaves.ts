@@ -55,7 +55,7 @@ export function leaveResponse(
   };
 }
 
-export class Leaves {
+export class LeaveHandler {
   constructor(private readonly rebalances: Rebalances) {}
 
   leave(group: ClassicGroup, members: readonly LeavingMember[]): LeaveResult {
@@ -86,6 +86,6 @@ export class Leaves {
 
   private remove(group: ClassicGroup, memberId: string): void {
     group.remove(memberId);
-    this.rebalances.endSession(group, memberId);
+    this.rebalances.cancelSession(group, memberId);
   }
 }

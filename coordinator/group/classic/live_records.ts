@@ -8,9 +8,9 @@
  */
 import type { ClassicGroup } from "./classic_group.ts";
 import {
+  currentGroupRecord,
   type GroupMetadataRecord,
   groupRecord,
-  groupRecordAsIs,
   newGroupRecord,
 } from "./group_record.ts";
 
@@ -21,7 +21,7 @@ export class LiveRecords {
   of(group: ClassicGroup, assignments?: ReadonlyMap<string, Uint8Array>): GroupMetadataRecord {
     return this.writtenBy(
       group,
-      assignments === undefined ? groupRecordAsIs(group) : groupRecord(group, assignments),
+      assignments === undefined ? currentGroupRecord(group) : groupRecord(group, assignments),
     );
   }
 

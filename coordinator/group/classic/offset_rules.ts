@@ -30,7 +30,7 @@ export function checkCommit(group: ClassicGroup, origin: CommitOrigin): CommitPa
  * other subscriptions are opaque. Throws NON_EMPTY_GROUP.
  */
 export function checkOffsetDeletion(group: ClassicGroup): void {
-  if (!group.isEmpty && !group.isOfConsumers) throw new KafkaError("NON_EMPTY_GROUP");
+  if (!group.isEmpty && !group.usesConsumerProtocol) throw new KafkaError("NON_EMPTY_GROUP");
 }
 
 /**
@@ -40,10 +40,10 @@ export function checkOffsetDeletion(group: ClassicGroup): void {
 export function offsetExpiry(group: ClassicGroup): OffsetExpiry | null {
   const sinceCommit = (commitTimeMs: number) => commitTimeMs;
   const retains = (topic: string) => group.isSubscribedTo(topic);
-  if (group.protocolType === null) return { baseMs: sinceCommit, keeps: retains };
+  if (group.protocolType === null) return { baseMs: sinceCommit, retains };
   if (group.isEmpty) {
-    return { baseMs: (commitTimeMs) => group.stateSinceMs ?? commitTimeMs, keeps: retains };
+    return { baseMs: (commitTimeMs) => group.stateSinceMs ?? commitTimeMs, retains };
   }
-  const isKnown = group.isOfConsumers && group.knowsSubscription && group.state === "Stable";
-  return isKnown ? { baseMs: sinceCommit, keeps: retains } : null;
+  const isKnown = group.usesConsumerProtocol && group.knowsSubscription && group.state === "Stable";
+  return isKnown ? { baseMs: sinceCommit, retains } : null;
 }

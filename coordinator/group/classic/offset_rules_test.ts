@@ -113,7 +113,7 @@ Deno.test("subscription: malformed metadata counts as subscribing to every topic
 
 Deno.test("offset expiration: retention starts at the commit if the group never had members", () => {
   const group = new ClassicGroup(GROUP, { stateSinceMs: NOW });
-  const { baseMs, keeps: retains } = group.offsetExpiry()!;
+  const { baseMs, retains } = group.offsetExpiry()!;
   assertEquals([baseMs(7), retains("t")], [7, false]);
 });
 
@@ -130,7 +130,7 @@ Deno.test("offset expiration: retention starts when the group became empty, or a
 });
 
 Deno.test("offset expiration: a stable group retains the offsets of subscribed topics", () => {
-  const { baseMs, keeps: retains } = groupOf("consumer", subscription(1, ["a"])).offsetExpiry()!;
+  const { baseMs, retains } = groupOf("consumer", subscription(1, ["a"])).offsetExpiry()!;
   assertEquals([baseMs(7), retains("a"), retains("b")], [7, true, false]);
 });
 

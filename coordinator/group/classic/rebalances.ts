@@ -17,7 +17,7 @@ import { joinKey, sessionKey, syncKey } from "./timer_keys.ts";
 
 export type Result = CoordinatorResult<GroupRecord>;
 
-export const NOTHING: Result = { records: [], response: undefined };
+export const EMPTY_RESULT: Result = { records: [], response: undefined };
 
 export class Rebalances {
   constructor(
@@ -38,7 +38,7 @@ export class Rebalances {
 
   /** Like `keepAlive`, but also works for a pending member. */
   scheduleSessionTimeout(group: ClassicGroup, memberId: string, timeoutMs: number): void {
-    this.after(
+    this.schedule(
       group,
       sessionKey(group.groupId, memberId),
       timeoutMs,
@@ -46,12 +46,12 @@ export class Rebalances {
     );
   }
 
-  endSession(group: ClassicGroup, memberId: string): void {
+  cancelSession(group: ClassicGroup, memberId: string): void {
     this.environment.context.timers.cancel(sessionKey(group.groupId, memberId));
   }
 
   /** Cancels all timers of a deleted group. */
-  forget({ groupId, members, pendingMembers }: ClassicGroup): void {
+  cancelTimers({ groupId, members, pendingMembers }: ClassicGroup): void {
     const { timers } = this.environment.context;
     timers.cancel(joinKey(groupId));
     timers.cancel(syncKey(groupId));
@@ -61,54 +61,56 @@ export class Rebalances {
   }
 
   /** Schedules `run`, which is skipped if the group has been deleted or replaced by then. */
-  private after(group: ClassicGroup, key: string, delayMs: number, run: () => Result): void {
+  private schedule(group: ClassicGroup, key: string, delayMs: number, run: () => Result): void {
     const { context: { timers }, groups } = this.environment;
     timers.schedule(
       key,
       delayMs,
-      () => groups.find(group.groupId) === group ? run() : NOTHING,
+      () => groups.find(group.groupId) === group ? run() : EMPTY_RESULT,
     );
   }
 
   private expireSession(group: ClassicGroup, memberId: string): Result {
     const member = group.members.get(memberId);
     if (member === undefined) return this.expirePending(group, memberId);
-    if (group.isWaitingOnUs(member)) return NOTHING;
-    this.note("group member session expired", group, { memberId });
+    if (group.isAwaitingResponse(member)) return EMPTY_RESULT;
+    this.log("group member session expired", group, { memberId });
     group.remove(memberId);
     return group.state === "PreparingRebalance"
       ? this.completeIfAllJoined(group)
-      : this.begin(group, `session of member ${memberId} expired`);
+      : this.prepareRebalance(group, `session of member ${memberId} expired`);
   }
 
   private expirePending(group: ClassicGroup, memberId: string): Result {
-    if (!group.pendingMembers.has(memberId)) return NOTHING;
+    if (!group.pendingMembers.has(memberId)) return EMPTY_RESULT;
     group.remove(memberId);
-    return group.state === "PreparingRebalance" ? this.completeIfAllJoined(group) : NOTHING;
+    return group.state === "PreparingRebalance" ? this.completeIfAllJoined(group) : EMPTY_RESULT;
   }
 
   private completeIfAllJoined(group: ClassicGroup): Result {
-    return group.hasAllJoined ? this.complete(group) : NOTHING;
+    return group.hasAllJoined ? this.completeJoin(group) : EMPTY_RESULT;
   }
 
   // Join phase.
 
   /** Starts a rebalance, or tries to complete the join phase of the current one. */
   prepareOrContinue(group: ClassicGroup, reason: string): Result {
-    return group.canRebalance ? this.begin(group, reason) : this.goOn(group);
+    return group.canRebalance
+      ? this.prepareRebalance(group, reason)
+      : this.maybeCompleteJoin(group);
   }
 
   /**
    * Completes the join phase if all members have rejoined. The initial rebalance always waits for
    * its delay.
    */
-  goOn(group: ClassicGroup): Result {
-    if (group.state !== "PreparingRebalance" || group.isInitialRebalance) return NOTHING;
+  maybeCompleteJoin(group: ClassicGroup): Result {
+    if (group.state !== "PreparingRebalance" || group.isInitialRebalance) return EMPTY_RESULT;
     return this.completeIfAllJoined(group);
   }
 
   /** Moves the group to PreparingRebalance and fails pending SyncGroup requests. */
-  begin(group: ClassicGroup, reason: string): Result {
+  prepareRebalance(group: ClassicGroup, reason: string): Result {
     const { context, settings } = this.environment;
     if (group.state === "CompletingRebalance") {
       this.failPendingSyncs(group, "REBALANCE_IN_PROGRESS");
@@ -117,20 +119,20 @@ export class Rebalances {
     context.timers.cancel(syncKey(group.groupId));
     const isInitial = group.isEmpty;
     group.transitionTo("PreparingRebalance", context.now());
-    this.note("preparing to rebalance group", group, { reason });
+    this.log("preparing to rebalance group", group, { reason });
     if (isInitial) {
       const delayMs = settings.initialRebalanceDelayMs;
       this.delayInitial(group, delayMs, Math.max(group.rebalanceTimeoutMs - delayMs, 0));
-      return NOTHING;
+      return EMPTY_RESULT;
     }
-    if (group.hasAllJoined) return this.complete(group);
-    this.completeLater(group);
-    return NOTHING;
+    if (group.hasAllJoined) return this.completeJoin(group);
+    this.scheduleJoinTimeout(group);
+    return EMPTY_RESULT;
   }
 
-  private completeLater(group: ClassicGroup): void {
-    const completeJoin = () => this.complete(group);
-    this.after(group, joinKey(group.groupId), group.rebalanceTimeoutMs, completeJoin);
+  private scheduleJoinTimeout(group: ClassicGroup): void {
+    const completeJoin = () => this.completeJoin(group);
+    this.schedule(group, joinKey(group.groupId), group.rebalanceTimeoutMs, completeJoin);
   }
 
   /**
@@ -139,12 +141,12 @@ export class Rebalances {
    * the timeout left after this delay.
    */
   private delayInitial(group: ClassicGroup, delayMs: number, remainingMs: number): void {
-    this.after(group, joinKey(group.groupId), delayMs, () => {
-      if (!group.newMemberAdded || remainingMs === 0) return this.complete(group);
+    this.schedule(group, joinKey(group.groupId), delayMs, () => {
+      if (!group.newMemberAdded || remainingMs === 0) return this.completeJoin(group);
       group.newMemberAdded = false;
       const nextMs = Math.min(this.environment.settings.initialRebalanceDelayMs, remainingMs);
       this.delayInitial(group, nextMs, Math.max(remainingMs - delayMs, 0));
-      return NOTHING;
+      return EMPTY_RESULT;
     });
   }
 
@@ -153,42 +155,42 @@ export class Rebalances {
    * stay until their session expires (KIP-345). If only absent static members remain, retries
    * later.
    */
-  complete(group: ClassicGroup): Result {
+  completeJoin(group: ClassicGroup): Result {
     const { context } = this.environment;
     context.timers.cancel(joinKey(group.groupId));
     for (const { memberId, isStatic } of [...group.members.values()]) {
       if (isStatic || group.joins.has(memberId)) continue;
-      this.note("removing group member that did not rejoin in time", group, { memberId });
+      this.log("removing group member that did not rejoin in time", group, { memberId });
       group.remove(memberId);
-      this.endSession(group, memberId);
+      this.cancelSession(group, memberId);
     }
     if (!group.electJoinedLeader() && group.memberCount > 0) {
-      this.completeLater(group);
-      return NOTHING;
+      this.scheduleJoinTimeout(group);
+      return EMPTY_RESULT;
     }
     group.startNextGeneration(context.now());
-    this.note("started new group generation", group, { members: group.memberCount });
+    this.log("started new group generation", group, { members: group.memberCount });
     if (group.isEmpty) return { records: [this.records.of(group)], response: undefined };
     for (const member of group.members.values()) {
-      group.joins.answer(member.memberId, joinedResponse(group, member.memberId));
+      group.joins.respond(member.memberId, joinedResponse(group, member.memberId));
       this.keepAlive(group, member);
       member.isNew = false;
       group.pendingSyncs.add(member.memberId);
     }
     const { generation } = group;
-    this.after(
+    this.schedule(
       group,
       syncKey(group.groupId),
       group.rebalanceTimeoutMs,
       () => this.expireSyncs(group, generation),
     );
-    return NOTHING;
+    return EMPTY_RESULT;
   }
 
   // Sync phase.
 
   /** Stops waiting for a member's SyncGroup request. */
-  synced(group: ClassicGroup, memberId: string): void {
+  markSynced(group: ClassicGroup, memberId: string): void {
     group.pendingSyncs.delete(memberId);
     if (group.pendingSyncs.size === 0) {
       this.environment.context.timers.cancel(syncKey(group.groupId));
@@ -200,7 +202,7 @@ export class Rebalances {
     group.setAssignments(assignments);
     for (const member of group.members.values()) {
       // The session could not expire while the member was waiting, so restart it.
-      if (group.syncs.answer(member.memberId, syncedResponse(group, member))) {
+      if (group.syncs.respond(member.memberId, syncedResponse(group, member))) {
         this.keepAlive(group, member);
       }
     }
@@ -219,17 +221,20 @@ export class Rebalances {
   private expireSyncs(group: ClassicGroup, generation: number): Result {
     const isAwaited = group.state === "CompletingRebalance" || group.state === "Stable";
     if (group.generation !== generation || !isAwaited || group.pendingSyncs.size === 0) {
-      return NOTHING;
+      return EMPTY_RESULT;
     }
     const late = [...group.pendingSyncs];
     for (const memberId of late) {
       group.remove(memberId);
-      this.endSession(group, memberId);
+      this.cancelSession(group, memberId);
     }
-    return this.begin(group, `members ${late.join(", ")} did not send SyncGroup in time`);
+    return this.prepareRebalance(
+      group,
+      `members ${late.join(", ")} did not send SyncGroup in time`,
+    );
   }
 
-  private note(message: string, group: ClassicGroup, fields: Record<string, unknown>): void {
+  private log(message: string, group: ClassicGroup, fields: Record<string, unknown>): void {
     this.environment.context.logger.info(message, {
       group: group.groupId,
       state: group.state,

@@ -5,8 +5,8 @@
 import type { KafkaError } from "../../../protocol/errors.ts";
 import type { JoinGroupResponse } from "../../../protocol/messages/11_join_group.ts";
 import type { RequestOrigin } from "../group.ts";
-import { toldAs } from "../../runtime/told_error.ts";
-import type { ClassicGroup, JoinAnswer } from "./classic_group.ts";
+import { toClientError } from "../../runtime/told_error.ts";
+import type { ClassicGroup, JoinCallback } from "./classic_group.ts";
 import type { ClassicMember, MemberSettings } from "./classic_member.ts";
 import type { LiveRecords } from "./live_records.ts";
 import type { Rebalances, Result } from "./rebalances.ts";
@@ -16,49 +16,49 @@ import { followerResponse, joinedResponse } from "./responses.ts";
 const SKIP_ASSIGNMENT_VERSION = 9;
 
 /** The JoinGroup request of a rejoining static member. */
-export interface StaticReturn {
+export interface StaticRejoin {
   readonly origin: RequestOrigin;
   readonly group: ClassicGroup;
   /** The member that currently has the instance ID. */
-  readonly holder: ClassicMember;
+  readonly oldMember: ClassicMember;
   readonly newId: string;
   readonly settings: MemberSettings;
-  readonly answer: JoinAnswer;
+  readonly respond: JoinCallback;
   /** Logged if the rejoin triggers a rebalance. */
   readonly reason: string;
 }
 
-export class StaticReturns {
+export class StaticRejoinHandler {
   constructor(
     private readonly rebalances: Rebalances,
     private readonly records: LiveRecords,
   ) {}
 
-  replace(rejoin: StaticReturn): Result {
-    const { group, holder: oldMember, newId, settings, answer: respond, reason } = rejoin;
+  replace(rejoin: StaticRejoin): Result {
+    const { group, oldMember, newId, settings, respond, reason } = rejoin;
     const previousLeaderId = group.leaderId;
     const member = group.replaceStatic(oldMember, newId);
-    this.rebalances.endSession(group, oldMember.memberId);
+    this.rebalances.cancelSession(group, oldMember.memberId);
     this.rebalances.keepAlive(group, member);
     group.update(member, settings);
     group.joins.wait(newId, respond);
     switch (group.state) {
       case "Stable":
         if (group.chosenProtocol() !== group.protocolName) {
-          return this.rebalances.begin(group, reason);
+          return this.rebalances.prepareRebalance(group, reason);
         }
         return this.keepGeneration(rejoin, member, previousLeaderId);
       case "CompletingRebalance":
         // The leader may be computing an assignment for the old member ID.
-        return this.rebalances.begin(group, reason);
+        return this.rebalances.prepareRebalance(group, reason);
       default:
-        return this.rebalances.goOn(group);
+        return this.rebalances.maybeCompleteJoin(group);
     }
   }
 
   /** Keeps the group stable, and responds once the new member ID is committed. */
   private keepGeneration(
-    rejoin: StaticReturn,
+    rejoin: StaticRejoin,
     member: ClassicMember,
     previousLeaderId: string | null,
   ): Result {
@@ -67,11 +67,11 @@ export class StaticReturns {
       records: [this.records.of(group)],
       response: undefined,
       onCommitted: (error) => {
-        if (error !== null) return this.takeBack(rejoin, member, previousLeaderId, error);
+        if (error !== null) return this.rollBack(rejoin, member, previousLeaderId, error);
         // If a rebalance started in the meantime, the member gets its response when the join phase
         // ends.
         if (group.state !== "Stable") return;
-        group.joins.answer(
+        group.joins.respond(
           member.memberId,
           this.response(group, member, previousLeaderId, origin.version),
         );
@@ -96,22 +96,22 @@ export class StaticReturns {
   }
 
   /** Restores the old member after the new ID failed to persist. The client will retry. */
-  private takeBack(
-    { group, holder: oldMember, answer: respond }: StaticReturn,
+  private rollBack(
+    { group, oldMember, respond }: StaticRejoin,
     member: ClassicMember,
     previousLeaderId: string | null,
     error: KafkaError,
   ): void {
     const { memberId } = member;
-    group.joins.answerRequest(respond, {
+    group.joins.respondToRequest(respond, {
       ...followerResponse(group, ""),
       leader: previousLeaderId ?? "",
-      errorCode: toldAs(error).code,
+      errorCode: toClientError(error).code,
     });
     if (group.state === "Dead" || group.members.get(memberId) !== member) return;
     group.update(member, oldMember.settings);
     const restored = group.replaceStatic(member, oldMember.memberId);
-    this.rebalances.endSession(group, memberId);
+    this.rebalances.cancelSession(group, memberId);
     this.rebalances.keepAlive(group, restored);
   }
 }

@@ -145,8 +145,8 @@ Deno.test("static rejoin: joins a rebalance that starts before the new member ID
 Deno.test("static rejoin: restores the old member if the new member ID cannot be persisted", () => {
   const test = new TestClassicGroups();
   const [leader, old] = test.stable({ instanceId: "a" }, { instanceId: "b" });
-  test.runtime.refuseNext = new KafkaError("RECORD_LIST_TOO_LARGE");
-  const joinCall = test.joinRefused({ instanceId: "a", protocols: [["range", "new"]] });
+  test.runtime.rejectNext = new KafkaError("RECORD_LIST_TOO_LARGE");
+  const joinCall = test.joinRejected({ instanceId: "a", protocols: [["range", "new"]] });
   const { errorCode, memberId, generationId, leader: returnedLeader } = joinCall.response;
   assertEquals([errorCode, memberId, generationId, returnedLeader], [
     ErrorCode.UNKNOWN_SERVER_ERROR,

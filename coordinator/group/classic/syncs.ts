@@ -1,11 +1,11 @@
 /** Handles SyncGroup (14): the leader submits the assignment, and each member receives its part. */
 import { codeOf, ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { SyncGroupRequest } from "../../../protocol/messages/14_sync_group.ts";
-import { toldAs } from "../../runtime/told_error.ts";
-import type { ClassicGroup, SyncAnswer } from "./classic_group.ts";
+import { toClientError } from "../../runtime/told_error.ts";
+import type { ClassicGroup, SyncCallback } from "./classic_group.ts";
 import type { ClassicMember } from "./classic_member.ts";
 import type { LiveRecords } from "./live_records.ts";
-import { NOTHING, type Rebalances, type Result } from "./rebalances.ts";
+import { EMPTY_RESULT, type Rebalances, type Result } from "./rebalances.ts";
 import { syncedResponse } from "./responses.ts";
 
 /**
@@ -15,32 +15,32 @@ function differs(requested: string | null, actual: string | null): boolean {
   return requested !== null && actual !== null && requested !== actual;
 }
 
-export class Syncs {
+export class SyncHandler {
   constructor(
     private readonly rebalances: Rebalances,
     private readonly records: LiveRecords,
   ) {}
 
   /** The group must not be empty. */
-  sync(group: ClassicGroup, request: SyncGroupRequest, respond: SyncAnswer): Result {
+  sync(group: ClassicGroup, request: SyncGroupRequest, respond: SyncCallback): Result {
     let member: ClassicMember;
     try {
       member = this.check(group, request);
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
       respond({ errorCode: codeOf(error) });
-      return NOTHING;
+      return EMPTY_RESULT;
     }
     switch (group.state) {
       case "CompletingRebalance":
         return this.wait(group, member, request, respond);
       case "Stable":
-        this.rebalances.synced(group, member.memberId);
+        this.rebalances.markSynced(group, member.memberId);
         respond(syncedResponse(group, member));
-        return NOTHING;
+        return EMPTY_RESULT;
       default:
         respond({ errorCode: ErrorCode.REBALANCE_IN_PROGRESS });
-        return NOTHING;
+        return EMPTY_RESULT;
     }
   }
 
@@ -60,13 +60,13 @@ export class Syncs {
     group: ClassicGroup,
     { memberId }: ClassicMember,
     { assignments }: SyncGroupRequest,
-    respond: SyncAnswer,
+    respond: SyncCallback,
   ): Result {
     group.syncs.wait(memberId, respond);
-    this.rebalances.synced(group, memberId);
+    this.rebalances.markSynced(group, memberId);
     const { generation } = group;
     // The leader's first assignment wins, even if the leader retries before it is committed.
-    if (!group.isLeader(memberId) || group.assignedGeneration === generation) return NOTHING;
+    if (!group.isLeader(memberId) || group.assignedGeneration === generation) return EMPTY_RESULT;
     group.assignedGeneration = generation;
     const assigned = new Map(assignments.map((each) => [each.memberId, each.assignment]));
     return {
@@ -76,9 +76,12 @@ export class Syncs {
         // Another rebalance may have started in the meantime.
         if (group.state !== "CompletingRebalance" || group.generation !== generation) return;
         if (error === null) return this.rebalances.assign(group, assigned);
-        const { errorName } = toldAs(error);
+        const { errorName } = toClientError(error);
         this.rebalances.failPendingSyncs(group, errorName);
-        this.rebalances.begin(group, `failed to store the group assignment: ${errorName}`);
+        this.rebalances.prepareRebalance(
+          group,
+          `failed to store the group assignment: ${errorName}`,
+        );
       },
     };
   }

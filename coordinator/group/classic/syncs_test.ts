@@ -93,8 +93,8 @@ Deno.test("SyncGroup: a rejected assignment record fails all pending syncs and t
   const test = new TestClassicGroups();
   const [leader, a] = joined(test);
   const followerSync = test.sync({ memberId: a, generation: 1 });
-  test.runtime.refuseNext = new KafkaError("RECORD_LIST_TOO_LARGE");
-  const leaderSync = test.syncRefused({ memberId: leader, generation: 1 });
+  test.runtime.rejectNext = new KafkaError("RECORD_LIST_TOO_LARGE");
+  const leaderSync = test.syncRejected({ memberId: leader, generation: 1 });
   assertEquals([leaderSync.response.errorCode, followerSync.response.errorCode], [
     ErrorCode.UNKNOWN_SERVER_ERROR,
     ErrorCode.UNKNOWN_SERVER_ERROR,

@@ -160,7 +160,7 @@ export class ConsumerGroup implements Group {
 
   setMember(member: ConsumerMember): void {
     const before = this.membersById.get(member.memberId) ?? null;
-    if (before !== null) this.forgetInstance(before);
+    if (before !== null) this.removeInstanceId(before);
     this.membersById.set(member.memberId, member);
     if (member.instanceId !== null) {
       this.memberIdsByInstance.set(member.instanceId, member.memberId);
@@ -172,11 +172,11 @@ export class ConsumerGroup implements Group {
     const before = this.membersById.get(memberId);
     if (before === undefined) return;
     this.membersById.delete(memberId);
-    this.forgetInstance(before);
+    this.removeInstanceId(before);
     this.recount(before, null);
   }
 
-  private forgetInstance({ memberId, instanceId }: ConsumerMember): void {
+  private removeInstanceId({ memberId, instanceId }: ConsumerMember): void {
     if (instanceId !== null && this.memberIdsByInstance.get(instanceId) === memberId) {
       this.memberIdsByInstance.delete(instanceId);
     }
@@ -189,12 +189,12 @@ export class ConsumerGroup implements Group {
     this.countClassic(before, -1);
     this.countClassic(after, 1);
     if (before !== null) {
-      this.release(before.memberId, before.assigned);
-      this.release(before.memberId, before.pendingRevocation);
+      this.removeOwnership(before.memberId, before.assigned);
+      this.removeOwnership(before.memberId, before.pendingRevocation);
     }
     if (after !== null) {
-      this.own(after.memberId, after.assigned);
-      this.own(after.memberId, after.pendingRevocation);
+      this.addOwnership(after.memberId, after.assigned);
+      this.addOwnership(after.memberId, after.pendingRevocation);
     }
   }
 
@@ -206,7 +206,7 @@ export class ConsumerGroup implements Group {
     }
   }
 
-  private own(memberId: string, assignment: Assignment): void {
+  private addOwnership(memberId: string, assignment: Assignment): void {
     for (const [topicId, epochs] of assignment) {
       let owners = this.owners.get(topicId);
       if (owners === undefined) this.owners.set(topicId, owners = new Map());
@@ -214,7 +214,7 @@ export class ConsumerGroup implements Group {
     }
   }
 
-  private release(memberId: string, assignment: Assignment): void {
+  private removeOwnership(memberId: string, assignment: Assignment): void {
     for (const [topicId, epochs] of assignment) {
       const owners = this.owners.get(topicId);
       if (owners === undefined) continue;
@@ -242,7 +242,7 @@ export class ConsumerGroup implements Group {
   }
 
   /** Notes that the metadata was refreshed, resulting in group epoch `epoch`. */
-  metadataSeen(nowMs: number, epoch: number): void {
+  markMetadataRefreshed(nowMs: number, epoch: number): void {
     this.metadataRefresh = { at: nowMs + METADATA_REFRESH_INTERVAL_MS, epoch };
   }
 
@@ -285,7 +285,7 @@ export class ConsumerGroup implements Group {
   offsetExpiry(): OffsetExpiry {
     return {
       baseMs: (commitTimeMs) => commitTimeMs,
-      keeps: (topic) => this.isSubscribedTo(topic),
+      retains: (topic) => this.isSubscribedTo(topic),
     };
   }
 

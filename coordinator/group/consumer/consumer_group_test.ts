@@ -122,7 +122,7 @@ Deno.test("consumer group: only offsets of unsubscribed topics expire", () => {
   const test = withMembers();
   const expiry = test.group().offsetExpiry();
   assertEquals(expiry.baseMs(17), 17);
-  assertEquals(["topic", "missing", "other"].map(expiry.keeps), [true, true, false]);
+  assertEquals(["topic", "missing", "other"].map(expiry.retains), [true, true, false]);
 });
 
 Deno.test("consumer group: can be deleted only if empty, and its tombstones remove all its state", () => {

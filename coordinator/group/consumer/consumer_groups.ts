@@ -13,7 +13,7 @@ import type { GroupEnvironment } from "../group_store.ts";
 import { ConsumerGroup } from "./consumer_group.ts";
 import { type DescribedGroup, describeGroup } from "./describe.ts";
 import { Fencing } from "./fencing.ts";
-import { type HeartbeatResponse, Heartbeats } from "./heartbeat.ts";
+import { HeartbeatHandler, type HeartbeatResponse } from "./heartbeat.ts";
 import { MemberState } from "./member.ts";
 import { MetadataHasher } from "./metadata_hash.ts";
 import { Patterns } from "./patterns.ts";
@@ -28,8 +28,8 @@ export class ConsumerGroups {
   readonly patterns: Patterns;
   readonly fencing: Fencing;
   readonly rebalancing: Rebalancing;
-  private readonly heartbeats: Heartbeats;
-  private readonly replayed: ConsumerReplay;
+  private readonly heartbeats: HeartbeatHandler;
+  private readonly replayer: ConsumerReplay;
   /** The previous metadata image, used to detect new topics. */
   private image: MetadataImage | null = null;
 
@@ -39,8 +39,8 @@ export class ConsumerGroups {
     this.patterns = new Patterns(env, this.hasher);
     this.fencing = new Fencing(env, this.hasher, migration);
     this.rebalancing = new Rebalancing(env, this.hasher, this.fencing);
-    this.heartbeats = new Heartbeats(env, this, migration);
-    this.replayed = new ConsumerReplay(env);
+    this.heartbeats = new HeartbeatHandler(env, this, migration);
+    this.replayer = new ConsumerReplay(env);
   }
 
   /** See `Heartbeats.handle` for the errors. */
@@ -67,22 +67,22 @@ export class ConsumerGroups {
   }
 
   replay(record: ConsumerGroupRecord): void {
-    this.replayed.apply(record);
+    this.replayer.apply(record);
   }
 
   /** Starts every member's session and rebalance timeouts from zero once replay is complete. */
   onLoaded(): void {
     const { groups, settings, context } = this.env;
     this.image = context.image();
-    this.patterns.newTopicsAt = this.image.offset;
+    this.patterns.lastChangeOffset = this.image.offset;
     for (const group of groups.all) {
       if (!(group instanceof ConsumerGroup)) continue;
       const { groupId } = group;
       const sessionTimeoutMs = settings.consumerSessionTimeoutMs(groupId);
       for (const member of group.members.values()) {
-        this.fencing.awaitHeartbeat(groupId, member.memberId, sessionTimeoutMs);
+        this.fencing.scheduleSessionTimeout(groupId, member.memberId, sessionTimeoutMs);
         if (member.state === MemberState.UNREVOKED_PARTITIONS) {
-          this.fencing.awaitRevocation(groupId, member);
+          this.fencing.scheduleRebalanceTimeout(groupId, member);
         }
       }
     }
@@ -97,14 +97,14 @@ export class ConsumerGroups {
     const before = this.image?.topicsById;
     this.image = image;
     if (acls.size > 0 || [...topics].some((id) => !before?.has(id))) {
-      this.patterns.newTopicsAt = image.offset;
+      this.patterns.lastChangeOffset = image.offset;
     }
     if (topics.size + removedTopics.size === 0) return;
     let names: ReadonlySet<string> | null = null; // Lazy: most shards have no consumer group.
     for (const group of this.env.groups.all) {
       if (!(group instanceof ConsumerGroup)) continue;
       names ??= topicNames(image, topics, removedTopics);
-      if (group.subscriptions.hasTopicOf(names)) group.requestMetadataRefresh();
+      if (group.subscriptions.hasAnyTopic(names)) group.requestMetadataRefresh();
     }
   }
 }

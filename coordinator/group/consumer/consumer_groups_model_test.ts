@@ -2,7 +2,11 @@ import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
 import { checkComplete, ConsumerInvariants, stateOf } from "../../testing/consumer_invariants.ts";
 import { CONSUMER_FAULTS, type ConsumerFault } from "../../testing/consumer_faults.ts";
-import { type Delivery, ModelConsumer, type Wants } from "../../testing/model_consumer.ts";
+import {
+  type Delivery,
+  ModelConsumer,
+  type ModelSubscription,
+} from "../../testing/model_consumer.ts";
 import { GROUP_ID, TestConsumerGroups } from "../../testing/test_consumer_groups.ts";
 
 const CONSUMERS = 5;
@@ -44,7 +48,7 @@ const ROUND_MS = 1000;
 /** One model event. */
 type Event =
   | { kind: "heartbeat"; consumerIndex: number; delivery: Delivery }
-  | { kind: "subscribe"; consumerIndex: number; wants: Wants }
+  | { kind: "subscribe"; consumerIndex: number; wants: ModelSubscription }
   | { kind: "leave"; consumerIndex: number; permanently: boolean }
   | { kind: "crash"; consumerIndex: number }
   | { kind: "start"; consumerIndex: number }
@@ -55,7 +59,7 @@ type Event =
 
 const consumerIndex = fc.nat(CONSUMERS - 1);
 const topic = fc.constantFrom(...TOPICS);
-const wants: fc.Arbitrary<Wants> = fc.record({
+const wants: fc.Arbitrary<ModelSubscription> = fc.record({
   names: fc.subarray([...TOPICS, "missing"]),
   pattern: fc.constantFrom(...PATTERNS),
 });
@@ -116,7 +120,7 @@ class Model {
   private readonly invariants = new ConsumerInvariants();
 
   constructor(fault: ConsumerFault | null, private readonly counts: Map<string, number>) {
-    this.test = new TestConsumerGroups({}, 7, fault?.plant);
+    this.test = new TestConsumerGroups({}, 7, fault?.inject);
     this.consumers = Array.from({ length: CONSUMERS }, (_, i) => {
       const instanceId = i % 2 === 0 ? null : `instance-${i}`;
       const wants = { names: ["t0"], pattern: "" };

@@ -25,23 +25,23 @@ export class Fencing {
   }
 
   /** Fences the member unless it sends a heartbeat within `timeoutMs`. */
-  awaitHeartbeat(groupId: string, memberId: string, timeoutMs: number): void {
+  scheduleSessionTimeout(groupId: string, memberId: string, timeoutMs: number): void {
     this.timersOf(groupId).schedule(
       "session",
       memberId,
       timeoutMs,
-      () => this.fenceLate(groupId, memberId, "session timeout"),
+      () => this.fenceOnTimeout(groupId, memberId, "session timeout"),
     );
   }
 
   /** Fences the member unless it advances past its current epoch within its rebalance timeout. */
-  awaitRevocation(groupId: string, member: ConsumerMember): void {
+  scheduleRebalanceTimeout(groupId: string, member: ConsumerMember): void {
     const { memberId, memberEpoch, rebalanceTimeoutMs } = member;
     this.timersOf(groupId).schedule(
       "rebalance",
       memberId,
       rebalanceTimeoutMs,
-      () => this.fenceLate(groupId, memberId, "rebalance timeout", memberEpoch),
+      () => this.fenceOnTimeout(groupId, memberId, "rebalance timeout", memberEpoch),
     );
   }
 
@@ -49,27 +49,27 @@ export class Fencing {
    * Fences a classic member unless it rejoins within `timeoutMs` of the first
    * REBALANCE_IN_PROGRESS.
    */
-  awaitJoin(groupId: string, memberId: string, timeoutMs: number): void {
+  scheduleJoinTimeout(groupId: string, memberId: string, timeoutMs: number): void {
     this.timersOf(groupId).scheduleIfAbsent(
       "join",
       memberId,
       timeoutMs,
-      () => this.fenceLate(groupId, memberId, "join timeout"),
+      () => this.fenceOnTimeout(groupId, memberId, "join timeout"),
     );
   }
 
   /** Fences a classic member unless it sends SyncGroup within `timeoutMs`. */
-  awaitSync(groupId: string, memberId: string, timeoutMs: number): void {
+  scheduleSyncTimeout(groupId: string, memberId: string, timeoutMs: number): void {
     this.timersOf(groupId).schedule(
       "sync",
       memberId,
       timeoutMs,
-      () => this.fenceLate(groupId, memberId, "sync timeout"),
+      () => this.fenceOnTimeout(groupId, memberId, "sync timeout"),
     );
   }
 
   /** Does nothing if the member has already left or is no longer at `expectedEpoch`. */
-  private fenceLate(
+  private fenceOnTimeout(
     groupId: string,
     memberId: string,
     reason: string,
@@ -101,7 +101,7 @@ export class Fencing {
     const subscriptions = group.subscriptions.copy();
     for (const member of members) subscriptions.replace(member, null);
     for (const pattern of new Set(members.map((member) => member.subscribedTopicRegex))) {
-      if (pattern === "" || subscriptions.membersOf(pattern) > 0) continue;
+      if (pattern === "" || subscriptions.subscriberCount(pattern) > 0) continue;
       records.push(patternTombstone(groupId, pattern));
       subscriptions.setResolved(pattern, null);
     }

@@ -15,7 +15,7 @@ import type { GroupEnvironment } from "../group_store.ts";
 import { listPartitions, sameAssignment } from "./assignment.ts";
 import { ConsumerGroup } from "./consumer_group.ts";
 import type { Fencing } from "./fencing.ts";
-import { joiningMember, knownMember, requireRoom } from "./joining.ts";
+import { existingMember, joiningMember, requireCapacity } from "./joining.ts";
 import { type ConsumerMember, MemberEpoch, sameMetadata, sameNames } from "./member.ts";
 import type { Patterns } from "./patterns.ts";
 import type { ProtocolMigration } from "./protocol_migration.ts";
@@ -30,7 +30,7 @@ interface HeartbeatDependencies {
   readonly fencing: Fencing;
 }
 
-export class Heartbeats {
+export class HeartbeatHandler {
   private readonly patterns: Patterns;
   private readonly rebalancing: Rebalancing;
   private readonly fencing: Fencing;
@@ -61,20 +61,20 @@ export class Heartbeats {
     const records: GroupRecord[] = [];
     const isJoining = memberEpoch === MemberEpoch.JOIN;
     const group = isJoining ? this.groupToJoin(groupId, records) : this.requireGroup(groupId);
-    requireRoom(group, request.memberId, this.env.settings.consumerSizeMax);
+    requireCapacity(group, request.memberId, this.env.settings.consumerSizeMax);
     const memberId = request.memberId === ""
       ? randomUuid(this.env.context.random)
       : request.memberId;
     const before = isJoining
       ? joiningMember(group, memberId, request, records)
-      : knownMember(group, memberId, request);
+      : existingMember(group, memberId, request);
     const after = this.advance(group, before, origin, request, records);
-    this.fencing.awaitHeartbeat(
+    this.fencing.scheduleSessionTimeout(
       groupId,
       memberId,
       this.env.settings.consumerSessionTimeoutMs(groupId),
     );
-    return { records, response: this.answer(request, before, after) };
+    return { records, response: this.buildResponse(request, before, after) };
   }
 
   private advance(
@@ -104,7 +104,7 @@ export class Heartbeats {
     );
   }
 
-  private answer(
+  private buildResponse(
     request: ConsumerGroupHeartbeatRequest,
     before: ConsumerMember,
     after: ConsumerMember,

@@ -180,7 +180,7 @@ Deno.test("heartbeat: the returned interval follows the group config", () => {
 Deno.test("heartbeat: rejected records leave the group unchanged", () => {
   const test = withTopic();
   test.join("a");
-  test.runtime.refuseNext = new KafkaError("RECORD_LIST_TOO_LARGE");
+  test.runtime.rejectNext = new KafkaError("RECORD_LIST_TOO_LARGE");
   assertEquals(errorOf(() => test.join("b")), "RECORD_LIST_TOO_LARGE");
   assertEquals(test.group().memberCount, 1);
   assertEquals(test.group().groupEpoch, 2);
@@ -191,7 +191,7 @@ Deno.test("heartbeat: repeats a metadata refresh whose records were rejected", (
   const test = withTopic();
   test.join("a");
   test.setTopic("topic", 5);
-  test.runtime.refuseNext = new KafkaError("RECORD_LIST_TOO_LARGE");
+  test.runtime.rejectNext = new KafkaError("RECORD_LIST_TOO_LARGE");
   assertThrows(() => test.heartbeat({ memberId: "a", memberEpoch: 2 }), KafkaError);
   const response = test.heartbeat({ memberId: "a", memberEpoch: 2 });
   assertEquals(assignedIn(response), { [test.topicId("topic")]: [0, 1, 2, 3, 4] });

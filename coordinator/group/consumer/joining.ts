@@ -12,7 +12,7 @@ import { type ConsumerMember, MemberEpoch, newMember } from "./member.ts";
 import { assignmentRecord, memberRecord, memberTombstones, targetRecord } from "./records.ts";
 
 /** Throws GROUP_MAX_SIZE_REACHED if adding the member would exceed `sizeMax`. */
-export function requireRoom(group: ConsumerGroup, memberId: string, sizeMax: number): void {
+export function requireCapacity(group: ConsumerGroup, memberId: string, sizeMax: number): void {
   if (group.memberCount < sizeMax || group.hasMember(memberId)) return;
   throw new KafkaError(
     "GROUP_MAX_SIZE_REACHED",
@@ -36,11 +36,11 @@ export function joiningMember(
         `because the instance id is owned by member ${existing.memberId}.`,
     );
   }
-  return takeOver(group, existing, memberId, records);
+  return replaceStaticMember(group, existing, memberId, records);
 }
 
 /** Replaces a static member with a new one that inherits its metadata and assignments. */
-export function takeOver(
+export function replaceStaticMember(
   group: ConsumerGroup,
   existing: ConsumerMember,
   memberId: string,
@@ -61,7 +61,7 @@ export function takeOver(
  * Resolves the sender of a heartbeat with a positive epoch. Throws UNKNOWN_MEMBER_ID,
  * FENCED_INSTANCE_ID or FENCED_MEMBER_EPOCH.
  */
-export function knownMember(
+export function existingMember(
   group: ConsumerGroup,
   memberId: string,
   request: ConsumerGroupHeartbeatRequest,

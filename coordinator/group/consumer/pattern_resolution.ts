@@ -32,7 +32,7 @@ export class PatternResolution {
     ) => CoordinatorResult<GroupRecord>,
   ) {}
 
-  isUnderWay(groupId: string): boolean {
+  isInProgress(groupId: string): boolean {
     return this.context.timers.has(patternTimerKey(groupId));
   }
 
@@ -43,10 +43,10 @@ export class PatternResolution {
 
   private continueLater(groupId: string, work: Iterator<void, ResolvedPatterns>): void {
     const key = patternTimerKey(groupId);
-    this.context.timers.schedule(key, 0, () => this.doPiece(groupId, work));
+    this.context.timers.schedule(key, 0, () => this.runChunk(groupId, work));
   }
 
-  private doPiece(
+  private runChunk(
     groupId: string,
     work: Iterator<void, ResolvedPatterns>,
   ): CoordinatorResult<GroupRecord> {

@@ -28,7 +28,7 @@ export class Patterns {
    * The offset of the last metadata image that added topics or changed ACLs, or else of the first
    * image.
    */
-  newTopicsAt = -1;
+  lastChangeOffset = -1;
   private readonly resolution: PatternResolution;
   private readonly subscribers = new SubscriberAccess();
   /** The permissions that are known to cover all topics of a resolved pattern. */
@@ -39,7 +39,7 @@ export class Patterns {
   constructor(private readonly env: GroupEnvironment, private readonly hasher: MetadataHasher) {
     this.resolution = new PatternResolution(
       env.context,
-      (groupId, resolved) => this.takeOver(groupId, resolved),
+      (groupId, resolved) => this.applyResolved(groupId, resolved),
     );
   }
 
@@ -80,7 +80,7 @@ export class Patterns {
     if (topics.size < resolved.topics.size) {
       // The heartbeat may still be rejected, so schedule a refresh that lifts the restriction.
       this.incomplete.add(group);
-      return this.takeOver(groupId, new Map([[pattern, { ...resolved, topics }]]));
+      return this.applyResolved(groupId, new Map([[pattern, { ...resolved, topics }]]));
     }
     this.verified.set(resolved, (this.verified.get(resolved) ?? new WeakSet()).add(access));
     return unchanged;
@@ -94,11 +94,11 @@ export class Patterns {
   ): { change: PatternChange; isNew: boolean } {
     if (before === after) return { change: "none", isNew: false };
     const { subscriptions } = group;
-    if (before !== "" && subscriptions.membersOf(before) === 1) {
+    if (before !== "" && subscriptions.subscriberCount(before) === 1) {
       records.push(patternTombstone(group.groupId, before));
     }
     if (after === "") return { change: "resolved", isNew: false };
-    if (subscriptions.membersOf(after) === 0) {
+    if (subscriptions.subscriberCount(after) === 0) {
       requireValid(after);
       return { change: "changed", isNew: true };
     }
@@ -113,14 +113,14 @@ export class Patterns {
     isNew: boolean,
     needsAuthorization: boolean,
   ): void {
-    if (this.resolution.isUnderWay(group.groupId)) return;
+    if (this.resolution.isInProgress(group.groupId)) return;
     const [last] = group.subscriptions.resolvedPatterns.values();
     const lastMs = last?.timestamp ?? -Infinity;
     const now = this.env.context.now();
     if (now <= lastMs + REFRESH_INTERVAL_MIN_MS) return;
     const patterns = patternsAfter(group, before, after);
     const isDue = isNew || patterns.size !== group.subscriptions.resolvedPatterns.size ||
-      (last?.version ?? 0) < this.newTopicsAt || this.incomplete.has(group) ||
+      (last?.version ?? 0) < this.lastChangeOffset || this.incomplete.has(group) ||
       now > lastMs + this.env.settings.regexRefreshIntervalMs;
     if (!isDue || patterns.size === 0) return;
     const accesses = this.subscribers.byPattern(group, after);
@@ -140,14 +140,17 @@ export class Patterns {
   /**
    * Builds the records for resolved patterns, and bumps the group epoch if their topics changed.
    */
-  private takeOver(groupId: string, resolved: ResolvedPatterns): CoordinatorResult<GroupRecord> {
+  private applyResolved(
+    groupId: string,
+    resolved: ResolvedPatterns,
+  ): CoordinatorResult<GroupRecord> {
     const group = this.env.groups.find(groupId);
     if (!(group instanceof ConsumerGroup)) return { records: [], response: undefined };
     const records: GroupRecord[] = [];
     const subscriptions = group.subscriptions.copy();
     let changed = false;
     for (const [pattern, now] of resolved) {
-      if (subscriptions.membersOf(pattern) === 0) continue;
+      if (subscriptions.subscriberCount(pattern) === 0) continue;
       const before = subscriptions.resolvedPatterns.get(pattern)?.topics ?? new Set();
       changed ||= !sameNames(before, now.topics);
       subscriptions.setResolved(pattern, now);
@@ -157,7 +160,7 @@ export class Patterns {
     if (changed || metadataHash !== group.metadataHash) {
       const epoch = group.groupEpoch + 1;
       records.push(epochRecord(groupId, epoch, metadataHash));
-      group.metadataSeen(this.env.context.now(), epoch);
+      group.markMetadataRefreshed(this.env.context.now(), epoch);
     }
     return { records, response: undefined };
   }
@@ -170,7 +173,7 @@ function patternsAfter(
   { subscribedTopicRegex: after }: ConsumerMember,
 ): Set<string> {
   const patterns = new Set(subscriptions.patternNames);
-  if (before !== after && subscriptions.membersOf(before) === 1) patterns.delete(before);
+  if (before !== after && subscriptions.subscriberCount(before) === 1) patterns.delete(before);
   if (after !== "") patterns.add(after);
   return patterns;
 }

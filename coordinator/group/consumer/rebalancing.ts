@@ -6,7 +6,7 @@ import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { GroupEnvironment } from "../group_store.ts";
 import type { Target, TopicPartitions } from "./assignment.ts";
-import { assignorNamed } from "./assignors/mod.ts";
+import { findAssignor } from "./assignors/mod.ts";
 import type { ConsumerGroup } from "./consumer_group.ts";
 import type { Fencing } from "./fencing.ts";
 import { type ConsumerMember, isReconciledTo, MemberState, sameProgress } from "./member.ts";
@@ -25,7 +25,7 @@ export interface MemberChange {
 }
 
 /** A member's target assignment and its epoch. */
-export interface TargetProgress {
+export interface TargetWithEpoch {
   readonly targetEpoch: number;
   readonly target: Target;
 }
@@ -52,7 +52,7 @@ export class Rebalancing {
       groupEpoch++;
       records.push(epochRecord(groupId, groupEpoch, metadataHash));
     }
-    group.metadataSeen(now, groupEpoch);
+    group.markMetadataRefreshed(now, groupEpoch);
     if (group.hasPartitionMetadataRecord) records.push(partitionMetadataTombstone(groupId));
     return groupEpoch;
   }
@@ -65,7 +65,7 @@ export class Rebalancing {
     change: MemberChange,
     groupEpoch: number,
     records: GroupRecord[],
-  ): TargetProgress {
+  ): TargetWithEpoch {
     const { group, before, after } = change;
     const { context, settings } = this.env;
     const { groupId, assignmentEpoch } = group;
@@ -75,7 +75,7 @@ export class Rebalancing {
       return { targetEpoch: assignmentEpoch, target: group.targetFor(after) };
     }
     const name = group.preferredAssignor(before, after) ?? settings.consumerAssignors[0];
-    const assignor = assignorNamed(name);
+    const assignor = findAssignor(name);
     if (assignor === undefined) {
       throw new KafkaError("UNKNOWN_SERVER_ERROR", `Assignor ${name} not found.`);
     }
@@ -92,7 +92,7 @@ export class Rebalancing {
   reconcile(
     group: ConsumerGroup,
     member: ConsumerMember,
-    { targetEpoch, target }: TargetProgress,
+    { targetEpoch, target }: TargetWithEpoch,
     subscriptionChanged: boolean,
     owned: readonly TopicPartitions[] | null,
     records: GroupRecord[],
@@ -112,7 +112,7 @@ export class Rebalancing {
     // Classic members use join and sync timeouts instead.
     if (next.classic !== null) return next;
     if (next.state === MemberState.UNREVOKED_PARTITIONS) {
-      this.fencing.awaitRevocation(group.groupId, next);
+      this.fencing.scheduleRebalanceTimeout(group.groupId, next);
     } else {
       this.fencing.timersOf(group.groupId).cancel("rebalance", next.memberId);
     }
@@ -125,7 +125,7 @@ function subscriptionsAfter({ group, before, after }: MemberChange): Subscriptio
   const subscriptions = group.subscriptions.copy();
   subscriptions.replace(before, after);
   const pattern = before.subscribedTopicRegex;
-  if (pattern !== "" && subscriptions.membersOf(pattern) === 0) {
+  if (pattern !== "" && subscriptions.subscriberCount(pattern) === 0) {
     subscriptions.setResolved(pattern, null);
   }
   return subscriptions;

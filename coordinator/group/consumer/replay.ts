@@ -12,11 +12,11 @@ export class ConsumerReplay {
 
   apply(record: ConsumerGroupRecord): void {
     const { groupId } = record.key;
-    const group = record.value === null ? this.known(groupId) : this.knownOrNew(groupId);
+    const group = record.value === null ? this.findGroup(groupId) : this.getOrCreateGroup(groupId);
     if (group === null) return;
     switch (record.type) {
       case "ConsumerGroupMetadata":
-        return this.metadata(group, record.value);
+        return this.replayMetadata(group, record.value);
       case "ConsumerGroupPartitionMetadata":
         group.hasPartitionMetadataRecord = record.value !== null;
         return;
@@ -38,7 +38,7 @@ export class ConsumerReplay {
     }
   }
 
-  private known(groupId: string): ConsumerGroup | null {
+  private findGroup(groupId: string): ConsumerGroup | null {
     const group = this.env.groups.find(groupId);
     return group instanceof ConsumerGroup ? group : null;
   }
@@ -47,7 +47,7 @@ export class ConsumerReplay {
    * Returns the group, creating it if needed. An empty classic group is replaced, because a group
    * that only stores offsets has no group record and therefore no tombstone.
    */
-  private knownOrNew(groupId: string): ConsumerGroup | null {
+  private getOrCreateGroup(groupId: string): ConsumerGroup | null {
     const { groups, context } = this.env;
     const before = groups.find(groupId);
     if (before instanceof ConsumerGroup) return before;
@@ -65,7 +65,7 @@ export class ConsumerReplay {
     return group;
   }
 
-  private metadata(
+  private replayMetadata(
     group: ConsumerGroup,
     value: GroupRecordOf<"ConsumerGroupMetadata">["value"],
   ): void {

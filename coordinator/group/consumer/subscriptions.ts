@@ -49,7 +49,7 @@ export class Subscriptions {
   }
 
   /** Whether the group subscribes to any of these topics. */
-  hasTopicOf(names: ReadonlySet<string>): boolean {
+  hasAnyTopic(names: ReadonlySet<string>): boolean {
     if (names.size <= this.topics.size) {
       for (const name of names) if (this.topics.has(name)) return true;
     } else {
@@ -67,7 +67,7 @@ export class Subscriptions {
   }
 
   /** Returns the number of members that subscribe to a pattern. */
-  membersOf(pattern: string): number {
+  subscriberCount(pattern: string): number {
     return this.patterns.get(pattern) ?? 0;
   }
 
@@ -91,7 +91,7 @@ export class Subscriptions {
     for (const name of member.subscribedTopicNames) this.countTopic(name, delta, 0);
     const pattern = member.subscribedTopicRegex;
     if (pattern === "") return;
-    const members = this.membersOf(pattern) + delta;
+    const members = this.subscriberCount(pattern) + delta;
     if (members > 0) this.patterns.set(pattern, members);
     else this.patterns.delete(pattern);
   }

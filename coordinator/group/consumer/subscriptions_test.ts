@@ -59,15 +59,15 @@ Deno.test("Subscriptions: a copy is independent of the original", () => {
   subscriptions.replace(null, member(["a"], "x"));
   const copy = subscriptions.copy();
   copy.replace(member(["a"], "x"), null);
-  assertEquals([subscriptions.hasTopic("a"), subscriptions.membersOf("x")], [true, 1]);
-  assertEquals([copy.hasTopic("a"), copy.membersOf("x"), copy.patternCount], [false, 0, 0]);
+  assertEquals([subscriptions.hasTopic("a"), subscriptions.subscriberCount("x")], [true, 1]);
+  assertEquals([copy.hasTopic("a"), copy.subscriberCount("x"), copy.patternCount], [false, 0, 0]);
 });
 
 Deno.test("Subscriptions: hasAnyTopic() works whichever set is smaller", () => {
   const subscriptions = new Subscriptions();
   subscriptions.replace(null, member(["a", "b", "c"]));
-  assertEquals(subscriptions.hasTopicOf(new Set(["c"])), true);
-  assertEquals(subscriptions.hasTopicOf(new Set(["d"])), false);
-  assertEquals(subscriptions.hasTopicOf(new Set(["c", "d", "e", "f"])), true);
-  assertEquals(subscriptions.hasTopicOf(new Set(["d", "e", "f", "g"])), false);
+  assertEquals(subscriptions.hasAnyTopic(new Set(["c"])), true);
+  assertEquals(subscriptions.hasAnyTopic(new Set(["d"])), false);
+  assertEquals(subscriptions.hasAnyTopic(new Set(["c", "d", "e", "f"])), true);
+  assertEquals(subscriptions.hasAnyTopic(new Set(["d", "e", "f", "g"])), false);
 });

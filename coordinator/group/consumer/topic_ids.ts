@@ -5,7 +5,7 @@ import type { ResolvedPattern } from "./subscriptions.ts";
 
 /** Looks up IDs in one metadata image, caching the result for each pattern. */
 export class TopicIds {
-  private readonly ofPatterns = new Map<string, ReadonlySet<string>>();
+  private readonly idsByPattern = new Map<string, ReadonlySet<string>>();
 
   constructor(
     private readonly image: MetadataImage,
@@ -22,10 +22,10 @@ export class TopicIds {
   }
 
   private matched(pattern: string): ReadonlySet<string> {
-    let ids = this.ofPatterns.get(pattern);
+    let ids = this.idsByPattern.get(pattern);
     if (ids === undefined) {
       ids = this.named(this.resolved.get(pattern)?.topics ?? []);
-      this.ofPatterns.set(pattern, ids);
+      this.idsByPattern.set(pattern, ids);
     }
     return ids;
   }

@@ -5,20 +5,20 @@ import type { ConsumerProtocolSubscription } from "../../../protocol/data/consum
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { JoinGroupRequest } from "../../../protocol/messages/11_join_group.ts";
-import type { JoinAnswer } from "../classic/classic_group.ts";
+import type { JoinCallback } from "../classic/classic_group.ts";
 import { MEMBER_ID_REQUIRED_VERSION } from "../classic/joins.ts";
-import { NOTHING, type Result } from "../classic/rebalances.ts";
+import { EMPTY_RESULT, type Result } from "../classic/rebalances.ts";
 import { CONSUMER_PROTOCOL_TYPE } from "../classic/subscription.ts";
 import type { ConsumerGroup } from "../consumer/consumer_group.ts";
 import type { ConsumerGroups } from "../consumer/consumer_groups.ts";
 import { requireStaticMember } from "../consumer/fencing.ts";
-import { requireRoom, takeOver } from "../consumer/joining.ts";
+import { replaceStaticMember, requireCapacity } from "../consumer/joining.ts";
 import { type ConsumerMember, newMember, sameMetadata, sameNames } from "../consumer/member.ts";
 import { memberRecord } from "../consumer/records.ts";
 import { readSubscription } from "../embedded_protocol.ts";
 import type { RequestOrigin } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
-import { toldAs } from "../../runtime/told_error.ts";
+import { toClientError } from "../../runtime/told_error.ts";
 import type { Downgrades } from "./downgrade.ts";
 import { listTopicIds } from "./topic_names.ts";
 
@@ -39,7 +39,7 @@ interface JoinOutcome {
   readonly downgraded: boolean;
 }
 
-export class ClassicJoins {
+export class ClassicJoinHandler {
   constructor(
     private readonly env: GroupEnvironment,
     private readonly consumer: ConsumerGroups,
@@ -55,7 +55,7 @@ export class ClassicJoins {
     group: ConsumerGroup,
     origin: RequestOrigin,
     request: JoinGroupRequest,
-    respond: JoinAnswer,
+    respond: JoinCallback,
   ): Result {
     const { settings, context } = this.env;
     const { upgrade, downgrade } = settings.migrationPolicy;
@@ -66,11 +66,11 @@ export class ClassicJoins {
       );
     }
     const memberId = request.memberId === "" ? randomUuid(context.random) : request.memberId;
-    requireRoom(group, memberId, settings.consumerSizeMax);
+    requireCapacity(group, memberId, settings.consumerSizeMax);
     requireProtocol(group, request);
     if (needsMemberId(request, origin)) {
       respond({ memberId, errorCode: ErrorCode.MEMBER_ID_REQUIRED });
-      return NOTHING;
+      return EMPTY_RESULT;
     }
     const records: GroupRecord[] = [];
     const before = resolveMember(group, memberId, request, records);
@@ -80,8 +80,8 @@ export class ClassicJoins {
       records,
       response: undefined,
       onCommitted: (error) => {
-        if (error !== null) return respond({ errorCode: toldAs(error).code });
-        this.beginTimers(group.groupId, request, joined);
+        if (error !== null) return respond({ errorCode: toClientError(error).code });
+        this.scheduleTimeouts(group.groupId, request, joined);
         const { member } = joined;
         respond({
           errorCode: ErrorCode.NONE,
@@ -107,7 +107,7 @@ export class ClassicJoins {
     const change = { group, before, after };
     const groupEpoch = rebalancing.updateSubscription(change, changed, records);
     const owned = listTopicIds(subscription.ownedPartitions, this.env.context.image());
-    if (replaced === undefined || !this.downgrades.isDueWithReplaced(group, replaced)) {
+    if (replaced === undefined || !this.downgrades.shouldDowngradeOnReplace(group, replaced)) {
       const target = rebalancing.updateTarget(change, groupEpoch, records);
       const member = rebalancing.reconcile(group, after, target, changed, owned, records);
       return { member, downgraded: false };
@@ -119,12 +119,12 @@ export class ClassicJoins {
       ? after
       : rebalancing.reconcile(group, after, target, changed, owned, records);
     const reason = isStale ? "the target assignment is stale" : null;
-    records.push(...this.downgrades.withReplaced(group, replaced, member, reason));
+    records.push(...this.downgrades.downgradeAfterReplace(group, replaced, member, reason));
     return { member, downgraded: true };
   }
 
   /** Starts the member's session and sync timeouts, unless the group was downgraded. */
-  private beginTimers(
+  private scheduleTimeouts(
     groupId: string,
     { sessionTimeoutMs, rebalanceTimeoutMs }: JoinGroupRequest,
     { member: { memberId }, downgraded }: JoinOutcome,
@@ -132,8 +132,8 @@ export class ClassicJoins {
     const { fencing } = this.consumer;
     fencing.timersOf(groupId).cancel("join", memberId);
     if (downgraded) return;
-    fencing.awaitHeartbeat(groupId, memberId, sessionTimeoutMs);
-    fencing.awaitSync(groupId, memberId, rebalanceTimeoutMs);
+    fencing.scheduleSessionTimeout(groupId, memberId, sessionTimeoutMs);
+    fencing.scheduleSyncTimeout(groupId, memberId, rebalanceTimeoutMs);
   }
 }
 
@@ -177,7 +177,7 @@ function resolveMember(
   const existing = group.staticMember(instanceId);
   return existing === undefined
     ? newMember(memberId)
-    : takeOver(group, existing, memberId, records);
+    : replaceStaticMember(group, existing, memberId, records);
 }
 
 /**

@@ -63,12 +63,12 @@ Deno.test("classic join: the member keeps its epoch until it acknowledges the re
 
 Deno.test("classic join: a dynamic member must first get an ID from version 4", () => {
   const test = oneConsumer();
-  const joinCall = new ClassicClient(test).ask();
+  const joinCall = new ClassicClient(test).sendJoin();
   assertEquals(joinCall.response.errorCode, ErrorCode.MEMBER_ID_REQUIRED);
   assertNotEquals(joinCall.response.memberId, "");
   assertEquals(test.group().memberCount, 1);
   const old = new ClassicClient(test, { joinVersion: 3 });
-  assertEquals(old.ask().response.errorCode, ErrorCode.NONE);
+  assertEquals(old.sendJoin().response.errorCode, ErrorCode.NONE);
   assertEquals(test.group().memberCount, 2);
 });
 
@@ -98,7 +98,7 @@ Deno.test("classic join: converts an empty consumer group to a classic group und
   const classic = new ClassicClient(test);
   const joinCall = classic.join();
   test.advance(0);
-  assertEquals(classic.take(joinCall.response).leader, classic.memberId);
+  assertEquals(classic.adopt(joinCall.response).leader, classic.memberId);
   assertEquals(test.classicGroup().memberCount, 1);
   test.restart();
   assertEquals(test.classicGroup().groupId, GROUP_ID);
@@ -230,7 +230,7 @@ Deno.test("classic join: replacing a member with a pattern subscription deletes 
 Deno.test("classic join: fails and adds no member if its records are rejected", () => {
   const test = oneConsumer();
   const classic = new ClassicClient(test, { memberId: "classic" });
-  test.runtime.refuseNext = new KafkaError("RECORD_LIST_TOO_LARGE");
+  test.runtime.rejectNext = new KafkaError("RECORD_LIST_TOO_LARGE");
   assertEquals(errorOf(() => classic.joined()), "RECORD_LIST_TOO_LARGE");
   assertEquals(test.group().memberCount, 1);
 });
@@ -238,7 +238,7 @@ Deno.test("classic join: fails and adds no member if its records are rejected", 
 Deno.test("classic join: responds and starts the timeouts when its records are committed", () => {
   const test = oneConsumer();
   test.runtime.holdCommits = true;
-  const joinCall = new ClassicClient(test, { memberId: "classic" }).ask();
+  const joinCall = new ClassicClient(test, { memberId: "classic" }).sendJoin();
   assertEquals(joinCall.isWaiting, true);
   const timers = test.runtime.context.timers.size;
   test.runtime.commit();

@@ -9,7 +9,7 @@ import type { JoinGroupRequest } from "../../../protocol/messages/11_join_group.
 import type { HeartbeatRequest } from "../../../protocol/messages/12_heartbeat.ts";
 import type { LeaveGroupRequest } from "../../../protocol/messages/13_leave_group.ts";
 import type { SyncGroupRequest } from "../../../protocol/messages/14_sync_group.ts";
-import type { JoinAnswer, SyncAnswer } from "../classic/classic_group.ts";
+import type { JoinCallback, SyncCallback } from "../classic/classic_group.ts";
 import type { ClassicMembersOfConsumerGroups, HeartbeatResult } from "../classic/classic_groups.ts";
 import { leaveResponse, type LeaveResult, type LeavingMember } from "../classic/leaves.ts";
 import type { Result } from "../classic/rebalances.ts";
@@ -25,8 +25,8 @@ import {
 import { writeAssignment } from "../embedded_protocol.ts";
 import type { Group, RequestOrigin } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
-import { toldAs } from "../../runtime/told_error.ts";
-import type { ClassicJoins } from "./classic_joins.ts";
+import { toClientError } from "../../runtime/told_error.ts";
+import type { ClassicJoinHandler } from "./classic_joins.ts";
 import { listTopicNames } from "./topic_names.ts";
 
 /** A member that is known to use the classic protocol. */
@@ -36,7 +36,7 @@ export class ClassicMembers implements ClassicMembersOfConsumerGroups {
   constructor(
     private readonly env: GroupEnvironment,
     private readonly fencing: Fencing,
-    private readonly joins: ClassicJoins,
+    private readonly joins: ClassicJoinHandler,
   ) {}
 
   /** See `ClassicJoinHandler.join` for the errors. */
@@ -44,7 +44,7 @@ export class ClassicMembers implements ClassicMembersOfConsumerGroups {
     group: Group,
     origin: RequestOrigin,
     request: JoinGroupRequest,
-    respond: JoinAnswer,
+    respond: JoinCallback,
   ): Result {
     if (group instanceof ConsumerGroup) return this.joins.join(group, origin, request, respond);
     throw new KafkaError("INCONSISTENT_GROUP_PROTOCOL");
@@ -58,7 +58,7 @@ export class ClassicMembers implements ClassicMembersOfConsumerGroups {
     group: Group,
     _origin: RequestOrigin,
     request: SyncGroupRequest,
-    respond: SyncAnswer,
+    respond: SyncCallback,
   ): Result {
     const { groupId, protocolType, protocolName } = request;
     const consumerGroup = requireConsumerGroup(group);
@@ -70,10 +70,10 @@ export class ClassicMembers implements ClassicMembersOfConsumerGroups {
       records: [],
       response: undefined,
       onCommitted: (error) => {
-        if (error !== null) return respond({ errorCode: toldAs(error).code });
+        if (error !== null) return respond({ errorCode: toClientError(error).code });
         const { memberId, classic: { sessionTimeoutMs } } = member;
         this.fencing.timersOf(groupId).cancel("sync", memberId);
-        this.fencing.awaitHeartbeat(groupId, memberId, sessionTimeoutMs);
+        this.fencing.scheduleSessionTimeout(groupId, memberId, sessionTimeoutMs);
         respond({ errorCode: ErrorCode.NONE, protocolType, protocolName, assignment });
       },
     };
@@ -86,7 +86,7 @@ export class ClassicMembers implements ClassicMembersOfConsumerGroups {
   private requireNoRebalance(group: ConsumerGroup, member: ConsumerMember): void {
     const { memberId, memberEpoch, state, rebalanceTimeoutMs } = member;
     if (memberEpoch >= group.assignmentEpoch || state === MemberState.UNREVOKED_PARTITIONS) return;
-    this.fencing.awaitJoin(group.groupId, memberId, rebalanceTimeoutMs);
+    this.fencing.scheduleJoinTimeout(group.groupId, memberId, rebalanceTimeoutMs);
     throw new KafkaError(
       "REBALANCE_IN_PROGRESS",
       `A new rebalance is triggered in group ${group.groupId} and member ${memberId} should ` +
@@ -116,11 +116,11 @@ export class ClassicMembers implements ClassicMembersOfConsumerGroups {
     const member = requireMember(consumerGroup, request);
     const { groupId } = group;
     const { memberId, rebalanceTimeoutMs, classic: { sessionTimeoutMs } } = member;
-    this.fencing.awaitHeartbeat(groupId, memberId, sessionTimeoutMs);
+    this.fencing.scheduleSessionTimeout(groupId, memberId, sessionTimeoutMs);
     if (!shouldJoin(consumerGroup, member)) {
       return { records: [], response: { errorCode: ErrorCode.NONE } };
     }
-    this.fencing.awaitJoin(groupId, memberId, rebalanceTimeoutMs);
+    this.fencing.scheduleJoinTimeout(groupId, memberId, rebalanceTimeoutMs);
     return { records: [], response: { errorCode: ErrorCode.REBALANCE_IN_PROGRESS } };
   }
 

@@ -30,10 +30,13 @@ export class Downgrades {
   ) {}
 
   /** See `ProtocolMigration.downgrade`. The remaining members rebalance. */
-  without(group: ConsumerGroup, leaving: readonly ConsumerMember[]): GroupRecord[] | null {
+  downgradeAfterLeave(
+    group: ConsumerGroup,
+    leaving: readonly ConsumerMember[],
+  ): GroupRecord[] | null {
     const leavingIds = new Set(leaving.map(({ memberId }) => memberId));
     const staying = [...group.members.values()].filter(({ memberId }) => !leavingIds.has(memberId));
-    if (staying.length === 0 || !this.isPossible(staying)) return null;
+    if (staying.length === 0 || !this.canDowngrade(staying)) return null;
     const remaining = staying.map((member) => ({ member, targetOf: member.memberId }));
     return this.convert(
       group,
@@ -44,13 +47,13 @@ export class Downgrades {
   }
 
   /** Whether replacing `replaced` with a classic member downgrades the group. */
-  isDueWithReplaced(group: ConsumerGroup, replaced: ConsumerMember): boolean {
+  shouldDowngradeOnReplace(group: ConsumerGroup, replaced: ConsumerMember): boolean {
     if (replaced.classic !== null) return false;
     const members = [...group.members.values()];
-    return this.isPossible(members, replaced);
+    return this.canDowngrade(members, replaced);
   }
 
-  private isPossible(members: readonly ConsumerMember[], except?: ConsumerMember): boolean {
+  private canDowngrade(members: readonly ConsumerMember[], except?: ConsumerMember): boolean {
     const { settings, context: { logger } } = this.env;
     if (members.some((member) => member.classic === null && member !== except)) return false;
     if (settings.migrationPolicy.downgrade && members.length <= settings.classicSizeMax) {
@@ -71,7 +74,7 @@ export class Downgrades {
    * records of the replacement in the consumer group. The group rebalances unless `reason` is null.
    * Throws GROUP_ID_NOT_FOUND if a subscription is malformed.
    */
-  withReplaced(
+  downgradeAfterReplace(
     group: ConsumerGroup,
     replaced: ConsumerMember,
     member: ConsumerMember,

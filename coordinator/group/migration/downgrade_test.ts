@@ -97,7 +97,7 @@ Deno.test("downgrade: replays as a stable classic group with its members", () =>
 Deno.test("downgrade: rejected records leave the consumer group unchanged", () => {
   const test = testGroups();
   const classic = mixedGroup(test);
-  test.runtime.refuseNext = new KafkaError("RECORD_LIST_TOO_LARGE");
+  test.runtime.rejectNext = new KafkaError("RECORD_LIST_TOO_LARGE");
   errorOf(() => leaveConsumer(test));
   assertEquals(test.group().memberCount, 2);
   assertEquals(classic.heartbeat(), "NONE");

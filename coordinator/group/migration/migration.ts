@@ -6,7 +6,7 @@
 import type { ClassicGroups } from "../classic/classic_groups.ts";
 import type { ConsumerGroups } from "../consumer/consumer_groups.ts";
 import type { GroupEnvironment } from "../group_store.ts";
-import { ClassicJoins } from "./classic_joins.ts";
+import { ClassicJoinHandler } from "./classic_joins.ts";
 import { ClassicMembers } from "./classic_members.ts";
 import { Downgrades } from "./downgrade.ts";
 import { Upgrades } from "./upgrade.ts";
@@ -19,10 +19,10 @@ export function connectProtocols(
 ): void {
   const upgrades = new Upgrades(environment, consumer);
   const downgrades = new Downgrades(environment, classic);
-  const joins = new ClassicJoins(environment, consumer, downgrades);
+  const joins = new ClassicJoinHandler(environment, consumer, downgrades);
   classic.consumerGroups = new ClassicMembers(environment, consumer.fencing, joins);
   consumer.migration = {
     upgrade: (group, records) => upgrades.upgrade(group, records),
-    downgrade: (group, leaving) => downgrades.without(group, leaving),
+    downgrade: (group, leaving) => downgrades.downgradeAfterLeave(group, leaving),
   };
 }

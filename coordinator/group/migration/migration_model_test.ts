@@ -107,7 +107,7 @@ class Model {
   private kind = "";
 
   constructor(fault: ConsumerFault | null, private readonly counts: Map<string, number>) {
-    this.test = new TestConsumerGroups({}, 7, fault?.plant);
+    this.test = new TestConsumerGroups({}, 7, fault?.inject);
     this.test.setTopic("t0", 4);
     const count = (key: string) => this.count(key);
     const wants = { names: TOPICS, pattern: "" };
@@ -137,7 +137,7 @@ class Model {
   }
 
   private check(): void {
-    for (const each of this.classics) each.takeAnswers();
+    for (const each of this.classics) each.pollResponses();
     this.invariants.check(this.test, this.all);
     const group = this.test.store.find(GROUP_ID);
     if (group === undefined || group.isEmpty) this.kind = "";
@@ -183,18 +183,18 @@ class Model {
    * nor what the members consume. As in Kafka, upgrading or loading the group at that moment can
    * briefly give a partition two owners.
    */
-  private get isUnsettled(): boolean {
+  private get isClassicRebalancing(): boolean {
     const group = this.test.store.find(GROUP_ID);
     return group instanceof ClassicGroup && group.state !== "Stable" && group.state !== "Empty";
   }
 
   private heartbeat(consumer: ModelConsumer, delivery: Delivery): void {
-    if (consumer.isMember || !this.isUnsettled) consumer.heartbeat(delivery);
+    if (consumer.isMember || !this.isClassicRebalancing) consumer.heartbeat(delivery);
   }
 
   private restart(compacted: boolean): void {
     const { test } = this;
-    if (this.isUnsettled) return;
+    if (this.isClassicRebalancing) return;
     const isConsumerGroup = test.store.find(GROUP_ID) instanceof ConsumerGroup;
     const before = isConsumerGroup ? stateOf(test) : null;
     if (compacted) test.compact();
@@ -252,19 +252,19 @@ const FAULTS: readonly ConsumerFault[] = [
   ...CONSUMER_FAULTS.filter(({ name }) => SHARED_FAULT_NAMES.includes(name)),
   {
     name: "groups never migrate",
-    plant({ groups }) {
+    inject({ groups }) {
       groups.migration = null;
     },
   },
   {
     name: "a downgraded group does not rebalance",
-    plant({ classic }) {
+    inject({ classic }) {
       classic.rebalance = () => ({ records: [], response: undefined });
     },
   },
   {
     name: "classic members never get REBALANCE_IN_PROGRESS",
-    plant({ classic: { consumerGroups } }) {
+    inject({ classic: { consumerGroups } }) {
       const heartbeat = consumerGroups!.heartbeat.bind(consumerGroups);
       consumerGroups!.heartbeat = (...args) => ({
         ...heartbeat(...args),

@@ -36,11 +36,11 @@ export class Upgrades {
    * GROUP_ID_NOT_FOUND, or UNKNOWN_SERVER_ERROR if the group is in its initial rebalance.
    */
   upgrade(group: Group, records: GroupRecord[]): ConsumerGroup {
-    const classic = this.requireFit(group);
+    const classic = this.requireUpgradable(group);
     classic.failPendingRequests("REBALANCE_IN_PROGRESS");
     const upgraded = this.convert(classic);
     records.push(groupTombstone(group.groupId), ...recordsOf(upgraded));
-    this.beginSessions(upgraded);
+    this.startSessions(upgraded);
     this.env.context.logger.info("upgrading classic group to consumer group", {
       groupId: group.groupId,
       members: upgraded.memberCount,
@@ -48,11 +48,11 @@ export class Upgrades {
     return upgraded;
   }
 
-  private requireFit(group: Group): ClassicGroup {
+  private requireUpgradable(group: Group): ClassicGroup {
     const { settings } = this.env;
     if (!(group instanceof ClassicGroup)) throw cannotUpgrade(group, "it is not a classic group");
     if (!settings.migrationPolicy.upgrade) throw cannotUpgrade(group, "online upgrade is disabled");
-    if (!group.isOfConsumers) {
+    if (!group.usesConsumerProtocol) {
       throw cannotUpgrade(group, "the group does not use the consumer embedded protocol");
     }
     if (group.memberCount > settings.consumerSizeMax) {
@@ -95,12 +95,12 @@ export class Upgrades {
     return new Map(known.map(({ topicId, partitions }) => [topicId, new Set(partitions)]));
   }
 
-  private beginSessions({ groupId, members }: ConsumerGroup): void {
+  private startSessions({ groupId, members }: ConsumerGroup): void {
     const { fencing } = this.consumer;
     for (const { memberId, classic } of members.values()) {
       // Cancel timers left over from before an earlier downgrade.
       fencing.timersOf(groupId).cancelAll(memberId);
-      fencing.awaitHeartbeat(groupId, memberId, classic!.sessionTimeoutMs);
+      fencing.scheduleSessionTimeout(groupId, memberId, classic!.sessionTimeoutMs);
     }
   }
 }

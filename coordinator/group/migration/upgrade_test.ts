@@ -53,7 +53,7 @@ Deno.test("upgrade: the group is restored by replay", () => {
 Deno.test("upgrade: rejected records leave the classic group unchanged", () => {
   const test = testGroups();
   const [a] = classicGroup(test, {});
-  test.runtime.refuseNext = new KafkaError("RECORD_LIST_TOO_LARGE");
+  test.runtime.rejectNext = new KafkaError("RECORD_LIST_TOO_LARGE");
   errorOf(() => test.join("consumer"));
   assertEquals(test.classicGroup().memberCount, 1);
   assertEquals(a.heartbeat(), "NONE");
@@ -77,8 +77,8 @@ Deno.test("upgrade: pending syncs fail with REBALANCE_IN_PROGRESS", () => {
   const b = new ClassicClient(test);
   const joins = [a.join(), b.join()];
   test.advance(0);
-  a.take(joins[0].response);
-  b.take(joins[1].response);
+  a.adopt(joins[0].response);
+  b.adopt(joins[1].response);
   const waiting = b.sync();
   test.join("consumer");
   assertEquals(waiting.response.errorCode, 27);
@@ -174,7 +174,7 @@ function rawGroup(metadata: Uint8Array | null, assignment: Uint8Array) {
   const protocols = metadata === null ? {} : { protocols: [{ name: "range", metadata }] };
   const joinCall = client.join(protocols);
   test.advance(0);
-  client.take(joinCall.response);
+  client.adopt(joinCall.response);
   client.sync({ assignments: [{ memberId: client.memberId, assignment }] });
   return test;
 }

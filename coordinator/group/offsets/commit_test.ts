@@ -3,7 +3,7 @@ import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { type GroupRecord, groupRecords } from "../../../protocol/group_records/mod.ts";
 import {
-  type CommitDraft,
+  type CommitOptions,
   GROUP,
   METADATA_BYTES_MAX,
   TestOffsets,
@@ -12,7 +12,7 @@ import {
 const TOPIC_ID = "dTUmRe_tSbeOeVGLK5nQPg";
 const NOW = 1_700_000_000_000;
 
-function commitError(test: TestOffsets, options: CommitDraft): string {
+function commitError(test: TestOffsets, options: CommitOptions): string {
   return assertThrows(() => test.commit(options), KafkaError).errorName;
 }
 
@@ -111,7 +111,7 @@ Deno.test("offset commit: creates the group even if no offset is accepted", () =
 
 Deno.test("offset commit: does not create the group if the log rejects its first offsets", () => {
   const test = new TestOffsets();
-  test.runtime.refuseNext = new KafkaError("RECORD_LIST_TOO_LARGE");
+  test.runtime.rejectNext = new KafkaError("RECORD_LIST_TOO_LARGE");
   assertEquals(commitError(test, { topics: { a: { 0: 5 } } }), "RECORD_LIST_TOO_LARGE");
   assertEquals(test.groupIds, []);
 });
@@ -144,20 +144,20 @@ Deno.test("offset commit: the group validates the committer", () => {
     version: 9,
   }]);
   assertEquals(group.checked, [["a", TOPIC_ID, 0]]);
-  group.refusal = "FENCED_INSTANCE_ID";
+  group.validationError = "FENCED_INSTANCE_ID";
   assertEquals(commitError(test, options), "FENCED_INSTANCE_ID");
 });
 
 Deno.test("offset commit: one partition rejected by the group fails the whole commit", () => {
   const test = new TestOffsets();
-  test.group().refusedPartition = { partition: 1, error: "STALE_MEMBER_EPOCH" };
+  test.group().rejectedPartition = { partition: 1, error: "STALE_MEMBER_EPOCH" };
   assertEquals(commitError(test, { topics: { a: { 0: 5, 1: 6 } } }), "STALE_MEMBER_EPOCH");
   assertEquals(test.committed(), []);
 });
 
 Deno.test("offset commit: a partition with oversized metadata skips group validation", () => {
   const test = new TestOffsets();
-  test.group().refusedPartition = { partition: 0, error: "STALE_MEMBER_EPOCH" };
+  test.group().rejectedPartition = { partition: 0, error: "STALE_MEMBER_EPOCH" };
   const { topics } = test.commit({ metadata: "far too long", topics: { a: { 0: 5 } } });
   assertEquals(topics![0].partitions![0].errorCode, ErrorCode.OFFSET_METADATA_TOO_LARGE);
 });
@@ -167,20 +167,20 @@ Deno.test("offset commit: counts as a heartbeat only for classic members", () =>
   const group = test.group();
   group.members.add("m");
   test.commit({ memberId: "m", generation: 1, topics: { a: { 0: 5 } } });
-  assertEquals(test.alive, ["m"]);
+  assertEquals(test.heartbeats, ["m"]);
   test.commit({ memberId: "unknown", generation: 1, topics: { a: { 0: 5 } } });
   group.kind = "consumer";
   test.commit({ memberId: "m", generation: 1, topics: { a: { 0: 5 } } });
-  assertEquals(test.alive, ["m"]);
+  assertEquals(test.heartbeats, ["m"]);
 });
 
 Deno.test("offset commit: a rejected commit does not count as a heartbeat", () => {
   const test = new TestOffsets();
   const group = test.group();
   group.members.add("m");
-  group.refusal = "ILLEGAL_GENERATION";
+  group.validationError = "ILLEGAL_GENERATION";
   commitError(test, { memberId: "m", generation: 1, topics: { a: { 0: 5 } } });
-  assertEquals(test.alive, []);
+  assertEquals(test.heartbeats, []);
 });
 
 Deno.test("offset commit: stores offsets at the limits of int64", () => {

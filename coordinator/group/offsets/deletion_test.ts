@@ -58,7 +58,7 @@ Deno.test("offset delete: fails if the group does not exist or does not allow it
   const deleteError = () => assertThrows(() => remove(test, { a: [0] }), KafkaError).errorName;
   assertEquals(deleteError(), "GROUP_ID_NOT_FOUND");
   test.commit({ topics: { a: { 0: 5 } } });
-  test.group().refusal = "NON_EMPTY_GROUP";
+  test.group().validationError = "NON_EMPTY_GROUP";
   assertEquals(deleteError(), "NON_EMPTY_GROUP");
 });
 
@@ -108,7 +108,7 @@ Deno.test("topic deletion: keeps offsets committed while the deletion is in prog
   const { endOffset } = test.offsets;
   test.commit({ topics: { a: { 1: 8 } } });
   const chunks = test.offsets.deleteOfTopics([{ id: OLD_ID, name: "a", endOffset }]);
-  test.runtime.context.workOff(chunks);
+  test.runtime.context.writeInBackground(chunks);
   assertEquals(test.committed(), ["a-1: 8", "b-0: 7"]);
 });
 

@@ -9,19 +9,19 @@ import { type CommittedOffset, NO_EXPIRY, offsetTombstone } from "./committed_of
 import type { OffsetStore } from "./offset_store.ts";
 
 /** The expiration result of one group. */
-export interface ExpiredOfGroup {
+export interface GroupExpiration {
   readonly group: Group;
   /** Tombstones for the expired offsets. */
   readonly records: GroupRecord[];
   /** Whether the group has no members and no committed or pending offsets left. */
-  readonly isEmptied: boolean;
+  readonly isDeletable: boolean;
 }
 
 /** Yields the expired offsets of each group. */
 export function* expireOffsets(
   { context, settings, groups }: GroupEnvironment,
   store: OffsetStore,
-): Generator<ExpiredOfGroup, void> {
+): Generator<GroupExpiration, void> {
   const nowMs = context.now();
   const retentionMs = settings.offsetsRetentionMs;
   const isExpired = ({ commitTimeMs, expireTimeMs }: CommittedOffset, expiry: OffsetExpiry) =>
@@ -37,7 +37,7 @@ export function* expireOffsets(
     if (expiry !== null) {
       for (const { topic, partition, offset } of store.ofGroup(groupId)) {
         if (
-          isExpired(offset, expiry) && !expiry.keeps(topic) &&
+          isExpired(offset, expiry) && !expiry.retains(topic) &&
           !store.hasPending(groupId, topic, partition)
         ) {
           records.push(offsetTombstone(groupId, topic, partition));
@@ -46,6 +46,6 @@ export function* expireOffsets(
         }
       }
     }
-    yield { group, records, isEmptied: !hasOffsets && group.isEmpty };
+    yield { group, records, isDeletable: !hasOffsets && group.isEmpty };
   }
 }

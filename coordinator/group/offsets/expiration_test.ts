@@ -1,7 +1,7 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { encodeBytes } from "../../../protocol/codec/codec.ts";
 import { ConsumerProtocolSubscription } from "../../../protocol/data/consumer_protocol_subscription.ts";
-import { ClassicGroup, type GroupBeginning } from "../classic/classic_group.ts";
+import { ClassicGroup, type InitialGroupState } from "../classic/classic_group.ts";
 import { ClassicMember } from "../classic/classic_member.ts";
 import { GROUP, RETENTION_MS, TestOffsets } from "./testing/test_offsets.ts";
 
@@ -12,7 +12,7 @@ function expire(test: TestOffsets, afterMs = 0): string[] {
 }
 
 /** Creates an empty classic group with two offsets. */
-function empty(initial: Partial<GroupBeginning>): TestOffsets {
+function empty(initial: Partial<InitialGroupState>): TestOffsets {
   const test = new TestOffsets();
   const stateSinceMs = test.runtime.clock.now();
   const group = new ClassicGroup(GROUP, { stateSinceMs, ...initial });

@@ -1,6 +1,6 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
-import { atOnce } from "../../../lib/async/pacer.ts";
+import { runToCompletion } from "../../../lib/async/pacer.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { GROUP, lines, TestOffsets } from "./testing/test_offsets.ts";
 
@@ -58,7 +58,7 @@ Deno.test("offset fetch: returns no offsets and no error for an unknown group", 
 Deno.test("offset fetch: returns no offsets for a dead group", () => {
   const test = new TestOffsets();
   test.commit({ topics: { a: { 0: 5 } } });
-  test.group().refusal = "GROUP_ID_NOT_FOUND";
+  test.group().validationError = "GROUP_ID_NOT_FOUND";
   assertEquals(lines(test.fetch({ a: [0] })), ["a-0: -1"]);
   assertEquals(test.committed(), []);
 });
@@ -67,10 +67,10 @@ Deno.test("offset fetch: the group validates the member (KIP-848)", () => {
   const test = new TestOffsets();
   const group = test.group();
   const request = { groupId: GROUP, memberId: "m", memberEpoch: 4, topics: null };
-  const fetch = () => atOnce(test.offsets.fetch(request, false, 9));
+  const fetch = () => runToCompletion(test.offsets.fetch(request, false, 9));
   fetch();
   assertEquals(group.fetches, [["m", 4]]);
-  group.refusal = "STALE_MEMBER_EPOCH";
+  group.validationError = "STALE_MEMBER_EPOCH";
   assertEquals(fetch(), {
     groupId: GROUP,
     topics: [],
@@ -80,7 +80,7 @@ Deno.test("offset fetch: the group validates the member (KIP-848)", () => {
 
 Deno.test("offset fetch: reports a group error per partition before version 2", () => {
   const test = new TestOffsets();
-  test.group().refusal = "UNKNOWN_MEMBER_ID";
+  test.group().validationError = "UNKNOWN_MEMBER_ID";
   const code = ErrorCode.UNKNOWN_MEMBER_ID;
   assertEquals(lines(test.fetch({ a: [0, 3] }, { version: 1 })), [
     `a-0: error ${code}`,

@@ -1,8 +1,8 @@
 /** Interns names that many rows share as small integers, with reference counting. */
-export class NumberedNames {
+export class NameInterner {
   private readonly numbers = new Map<string, number>();
   private readonly names: string[] = [];
-  private readonly uses: number[] = [];
+  private readonly refCounts: number[] = [];
   private readonly free: number[] = [];
 
   /** The number of interned names. */
@@ -28,16 +28,16 @@ export class NumberedNames {
     const number = this.free.pop() ?? this.names.length;
     this.numbers.set(name, number);
     this.names[number] = name;
-    this.uses[number] = 0;
+    this.refCounts[number] = 0;
     return number;
   }
 
   retain(number: number): void {
-    this.uses[number]++;
+    this.refCounts[number]++;
   }
 
   release(number: number): void {
-    if (--this.uses[number] > 0) return;
+    if (--this.refCounts[number] > 0) return;
     this.numbers.delete(this.names[number]);
     this.names[number] = "";
     this.free.push(number);

@@ -32,7 +32,7 @@ import {
   deleteOffsets,
   deleteOffsetsOfTopics,
 } from "./deletion.ts";
-import { type ExpiredOfGroup, expireOffsets } from "./expiration.ts";
+import { expireOffsets, type GroupExpiration } from "./expiration.ts";
 import { fetchOffsets } from "./fetch.ts";
 import { OffsetStore } from "./offset_store.ts";
 import type { VisitOffset } from "./offset_table.ts";
@@ -102,7 +102,7 @@ export class OffsetManager {
   }
 
   /** See `expireOffsets`. */
-  expire(): Iterable<ExpiredOfGroup> {
+  expire(): Iterable<GroupExpiration> {
     return expireOffsets(this.environment, this.store);
   }
 

@@ -123,14 +123,14 @@ export class OffsetStore {
     for (const [group, topics] of offsets.all) {
       for (const [topic, partitions] of topics) {
         for (const [partition, offset] of partitions) {
-          this.forgetPending(producerId, group, topic, partition);
-          if (committed) this.settle(group, topic, partition, offset);
+          this.removePending(producerId, group, topic, partition);
+          if (committed) this.commitPending(group, topic, partition, offset);
         }
       }
     }
   }
 
-  private forgetPending(
+  private removePending(
     producerId: number,
     group: string,
     topic: string,
@@ -145,7 +145,12 @@ export class OffsetStore {
    * The record with the higher log offset wins, regardless of which transaction ends last. This
    * matches the record that compaction retains.
    */
-  private settle(group: string, topic: string, partition: number, offset: CommittedOffset): void {
+  private commitPending(
+    group: string,
+    topic: string,
+    partition: number,
+    offset: CommittedOffset,
+  ): void {
     const current = this.table.get(group, topic, partition);
     if (current === undefined || offset.recordOffset > current.recordOffset) {
       this.table.set(group, topic, partition, offset);

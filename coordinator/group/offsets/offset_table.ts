@@ -4,7 +4,7 @@
  * collection alone would double the load time.
  */
 import type { CommittedOffset } from "./committed_offset.ts";
-import { NumberedNames } from "./numbered_names.ts";
+import { NameInterner } from "./numbered_names.ts";
 import { RowIndex } from "./row_index.ts";
 
 /** A committed offset with its key. */
@@ -42,9 +42,9 @@ const INTEGERS = 4;
 const NO_ROW = -1;
 
 export class OffsetTable {
-  private readonly groups = new NumberedNames();
-  private readonly topics = new NumberedNames();
-  private readonly topicIds = new NumberedNames();
+  private readonly groups = new NameInterner();
+  private readonly topics = new NameInterner();
+  private readonly topicIds = new NameInterner();
   private readonly index = new RowIndex();
   private numbers = new Float64Array(0);
   private integers = new Int32Array(0);

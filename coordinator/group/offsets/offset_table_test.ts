@@ -2,7 +2,7 @@ import { assertEquals } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import type { CommittedOffset } from "./committed_offset.ts";
-import { NumberedNames } from "./numbered_names.ts";
+import { NameInterner } from "./numbered_names.ts";
 import { type OffsetEntry, OffsetTable } from "./offset_table.ts";
 import { RowIndex } from "./row_index.ts";
 
@@ -80,7 +80,7 @@ Deno.test("OffsetTable: lists a group's offsets in order of first commit", () =>
 });
 
 Deno.test("NameInterner: reuses a number after its last reference is released", () => {
-  const names = new NumberedNames();
+  const names = new NameInterner();
   const [a, b] = [names.numberOf("a"), names.numberOf("b")];
   names.retain(a);
   names.retain(a);

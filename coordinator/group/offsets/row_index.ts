@@ -59,10 +59,10 @@ export class RowIndex {
     this.keys[at + GROUP] = group;
     this.keys[at + TOPIC] = topic;
     this.keys[at + PARTITION] = partition;
-    this.place(row);
+    this.insertSlot(row);
   }
 
-  private place(row: number): void {
+  private insertSlot(row: number): void {
     const { slots } = this;
     const mask = slots.length - 1;
     let slot = this.homeOf(row);
@@ -103,7 +103,7 @@ export class RowIndex {
     this.keys = keys;
     this.slots = new Int32Array(capacity * 2);
     for (let row = 0; row < rows; row++) {
-      if (this.isUsed(row)) this.place(row);
+      if (this.isUsed(row)) this.insertSlot(row);
     }
   }
 }

@@ -61,7 +61,7 @@ class TopicResponses {
   }
 
   /** Appends the coordinator's responses, or returns them unchanged if nothing was collected. */
-  with(topics: readonly TopicResponse[] = []): readonly TopicResponse[] {
+  mergeWith(topics: readonly TopicResponse[] = []): readonly TopicResponse[] {
     if (this.byKey.size === 0) return topics;
     for (const topic of topics) this.add(topic);
     return [...this.byKey.values()];
@@ -102,7 +102,7 @@ function existing<P extends { readonly partitionIndex: number }>(
 function existingByName<P extends { readonly partitionIndex: number }>(
   image: MetadataImage,
   requested: readonly { readonly name: string; readonly partitions: readonly P[] }[],
-): { topics: { name: string; partitions: P[] }[]; answers: TopicResponses } {
+): { topics: { name: string; partitions: P[] }[]; responses: TopicResponses } {
   const responses = new TopicResponses("name");
   const topics: { name: string; partitions: P[] }[] = [];
   for (const { name, partitions } of requested) {
@@ -112,7 +112,7 @@ function existingByName<P extends { readonly partitionIndex: number }>(
     }
     if (found.length > 0) topics.push({ name, partitions: found });
   }
-  return { topics, answers: responses };
+  return { topics, responses };
 }
 
 /**
@@ -144,7 +144,7 @@ export function resolveCommit(
   }
   return {
     request: { ...request, topics },
-    complete: (response) => ({ ...response, topics: responses.with(response.topics) }),
+    complete: (response) => ({ ...response, topics: responses.mergeWith(response.topics) }),
   };
 }
 
@@ -153,10 +153,10 @@ export function resolveTransactionalCommit(
   image: MetadataImage,
   request: TxnOffsetCommitRequest,
 ): Resolved<TxnOffsetCommitRequest, TxnOffsetCommitResponse> {
-  const { topics, answers: responses } = existingByName(image, request.topics);
+  const { topics, responses } = existingByName(image, request.topics);
   return {
     request: { ...request, topics },
-    complete: (response) => ({ ...response, topics: responses.with(response.topics) }),
+    complete: (response) => ({ ...response, topics: responses.mergeWith(response.topics) }),
   };
 }
 
@@ -165,11 +165,13 @@ export function resolveDelete(
   image: MetadataImage,
   request: OffsetDeleteRequest,
 ): Resolved<OffsetDeleteRequest, OffsetDeleteResponse> {
-  const { topics, answers: responses } = existingByName(image, request.topics);
+  const { topics, responses } = existingByName(image, request.topics);
   return {
     request: { ...request, topics },
     complete: (response) =>
-      hasFailed(response) ? response : { ...response, topics: responses.with(response.topics) },
+      hasFailed(response)
+        ? response
+        : { ...response, topics: responses.mergeWith(response.topics) },
   };
 }
 

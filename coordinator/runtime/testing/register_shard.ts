@@ -97,7 +97,7 @@ export class TestEnvironment implements RuntimeEnvironment<Entry, RegisterShard>
   }
 
   readonly image = () => this.current;
-  readonly makeShard = (context: ShardContext<Entry>) => {
+  readonly createShard = (context: ShardContext<Entry>) => {
     const shard = new RegisterShard(context);
     this.shards.push(shard);
     return shard;
@@ -119,14 +119,14 @@ export class TestEnvironment implements RuntimeEnvironment<Entry, RegisterShard>
   readonly loadBufferBytes = () => 100;
 
   /** Ends the event loop iteration by running the deferred callbacks. */
-  endTurn(): void {
+  runDeferred(): void {
     for (const run of this.deferred.splice(0)) run();
   }
 
   /** Runs deferred callbacks and microtasks until none remain. */
   async settle(): Promise<void> {
     do {
-      this.endTurn();
+      this.runDeferred();
       for (let i = 0; i < 10; i++) await Promise.resolve();
     } while (this.deferred.length > 0);
   }

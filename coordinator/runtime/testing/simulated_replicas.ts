@@ -23,9 +23,9 @@ class Replica {
   batches: Batch[] = [];
   committedOffset = 0;
   /** The latest leader that this broker knows of. */
-  decision: LeaderAndEpoch = { leader: -1, epoch: -1 };
+  knownLeader: LeaderAndEpoch = { leader: -1, epoch: -1 };
   /** The followers' log end offsets, while this replica is the leader. */
-  readonly followed = new Map<number, number>();
+  readonly followerOffsets = new Map<number, number>();
   readonly listeners = new Set<() => void>();
 
   get endOffset(): number {
@@ -34,7 +34,7 @@ class Replica {
 }
 
 export class SimulatedReplicas {
-  decided: LeaderAndEpoch = { leader: 0, epoch: 0 };
+  elected: LeaderAndEpoch = { leader: 0, epoch: 0 };
   /** The number of batches that were truncated. */
   dropped = 0;
   private readonly replicas: readonly Replica[];
@@ -45,19 +45,19 @@ export class SimulatedReplicas {
 
   /** Elects a leader in a new epoch. */
   elect(leader: number): void {
-    this.decided = { leader, epoch: this.decided.epoch + 1 };
+    this.elected = { leader, epoch: this.elected.epoch + 1 };
   }
 
   /** Delivers the latest election to a broker. */
   learn(node: number): void {
     const replica = this.replicas[node];
-    if (replica.decision === this.decided) return;
-    replica.decision = this.decided;
-    replica.followed.clear();
+    if (replica.knownLeader === this.elected) return;
+    replica.knownLeader = this.elected;
+    replica.followerOffsets.clear();
   }
 
   knowsLeader(node: number): boolean {
-    return this.replicas[node].decision === this.decided;
+    return this.replicas[node].knownLeader === this.elected;
   }
 
   /** Returns a broker's entire log. */
@@ -68,9 +68,9 @@ export class SimulatedReplicas {
   /** Fetches from the leader that the follower knows of, after truncating any diverging batches. */
   fetch(node: number, batchesMax: number): void {
     const follower = this.replicas[node];
-    const { leader: leaderId, epoch } = follower.decision;
+    const { leader: leaderId, epoch } = follower.knownLeader;
     const leader = this.replicas[leaderId];
-    if (leader === undefined || leader === follower || leader.decision.epoch !== epoch) return;
+    if (leader === undefined || leader === follower || leader.knownLeader.epoch !== epoch) return;
     const differs = follower.batches.findIndex((batch, i) => batch !== leader.batches[i]);
     const common = differs < 0 ? follower.batches.length : differs;
     this.dropped += follower.batches.length - common;
@@ -78,7 +78,7 @@ export class SimulatedReplicas {
     if (follower.endOffset < follower.committedOffset) {
       throw new Error("committed records are lost");
     }
-    leader.followed.set(node, follower.endOffset);
+    leader.followerOffsets.set(node, follower.endOffset);
     this.commit(leader);
     follower.batches.push(...leader.batches.slice(common, common + batchesMax));
     follower.committedOffset = Math.max(
@@ -88,17 +88,17 @@ export class SimulatedReplicas {
   }
 
   private commit(leader: Replica): void {
-    if (leader.followed.size < this.replicas.length - 1) return;
-    const offset = Math.min(leader.endOffset, ...leader.followed.values());
+    if (leader.followerOffsets.size < this.replicas.length - 1) return;
+    const offset = Math.min(leader.endOffset, ...leader.followerOffsets.values());
     if (offset <= leader.committedOffset) return;
     leader.committedOffset = offset;
     for (const listener of leader.listeners) listener();
   }
 
   /** See `leaderLog`. */
-  ledLog(node: number): CoordinatorLog | undefined {
+  leaderLog(node: number): CoordinatorLog | undefined {
     const replica = this.replicas[node];
-    return replica.decision.leader === node ? new SimulatedLog(replica) : undefined;
+    return replica.knownLeader.leader === node ? new SimulatedLog(replica) : undefined;
   }
 }
 
@@ -106,16 +106,16 @@ class SimulatedLog implements CoordinatorLog {
   readonly topicId = "id";
   readonly startOffset = 0;
   readonly batchBytesMax = 10_000;
-  readonly isCutOff = false;
+  readonly mayBeStale = false;
   readonly isIsolated = false;
-  private readonly decision: LeaderAndEpoch;
+  private readonly knownLeader: LeaderAndEpoch;
 
   constructor(private readonly replica: Replica) {
-    this.decision = replica.decision;
+    this.knownLeader = replica.knownLeader;
   }
 
   get leaderEpoch(): number {
-    return this.decision.epoch;
+    return this.knownLeader.epoch;
   }
 
   get endOffset(): number {
@@ -127,7 +127,7 @@ class SimulatedLog implements CoordinatorLog {
   }
 
   get isWritable(): boolean {
-    return this.replica.decision === this.decision;
+    return this.replica.knownLeader === this.knownLeader;
   }
 
   append(bytes: Uint8Array): number {

@@ -4,7 +4,7 @@ export class DecompressError extends Error {
 }
 
 /** Rejects data whose declared or actual decompressed size exceeds the limit. */
-export function refuseLength(codec: string, length: number, bytesMax: number): never {
+export function rejectLength(codec: string, length: number, bytesMax: number): never {
   throw new DecompressError(
     `Cannot decompress ${codec}: the output has at least ${length} bytes, but the limit is ` +
       `${bytesMax}`,

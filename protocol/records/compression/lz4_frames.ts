@@ -8,7 +8,7 @@
  */
 import { concatenate } from "../../../lib/bytes.ts";
 import { lz4Compress, lz4Decompress } from "../../../lib/compression/lz4.ts";
-import { DecompressError, refuseLength } from "./error.ts";
+import { DecompressError, rejectLength } from "./error.ts";
 
 const MAGIC = 0x184d2204;
 const MAGIC_BYTES = 4;
@@ -48,7 +48,7 @@ export function lz4DecompressFrame(bytes: Uint8Array, bytesMax: number): Uint8Ar
   const frame = walkBlocks(bytes, blocksStart, blockBytesMax);
   if (frame.blocks.length * blockBytesMax > bytesMax) {
     const exact = frame.blocks.reduce((sum, [from, to]) => sum + blockLength(bytes, from, to), 0);
-    if (exact > bytesMax) refuseLength("lz4", exact, bytesMax);
+    if (exact > bytesMax) rejectLength("lz4", exact, bytesMax);
   }
   return lz4Decompress(plainFrame(bytes, frame));
 }

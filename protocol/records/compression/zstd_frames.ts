@@ -7,7 +7,7 @@
  */
 import { concatenate } from "../../../lib/bytes.ts";
 import { zstdDecompress, zstdDecompressAsync } from "../../../lib/compression/zstd.ts";
-import { DecompressError, refuseLength } from "./error.ts";
+import { DecompressError, rejectLength } from "./error.ts";
 
 const MAGIC = 0xfd2fb528;
 const SKIPPABLE_MAGIC = 0x184d2a50;
@@ -27,7 +27,7 @@ export function zstdDecompressFrames(bytes: Uint8Array, bytesMax: number): Uint8
   for (const frame of walkFrames(bytes)) {
     const part = zstdDecompress(bytes.subarray(frame.start, frame.end), Math.max(1, left));
     left -= part.length;
-    if (left < 0) refuseLength("zstd", bytesMax - left, bytesMax);
+    if (left < 0) rejectLength("zstd", bytesMax - left, bytesMax);
     parts.push(part);
   }
   return concatenate(parts);

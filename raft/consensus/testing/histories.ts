@@ -3,7 +3,7 @@
  * then recovery.
  */
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
-import { type PlantedFault, SimulatedQuorum } from "./simulated_quorum.ts";
+import { type InjectedBug, SimulatedQuorum } from "./simulated_quorum.ts";
 
 const STEPS = 40;
 
@@ -11,7 +11,7 @@ const STEPS = 40;
  * Runs one history and returns the number of acknowledged writes. Throws if an invariant is
  * violated.
  */
-export function runHistory(seed: number, fault?: PlantedFault): number {
+export function runHistory(seed: number, fault?: InjectedBug): number {
   const random = new SeededRandom(seed);
   const members = 3 + 2 * Math.floor(random.fraction() * 2);
   const quorum = new SimulatedQuorum({ random, members, fault });
@@ -29,29 +29,30 @@ export function runHistory(seed: number, fault?: PlantedFault): number {
     else if (roll < 0.6) {
       for (const other of quorum.members) {
         if (other === leader) continue;
-        quorum.cut.add(`${leader.id}>${other.id}`);
-        if (quorum.chance(0.7)) quorum.cut.add(`${other.id}>${leader.id}`);
+        quorum.blockedLinks.add(`${leader.id}>${other.id}`);
+        if (quorum.chance(0.7)) quorum.blockedLinks.add(`${other.id}>${leader.id}`);
       }
-    } else if (roll < 0.7) quorum.cut.add(`${member.id}>${quorum.pick(quorum.members).id}`);
-    else if (roll < 0.85) quorum.cut.clear();
+    } else if (roll < 0.7) {
+      quorum.blockedLinks.add(`${member.id}>${quorum.pick(quorum.members).id}`);
+    } else if (roll < 0.85) quorum.blockedLinks.clear();
     else if (roll < 0.88) quorum.compact(member);
     else if (roll < 0.91 && down.length > 0) quorum.wipe(quorum.pick(down));
     else if (roll < 0.95) quorum.changeVoters();
-    else quorum.lossShare = quorum.chance(0.5) ? 0.1 : 0;
+    else quorum.lossRate = quorum.chance(0.5) ? 0.1 : 0;
     for (let i = 0; i < 5; i++) {
       quorum.write();
       quorum.run(random.fraction() * (quorum.chance(0.3) ? 1500 : 30));
     }
   }
-  quorum.cut.clear();
-  quorum.lossShare = 0;
-  quorum.slowShare = 0;
+  quorum.blockedLinks.clear();
+  quorum.lossRate = 0;
+  quorum.slowRate = 0;
   for (const member of quorum.members) if (member.quorum === null) quorum.start(member);
   quorum.run(20_000);
   for (let i = 0; i < 2; i++) {
     quorum.changeVoters();
     quorum.run(3000);
   }
-  quorum.checkSettled();
+  quorum.checkConverged();
   return quorum.acknowledged.size;
 }

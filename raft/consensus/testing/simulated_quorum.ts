@@ -9,7 +9,7 @@ import { isAmong, type PeerRequest, type PeerResponse, type ReplicaKey } from ".
 import { Quorum } from "../quorum.ts";
 import { Member } from "./simulated_member.ts";
 import { SimulatedLog, type SimulatedRecord } from "./simulated_log.ts";
-import { Witness } from "./witness.ts";
+import { SafetyChecker } from "./witness.ts";
 
 const ELECTION_MS = 1000;
 const FETCH_MS = 2000;
@@ -17,7 +17,7 @@ const FETCH_MS = 2000;
 const FETCH_RECORDS_MAX = 5;
 
 /** A bug that is injected to verify that the simulation detects it. */
-export type PlantedFault =
+export type InjectedBug =
   | "votes are not persisted"
   | "unsynced records count toward a majority"
   | "a leader resumes its epoch after a restart"
@@ -39,18 +39,18 @@ interface Scheduled {
 export interface SimulationOptions {
   readonly random: Random;
   readonly members: number;
-  readonly fault?: PlantedFault;
+  readonly fault?: InjectedBug;
 }
 
 export class SimulatedQuorum {
   readonly members: Member[];
   nowMs = 0;
-  private readonly witness = new Witness();
+  private readonly checker = new SafetyChecker();
   /** Directed links that drop all messages, such as `1>2`. */
-  readonly cut = new Set<string>();
-  lossShare = 0;
+  readonly blockedLinks = new Set<string>();
+  lossRate = 0;
   /** The fraction of messages that are delayed by up to several seconds. */
-  slowShare = 0.02;
+  slowRate = 0.02;
   private readonly tokens = new Map<number, Message & { to: Member }>();
   private scheduled: Scheduled[] = [];
   private token = 0;
@@ -165,7 +165,7 @@ export class SimulatedQuorum {
    * pending.
    */
   wipe(member: Member): void {
-    const [leader] = this.leading;
+    const [leader] = this.leaders;
     const voters = leader?.disk.log.voters ?? [];
     const isHealthy = this.members.every(({ disk }) => isAmong(voters, disk.key));
     if (member.quorum !== null || !isHealthy) return;
@@ -177,13 +177,13 @@ export class SimulatedQuorum {
     member.committed = 0;
   }
 
-  private get leading(): Member[] {
+  private get leaders(): Member[] {
     return this.members.filter(({ quorum }) => quorum?.isLeader);
   }
 
   /** Adds or removes one voter. Voters whose disk was replaced are removed first (KIP-853). */
   changeVoters(): void {
-    const leader = this.pick(this.leading);
+    const leader = this.pick(this.leaders);
     if (leader === undefined || leader.quorum!.voterChangeProblem !== null) return;
     const { log } = leader.disk;
     const { voters } = log;
@@ -199,7 +199,7 @@ export class SimulatedQuorum {
   }
 
   private reaches(from: Member, to: Member): boolean {
-    return !this.cut.has(`${from.id}>${to.id}`);
+    return !this.blockedLinks.has(`${from.id}>${to.id}`);
   }
 
   private scheduleTick(member: Member): void {
@@ -220,7 +220,7 @@ export class SimulatedQuorum {
     records: readonly SimulatedRecord[] = [],
   ): void {
     const effects = member.quorum!.step(event, this.clockOf(member));
-    for (const effect of effects) this.carryOut(member, effect, records);
+    for (const effect of effects) this.applyEffect(member, effect, records);
     if (member.disk.log.durableOffset < member.disk.log.endOffset) this.flush(member);
     this.scheduleTick(member);
   }
@@ -231,20 +231,20 @@ export class SimulatedQuorum {
     member.isFlushing = true;
     const { endOffset } = log;
     if (this.options.fault === "unsynced records count toward a majority") {
-      this.later(0, member, () => this.tellFlushed(member, endOffset));
+      this.later(0, member, () => this.notifyFlushed(member, endOffset));
     }
     this.later(this.between(0.1, this.chance(0.05) ? 300 : 5), member, () => {
       member.isFlushing = false;
       log.durableOffset = Math.min(endOffset, log.endOffset);
-      this.tellFlushed(member, log.durableOffset);
+      this.notifyFlushed(member, log.durableOffset);
     });
   }
 
-  private tellFlushed(member: Member, endOffset: number): void {
+  private notifyFlushed(member: Member, endOffset: number): void {
     this.handle(member, { kind: "flushed", endOffset });
   }
 
-  private carryOut(
+  private applyEffect(
     member: Member,
     effect: QuorumEffect,
     fetched: readonly SimulatedRecord[],
@@ -259,7 +259,7 @@ export class SimulatedQuorum {
       case "reply":
         return this.reply(member, effect.token, effect.response);
       case "appendLeaderChange":
-        this.witness.sawLeader(member, effect.epoch);
+        this.checker.onLeader(member, effect.epoch);
         if (this.options.fault === "earlier epochs are committed by counting replicas") {
           Object.assign((member.quorum as unknown as { role: object }).role, { startOffset: -1 });
         }
@@ -267,26 +267,26 @@ export class SimulatedQuorum {
       case "appendFetched":
         log.append(fetched);
         if (fetched.length === 0) {
-          this.later(0, member, () => this.tellFlushed(member, log.endOffset));
+          this.later(0, member, () => this.notifyFlushed(member, log.endOffset));
         }
         return;
       case "truncate":
-        this.witness.sawCut(member, effect.endOffset);
+        this.checker.onTruncate(member, effect.endOffset);
         log.truncate(effect.endOffset);
         return this.later(
           this.between(0, 5),
           member,
-          () => this.tellFlushed(member, log.endOffset),
+          () => this.notifyFlushed(member, log.endOffset),
         );
       case "fetchSnapshot":
         return this.later(this.between(5, 500), member, () => {
           const source = this.members.find(({ id }) => id === effect.from)!;
           const isHealthy = source.quorum !== null && this.reaches(source, member);
           if (isHealthy) log.restoreFrom(source.disk.log);
-          this.handle(member, { kind: "installed", isWhole: isHealthy });
+          this.handle(member, { kind: "installed", succeeded: isHealthy });
         });
       case "commit":
-        return this.witness.sawCommit(member, effect.highWatermark);
+        return this.checker.onCommit(member, effect.highWatermark);
       case "leader":
         return;
     }
@@ -297,9 +297,9 @@ export class SimulatedQuorum {
     const message = { request, from, incarnation: from.incarnation, to: target };
     const copies = this.chance(0.02) ? 2 : 1;
     // The request times out if no response arrives.
-    this.later(FETCH_MS, from, () => this.answered(message, null, []));
+    this.later(FETCH_MS, from, () => this.complete(message, null, []));
     for (let i = 0; i < copies; i++) {
-      if (this.chance(this.lossShare) || !this.reaches(from, target)) continue;
+      if (this.chance(this.lossRate) || !this.reaches(from, target)) continue;
       this.later(this.delayMs(), target, () => {
         const token = this.token++;
         this.tokens.set(token, message);
@@ -309,7 +309,7 @@ export class SimulatedQuorum {
   }
 
   private delayMs(): number {
-    return this.chance(this.slowShare) ? this.between(0, 4000) : this.between(0.2, 15);
+    return this.chance(this.slowRate) ? this.between(0, 4000) : this.between(0.2, 15);
   }
 
   private reply(member: Member, token: number, response: PeerResponse): void {
@@ -321,14 +321,14 @@ export class SimulatedQuorum {
     const records = isFetched
       ? member.disk.log.from((response.outcome as { offset: number }).offset, this.fetchRecordsMax)
       : [];
-    if (this.chance(this.lossShare)) return;
-    this.later(this.delayMs(), from, () => this.answered(message, response, records));
+    if (this.chance(this.lossRate)) return;
+    this.later(this.delayMs(), from, () => this.complete(message, response, records));
   }
 
   private readonly settled = new Set<PeerRequest>();
 
   /** Completes a request once, and drops any later response. */
-  private answered(
+  private complete(
     { request, from, to }: Message & { to: Member },
     response: PeerResponse | null,
     records: readonly SimulatedRecord[],
@@ -349,12 +349,12 @@ export class SimulatedQuorum {
    * such member.
    */
   write(): string | null {
-    const member = this.pick(this.leading);
+    const member = this.pick(this.leaders);
     if (member === undefined) return null;
     const value = `v${this.written++}`;
     const { log } = member.disk;
     const { epoch } = member.quorum!;
-    this.witness.sawWrite({ member, offset: log.endOffset, epoch, value });
+    this.checker.onWrite({ member, offset: log.endOffset, epoch, value });
     log.append([{ epoch, value }]);
     this.handle(member, { kind: "appended" });
     return value;
@@ -369,16 +369,16 @@ export class SimulatedQuorum {
 
   /** The values that were acknowledged to clients. */
   get acknowledged(): ReadonlySet<string> {
-    return this.witness.acknowledged;
+    return this.checker.acknowledged;
   }
 
   /**
    * Checks that all logs converge and contain every acknowledged write. Call it after all faults
    * are healed.
    */
-  checkSettled(): void {
+  checkConverged(): void {
     const last = this.write();
     this.run(3000);
-    this.witness.checkSettled(this.members, last);
+    this.checker.checkConverged(this.members, last);
   }
 }

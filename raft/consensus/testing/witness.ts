@@ -1,7 +1,7 @@
 /** Observes the members of a simulated quorum and throws if a Raft safety property is violated. */
 import type { SimulatedLog, SimulatedRecord } from "./simulated_log.ts";
 
-export interface Watched {
+export interface ObservedMember {
   readonly id: number;
   readonly disk: { readonly log: SimulatedLog };
   /** The member's high watermark. */
@@ -9,7 +9,7 @@ export interface Watched {
 }
 
 interface Write {
-  readonly member: Watched;
+  readonly member: ObservedMember;
   readonly offset: number;
   readonly epoch: number;
   readonly value: string;
@@ -19,7 +19,7 @@ function check(holds: boolean, message: string): void {
   if (!holds) throw new Error(message);
 }
 
-export class Witness {
+export class SafetyChecker {
   /** The values that were acknowledged to clients. */
   readonly acknowledged = new Set<string>();
   /** Every record that any member has committed, by offset. */
@@ -27,21 +27,21 @@ export class Witness {
   private readonly leaders = new Map<number, number>();
   private readonly writes: Write[] = [];
 
-  sawLeader({ id }: Watched, epoch: number): void {
+  onLeader({ id }: ObservedMember, epoch: number): void {
     const other = this.leaders.get(epoch);
     check(other === undefined, `${other} and ${id} are both leaders in epoch ${epoch}`);
     this.leaders.set(epoch, id);
   }
 
-  sawCut({ id, committed }: Watched, endOffset: number): void {
+  onTruncate({ id, committed }: ObservedMember, endOffset: number): void {
     check(endOffset >= committed, `${id} truncated committed records`);
   }
 
-  sawWrite(write: Write): void {
+  onWrite(write: Write): void {
     this.writes.push(write);
   }
 
-  sawCommit(member: Watched, highWatermark: number): void {
+  onCommit(member: ObservedMember, highWatermark: number): void {
     const { id, disk: { log } } = member;
     check(highWatermark > member.committed, `the high watermark of ${id} did not increase`);
     check(highWatermark <= log.endOffset, `the high watermark of ${id} exceeds its log end offset`);
@@ -64,7 +64,7 @@ export class Witness {
    * Checks that all logs converge and contain every acknowledged write. Call it after all faults
    * are healed.
    */
-  checkSettled(members: readonly Watched[], last: string | null): void {
+  checkConverged(members: readonly ObservedMember[], last: string | null): void {
     check(last !== null && this.acknowledged.has(last), "the quorum no longer accepts writes");
     const [first] = members;
     for (const { disk: { log }, id } of members) {

@@ -1,6 +1,6 @@
 /** Each listener's current token validator. If it is reconfigured, open sessions must pass the new one. */
 import type { Clock } from "../../../lib/async/clock.ts";
-import type { Proven, RevocationCheck } from "../exchange.ts";
+import type { AuthenticatedIdentity, RevocationCheck } from "../exchange.ts";
 import type { CheckToken } from "../tokens.ts";
 import { JwksUnavailableError } from "./jwks_cache.ts";
 
@@ -25,18 +25,18 @@ export class ActiveValidators {
   }
 
   /** Checks a token with the listener's current validator, and again whenever that changes. */
-  async check(listener: string, token: string): Promise<Proven> {
+  async check(listener: string, token: string): Promise<AuthenticatedIdentity> {
     const validator = this.byListener.get(listener);
     if (!validator) throw new Error("OAUTHBEARER is disabled on this listener");
     const identity = await validator.check(token);
-    return { ...identity, revocation: this.follow(listener, token, validator, identity) };
+    return { ...identity, revocation: this.revocationCheck(listener, token, validator, identity) };
   }
 
-  private follow(
+  private revocationCheck(
     listener: string,
     token: string,
     checkedBy: ActiveValidator,
-    { principal, revocation }: Proven,
+    { principal, revocation }: AuthenticatedIdentity,
   ): RevocationCheck {
     let reason: string | null = null;
     let retryMs: number | null = null;

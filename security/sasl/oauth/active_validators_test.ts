@@ -7,7 +7,7 @@ import { silentLog } from "../../../lib/logging/log_output.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { scramUsers } from "../../testing/logins.ts";
 import { userNamed } from "../../principal.ts";
-import { loginMechanisms } from "../mechanisms.ts";
+import { saslMechanisms } from "../mechanisms.ts";
 import { bearerMessage } from "../oauthbearer.ts";
 import { unsecuredToken } from "../token_source.ts";
 import { ActiveValidators } from "./active_validators.ts";
@@ -34,12 +34,12 @@ Deno.test("OAuth: a session is revoked if a reconfigured validator rejects its t
         ],
       ]),
     );
-    return loginMechanisms(ListenerConfig.of(config, "a"), sources).get(mechanism)!;
+    return saslMechanisms(ListenerConfig.of(config, "a"), sources).get(mechanism)!;
   };
   const token = unsecuredToken({ sub: "alice", email: "a@example.org", scope: "read" }, clock);
   const reasonAfter = async (options: string, mechanism?: string) => {
     const before = configure("unsecuredLoginStringClaim_sub=node");
-    const { revocation } = (await before.begin().next(bearerMessage(token))).proven!;
+    const { revocation } = (await before.createExchange().next(bearerMessage(token))).identity!;
     configure(options, mechanism);
     revocation?.();
     await new Promise((resolve) => setTimeout(resolve));

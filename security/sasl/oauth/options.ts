@@ -66,10 +66,10 @@ export class OAuthOptions {
   /** Throws `ConfigError`. `problem` must not contain the value, which may be a secret. */
   reject(name: string, problem: string): never {
     const { config } = this;
-    const isInFile = config.ownText("sasl.jaas.config") === null &&
+    const isInFile = config.prefixedValue("sasl.jaas.config") === null &&
       config.text("java.security.auth.login.config") !== null;
     const key = isInFile ? "java.security.auth.login.config" : "sasl.jaas.config";
-    return config.refuse(key, `option ${name} ${problem}`);
+    return config.reject(key, `option ${name} ${problem}`);
   }
 
   /** Rejects the first option that `isKnown` does not accept. */

@@ -60,8 +60,8 @@ function unsecuredRetriever(options: OAuthOptions, clock: Clock): RetrieveToken 
 async function kafkaRetriever(options: OAuthOptions, files: FileSystem): Promise<RetrieveToken> {
   const { config } = options;
   const text = config.text(TOKEN_URL) ??
-    config.refuse(TOKEN_URL, "it must be set to the identity provider's token endpoint");
-  const url = parseEndpointUrl(text, (problem) => config.refuse(TOKEN_URL, problem));
+    config.reject(TOKEN_URL, "it must be set to the identity provider's token endpoint");
+  const url = parseEndpointUrl(text, (problem) => config.reject(TOKEN_URL, problem));
   const endpoint = new Endpoint(url, options, "", DEFAULT_TIMEOUT_MS, files);
   await endpoint.readTls();
   const setting = (key: Parameters<typeof config.text>[0], option: string) =>

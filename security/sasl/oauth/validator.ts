@@ -65,7 +65,7 @@ function rejectUnknownOptions(options: OAuthOptions, allowed: RegExp): void {
       allowed.test(name) || KAFKA_LOGIN_OPTION.test(name) || STRIMZI_LOGIN_OPTIONS.includes(name),
     (name) =>
       name.startsWith("oauth.")
-        ? `would be ignored; set ${options.config.ownKey(HANDLER)}=${STRIMZI_VALIDATOR}`
+        ? `would be ignored; set ${options.config.prefixedKey(HANDLER)}=${STRIMZI_VALIDATOR}`
         : "would be ignored by this listener's token validator; correct or remove it",
   );
 }
@@ -110,7 +110,7 @@ function kafkaValidator(options: OAuthOptions, sources: ValidatorSources): Token
   rejectUnknownOptions(options, HARMLESS_UNSECURED_OPTION);
   const url = parseEndpointUrl(
     config.text(JWKS_URL)!,
-    (problem) => config.refuse(JWKS_URL, problem),
+    (problem) => config.reject(JWKS_URL, problem),
   );
   const refreshMs = config.number("sasl.oauthbearer.jwks.endpoint.refresh.ms");
   const settings: JwksSettings = {
@@ -193,10 +193,10 @@ function unsecuredValidator(options: OAuthOptions, clock: Clock): TokenValidator
     ? names.some((name) => name.startsWith("unsecured"))
     : handler === UNSECURED_VALIDATOR;
   if (!isRequested) {
-    config.refuse(
+    config.reject(
       JWKS_URL,
       "OAUTHBEARER requires the URL of the keys that sign its tokens. To accept unsigned tokens " +
-        `in development, set ${config.ownKey(HANDLER)}=${UNSECURED_VALIDATOR}`,
+        `in development, set ${config.prefixedKey(HANDLER)}=${UNSECURED_VALIDATOR}`,
     );
   }
   const signedOnly = [
@@ -209,7 +209,7 @@ function unsecuredValidator(options: OAuthOptions, clock: Clock): TokenValidator
     handler === null && names.find((name) => name.startsWith("oauth.")),
   ].find((name) => typeof name === "string");
   if (signedOnly !== undefined) {
-    config.refuse(
+    config.reject(
       JWKS_URL,
       `${signedOnly} implies signed tokens, but this listener would accept unsigned ones; ` +
         `set the JWKS URL, or remove ${signedOnly}`,

@@ -7,27 +7,27 @@ import { apiKeyConfig } from "../../../config/api_keys.ts";
 import type { BrokerConfig } from "../../../config/broker_config.ts";
 import type { Clock, Timer } from "../../../lib/async/clock.ts";
 import type { Random } from "../../../lib/random.ts";
-import { ApiKeyError, holderOf, type KeyHolder } from "../../../security/api_keys.ts";
-import type { DirectLogins } from "../../../security/direct_logins.ts";
+import { ApiKeyError, type ApiKeyIdentity, verifyApiKey } from "../../../security/api_keys.ts";
+import type { DirectAuthenticator } from "../../../security/direct_logins.ts";
 import { ANONYMOUS, type Principal, principalText } from "../../../security/principal.ts";
 import { REVOCATION_GRACE_MS, Revocations, validityCheck } from "../../../security/revocations.ts";
 import {
-  LoginRefusedError,
-  type Proven,
+  type AuthenticatedIdentity,
   type RevocationCheck,
+  SaslAuthenticationError,
 } from "../../../security/sasl/exchange.ts";
-import { TooManyLoginsError } from "../../../security/sasl/hash_queue.ts";
-import type { LoginLog } from "../../../broker/authentication/authentication_log.ts";
+import { TooManyAuthenticationsError } from "../../../security/sasl/hash_queue.ts";
+import type { AuthenticationLog } from "../../../broker/authentication/authentication_log.ts";
 import { Client } from "../../../broker/network/client.ts";
 import type { Caller, Role } from "../../../services/host/caller.ts";
 import { cookiesOf, type Credentials, CredentialsError, credentialsOf } from "./credentials.ts";
 import { HTTP_LISTENER } from "../../../broker/network/https_listeners.ts";
-import { LoginThrottle } from "./login_throttle.ts";
+import { AuthenticationThrottle } from "./login_throttle.ts";
 import { PasswordCache } from "./password_cache.ts";
-import type { Exchange, Place, Visitor } from "../request_origin.ts";
-import { refusal } from "../responses.ts";
+import type { Exchange, RemoteClient, RequestOrigin } from "../request_origin.ts";
+import { errorResponse } from "../responses.ts";
 import { Sessions } from "./sessions.ts";
-import type { StoredKeys } from "./stored_api_keys.ts";
+import type { StoredApiKeys } from "./stored_api_keys.ts";
 
 /**
  * Successful authentications are logged once per interval for each address and principal, tracked
@@ -39,16 +39,16 @@ const LOG_ENTRIES_MAX = 1_000;
 /** The `Retry-After` value for a client with too many authentication attempts. */
 const RETRY_S = 5;
 
-export interface AdmissionOptions {
+export interface HttpAuthenticatorOptions {
   readonly config: BrokerConfig;
   readonly nodeId: number;
   /** Whether an authorizer is configured. */
-  readonly hasRights: boolean;
+  readonly hasAuthorizer: boolean;
   /** The source of API keys during startup, before the dynamic configs are applied. */
-  readonly storedKeys: StoredKeys;
+  readonly storedKeys: StoredApiKeys;
   readonly isStarting: () => boolean;
-  readonly logins: DirectLogins;
-  readonly log: LoginLog;
+  readonly verifier: DirectAuthenticator;
+  readonly log: AuthenticationLog;
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -62,33 +62,33 @@ export interface Identity {
 }
 
 const isAuthenticationError = (error: unknown): error is Error =>
-  error instanceof LoginRefusedError || error instanceof ApiKeyError ||
+  error instanceof SaslAuthenticationError || error instanceof ApiKeyError ||
   error instanceof CredentialsError;
 
-export class Admission {
+export class HttpAuthenticator {
   readonly sessions: Sessions;
-  private readonly throttle: LoginThrottle;
+  private readonly throttle: AuthenticationThrottle;
   private readonly passwords: PasswordCache;
   private readonly revocations: Revocations;
   /**
    * Credential checks in progress. Concurrent requests with the same credentials share one check.
    */
-  private readonly checking = new Map<string, Promise<Proven>>();
+  private readonly checking = new Map<string, Promise<AuthenticatedIdentity>>();
   /** When each recent authentication was last logged, by address and principal. */
-  private readonly told = new LRUCache<string, number>({ max: LOG_ENTRIES_MAX });
+  private readonly lastLoggedMs = new LRUCache<string, number>({ max: LOG_ENTRIES_MAX });
 
-  constructor(readonly options: AdmissionOptions) {
+  constructor(readonly options: HttpAuthenticatorOptions) {
     const { config, clock, random } = options;
     const failureDelayMs = () => config.number("connection.failed.authentication.delay.ms");
     this.sessions = new Sessions({ clock, random });
-    this.throttle = new LoginThrottle(clock, failureDelayMs);
+    this.throttle = new AuthenticationThrottle(clock, failureDelayMs);
     this.passwords = new PasswordCache(clock, random);
     this.revocations = new Revocations(clock);
   }
 
   /** Whether the client is allowed in without authentication. */
-  isOpenTo({ isLocal }: Visitor): boolean {
-    const { config, hasRights: hasAuthorizer } = this.options;
+  allowsAnonymous({ isLocal }: RemoteClient): boolean {
+    const { config, hasAuthorizer } = this.options;
     const mode = config.text("takhin.http.auth");
     return mode === "none" || (mode === "remote" && isLocal && !hasAuthorizer);
   }
@@ -97,9 +97,9 @@ export class Admission {
    * Returns the caller, or the response that rejects the request. The request is aborted if its
    * credential is revoked.
    */
-  async admit(
+  async authenticate(
     request: Request,
-    { visitor: remote, exchange }: Pick<Place, "visitor" | "exchange">,
+    { remote, exchange }: Pick<RequestOrigin, "remote" | "exchange">,
   ): Promise<Caller | Response> {
     let identity: Identity | null;
     try {
@@ -107,9 +107,9 @@ export class Admission {
       identity = credentials === null ? null : await this.identify(credentials, remote);
       identity ??= this.byCertificate(remote);
     } catch (error) {
-      return await this.refused(request, remote, error);
+      return await this.failureResponse(request, remote, error);
     }
-    if (identity === null && !this.isOpenTo(remote)) {
+    if (identity === null && !this.allowsAnonymous(remote)) {
       return unauthorized(
         request,
         "Authentication required. Send an API key, or a username and password.",
@@ -137,7 +137,7 @@ export class Admission {
   }
 
   /** A connection can outlast the certificate that was valid at its handshake. */
-  private byCertificate({ principal }: Visitor): Identity | null {
+  private byCertificate({ principal }: RemoteClient): Identity | null {
     if (principal === null) return null;
     const expiresMs = principal.certificateExpiresMs ?? null;
     const revocation = validityCheck(undefined, expiresMs, this.options.clock);
@@ -149,8 +149,8 @@ export class Admission {
    * Returns null if the credentials are ignored, as if none had been sent. Throws an error that
    * matches `isAuthenticationError` if they are invalid.
    */
-  async identify(credentials: Credentials, remote: Visitor): Promise<Identity | null> {
-    const { logins: verifier } = this.options;
+  async identify(credentials: Credentials, remote: RemoteClient): Promise<Identity | null> {
+    const { verifier } = this.options;
     switch (credentials.kind) {
       case "key":
         return await this.byKey(credentials.key, credentials.isCookie, remote);
@@ -160,16 +160,16 @@ export class Admission {
       }
       case "password":
         // Some clients always send a password, even if the cluster has no users.
-        if (!verifier.takePasswords && this.isOpenTo(remote)) return null;
+        if (!verifier.acceptsPasswords && this.allowsAnonymous(remote)) return null;
         return this.asUser(await this.byPassword(credentials, remote), "password", remote);
       case "token":
-        if (!verifier.takeTokens && this.isOpenTo(remote)) return null;
+        if (!verifier.acceptsTokens && this.allowsAnonymous(remote)) return null;
         return this.asUser(await this.byToken(credentials.token, remote), "token", remote);
     }
   }
 
   /** Ends the browser session, and the streams that were opened with its cookies. */
-  async logOut(request: Request, { host }: Visitor): Promise<void> {
+  async logOut(request: Request, { host }: RemoteClient): Promise<void> {
     const { key, sessionId } = cookiesOf(request.headers, this.options.nodeId);
     if (sessionId !== null) this.sessions.end(sessionId);
     const holder = key === null ? null : await this.cookieKeyHolder(key);
@@ -177,16 +177,16 @@ export class Admission {
   }
 
   /** Throws `ApiKeyError`. */
-  private async keyHolder(key: string): Promise<KeyHolder> {
+  private async keyHolder(key: string): Promise<ApiKeyIdentity> {
     const { config, clock, storedKeys, isStarting } = this.options;
     const stored = isStarting() ? await storedKeys.get() : null;
     const valueOf = (name: string) =>
       config.value(apiKeyConfig(name)) ?? (isStarting() ? stored?.get(name) : null) ?? null;
-    return holderOf(key, valueOf, clock.now());
+    return verifyApiKey(key, valueOf, clock.now());
   }
 
   /** Returns null for an invalid key, because a browser keeps sending a stale cookie. */
-  private async cookieKeyHolder(key: string): Promise<KeyHolder | null> {
+  private async cookieKeyHolder(key: string): Promise<ApiKeyIdentity | null> {
     try {
       return await this.keyHolder(key);
     } catch (error) {
@@ -195,35 +195,39 @@ export class Admission {
     }
   }
 
-  private async byKey(key: string, isCookie: boolean, remote: Visitor): Promise<Identity | null> {
+  private async byKey(
+    key: string,
+    isCookie: boolean,
+    remote: RemoteClient,
+  ): Promise<Identity | null> {
     const holder = await (isCookie ? this.cookieKeyHolder(key) : this.keyHolder(key));
     if (holder === null) return null;
     const { name, principal, role, expiresMs } = holder;
     const logout = isCookie ? this.sessions.keyCookieLogout(remote.host, name) : null;
     const check = () => logout?.() ?? holder.revocation();
-    this.tell(principal, "API key", remote);
+    this.logSuccess(principal, "API key", remote);
     return { principal, role, revocation: validityCheck(check, expiresMs, this.options.clock) };
   }
 
   private async byPassword(
     { user, password }: { readonly user: string; readonly password: string },
-    { host }: Visitor,
-  ): Promise<Proven> {
-    const { logins: verifier } = this.options;
+    { host }: RemoteClient,
+  ): Promise<AuthenticatedIdentity> {
+    const { verifier } = this.options;
     const cached = this.passwords.find(host, user, password);
     if (cached !== null) return cached;
-    const proven = await this.shared([host, user, password], () => {
-      const check = () => verifier.logIn(user, password);
+    const proven = await this.deduplicate([host, user, password], () => {
+      const check = () => verifier.authenticatePassword(user, password);
       return this.throttle.password(host, user, verifier.hasUser(user), check);
     });
     this.passwords.add(host, user, password, proven);
     return proven;
   }
 
-  private byToken(token: string, { host }: Visitor): Promise<Proven> {
-    return this.shared([host, token], async () => {
+  private byToken(token: string, { host }: RemoteClient): Promise<AuthenticatedIdentity> {
+    return this.deduplicate([host, token], async () => {
       try {
-        return await this.options.logins.token(token);
+        return await this.options.verifier.token(token);
       } catch (error) {
         if (isAuthenticationError(error)) await this.throttle.rejection(host);
         throw error;
@@ -231,7 +235,10 @@ export class Admission {
     });
   }
 
-  private shared(credentials: readonly string[], check: () => Promise<Proven>): Promise<Proven> {
+  private deduplicate(
+    credentials: readonly string[],
+    check: () => Promise<AuthenticatedIdentity>,
+  ): Promise<AuthenticatedIdentity> {
     const key = JSON.stringify(credentials);
     let checking = this.checking.get(key);
     if (checking === undefined) {
@@ -243,46 +250,46 @@ export class Admission {
   }
 
   /** Users are limited only by ACLs, not by a role. */
-  private asUser(proven: Proven, mechanism: string, remote: Visitor): Identity {
+  private asUser(proven: AuthenticatedIdentity, mechanism: string, remote: RemoteClient): Identity {
     const revocation = validityCheck(proven.revocation, proven.expiresMs, this.options.clock);
     // The credential may have been revoked while it was being checked.
     const reason = revocation();
-    if (reason !== null) throw new LoginRefusedError(reason);
-    this.tell(proven.principal, mechanism, remote);
+    if (reason !== null) throw new SaslAuthenticationError(reason);
+    this.logSuccess(proven.principal, mechanism, remote);
     return { principal: proven.principal, role: "admin", revocation };
   }
 
-  private clientOf({ host, port }: Visitor, principal = ANONYMOUS): Client {
+  private clientOf({ host, port }: RemoteClient, principal = ANONYMOUS): Client {
     const client = new Client(host, port, HTTP_LISTENER, "broker");
     client.identify(principal);
     return client;
   }
 
   /** Logs a successful authentication. Every request authenticates, so this is rate limited. */
-  private tell(principal: Principal, mechanism: string, remote: Visitor): void {
+  private logSuccess(principal: Principal, mechanism: string, remote: RemoteClient): void {
     const key = `${remote.host} ${principalText(principal)}`;
     const nowMs = this.options.clock.monotonic();
-    if (nowMs - (this.told.peek(key) ?? -Infinity) < LOG_INTERVAL_MS) return;
-    this.told.set(key, nowMs);
-    this.options.log.loggedIn(this.clientOf(remote, principal), mechanism);
+    if (nowMs - (this.lastLoggedMs.peek(key) ?? -Infinity) < LOG_INTERVAL_MS) return;
+    this.lastLoggedMs.set(key, nowMs);
+    this.options.log.recordSuccess(this.clientOf(remote, principal), mechanism);
   }
 
   /** Returns the response to a failed authentication, after a delay. Rethrows any other error. */
-  async refused(request: Request, remote: Visitor, error: unknown): Promise<Response> {
+  async failureResponse(request: Request, remote: RemoteClient, error: unknown): Promise<Response> {
     const { log } = this.options;
     try {
       if (!isAuthenticationError(error)) throw error;
       // A failed password or token check has already been delayed.
-      if (!(error instanceof LoginRefusedError)) await this.throttle.rejection(remote.host);
-      log.refused(this.clientOf(remote), "HTTP", error.message);
-      const message = error instanceof LoginRefusedError
-        ? error.told ?? "Authentication failed: invalid credentials."
+      if (!(error instanceof SaslAuthenticationError)) await this.throttle.rejection(remote.host);
+      log.recordFailure(this.clientOf(remote), "HTTP", error.message);
+      const message = error instanceof SaslAuthenticationError
+        ? error.clientMessage ?? "Authentication failed: invalid credentials."
         : `${error.message}.`;
       return unauthorized(request, message);
     } catch (other) {
-      if (!(other instanceof TooManyLoginsError)) throw other;
-      log.refused(this.clientOf(remote), "HTTP", other.message);
-      return refusal(429, other.message, { "retry-after": String(RETRY_S) });
+      if (!(other instanceof TooManyAuthenticationsError)) throw other;
+      log.recordFailure(this.clientOf(remote), "HTTP", other.message);
+      return errorResponse(429, other.message, { "retry-after": String(RETRY_S) });
     }
   }
 }
@@ -294,7 +301,7 @@ export class Admission {
 function unauthorized({ headers }: Request, message: string): Response {
   const isFromScript = (headers.get("sec-fetch-mode") ?? "navigate") !== "navigate";
   const challenges = isFromScript ? [] : ['Basic realm="takhin", charset="UTF-8"'];
-  return refusal(
+  return errorResponse(
     401,
     message,
     [...challenges, 'Bearer realm="takhin"'].map((challenge) => [

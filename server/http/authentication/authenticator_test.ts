@@ -2,7 +2,7 @@ import { apiKeyConfig } from "../../../config/api_keys.ts";
 import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
-import { makeApiKey } from "../../../security/api_keys.ts";
+import { createApiKey } from "../../../security/api_keys.ts";
 import { parsePrincipal, principalText } from "../../../security/principal.ts";
 import { type HttpService, includes, type Role, ROLES } from "../../../services/host.ts";
 import { SECURED } from "../../../tests/support/secured_broker.ts";
@@ -12,9 +12,10 @@ import { type Configs, TestBroker } from "../../../tests/support/test_broker.ts"
 const ECHO_SERVICE: HttpService = {
   path: "",
   open: () => ({
-    handle: (_, { asker: { principal, role } }) =>
+    handle: (_, { caller: { principal, role } }) =>
       Response.json({ principal: principalText(principal), role }),
-    welcome: (_, { url }) => url.pathname === "/login" ? new Response("log in here") : null,
+    handleUnauthenticated: (_, { url }) =>
+      url.pathname === "/login" ? new Response("log in here") : null,
     close() {},
   }),
 };
@@ -52,21 +53,21 @@ class TestServer implements AsyncDisposable {
   /** Creates an API key like `takhin api-key create`. */
   async key(name: string, { role = "view", principal = "", expiresMs }: KeyOptions = {}) {
     const grant = { role, principal: parsePrincipal(principal), expiresMs: expiresMs ?? null };
-    const { key, value } = makeApiKey(name, grant, Date.now(), systemRandom);
+    const { key, value } = createApiKey(name, grant, Date.now(), systemRandom);
     await this.setKey(name, JSON.stringify(value));
     return key;
   }
 
   async setKey(name: string, value: string | null): Promise<void> {
-    using client = this.node.broker.surface.ownClient("test");
+    using client = this.node.broker.serviceHost.internalClient("test");
     const configs = [{ name: apiKeyConfig(name), configOperation: value === null ? 1 : 0, value }];
-    const { responses } = await client.ask(IncrementalAlterConfigs, {
+    const { responses } = await client.request(IncrementalAlterConfigs, {
       resources: [{ resourceType: 4, resourceName: "", configs }],
     });
     assertEquals(responses.map(({ errorMessage }) => errorMessage), [null]);
   }
 
-  async ask(headers: HeadersInit = {}, path = "/"): Promise<unknown> {
+  async get(headers: HeadersInit = {}, path = "/"): Promise<unknown> {
     const response = await fetch(this.url + path, { headers });
     const text = await response.text();
     return response.ok ? JSON.parse(text) : response.status;
@@ -79,36 +80,36 @@ class TestServer implements AsyncDisposable {
 
 Deno.test("HttpAuthenticator: a local client has full access, and may still authenticate", async () => {
   await using server = await TestServer.start();
-  assertEquals(await server.ask(), ANONYMOUS_ADMIN);
+  assertEquals(await server.get(), ANONYMOUS_ADMIN);
   for (const role of ROLES) {
     const key = await server.key(role, { role });
     const holder = { principal: `ApiKey:${role}`, role };
-    assertEquals(await server.ask(bearer(key)), holder);
-    assertEquals(await server.ask({ "x-api-key": key }), holder);
-    assertEquals(await server.ask(basic("whoever", key)), holder);
-    assertEquals(await server.ask({ cookie: `a=b; takhin_key=${key}` }), holder);
+    assertEquals(await server.get(bearer(key)), holder);
+    assertEquals(await server.get({ "x-api-key": key }), holder);
+    assertEquals(await server.get(basic("whoever", key)), holder);
+    assertEquals(await server.get({ cookie: `a=b; takhin_key=${key}` }), holder);
   }
   assertEquals(ROLES.map((role) => includes(role, "read")), [false, true, true, true]);
   // The cluster has no users, so the password is ignored.
-  assertEquals(await server.ask(basic("alice", "pw")), ANONYMOUS_ADMIN);
+  assertEquals(await server.get(basic("alice", "pw")), ANONYMOUS_ADMIN);
 });
 
 Deno.test("HttpAuthenticator: an API key is valid until it is revoked or expires, and others are rejected", async () => {
   await using server = await TestServer.start();
   const key = await server.key("ci", { principal: "User:alice", role: "write" });
-  assertEquals(await server.ask(bearer(key)), { principal: "User:alice", role: "write" });
+  assertEquals(await server.get(bearer(key)), { principal: "User:alice", role: "write" });
   const invalid = key.replace(/.$/, (last) => last === "0" ? "1" : "0");
   for (const each of [invalid, "takhin_ci_", "takhin_other_1", "takhin_"]) {
-    assertEquals(await server.ask(bearer(each)), 401, each);
+    assertEquals(await server.get(bearer(each)), 401, each);
   }
   const expired = await server.key("old", { expiresMs: Date.now() - 1 });
-  assertEquals(await server.ask(bearer(expired)), 401);
+  assertEquals(await server.get(bearer(expired)), 401);
   await server.node.restart();
-  assertEquals(await server.ask(bearer(key)), { principal: "User:alice", role: "write" });
+  assertEquals(await server.get(bearer(key)), { principal: "User:alice", role: "write" });
   await server.setKey("ci", null);
-  assertEquals(await server.ask(bearer(key)), 401);
+  assertEquals(await server.get(bearer(key)), 401);
   // A browser that still sends the cookie is treated as anonymous.
-  assertEquals(await server.ask({ cookie: `takhin_key=${key}` }), ANONYMOUS_ADMIN);
+  assertEquals(await server.get({ cookie: `takhin_key=${key}` }), ANONYMOUS_ADMIN);
 });
 
 Deno.test("HttpAuthenticator: if authentication is required, a 401 response explains what to send", async () => {
@@ -125,29 +126,29 @@ Deno.test("HttpAuthenticator: if authentication is required, a 401 response expl
   assertEquals(fromScript.headers.get("www-authenticate"), 'Bearer realm="takhin"');
   assertEquals(await (await fetch(`${server.url}/login`)).text(), "log in here");
   for (const authorization of ["Digest x", "Basic ???", "Basic YQ==", "Bearer"]) {
-    assertEquals(await server.ask({ authorization }), 401, authorization);
+    assertEquals(await server.get({ authorization }), 401, authorization);
   }
   for (const path of ["/metrics", "/health", "/clients", "/session"]) {
-    assertEquals(await server.ask({}, path), 401, path);
+    assertEquals(await server.get({}, path), 401, path);
   }
   assertEquals(await (await fetch(`${server.url}/health/live`)).text(), "alive\n");
   const key = await server.key("monitor");
-  assertMatch(JSON.stringify(await server.ask(bearer(key), "/health")), /^{/);
+  assertMatch(JSON.stringify(await server.get(bearer(key), "/health")), /^{/);
 });
 
 Deno.test("HttpAuthenticator: SCRAM and PLAIN users can authenticate over HTTP", async () => {
   await using server = await TestServer.start({ ...SECURED, "initial.users": "carol:c-pw" });
   // With an authorizer, every client must authenticate.
-  assertEquals(await server.ask(), 401);
+  assertEquals(await server.get(), 401);
   const user = (name: string) => ({ principal: `User:${name}`, role: "admin" });
   for (let i = 0; i < 2; i++) {
-    assertEquals(await server.ask(basic("carol", "c-pw")), user("carol"));
-    assertEquals(await server.ask(basic("alice", "alice-secret")), user("alice"));
+    assertEquals(await server.get(basic("carol", "c-pw")), user("carol"));
+    assertEquals(await server.get(basic("alice", "alice-secret")), user("alice"));
   }
   for (
     const [name, password] of [["carol", "c-p"], ["carol", ""], ["alice", "x"], ["dora", "x"]]
   ) {
-    assertEquals(await server.ask(basic(name, password)), 401);
+    assertEquals(await server.get(basic(name, password)), 401);
   }
   const lines = server.node.logger.lines.filter(({ fields }) => fields.listener === "HTTP");
   const events = lines.map(({ message, fields }) => `${message} ${fields.principal ?? ""}`.trim());
@@ -175,7 +176,7 @@ Deno.test("HttpAuthenticator: a browser logs in once and then uses a cookie", as
     started.cookies[0],
     /^takhin_session_1=[0-9a-f]+; Path=\/; HttpOnly; SameSite=Strict$/,
   );
-  assertEquals(await server.ask(cookieOf(started.cookies)), carol);
+  assertEquals(await server.get(cookieOf(started.cookies)), carol);
   assertEquals((await session("GET", cookieOf(started.cookies))).report, carol);
   assertEquals((await session("POST", basic("carol", "no"))).status, 401);
   assertEquals((await session("POST", {})).status, 400);
@@ -184,10 +185,10 @@ Deno.test("HttpAuthenticator: a browser logs in once and then uses a cookie", as
     204,
     true,
   ]);
-  assertEquals(await server.ask(cookieOf(started.cookies)), 401);
+  assertEquals(await server.get(cookieOf(started.cookies)), 401);
   const key = await server.key("console", { role: "read" });
   const withKey = await session("POST", bearer(key));
   assertEquals(withKey.report, { principal: "ApiKey:console", role: "read" });
   await server.node.restart();
-  assertEquals(await server.ask(cookieOf(withKey.cookies)), withKey.report);
+  assertEquals(await server.get(cookieOf(withKey.cookies)), withKey.report);
 });

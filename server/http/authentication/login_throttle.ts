@@ -4,9 +4,9 @@
  * separate queue, so a guessing client cannot fill the queue of a valid user behind the same
  * address.
  */
-import { type Clock, pause } from "../../../lib/async/clock.ts";
-import { OneAtATime } from "../../../lib/async/serial_queue.ts";
-import { TooManyLoginsError } from "../../../security/sasl/hash_queue.ts";
+import { type Clock, sleep } from "../../../lib/async/clock.ts";
+import { SerialQueue } from "../../../lib/async/serial_queue.ts";
+import { TooManyAuthenticationsError } from "../../../security/sasl/hash_queue.ts";
 
 /**
  * Per address, the maximum queued attempts for one username, and for all unknown names together.
@@ -18,7 +18,7 @@ const USERS_MAX = 1_000;
 
 /** A bounded queue for each key; an empty one is deleted. */
 class Queues {
-  private readonly queues = new Map<string, { readonly work: OneAtATime; length: number }>();
+  private readonly queues = new Map<string, { readonly work: SerialQueue; length: number }>();
 
   constructor(private readonly lengthMax: number) {}
 
@@ -27,9 +27,9 @@ class Queues {
   }
 
   async run<T>(key: string, work: () => Promise<T>): Promise<T> {
-    if (this.isFull(key)) throw new TooManyLoginsError();
+    if (this.isFull(key)) throw new TooManyAuthenticationsError();
     let queue = this.queues.get(key);
-    if (queue === undefined) this.queues.set(key, queue = { work: new OneAtATime(), length: 0 });
+    if (queue === undefined) this.queues.set(key, queue = { work: new SerialQueue(), length: 0 });
     queue.length++;
     try {
       return await queue.work.run(work);
@@ -39,36 +39,39 @@ class Queues {
   }
 }
 
-export class LoginThrottle {
+export class AuthenticationThrottle {
   private readonly byUser = new Queues(ATTEMPTS_MAX);
   private readonly existing = new Queues(USERS_MAX);
   private readonly unknown = new Queues(ATTEMPTS_MAX);
 
   constructor(private readonly clock: Clock, private readonly failureDelayMs: () => number) {}
 
-  /** Queues `check`. Rejects with its error, or with `TooManyLoginsError`. */
+  /** Queues `check`. Rejects with its error, or with `TooManyAuthenticationsError`. */
   password<T>(host: string, user: string, exists: boolean, check: () => Promise<T>): Promise<T> {
     return this.byUser.run(`${host} ${user}`, async () => {
       // While unknown names get 429, so do incorrect passwords: the status must not reveal which users exist.
       const isOverloaded = this.unknown.isFull(host);
       if (isOverloaded && !exists) {
         await this.delay();
-        throw new TooManyLoginsError();
+        throw new TooManyAuthenticationsError();
       }
       try {
-        return await (exists ? this.existing : this.unknown).run(host, () => this.slowly(check));
+        return await (exists ? this.existing : this.unknown).run(
+          host,
+          () => this.checkWithFailureDelay(check),
+        );
       } catch (error) {
-        throw isOverloaded ? new TooManyLoginsError() : error;
+        throw isOverloaded ? new TooManyAuthenticationsError() : error;
       }
     });
   }
 
-  /** Delays the rejection of a credential that cannot be guessed. Rejects with `TooManyLoginsError`. */
+  /** Delays the rejection of a credential that cannot be guessed. Rejects with `TooManyAuthenticationsError`. */
   rejection(host: string): Promise<void> {
     return this.unknown.run(host, () => this.delay());
   }
 
-  private async slowly<T>(check: () => Promise<T>): Promise<T> {
+  private async checkWithFailureDelay<T>(check: () => Promise<T>): Promise<T> {
     try {
       return await check();
     } catch (error) {
@@ -78,6 +81,6 @@ export class LoginThrottle {
   }
 
   private delay(): Promise<void> {
-    return pause(this.clock, this.failureDelayMs());
+    return sleep(this.clock, this.failureDelayMs());
   }
 }

@@ -3,14 +3,14 @@ import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { userNamed } from "../../../security/principal.ts";
 import { settle } from "../../../broker/testing/test_connection.ts";
-import { LoginThrottle } from "./login_throttle.ts";
+import { AuthenticationThrottle } from "./login_throttle.ts";
 import { PasswordCache } from "./password_cache.ts";
 
 const DELAY_MS = 100;
 
 Deno.test("AuthenticationThrottle: an address gets one guess per delay, and users are served round-robin", async () => {
   const clock = new ManualClock();
-  const throttle = new LoginThrottle(clock, () => DELAY_MS);
+  const throttle = new AuthenticationThrottle(clock, () => DELAY_MS);
   const checked: string[] = [];
   const guess = (host: string, user: string) =>
     throttle.password(host, user, true, () => {

@@ -2,7 +2,7 @@
 import { createHmac, timingSafeEqual } from "node:crypto";
 import type { Clock } from "../../../lib/async/clock.ts";
 import type { Random } from "../../../lib/random.ts";
-import type { Proven } from "../../../security/sasl/exchange.ts";
+import type { AuthenticatedIdentity } from "../../../security/sasl/exchange.ts";
 
 const ENTRIES_MAX = 10_000;
 
@@ -17,7 +17,7 @@ const KEY_BYTES = 32;
 
 interface Entry {
   readonly digest: Uint8Array;
-  readonly proven: Proven;
+  readonly proven: AuthenticatedIdentity;
   /** When the bucket is full again, on the monotonic clock. */
   refilledMs: number;
 }
@@ -39,7 +39,7 @@ export class PasswordCache {
   }
 
   /** Null if the password has to be checked. */
-  find(host: string, user: string, password: string): Proven | null {
+  find(host: string, user: string, password: string): AuthenticatedIdentity | null {
     const entry = this.entries.get(keyOf(host, user));
     if (entry === undefined || entry.proven.revocation?.()) return null;
     const nowMs = this.clock.monotonic();
@@ -49,7 +49,7 @@ export class PasswordCache {
     return null;
   }
 
-  add(host: string, user: string, password: string, proven: Proven): void {
+  add(host: string, user: string, password: string, proven: AuthenticatedIdentity): void {
     const { entries } = this;
     const key = keyOf(host, user);
     const refilledMs = entries.get(key)?.refilledMs ?? -Infinity;

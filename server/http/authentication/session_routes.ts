@@ -5,11 +5,11 @@
  */
 import { principalText } from "../../../security/principal.ts";
 import type { Caller } from "../../../services/host/caller.ts";
-import type { Admission, Identity } from "./authenticator.ts";
+import type { HttpAuthenticator, Identity } from "./authenticator.ts";
 import { type Credentials, credentialsOf, KEY_COOKIE, sessionCookie } from "./credentials.ts";
 import type { HttpHandler, HttpRoutes } from "../http_server.ts";
-import type { Place } from "../request_origin.ts";
-import { refusal } from "../responses.ts";
+import type { RequestOrigin } from "../request_origin.ts";
+import { errorResponse } from "../responses.ts";
 
 export interface SessionReport {
   /** Such as `User:alice`. */
@@ -27,18 +27,18 @@ const report = ({ principal, role }: Pick<Caller, "principal" | "role">): Sessio
  * Builds a cookie that scripts cannot read and cross-site requests do not send. An empty value
  * deletes it.
  */
-function cookie(name: string, value: string, { url, base }: Place): string {
+function cookie(name: string, value: string, { url, base }: RequestOrigin): string {
   const secure = url.protocol === "https:" ? "; Secure" : "";
   const end = value === "" ? "; Max-Age=0" : "";
   return `${name}=${value}; Path=${base}/; HttpOnly; SameSite=Strict${secure}${end}`;
 }
 
-export function sessionRoutes(authenticator: Admission): HttpRoutes {
+export function sessionRoutes(authenticator: HttpAuthenticator): HttpRoutes {
   const { options: { nodeId }, sessions } = authenticator;
   const sessionName = sessionCookie(nodeId);
 
   const describe: HttpHandler = async (request, origin) => {
-    const caller = await authenticator.admit(request, origin);
+    const caller = await authenticator.authenticate(request, origin);
     return caller instanceof Response
       ? caller
       : Response.json(report(caller), { headers: NO_STORE });
@@ -47,23 +47,23 @@ export function sessionRoutes(authenticator: Admission): HttpRoutes {
   const cookieFor = (
     credentials: Credentials,
     { principal, revocation }: Identity,
-    origin: Place,
+    origin: RequestOrigin,
   ) =>
     credentials.kind === "key"
       ? cookie(KEY_COOKIE, credentials.key, origin)
-      : cookie(sessionName, sessions.begin(principal, revocation), origin);
+      : cookie(sessionName, sessions.start(principal, revocation), origin);
 
   const logIn: HttpHandler = async (request, origin) => {
     const { headers } = request;
     if (!headers.has("authorization") && !headers.has("x-api-key")) {
-      return refusal(400, "Logging in requires an Authorization header.");
+      return errorResponse(400, "Logging in requires an Authorization header.");
     }
     const credentials = credentialsOf(headers, nodeId)!;
-    const identity = await authenticator.identify(credentials, origin.visitor);
+    const identity = await authenticator.identify(credentials, origin.remote);
     // If authentication is optional and the cluster has no users, the credentials are ignored.
     if (identity === null) return await describe(request, origin);
     // The new cookies replace the old ones, which could not be logged out afterwards.
-    await authenticator.logOut(request, origin.visitor);
+    await authenticator.logOut(request, origin.remote);
     const response = Response.json(report(identity), { headers: NO_STORE });
     response.headers.append("set-cookie", cookieFor(credentials, identity, origin));
     // Delete the other cookie. The key cookie takes precedence even after the key has become
@@ -74,7 +74,7 @@ export function sessionRoutes(authenticator: Admission): HttpRoutes {
   };
 
   const end: HttpHandler = async (request, origin) => {
-    await authenticator.logOut(request, origin.visitor);
+    await authenticator.logOut(request, origin.remote);
     const response = new Response(null, { status: 204 });
     for (const name of [KEY_COOKIE, sessionName]) {
       response.headers.append("set-cookie", cookie(name, "", origin));
@@ -94,10 +94,10 @@ export function sessionRoutes(authenticator: Admission): HttpRoutes {
       try {
         return await handler(request, origin);
       } catch (error) {
-        return await authenticator.refused(request, origin.visitor, error);
+        return await authenticator.failureResponse(request, origin.remote, error);
       }
     }
-    return refusal(405, "Method not allowed. Use GET, POST or DELETE.", {
+    return errorResponse(405, "Method not allowed. Use GET, POST or DELETE.", {
       allow: Object.keys(methods).join(", "),
     });
   };

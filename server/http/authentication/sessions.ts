@@ -30,7 +30,7 @@ export interface SessionsOptions {
 }
 
 export class Sessions {
-  private readonly known = new LRUCache<string, Session>({ max: SESSIONS_MAX });
+  private readonly sessions = new LRUCache<string, Session>({ max: SESSIONS_MAX });
   /** Browsers that hold an API key in a cookie, by address and key name. They have no session ID. */
   private readonly keyCookies = new LRUCache<string, { hasLoggedOut: boolean }>({
     max: SESSIONS_MAX,
@@ -42,24 +42,24 @@ export class Sessions {
    * Returns the session ID. `credential` checks the credential that the user logged in with,
    * including its expiry.
    */
-  begin(principal: Principal, credential: RevocationCheck): string {
+  start(principal: Principal, credential: RevocationCheck): string {
     const { clock, random } = this.options;
     const id = random.bytes(ID_BYTES).toHex();
-    const check = () => this.known.has(id) ? credential() : ENDED;
+    const check = () => this.sessions.has(id) ? credential() : ENDED;
     const revocation = validityCheck(check, clock.now() + SESSION_MS_MAX, clock);
-    this.known.set(id, { principal, revocation });
+    this.sessions.set(id, { principal, revocation });
     return id;
   }
 
   find(id: string): Session | null {
-    const session = this.known.peek(id);
+    const session = this.sessions.peek(id);
     if (session?.revocation() === null) return session;
     this.end(id);
     return null;
   }
 
   end(id: string): void {
-    this.known.delete(id);
+    this.sessions.delete(id);
   }
 
   /** Reports the next logout of a browser at `host` that has this API key in its cookie. */

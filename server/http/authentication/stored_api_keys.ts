@@ -59,7 +59,7 @@ interface CachedRead {
   readonly values: Promise<KeyValues>;
 }
 
-export class StoredKeys {
+export class StoredApiKeys {
   private reading: CachedRead | null = null;
 
   constructor(private readonly sources: Sources) {}

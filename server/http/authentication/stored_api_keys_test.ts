@@ -7,7 +7,7 @@ import { Pacer } from "../../../lib/async/pacer.ts";
 import { encodeMetadataRecord, metadataRecord } from "../../../protocol/metadata_records/mod.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
-import { StoredKeys } from "./stored_api_keys.ts";
+import { StoredApiKeys } from "./stored_api_keys.ts";
 
 const keyRecord = (name: string) =>
   metadataRecord("ConfigRecord", 0, {
@@ -27,7 +27,7 @@ class StartingNode {
   image = EMPTY_IMAGE;
   isReadable = true;
   readonly raft = { logEndOffset: 5, storedBatches: () => this.batches() };
-  readonly keys = new StoredKeys(this);
+  readonly keys = new StoredApiKeys(this);
 
   private *batches() {
     for (let i = 0; i < this.raft.logEndOffset; i++) {

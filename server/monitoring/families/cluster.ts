@@ -138,7 +138,7 @@ export function quorumFamilies({ services: { nodeId, raft }, metadata }: NodeVie
   const { leaderId, epoch } = raft.leaderAndEpoch;
   const isLeader = leaderId === nodeId;
   const state = isLeader ? "leader" : leaderId === NO_LEADER ? "unattached" : "follower";
-  const rates = metadata.takePace();
+  const rates = metadata.takeRates();
   return [
     rows(QUORUM_METRICS.state, [state], (each) => labels({ current_state: each }), () => 1),
     single(QUORUM_METRICS.leader, leaderId),

@@ -3,7 +3,7 @@ import type { GroupShard } from "../../../coordinator/group/group_shard.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
 import { type Family, gauge, indexed, labels, rows, single } from "../../../metrics/family.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
-import { findRemote, GroupLags, logsByTopic, NO_LAG, readLags } from "../consumer_lag.ts";
+import { findRemote, GroupLags, logsByTopic, readLags, UNKNOWN_LAG } from "../consumer_lag.ts";
 import type { NodeView } from "../node_view.ts";
 import { remoteEnds } from "../remote_end_offsets.ts";
 import type { Selection } from "../selection.ts";
@@ -140,7 +140,7 @@ export async function groupFamilies(
         GROUP_METRICS.lag,
         partitionCount,
         partitionLabels,
-        (i) => partitions.lags[i] === NO_LAG ? null : partitions.lags[i],
+        (i) => partitions.lags[i] === UNKNOWN_LAG ? null : partitions.lags[i],
       ),
       indexed(
         GROUP_METRICS.offset,

@@ -1,7 +1,7 @@
 /** Metrics of the node itself: its state, event loop, memory, disks and process. */
 import { isDiskFailure } from "../../../lib/fs/files.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
-import { processUse } from "../../../lib/os/process_usage.ts";
+import { processUsage } from "../../../lib/os/process_usage.ts";
 import { VERSION } from "../../../lib/version.ts";
 import {
   counter,
@@ -92,7 +92,7 @@ export const PROCESS_METRICS = {
 
 /** A value that the operating system does not provide is null, so its family has no series. */
 function processFamilies(): Family[] {
-  const use = processUse();
+  const use = processUsage();
   return [
     single(PROCESS_METRICS.cpu, use.cpuSeconds),
     single(PROCESS_METRICS.resident, use.residentBytes),
@@ -106,7 +106,7 @@ function processFamilies(): Family[] {
 }
 
 function eventLoopFamilies({ eventLoop }: NodeView): Family[] {
-  const idle = eventLoop.takeIdleShare();
+  const idle = eventLoop.takeIdleRatio();
   return [
     single(NODE_METRICS.handlerIdle, idle),
     single(NODE_METRICS.networkIdle, idle),

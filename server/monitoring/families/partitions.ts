@@ -28,22 +28,22 @@ const METRICS: readonly PartitionMetric[] = [
   [
     "kafka_cluster_partition_underminisr",
     "1 if the ISR is smaller than min.insync.replicas.",
-    (partition) => Number(!partition.takesAcksAll),
+    (partition) => Number(!partition.hasMinIsr),
   ],
   [
     "kafka_cluster_partition_atminisr",
     "1 if the ISR size equals min.insync.replicas.",
-    ({ inSyncCount, minInSync }) => Number(inSyncCount === minInSync),
+    ({ isrSize, minIsr }) => Number(isrSize === minIsr),
   ],
   [
     "kafka_topic_partition_under_replicated_partition",
     "1 if the partition is under-replicated.",
-    (partition) => Number(partition.inSyncCount < replicaCount(partition)),
+    (partition) => Number(partition.isrSize < replicaCount(partition)),
   ],
   [
     "kafka_topic_partition_in_sync_replica",
     "Number of in-sync replicas.",
-    ({ inSyncCount }) => inSyncCount,
+    ({ isrSize }) => isrSize,
   ],
   ["kafka_topic_partition_replicas", "Number of replicas.", replicaCount],
   [
@@ -57,7 +57,7 @@ const METRICS: readonly PartitionMetric[] = [
   [
     "kafka_cluster_partition_underreplicated",
     "1 if the partition is under-replicated.",
-    (partition) => Number(partition.inSyncCount < replicaCount(partition)),
+    (partition) => Number(partition.isrSize < replicaCount(partition)),
   ],
   ["kafka_cluster_partition_replicascount", "Number of replicas.", replicaCount],
 ];

@@ -33,7 +33,7 @@ export const SECURITY_METRICS = {
 const NETWORK_PROCESSOR = 0;
 
 export function securityFamilies({ security, services: { clock } }: NodeView): Family[] {
-  const authentications = [...security.logins.counts];
+  const authentications = [...security.authenticationLog.counts];
   const authenticationFamily = (outcome: "succeeded" | "failed") =>
     rows(
       SECURITY_METRICS[outcome],
@@ -41,7 +41,7 @@ export function securityFamilies({ security, services: { clock } }: NodeView): F
       ([listener]) => labels({ listener, networkProcessor: NETWORK_PROCESSOR }),
       ([, counts]) => counts[outcome],
     );
-  const { audit } = security.rights;
+  const { audit } = security.authorization;
   const drops = [["file", audit.fileDrops.total], [
     "topic",
     audit.topic?.drops.total ?? 0,
@@ -53,7 +53,7 @@ export function securityFamilies({ security, services: { clock } }: NodeView): F
     authenticationFamily("failed"),
     rows(
       SECURITY_METRICS.certificate,
-      security.certificateEnds(),
+      security.certificateExpiries(),
       ([listener]) => labels({ listener }),
       ([, endMs]) => (endMs - clock.now()) / 1000,
     ),

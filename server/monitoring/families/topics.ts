@@ -94,7 +94,7 @@ export function* trafficFamilies(
   const all: Row[] = only === null ? [{ labels: "", traffic: topics.total }] : [];
   for (const [topic, traffic] of showsNames ? topics.all : []) {
     const isSelected = only === null || topic === only;
-    if (isSelected && traffic.hasAny) all.push({ labels: labels({ topic }), traffic });
+    if (isSelected && traffic.hasTraffic) all.push({ labels: labels({ topic }), traffic });
     yield;
   }
   const families = COUNTERS.map(([kind, descriptor]) =>

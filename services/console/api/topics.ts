@@ -137,7 +137,7 @@ export const TopicChanged = z.object({
 export type TopicChanged = z.infer<typeof TopicChanged>;
 
 /** A topic's consumers and producers, shown before the topic is purged or deleted. */
-export const TopicUse = z.object({
+export const TopicUsage = z.object({
   groups: z.array(z.object({ groupId: z.string(), state: z.string(), lag: Count.nullable() })).meta(
     {
       description: "Groups with committed offsets for the topic, active groups first (at most 100)",
@@ -150,7 +150,7 @@ export const TopicUse = z.object({
   unavailablePartitions: UnavailablePartitions,
   unavailableCoordinators: UnavailableCoordinators,
 }).meta({ id: "TopicUse" });
-export type TopicUse = z.infer<typeof TopicUse>;
+export type TopicUsage = z.infer<typeof TopicUsage>;
 
 export const TopicDeleted = z.object({
   ...planFields,
@@ -159,7 +159,7 @@ export const TopicDeleted = z.object({
   unavailablePartitions: UnavailablePartitions,
   records: Count.nullable(),
   bytes: Count.nullable(),
-  usedBy: TopicUse,
+  usedBy: TopicUsage,
 }).meta({ id: "TopicDeleted" });
 export type TopicDeleted = z.infer<typeof TopicDeleted>;
 
@@ -180,7 +180,7 @@ export const TopicEmptied = z.object({
     after: Offset.meta({ description: "New log start offset" }),
   })),
   records: Count.meta({ description: "Number of offsets deleted" }),
-  usedBy: TopicUse,
+  usedBy: TopicUsage,
 }).meta({ id: "TopicEmptied" });
 export type TopicEmptied = z.infer<typeof TopicEmptied>;
 

@@ -82,7 +82,7 @@ const FixOptions = z.array(z.string()).meta({
 });
 
 /** A rejected record. */
-export const Refused = z.object({
+export const RejectedRecord = z.object({
   line: Line,
   record: Count.optional().meta({ description: "The number of the record in the file, from 1" }),
   message: z.string(),
@@ -92,7 +92,7 @@ export const Refused = z.object({
 export const Imported = z.object({
   written: Count.meta({ description: "Records that the brokers acknowledged; 0 in a dry run" }),
   refused: Count.meta({ description: "Rejected records" }),
-  problems: z.array(Refused).meta({ description: "The first 100 rejected records" }),
+  problems: z.array(RejectedRecord).meta({ description: "The first 100 rejected records" }),
 });
 export type Imported = z.infer<typeof Imported>;
 

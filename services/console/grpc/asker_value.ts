@@ -4,11 +4,11 @@ import type { Caller } from "../../host.ts";
 
 const KEY = createContextKey<Caller | null>(null, { description: "the caller of the RPC" });
 
-export function valuesFor(caller: Caller): ContextValues {
+export function contextValuesFor(caller: Caller): ContextValues {
   return createContextValues().set(KEY, caller);
 }
 
-export function askerOf({ values }: { readonly values: ContextValues }): Caller {
+export function callerOf({ values }: { readonly values: ContextValues }): Caller {
   const caller = values.get(KEY);
   if (caller === null) throw new Error("the RPC context has no caller");
   return caller;

@@ -13,7 +13,7 @@ import { connectNodeAdapter } from "@connectrpc/connect-node";
 import type { Caller, ServiceHost } from "../../host.ts";
 import type { Operation } from "../http/operation.ts";
 import { OPERATIONS } from "../http/routes/mod.ts";
-import { valuesFor } from "./asker_value.ts";
+import { contextValuesFor } from "./asker_value.ts";
 import { addServices } from "./services.ts";
 
 /** The maximum size of a request message. */
@@ -22,14 +22,14 @@ const READ_BYTES_MAX = 16 * 1024 * 1024;
 export class GrpcHandlers {
   private readonly byPath: ReadonlyMap<string, UniversalHandler>;
   private readonly native: (request: Http2ServerRequest, response: Http2ServerResponse) => void;
-  private readonly askers = new WeakMap<object, Caller>();
+  private readonly callers = new WeakMap<object, Caller>();
   /** Aborts open streams at shutdown. */
-  private readonly ending = new AbortController();
+  private readonly shutdown = new AbortController();
 
   constructor(serviceHost: ServiceHost, operations: readonly Operation[]) {
     const options = {
       readMaxBytes: READ_BYTES_MAX,
-      shutdownSignal: this.ending.signal,
+      shutdownSignal: this.shutdown.signal,
       // The default decoder would replace invalid bytes in record data with U+FFFD.
       jsonOptions: {
         ignoreUnknownFields: true,
@@ -42,26 +42,26 @@ export class GrpcHandlers {
     this.native = connectNodeAdapter({
       ...options,
       routes: (router) => addServices(router, serviceHost, operations),
-      contextValues: (request) => valuesFor(this.askers.get(request)!),
+      contextValues: (request) => contextValuesFor(this.callers.get(request)!),
     });
   }
 
   /** Handles a Connect or gRPC-web request. Returns null if the method is unknown. */
-  async answer(path: string, request: Request, caller: Caller): Promise<Response | null> {
+  async respond(path: string, request: Request, caller: Caller): Promise<Response | null> {
     const handler = this.byPath.get(path);
     if (handler === undefined) return null;
     const universal = universalServerRequestFromFetch(request, {});
-    const response = await handler({ ...universal, contextValues: valuesFor(caller) });
+    const response = await handler({ ...universal, contextValues: contextValuesFor(caller) });
     return universalServerResponseToFetch(response);
   }
 
   handle(request: Http2ServerRequest, response: Http2ServerResponse, caller: Caller): void {
-    this.askers.set(request, caller);
+    this.callers.set(request, caller);
     this.native(request, response);
   }
 
   close(): void {
-    this.ending.abort();
+    this.shutdown.abort();
   }
 }
 

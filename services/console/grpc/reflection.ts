@@ -26,7 +26,7 @@ export class Reflection {
   }
 
   /** Returns the file that declares a service, method, message or enum. */
-  private declaring(symbol: string): DescFile | undefined {
+  private fileContaining(symbol: string): DescFile | undefined {
     const isIn = ({ services, messages, enums }: DescFile) =>
       [...services, ...messages, ...enums].some(({ typeName }) =>
         symbol === typeName || symbol.startsWith(`${typeName}.`)
@@ -34,7 +34,7 @@ export class Reflection {
     return [...this.files.values()].find(isIn);
   }
 
-  private answerTo({ messageRequest: { case: kind, value } }: ServerReflectionRequest) {
+  private responseTo({ messageRequest: { case: kind, value } }: ServerReflectionRequest) {
     if (kind === "listServices") {
       const service = this.names.map((name) => ({ name }));
       return { case: "listServicesResponse", value: { service } } as const;
@@ -42,7 +42,7 @@ export class Reflection {
     const file = kind === "fileByFilename"
       ? this.files.get(value)
       : kind === "fileContainingSymbol"
-      ? this.declaring(value)
+      ? this.fileContaining(value)
       : undefined;
     if (file === undefined) {
       const error = { errorCode: Code.NotFound, errorMessage: "File or symbol not found" };
@@ -54,11 +54,11 @@ export class Reflection {
     return { case: "fileDescriptorResponse", value: { fileDescriptorProto } } as const;
   }
 
-  async *answer(
+  async *respond(
     requests: AsyncIterable<ServerReflectionRequest>,
   ): AsyncGenerator<ServerReflectionResponse> {
     for await (const originalRequest of requests) {
-      const messageResponse = this.answerTo(originalRequest);
+      const messageResponse = this.responseTo(originalRequest);
       const { host: validHost } = originalRequest;
       const response = { validHost, originalRequest, messageResponse };
       yield create(ServerReflectionResponseSchema, response as never);

@@ -3,7 +3,7 @@ import type { DescService } from "@bufbuild/protobuf";
 import type { ConnectRouter, HandlerContext } from "@connectrpc/connect";
 import type { ServiceHost } from "../../host.ts";
 import type { Operation } from "../http/operation.ts";
-import { askerOf } from "./asker_value.ts";
+import { callerOf } from "./asker_value.ts";
 import { connectError } from "./errors.ts";
 import { ServerReflection } from "./generated/grpc/reflection/v1/reflection_pb.ts";
 import { ServerReflection as OlderReflection } from "./generated/grpc/reflection/v1alpha/reflection_pb.ts";
@@ -57,7 +57,7 @@ type Stream<Request> = (
  */
 function streaming<Request extends object>(serviceHost: ServiceHost, stream: Stream<Request>) {
   return async function* (request: Request, context: HandlerContext) {
-    const caller = askerOf(context);
+    const caller = callerOf(context);
     const topic = "topic" in request ? String(request.topic) : null;
     const denied = new AbortController();
     const unwatch = serviceHost.watchAccess(caller, topic, (error) => denied.abort(error));
@@ -98,7 +98,7 @@ export function addServices(
     } as never);
   }
   const reflection = new Reflection([...SERVICES, ServerReflection, OlderReflection]);
-  const serverReflectionInfo = reflection.answer.bind(reflection);
+  const serverReflectionInfo = reflection.respond.bind(reflection);
   router.service(ServerReflection, { serverReflectionInfo });
   // The v1alpha protocol has the same messages under different names.
   router.service(OlderReflection, { serverReflectionInfo } as never);

@@ -5,13 +5,13 @@ import type { ServiceHost } from "../../host.ts";
 import type { LiveMessage, LiveRecords } from "../api/live.ts";
 import { RecordFilter, SearchRequest as SearchRequestJson } from "../api/searches.ts";
 import { Encoding } from "../api/records.ts";
-import { checked } from "../http/run_operation.ts";
+import { validate } from "../http/run_operation.ts";
 import type { Receiver } from "../live/outlet.ts";
 import { RecordsChannel } from "../live/records_channel.ts";
 import { openScan } from "../search/open_scan.ts";
 import { searchesOf } from "../search/searches.ts";
 import { withFencedBrokers } from "../state/availability.ts";
-import { askerOf } from "./asker_value.ts";
+import { callerOf } from "./asker_value.ts";
 import {
   type RecordFilter as FilterMessage,
   type SearchRequest,
@@ -39,14 +39,14 @@ class MessageQueue implements Receiver {
    * independently.
    */
   private readonly waiting: (() => void)[] = [];
-  isOver = false;
+  isEnded = false;
 
-  get hasRoom(): boolean {
-    return this.messages.length === 0 || this.isOver;
+  get hasCapacity(): boolean {
+    return this.messages.length === 0 || this.isEnded;
   }
 
   ready(): Promise<void> {
-    return this.hasRoom
+    return this.hasCapacity
       ? Promise.resolve()
       : new Promise((resolve) => void this.waiting.push(resolve));
   }
@@ -61,7 +61,7 @@ class MessageQueue implements Receiver {
   }
 
   end(): void {
-    this.isOver = true;
+    this.isEnded = true;
     this.onMessage();
     this.wake();
   }
@@ -71,8 +71,8 @@ class MessageQueue implements Receiver {
       const message = this.messages.shift();
       if (message !== undefined) {
         yield message;
-        if (this.hasRoom) this.wake();
-      } else if (this.isOver) return;
+        if (this.hasCapacity) this.wake();
+      } else if (this.isEnded) return;
       else await new Promise<void>((resolve) => this.onMessage = resolve);
     }
   }
@@ -82,7 +82,7 @@ class MessageQueue implements Receiver {
 function filterOf(message: FilterMessage | undefined): RecordFilter {
   if (message === undefined) return {};
   const { $typeName: _, $unknown: __, fields, headers, ...rest } = message;
-  return checked(RecordFilter, {
+  return validate(RecordFilter, {
     ...rest,
     fields,
     headers: headers.map(({ name, value }) => ({ name, value })),
@@ -107,7 +107,7 @@ function fromOf({ from }: TailRequest) {
 }
 
 const encodingOf = (name: string | undefined) =>
-  name === undefined ? name : checked(Encoding, name);
+  name === undefined ? name : validate(Encoding, name);
 
 export async function* tail(
   serviceHost: ServiceHost,
@@ -126,8 +126,8 @@ export async function* tail(
   } as const;
   const channelContext = {
     channel: "",
-    surface: serviceHost,
-    asker: askerOf(context),
+    serviceHost,
+    caller: callerOf(context),
     outlet: queue,
   };
   const channel = new RecordsChannel(channelContext, topic, subscribe);
@@ -156,7 +156,7 @@ export async function* search(
   context: HandlerContext,
 ): AsyncGenerator<SearchResponse> {
   const { topic, partitions, from, to, order, limit = Infinity, keyAs, valueAs } = request;
-  const planned = checked(SearchRequestJson, {
+  const planned = validate(SearchRequestJson, {
     ...filterOf(request.filter),
     ...(partitions.length === 0 ? {} : { partitions }),
     ...(from === undefined ? {} : { from: Number(from) }),
@@ -167,8 +167,8 @@ export async function* search(
   });
   const { worker } = searchesOf(serviceHost);
   const options = {
-    surface: serviceHost,
-    asker: askerOf(context),
+    serviceHost,
+    caller: callerOf(context),
     worker,
     order: "newest",
   } as const;
@@ -198,7 +198,7 @@ export async function* watch(
   { after = -1n }: WatchRequest,
   context: HandlerContext,
 ): AsyncGenerator<WatchResponse> {
-  const caller = askerOf(context);
+  const caller = callerOf(context);
   for (let lastTime = Number(after); !context.signal.aborted;) {
     const history = await serviceHost.reports.history(caller);
     const { intervalMs, samples, missingNodes } = await withFencedBrokers(serviceHost, history);

@@ -14,7 +14,7 @@ import type { ServiceHost } from "../../host.ts";
 import { ApiContext } from "../http/context.ts";
 import type { Operation } from "../http/operation.ts";
 import { runOperation } from "../http/run_operation.ts";
-import { askerOf } from "./asker_value.ts";
+import { callerOf } from "./asker_value.ts";
 import { connectError } from "./errors.ts";
 
 /** Fields that are int64 in Protobuf, and so strings in its JSON, but numbers in REST. */
@@ -92,10 +92,10 @@ function inputOf(operation: Operation, request: JsonObject) {
 }
 
 /** Returns a method handler that runs `operation`. */
-export function byOperation(serviceHost: ServiceHost, operation: Operation, method: DescMethod) {
+export function unaryHandler(serviceHost: ServiceHost, operation: Operation, method: DescMethod) {
   return async (request: Message, context: HandlerContext): Promise<Message> => {
     try {
-      using api = new ApiContext(serviceHost, askerOf(context));
+      using api = new ApiContext(serviceHost, callerOf(context));
       const json = toJson(method.input as DescMessage, request) as JsonObject;
       const result = await runOperation(operation, inputOf(operation, json), api);
       // The REST response may have fields that the message lacks.
@@ -114,12 +114,12 @@ export function unaryMethods(
   operations: readonly Operation[],
   service: DescService,
   unary: Readonly<Record<string, Unary>>,
-): Record<string, ReturnType<typeof byOperation>> {
+): Record<string, ReturnType<typeof unaryHandler>> {
   return Object.fromEntries(
     Object.entries(unary).map(([name, [method, path]]) => {
       const operation = operations.find((each) => each.method === method && each.path === path);
       if (operation === undefined) throw new Error(`Operation ${method} ${path} not found`);
-      return [name, byOperation(serviceHost, operation, service.method[name])];
+      return [name, unaryHandler(serviceHost, operation, service.method[name])];
     }),
   );
 }

@@ -1,8 +1,14 @@
 /** The console's HTTP service: the REST API, its OpenAPI document, and the web console's files. */
 import { type Context, Hono } from "hono";
-import { type Mounted, pathOf, type Place, type ServiceHost, type Visit } from "../../host.ts";
+import {
+  type HttpContext,
+  type HttpServiceHandler,
+  pathOf,
+  type RequestLocation,
+  type ServiceHost,
+} from "../../host.ts";
 import { addOperations } from "../../http/router.ts";
-import { API_DOCS_FOLDER, ASSETS_FOLDER } from "../assets.ts";
+import { API_DOCS_DIRECTORY, ASSETS_DIRECTORY } from "../assets.ts";
 import { Assets } from "./assets.ts";
 import type { GrpcHandlers } from "../grpc/handlers.ts";
 import type { Live } from "../live/live.ts";
@@ -12,7 +18,7 @@ import { closeState, stateOf } from "../state/cluster_state.ts";
 import { ApiContext } from "./context.ts";
 import { consoleDocument } from "./openapi.ts";
 import type { Operation } from "./operation.ts";
-import { errorBody, Problem, toldProblem } from "./problem.ts";
+import { errorBody, Problem, problemOrInternalError } from "./problem.ts";
 import { jsonOf, queryOf } from "./request.ts";
 import { OPERATIONS } from "./routes/mod.ts";
 import { runOperation } from "./run_operation.ts";
@@ -25,17 +31,19 @@ const GRPC = "/:service{(?:takhin\\.console|grpc\\.reflection)\\.[\\w.]+}/:metho
 /** API responses describe live state, so they must not be cached. */
 const CACHE_CONTROL = "no-store";
 
-type Env = { Bindings: Visit };
+type Env = { Bindings: HttpContext };
 
 export interface ConsoleOptions {
   /** Called with each response, so that tests can validate it against the declared schema. */
-  readonly onAnswer?: (operation: Operation, response: unknown) => void;
+  readonly onResponse?: (operation: Operation, response: unknown) => void;
 }
 
-class ConsoleApp implements Mounted {
-  private readonly app = new Hono<Env>({ getPath: (_, options) => pathOf(options!.env as Visit) });
-  private readonly assets = new Assets(ASSETS_FOLDER);
-  private readonly apiDocs = new Assets(API_DOCS_FOLDER);
+class ConsoleApp implements HttpServiceHandler {
+  private readonly app = new Hono<Env>({
+    getPath: (_, options) => pathOf(options!.env as HttpContext),
+  });
+  private readonly assets = new Assets(ASSETS_DIRECTORY);
+  private readonly apiDocs = new Assets(API_DOCS_DIRECTORY);
   /** Created on first use. */
   private live: Live | null = null;
   private grpc: GrpcHandlers | null = null;
@@ -45,7 +53,7 @@ class ConsoleApp implements Mounted {
     return this.app.routes;
   }
 
-  constructor(private readonly surface: ServiceHost, private readonly options: ConsoleOptions) {
+  constructor(private readonly serviceHost: ServiceHost, private readonly options: ConsoleOptions) {
     const { app } = this;
     app.get(`${API}/openapi.json`, (c) => c.json(consoleDocument(OPERATIONS, c.env.base + API)));
     const docs = async (c: Context<Env>, next: () => Promise<void>) =>
@@ -60,26 +68,26 @@ class ConsoleApp implements Mounted {
     });
     app.get(`${API}/live`, async (c) => {
       const { connectLive, openLive } = await import("./open_live.ts");
-      this.live ??= openLive(surface, OPERATIONS);
-      return connectLive(this.live, c.req.raw, c.env.asker);
+      this.live ??= openLive(serviceHost, OPERATIONS);
+      return connectLive(this.live, c.req.raw, c.env.caller);
     });
     app.all(GRPC, async (c) => {
       const { openGrpc } = await import("../grpc/handlers.ts");
-      this.grpc ??= openGrpc(surface);
-      const response = await this.grpc.answer(c.req.path, c.req.raw, c.env.asker);
-      return response ?? this.answerError(c, pathNotFound(c.req.path));
+      this.grpc ??= openGrpc(serviceHost);
+      const response = await this.grpc.respond(c.req.path, c.req.raw, c.env.caller);
+      return response ?? this.errorResponse(c, pathNotFound(c.req.path));
     });
     app.get("*", async (c, next) => {
       // Warm the slow cache of consumer groups while the page loads.
-      if (c.req.path === "/") stateOf(surface).readers.get().catch(() => {});
+      if (c.req.path === "/") stateOf(serviceHost).consumers.get().catch(() => {});
       return await this.page(c.req.raw, c.env) ?? await next();
     });
-    app.notFound((c) => this.answerError(c, pathNotFound(c.req.path)));
-    app.onError((error, c) => this.answerError(c, error));
+    app.notFound((c) => this.errorResponse(c, pathNotFound(c.req.path)));
+    app.onError((error, c) => this.errorResponse(c, error));
   }
 
   private async run(operation: Operation, c: Context<Env>): Promise<Response> {
-    using context = new ApiContext(this.surface, c.env.asker, c.req.raw);
+    using context = new ApiContext(this.serviceHost, c.env.caller, c.req.raw);
     const input = {
       params: c.req.param(),
       query: queryOf(c.env.url),
@@ -91,7 +99,7 @@ class ConsoleApp implements Mounted {
       if (c.req.method === "HEAD") await result.body?.cancel();
       return result;
     }
-    this.options.onAnswer?.(operation, result);
+    this.options.onResponse?.(operation, result);
     return c.json(result as object, operation.status ?? 200, { "cache-control": CACHE_CONTROL });
   }
 
@@ -103,20 +111,20 @@ class ConsoleApp implements Mounted {
     const message = `Method ${c.req.method} is not allowed for this path. Use ${
       methods.join(", ")
     }.`;
-    return this.answerError(c, new Problem(405, "INVALID_REQUEST", message));
+    return this.errorResponse(c, new Problem(405, "INVALID_REQUEST", message));
   }
 
-  private answerError(c: Context<Env>, error: unknown): Response {
-    const { logger } = this.surface;
+  private errorResponse(c: Context<Env>, error: unknown): Response {
+    const { logger } = this.serviceHost;
     const { path } = c.req;
-    const problem = toldProblem(error, logger, "console API request", { path });
+    const problem = problemOrInternalError(error, logger, "console API request", { path });
     if (problem.status === 503) c.header("retry-after", "1");
     c.header("cache-control", CACHE_CONTROL);
     return c.json(errorBody(problem), problem.status as 400);
   }
 
   /** Serves the web console or one of its files. Returns null for any other path. */
-  private async page(request: Request, location: Place): Promise<Response | null> {
+  private async page(request: Request, location: RequestLocation): Promise<Response | null> {
     const path = pathOf(location);
     if (path.startsWith("/api/")) return null;
     const response = await this.assets.serve(request, path);
@@ -130,22 +138,25 @@ class ConsoleApp implements Mounted {
   }
 
   /** The page is served without authentication, because it contains the login form. */
-  async welcome(request: Request, location: Place): Promise<Response | null> {
+  async handleUnauthenticated(
+    request: Request,
+    location: RequestLocation,
+  ): Promise<Response | null> {
     return request.method === "GET" || request.method === "HEAD"
       ? await this.page(request, location)
       : null;
   }
 
-  handle(request: Request, visit: Visit): Response | Promise<Response> {
+  handle(request: Request, visit: HttpContext): Response | Promise<Response> {
     return this.app.fetch(request, visit);
   }
 
   close(): void {
     this.live?.close();
     this.grpc?.close();
-    importsOf(this.surface).close();
-    closeSearches(this.surface);
-    closeState(this.surface);
+    importsOf(this.serviceHost).close();
+    closeSearches(this.serviceHost);
+    closeState(this.serviceHost);
   }
 }
 

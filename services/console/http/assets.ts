@@ -83,16 +83,18 @@ function acceptsGzip(request: Request): boolean {
 
 export class Assets {
   private names: Promise<ReadonlySet<string>> | null = null;
-  private readonly read = new Map<string, Promise<Asset>>();
+  private readonly cache = new Map<string, Promise<Asset>>();
 
-  constructor(private readonly folder: URL) {}
+  constructor(private readonly directory: URL) {}
 
   /** Returns the names of all files in the directory, or an empty set if it does not exist. */
   private list(): Promise<ReadonlySet<string>> {
     return this.names ??= (async () => {
       const names = new Set<string>();
       try {
-        for await (const { name, isFile } of Deno.readDir(this.folder)) if (isFile) names.add(name);
+        for await (const { name, isFile } of Deno.readDir(this.directory)) {
+          if (isFile) names.add(name);
+        }
       } catch (error) {
         if (!(error instanceof Deno.errors.NotFound)) throw error;
       }
@@ -103,12 +105,12 @@ export class Assets {
   private async asset(name: string): Promise<Asset | null> {
     // Open only names from the directory listing, which prevents path traversal.
     if (!(await this.list()).has(name)) return null;
-    let asset = this.read.get(name);
+    let asset = this.cache.get(name);
     if (asset === undefined) {
-      asset = Deno.readFile(new URL(encodeURIComponent(name), this.folder))
+      asset = Deno.readFile(new URL(encodeURIComponent(name), this.directory))
         .then((bytes) => assetOf(name, bytes));
-      asset.catch(() => this.read.delete(name));
-      this.read.set(name, asset);
+      asset.catch(() => this.cache.delete(name));
+      this.cache.set(name, asset);
     }
     return await asset;
   }

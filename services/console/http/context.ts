@@ -3,21 +3,21 @@ import type { Caller, ServiceHost } from "../../host.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 
 export class ApiContext implements Disposable {
-  private opened: ClusterClient | null = null;
+  private client: ClusterClient | null = null;
 
   /** `request` is for operations that stream the body themselves. */
   constructor(
-    readonly surface: ServiceHost,
-    readonly asker: Caller,
+    readonly serviceHost: ServiceHost,
+    readonly caller: Caller,
     readonly request: Request | null = null,
   ) {}
 
   /** A cluster client that acts with the caller's permissions. */
   get cluster(): ClusterClient {
-    return this.opened ??= this.surface.clientOf(this.asker);
+    return this.client ??= this.serviceHost.clientOf(this.caller);
   }
 
   [Symbol.dispose](): void {
-    this.opened?.close();
+    this.client?.close();
   }
 }

@@ -4,7 +4,7 @@ import type { Subscribe } from "../api/live.ts";
 import { Live } from "../live/live.ts";
 import { ApiContext } from "./context.ts";
 import type { Operation } from "./operation.ts";
-import { errorBody, Problem, toldProblem } from "./problem.ts";
+import { errorBody, Problem, problemOrInternalError } from "./problem.ts";
 import { operationAt, runOperation } from "./run_operation.ts";
 
 export function openLive(serviceHost: ServiceHost, operations: readonly Operation[]): Live {
@@ -15,8 +15,8 @@ export function openLive(serviceHost: ServiceHost, operations: readonly Operatio
     return await runOperation(operation, input, context) as { [field: string]: unknown };
   };
   const errorOf = (error: unknown, channel: string) =>
-    errorBody(toldProblem(error, serviceHost.logger, "live channel", { channel })).error;
-  return new Live({ surface: serviceHost, get, errorOf });
+    errorBody(problemOrInternalError(error, serviceHost.logger, "live channel", { channel })).error;
+  return new Live({ serviceHost, get, errorOf });
 }
 
 /** Upgrades a request to the WebSocket. Throws `Problem`. */

@@ -109,7 +109,7 @@ export function problemOf(error: unknown): Problem | null {
 }
 
 /** Like `problemOf`, but logs an unexpected error as a failure of `what` and returns a 500. */
-export function toldProblem(
+export function problemOrInternalError(
   error: unknown,
   logger: LogOutput,
   what: string,

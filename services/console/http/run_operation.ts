@@ -9,14 +9,14 @@ import { invalidRequest, Problem } from "./problem.ts";
 const EMPTY_OBJECT = z.strictObject({});
 
 /** Parses part of a request with its schema. Throws `Problem` if it is invalid. */
-export function checked<T extends z.ZodType>(schema: T, raw: unknown): z.output<T> {
+export function validate<T extends z.ZodType>(schema: T, raw: unknown): z.output<T> {
   const parsed = schema.safeParse(raw);
   if (parsed.success) return parsed.data;
   const known = schema instanceof z.ZodObject ? Object.keys(schema.shape) : [];
   throw invalidRequest(parsed.error, known);
 }
 
-export interface Given {
+export interface RawInput {
   readonly params: unknown;
   readonly query: unknown;
   /** Called only if the operation accepts a body. */
@@ -25,7 +25,7 @@ export interface Given {
 
 function requireRole(
   { role, method, path }: Operation,
-  { surface: serviceHost, asker: caller }: ApiContext,
+  { serviceHost, caller }: ApiContext,
 ): void {
   const callerRole = caller.role;
   if (includes(callerRole, role)) return;
@@ -41,15 +41,15 @@ function requireRole(
  */
 export async function runOperation(
   operation: Operation,
-  raw: Given,
+  raw: RawInput,
   context: ApiContext,
 ): Promise<unknown> {
   requireRole(operation, context);
   const { params, query = EMPTY_OBJECT, body, run } = operation;
   const input = {
-    params: checked(params ?? EMPTY_OBJECT, raw.params) as Record<string, unknown>,
-    query: checked(query, raw.query) as Record<string, unknown>,
-    body: body === undefined ? undefined : checked(body, await raw.body()),
+    params: validate(params ?? EMPTY_OBJECT, raw.params) as Record<string, unknown>,
+    query: validate(query, raw.query) as Record<string, unknown>,
+    body: body === undefined ? undefined : validate(body, await raw.body()),
   };
   return await run(input, context);
 }

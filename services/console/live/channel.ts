@@ -11,15 +11,15 @@ export interface Channel {
 export interface ChannelContext {
   /** The channel name, such as `records:orders`. */
   readonly channel: string;
-  readonly surface: ServiceHost;
-  readonly asker: Caller;
+  readonly serviceHost: ServiceHost;
+  readonly caller: Caller;
   readonly outlet: Receiver;
 }
 
 /** Fails a channel as soon as its caller may no longer read `topic`, even if it is idle or has records buffered. */
 export function whileReadable(
   channel: Channel,
-  { surface: serviceHost, asker: caller }: ChannelContext,
+  { serviceHost, caller }: ChannelContext,
   topic: string,
 ): Channel {
   return {

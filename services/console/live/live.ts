@@ -4,7 +4,7 @@ import { every, type Timer } from "../../../lib/async/clock.ts";
 import type { KafkaError } from "../../../protocol/errors.ts";
 import { LiveRequest, type Subscribe } from "../api/live.ts";
 import { type Channel, type ChannelContext, whileReadable } from "./channel.ts";
-import { type Answer, NumbersChannel } from "./numbers_channel.ts";
+import { PollingChannel, type ResponseBody } from "./numbers_channel.ts";
 import { Outlet } from "./outlet.ts";
 import { RecordsChannel } from "./records_channel.ts";
 
@@ -29,9 +29,9 @@ export interface LiveError {
 }
 
 export interface LiveOptions {
-  readonly surface: ServiceHost;
+  readonly serviceHost: ServiceHost;
   /** Returns the current REST response for a GET of a path relative to `/api/v1`. */
-  readonly get: (path: string, query: Subscribe["query"], caller: Caller) => Promise<Answer>;
+  readonly get: (path: string, query: Subscribe["query"], caller: Caller) => Promise<ResponseBody>;
   /** Converts the error that ended a channel to what the client receives. */
   readonly errorOf: (error: unknown, channel: string) => LiveError;
 }
@@ -65,10 +65,10 @@ export class Live {
     const { socket, response } = Deno.upgradeWebSocket(request);
     const connection = new Connection(this.options, caller, socket);
     this.connections.add(connection);
-    this.heartbeats ??= every(this.options.surface.clock, HEARTBEAT_MS, () => {
-      for (const each of this.connections) each.beat();
+    this.heartbeats ??= every(this.options.serviceHost.clock, HEARTBEAT_MS, () => {
+      for (const each of this.connections) each.sendHeartbeatIfIdle();
     });
-    socket.onmessage = ({ data }) => connection.hear(data);
+    socket.onmessage = ({ data }) => connection.onMessage(data);
     socket.onclose = () => {
       connection.close();
       this.connections.delete(connection);
@@ -82,7 +82,7 @@ export class Live {
   }
 
   close(): void {
-    for (const connection of this.connections) connection.end();
+    for (const connection of this.connections) connection.shutDown();
   }
 }
 
@@ -93,24 +93,24 @@ class Connection {
 
   constructor(
     private readonly options: LiveOptions,
-    private readonly asker: Caller,
+    private readonly caller: Caller,
     socket: WebSocket,
   ) {
-    this.outlet = new Outlet(socket, options.surface.clock);
-    this.unwatch = options.surface.watchAccess(asker, null, (error) => this.revoked(error));
+    this.outlet = new Outlet(socket, options.serviceHost.clock);
+    this.unwatch = options.serviceHost.watchAccess(caller, null, (error) => this.onRevoked(error));
   }
 
-  private revoked({ errorName, detail }: KafkaError): void {
+  private onRevoked({ errorName, detail }: KafkaError): void {
     this.close();
-    this.tell(null, { name: errorName, message: `${detail}.` });
+    this.sendError(null, { name: errorName, message: `${detail}.` });
     this.outlet.close(POLICY_VIOLATION, "the credential is no longer valid");
   }
 
-  beat(): void {
-    if (this.outlet.quietMs >= HEARTBEAT_MS) this.outlet.send({ type: "heartbeat" });
+  sendHeartbeatIfIdle(): void {
+    if (this.outlet.idleMs >= HEARTBEAT_MS) this.outlet.send({ type: "heartbeat" });
   }
 
-  hear(data: unknown): void {
+  onMessage(data: unknown): void {
     // A client can keep sending instead of completing the closing handshake.
     if (!this.outlet.isOpen) return;
     try {
@@ -119,11 +119,11 @@ class Connection {
       else this.subscribe(request);
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
-      this.tell(null, { name: "INVALID_REQUEST", message: error.message });
+      this.sendError(null, { name: "INVALID_REQUEST", message: error.message });
     }
   }
 
-  private tell(channel: string | null, error: LiveError): void {
+  private sendError(channel: string | null, error: LiveError): void {
     this.outlet.send({ type: "error", channel, error });
   }
 
@@ -140,8 +140,8 @@ class Connection {
         `A connection can have at most ${CHANNELS_MAX} channels. Unsubscribe from one first.`,
       );
     }
-    const { surface: serviceHost } = this.options;
-    const context = { channel, surface: serviceHost, asker: this.asker, outlet: this.outlet };
+    const { serviceHost } = this.options;
+    const context = { channel, serviceHost, caller: this.caller, outlet: this.outlet };
     this.run(channel, () => this.open(context, request));
   }
 
@@ -155,7 +155,7 @@ class Connection {
       // Do not report the error if the client has unsubscribed or resubscribed.
       if (channel !== null && this.channels.get(name) !== channel) return;
       this.channels.delete(name);
-      this.tell(name, this.options.errorOf(error, name));
+      this.sendError(name, this.options.errorOf(error, name));
     } finally {
       channel?.close();
     }
@@ -167,12 +167,13 @@ class Connection {
       return whileReadable(new RecordsChannel(context, name, request), context, name);
     }
     const [path, nameField] = POLLED_RESOURCES[kind];
-    const poll = () => this.options.get(path + encodeURIComponent(name), request.query, this.asker);
-    return new NumbersChannel(context, { poll, nameField });
+    const poll = () =>
+      this.options.get(path + encodeURIComponent(name), request.query, this.caller);
+    return new PollingChannel(context, { poll, nameField });
   }
 
   /** Closes the connection because the node is shutting down. */
-  end(): void {
+  shutDown(): void {
     this.close();
     this.outlet.close(GOING_AWAY, "the node is shutting down");
   }

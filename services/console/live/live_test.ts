@@ -19,7 +19,7 @@ async function start(partitions = 1) {
 }
 
 async function produce({ node }: ConsoleNode, values: readonly string[], partition?: number) {
-  using client = node.broker.surface.ownClient("test");
+  using client = node.broker.serviceHost.internalClient("test");
   const producer = new Producer(client, { topic: "orders" });
   await producer.start();
   for (const value of values) {
@@ -137,7 +137,7 @@ Deno.test("live: invalid subscriptions are rejected with a reason", async () => 
 
 Deno.test("live: the view role cannot subscribe to records", async () => {
   await using api = await start();
-  await api.ask("GET", "/me", undefined, "view");
+  await api.request("GET", "/me", undefined, "view");
   await using page = await LiveClient.connect(api.node.broker.httpUrl!);
   page.send({ subscribe: "records:orders", from: "oldest" });
   const denied = await page.next("error").catch((error) => JSON.parse(error.message));

@@ -1,5 +1,5 @@
 /** A channel that polls a REST resource and sends what has changed. */
-import { mayPass } from "../../../client/cluster.ts";
+import { isRetriableError } from "../../../client/cluster.ts";
 import type { Timer } from "../../../lib/async/clock.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { errorBody, problemOf } from "../http/problem.ts";
@@ -24,10 +24,10 @@ const isUnknown = (error: unknown) =>
   error instanceof KafkaError && error.errorName === "UNKNOWN_TOPIC_OR_PARTITION";
 
 /** A REST API response body. */
-export type Answer = { readonly [field: string]: unknown };
+export type ResponseBody = { readonly [field: string]: unknown };
 
-interface ListBody extends Answer {
-  readonly items: readonly Answer[];
+interface ListBody extends ResponseBody {
+  readonly items: readonly ResponseBody[];
   readonly total: number;
   readonly unavailableCoordinators?: readonly number[];
 }
@@ -36,60 +36,60 @@ interface ListBody extends Answer {
  * Computes the changes between successive versions of a list of named items, or of an object's
  * fields.
  */
-export class Changes {
+export class ChangeTracker {
   /** The JSON last sent for each item or field, by name. */
-  private known = new Map<string, string>();
+  private lastSent = new Map<string, string>();
   /** The fields of a list other than its entries, as JSON. */
   private summary = "";
 
   /** Returns the changed items and the names of removed ones, or null if nothing changed. */
   ofList({ items, total, unavailableCoordinators }: ListBody, nameField: string) {
     const now = new Map<string, string>();
-    const changed: Answer[] = [];
+    const changed: ResponseBody[] = [];
     for (const item of items) {
       const [name, text] = [String(item[nameField]), JSON.stringify(item)];
       now.set(name, text);
-      if (this.known.get(name) !== text) changed.push(item);
+      if (this.lastSent.get(name) !== text) changed.push(item);
     }
-    const removed = [...this.known.keys()].filter((name) => !now.has(name));
+    const removed = [...this.lastSent.keys()].filter((name) => !now.has(name));
     const fields = unavailableCoordinators === undefined
       ? { total }
       : { total, unavailableCoordinators };
     const summary = JSON.stringify(fields);
     const isSame = changed.length === 0 && removed.length === 0 && summary === this.summary;
-    this.known = now;
+    this.lastSent = now;
     this.summary = summary;
     return isSame ? null : { items: changed, removed, ...fields };
   }
 
   /** Makes all values count as changed. The names stay, so that removals are still reported. */
   invalidate(): void {
-    for (const name of this.known.keys()) this.known.set(name, "");
+    for (const name of this.lastSent.keys()) this.lastSent.set(name, "");
     this.summary = "";
   }
 
   /** Returns the changed fields, or null if nothing changed. */
-  ofFields(body: Answer): Answer | null {
+  ofFields(body: ResponseBody): ResponseBody | null {
     const changed: [string, unknown][] = [];
     for (const [field, value] of Object.entries(body)) {
       const text = JSON.stringify(value);
-      if (this.known.get(field) === text) continue;
-      this.known.set(field, text);
+      if (this.lastSent.get(field) === text) continue;
+      this.lastSent.set(field, text);
       changed.push([field, value]);
     }
     return changed.length === 0 ? null : Object.fromEntries(changed);
   }
 }
 
-export interface NumbersOptions {
+export interface PollingOptions {
   /** Fetches the current response. */
-  readonly poll: () => Promise<Answer>;
+  readonly poll: () => Promise<ResponseBody>;
   /** The field that identifies a list item, or null if the resource is not a list. */
   readonly nameField: string | null;
 }
 
-export class NumbersChannel implements Channel {
-  private readonly changes = new Changes();
+export class PollingChannel implements Channel {
+  private readonly changes = new ChangeTracker();
   private closed = false;
   private isStale = false;
   private timer: Timer | null = null;
@@ -97,11 +97,11 @@ export class NumbersChannel implements Channel {
 
   constructor(
     private readonly context: ChannelContext,
-    private readonly options: NumbersOptions,
+    private readonly options: PollingOptions,
   ) {}
 
   async run(): Promise<void> {
-    const { surface: { clock }, outlet } = this.context;
+    const { serviceHost: { clock }, outlet } = this.context;
     let unknown = 0;
     // The cost is the lower of the last two durations, because the first poll is slowed by cold
     // caches.
@@ -112,10 +112,10 @@ export class NumbersChannel implements Channel {
         const body = await this.options.poll();
         unknown = 0;
         this.isStale = false;
-        if (!this.closed) this.tell(body);
+        if (!this.closed) this.sendChanges(body);
       } catch (error) {
         if (this.closed) return;
-        if (!mayPass(error) || (isUnknown(error) && ++unknown >= UNKNOWN_MAX)) throw error;
+        if (!isRetriableError(error) || (isUnknown(error) && ++unknown >= UNKNOWN_MAX)) throw error;
         if (!isUnknown(error)) this.reportUnavailable(error);
       }
       const tookMs = clock.monotonic() - startMs;
@@ -134,7 +134,7 @@ export class NumbersChannel implements Channel {
     outlet.send({ type: "unavailable", channel, error: errorBody(problemOf(error)!).error });
   }
 
-  private tell(body: Answer): void {
+  private sendChanges(body: ResponseBody): void {
     const { channel, outlet } = this.context;
     const { nameField } = this.options;
     if (nameField === null) {
@@ -149,7 +149,7 @@ export class NumbersChannel implements Channel {
   private sleep(ms: number): Promise<void> {
     return new Promise((resolve) => {
       this.wake = resolve;
-      this.timer = this.context.surface.clock.schedule(ms, resolve);
+      this.timer = this.context.serviceHost.clock.schedule(ms, resolve);
     });
   }
 

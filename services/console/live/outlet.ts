@@ -1,5 +1,5 @@
 /** The sending side of a WebSocket, with backpressure. */
-import { type Clock, pause } from "../../../lib/async/clock.ts";
+import { type Clock, sleep } from "../../../lib/async/clock.ts";
 import type { LiveMessage } from "../api/live.ts";
 
 /** Senders wait while the socket has this many bytes buffered. */
@@ -9,7 +9,7 @@ const POLL_MS = 20;
 
 /** The destination of a channel's messages. */
 export interface Receiver {
-  readonly hasRoom: boolean;
+  readonly hasCapacity: boolean;
   /** Resolves when the receiver can accept more messages or has closed. */
   ready(): Promise<void>;
   send(message: LiveMessage): void;
@@ -29,17 +29,17 @@ export class Outlet implements Receiver {
   }
 
   /** The time since the last message was sent. */
-  get quietMs(): number {
+  get idleMs(): number {
     return this.clock.monotonic() - this.sentMs;
   }
 
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.socket.bufferedAmount < BUFFERED_BYTES_MAX;
   }
 
   /** Resolves when the send buffer has capacity or the socket has closed. */
   async ready(): Promise<void> {
-    while (this.isOpen && !this.hasRoom) await pause(this.clock, POLL_MS);
+    while (this.isOpen && !this.hasCapacity) await sleep(this.clock, POLL_MS);
   }
 
   send(message: LiveMessage): void {

@@ -3,11 +3,11 @@ import { ascending, partitionsUnavailableError } from "../../../client/availabil
 import { type ClusterClient, ConnectionError } from "../../../client/cluster.ts";
 import type { Record } from "../api/records.ts";
 import type { Subscribe } from "../api/live.ts";
-import { RecordTail, type TailPiece } from "../records/record_tail.ts";
+import { RecordTail, type TailChunk } from "../records/record_tail.ts";
 import type { RecordView } from "../records/record_view.ts";
 import { partitionsOf, startOffsets } from "../records/starts.ts";
 import { storedBatches } from "../records/stored_records.ts";
-import { Turns } from "../../../lib/async/event_loop_yield.ts";
+import { EventLoopYielder } from "../../../lib/async/event_loop_yield.ts";
 import { maskingClientOf, masksOf, viewOf } from "../records/view_of.ts";
 import { Matcher } from "../search/matcher.ts";
 import { stateOf } from "../state/cluster_state.ts";
@@ -21,7 +21,7 @@ export class RecordsChannel implements Channel {
   private readonly client: ClusterClient;
   private readonly view: RecordView;
   private readonly matcher: Matcher;
-  private readonly turns: Turns;
+  private readonly yielder: EventLoopYielder;
   private tail: RecordTail | null = null;
   private closed = false;
   private unavailable: readonly number[] = [];
@@ -32,16 +32,16 @@ export class RecordsChannel implements Channel {
     private readonly topic: string,
     private readonly request: Subscribe,
   ) {
-    const { surface: serviceHost, asker: caller } = context;
+    const { serviceHost, caller } = context;
     const { filter = {}, keyAs, valueAs } = request;
     this.matcher = new Matcher(filter, masksOf(serviceHost, caller, topic));
     this.view = viewOf(serviceHost, caller, topic, { keyFormat: keyAs, valueFormat: valueAs });
-    this.turns = new Turns(serviceHost);
+    this.yielder = new EventLoopYielder(serviceHost);
     this.client = maskingClientOf(serviceHost, caller);
   }
 
   async run(): Promise<void> {
-    const { client, topic, context: { surface: serviceHost, asker: caller } } = this;
+    const { client, topic, context: { serviceHost, caller } } = this;
     const { clock } = serviceHost;
     const { partitions: requested, from = "newest", filter } = this.request;
     const partitions = await partitionsOf(client, topic, requested);
@@ -58,17 +58,17 @@ export class RecordsChannel implements Channel {
     // The first message tells the caller that the subscription has succeeded.
     serviceHost.requireAccess(caller, topic);
     // Send the start offsets, so that the client can resume every partition after a reconnect.
-    this.tell([], offsets, 0);
+    this.send([], offsets, 0);
     const isolation = filter?.isolation;
-    const take = (chunk: TailPiece) => this.take(chunk);
-    const takesNewPartitions = requested === undefined;
+    const take = (chunk: TailChunk) => this.take(chunk);
+    const includesNewPartitions = requested === undefined;
     this.tail = new RecordTail({
       client,
       clock,
       topic,
       offsets,
       isolation,
-      takesNewPartitions,
+      includesNewPartitions,
       take,
       availability: {
         check: (partitions) => this.checkAvailability(partitions),
@@ -79,7 +79,7 @@ export class RecordsChannel implements Channel {
   }
 
   private async findUnavailable(partitions: readonly number[]): Promise<number[]> {
-    const { surface: serviceHost } = this.context;
+    const { serviceHost } = this.context;
     const image = serviceHost.topics.get(this.topic);
     if (image === undefined) return [];
     const { ends } = (await topicOffsets(stateOf(serviceHost).nodes, [image])).get(this.topic)!;
@@ -90,18 +90,18 @@ export class RecordsChannel implements Channel {
     const unavailable = await this.findUnavailable(partitions);
     const hasChanged = unavailable.join() !== this.unavailable.join();
     this.unavailable = unavailable;
-    if (hasChanged && !this.closed) this.tell([], new Map(), 0);
+    if (hasChanged && !this.closed) this.send([], new Map(), 0);
     return unavailable;
   }
 
   private async fetchFrom<T>(leader: number, fetch: () => Promise<T>): Promise<T> {
-    const { nodes } = stateOf(this.context.surface);
+    const { nodes } = stateOf(this.context.serviceHost);
     const node = (await nodes.client.nodes()).find(({ id }) => id === leader);
     if (node === undefined) throw new ConnectionError(`broker ${leader} is fenced`);
     return await nodes.monitor.read(node, fetch);
   }
 
-  private tell(items: readonly Record[], next: ReadonlyMap<number, number>, leftOut: number): void {
+  private send(items: readonly Record[], next: ReadonlyMap<number, number>, leftOut: number): void {
     const { channel, outlet } = this.context;
     const nextOffsets = Object.fromEntries(Array.from(next, ([key, at]) => [key, String(at)]));
     outlet.send({
@@ -114,21 +114,21 @@ export class RecordsChannel implements Channel {
     });
   }
 
-  private async take({ partition, fetched, offset, leftOut }: TailPiece): Promise<number> {
+  private async take({ partition, fetched, offset, leftOut }: TailChunk): Promise<number> {
     const { outlet } = this.context;
     const hidesAborted = this.request.filter?.isolation === "committed";
-    this.turns.hadRest();
+    this.yielder.resetSlice();
     let next = offset;
     let skipped = leftOut;
     let items: Record[] = [];
     let characters = 0;
     const flush = async () => {
-      this.tell(items, new Map([[partition, next]]), skipped);
+      this.send(items, new Map([[partition, next]]), skipped);
       skipped = characters = 0;
       items = [];
-      if (outlet.hasRoom) return;
+      if (outlet.hasCapacity) return;
       await outlet.ready();
-      this.turns.hadRest();
+      this.yielder.resetSlice();
     };
     for (const batch of storedBatches(fetched, offset)) {
       for (const record of batch.records) {
@@ -142,7 +142,7 @@ export class RecordsChannel implements Channel {
           next = record.offset + 1;
           if (characters >= MESSAGE_CHARACTERS) await flush();
         }
-        await this.turns.next();
+        await this.yielder.yieldIfDue();
       }
       next = batch.nextOffset;
     }

@@ -23,7 +23,7 @@ export async function fetchExisting(
 ): Promise<FetchedBatches> {
   const location = `offset ${offset} of ${topic}-${partition}`;
   try {
-    return await client.retrying(async () => {
+    return await client.withRetries(async () => {
       if ((await client.topic(topic)).topicId !== topicId) {
         throw new KafkaError("INVALID_TOPIC_EXCEPTION", `${topic} was recreated during the read`);
       }

@@ -4,7 +4,7 @@ import { utf8Text } from "../../../client/record_files/write_compact.ts";
 import type { JsonShape } from "../../registry/schemas/json_shape.ts";
 import type { MaskedText } from "./json_masker.ts";
 import { isJsonContainer, isValidJson } from "./json_text.ts";
-import { HIDDEN, type Masks } from "./masks.ts";
+import { MASK, type Masks } from "./masks.ts";
 import type { ContentJson, Encoding, SchemaJson } from "./record_json.ts";
 
 /** Longer values are truncated in lists. The full value is fetched on demand. */
@@ -153,7 +153,7 @@ function maskedContent(
   const metadata = { size: bytes.length, masked: true, schema: schemaOf(decoded) };
   const result = maskedText(bytes, decoded, options);
   if (result === null || result.masked === "all") {
-    return { encoding: "text", data: HIDDEN, truncated: false, ...metadata };
+    return { encoding: "text", data: MASK, truncated: false, ...metadata };
   }
   if (result.masked === "none") {
     // The bytes can hold more than the rendering that was checked, such as unknown Protobuf fields.

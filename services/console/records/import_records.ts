@@ -15,7 +15,7 @@ import { readRecordFile } from "../../../client/record_files/read/read.ts";
 import { type ReadOptions, RecordFileError } from "../../../client/record_files/types.ts";
 import { BodyAbortedError } from "../../../lib/net/body_aborted.ts";
 import { charsetOf, encodingNamed, TextEncodingError } from "../../../lib/text/text_encoding.ts";
-import { Turns } from "../../../lib/async/event_loop_yield.ts";
+import { EventLoopYielder } from "../../../lib/async/event_loop_yield.ts";
 import { RegistryError } from "../../registry/core/errors.ts";
 import type { FileProblem, ImportQuery, ImportReport } from "../api/transfers.ts";
 import { Problem } from "../http/problem.ts";
@@ -39,7 +39,7 @@ const CHARACTERS_PER_BYTE_MAX = 8;
 
 async function recordCharactersMaxOf(serviceHost: ServiceHost, topic: string): Promise<number> {
   // The caller may lack the DescribeConfigs permission.
-  using cluster = serviceHost.ownClient("import");
+  using cluster = serviceHost.internalClient("import");
   const rules = await TopicRules.load(cluster, topic);
   return Math.max(RECORD_CHARACTERS_MIN, CHARACTERS_PER_BYTE_MAX * (rules?.bytesMax ?? 0));
 }
@@ -124,7 +124,7 @@ export async function createImport(
       openSchemas: () => openSchemas(serviceHost, topic, query),
       discardTimestampsName: OPTION_NAMES.discardTimestamps,
       clock: serviceHost.clock,
-      turns: new Turns(serviceHost),
+      yielder: new EventLoopYielder(serviceHost),
     });
   } catch (error) {
     throw asProblem(error);

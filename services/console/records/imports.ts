@@ -3,7 +3,7 @@ import type { Caller, ServiceHost } from "../../host.ts";
 import type { RecordImport } from "../../../client/record_files/import/import.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { ImportStatus } from "../api/transfers.ts";
-import { errorBody, Problem, toldProblem } from "../http/problem.ts";
+import { errorBody, Problem, problemOrInternalError } from "../http/problem.ts";
 import { asProblem, reportJson } from "./import_records.ts";
 
 /** Dry runs are counted separately, so that long imports do not block previews. */
@@ -14,7 +14,7 @@ const RETENTION_MS = 24 * 60 * 60 * 1000;
 
 export interface ImportRun {
   readonly id: string | undefined;
-  readonly asker: Caller;
+  readonly caller: Caller;
   readonly topic: string;
   readonly dryRun: boolean;
   /** A prefix may end before its first record. */
@@ -32,7 +32,7 @@ interface Running extends ImportRun {
 }
 
 interface Retained {
-  readonly asker: Caller;
+  readonly caller: Caller;
   readonly status: ImportStatus;
   readonly endedMs: number;
 }
@@ -73,14 +73,14 @@ export class Imports {
   /** The oldest comes first. */
   private retained: Retained[] = [];
 
-  constructor(private readonly surface: ServiceHost) {}
+  constructor(private readonly serviceHost: ServiceHost) {}
 
   /** Throws only if the import cannot start. */
   async run(request: ImportRun, body: AsyncIterable<Uint8Array>): Promise<ImportOutcome> {
     const run = { ...request, id: request.id ?? crypto.randomUUID() };
-    const { id, asker: caller, topic, dryRun, job } = run;
+    const { id, caller, topic, dryRun, job } = run;
     this.admit(run);
-    const unwatch = this.surface.watchAccess(caller, null, (error) => job.stop(error));
+    const unwatch = this.serviceHost.watchAccess(caller, null, (error) => job.stop(error));
     let problem: Problem | null = null;
     let cause: unknown;
     try {
@@ -88,7 +88,9 @@ export class Imports {
       requireRecords(run);
     } catch (error) {
       cause = error;
-      problem = toldProblem(asProblem(error), this.surface.logger, "import", { topic });
+      problem = problemOrInternalError(asProblem(error), this.serviceHost.logger, "import", {
+        topic,
+      });
     } finally {
       unwatch();
       this.running.delete(run);
@@ -105,9 +107,9 @@ export class Imports {
   }
 
   private admit(run: Running): void {
-    const { id, asker: caller, dryRun } = run;
+    const { id, caller, dryRun } = run;
     const running = [...this.running];
-    if (running.some((other) => other.id === id && isSamePrincipal(other.asker, caller))) {
+    if (running.some((other) => other.id === id && isSamePrincipal(other.caller, caller))) {
       const message = `The import ${id} is still running. Wait for it, or use another ID.`;
       throw new Problem(409, "INVALID_REQUEST", message, "id");
     }
@@ -116,14 +118,14 @@ export class Imports {
       throw new Problem(429, "THROTTLING_QUOTA_EXCEEDED", message);
     }
     this.retained = this.retained
-      .filter((old) => old.status.id !== id || !isSamePrincipal(old.asker, caller));
+      .filter((old) => old.status.id !== id || !isSamePrincipal(old.caller, caller));
     this.running.add(run);
   }
 
   private retain(caller: Caller, status: ImportStatus): void {
     const { retained } = this;
-    retained.push({ asker: caller, status, endedMs: this.surface.clock.monotonic() });
-    const ofCaller = retained.filter((each) => isSamePrincipal(each.asker, caller));
+    retained.push({ caller, status, endedMs: this.serviceHost.clock.monotonic() });
+    const ofCaller = retained.filter((each) => isSamePrincipal(each.caller, caller));
     if (ofCaller.length > RETAINED_PER_PRINCIPAL_MAX) {
       retained.splice(retained.indexOf(ofCaller[0]), 1);
     }
@@ -132,9 +134,9 @@ export class Imports {
 
   /** The caller's imports: the running ones, then the most recent. */
   list(caller: Caller): ImportStatus[] {
-    const sinceMs = this.surface.clock.monotonic() - RETENTION_MS;
+    const sinceMs = this.serviceHost.clock.monotonic() - RETENTION_MS;
     this.retained = this.retained.filter(({ endedMs }) => endedMs >= sinceMs);
-    const isOwn = (entry: Running | Retained) => isOwner(entry.asker, caller);
+    const isOwn = (entry: Running | Retained) => isOwner(entry.caller, caller);
     return [
       ...[...this.running].filter(isOwn).map(runningStatus),
       ...this.retained.filter(isOwn).map(({ status }) => status).reverse(),

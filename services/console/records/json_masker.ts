@@ -8,7 +8,7 @@ import { type JsonShape, PLAIN_MEMBER } from "../../registry/schemas/json_shape.
 import { countKeys, jsonOf, startsLikeJson } from "./json_text.ts";
 
 /** The replacement for a masked value. */
-export const HIDDEN = "***";
+export const MASK = "***";
 
 /** Values that are nested deeper than this are masked. */
 const DEPTH_MAX = 200;
@@ -35,7 +35,7 @@ export interface MaskedText {
   readonly masked: "none" | "fields" | "all";
 }
 
-const ALL_MASKED: MaskedText = { text: HIDDEN, masked: "all" };
+const ALL_MASKED: MaskedText = { text: MASK, masked: "all" };
 
 const hasMatch = (pending: Pending): boolean => pending.some(({ length }) => length === 0);
 
@@ -119,7 +119,7 @@ export class JsonMasker {
       pending.some(([step]) => step === null || shape.member(String(step), {}) !== PLAIN_MEMBER);
     if (hasMatch(pending) || depth > DEPTH_MAX || isFlattened) {
       walk.isMasked = true;
-      return HIDDEN;
+      return MASK;
     }
     if (typeof value === "string") return this.visitString(value, pending, depth, walk);
     if (Array.isArray(value)) {
@@ -150,7 +150,7 @@ export class JsonMasker {
   private visitString(value: string, pending: Pending, depth: number, walk: Walk): string {
     if (pending.length === 0 && this.names.length === 0) return value;
     const inner = this.maskJson(value, null, pending, depth + EMBEDDED_DEPTH);
-    const text = inner?.text ?? (this.isMentioned(value, pending) ? HIDDEN : value);
+    const text = inner?.text ?? (this.isMentioned(value, pending) ? MASK : value);
     if (text !== value) walk.isMasked = true;
     return text;
   }

@@ -4,7 +4,7 @@ import { appliesToTopic, type Mask } from "../../../config/mask_fields.ts";
 import type { Record } from "../../../protocol/records/read.ts";
 import { JsonMasker } from "./json_masker.ts";
 
-export { HIDDEN } from "./json_masker.ts";
+export { MASK } from "./json_masker.ts";
 
 /** Maximum number of cached rule sets for dead letters. */
 const DERIVED_MAX = 64;
@@ -45,7 +45,7 @@ export class Masks {
   }
 
   /** Whether the whole value of a header is masked. */
-  hidesHeader(name: string): boolean {
+  masksHeader(name: string): boolean {
     if (this.isEmpty) return false;
     return isExceptionText(name) || this.rules.some(({ field }) => field === name);
   }

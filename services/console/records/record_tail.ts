@@ -4,7 +4,7 @@
  * subscriber that had caught up and then falls too far behind skips to near the end and is notified
  * of the number of skipped offsets.
  */
-import { type ClusterClient, mayPass } from "../../../client/cluster.ts";
+import { type ClusterClient, isRetriableError } from "../../../client/cluster.ts";
 import {
   type FetchedBatches,
   type FetchPosition,
@@ -12,7 +12,7 @@ import {
 } from "../../../client/consumer/fetch.ts";
 import { type FetchedPartition, Fetcher } from "../../../client/consumer/fetcher.ts";
 import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
-import { type Clock, pause } from "../../../lib/async/clock.ts";
+import { type Clock, sleep } from "../../../lib/async/clock.ts";
 import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 
 /** The maximum size of a fetch. The rendered records may be several times larger. */
@@ -39,7 +39,7 @@ const PARTITIONS_MS = 30_000;
 /** How often unavailable partitions are checked, in milliseconds. */
 const UNAVAILABLE_MS = 1_000;
 
-export interface TailPiece {
+export interface TailChunk {
   readonly partition: number;
   /** The batches to read from `offset`. They may contain no records. */
   readonly fetched: FetchedBatches;
@@ -63,17 +63,17 @@ export interface RecordTailOptions {
   readonly topic: string;
   /** The start offset of each partition. */
   readonly offsets: ReadonlyMap<number, number>;
-  readonly takesNewPartitions?: boolean;
+  readonly includesNewPartitions?: boolean;
   readonly isolation?: "committed" | "uncommitted";
   /** Handles a chunk. Resolves to the next offset once the subscriber is ready for more. */
-  readonly take: (chunk: TailPiece) => Promise<number>;
+  readonly take: (chunk: TailChunk) => Promise<number>;
 }
 
 export class RecordTail {
   private readonly fetcher: Fetcher;
   private readonly leftOut = new Map<number, number>();
   /** Partitions in which the subscriber has caught up at least once. */
-  private readonly live = new Set<number>();
+  private readonly caughtUp = new Set<number>();
   private closed = false;
   private failures = 0;
 
@@ -106,10 +106,10 @@ export class RecordTail {
         if (this.closed) return;
         const isUnknown = isError(error, "UNKNOWN_TOPIC_OR_PARTITION");
         const failuresMax = isUnknown ? UNKNOWN_MAX : FAILURES_MAX;
-        if (!mayPass(error) || ++this.failures > failuresMax) throw error;
-        await pause(clock, RETRY_MS);
+        if (!isRetriableError(error) || ++this.failures > failuresMax) throw error;
+        await sleep(clock, RETRY_MS);
       }
-      client.forget(topic);
+      client.invalidateTopic(topic);
     }
   }
 
@@ -117,7 +117,7 @@ export class RecordTail {
   private async refreshAssignment(): Promise<number> {
     const {
       fetcher,
-      options: { client, topic, takesNewPartitions: includesNewPartitions, availability },
+      options: { client, topic, includesNewPartitions, availability },
     } = this;
     if (includesNewPartitions) {
       for (const { partitionIndex: partition } of (await client.topic(topic)).partitions) {
@@ -151,7 +151,7 @@ export class RecordTail {
     const { partition, offset, batches } = fetched;
     const end = this.endOf(batches);
     if (batches.bytes.length === 0) {
-      if (offset >= end) this.live.add(partition);
+      if (offset >= end) this.caughtUp.add(partition);
       return;
     }
     const { clock, take } = this.options;
@@ -161,23 +161,23 @@ export class RecordTail {
     this.leftOut.delete(partition);
     this.fetcher.advance(fetched, next);
     const isSlow = clock.monotonic() - startMs > SLOW_MS;
-    if (isSlow && this.live.has(partition)) await this.goNearEnd(partition, next);
-    else if (next >= end) this.live.add(partition);
+    if (isSlow && this.caughtUp.has(partition)) await this.skipToNearEnd(partition, next);
+    else if (next >= end) this.caughtUp.add(partition);
   }
 
   private endOf({ highWatermark, lastStableOffset }: FetchedBatches): number {
     return this.options.isolation === "committed" ? lastStableOffset : highWatermark;
   }
 
-  private async goNearEnd(partition: number, next: number): Promise<void> {
+  private async skipToNearEnd(partition: number, next: number): Promise<void> {
     const { client, topic } = this.options;
     const end = (await listOffsets(client, topic, [partition], LATEST)).get(partition)!;
     if (end - next <= LAG_MAX) return;
-    this.missed(partition, end - LAG_AFTER_SKIP - next);
+    this.countSkipped(partition, end - LAG_AFTER_SKIP - next);
     this.fetcher.seek({ topic, partition }, end - LAG_AFTER_SKIP);
   }
 
-  private missed(partition: number, count: number): void {
+  private countSkipped(partition: number, count: number): void {
     this.leftOut.set(partition, (this.leftOut.get(partition) ?? 0) + count);
   }
 
@@ -195,7 +195,7 @@ export class RecordTail {
     for (const { partition, offset } of positions) {
       const [start, end] = [starts.get(partition)!, ends.get(partition)!];
       if (offset >= start && offset <= end) continue;
-      if (offset < start) this.missed(partition, start - offset);
+      if (offset < start) this.countSkipped(partition, start - offset);
       this.fetcher.seek({ topic, partition }, offset < start ? start : end);
       moved = true;
     }

@@ -2,14 +2,14 @@ import { createTopic, TestBroker } from "../../../tests/support/test_broker.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { type Clock, systemClock } from "../../../lib/async/clock.ts";
-import { RecordTail, type TailPiece } from "./record_tail.ts";
+import { RecordTail, type TailChunk } from "./record_tail.ts";
 import { storedBatches } from "./stored_records.ts";
 
 /** Starts a node with the topic `orders`. `write` produces the given number of records to it. */
 async function start() {
   const node = await TestBroker.start();
   await createTopic(await node.connect(), "orders");
-  const client = node.broker.surface.ownClient("test");
+  const client = node.broker.serviceHost.internalClient("test");
   const write = async (count: number) => {
     const producer = new Producer(client, { topic: "orders" });
     await producer.start();
@@ -23,7 +23,7 @@ async function start() {
   return { client, write, [Symbol.asyncDispose]: dispose };
 }
 
-function offsetsIn({ fetched, offset }: TailPiece): number[] {
+function offsetsIn({ fetched, offset }: TailChunk): number[] {
   return [...storedBatches(fetched, offset)].flatMap(({ records }) =>
     records.map((record) => record.offset)
   );

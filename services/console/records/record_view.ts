@@ -11,7 +11,7 @@ import {
   isLossy,
   SHOWN_BYTES_MAX,
 } from "./content.ts";
-import { HIDDEN, type Masks } from "./masks.ts";
+import { MASK, type Masks } from "./masks.ts";
 import type { BatchJson, ContentJson, RecordJson, TimestampType } from "./record_json.ts";
 import type { StoredRecord } from "./stored_records.ts";
 
@@ -84,7 +84,7 @@ export function headerJson(
   options: ContentOptions,
 ): ContentJson | null {
   const shown = contentJson(value, null, options);
-  return options.masks.hidesHeader(name) ? fullyMasked(shown) : shown;
+  return options.masks.masksHeader(name) ? fullyMasked(shown) : shown;
 }
 
 function batchJson(batch: BatchView): BatchJson {
@@ -161,5 +161,5 @@ export class RecordView {
 
 function fullyMasked(content: ContentJson | null): ContentJson | null {
   if (content === null) return null;
-  return { ...content, encoding: "text", data: HIDDEN, truncated: false, masked: true };
+  return { ...content, encoding: "text", data: MASK, truncated: false, masked: true };
 }

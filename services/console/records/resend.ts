@@ -18,7 +18,7 @@ import type { Masks } from "./masks.ts";
 import { headerJson, type RecordView } from "./record_view.ts";
 import { partitionsOf } from "./starts.ts";
 import { storedBatches, type StoredRecord } from "./stored_records.ts";
-import type { Turns } from "../../../lib/async/event_loop_yield.ts";
+import type { EventLoopYielder } from "../../../lib/async/event_loop_yield.ts";
 
 /** Limits per request. */
 const RECORDS_MAX = 10_000;
@@ -41,7 +41,7 @@ export interface ResendOptions {
   readonly masks: Masks;
   readonly matcher: Matcher;
   readonly view: RecordView;
-  readonly turns: Turns;
+  readonly yielder: EventLoopYielder;
 }
 
 const lenient = new TextDecoder();
@@ -56,11 +56,14 @@ function unmaskedTarget(topic: string): string {
     "a topic that does, or use a role that takhin.mask.exempt.role exempts.";
 }
 
-export class Resending {
+export class DeadLetterReplay {
   private readonly producers = new Map<string, Producer | KafkaError>();
   private readonly counts = new Map<string, number>();
   private readonly delivered = new Map<string, number>();
-  private readonly places = new WeakMap<RecordInput, { partition: number; offset: string }>();
+  private readonly sourcePositions = new WeakMap<
+    RecordInput,
+    { partition: number; offset: string }
+  >();
   private readonly problems: { partition: number; offset: string; message: string }[] = [];
   private refused = 0;
   private records = 0;
@@ -120,33 +123,35 @@ export class Resending {
 
   /** Replays one partition until its end offset or the request's limits are reached. */
   private async resend(partition: number, from: Offsets, until: Offsets): Promise<void> {
-    const { client, topic, matcher, view, turns: yielder } = this.options;
+    const { client, topic, matcher, view, yielder } = this.options;
     const end = until.get(partition) ?? 0;
     for (let offset = from.get(partition)!; offset < end && !this.isFull;) {
       const positions = new Map([[partition, offset]]);
       const limits = { maxWaitMs: 0, bytesMax: FETCH_BYTES, isolation: "committed" } as const;
-      const fetched = (await client.retrying(() => fetchStored(client, topic, positions, limits)))
+      const fetched = (await client.withRetries(() =>
+        fetchStored(client, topic, positions, limits)
+      ))
         .get(partition)!;
       if (fetched.bytes.length === 0) {
         if (fetched.lastStableOffset < end) {
           const message =
             "An open transaction blocks the records from this offset on. Replay from this " +
             "offset after it completes";
-          this.refuse(partition, String(offset), message);
+          this.reject(partition, String(offset), message);
         }
         return void from.set(partition, end);
       }
       for (const batch of storedBatches(fetched, offset)) {
         this.bytes += batch.bytes;
         if (batch.unreadable !== null) {
-          this.refuse(partition, String(batch.unreadable.offset), batch.unreadable.reason);
+          this.reject(partition, String(batch.unreadable.offset), batch.unreadable.reason);
         }
         for (const record of batch.records) {
           if (record.offset >= end) break;
           const isSent = record.transaction !== "aborted" &&
             matcher.matches(await view.decode(record));
           if (isSent) await this.send(partition, record);
-          await yielder.next();
+          await yielder.yieldIfDue();
         }
         offset = Math.min(end, batch.nextOffset);
         from.set(partition, offset);
@@ -155,7 +160,7 @@ export class Resending {
     }
   }
 
-  private refuse(partition: number, offset: string, message: string): void {
+  private reject(partition: number, offset: string, message: string): void {
     this.refused++;
     if (this.problems.length < PROBLEMS_MAX) this.problems.push({ partition, offset, message });
   }
@@ -180,14 +185,14 @@ export class Resending {
     if (origin === null) {
       const message =
         "No header identifies the original topic. Specify the header or a destination topic";
-      return this.refuse(position.partition, position.offset, message);
+      return this.reject(position.partition, position.offset, message);
     }
     if (!masks.alsoApplyTo(origin)) {
-      return this.refuse(position.partition, position.offset, unmaskedTarget(origin));
+      return this.reject(position.partition, position.offset, unmaskedTarget(origin));
     }
     const producer = await this.producerFor(origin);
     if (producer instanceof KafkaError) {
-      return this.refuse(position.partition, position.offset, `${origin}: ${producer.message}`);
+      return this.reject(position.partition, position.offset, `${origin}: ${producer.message}`);
     }
     this.records++;
     this.counts.set(origin, (this.counts.get(origin) ?? 0) + 1);
@@ -196,7 +201,7 @@ export class Resending {
       ? record.headers
       : record.headers.filter(([name]) => !FAILURE_HEADERS.test(lenient.decode(name)));
     const input = { key: record.key, value: record.value, headers, timestamp: record.timestamp };
-    this.places.set(input, position);
+    this.sourcePositions.set(input, position);
     await producer.send(input);
   }
 
@@ -211,9 +216,9 @@ export class Resending {
       producer = new Producer(client, {
         topic,
         onRejected: (record, error) => {
-          const { partition, offset } = this.places.get(record)!;
+          const { partition, offset } = this.sourcePositions.get(record)!;
           this.counts.set(topic, this.counts.get(topic)! - 1);
-          this.refuse(partition, offset, `${topic}: ${error.message}`);
+          this.reject(partition, offset, `${topic}: ${error.message}`);
         },
       }, ({ count }) => this.delivered.set(topic, (this.delivered.get(topic) ?? 0) + count));
       if (!dryRun) await producer.start();

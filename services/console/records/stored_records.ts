@@ -54,7 +54,7 @@ function controlName(key: Uint8Array | null): string {
 }
 
 /** Skips batches that cannot contain a match, which avoids parsing their records. */
-export interface Wanted {
+export interface BatchFilter {
   /** Returns whether the batch may contain a match, based on its header. */
   batch(batch: BatchView): boolean;
   /** Returns whether the batch may contain a match, based on its decompressed data. */
@@ -65,7 +65,7 @@ function recordsIn(
   batch: BatchView,
   from: number,
   transaction: TransactionState | null,
-  filter: Wanted | null,
+  filter: BatchFilter | null,
   bytesMax: number,
 ): StoredRecord[] {
   if (!batch.isValid) throw new InvalidRecordError("The batch is corrupt: its CRC does not match");
@@ -106,7 +106,7 @@ function summaryOf(batch: BatchView, from: number) {
 export function* storedBatches(
   { bytes, aborted, lastStableOffset }: FetchedBatches,
   from: number,
-  filter: Wanted | null = null,
+  filter: BatchFilter | null = null,
   batchBytesMax = BATCH_BYTES_MAX,
 ): Generator<StoredBatch> {
   const outcomes = new TransactionOutcomes(aborted, lastStableOffset);

@@ -2,7 +2,7 @@
 import { asBuffer } from "../../../lib/bytes.ts";
 import type { Content } from "../api/records.ts";
 import { ContentError } from "./content_bytes.ts";
-import { HIDDEN, type Masks } from "./masks.ts";
+import { MASK, type Masks } from "./masks.ts";
 
 const REPLACEMENT = "\ufffd";
 const REPLACEMENT_BYTES = new TextEncoder().encode(REPLACEMENT);
@@ -36,14 +36,14 @@ export function rejectLossy(text: string, source: Uint8Array, decoded?: string):
 
 function maskError(): ContentError {
   return new ContentError(
-    `The text contains the mask ${HIDDEN} in place of a masked field (takhin.mask.fields). ` +
+    `The text contains the mask ${MASK} in place of a masked field (takhin.mask.fields). ` +
       "Replace every mask with a real value, or keep the original bytes",
   );
 }
 
 /** `shown` is the source as a list of records shows it to the caller. Throws `ContentError`. */
 export function rejectIncomplete(text: string, shown: Content): void {
-  if (shown.masked && text.includes(HIDDEN)) throw maskError();
+  if (shown.masked && text.includes(MASK)) throw maskError();
   if (shown.truncated && text === shown.data) {
     throw new ContentError(
       `The text is only the start of the original ${shown.size} bytes. Read the complete record, ` +
@@ -54,9 +54,9 @@ export function rejectIncomplete(text: string, shown: Content): void {
 
 /** Finds masks without knowing the source, by their position in a masked field. Throws `ContentError`. */
 export function rejectMasks(text: string, masks: Masks): void {
-  if (masks.isEmpty || !text.includes(HIDDEN)) return;
-  if (text === HIDDEN) throw maskError();
-  const probed = text.replaceAll(`"${HIDDEN}"`, PROBE);
+  if (masks.isEmpty || !text.includes(MASK)) return;
+  if (text === MASK) throw maskError();
+  const probed = text.replaceAll(`"${MASK}"`, PROBE);
   const result = masks.masker.maskText(probed);
   if (result.masked !== "fields") return;
   if (occurrences(result.text, PROBE) < occurrences(probed, PROBE)) throw maskError();

@@ -6,14 +6,14 @@ export class ByteSearch {
   /** How far to advance, indexed by the byte aligned with the end of the pattern. */
   private readonly shifts = new Uint32Array(256);
 
-  constructor(readonly wanted: Uint8Array) {
-    const last = wanted.length - 1;
-    this.shifts.fill(wanted.length);
-    for (let i = 0; i < last; i++) this.shifts[wanted[i]] = last - i;
+  constructor(readonly pattern: Uint8Array) {
+    const last = pattern.length - 1;
+    this.shifts.fill(pattern.length);
+    for (let i = 0; i < last; i++) this.shifts[pattern[i]] = last - i;
   }
 
   isIn(bytes: Uint8Array): boolean {
-    const { wanted: pattern, shifts } = this;
+    const { pattern, shifts } = this;
     const last = pattern.length - 1;
     if (last < 0) return true;
     for (let end = last; end < bytes.length; end += shifts[bytes[end]]) {
@@ -25,6 +25,6 @@ export class ByteSearch {
   }
 
   is(bytes: Uint8Array): boolean {
-    return bytes.length === this.wanted.length && this.isIn(bytes);
+    return bytes.length === this.pattern.length && this.isIn(bytes);
   }
 }

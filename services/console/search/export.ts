@@ -19,15 +19,15 @@ class ExportSlot {
   private readonly cleanups: (() => void)[] = [];
 
   /** Throws THROTTLING_QUOTA_EXCEEDED if no slot is free. */
-  constructor(private readonly surface: ServiceHost) {
-    const active = activeExports.get(surface) ?? 0;
+  constructor(private readonly serviceHost: ServiceHost) {
+    const active = activeExports.get(serviceHost) ?? 0;
     if (active >= EXPORTS_MAX) {
       throw new KafkaError(
         "THROTTLING_QUOTA_EXCEEDED",
         `Too many concurrent exports (limit: ${EXPORTS_MAX})`,
       );
     }
-    activeExports.set(surface, active + 1);
+    activeExports.set(serviceHost, active + 1);
   }
 
   onRelease(cleanup: () => void): void {
@@ -38,7 +38,7 @@ class ExportSlot {
   release(): void {
     if (this.isReleased) return;
     this.isReleased = true;
-    activeExports.set(this.surface, activeExports.get(this.surface)! - 1);
+    activeExports.set(this.serviceHost, activeExports.get(this.serviceHost)! - 1);
     for (const cleanup of this.cleanups) cleanup();
   }
 }
@@ -65,8 +65,8 @@ export async function exportRecords(
   try {
     const exportFormat = options.format;
     const opened = await openScan(topic, request, {
-      surface: serviceHost,
-      asker: caller,
+      serviceHost,
+      caller,
       worker,
       order: "oldest",
       exportFormat,

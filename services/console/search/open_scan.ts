@@ -2,9 +2,9 @@
 import type { Caller, ServiceHost } from "../../host.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import type { ExportFormat } from "../../../client/record_files/write.ts";
-import { pause } from "../../../lib/async/clock.ts";
+import { sleep } from "../../../lib/async/clock.ts";
 import { maskingClientOf } from "../records/view_of.ts";
-import type { SearchPiece } from "./partition_scan.ts";
+import type { SearchChunk } from "./partition_scan.ts";
 import { type PlannedSearch, sizesOf, specOf } from "./plan_search.ts";
 import { rangesOf } from "./ranges.ts";
 import type { SearchInWorker } from "./search_in_worker.ts";
@@ -21,18 +21,18 @@ const DELAY_MS = 4;
  * Sleeps between chunks, but only while records are being produced, because it makes a search
  * several times slower.
  */
-function yieldingToProducers(serviceHost: ServiceHost, search: SearchPiece): SearchPiece {
+function yieldingToProducers(serviceHost: ServiceHost, search: SearchChunk): SearchChunk {
   let written = serviceHost.recordsWritten;
   return async (chunk) => {
     const result = await search(chunk);
     const isIdle = serviceHost.recordsWritten === written;
     written = serviceHost.recordsWritten;
-    if (!isIdle) await pause(serviceHost.clock, DELAY_MS);
+    if (!isIdle) await sleep(serviceHost.clock, DELAY_MS);
     return result;
   };
 }
 
-function searchInWorker(serviceHost: ServiceHost, worker: SearchInWorker): SearchPiece {
+function searchInWorker(serviceHost: ServiceHost, worker: SearchInWorker): SearchChunk {
   const registry = async () => (await import("../../registry/serdes.ts")).registryOf(serviceHost);
   return withSchemas(registry, (chunk) =>
     // The worker takes ownership of the buffer, which other requests may share.
@@ -46,8 +46,8 @@ export interface OpenScan {
 }
 
 export interface ScanOptions {
-  readonly surface: ServiceHost;
-  readonly asker: Caller;
+  readonly serviceHost: ServiceHost;
+  readonly caller: Caller;
   readonly worker: SearchInWorker;
   /** The default, if the request specifies no order. */
   readonly order: Order;
@@ -58,7 +58,7 @@ export interface ScanOptions {
 export async function openScan(
   topic: string,
   request: PlannedSearch,
-  { surface: serviceHost, asker: caller, worker, order, exportFormat: format }: ScanOptions,
+  { serviceHost, caller, worker, order, exportFormat: format }: ScanOptions,
 ): Promise<OpenScan> {
   let spec = specOf(serviceHost, caller, topic, request);
   const client = maskingClientOf(serviceHost, caller);

@@ -7,7 +7,7 @@ import { BatchView } from "../../../protocol/records/batch.ts";
 import type { Unreadable } from "../api/records.ts";
 import { fetchExisting, unreadableError } from "../records/complete_read.ts";
 import { fetchStored } from "../../../client/consumer/transactions.ts";
-import type { Found, Piece, PieceResult, SearchSpec } from "./piece.ts";
+import type { Chunk, ChunkResult, Match, SearchSpec } from "./piece.ts";
 
 /** The approximate chunk size. It is small because fetching a chunk delays other requests. */
 const CHUNK_BYTES = 512 * 1024;
@@ -35,12 +35,12 @@ export interface PartitionRange {
 }
 
 /** Searches a chunk, loading any schemas that it needs. */
-export type SearchPiece = (chunk: Omit<Piece, "schemas">) => Promise<PieceResult>;
+export type SearchChunk = (chunk: Omit<Chunk, "schemas">) => Promise<ChunkResult>;
 
 export interface ScanContext {
   readonly client: ClusterClient;
   readonly spec: SearchSpec;
-  readonly search: SearchPiece;
+  readonly search: SearchChunk;
 }
 
 /** The result of one scan step. */
@@ -54,7 +54,7 @@ const EMPTY_STEP: Step = { bytes: 0, records: 0, unreadable: [] };
 
 export class PartitionScan {
   /** Matches that have not been consumed yet, in scan order. */
-  readonly found: Found[] = [];
+  readonly found: Match[] = [];
   /**
    * The timestamp that the scan has reached, assuming that the partition's timestamps are in order.
    */
@@ -113,7 +113,7 @@ export class PartitionScan {
   }
 
   private async forward(matchesMax: number): Promise<Step> {
-    const result = await this.look(this.from, "first", matchesMax);
+    const result = await this.searchFrom(this.from, "first", matchesMax);
     if (result === null) {
       this.from = this.to;
       return EMPTY_STEP;
@@ -132,7 +132,7 @@ export class PartitionScan {
   private async backward(matchesMax: number): Promise<Step> {
     const count = Math.max(1, Math.floor(WINDOW_BYTES / Math.max(1, this.bytesPerOffset)));
     const start = Math.max(this.from, this.to - count);
-    let found: Found[] = [];
+    let found: Match[] = [];
     let edge = start;
     let [bytes, records, firstTime] = [0, 0, Infinity];
     const unreadable: Unreadable[] = [];
@@ -140,7 +140,7 @@ export class PartitionScan {
       // The first batch may start before the window. Its earlier records are fetched anyway, so
       // search them too.
       const lowest = at === start ? this.from : at;
-      const result = await this.look(at, "last", matchesMax, lowest);
+      const result = await this.searchFrom(at, "last", matchesMax, lowest);
       if (result === null) break;
       bytes += result.bytes;
       records += result.records;
@@ -173,12 +173,12 @@ export class PartitionScan {
    * Fetches and searches one chunk from the start of the batch that contains `offset`, but not
    * below `lowest`. Returns null if no records remain.
    */
-  private async look(
+  private async searchFrom(
     offset: number,
-    keep: Piece["keep"],
+    keep: Chunk["keep"],
     matchesMax: number,
     lowest = offset,
-  ): Promise<PieceResult | null> {
+  ): Promise<ChunkResult | null> {
     const { spec, search } = this.context;
     const { charactersMax, to, range: { partition } } = this;
     let fetched: FetchedBatches;
@@ -191,7 +191,7 @@ export class PartitionScan {
       const logStart = await listOffset(this.context.client, spec.topic, partition, EARLIEST);
       this.from = Math.max(this.from, Math.min(to, logStart));
       if (logStart <= offset || logStart >= to) return null;
-      return await this.look(logStart, keep, matchesMax);
+      return await this.searchFrom(logStart, keep, matchesMax);
     }
     if (fetched.bytes.length === 0) return null;
     const from = Math.max(lowest, Math.min(offset, new BatchView(fetched.bytes).baseOffset));
@@ -215,7 +215,7 @@ export class PartitionScan {
       const { topicId } = spec.export;
       return fetchExisting(client, { topic, topicId, partition, offset: from }, options);
     }
-    return client.retrying(async () => {
+    return client.withRetries(async () => {
       const response = await fetchStored(client, topic, new Map([[partition, from]]), options);
       return response.get(partition)!;
     });

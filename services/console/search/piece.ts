@@ -11,7 +11,7 @@ import type { Unreadable } from "../api/records.ts";
 import { type Format, SHOWN_BYTES_MAX } from "../records/content.ts";
 import { Masks } from "../records/masks.ts";
 import { RecordView } from "../records/record_view.ts";
-import { storedBatches, type StoredRecord, type Wanted } from "../records/stored_records.ts";
+import { type BatchFilter, storedBatches, type StoredRecord } from "../records/stored_records.ts";
 import { Matcher } from "./matcher.ts";
 import {
   mayBeMarked,
@@ -38,7 +38,7 @@ export interface SearchSpec {
   };
 }
 
-export interface Piece {
+export interface Chunk {
   readonly spec: SearchSpec;
   readonly schemas: readonly PortableSchema[];
   readonly partition: number;
@@ -52,16 +52,16 @@ export interface Piece {
   readonly charactersMax: number;
 }
 
-export interface Found {
+export interface Match {
   readonly offset: number;
   readonly timestamp: number;
   /** The record, as JSON or a line of CSV. */
   readonly text: string;
 }
 
-export interface PieceResult {
+export interface ChunkResult {
   /** In offset order. */
-  readonly found: readonly Found[];
+  readonly found: readonly Match[];
   /**
    * The offsets that were searched. The rest of the chunk was omitted because of the match limits.
    */
@@ -81,23 +81,23 @@ export interface PieceResult {
 
 /** Collects the first or last matches, up to the limits. */
 class Matches {
-  found: Found[] = [];
+  found: Match[] = [];
   private characters = 0;
   /** The offset after the last dropped match, or null if none was dropped. */
   edge: number | null = null;
 
-  constructor(private readonly piece: Piece) {}
+  constructor(private readonly chunk: Chunk) {}
 
   get isFull(): boolean {
-    const { matchesMax, charactersMax } = this.piece;
+    const { matchesMax, charactersMax } = this.chunk;
     return this.found.length >= matchesMax || this.characters >= charactersMax;
   }
 
-  add(each: Found): void {
+  add(each: Match): void {
     this.found.push(each);
     this.characters += each.text.length;
-    if (this.piece.keep === "first") return;
-    const { matchesMax, charactersMax } = this.piece;
+    if (this.chunk.keep === "first") return;
+    const { matchesMax, charactersMax } = this.chunk;
     while (
       this.found.length > matchesMax ||
       (this.found.length > 1 && this.characters > charactersMax)
@@ -109,7 +109,7 @@ class Matches {
   }
 }
 
-function batchFilterOf({ fromTime, toTime }: SearchSpec, matcher: Matcher): Wanted {
+function batchFilterOf({ fromTime, toTime }: SearchSpec, matcher: Matcher): BatchFilter {
   return {
     batch: (batch) =>
       !batch.isControl && batch.maxTimestamp >= fromTime &&
@@ -122,7 +122,7 @@ function isInTimeRange({ timestamp }: StoredRecord, { fromTime, toTime }: Search
   return timestamp >= fromTime && timestamp < toTime;
 }
 
-export async function searchPiece(chunk: Piece): Promise<PieceResult> {
+export async function searchChunk(chunk: Chunk): Promise<ChunkResult> {
   const { decode, needed } = await schemaReader(chunk.schemas);
   const { spec, partition, fetched, from, to, keep } = chunk;
   const { topic, filter } = spec;
@@ -143,7 +143,7 @@ export async function searchPiece(chunk: Piece): Promise<PieceResult> {
   const unreadable: Unreadable[] = [];
   let [bytes, records, next, firstTime, lastTime] = [0, 0, from, Infinity, -Infinity];
   let hasGaps = false;
-  const result = (to: number): PieceResult => ({
+  const result = (to: number): ChunkResult => ({
     found: matches.found,
     from: matches.edge ?? from,
     to,

@@ -6,7 +6,7 @@ import type { ClusterClient } from "../../../client/cluster.ts";
 import type { Clock } from "../../../lib/async/clock.ts";
 import type { Unreadable } from "../api/records.ts";
 import type { Search } from "../api/searches.ts";
-import type { Found } from "./piece.ts";
+import type { Match } from "./piece.ts";
 import type { TopicScan } from "./topic_scan.ts";
 
 /** A search pauses after scanning this many bytes. */
@@ -42,18 +42,18 @@ export class SearchJob {
   private state: Search["state"] = "waiting";
   private pausedBy: Search["pausedBy"] = null;
   private error: string | null = null;
-  private readonly kept: Found[] = [];
-  private keptCharacters = 0;
+  private readonly retained: Match[] = [];
+  private retainedCharacters = 0;
   /** The number of matches that are no longer retained. */
   private dropped = 0;
   private searchedBytes = 0;
   private searchedRecords = 0;
   private readonly unreadable: Unreadable[] = [];
-  private watchedMs: number;
+  private lastPolledMs: number;
   private stopped = false;
 
   constructor(private readonly options: SearchJobOptions) {
-    this.watchedMs = options.clock.monotonic();
+    this.lastPolledMs = options.clock.monotonic();
   }
 
   get id(): string {
@@ -64,24 +64,24 @@ export class SearchJob {
     return this.options.topic;
   }
 
-  get isAtRest(): boolean {
+  get isInactive(): boolean {
     return this.state !== "running" && this.state !== "waiting";
   }
 
   /** The time since the search was last polled. */
-  get unwatchedMs(): number {
-    return this.options.clock.monotonic() - this.watchedMs;
+  get unpolledMs(): number {
+    return this.options.clock.monotonic() - this.lastPolledMs;
   }
 
   private get found(): number {
-    return this.dropped + this.kept.length;
+    return this.dropped + this.retained.length;
   }
 
   /** Marks the search as queued until a slot is free. */
   wait(): void {
     this.state = "waiting";
     this.pausedBy = null;
-    this.watchedMs = this.options.clock.monotonic();
+    this.lastPolledMs = this.options.clock.monotonic();
   }
 
   /** Runs until the search pauses, is stopped or completes. */
@@ -101,7 +101,7 @@ export class SearchJob {
         this.searchedRecords += step.records;
         const remaining = UNREADABLE_MAX - this.unreadable.length;
         this.unreadable.push(...step.unreadable.slice(0, remaining));
-        for (const each of step.found) this.keep(each);
+        for (const each of step.found) this.retain(each);
       }
       this.state = "done";
     } catch (error) {
@@ -113,29 +113,29 @@ export class SearchJob {
   private reasonToPause(bytesMax: number, foundMax: number): Search["pausedBy"] {
     if (this.found >= foundMax) return "matches";
     if (this.searchedBytes >= bytesMax) return "bytes";
-    return this.unwatchedMs > UNPOLLED_MS_MAX ? "nobody" : null;
+    return this.unpolledMs > UNPOLLED_MS_MAX ? "nobody" : null;
   }
 
-  private keep(found: Found): void {
-    this.kept.push(found);
-    this.keptCharacters += found.text.length;
-    while (this.keptCharacters > RETAINED_CHARACTERS_MAX) {
-      this.keptCharacters -= this.kept.shift()!.text.length;
+  private retain(found: Match): void {
+    this.retained.push(found);
+    this.retainedCharacters += found.text.length;
+    while (this.retainedCharacters > RETAINED_CHARACTERS_MAX) {
+      this.retainedCharacters -= this.retained.shift()!.text.length;
       this.dropped++;
     }
   }
 
   /** Returns the search's status as JSON, with the matches from index `after`. */
-  answer(after: number): string {
+  poll(after: number): string {
     const { id, topic, scan } = this.options;
-    this.watchedMs = this.options.clock.monotonic();
+    this.lastPolledMs = this.options.clock.monotonic();
     const items: string[] = [];
     const start = Math.max(0, after - this.dropped);
     let characters = 0;
-    for (let i = start; i < this.kept.length && items.length < RESPONSE_MATCHES_MAX; i++) {
-      characters += this.kept[i].text.length;
+    for (let i = start; i < this.retained.length && items.length < RESPONSE_MATCHES_MAX; i++) {
+      characters += this.retained[i].text.length;
       if (items.length > 0 && characters > RESPONSE_CHARACTERS_MAX) break;
-      items.push(this.kept[i].text);
+      items.push(this.retained[i].text);
     }
     const state: Omit<Search, "items"> = {
       id,
@@ -148,7 +148,7 @@ export class SearchJob {
       searchedRecords: this.searchedRecords,
       reachedTime: scan.reachedTime,
       found: this.found,
-      next: this.dropped + Math.min(start, this.kept.length) + items.length,
+      next: this.dropped + Math.min(start, this.retained.length) + items.length,
       unreadable: this.unreadable,
     };
     return `${JSON.stringify(state).slice(0, -1)},"items":[${items.join(",")}]}`;

@@ -3,7 +3,7 @@ import type { Caller, ServiceHost } from "../../host.ts";
 import { every, type Timer } from "../../../lib/async/clock.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { MATCHES_LIMIT, type SearchRequest } from "../api/searches.ts";
-import { toldProblem } from "../http/problem.ts";
+import { problemOrInternalError } from "../http/problem.ts";
 import { openScan } from "./open_scan.ts";
 import { SearchInWorker } from "./search_in_worker.ts";
 import { SearchJob } from "./search_job.ts";
@@ -17,7 +17,7 @@ const SWEEP_MS = 30_000;
 
 interface SearchEntry {
   readonly job: SearchJob;
-  readonly asker: Caller;
+  readonly caller: Caller;
   readonly request: SearchRequest;
   /** Stops watching the caller's credential. */
   readonly unwatch: () => void;
@@ -30,24 +30,25 @@ export class Searches {
   private running = 0;
   private sweep: Timer | null = null;
 
-  constructor(private readonly surface: ServiceHost) {
-    this.worker = new SearchInWorker(surface.clock);
+  constructor(private readonly serviceHost: ServiceHost) {
+    this.worker = new SearchInWorker(serviceHost.clock);
   }
 
   /** Starts a search. Throws `KafkaError` and `ConditionError`. */
-  async begin(caller: Caller, topic: string, request: SearchRequest): Promise<SearchJob> {
-    this.makeRoom();
-    const { surface: serviceHost, worker } = this;
+  async start(caller: Caller, topic: string, request: SearchRequest): Promise<SearchJob> {
+    this.evictIfFull();
+    const { serviceHost, worker } = this;
     const { limit: matchesMax = MATCHES_LIMIT, ...planned } = request;
-    const options = { surface: serviceHost, asker: caller, worker, order: "newest" } as const;
+    const options = { serviceHost, caller, worker, order: "newest" } as const;
     const { scan, client } = await openScan(topic, planned, options);
     const { clock } = serviceHost;
     const id = crypto.randomUUID();
-    const describe = (error: unknown) => toldProblem(error, serviceHost.logger, "search").message;
+    const describe = (error: unknown) =>
+      problemOrInternalError(error, serviceHost.logger, "search").message;
     const job = new SearchJob({ id, topic, scan, client, clock, matchesMax, describe });
     const unwatch = serviceHost.watchAccess(caller, null, () => this.remove(job));
-    this.searches.set(id, { job, asker: caller, request, unwatch });
-    this.sweep ??= every(clock, SWEEP_MS, () => this.forgetOld());
+    this.searches.set(id, { job, caller, request, unwatch });
+    this.sweep ??= every(clock, SWEEP_MS, () => this.removeExpired());
     this.enqueue(job);
     return job;
   }
@@ -58,8 +59,8 @@ export class Searches {
    */
   find(id: string, caller: Caller): SearchEntry {
     const found = this.searches.get(id);
-    if (found !== undefined && isSameCaller(found.asker, caller)) {
-      this.surface.requireAccess(caller, found.job.topic);
+    if (found !== undefined && isSameCaller(found.caller, caller)) {
+      this.serviceHost.requireAccess(caller, found.job.topic);
       return found;
     }
     const message = "The search does not exist or has expired. Start a new search.";
@@ -68,7 +69,7 @@ export class Searches {
 
   /** Resumes a paused search. */
   resume(job: SearchJob): void {
-    if (job.isAtRest) this.enqueue(job);
+    if (job.isInactive) this.enqueue(job);
   }
 
   remove({ id }: SearchJob): void {
@@ -102,11 +103,11 @@ export class Searches {
    * Evicts an inactive search if the limit is reached. Throws THROTTLING_QUOTA_EXCEEDED if all are
    * active.
    */
-  private makeRoom(): void {
+  private evictIfFull(): void {
     if (this.searches.size < SEARCHES_MAX) return;
     const [oldest] = [...this.searches.values()]
-      .filter(({ job }) => job.isAtRest)
-      .sort((a, b) => b.job.unwatchedMs - a.job.unwatchedMs);
+      .filter(({ job }) => job.isInactive)
+      .sort((a, b) => b.job.unpolledMs - a.job.unpolledMs);
     if (oldest === undefined) {
       throw new KafkaError(
         "THROTTLING_QUOTA_EXCEEDED",
@@ -116,9 +117,9 @@ export class Searches {
     this.remove(oldest.job);
   }
 
-  private forgetOld(): void {
+  private removeExpired(): void {
     for (const { job } of [...this.searches.values()]) {
-      if (job.isAtRest && job.unwatchedMs > RETENTION_MS) this.remove(job);
+      if (job.isInactive && job.unpolledMs > RETENTION_MS) this.remove(job);
     }
   }
 

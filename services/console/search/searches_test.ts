@@ -30,7 +30,7 @@ async function produce(api: ConsoleNode, records: Iterable<Written>): Promise<vo
 
 /** Runs a search until it completes or pauses. */
 async function search(api: ConsoleNode, request: SearchRequest): Promise<Search> {
-  const started = await api.ask("POST", "/topics/orders/searches", request);
+  const started = await api.request("POST", "/topics/orders/searches", request);
   assertEquals([started.status, started.body.error?.message], [201, undefined]);
   return await waitUntilInactive(api, started.body.id);
 }
@@ -38,7 +38,7 @@ async function search(api: ConsoleNode, request: SearchRequest): Promise<Search>
 async function waitUntilInactive(api: ConsoleNode, id: string): Promise<Search> {
   return await waitFor(
     async () => {
-      const { body } = await api.ask("GET", `/searches/${id}`);
+      const { body } = await api.request("GET", `/searches/${id}`);
       const state = Search.parse(body);
       if (state.state !== "waiting" && state.state !== "running") return state;
     },
@@ -87,15 +87,15 @@ Deno.test("search: pauses at the match limit and resumes where it stopped", asyn
   const deadline = new Deadline("all results");
   for (let { id, next } = first, found = 0; found < 2_000;) {
     deadline.check();
-    const { body } = await api.ask("GET", `/searches/${id}?after=${next}`);
+    const { body } = await api.request("GET", `/searches/${id}?after=${next}`);
     texts.push(...textsOf(body));
     ({ next, found } = body);
     if (next < found || body.state === "done") continue;
-    await api.ask("POST", `/searches/${id}/continue`);
+    await api.request("POST", `/searches/${id}/continue`);
     const state = await waitUntilInactive(api, id);
     found = Math.min(found, state.found);
   }
-  const { body } = await api.ask("GET", `/searches/${first.id}?after=${texts.length}`);
+  const { body } = await api.request("GET", `/searches/${first.id}?after=${texts.length}`);
   texts.push(...textsOf(body));
   assertEquals(texts, records.map(({ text }) => text).toReversed());
 });
@@ -116,15 +116,15 @@ Deno.test("search: filters by time, key, header and tombstone, and finds out-of-
   assertEquals(await found({ key: "k", tombstones: false }), ["b"]);
   assertEquals(await found({ headers: [{ name: "trace", value: "1" }] }), ["c"]);
   assertEquals(await found({ text: "at" }), ["late"]);
-  const started = await api.ask("POST", "/topics/orders/searches", { fields: ["n == 1"] });
+  const started = await api.request("POST", "/topics/orders/searches", { fields: ["n == 1"] });
   assertEquals([started.status, started.body.error.name], [409, "INVALID_REQUEST"]);
-  assertEquals((await api.ask("POST", "/topics/orders/searches", {}, "view")).status, 403);
-  assertEquals((await api.ask("GET", "/searches/none")).status, 404);
+  assertEquals((await api.request("POST", "/topics/orders/searches", {}, "view")).status, 403);
+  assertEquals((await api.request("GET", "/searches/none")).status, 404);
 });
 
 Deno.test("search: records with a schema are matched by their decoded content", async () => {
   await using api = await start(1, { "takhin.mask.fields": "email" });
-  const registry = registryOf(api.node.broker.surface);
+  const registry = registryOf(api.node.broker.serviceHost);
   const text = JSON.stringify({
     type: "record",
     name: "Order",

@@ -3,7 +3,7 @@
  * always scanned next, so matches arrive in order and all partitions have reached about the same
  * time whenever the scan stops.
  */
-import type { Found } from "./piece.ts";
+import type { Match } from "./piece.ts";
 import {
   type PartitionRange,
   PartitionScan,
@@ -22,7 +22,7 @@ const SHARE_CHARACTERS_MAX = 1024 * 1024;
 
 export interface ScanStep extends Step {
   /** The matches that are ready to be returned, in order. */
-  readonly found: readonly Found[];
+  readonly found: readonly Match[];
 }
 
 const NO_STEP: Step = { bytes: 0, records: 0, unreadable: [] };
@@ -76,14 +76,14 @@ export class TopicScan {
   async step(matchesMax: number): Promise<ScanStep> {
     const ready = this.takeReady(matchesMax);
     if (ready.length > 0) return { ...NO_STEP, found: ready };
-    const next = this.behind();
+    const next = this.furthestBehind();
     if (next === undefined) return { ...NO_STEP, found: [] };
     const step = await next.step(matchesMax);
     return { ...step, found: this.takeReady(matchesMax) };
   }
 
   /** Returns the partition that blocks the merge. */
-  private behind(): PartitionScan | undefined {
+  private furthestBehind(): PartitionScan | undefined {
     const open = this.partitions.filter(({ isDone, found }) => !isDone && found.length === 0);
     if (this.order === "offset") return open[0];
     return open.reduce<PartitionScan | undefined>(
@@ -93,8 +93,8 @@ export class TopicScan {
     );
   }
 
-  private takeReady(countMax: number): Found[] {
-    const ready: Found[] = [];
+  private takeReady(countMax: number): Match[] {
+    const ready: Match[] = [];
     while (ready.length < countMax) {
       const first = this.firstFound();
       if (first === undefined) break;

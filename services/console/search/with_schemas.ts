@@ -1,7 +1,7 @@
 /** Searches chunks, loading the schemas that their records need on demand. */
 import type { Serdes } from "../../registry/serdes.ts";
-import type { SearchPiece } from "./partition_scan.ts";
-import type { Piece, PieceResult } from "./piece.ts";
+import type { SearchChunk } from "./partition_scan.ts";
+import type { Chunk, ChunkResult } from "./piece.ts";
 import type { PortableSchema, SchemaNeed } from "./portable_schemas.ts";
 
 /** Returns the registry that decodes keys or values, or null to leave them undecoded. */
@@ -10,8 +10,8 @@ export type RegistryFor = (isKey: boolean) => Promise<Serdes | null>;
 /** The result caches schemas, so it serves one search. */
 export function withSchemas(
   registryFor: RegistryFor,
-  search: (chunk: Piece) => Promise<PieceResult>,
-): SearchPiece {
+  search: (chunk: Chunk) => Promise<ChunkResult>,
+): SearchChunk {
   const schemas: PortableSchema[] = [];
   return async (chunk) => {
     for (;;) {

@@ -10,7 +10,7 @@ import { stateOf } from "./cluster_state.ts";
 
 /** The registered brokers that are fenced. Metadata omits them. */
 async function fencedBrokers(serviceHost: ServiceHost): Promise<number[]> {
-  const { errorCode, errorMessage, brokers } = await stateOf(serviceHost).nodes.client.ask(
+  const { errorCode, errorMessage, brokers } = await stateOf(serviceHost).nodes.client.request(
     DescribeCluster,
     { includeFencedBrokers: true },
   );
@@ -55,8 +55,8 @@ export async function availabilityOf(
     nodes.client.nodes(),
     fencedBrokers(serviceHost),
     serviceHost.reports.own("problems"),
-    nodes.askAll(async (node) => {
-      await nodes.client.askNode(node, Metadata, { topics: [] });
+    nodes.queryAll(async (node) => {
+      await nodes.client.sendToNode(node, Metadata, { topics: [] });
       return [node.id];
     }),
   ]);
@@ -66,7 +66,7 @@ export async function availabilityOf(
     hasController: !problems.some(({ code }) => code === "noController"),
     unavailableBrokers: ascending([...fenced, ...unresponsive]),
     unavailablePartitionCount: await serviceHost.pacer.run(
-      countUnavailable(serviceHost, responding, serviceHost.sightOf(caller, "TOPIC")),
+      countUnavailable(serviceHost, responding, serviceHost.describeFilter(caller, "TOPIC")),
     ),
   };
 }

@@ -1,7 +1,7 @@
 import { TestCluster } from "../../../tests/support/test_cluster.ts";
 import { requireNoError } from "../../../client/cluster.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { pause } from "../../../lib/async/clock.ts";
+import { sleep } from "../../../lib/async/clock.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { availabilityOf } from "./availability.ts";
 
@@ -22,11 +22,11 @@ Deno.test("availability: a follower that outlives the quorum reports no controll
     "takhin.http.address": "127.0.0.1:0",
   }));
   const { other: survivor } = await cluster.controllers();
-  const { surface: serviceHost } = survivor.broker!;
-  using client = serviceHost.ownClient("test");
+  const { serviceHost } = survivor.broker!;
+  using client = serviceHost.internalClient("test");
   const assignments = [[1, 2, 3], [2, 3, 1], [3, 1, 2]]
     .map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds }));
-  const { topics: [{ errorCode }] } = await client.ask(CreateTopics, {
+  const { topics: [{ errorCode }] } = await client.request(CreateTopics, {
     topics: [{ name: "orders", numPartitions: -1, replicationFactor: -1, assignments }],
     timeoutMs: 30_000,
   });
@@ -37,7 +37,7 @@ Deno.test("availability: a follower that outlives the quorum reports no controll
       JSON.stringify(await availabilityOf(serviceHost, ADMIN)) === JSON.stringify(expected);
     for (let poll = 0; poll < POLLS_MAX; poll++) {
       if (await matches()) return;
-      await pause(serviceHost.clock, POLL_MS);
+      await sleep(serviceHost.clock, POLL_MS);
     }
     assertEquals<unknown>(await availabilityOf(serviceHost, ADMIN), expected);
   };

@@ -2,9 +2,9 @@
 import type { Caller, ServiceHost } from "../../host.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 
-export interface By {
-  readonly surface: ServiceHost;
-  readonly asker: Caller;
+export interface CallerContext {
+  readonly serviceHost: ServiceHost;
+  readonly caller: Caller;
   /** A cluster client that acts with the caller's permissions. */
   readonly cluster: ClusterClient;
 }

@@ -6,14 +6,14 @@ import { ProducerIdentities } from "../../../client/producer/producer_identity.t
 import {
   type GroupListing,
   listedGroups,
-  type Readers,
-  readersOf,
+  type TopicConsumers,
+  topicConsumersOf,
 } from "./groups/group_offsets.ts";
 import { type GroupLags, groupLags } from "./groups/group_lags.ts";
 import { type LogSizes, logSizes } from "./topics/log_sizes.ts";
 import { Nodes } from "./nodes.ts";
 import { RecordTimes } from "./groups/record_times.ts";
-import { Survey } from "./refreshing_cache.ts";
+import { RefreshingCache } from "./refreshing_cache.ts";
 import { type TopicOffsets, topicOffsets } from "./topics/topic_offsets.ts";
 import { Rates, Trends } from "./trends.ts";
 
@@ -24,11 +24,11 @@ export class ClusterState {
    */
   private readonly client: ClusterClient;
   readonly nodes: Nodes;
-  readonly offsets: Survey<ReadonlyMap<string, TopicOffsets>>;
-  readonly sizes: Survey<LogSizes>;
-  readonly groups: Survey<GroupListing>;
-  readonly readers: Survey<Readers>;
-  readonly lags: Survey<GroupLags>;
+  readonly offsets: RefreshingCache<ReadonlyMap<string, TopicOffsets>>;
+  readonly sizes: RefreshingCache<LogSizes>;
+  readonly groups: RefreshingCache<GroupListing>;
+  readonly consumers: RefreshingCache<TopicConsumers>;
+  readonly lags: RefreshingCache<GroupLags>;
   readonly times: RecordTimes;
   /** Lag trends, by group and optionally by partition. */
   readonly trends: Trends;
@@ -36,45 +36,45 @@ export class ClusterState {
   readonly rates: Rates;
   readonly identities: ProducerIdentities;
 
-  constructor(private readonly surface: ServiceHost) {
-    const { clock, pacer } = surface;
-    this.client = surface.ownClient("console");
+  constructor(private readonly serviceHost: ServiceHost) {
+    const { clock, pacer } = serviceHost;
+    this.client = serviceHost.internalClient("console");
     const monitor = new BrokerMonitor({
-      open: () => surface.ownClient("console"),
+      open: () => serviceHost.internalClient("console"),
       clock,
-      localId: surface.nodeId,
+      localId: serviceHost.nodeId,
     });
     const nodes = this.nodes = new Nodes(this.client, monitor, pacer, clock);
     const sizeOf = ({ size }: { readonly size: number }) => size;
-    const hasAllGroups = ({ unavailableCoordinators }: GroupListing | Readers) =>
+    const hasAllGroups = ({ unavailableCoordinators }: GroupListing | TopicConsumers) =>
       unavailableCoordinators.length === 0;
-    this.offsets = new Survey<ReadonlyMap<string, TopicOffsets>>(
+    this.offsets = new RefreshingCache<ReadonlyMap<string, TopicOffsets>>(
       clock,
-      () => topicOffsets(nodes, [...surface.topics.values()]),
+      () => topicOffsets(nodes, [...serviceHost.topics.values()]),
       sizeOf,
       (topics) => topics.values().every(({ unavailable }) => unavailable.length === 0),
     );
-    this.sizes = new Survey(
+    this.sizes = new RefreshingCache(
       clock,
-      () => logSizes(nodes, surface.topics),
+      () => logSizes(nodes, serviceHost.topics),
       ({ replicas }) => replicas.size,
       ({ missingNodes }) => missingNodes.length === 0,
     );
-    this.groups = new Survey<GroupListing>(
+    this.groups = new RefreshingCache<GroupListing>(
       clock,
-      () => listedGroups(nodes, surface.topics),
+      () => listedGroups(nodes, serviceHost.topics),
       ({ byId }) => byId.size,
       hasAllGroups,
     );
-    this.readers = new Survey<Readers>(
+    this.consumers = new RefreshingCache<TopicConsumers>(
       clock,
-      async () => await readersOf(nodes, await this.groups.get()),
+      async () => await topicConsumersOf(nodes, await this.groups.get()),
       ({ byGroup }) => byGroup.size,
       hasAllGroups,
     );
-    this.lags = new Survey<GroupLags>(
+    this.lags = new RefreshingCache<GroupLags>(
       clock,
-      () => groupLags(surface, this),
+      () => groupLags(serviceHost, this),
       ({ byGroup }) => byGroup.size,
       ({ isComplete }) => isComplete,
     );
@@ -86,11 +86,11 @@ export class ClusterState {
 
   /** Unix time in milliseconds. */
   get now(): number {
-    return this.surface.clock.now();
+    return this.serviceHost.clock.now();
   }
 
   close(): void {
-    for (const cache of [this.offsets, this.sizes, this.groups, this.readers, this.lags]) {
+    for (const cache of [this.offsets, this.sizes, this.groups, this.consumers, this.lags]) {
       cache.close();
     }
     this.client.close();

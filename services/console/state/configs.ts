@@ -1,5 +1,10 @@
 /** Describes, searches and alters the configs of topics, brokers, groups and other entities. */
-import { type ClusterClient, mayPass, type Node, requireNoError } from "../../../client/cluster.ts";
+import {
+  type ClusterClient,
+  isRetriableError,
+  type Node,
+  requireNoError,
+} from "../../../client/cluster.ts";
 import type { ServiceHost } from "../../host.ts";
 import type { BrokerConfig } from "../../../config/broker_config.ts";
 import { CLEANUP_POLICY, findInternalTopic } from "../../../config/internal_topics.ts";
@@ -97,8 +102,8 @@ async function describe(
   };
   const node = await nodeOf(client, entities[0]);
   const { results } = node === null
-    ? await client.ask(DescribeConfigs, body)
-    : await client.askNode(node, DescribeConfigs, body);
+    ? await client.request(DescribeConfigs, body)
+    : await client.sendToNode(node, DescribeConfigs, body);
   return results;
 }
 
@@ -169,7 +174,7 @@ async function entitiesOf(
     : [];
   const kinds = all.filter((kind) => kind !== "topic");
   if (kinds.length === 0) return topics;
-  const response = await client.ask(ListConfigResources, {
+  const response = await client.request(ListConfigResources, {
     resourceTypes: kinds.map((kind) => TYPES[kind]),
   });
   requireNoError(response.errorCode);
@@ -213,7 +218,7 @@ export async function allConfigs(
       const isOffline = error instanceof KafkaError &&
         error.errorName === "BROKER_ID_NOT_REGISTERED";
       // Skip brokers that are offline.
-      if (!isOffline && !(perBroker.includes(chunk[0]) && mayPass(error))) throw error;
+      if (!isOffline && !(perBroker.includes(chunk[0]) && isRetriableError(error))) throw error;
       return [] as Awaited<ReturnType<typeof describe>>;
     });
     for (const [i, { configs }] of results.entries()) {
@@ -279,8 +284,8 @@ export async function alterConfigs(
   };
   const node = await nodeOf(client, entity);
   const { responses: [{ errorCode, errorMessage }] } = node === null
-    ? await client.ask(IncrementalAlterConfigs, body)
-    : await client.askNode(node, IncrementalAlterConfigs, body);
+    ? await client.request(IncrementalAlterConfigs, body)
+    : await client.sendToNode(node, IncrementalAlterConfigs, body);
   requireNoError(errorCode, errorMessage);
 }
 

@@ -2,7 +2,7 @@
 import { ifAvailable } from "../../../client/availability.ts";
 import type { BrokerMonitor } from "../../../client/broker_monitor.ts";
 import { type ClusterClient, type Node } from "../../../client/cluster.ts";
-import { type Clock, pause } from "../../../lib/async/clock.ts";
+import { type Clock, sleep } from "../../../lib/async/clock.ts";
 import type { Pacer } from "../../../lib/async/pacer.ts";
 import { isRetriable } from "../../../protocol/errors.ts";
 
@@ -25,7 +25,7 @@ export class Nodes {
    * Queries each broker for its items, `size` at a time, yielding between requests. Results from
    * unavailable brokers are omitted.
    */
-  async ask<T, R>(
+  async query<T, R>(
     byNode: ReadonlyMap<number, readonly T[]>,
     size: number,
     query: (node: Node, chunk: readonly T[]) => Promise<readonly R[]>,
@@ -38,7 +38,7 @@ export class Nodes {
         const found: R[][] = [];
         for (let i = 0; node !== undefined && i < items.length; i += size) {
           if (i > 0) await this.pacer.rest();
-          found.push([...await this.askOne(node, () => query(node, items.slice(i, i + size)))]);
+          found.push([...await this.queryOne(node, () => query(node, items.slice(i, i + size)))]);
         }
         return found.flat();
       }),
@@ -47,24 +47,27 @@ export class Nodes {
   }
 
   /** Runs the same query against all brokers, omitting those that are unavailable. */
-  async askAll<R>(query: (node: Node) => Promise<readonly R[]>): Promise<R[]> {
+  async queryAll<R>(query: (node: Node) => Promise<readonly R[]>): Promise<R[]> {
     const nodes = await this.client.nodes();
-    return (await Promise.all(nodes.map((node) => this.askOne(node, () => query(node))))).flat();
+    return (await Promise.all(nodes.map((node) => this.queryOne(node, () => query(node))))).flat();
   }
 
   /**
    * Retries while the response contains retriable error codes, such as after a leader election or
    * while a coordinator is loading. Resolves to the last response, which may still contain them.
    */
-  async whole<T>(query: () => Promise<T>, codesOf: (response: T) => readonly number[]): Promise<T> {
+  async retrying<T>(
+    query: () => Promise<T>,
+    codesOf: (response: T) => readonly number[],
+  ): Promise<T> {
     for (let attempt = 1, backoffMs = RETRY_MS;; attempt++, backoffMs *= 2) {
       const response = await query();
       if (attempt === ATTEMPTS_MAX || !codesOf(response).some(isRetriable)) return response;
-      await pause(this.clock, backoffMs);
+      await sleep(this.clock, backoffMs);
     }
   }
 
-  private async askOne<R>(node: Node, query: () => Promise<readonly R[]>): Promise<readonly R[]> {
+  private async queryOne<R>(node: Node, query: () => Promise<readonly R[]>): Promise<readonly R[]> {
     return await ifAvailable(this.monitor.read(node, query)) ?? [];
   }
 

@@ -2,7 +2,7 @@
 import { type Caller, isInternalTopic, type ServiceHost } from "../../host.ts";
 import { ifAvailable } from "../../../client/availability.ts";
 import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
-import { atMost } from "../../../lib/async/clock.ts";
+import { awaitWithTimeout } from "../../../lib/async/clock.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
 import { VERSION } from "../../../lib/version.ts";
 import { DescribeQuorum } from "../../../protocol/messages/55_describe_quorum.ts";
@@ -61,7 +61,7 @@ const QUORUM_MS_MAX = 2_000;
 const NO_QUORUM: Quorum = { leaderId: -1, voters: new Set(), lags: new Map() };
 
 async function quorumOf(cluster: ClusterClient): Promise<Quorum> {
-  const { errorCode, topics } = await cluster.ask(DescribeQuorum, {
+  const { errorCode, topics } = await cluster.request(DescribeQuorum, {
     topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }],
   });
   requireNoError(errorCode);
@@ -124,16 +124,16 @@ export async function clusterOverview(
 ): Promise<Cluster> {
   const state = stateOf(serviceHost);
   const [described, quorum, sizes, groups, problems, totals] = await Promise.all([
-    cluster.ask(DescribeCluster, {
+    cluster.request(DescribeCluster, {
       includeClusterAuthorizedOperations: false,
       includeFencedBrokers: true,
     }),
-    atMost(serviceHost.clock, QUORUM_MS_MAX, ifAvailable(quorumOf(cluster)))
+    awaitWithTimeout(serviceHost.clock, QUORUM_MS_MAX, ifAvailable(quorumOf(cluster)))
       .then((quorum) => quorum ?? NO_QUORUM),
     state.sizes.get(),
     state.groups.get(),
     problemsOf(serviceHost, caller),
-    serviceHost.pacer.run(totalsOf(serviceHost, serviceHost.sightOf(caller, "TOPIC"))),
+    serviceHost.pacer.run(totalsOf(serviceHost, serviceHost.describeFilter(caller, "TOPIC"))),
   ]);
   requireNoError(described.errorCode, described.errorMessage);
   const disks = Map.groupBy(sizes.directories, ({ nodeId }) => nodeId);
@@ -165,7 +165,7 @@ export async function clusterOverview(
       metadataLag: quorum.lags.get(id) ?? null,
     };
   });
-  const canDescribe = serviceHost.sightOf(caller, "GROUP");
+  const canDescribe = serviceHost.describeFilter(caller, "GROUP");
   return {
     clusterId: serviceHost.clusterId,
     nodeId: serviceHost.nodeId,

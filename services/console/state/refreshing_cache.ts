@@ -1,5 +1,5 @@
 /** Caches a value that is expensive to load, for a time proportional to its load cost. */
-import { atMost, type Clock, type Timer } from "../../../lib/async/clock.ts";
+import { awaitWithTimeout, type Clock, type Timer } from "../../../lib/async/clock.ts";
 
 /** A cached value is refreshed once its age exceeds this multiple of its load time. */
 const AGE_PER_COST = 400;
@@ -25,64 +25,64 @@ const INCOMPLETE_AGE_MS_MAX = 10_000;
 /** A value that has not been refreshed for this long is evicted. */
 const IDLE_MS_MAX = 10 * 60_000;
 
-export class Survey<T> {
-  private known: { readonly value: T; readonly atMs: number; readonly costMs: number } | null =
+export class RefreshingCache<T> {
+  private cached: { readonly value: T; readonly atMs: number; readonly costMs: number } | null =
     null;
-  private underWay: Promise<T> | null = null;
-  private forgetting: Timer | null = null;
+  private inFlight: Promise<T> | null = null;
+  private evictionTimer: Timer | null = null;
   private isClosed = false;
 
   /** @param countOf Returns the number of topics or groups in a value. */
   constructor(
     private readonly clock: Clock,
-    private readonly find: () => Promise<T>,
+    private readonly load: () => Promise<T>,
     private readonly countOf: (value: T) => number,
     private readonly isComplete: (value: T) => boolean = () => true,
   ) {}
 
   async get(): Promise<T> {
-    const { known: cached } = this;
+    const { cached } = this;
     if (cached === null || this.countOf(cached.value) <= UNCACHED_ITEMS_MAX) {
-      return await this.renewed();
+      return await this.refreshed();
     }
     const ageMs = this.clock.monotonic() - cached.atMs;
     const freshMs = this.isComplete(cached.value) ? AGE_MS_MAX : INCOMPLETE_AGE_MS_MAX;
     if (ageMs <= cached.costMs * AGE_PER_COST && ageMs <= freshMs) return cached.value;
-    const refreshed = this.renewed();
+    const refreshed = this.refreshed();
     if (cached.costMs <= WAIT_MS_MAX || ageMs > AGE_MS_MAX) return await refreshed;
     refreshed.catch(() => {}); // The next caller that waits for a refresh sees the error.
     return cached.value;
   }
 
   /** When the cached value was loaded, on the monotonic clock. */
-  get foundMs(): number {
-    return this.known?.atMs ?? this.clock.monotonic();
+  get loadedMs(): number {
+    return this.cached?.atMs ?? this.clock.monotonic();
   }
 
   /** Like `get`, but resolves to null if no value is available within `ms`. */
   within(ms: number): Promise<T | null> {
-    return atMost(this.clock, ms, this.get());
+    return awaitWithTimeout(this.clock, ms, this.get());
   }
 
-  private renewed(): Promise<T> {
-    return this.underWay ??= this.renew().finally(() => this.underWay = null);
+  private refreshed(): Promise<T> {
+    return this.inFlight ??= this.refresh().finally(() => this.inFlight = null);
   }
 
-  private async renew(): Promise<T> {
+  private async refresh(): Promise<T> {
     const startMs = this.clock.monotonic();
-    const value = await this.find();
+    const value = await this.load();
     // A timer would prevent the process from exiting.
     if (this.isClosed) return value;
     const atMs = this.clock.monotonic();
-    this.known = { value, atMs, costMs: atMs - startMs };
-    this.forgetting?.cancel();
-    this.forgetting = this.clock.schedule(IDLE_MS_MAX, () => this.known = null);
+    this.cached = { value, atMs, costMs: atMs - startMs };
+    this.evictionTimer?.cancel();
+    this.evictionTimer = this.clock.schedule(IDLE_MS_MAX, () => this.cached = null);
     return value;
   }
 
   close(): void {
     this.isClosed = true;
-    this.known = null;
-    this.forgetting?.cancel();
+    this.cached = null;
+    this.evictionTimer?.cancel();
   }
 }

@@ -1,11 +1,11 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
-import { Survey } from "./refreshing_cache.ts";
+import { RefreshingCache } from "./refreshing_cache.ts";
 
 Deno.test("RefreshingCache: within() returns null until the value has loaded", async () => {
   const clock = new ManualClock();
   const load = Promise.withResolvers<string>();
-  const cache = new Survey(clock, () => load.promise, () => 1);
+  const cache = new RefreshingCache(clock, () => load.promise, () => 1);
   const early = cache.within(100);
   clock.advance(100);
   assertEquals(await early, null);
@@ -18,7 +18,7 @@ Deno.test("RefreshingCache: within() returns null until the value has loaded", a
 Deno.test("RefreshingCache: a load that completes after close() schedules no timer", async () => {
   const clock = new ManualClock();
   const load = Promise.withResolvers<string>();
-  const cache = new Survey(clock, () => load.promise, () => 1);
+  const cache = new RefreshingCache(clock, () => load.promise, () => 1);
   const pending = cache.get();
   cache.close();
   let timers = 0;
@@ -33,7 +33,11 @@ Deno.test("RefreshingCache: a load that completes after close() schedules no tim
 Deno.test("RefreshingCache: small values are always reloaded, and large values are cached", async () => {
   for (const [count, expected] of [[500, [1, 2]], [501, [1, 1]]] as const) {
     let loads = 0;
-    const cache = new Survey(new ManualClock(), () => Promise.resolve(++loads), () => count);
+    const cache = new RefreshingCache(
+      new ManualClock(),
+      () => Promise.resolve(++loads),
+      () => count,
+    );
     assertEquals([await cache.get(), await cache.get()], [...expected]);
     cache.close();
   }

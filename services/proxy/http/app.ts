@@ -1,6 +1,6 @@
 /** Routes a request to its operation and writes the response. */
 import { type Context, Hono } from "hono";
-import type { ServiceHost, Visit } from "../../host.ts";
+import type { HttpContext, ServiceHost } from "../../host.ts";
 import { JSON_TYPE, requestType, responseType } from "../../http/media_types.ts";
 import type { Operation } from "../../http/operation.ts";
 import { addOperations } from "../../http/router.ts";
@@ -16,13 +16,13 @@ export interface ProxyOperation extends Operation {
 }
 
 interface Bindings {
-  readonly httpContext: Visit;
+  readonly httpContext: HttpContext;
 }
 
 type RequestContext = Context<{ Bindings: Bindings }>;
 
 /** An operation's result with an explicit status or headers. */
-export class Answer {
+export class Reply {
   constructor(
     readonly status: number,
     readonly value?: unknown,
@@ -56,7 +56,7 @@ function pathOf(request: Request, options?: { readonly env?: Bindings }): string
 export class App {
   private readonly hono = new Hono<{ Bindings: Bindings }>({ getPath: pathOf });
 
-  constructor(private readonly surface: ServiceHost, operations: readonly ProxyOperation[]) {
+  constructor(private readonly serviceHost: ServiceHost, operations: readonly ProxyOperation[]) {
     addOperations(this.hono, operations, {
       run: (operation, context) => this.run(operation, context),
       otherMethod: (allowed, context) => this.otherMethod(allowed, context.req.method),
@@ -64,7 +64,7 @@ export class App {
     this.hono.notFound(() => this.failure(notFound(), JSON_TYPE));
   }
 
-  async handle(request: Request, httpContext: Visit): Promise<Response> {
+  async handle(request: Request, httpContext: HttpContext): Promise<Response> {
     return await this.hono.fetch(request, { httpContext });
   }
 
@@ -78,17 +78,17 @@ export class App {
     const acceptedType = responseType(request.headers.get("accept"), contentTypes, "named");
     if (acceptedType === null) return this.failure(httpError(406, "Not Acceptable"), JSON_TYPE);
     using call = new Call({
-      surface: this.surface,
+      serviceHost: this.serviceHost,
       httpContext,
       request,
       path: context.req.param(),
       bodyType,
-      answerType: acceptedType,
+      responseType: acceptedType,
     });
     try {
       return this.respond(await operation.run(call), acceptedType);
     } catch (error) {
-      return this.failure(this.toldError(error, request), acceptedType);
+      return this.failure(this.toHttpError(error, request), acceptedType);
     }
   }
 
@@ -102,18 +102,18 @@ export class App {
 
   private respond(value: unknown, type: string): Response {
     if (value instanceof Response) return value;
-    const { status, headers, value: result } = value instanceof Answer
+    const { status, headers, value: result } = value instanceof Reply
       ? value
-      : new Answer(value === undefined ? 204 : 200, value);
+      : new Reply(value === undefined ? 204 : 200, value);
     if (result === undefined) return new Response(null, { status, headers });
-    const body = jsonBody(result, this.surface.pacer);
+    const body = jsonBody(result, this.serviceHost.pacer);
     return new Response(body, { status, headers: { ...headers, "content-type": type } });
   }
 
-  private toldError(error: unknown, request: Request): HttpError {
+  private toHttpError(error: unknown, request: Request): HttpError {
     const result = httpErrorOf(error);
     if (result !== null) return result;
-    this.surface.logger.error("unexpected error in REST proxy request", {
+    this.serviceHost.logger.error("unexpected error in REST proxy request", {
       request: `${request.method} ${new URL(request.url).pathname}`,
       error: error instanceof Error ? error.stack : String(error),
     });

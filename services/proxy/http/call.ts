@@ -1,31 +1,31 @@
 /** The context of one proxy request, passed to its operation. */
 import type { ClusterClient } from "../../../client/cluster.ts";
-import type { ServiceHost, Visit } from "../../host.ts";
+import type { HttpContext, ServiceHost } from "../../host.ts";
 import { bodyBytes, decodeBody, parseBody } from "./body.ts";
 import { notFound, payloadError } from "./errors.ts";
 import { Links } from "./links.ts";
 
 export interface CallOptions {
-  readonly surface: ServiceHost;
-  readonly httpContext: Visit;
+  readonly serviceHost: ServiceHost;
+  readonly httpContext: HttpContext;
   readonly request: Request;
   /** The decoded path parameters. */
   readonly path: Readonly<Record<string, string>>;
   /** The negotiated media types of the request and the response. */
   readonly bodyType: string;
-  readonly answerType: string;
+  readonly responseType: string;
 }
 
 export class Call implements Disposable {
-  private opened: ClusterClient | null = null;
+  private openedClient: ClusterClient | null = null;
 
   constructor(private readonly options: CallOptions) {}
 
-  get surface(): ServiceHost {
-    return this.options.surface;
+  get serviceHost(): ServiceHost {
+    return this.options.serviceHost;
   }
 
-  get httpContext(): Visit {
+  get httpContext(): HttpContext {
     return this.options.httpContext;
   }
 
@@ -37,13 +37,13 @@ export class Call implements Disposable {
     return this.options.bodyType;
   }
 
-  get answerType(): string {
-    return this.options.answerType;
+  get responseType(): string {
+    return this.options.responseType;
   }
 
   /** A client that acts as the caller. It is closed when the operation returns. */
   get client(): ClusterClient {
-    return this.opened ??= this.surface.clientOf(this.httpContext.asker);
+    return this.openedClient ??= this.serviceHost.clientOf(this.httpContext.caller);
   }
 
   /** Builds URLs from the origin that the client used. */
@@ -52,13 +52,13 @@ export class Call implements Disposable {
     return new Links(`${url.origin}${base}`);
   }
 
-  part(name: string): string {
+  param(name: string): string {
     return this.options.path[name];
   }
 
   /** Returns an integer path parameter. Throws a 404 error if it is not an integer. */
-  number(name: string): number {
-    const text = this.part(name);
+  intParam(name: string): number {
+    const text = this.param(name);
     if (!/^[+-]?\d{1,10}$/.test(text)) throw notFound();
     return Number(text);
   }
@@ -83,6 +83,6 @@ export class Call implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.opened?.close();
+    this.openedClient?.close();
   }
 }

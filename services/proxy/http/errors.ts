@@ -1,5 +1,5 @@
 /** The REST proxy's error responses: an HTTP status, Confluent's error code, and a message. */
-import { mayPass } from "../../../client/cluster.ts";
+import { isRetriableError } from "../../../client/cluster.ts";
 import { BodyAbortedError } from "../../../lib/net/body_aborted.ts";
 import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 
@@ -113,7 +113,7 @@ const KAFKA_ERROR_STATUSES: Partial<Record<ErrorName, readonly [status: number, 
 };
 
 function fromKafkaError(error: KafkaError): HttpError {
-  const fallback = mayPass(error) ? RETRIABLE : FAILED;
+  const fallback = isRetriableError(error) ? RETRIABLE : FAILED;
   const [status, code] = KAFKA_ERROR_STATUSES[error.errorName] ?? fallback;
   const isUnknown = error.errorName === "UNKNOWN_TOPIC_OR_PARTITION";
   const message = isUnknown ? "This server does not host this topic-partition." : error.message;
@@ -126,7 +126,7 @@ export function httpErrorOf(error: unknown): HttpError | null {
   if (error instanceof BodyAbortedError) return badRequest(error.message);
   if (error instanceof KafkaError) return fromKafkaError(error);
   // The only other retriable error is a lost connection to another node.
-  if (mayPass(error)) return new HttpError(...RETRIABLE, (error as Error).message);
+  if (isRetriableError(error)) return new HttpError(...RETRIABLE, (error as Error).message);
   return null;
 }
 

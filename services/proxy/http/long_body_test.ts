@@ -1,9 +1,9 @@
 import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
-import { atOnce } from "../../../lib/async/pacer.ts";
+import { runToCompletion } from "../../../lib/async/pacer.ts";
 import { HttpError } from "./errors.ts";
 import { parseLongBody } from "./long_body.ts";
 
-const parse = (text: string) => atOnce(parseLongBody(new TextEncoder().encode(text)));
+const parse = (text: string) => runToCompletion(parseLongBody(new TextEncoder().encode(text)));
 
 Deno.test("parseLongBody() splits an array into items, ignoring brackets inside strings", () => {
   const items = [{ value: { a: [1, ']}\\"'] } }, { value: "{[" }, ["x"]];

@@ -22,10 +22,11 @@ async function consume(proxy: ProxyNode, topic: string, format: string) {
     "fetch.min.bytes": 0,
     "consumer.request.timeout.ms": 60_000,
   };
-  const { base_uri } = (await proxy.ask("POST", "/consumers/g", { type: V2, body: settings })).body;
+  const { base_uri } =
+    (await proxy.request("POST", "/consumers/g", { type: V2, body: settings })).body;
   const body = { partitions: [{ topic, partition: 0 }] };
-  await proxy.ask("POST", `${base_uri}/assignments`, { type: V2, body });
-  return await proxy.ask("GET", `${base_uri}/records`, {
+  await proxy.request("POST", `${base_uri}/assignments`, { type: V2, body });
+  return await proxy.request("GET", `${base_uri}/records`, {
     accept: `application/vnd.kafka.${format}.v2+json`,
   });
 }
@@ -38,7 +39,7 @@ async function write(proxy: ProxyNode, topic: string, ...records: Partial<Record
 
 Deno.test("proxy: consumers read keys and values whose schema ID or GUID is in a header", async () => {
   await using proxy = await ProxyNode.start();
-  const serdes = registryOf(proxy.node.broker.surface);
+  const serdes = registryOf(proxy.node.broker.serviceHost);
   for (const [i, [type, text, value, hex, indexes]] of CASES.entries()) {
     const topic = `t${i}`;
     const { id, guid } = await serdes.resolve({ subject: `${topic}-value`, type, text });
@@ -73,7 +74,7 @@ Deno.test("proxy: a produced record with a schema ID header gets the GUID there,
     await proxy.createTopic(topic);
     const part = { type: type === "JSON" ? "JSONSCHEMA" : type, schema, data };
     const headers = [{ name: "__key_schema_id" }, { name: "__value_schema_id", value: "AAAAAGM=" }];
-    const { body } = await proxy.ask("POST", `${proxy.cluster}/topics/${topic}/records`, {
+    const { body } = await proxy.request("POST", `${proxy.cluster}/topics/${topic}/records`, {
       body: { key: part, value: part, headers },
     });
     assertEquals([body.key.size, body.value.size], [hex.length / 2, hex.length / 2]);
@@ -88,7 +89,7 @@ Deno.test("proxy: a consumer reports why a record cannot be decoded", async () =
   await using proxy = await ProxyNode.start();
   const text = 'syntax = "proto3"; import "google/protobuf/any.proto"; ' +
     "message M { google.protobuf.Any any = 1; }";
-  await registryOf(proxy.node.broker.surface).resolve({ subject: "s", type: "PROTOBUF", text });
+  await registryOf(proxy.node.broker.serviceHost).resolve({ subject: "s", type: "PROTOBUF", text });
   const reasons = [
     ["7b7d", "has no schema ID"],
     ["000000006300", "schema ID 99, which is not registered"],

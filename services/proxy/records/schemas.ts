@@ -59,7 +59,7 @@ export interface SchemaRequest {
 interface CacheEntry {
   readonly request: SchemaRequest;
   readonly schema: RegisteredSchema;
-  readonly untilMs: number;
+  readonly expiresMs: number;
 }
 
 const REQUEST_FIELDS = [
@@ -88,19 +88,21 @@ async function serdesOf(serviceHost: ServiceHost): Promise<Serdes> {
 }
 
 export class RecordSchemas {
-  private readonly texts = new LRUCache<string, RegisteredSchema>({ max: INLINE_SCHEMAS_MAX });
+  private readonly inlineSchemas = new LRUCache<string, RegisteredSchema>({
+    max: INLINE_SCHEMAS_MAX,
+  });
   /** The last resolved schema for keys (true) and for values (false). */
-  private readonly found = new Map<boolean, CacheEntry>();
-  private writing: Awaited<ReturnType<typeof loadSerializer>> | null = null;
+  private readonly lastResolved = new Map<boolean, CacheEntry>();
+  private serializer: Awaited<ReturnType<typeof loadSerializer>> | null = null;
 
   constructor(
-    private readonly surface: ServiceHost,
-    private readonly asker: Caller,
+    private readonly serviceHost: ServiceHost,
+    private readonly caller: Caller,
     private readonly topic: string,
   ) {}
 
   static of(
-    { surface: serviceHost, httpContext: { asker: caller } }: Call,
+    { serviceHost, httpContext: { caller } }: Call,
     topic: string,
   ): RecordSchemas {
     return new RecordSchemas(serviceHost, caller, topic);
@@ -121,17 +123,17 @@ export class RecordSchemas {
   }
 
   /** Authorizes and runs a registry call. Its errors are prefixed with `context`. */
-  private async asking<T>(
+  private async callRegistry<T>(
     permission: "Read" | "Write",
     context: string,
     run: () => Promise<T>,
   ): Promise<T> {
-    const [{ RegistryError }, { requireRight }] = await Promise.all([
+    const [{ RegistryError }, { requirePermission }] = await Promise.all([
       import("../../registry/core/errors.ts"),
       import("../../registry/http/rights.ts"),
     ]);
     try {
-      await requireRight(this.surface, this.asker, permission);
+      await requirePermission(this.serviceHost, this.caller, permission);
       return await run();
     } catch (error) {
       if (!(error instanceof RegistryError)) throw error;
@@ -141,9 +143,11 @@ export class RecordSchemas {
   }
 
   /** Returns the cached schema if the request equals the last one and the entry has not expired. */
-  known(request: SchemaRequest): RegisteredSchema | null {
-    const lastResolved = this.found.get(request.isKey);
-    if (lastResolved === undefined || this.surface.clock.monotonic() >= lastResolved.untilMs) {
+  cached(request: SchemaRequest): RegisteredSchema | null {
+    const lastResolved = this.lastResolved.get(request.isKey);
+    if (
+      lastResolved === undefined || this.serviceHost.clock.monotonic() >= lastResolved.expiresMs
+    ) {
       return null;
     }
     return REQUEST_FIELDS.every((name) => lastResolved.request[name] === request[name])
@@ -154,37 +158,41 @@ export class RecordSchemas {
   /** Throws an `HttpError` if the schema does not exist. */
   async resolve(request: SchemaRequest): Promise<RegisteredSchema> {
     const schema = await this.find(request);
-    const expiresMs = this.surface.clock.monotonic() + CACHE_TTL_MS;
-    this.found.set(request.isKey, { request, schema, untilMs: expiresMs });
+    const expiresMs = this.serviceHost.clock.monotonic() + CACHE_TTL_MS;
+    this.lastResolved.set(request.isKey, { request, schema, expiresMs });
     return schema;
   }
 
   private async find(request: SchemaRequest): Promise<RegisteredSchema> {
     const { id, text, version } = request;
-    const serdes = await serdesOf(this.surface);
-    if (text !== undefined) return await this.ofText(serdes, request, text);
-    if (id !== undefined) return await this.ofId(serdes, request, id);
+    const serdes = await serdesOf(this.serviceHost);
+    if (text !== undefined) return await this.findOrRegister(serdes, request, text);
+    if (id !== undefined) return await this.findById(serdes, request, id);
     const subject = this.subjectOf(request, null);
     if (version === undefined) {
       const context = `Error when fetching latest schema version. subject = ${subject}`;
-      return await this.asking("Read", context, () => serdes.resolve({ subject, version: -1 }));
+      return await this.callRegistry(
+        "Read",
+        context,
+        () => serdes.resolve({ subject, version: -1 }),
+      );
     }
     const context = `Schema does not exist for subject: ${subject}, version: ${version}`;
     try {
-      return await this.asking("Read", context, () => serdes.resolve({ subject, version }));
+      return await this.callRegistry("Read", context, () => serdes.resolve({ subject, version }));
     } catch (error) {
       if (error instanceof HttpError && error.status === 422) throw badRequest(context);
       throw error;
     }
   }
 
-  private async ofId(
+  private async findById(
     serdes: Serdes,
     request: SchemaRequest,
     id: number,
   ): Promise<RegisteredSchema> {
     const context = `Error when fetching schema by id. schemaId = ${id}`;
-    const schema = await this.asking("Read", context, () => serdes.resolve({ id }));
+    const schema = await this.callRegistry("Read", context, () => serdes.resolve({ id }));
     const subject = this.subjectOf(request, recordName(schema));
     const inSubject = subject === schema.subject ? schema : await serdes.schemaById(id, subject);
     if (inSubject?.subject === subject) return inSubject;
@@ -194,7 +202,7 @@ export class RecordSchemas {
   }
 
   /** Registers an inline schema, unless the subject already has it. */
-  private async ofText(
+  private async findOrRegister(
     serdes: Serdes,
     request: SchemaRequest,
     text: string,
@@ -202,15 +210,15 @@ export class RecordSchemas {
     const { type = "AVRO" } = request;
     const subject = this.subjectOf(request, recordName({ type, text }));
     const key = JSON.stringify([subject, type, text]);
-    const cached = this.texts.get(key);
+    const cached = this.inlineSchemas.get(key);
     if (cached !== undefined) return cached;
     const format = TYPE_NAMES[type];
     const { RegistryError, invalidSchema } = await import("../../registry/core/errors.ts");
     const context =
       `Error when registering schema. format = ${format}, subject = ${subject}, schema = ${text}`;
-    const schema = await this.asking("Write", context, async () => {
+    const schema = await this.callRegistry("Write", context, async () => {
       try {
-        return await serdes.resolve({ subject, type, text }, this.surface.auditOf(this.asker));
+        return await serdes.resolve({ subject, type, text }, this.serviceHost.auditOf(this.caller));
       } catch (error) {
         if (!(error instanceof RegistryError && error.code === invalidSchema("").code)) throw error;
         throw unprocessable(
@@ -219,7 +227,7 @@ export class RecordSchemas {
         );
       }
     });
-    this.texts.set(key, schema);
+    this.inlineSchemas.set(key, schema);
     return schema;
   }
 
@@ -241,13 +249,13 @@ export class RecordSchemas {
   }
 
   private encoding<T>(data: unknown, encode: (serdes: Serdes, json: string) => T): T | Promise<T> {
-    if (this.writing === null) {
-      return loadSerializer(this.surface).then((serializer) => {
-        this.writing = serializer;
+    if (this.serializer === null) {
+      return loadSerializer(this.serviceHost).then((serializer) => {
+        this.serializer = serializer;
         return this.encoding(data, encode);
       });
     }
-    const { serdes, SchemaDataError } = this.writing;
+    const { serdes, SchemaDataError } = this.serializer;
     try {
       return encode(serdes, JSON.stringify(data ?? null));
     } catch (error) {

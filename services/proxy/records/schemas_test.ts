@@ -11,7 +11,7 @@ const PERSON =
 Deno.test("proxy v2: produces Avro records with an inline schema or a schema ID", async () => {
   await using proxy = await ProxyNode.start();
   await proxy.createTopic("t");
-  const produce = (body: unknown) => proxy.ask("POST", "/topics/t", { type: AVRO, body });
+  const produce = (body: unknown) => proxy.request("POST", "/topics/t", { type: AVRO, body });
   const first = await produce({
     key_schema: '"string"',
     value_schema: PERSON,
@@ -42,13 +42,13 @@ Deno.test("proxy v2: produces Avro records with an inline schema or a schema ID"
     "auto.offset.reset": "earliest",
     ...WAIT_FOR_RECORDS,
   };
-  await proxy.ask("POST", "/consumers/g", { type: V2, body: settings });
+  await proxy.request("POST", "/consumers/g", { type: V2, body: settings });
   const consumer = "/consumers/g/instances/c";
-  await proxy.ask("POST", `${consumer}/assignments`, {
+  await proxy.request("POST", `${consumer}/assignments`, {
     type: V2,
     body: { partitions: [{ topic: "t", partition: 0 }] },
   });
-  const read = await proxy.ask("GET", `${consumer}/records`, { accept: AVRO });
+  const read = await proxy.request("GET", `${consumer}/records`, { accept: AVRO });
   assertEquals(read.status, 200);
   assertEquals(
     read.body.map(({ key, value }: Record<string, unknown>) => [key, value]),
@@ -60,7 +60,7 @@ Deno.test("proxy v3: selects a schema by text, ID, version or subject", async ()
   await using proxy = await ProxyNode.start();
   await proxy.createTopic("t");
   const produce = async (value: unknown) =>
-    (await proxy.ask("POST", `${proxy.cluster}/topics/t/records`, { body: { value } })).body;
+    (await proxy.request("POST", `${proxy.cluster}/topics/t/records`, { body: { value } })).body;
   const data = { id: 1 };
   const first = await produce({ type: "AVRO", schema: PERSON, data });
   const { schema_id } = first.value;
@@ -93,12 +93,12 @@ Deno.test("proxy: v2 and v3 produce records with JSON Schema and Protobuf", asyn
     const topic = `t-${format}`;
     await proxy.createTopic(topic);
     const type = `application/vnd.kafka.${format}.v2+json`;
-    const v2 = await proxy.ask("POST", `/topics/${topic}`, {
+    const v2 = await proxy.request("POST", `/topics/${topic}`, {
       type,
       body: { value_schema: schema, records: [{ value: { id: 1 } }] },
     });
     assertEquals([v2.status, v2.body.offsets[0].offset], [200, 0]);
-    const v3 = await proxy.ask("POST", `${proxy.cluster}/topics/${topic}/records`, {
+    const v3 = await proxy.request("POST", `${proxy.cluster}/topics/${topic}/records`, {
       body: {
         value: {
           type: format.toUpperCase(),
@@ -110,15 +110,18 @@ Deno.test("proxy: v2 and v3 produce records with JSON Schema and Protobuf", asyn
     });
     assertEquals(v3.body.value.subject, format === "protobuf" ? "a.P" : "P");
 
-    await proxy.ask("POST", "/consumers/g", {
+    await proxy.request("POST", "/consumers/g", {
       type: V2,
       body: { name: format, format, ...WAIT_FOR_RECORDS },
     });
     const consumer = `/consumers/g/instances/${format}`;
     const partitions = [{ topic, partition: 0 }];
-    await proxy.ask("POST", `${consumer}/assignments`, { type: V2, body: { partitions } });
-    await proxy.ask("POST", `${consumer}/positions/beginning`, { type: V2, body: { partitions } });
-    const read = await proxy.ask("GET", `${consumer}/records`, { accept: type });
+    await proxy.request("POST", `${consumer}/assignments`, { type: V2, body: { partitions } });
+    await proxy.request("POST", `${consumer}/positions/beginning`, {
+      type: V2,
+      body: { partitions },
+    });
+    const read = await proxy.request("GET", `${consumer}/records`, { accept: type });
     assertEquals(read.body.map(({ value }: { value: unknown }) => value), [{ id: 1 }, { id: 2 }]);
   }
 });
@@ -126,7 +129,7 @@ Deno.test("proxy: v2 and v3 produce records with JSON Schema and Protobuf", asyn
 Deno.test("proxy: a record with an invalid key and an invalid value is rejected without an unhandled rejection", async () => {
   await using proxy = await ProxyNode.start();
   await proxy.createTopic("t");
-  const v2 = await proxy.ask("POST", "/topics/t", {
+  const v2 = await proxy.request("POST", "/topics/t", {
     type: AVRO,
     body: { key_schema: '"int"', records: [{ key: "one", value: 1 }] },
   });
@@ -134,7 +137,10 @@ Deno.test("proxy: a record with an invalid key and an invalid value is rejected 
   const key = { type: "AVRO", schema: '"int"', data: "one" };
   for (const value of [{ type: "BINARY", data: 1 }, key]) {
     const path = `${proxy.cluster}/topics/t/records`;
-    assertEquals((await proxy.ask("POST", path, { body: { key, value } })).body.error_code, 400);
+    assertEquals(
+      (await proxy.request("POST", path, { body: { key, value } })).body.error_code,
+      400,
+    );
   }
 });
 
@@ -142,7 +148,7 @@ Deno.test("the proxy ignores unknown Avro fields, as Confluent's does", async ()
   await using proxy = await ProxyNode.start();
   await proxy.createTopic("t");
   const schema = '{"type":"record","name":"R","fields":[{"name":"a","type":"int"}]}';
-  const { body } = await proxy.ask("POST", `${proxy.cluster}/topics/t/records`, {
+  const { body } = await proxy.request("POST", `${proxy.cluster}/topics/t/records`, {
     body: { value: { type: "AVRO", schema, data: { a: 1, b: 2 } } },
   });
   assertEquals(body.value.size, 6);
@@ -157,7 +163,7 @@ Deno.test("the proxy adds JSON Schema defaults only for drafts 4 to 7", async ()
       $schema: `http://json-schema.org/${draft}`,
       properties: { unit: { default: "EUR" } },
     });
-    const { body } = await proxy.ask("POST", `${proxy.cluster}/topics/t${size}/records`, {
+    const { body } = await proxy.request("POST", `${proxy.cluster}/topics/t${size}/records`, {
       body: { value: { type: "JSONSCHEMA", schema, data: {} } },
     });
     assertEquals(body.value.size, 5 + size);

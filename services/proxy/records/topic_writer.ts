@@ -23,12 +23,12 @@ export class TopicWriter implements AsyncDisposable {
   ) {}
 
   /** Triggers automatic topic creation, as any producer does, if the cluster allows it. */
-  private async makeTopic(): Promise<void> {
+  private async createTopic(): Promise<void> {
     const { cluster, topic } = this;
-    const autoCreates = this.services.surface.config.boolean("auto.create.topics.enable");
+    const autoCreates = this.services.serviceHost.config.boolean("auto.create.topics.enable");
     if (!autoCreates) throw notInMetadata(`Topic ${topic} is`);
     await cluster.metadata([topic], true);
-    await cluster.retrying(() => cluster.topic(topic));
+    await cluster.withRetries(() => cluster.topic(topic));
   }
 
   /**
@@ -37,12 +37,12 @@ export class TopicWriter implements AsyncDisposable {
    */
   async open(): Promise<void> {
     if (this.producer !== null) return;
-    const { cluster, topic, services: { identities, surface: { pacer } } } = this;
+    const { cluster, topic, services: { identities, serviceHost: { pacer } } } = this;
     try {
       await cluster.topic(topic);
     } catch (error) {
       if (!isUnknownTopic(error)) throw error;
-      await this.makeTopic();
+      await this.createTopic();
     }
     const producer = new Producer(cluster, {
       topic,
@@ -77,7 +77,7 @@ export class TopicWriter implements AsyncDisposable {
   }
 
   /** Resolves once more records can be queued. */
-  async room(): Promise<void> {
+  async waitForCapacity(): Promise<void> {
     await this.producer?.waitForCapacity();
   }
 

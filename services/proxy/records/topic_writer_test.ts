@@ -6,9 +6,9 @@ import { TopicWriter } from "./topic_writer.ts";
 Deno.test("TopicWriter: records queued while a batch is in flight are written in order, with one callback each", async () => {
   await using proxy = await ProxyNode.start();
   await proxy.createTopic("t");
-  const { surface: serviceHost } = proxy.node.broker;
+  const { serviceHost } = proxy.node.broker;
   await using services = new Services(serviceHost);
-  using client = serviceHost.ownClient("test");
+  using client = serviceHost.internalClient("test");
   const results: number[][] = [];
   {
     await using writer = new TopicWriter(services, client, "t");

@@ -1,6 +1,6 @@
 /** Validates responses against the proxy's OpenAPI document. */
 import { assert } from "../../../lib/testing/assert.ts";
-import type { Answer } from "./proxy_node.ts";
+import type { ProxyResponse } from "./proxy_node.ts";
 
 // deno-lint-ignore no-explicit-any -- the shape of this JSON is what is being tested.
 type Json = any;
@@ -14,7 +14,7 @@ const TYPE_CHECKS: Readonly<Record<string, (value: unknown) => boolean>> = {
   object: (value) => typeof value === "object" && value !== null && !Array.isArray(value),
 };
 
-export class Documented {
+export class OpenApiValidator {
   constructor(readonly document: Json) {}
 
   /** Returns how a value violates its schema, or undefined if it is valid. */
@@ -66,7 +66,7 @@ export class Documented {
   }
 
   /** Asserts that a response matches the document. */
-  check(method: string, path: string, { status, headers, body }: Answer): void {
+  check(method: string, path: string, { status, headers, body }: ProxyResponse): void {
     const operation = this.operationFor(method, path.replace(/\?.*/, "").replace(/(?<=.)\/$/, ""));
     if (operation === undefined) {
       return assert(status === 404 || status === 405, `${method} ${path}`);

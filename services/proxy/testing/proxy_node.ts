@@ -3,14 +3,14 @@ import { type Configs, TestBroker } from "../../../tests/support/test_broker.ts"
 import type { HttpService, Role } from "../../host.ts";
 import { PROXY } from "../mount.ts";
 
-export interface Answer {
+export interface ProxyResponse {
   readonly status: number;
   // deno-lint-ignore no-explicit-any -- tests inspect arbitrary JSON.
   readonly body: any;
   readonly headers: Headers;
 }
 
-export interface Ask {
+export interface RequestOptions {
   /** Serialized as JSON unless it is a string. */
   readonly body?: unknown;
   /** The body's Content-Type (default: `application/json`). Null omits the header. */
@@ -19,7 +19,7 @@ export interface Ask {
 }
 
 export class ProxyNode implements AsyncDisposable {
-  private constructor(readonly node: TestBroker, private readonly asker: { role: Role }) {}
+  private constructor(readonly node: TestBroker, private readonly caller: { role: Role }) {}
 
   static async start(configs: Configs = {}): Promise<ProxyNode> {
     const overrides: { role: Role } = { role: "admin" };
@@ -31,7 +31,7 @@ export class ProxyNode implements AsyncDisposable {
           handle: (request, httpContext) =>
             proxy.handle(request, {
               ...httpContext,
-              asker: { ...httpContext.asker, ...overrides },
+              caller: { ...httpContext.caller, ...overrides },
             }),
           close: () => proxy.close(),
         };
@@ -43,7 +43,7 @@ export class ProxyNode implements AsyncDisposable {
 
   /** Sets the caller's role for subsequent requests. */
   set role(role: Role) {
-    this.asker.role = role;
+    this.caller.role = role;
   }
 
   get url(): string {
@@ -52,10 +52,14 @@ export class ProxyNode implements AsyncDisposable {
 
   /** The v3 path of the cluster. */
   get cluster(): string {
-    return `/v3/clusters/${this.node.broker.surface.clusterId}`;
+    return `/v3/clusters/${this.node.broker.serviceHost.clusterId}`;
   }
 
-  async ask(method: string, path: string, options: Ask = {}): Promise<Answer> {
+  async request(
+    method: string,
+    path: string,
+    options: RequestOptions = {},
+  ): Promise<ProxyResponse> {
     const { body, type = "application/json", accept } = options;
     const headers = new Headers(accept === undefined ? {} : { accept });
     if (body !== undefined && type !== null) headers.set("content-type", type);
@@ -82,7 +86,7 @@ export class ProxyNode implements AsyncDisposable {
 
   async createTopic(name: string, partitions = 1): Promise<void> {
     const body = { topic_name: name, partitions_count: partitions, replication_factor: 1 };
-    const { status } = await this.ask("POST", `${this.cluster}/topics`, { body });
+    const { status } = await this.request("POST", `${this.cluster}/topics`, { body });
     if (status !== 201) throw new Error(`failed to create topic ${name}: HTTP ${status}`);
   }
 

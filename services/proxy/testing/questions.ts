@@ -1,13 +1,13 @@
 /** Table-driven tests that compare the proxy's responses with those of Confluent REST Proxy. */
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { Documented } from "./documented.ts";
-import type { Ask, ProxyNode } from "./proxy_node.ts";
+import { OpenApiValidator } from "./documented.ts";
+import type { ProxyNode, RequestOptions } from "./proxy_node.ts";
 
 /**
  * The request as `METHOD PATH [BODY]`, the expected status, and either the expected error code or a
  * subset of the response's fields. Arrays must be complete.
  */
-export type Question = readonly [request: string, status: number, expected?: unknown];
+export type TestCase = readonly [request: string, status: number, expected?: unknown];
 
 /** Reduces a value to the fields that `expected` has. */
 function pickExpected(value: unknown, expected: unknown): unknown {
@@ -28,17 +28,17 @@ function pickExpected(value: unknown, expected: unknown): unknown {
  * Runs the cases in order, because later ones depend on earlier ones. Each response must also match
  * the OpenAPI document.
  */
-export async function askAll(
+export async function runCases(
   proxy: ProxyNode,
-  cases: readonly Question[],
-  options: Ask = {},
+  cases: readonly TestCase[],
+  options: RequestOptions = {},
   base = "",
 ): Promise<void> {
-  const validator = new Documented((await proxy.ask("GET", "/openapi.json")).body);
+  const validator = new OpenApiValidator((await proxy.request("GET", "/openapi.json")).body);
   for (const [request, status, expectation] of cases) {
     const [method, path] = request.split(" ", 2);
     const body = request.slice(method.length + path.length + 2);
-    const response = await proxy.ask(
+    const response = await proxy.request(
       method,
       base + path,
       body === "" ? options : { ...options, body },

@@ -1,6 +1,6 @@
 /** Confluent REST Proxy responds to these requests with the same status, error code and fields. */
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { askAll, type Question } from "../testing/questions.ts";
+import { runCases, type TestCase } from "../testing/questions.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";
 
 const V2 = "application/vnd.kafka.v2+json";
@@ -10,7 +10,7 @@ const AVRO = "application/vnd.kafka.avro.v2+json";
 
 const NO_ERROR = { error_code: null, error: null };
 
-const TOPICS: readonly Question[] = [
+const TOPICS: readonly TestCase[] = [
   ["GET /", 200, {}],
   ["POST / {}", 200, {}],
   ["GET /brokers", 200, { brokers: [1] }],
@@ -35,7 +35,7 @@ const TOPICS: readonly Question[] = [
   ["DELETE /topics/t", 405, { error_code: 405, message: "HTTP 405 Method Not Allowed" }],
 ];
 
-const PRODUCE_JSON: readonly Question[] = [
+const PRODUCE_JSON: readonly TestCase[] = [
   [
     'POST /topics/t {"records":[{"key":"k","value":{"a":1},"partition":0},{"value":null,"partition":0}]}',
     200,
@@ -64,7 +64,7 @@ const PRODUCE_JSON: readonly Question[] = [
   ['POST /topics/t {"records":[', 400],
 ];
 
-const PRODUCE_BINARY: readonly Question[] = [
+const PRODUCE_BINARY: readonly TestCase[] = [
   ['POST /topics/t {"records":[{"key":"a2V5","value":"dmFsdWU=","partition":0}]}', 200, {
     offsets: [{ partition: 0, offset: 2, ...NO_ERROR }],
   }],
@@ -72,7 +72,7 @@ const PRODUCE_BINARY: readonly Question[] = [
   ['POST /topics/t {"records":[{"value":{"a":1}}]}', 400, 400],
 ];
 
-const PRODUCE_AVRO: readonly Question[] = [
+const PRODUCE_AVRO: readonly TestCase[] = [
   ['POST /topics/t {"records":[{"value":1}]}', 422, {
     error_code: 42202,
     message: "Request includes values but does not include value schema",
@@ -94,7 +94,7 @@ const PRODUCE_AVRO: readonly Question[] = [
 const INSTANCE = "/consumers/g/instances/i";
 const PARTITION = '"topic":"t","partition":0';
 
-const CONSUMERS: readonly Question[] = [
+const CONSUMERS: readonly TestCase[] = [
   [
     'POST /consumers/g {"name":"i","format":"binary","auto.offset.reset":"earliest","auto.commit.enable":"false","fetch.min.bytes":1,"consumer.request.timeout.ms":60000}',
     200,
@@ -140,11 +140,11 @@ const CONSUMERS: readonly Question[] = [
 Deno.test("proxy v2: responses match Confluent REST Proxy", async () => {
   await using proxy = await ProxyNode.start({ "auto.create.topics.enable": "false" });
   await proxy.createTopic("t", 2);
-  await askAll(proxy, TOPICS, { type: V2 });
-  await askAll(proxy, PRODUCE_JSON, { type: JSON_V2 });
-  await askAll(proxy, PRODUCE_BINARY, { type: BINARY });
-  await askAll(proxy, PRODUCE_AVRO, { type: AVRO });
-  await askAll(proxy, CONSUMERS, { type: V2 });
+  await runCases(proxy, TOPICS, { type: V2 });
+  await runCases(proxy, PRODUCE_JSON, { type: JSON_V2 });
+  await runCases(proxy, PRODUCE_BINARY, { type: BINARY });
+  await runCases(proxy, PRODUCE_AVRO, { type: AVRO });
+  await runCases(proxy, CONSUMERS, { type: V2 });
 });
 
 Deno.test("proxy: each API version responds with its own media type and rejects unsupported ones", async () => {
@@ -167,7 +167,7 @@ Deno.test("proxy: each API version responds with its own media type and rejects 
       ["POST", `${proxy.cluster}/topics`, { type: V2, body: {} }, 415, "application/json"],
     ] as const
   ) {
-    const response = await proxy.ask(method, path, options);
+    const response = await proxy.request(method, path, options);
     const actual = [response.status, response.headers.get("content-type")];
     assertEquals(actual, [status, type], `${method} ${path} ${JSON.stringify(options)}`);
   }

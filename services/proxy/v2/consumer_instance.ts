@@ -3,13 +3,13 @@
  * themselves.
  */
 import type { ClusterClient } from "../../../client/cluster.ts";
-import { type Assigned, Consumer, type Polled } from "../../../client/consumer/consumer.ts";
+import { type Assigned, Consumer, type ConsumerRecord } from "../../../client/consumer/consumer.ts";
 import { originTopics } from "../../../client/dead_letters.ts";
-import { type NotedOffset, partitionName } from "../../../client/admin/group_offsets.ts";
+import { type OffsetAndMetadata, partitionName } from "../../../client/admin/group_offsets.ts";
 import type { StartPosition } from "../../../client/consumer/reader.ts";
 import { type Caller, includes, ReadDeniedError, type ServiceHost } from "../../host.ts";
 import { appliesToTopic, type Mask, masksForRole } from "../../../config/mask_fields.ts";
-import { OneAtATime } from "../../../lib/async/serial_queue.ts";
+import { SerialQueue } from "../../../lib/async/serial_queue.ts";
 import type { Format } from "./media_types.ts";
 
 /** The auto-commit interval. */
@@ -37,7 +37,7 @@ export interface InstanceSettings {
    * (`auto.offset.reset`).
    */
   readonly initial: () => StartPosition | null;
-  readonly commitsItself: boolean;
+  readonly autoCommit: boolean;
   /** A read returns once it has more bytes than this. If undefined, it waits for its timeout. */
   readonly bytesMin: number | undefined;
   /** The maximum time that a read waits for records. */
@@ -45,14 +45,14 @@ export interface InstanceSettings {
 }
 
 export interface InstanceOptions {
-  readonly surface: ServiceHost;
-  readonly asker: Caller;
+  readonly serviceHost: ServiceHost;
+  readonly caller: Caller;
   readonly groupId: string;
   readonly settings: InstanceSettings;
 }
 
 /** Converts a record to JSON. Throws if the record cannot be decoded. */
-export type Convert<T> = (polled: Polled) => T | Promise<T>;
+export type Convert<T> = (polled: ConsumerRecord) => T | Promise<T>;
 
 export interface ReadOptions {
   readonly waitMs: number | undefined;
@@ -61,50 +61,50 @@ export interface ReadOptions {
 
 /** A record and its representation in the response. */
 interface ConvertedRecord<T> {
-  readonly polled: Polled;
+  readonly polled: ConsumerRecord;
   readonly converted: T;
 }
 
-function bytesOf({ record: { key, value } }: Polled): number {
+function bytesOf({ record: { key, value } }: ConsumerRecord): number {
   return (key?.length ?? 0) + (value?.length ?? 0);
 }
 
 export class ConsumerInstance implements AsyncDisposable {
-  readonly member: Consumer;
+  readonly consumer: Consumer;
   private readonly client: ClusterClient;
   private readonly masks: readonly Mask[];
-  private readonly turns = new OneAtATime();
+  private readonly queue = new SerialQueue();
   /** Fetched records that have not been returned yet, in reverse order. */
-  private buffer: Polled[] = [];
+  private buffer: ConsumerRecord[] = [];
   private committedMs: number;
   /** A token that identifies the latest read request; null once the instance is closed. */
-  private newest: object | null = null;
+  private latestRead: object | null = null;
   /**
    * Whether a superseded read put records back into the buffer. The next read returns them
    * immediately, or a client that keeps timing out would never get them.
    */
-  private hasLeft = false;
+  private hasRequeued = false;
   /** Counts seeks and unsubscribes, which invalidate the records of a read in progress. */
-  private jumps = 0;
+  private seekCount = 0;
   /** The time of the last request to this instance, on the monotonic clock. */
-  usedMs: number;
+  lastUsedMs: number;
 
   constructor(private readonly options: InstanceOptions) {
-    const { surface: serviceHost, asker: caller, groupId, settings: { initial } } = options;
+    const { serviceHost, caller, groupId, settings: { initial } } = options;
     this.client = serviceHost.clientOf(caller);
     this.masks = masksForRole(serviceHost.config, caller.role);
-    this.member = new Consumer({
+    this.consumer = new Consumer({
       cluster: this.client,
       groupId,
       clock: serviceHost.clock,
       initial,
-      onRevoked: (retained) => this.giveUp(retained),
+      onRevoked: (retained) => this.onRevoked(retained),
     });
-    this.usedMs = this.committedMs = serviceHost.clock.monotonic();
+    this.lastUsedMs = this.committedMs = serviceHost.clock.monotonic();
   }
 
-  get asker(): Caller {
-    return this.options.asker;
+  get caller(): Caller {
+    return this.options.caller;
   }
 
   get settings(): InstanceSettings {
@@ -112,41 +112,41 @@ export class ConsumerInstance implements AsyncDisposable {
   }
 
   /** Commits the consumed offsets and drops the buffered records of revoked partitions. */
-  private async giveUp(retained: Assigned): Promise<void> {
-    await this.commitItself();
+  private async onRevoked(retained: Assigned): Promise<void> {
+    await this.maybeAutoCommit();
     this.buffer = this.buffer.filter(({ topic, partition }) =>
       retained.get(topic)?.includes(partition)
     );
   }
 
   /** Returns the offset after the last consumed record in each partition. */
-  private readOffsets(): NotedOffset[] {
+  private consumedOffsets(): OffsetAndMetadata[] {
     const unread = new Map(
       this.buffer.map(({ topic, partition, record }) => [
         partitionName(topic, partition),
         record.offset,
       ]),
     );
-    return this.member.fetchedTo.map(({ topic, partition, offset }) => ({
+    return this.consumer.positions.map(({ topic, partition, offset }) => ({
       topic,
       partition,
       offset: unread.get(partitionName(topic, partition)) ?? offset,
     }));
   }
 
-  private async commitRead(): Promise<void> {
-    this.committedMs = this.options.surface.clock.monotonic();
-    await this.member.commit(this.readOffsets());
+  private async commitConsumed(): Promise<void> {
+    this.committedMs = this.options.serviceHost.clock.monotonic();
+    await this.consumer.commit(this.consumedOffsets());
   }
 
   /**
    * Commits if auto-commit is enabled and the caller has the write role. A failure is only logged,
    * because the next commit may succeed.
    */
-  private async commitItself(): Promise<void> {
-    const { surface: { logger }, groupId, asker: caller } = this.options;
-    if (!this.settings.commitsItself || !includes(caller.role, "write")) return;
-    await this.commitRead().catch((error) => {
+  private async maybeAutoCommit(): Promise<void> {
+    const { serviceHost: { logger }, groupId, caller } = this.options;
+    if (!this.settings.autoCommit || !includes(caller.role, "write")) return;
+    await this.commitConsumed().catch((error) => {
       logger.warn("REST proxy consumer failed to auto-commit offsets", {
         group: groupId,
         reason: error instanceof Error ? error.message : String(error),
@@ -155,18 +155,18 @@ export class ConsumerInstance implements AsyncDisposable {
   }
 
   /** Commits the given offsets, or by default the offsets of all consumed records. */
-  commit(offsets?: readonly NotedOffset[]): Promise<void> {
-    return this.turns.run(() =>
-      offsets === undefined ? this.commitRead() : this.member.commit(offsets)
+  commit(offsets?: readonly OffsetAndMetadata[]): Promise<void> {
+    return this.queue.run(() =>
+      offsets === undefined ? this.commitConsumed() : this.consumer.commit(offsets)
     );
   }
 
   /** Sets the position of assigned partitions. */
   seek(to: readonly (readonly [topic: string, partition: number, StartPosition])[]): Promise<void> {
-    return this.turns.run(async () => {
-      this.jumps++;
+    return this.queue.run(async () => {
+      this.seekCount++;
       for (const [topic, partition, position] of to) {
-        await this.member.seek(topic, partition, position);
+        await this.consumer.seek(topic, partition, position);
         this.buffer = this.buffer.filter((polled) =>
           polled.topic !== topic || polled.partition !== partition
         );
@@ -175,23 +175,23 @@ export class ConsumerInstance implements AsyncDisposable {
   }
 
   unsubscribe(): Promise<void> {
-    return this.turns.run(async () => {
-      this.jumps++;
-      await this.member.unsubscribe();
+    return this.queue.run(async () => {
+      this.seekCount++;
+      await this.consumer.unsubscribe();
       this.buffer = [];
     });
   }
 
   /** Drops the buffered records and rewinds the positions, so that they are fetched again. */
-  rest(): Promise<void> {
+  dropBuffer(): Promise<void> {
     if (this.buffer.length === 0) return Promise.resolve();
-    return this.turns.run(async () => {
-      const offsets = this.readOffsets();
+    return this.queue.run(async () => {
+      const offsets = this.consumedOffsets();
       this.buffer = [];
       // Seek concurrently, so that no partition can be reassigned in between.
       await Promise.all(
         offsets.map(({ topic, partition, offset }) =>
-          this.member.seek(topic, partition, { offset })
+          this.consumer.seek(topic, partition, { offset })
         ),
       );
     });
@@ -206,11 +206,11 @@ export class ConsumerInstance implements AsyncDisposable {
    * the first.
    */
   async read<T>(convert: Convert<T>, { waitMs, bytesMax }: ReadOptions): Promise<T[]> {
-    const { surface: { clock }, settings: { waitMsMax, bytesMin = Infinity } } = this.options;
-    const token = this.newest = {};
-    await this.turns.run(() => this.begin());
+    const { serviceHost: { clock }, settings: { waitMsMax, bytesMin = Infinity } } = this.options;
+    const token = this.latestRead = {};
+    await this.queue.run(() => this.prepareRead());
     const deadlineMs = clock.monotonic() + Math.min(waitMs ?? waitMsMax, waitMsMax, WAIT_MS_MAX);
-    const { jumps: seekCount } = this;
+    const { seekCount } = this;
     const records: ConvertedRecord<T>[] = [];
     let remainingBytes = Math.min(bytesMax ?? RESPONSE_BYTES_MAX, RESPONSE_BYTES_MAX);
     let bytes = 0;
@@ -219,9 +219,9 @@ export class ConsumerInstance implements AsyncDisposable {
      * position has changed.
      */
     const isSuperseded = () => {
-      if (this.newest === token) return false;
-      if (this.newest !== null && this.jumps === seekCount && records.length > 0) {
-        this.hasLeft = true;
+      if (this.latestRead === token) return false;
+      if (this.latestRead !== null && this.seekCount === seekCount && records.length > 0) {
+        this.hasRequeued = true;
         this.buffer = this.buffer.concat(records.splice(0).reverse().map(({ polled }) => polled));
       }
       return true;
@@ -229,17 +229,17 @@ export class ConsumerInstance implements AsyncDisposable {
     /** Returns true if the read is complete. */
     const step = async () => {
       if (isSuperseded()) return true;
-      const drainedBytes = await this.take(records, convert, remainingBytes);
+      const drainedBytes = await this.drainBuffer(records, convert, remainingBytes);
       bytes += drainedBytes;
       remainingBytes -= drainedBytes;
-      const hadRequeued = this.hasLeft;
-      this.hasLeft = false;
+      const hadRequeued = this.hasRequeued;
+      this.hasRequeued = false;
       const remainingMs = deadlineMs - clock.monotonic();
       if (hadRequeued || this.buffer.length > 0 || bytes > bytesMin || remainingMs <= 0) {
         return true;
       }
       try {
-        this.buffer = (await this.member.poll(Math.min(remainingMs, POLL_MS_MAX))).reverse();
+        this.buffer = (await this.consumer.poll(Math.min(remainingMs, POLL_MS_MAX))).reverse();
       } catch (error) {
         // These records count as consumed, so they must be returned. The next read reports the
         // error if it persists.
@@ -248,23 +248,23 @@ export class ConsumerInstance implements AsyncDisposable {
       }
       return isSuperseded();
     };
-    while (!await this.turns.run(step));
+    while (!await this.queue.run(step));
     return records.map(({ converted }) => converted);
   }
 
-  private async begin(): Promise<void> {
-    await this.member.join();
-    const nowMs = this.options.surface.clock.monotonic();
-    if (nowMs >= this.committedMs + AUTO_COMMIT_MS) await this.commitItself();
+  private async prepareRead(): Promise<void> {
+    await this.consumer.join();
+    const nowMs = this.options.serviceHost.clock.monotonic();
+    if (nowMs >= this.committedMs + AUTO_COMMIT_MS) await this.maybeAutoCommit();
   }
 
   /** Converts buffered records while their total size stays below `bytesMax`. Returns that size. */
-  private async take<T>(
+  private async drainBuffer<T>(
     records: ConvertedRecord<T>[],
     convert: Convert<T>,
     bytesMax: number,
   ): Promise<number> {
-    const { surface: serviceHost, asker: caller } = this.options;
+    const { serviceHost, caller } = this.options;
     let bytes = 0;
     let checkedTopic: string | null = null;
     for (let polled; (polled = this.buffer.at(-1)) !== undefined;) {
@@ -289,7 +289,7 @@ export class ConsumerInstance implements AsyncDisposable {
   }
 
   /** Masked topics cannot be fetched at all, but a dead letter from one can be stored in any topic. */
-  private requireUnmaskedOrigin({ topic, partition, record }: Polled): void {
+  private requireUnmaskedOrigin({ topic, partition, record }: ConsumerRecord): void {
     for (const origin of originTopics(record.headers)) {
       if (!this.masks.some((mask) => appliesToTopic(mask, origin))) continue;
       throw ReadDeniedError.masked(
@@ -299,7 +299,7 @@ export class ConsumerInstance implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.newest = null;
+    this.latestRead = null;
     try {
       await this.unsubscribe();
     } finally {

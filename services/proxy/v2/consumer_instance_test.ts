@@ -19,7 +19,7 @@ const CALLER: Caller = {
 async function start() {
   const proxy = await ProxyNode.start();
   await proxy.createTopic("t");
-  const { status } = await proxy.ask("POST", "/topics/t", {
+  const { status } = await proxy.request("POST", "/topics/t", {
     type: "application/vnd.kafka.json.v2+json",
     body: { records: [{ value: 1 }] },
   });
@@ -29,14 +29,14 @@ async function start() {
     "auto.offset.reset": "earliest",
     "consumer.request.timeout.ms": 600_000,
   });
-  const { surface: serviceHost } = proxy.node.broker;
+  const { serviceHost } = proxy.node.broker;
   const instance = new ConsumerInstance({
-    surface: serviceHost,
-    asker: CALLER,
+    serviceHost,
+    caller: CALLER,
     groupId: "g",
     settings,
   });
-  instance.member.subscribe(["t"]);
+  instance.consumer.subscribe(["t"]);
   const taken = Promise.withResolvers<void>();
   const read = () =>
     instance.read(({ record }) => {

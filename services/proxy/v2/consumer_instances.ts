@@ -30,15 +30,15 @@ function keyOf({ principal: { type, name } }: Caller, group: string, instance: s
 interface Entry {
   readonly instance: ConsumerInstance;
   /** The instance depends on the credential that used it last, so that a client can refresh its token. */
-  lastAsker: Caller;
+  lastCaller: Caller;
   readonly unwatch: () => void;
 }
 
 export class ConsumerInstances implements AsyncDisposable {
   private readonly instances = new Map<string, Entry>();
-  private check: Timer | null = null;
+  private idleTimer: Timer | null = null;
 
-  constructor(private readonly surface: ServiceHost) {}
+  constructor(private readonly serviceHost: ServiceHost) {}
 
   /** Throws an `HttpError` if the name is in use or the node has too many instances. */
   create(caller: Caller, groupId: string, name: string, settings: InstanceSettings): void {
@@ -58,15 +58,15 @@ export class ConsumerInstances implements AsyncDisposable {
           "unused instances, or wait until they expire after five minutes without a request.",
       );
     }
-    const { surface: serviceHost } = this;
-    const owner: Caller = { ...caller, revocation: () => entry.lastAsker.revocation?.() ?? null };
+    const { serviceHost } = this;
+    const owner: Caller = { ...caller, revocation: () => entry.lastCaller.revocation?.() ?? null };
     const entry: Entry = {
-      instance: new ConsumerInstance({ surface: serviceHost, asker: owner, groupId, settings }),
-      lastAsker: caller,
-      unwatch: serviceHost.watchAccess(owner, null, () => this.tell(this.remove(key, entry))),
+      instance: new ConsumerInstance({ serviceHost, caller: owner, groupId, settings }),
+      lastCaller: caller,
+      unwatch: serviceHost.watchAccess(owner, null, () => this.logFailure(this.remove(key, entry))),
     };
     this.instances.set(key, entry);
-    this.check ??= every(serviceHost.clock, IDLE_CHECK_MS, () => this.closeIdle());
+    this.idleTimer ??= every(serviceHost.clock, IDLE_CHECK_MS, () => this.closeIdle());
   }
 
   /** Throws an `HttpError` if the instance does not exist or has a higher role than the caller. */
@@ -77,18 +77,18 @@ export class ConsumerInstances implements AsyncDisposable {
   private entryOf(caller: Caller, group: string, name: string): Entry {
     const entry = this.instances.get(keyOf(caller, group, name));
     // A key that is created again under the same name does not inherit the revoked key's instances.
-    if (entry === undefined || entry.lastAsker.revocation?.()) throw instanceNotFound();
+    if (entry === undefined || entry.lastCaller.revocation?.()) throw instanceNotFound();
     const { instance } = entry;
-    if (!includes(caller.role, instance.asker.role)) {
+    if (!includes(caller.role, instance.caller.role)) {
       throw new HttpError(
         403,
         40301,
-        `This consumer instance requires the role "${instance.asker.role}", with which it ` +
+        `This consumer instance requires the role "${instance.caller.role}", with which it ` +
           "was created",
       );
     }
-    instance.usedMs = this.surface.clock.monotonic();
-    entry.lastAsker = caller;
+    instance.lastUsedMs = this.serviceHost.clock.monotonic();
+    entry.lastCaller = caller;
     return entry;
   }
 
@@ -103,25 +103,25 @@ export class ConsumerInstances implements AsyncDisposable {
   }
 
   private closeIdle(): void {
-    const nowMs = this.surface.clock.monotonic();
+    const nowMs = this.serviceHost.clock.monotonic();
     for (const [key, entry] of this.instances) {
       const { instance } = entry;
-      const idleMs = nowMs - instance.usedMs;
+      const idleMs = nowMs - instance.lastUsedMs;
       if (idleMs >= IDLE_MS_MAX) {
-        this.tell(this.remove(key, entry));
+        this.logFailure(this.remove(key, entry));
       } else if (idleMs >= BUFFER_MS_MAX) {
-        this.tell(instance.rest());
+        this.logFailure(instance.dropBuffer());
       }
     }
     if (this.instances.size > 0) return;
-    this.check?.cancel();
-    this.check = null;
+    this.idleTimer?.cancel();
+    this.idleTimer = null;
   }
 
   /** Logs the failure of a background operation. */
-  private tell(operation: Promise<void>): void {
+  private logFailure(operation: Promise<void>): void {
     operation.catch((error) => {
-      this.surface.logger.warn("failed to close a consumer instance of the REST proxy", {
+      this.serviceHost.logger.warn("failed to close a consumer instance of the REST proxy", {
         reason: error instanceof Error ? error.message : String(error),
       });
     });
@@ -129,7 +129,7 @@ export class ConsumerInstances implements AsyncDisposable {
 
   /** Closes all instances, which leave their groups. */
   async [Symbol.asyncDispose](): Promise<void> {
-    this.check?.cancel();
+    this.idleTimer?.cancel();
     // Failures are ignored, because the coordinator may be shutting down with this node.
     await Promise.allSettled([...this.instances].map(([key, entry]) => this.remove(key, entry)));
   }

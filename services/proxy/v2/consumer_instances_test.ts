@@ -17,7 +17,7 @@ const CALLER: Caller = {
 Deno.test("ConsumerInstances: an instance expires after five idle minutes and frees its slot", async () => {
   await using node = await TestBroker.start();
   const clock = new ManualClock();
-  const serviceHost = Object.create(node.broker.surface, { clock: { value: clock } });
+  const serviceHost = Object.create(node.broker.serviceHost, { clock: { value: clock } });
   await using instances = new ConsumerInstances(serviceHost);
   const { settings } = settingsFrom({});
   const create = (name: string) => instances.create(CALLER, "g", name, settings);

@@ -1,5 +1,5 @@
 /** Converts consumed records to JSON in the instance's embedded format. */
-import type { Polled } from "../../../client/consumer/consumer.ts";
+import type { ConsumerRecord } from "../../../client/consumer/consumer.ts";
 import { parseExactJson } from "../../../lib/text/exact_json.ts";
 import { HttpError } from "../http/errors.ts";
 import { decodeData } from "../records/schemas.ts";
@@ -19,7 +19,7 @@ function jsonOf(bytes: Uint8Array | null): unknown {
 }
 
 function recordData(
-  { topic, partition, record: { offset } }: Polled,
+  { topic, partition, record: { offset } }: ConsumerRecord,
   key: unknown,
   value: unknown,
 ) {
@@ -57,7 +57,7 @@ export function converterFor(
   if (kind === "json") {
     return (polled) => recordData(polled, jsonOf(polled.record.key), jsonOf(polled.record.value));
   }
-  const { surface: serviceHost } = services;
+  const { serviceHost } = services;
   return async (polled) => {
     const { topic, record } = polled;
     const key = await decodeData(serviceHost, topic, record, "key");

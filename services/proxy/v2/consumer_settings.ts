@@ -75,7 +75,7 @@ export function settingsFrom(body: unknown): { name: string; settings: InstanceS
     settings: {
       format,
       initial: parseOffsetReset(fields["auto.offset.reset"] ?? "latest"),
-      commitsItself: commits === "true",
+      autoCommit: commits === "true",
       bytesMin,
       waitMsMax: waitMs ?? DEFAULT_WAIT_MS,
     },

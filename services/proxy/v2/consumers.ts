@@ -30,7 +30,7 @@ import {
   PARTITIONS,
   POSITIONS,
 } from "./requests.ts";
-import { ASSIGNMENT, COMMITTED, CONSUMER, READ, SUBSCRIPTION } from "./schemas.ts";
+import { ASSIGNMENT, COMMITTED, CONSUMER, CONSUMER_RECORDS, SUBSCRIPTION } from "./schemas.ts";
 
 const INSTANCE = "/consumers/{group}/instances/{instance}";
 
@@ -58,7 +58,7 @@ function sortedPartitions(assigned: Assigned): { topic: string; partition: numbe
   );
 }
 
-async function subscribe({ member: consumer }: ConsumerInstance, call: Call): Promise<void> {
+async function subscribe({ consumer }: ConsumerInstance, call: Call): Promise<void> {
   const { topics, topic_pattern: pattern } = validate(NEW_SUBSCRIPTION, await bodyOf(call));
   if (topics !== undefined) {
     if (!topics.every((topic): topic is string => typeof topic === "string" && topic !== "")) {
@@ -76,7 +76,7 @@ async function subscribe({ member: consumer }: ConsumerInstance, call: Call): Pr
   }
 }
 
-async function assign({ member: consumer }: ConsumerInstance, call: Call): Promise<void> {
+async function assign({ consumer }: ConsumerInstance, call: Call): Promise<void> {
   const partitions = partitionsFrom(await bodyOf(call));
   if (partitions.length === 0) return await consumer.unsubscribe();
   const byTopic = Map.groupBy(partitions, ([topic]) => topic);
@@ -102,7 +102,7 @@ async function commit(instance: ConsumerInstance, call: Call): Promise<unknown> 
   return [];
 }
 
-async function committed({ member: consumer }: ConsumerInstance, call: Call) {
+async function committed({ consumer }: ConsumerInstance, call: Call) {
   const body = await call.json();
   if (body === undefined) throw partitionNotFound();
   const partitions = partitionsFrom(body);
@@ -138,7 +138,7 @@ async function seekTo(
   const requested = partitionsFrom(await bodyOf(call));
   const partitions = requested.length > 0
     ? requested
-    : sortedPartitions(instance.member.assignment).map(({ topic, partition }) =>
+    : sortedPartitions(instance.consumer.assignment).map(({ topic, partition }) =>
       [topic, partition] as const
     );
   await instance.seek(partitions.map(([topic, partition]) => [topic, partition, end]));
@@ -154,9 +154,9 @@ function limitFrom(call: Call, name: string): number | undefined {
 
 function createInstance({ instances }: Services, call: Call, body: unknown) {
   const { name, settings } = settingsFrom(body);
-  const group = call.part("group");
-  instances.create(call.httpContext.asker, group, name, settings);
-  const root = call.surface.config.text("takhin.proxy.url");
+  const group = call.param("group");
+  instances.create(call.httpContext.caller, group, name, settings);
+  const root = call.serviceHost.config.text("takhin.proxy.url");
   const links = root === null ? call.links : new Links(root);
   return {
     instance_id: name,
@@ -183,7 +183,7 @@ const INSTANCE_OPERATIONS: readonly InstanceOperation[] = [
     path: "/subscription",
     summary: "Get the consumer's subscription",
     response: SUBSCRIPTION,
-    run: ({ member: consumer }) => ({ topics: consumer.subscription }),
+    run: ({ consumer }) => ({ topics: consumer.subscription }),
   },
   {
     method: "delete",
@@ -203,7 +203,7 @@ const INSTANCE_OPERATIONS: readonly InstanceOperation[] = [
     path: "/assignments",
     summary: "Get the consumer's assigned partitions",
     response: ASSIGNMENT,
-    run: ({ member: consumer }) => ({ partitions: sortedPartitions(consumer.assignment) }),
+    run: ({ consumer }) => ({ partitions: sortedPartitions(consumer.assignment) }),
   },
   {
     method: "get",
@@ -211,9 +211,9 @@ const INSTANCE_OPERATIONS: readonly InstanceOperation[] = [
     summary: "Fetch records",
     contentTypes: [RECORD_TYPES[0], V2_TYPE, ...RECORD_TYPES.slice(1)],
     query: LIMITS,
-    response: READ,
+    response: CONSUMER_RECORDS,
     run(instance, call, services) {
-      const convert = converterFor(services, instance.settings.format, call.answerType);
+      const convert = converterFor(services, instance.settings.format, call.responseType);
       return instance.read(convert, {
         waitMs: limitFrom(call, "timeout"),
         bytesMax: limitFrom(call, "max_bytes"),
@@ -265,8 +265,8 @@ function onInstance(services: Services, operation: InstanceOperation): ProxyOper
     ...operation,
     path: INSTANCE + operation.path,
     async run(call) {
-      const { asker: caller } = call.httpContext;
-      const instance = services.instances.find(caller, call.part("group"), call.part("instance"));
+      const { caller } = call.httpContext;
+      const instance = services.instances.find(caller, call.param("group"), call.param("instance"));
       try {
         return await operation.run(instance, call, services);
       } catch (error) {
@@ -295,9 +295,9 @@ export function consumerOperations(services: Services): readonly ProxyOperation[
       summary: "Delete a consumer instance",
       run: (call) =>
         services.instances.delete(
-          call.httpContext.asker,
-          call.part("group"),
-          call.part("instance"),
+          call.httpContext.caller,
+          call.param("group"),
+          call.param("instance"),
         ),
     },
     ...INSTANCE_OPERATIONS.map((operation) => onInstance(services, operation)),

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
-import { type Ask, ProxyNode } from "../testing/proxy_node.ts";
+import { ProxyNode, type RequestOptions } from "../testing/proxy_node.ts";
 
 const V2 = "application/vnd.kafka.v2+json";
 const JSON_V2 = "application/vnd.kafka.json.v2+json";
@@ -9,20 +9,23 @@ const WAIT_FOR_RECORDS = { "fetch.min.bytes": 0, "consumer.request.timeout.ms": 
 
 /** Creates a consumer instance in group `g`, and returns a client for its `base_uri`. */
 async function createInstance(proxy: ProxyNode, settings?: object) {
-  const { status, body } = await proxy.ask("POST", "/consumers/g", { type: V2, body: settings });
+  const { status, body } = await proxy.request("POST", "/consumers/g", {
+    type: V2,
+    body: settings,
+  });
   assertEquals(status, 200);
   const { base_uri: uri, instance_id: id } = body;
   return {
     uri,
     id,
-    send: (method: string, path: string, options: Ask = {}) =>
-      proxy.ask(method, uri + path, { type: V2, ...options }),
+    send: (method: string, path: string, options: RequestOptions = {}) =>
+      proxy.request(method, uri + path, { type: V2, ...options }),
   };
 }
 
 async function produce(proxy: ProxyNode, topic: string, values: unknown[], partition = 0) {
   const records = values.map((value) => ({ value, partition }));
-  const { body } = await proxy.ask("POST", `/topics/${topic}`, {
+  const { body } = await proxy.request("POST", `/topics/${topic}`, {
     type: JSON_V2,
     body: { records },
   });
@@ -54,7 +57,7 @@ Deno.test("proxy v2: a consumer instance subscribes, consumes and commits", asyn
   const partitions = [{ topic: "t", partition: 0 }];
   assertEquals((await send("GET", "/assignments")).body, { partitions });
   assertEquals((await send("POST", "/offsets")).body, []);
-  const group = (await proxy.ask("GET", `${proxy.cluster}/consumer-groups/g/lag-summary`)).body;
+  const group = (await proxy.request("GET", `${proxy.cluster}/consumer-groups/g/lag-summary`)).body;
   assertEquals([group.total_lag, group.max_lag_topic_name], [0, "t"]);
   const explicit = { offsets: [{ topic: "t", partition: 0, offset: 0, metadata: "m" }] };
   assertEquals((await send("POST", "/offsets", { body: explicit })).body, []);
@@ -139,7 +142,7 @@ Deno.test("proxy v2: an aborted read loses no records and does not block other r
 
 Deno.test("proxy v2: invalid consumer requests are rejected with Confluent's error codes", async () => {
   await using proxy = await ProxyNode.start();
-  const create = (body: unknown) => proxy.ask("POST", "/consumers/g", { type: V2, body });
+  const create = (body: unknown) => proxy.request("POST", "/consumers/g", { type: V2, body });
   for (
     const [body, code] of [
       [{ format: "xml" }, 422],
@@ -187,9 +190,9 @@ Deno.test("proxy v2: the read role can consume, but cannot commit or produce", a
   const commit = await send("POST", "/offsets");
   assertEquals([commit.status, commit.body.error_code], [403, 40301]);
   assertEquals((await send("DELETE", "")).status, 204);
-  const written = await proxy.ask("POST", `${proxy.cluster}/topics/t/records`, { body: {} });
+  const written = await proxy.request("POST", `${proxy.cluster}/topics/t/records`, { body: {} });
   assertEquals(written.body.error_code, 40301);
   proxy.role = "view";
-  assertEquals((await proxy.ask("DELETE", `${proxy.cluster}/topics/t`)).status, 403);
-  assertEquals((await proxy.ask("GET", `${proxy.cluster}/topics/t`)).status, 200);
+  assertEquals((await proxy.request("DELETE", `${proxy.cluster}/topics/t`)).status, 403);
+  assertEquals((await proxy.request("GET", `${proxy.cluster}/topics/t`)).status, 200);
 });

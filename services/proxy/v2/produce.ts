@@ -3,7 +3,7 @@ import type { z } from "zod";
 import type { Steps } from "../../../lib/async/pacer.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import type { RecordMetadata } from "../../../client/producer/producer.ts";
-import { Answer, type ProxyOperation } from "../http/app.ts";
+import { type ProxyOperation, Reply } from "../http/app.ts";
 import { bodyBytes } from "../http/body.ts";
 import type { Call } from "../http/call.ts";
 import { HttpError, httpErrorOf, missingBody, unprocessable } from "../http/errors.ts";
@@ -14,7 +14,7 @@ import type { Services } from "../services.ts";
 import { type BodySchemas, serializerOf } from "./formats.ts";
 import { formatOf, RECORD_TYPES, V2_TYPE } from "./media_types.ts";
 import { RECORD, RECORDS, RECORDS_ENVELOPE } from "./requests.ts";
-import { WRITTEN } from "./schemas.ts";
+import { PRODUCE_RESPONSE } from "./schemas.ts";
 import { getPartition, getTopic } from "./topics.ts";
 
 /** The number of records serialized between yields to the event loop. */
@@ -60,10 +60,10 @@ function offsetData(outcome: RecordMetadata | Error) {
   return { partition, offset, error_code: null, error: null };
 }
 
-async function produce(services: Services, call: Call, partition?: number): Promise<Answer> {
+async function produce(services: Services, call: Call, partition?: number): Promise<Reply> {
   const bytes = await bodyBytes(call.request);
-  const { records, schemas } = await call.surface.pacer.run(parseRecords(bytes));
-  const topic = call.part("topic");
+  const { records, schemas } = await call.serviceHost.pacer.run(parseRecords(bytes));
+  const topic = call.param("topic");
   const serializer = await serializerOf(call, formatOf(call.bodyType), topic, schemas);
   const timestamp = Date.now();
   const inputs: { record: RecordInput; partition: number | undefined }[] = [];
@@ -77,7 +77,7 @@ async function produce(services: Services, call: Call, partition?: number): Prom
       partition: record.partition ?? partition,
       record: { key, value, timestamp },
     });
-    if (inputs.length % RECORDS_PER_SLICE === 0) await call.surface.pacer.rest();
+    if (inputs.length % RECORDS_PER_SLICE === 0) await call.serviceHost.pacer.rest();
   }
   await using writer = new TopicWriter(services, call.client, topic);
   let outcomes: (RecordMetadata | Error)[];
@@ -95,7 +95,7 @@ async function produce(services: Services, call: Call, partition?: number): Prom
   const offsets = outcomes.map(offsetData);
   const denial = outcomes.map((outcome) => outcome instanceof Error ? httpErrorOf(outcome) : null)
     .find((error): error is HttpError => error?.status === 401 || error?.status === 403);
-  return new Answer(denial?.status ?? 200, {
+  return new Reply(denial?.status ?? 200, {
     offsets,
     key_schema_id: serializer.keySchemaId,
     value_schema_id: serializer.valueSchemaId,
@@ -107,7 +107,7 @@ export function produceOperations(services: Services): readonly ProxyOperation[]
     bodyTypes: RECORD_TYPES,
     contentTypes: [V2_TYPE],
     body: RECORDS,
-    response: WRITTEN,
+    response: PRODUCE_RESPONSE,
   } as const;
   const topic = "/topics/{topic}";
   const partition = `${topic}/partitions/{partition}`;
@@ -126,7 +126,7 @@ export function produceOperations(services: Services): readonly ProxyOperation[]
       path: partition,
       ...common,
       summary: "Produce records to a partition",
-      run: (call) => produce(services, call, call.number("partition")),
+      run: (call) => produce(services, call, call.intParam("partition")),
     },
   ];
 }

@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { INTEGER } from "../http/response_types.ts";
 
-export const NOTHING = z.object({});
+export const EMPTY = z.object({});
 export const BROKERS = z.object({ brokers: z.array(INTEGER) });
 export const NAMES = z.array(z.string());
 export const PARTITION = z.object({
@@ -15,9 +15,9 @@ export const TOPIC = z.object({
   configs: z.record(z.string(), z.string().nullable()),
   partitions: z.array(PARTITION),
 });
-export const ENDS = z.object({ beginning_offset: INTEGER, end_offset: INTEGER });
+export const PARTITION_OFFSETS = z.object({ beginning_offset: INTEGER, end_offset: INTEGER });
 
-export const WRITTEN = z.object({
+export const PRODUCE_RESPONSE = z.object({
   offsets: z.array(z.object({
     partition: INTEGER.nullable(),
     offset: INTEGER.nullable(),
@@ -36,7 +36,7 @@ export const ASSIGNMENT = z.object({ partitions: z.array(TOPIC_PARTITION) });
 export const COMMITTED = z.object({
   offsets: z.array(TOPIC_PARTITION.extend({ offset: INTEGER, metadata: z.string().nullish() })),
 });
-export const READ = z.array(
+export const CONSUMER_RECORDS = z.array(
   z.object({
     topic: z.string(),
     key: z.unknown(),

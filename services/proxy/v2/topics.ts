@@ -7,7 +7,7 @@ import { partitionOffsets } from "../monitored.ts";
 import { describeTopic, listTopics, type PartitionMetadata, partitionsOf } from "../topics.ts";
 import { configsOf } from "../configs.ts";
 import { V2_TYPE } from "./media_types.ts";
-import { BROKERS, ENDS, NAMES, NOTHING, PARTITION, TOPIC } from "./schemas.ts";
+import { BROKERS, EMPTY, NAMES, PARTITION, PARTITION_OFFSETS, TOPIC } from "./schemas.ts";
 
 const V2_ONLY = { contentTypes: [V2_TYPE] } as const;
 
@@ -24,15 +24,15 @@ function partitionData({ partitionIndex, leaderId, replicaNodes, isrNodes }: Par
 }
 
 async function findPartition(call: Call): Promise<PartitionMetadata> {
-  const id = call.number("partition");
-  const { partitions } = await describeTopic(call.client, call.part("topic"));
+  const id = call.intParam("partition");
+  const { partitions } = await describeTopic(call.client, call.param("topic"));
   const partition = partitions.find(({ partitionIndex }) => partitionIndex === id);
   if (partition === undefined) throw partitionNotFound();
   return partition;
 }
 
 async function topicData(call: Call) {
-  const name = call.part("topic");
+  const name = call.param("topic");
   const topic = await describeTopic(call.client, name);
   const configs = await configsOf(call.client, { type: "TOPIC", name });
   return {
@@ -62,7 +62,7 @@ export const TOPIC_OPERATIONS: readonly ProxyOperation[] = [
     path: "/",
     ...V2_ONLY,
     summary: "Check that the proxy is running",
-    response: NOTHING,
+    response: EMPTY,
     run: () => ({}),
   },
   {
@@ -71,8 +71,8 @@ export const TOPIC_OPERATIONS: readonly ProxyOperation[] = [
     ...V2_ONLY,
     bodyTypes: [V2_TYPE],
     summary: "Check that the proxy accepts POST requests",
-    body: NOTHING,
-    response: NOTHING,
+    body: EMPTY,
+    response: EMPTY,
     run: () => ({}),
   },
   {
@@ -100,17 +100,17 @@ export const TOPIC_OPERATIONS: readonly ProxyOperation[] = [
     summary: "List the partitions of a topic",
     response: z.array(PARTITION),
     run: async (call) =>
-      partitionsOf(await describeTopic(call.client, call.part("topic"))).map(partitionData),
+      partitionsOf(await describeTopic(call.client, call.param("topic"))).map(partitionData),
   },
   {
     method: "get",
     path: "/topics/{topic}/partitions/{partition}/offsets",
     ...V2_ONLY,
     summary: "Get the start and end offsets of a partition",
-    response: ENDS,
+    response: PARTITION_OFFSETS,
     async run(call) {
       const { partitionIndex } = await findPartition(call);
-      const topic = call.part("topic");
+      const topic = call.param("topic");
       const { earliest, latest } = await partitionOffsets(call, topic, partitionIndex);
       return { beginning_offset: earliest, end_offset: latest };
     },

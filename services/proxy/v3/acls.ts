@@ -3,7 +3,7 @@ import { requireNoError } from "../../../client/cluster.ts";
 import { DescribeAcls } from "../../../protocol/messages/29_describe_acls.ts";
 import { CreateAcls } from "../../../protocol/messages/30_create_acls.ts";
 import { DeleteAcls } from "../../../protocol/messages/31_delete_acls.ts";
-import { Answer, type ProxyOperation } from "../http/app.ts";
+import { type ProxyOperation, Reply } from "../http/app.ts";
 import type { Call } from "../http/call.ts";
 import { badRequest, notFound, payloadError } from "../http/errors.ts";
 import { validate } from "../http/validation.ts";
@@ -37,14 +37,14 @@ const FIELDS: readonly (keyof Acl)[] = [
 
 function urlOf(call: Call, acl: Acl): string {
   const parameters = Object.fromEntries(FIELDS.map((name) => [name, acl[name]]));
-  return call.links.query([...PATH, call.surface.clusterId, "acls"], parameters);
+  return call.links.query([...PATH, call.serviceHost.clusterId, "acls"], parameters);
 }
 
 function aclData(call: Call, acl: Acl) {
   return {
     kind: "KafkaAcl",
     metadata: { self: urlOf(call, acl) },
-    cluster_id: call.surface.clusterId,
+    cluster_id: call.serviceHost.clusterId,
     ...acl,
   };
 }
@@ -132,7 +132,7 @@ function toProtocolFilter(filter: Acl) {
 async function searchAcls(call: Call) {
   const filter = filterFrom(call, "ANY");
   requireCluster(call);
-  const response = await call.client.ask(DescribeAcls, toProtocolFilter(filter));
+  const response = await call.client.request(DescribeAcls, toProtocolFilter(filter));
   requireNoError(response.errorCode, response.errorMessage);
   const bindings = response.resources.flatMap(({ acls, ...resource }) =>
     acls.map((acl) => ({ ...resource, ...acl }))
@@ -147,7 +147,7 @@ async function searchAcls(call: Call) {
 async function deleteAcls(call: Call) {
   const filter = filterFrom(call, "UNKNOWN");
   requireCluster(call);
-  const response = await call.client.ask(DeleteAcls, { filters: [toProtocolFilter(filter)] });
+  const response = await call.client.request(DeleteAcls, { filters: [toProtocolFilter(filter)] });
   const [{ errorCode, errorMessage, matchingAcls }] = response.filterResults;
   requireNoError(errorCode, errorMessage);
   for (const { errorCode, errorMessage } of matchingAcls) requireNoError(errorCode, errorMessage);
@@ -166,7 +166,7 @@ function requireConcrete(acl: Acl): Acl {
 
 async function createAcls(call: Call, acls: readonly Acl[]): Promise<void> {
   requireCluster(call);
-  const { results } = await call.client.ask(CreateAcls, {
+  const { results } = await call.client.request(CreateAcls, {
     creations: acls.map((acl) => {
       const codes = toProtocolFilter(acl);
       return {
@@ -203,7 +203,7 @@ export const ACL_OPERATIONS: readonly ProxyOperation[] = [
     async run(call) {
       const acl = requireConcrete(validate(NEW_ACL, await call.requiredJson()));
       await createAcls(call, [acl]);
-      return new Answer(201, undefined, { location: urlOf(call, acl) });
+      return new Reply(201, undefined, { location: urlOf(call, acl) });
     },
   },
   {

@@ -1,11 +1,11 @@
 /** Confluent REST Proxy responds to these requests with the same status, error code and fields. */
-import { askAll, type Question } from "../testing/questions.ts";
+import { runCases, type TestCase } from "../testing/questions.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";
 import { Deadline } from "../../../lib/testing/wait.ts";
 
 const NOT_FOUND = "HTTP 404 Not Found";
 
-const RESOURCES: readonly Question[] = [
+const RESOURCES: readonly TestCase[] = [
   ["GET /../", 200, {
     kind: "KafkaClusterList",
     metadata: { next: null },
@@ -108,7 +108,7 @@ const RESOURCES: readonly Question[] = [
   ["GET /topics/t/partitions/3/offset", 404, 40402],
 ];
 
-const CONFIGS: readonly Question[] = [
+const CONFIGS: readonly TestCase[] = [
   ["GET /topics/t/configs/cleanup.policy", 200, {
     kind: "KafkaTopicConfig",
     value: "delete",
@@ -179,7 +179,7 @@ const CONFIGS: readonly Question[] = [
   ["DELETE /broker-configs/log.retention.ms", 404, 404],
 ];
 
-const GROUPS: readonly Question[] = [
+const GROUPS: readonly TestCase[] = [
   ["GET /consumer-groups", 200, { kind: "KafkaConsumerGroupList", data: [] }],
   ["GET /../none/consumer-groups", 404, {
     error_code: 404,
@@ -194,7 +194,7 @@ const GROUPS: readonly Question[] = [
   ["GET /consumer-groups/g/lag-summary", 404, { message: "Consumer Group g could not be found." }],
 ];
 
-const RECORDS: readonly Question[] = [
+const RECORDS: readonly TestCase[] = [
   ["POST /topics/u/records", 200],
   ['POST /topics/u/records {"partition_id":1,"value":{"type":"BINARY","data":"YQ=="}}', 200, {
     error_code: 200,
@@ -255,7 +255,7 @@ const RECORDS: readonly Question[] = [
   ],
 ];
 
-const ACLS: readonly Question[] = [
+const ACLS: readonly TestCase[] = [
   ["GET /acls", 200, { kind: "KafkaAclList", data: [] }],
   ["GET /acls?resource_type=topic&pattern_type=match&resource_name=t", 200, { data: [] }],
   ["GET /acls?resource_type=unknown", 400, 400],
@@ -276,11 +276,11 @@ Deno.test("proxy v3: responses match Confluent REST Proxy", async () => {
     "super.users": "User:ANONYMOUS",
     "takhin.http.auth": "none",
   });
-  await askAll(proxy, RESOURCES, {}, proxy.cluster);
-  await proxy.ask("DELETE", `${proxy.cluster}/topics/t`);
+  await runCases(proxy, RESOURCES, {}, proxy.cluster);
+  await proxy.request("DELETE", `${proxy.cluster}/topics/t`);
   for (const topic of ["t", "u"]) await proxy.createTopic(topic, 2);
   for (const cases of [CONFIGS, GROUPS, RECORDS, ACLS]) {
-    await askAll(proxy, cases, {}, proxy.cluster);
+    await runCases(proxy, cases, {}, proxy.cluster);
   }
 });
 
@@ -289,22 +289,23 @@ Deno.test("proxy v3: consumer group responses match Confluent REST Proxy", async
   await proxy.createTopic("t");
   const type = "application/vnd.kafka.v2+json";
   const c = "/consumers/g/instances/c";
-  await askAll(proxy, [
+  await runCases(proxy, [
     ['POST /consumers/g {"name":"c","fetch.min.bytes":1,"consumer.request.timeout.ms":60000}', 200],
     [`POST ${c}/subscription {"topics":["t"]}`, 204],
   ], { type });
-  const assigned = async () => (await proxy.ask("GET", `${c}/assignments`)).body.partitions.length;
+  const assigned = async () =>
+    (await proxy.request("GET", `${c}/assignments`)).body.partitions.length;
   const deadline = new Deadline("an assignment");
   for (; await assigned() === 0; deadline.check()) {
-    await proxy.ask("GET", `${c}/records?timeout=100`);
+    await proxy.request("GET", `${c}/records?timeout=100`);
   }
   const offsets = [{ topic: "t", partition: 0, offset: 1 }];
-  await proxy.ask("POST", `${c}/offsets`, { type, body: { offsets } });
+  await proxy.request("POST", `${c}/offsets`, { type, body: { offsets } });
   const { data: [member] } =
-    (await proxy.ask("GET", `${proxy.cluster}/consumer-groups/g/consumers`)).body;
+    (await proxy.request("GET", `${proxy.cluster}/consumer-groups/g/consumers`)).body;
   const id = member.consumer_id;
   const topicPartition = { topic_name: "t", partition_id: 0 };
-  await askAll(
+  await runCases(
     proxy,
     [
       ["GET ", 200, { kind: "KafkaConsumerGroupList", data: [{ consumer_group_id: "g" }] }],
@@ -325,5 +326,5 @@ Deno.test("proxy v3: consumer group responses match Confluent REST Proxy", async
     {},
     `${proxy.cluster}/consumer-groups`,
   );
-  await proxy.ask("DELETE", c, { type });
+  await proxy.request("DELETE", c, { type });
 });

@@ -9,7 +9,7 @@ import { CLUSTER, collection, JSON_ONLY, related, requireCluster, resource } fro
 import { BROKER, BROKERS, CLUSTER_DATA, CLUSTERS } from "./schemas.ts";
 
 async function describeCluster(client: ClusterClient) {
-  const response = await client.ask(DescribeCluster, {});
+  const response = await client.request(DescribeCluster, {});
   requireNoError(response.errorCode, response.errorMessage);
   return response;
 }
@@ -90,7 +90,7 @@ export const CLUSTER_OPERATIONS: readonly ProxyOperation[] = [
     summary: "Get a broker",
     response: BROKER,
     async run(call) {
-      const id = call.number("broker");
+      const id = call.intParam("broker");
       requireCluster(call);
       const broker = (await brokersOf(call.client)).find(({ brokerId }) => brokerId === id);
       if (broker === undefined) throw notFound();

@@ -1,6 +1,6 @@
 /** The v3 routes for topic, broker and cluster-wide configs, which share the same operations. */
 import { z } from "zod";
-import { Answer, type ProxyOperation } from "../http/app.ts";
+import { type ProxyOperation, Reply } from "../http/app.ts";
 import type { Call } from "../http/call.ts";
 import { httpErrorOf, notFound } from "../http/errors.ts";
 import { INTEGER } from "../http/response_types.ts";
@@ -131,10 +131,10 @@ async function alterNamed(
   operation: Change["operation"],
   value: string | null,
 ): Promise<void> {
-  const name = call.part("name");
+  const name = call.param("name");
   requireCluster(call, scope === CLUSTER_SCOPE ? undefined : notFound().message);
   if (operation === "DELETE" || scope !== CLUSTER_SCOPE) {
-    const message = (name: string) => unknownConfig(name, scope.target, call.surface.clusterId);
+    const message = (name: string) => unknownConfig(name, scope.target, call.serviceHost.clusterId);
     await requireConfigs(call.client, scope.target, [name], message);
   }
   await alterOne(call.client, scope.target, [{ name, value, operation }]);
@@ -180,7 +180,7 @@ function configOperations(
         const scope = scopeOf(call);
         requireCluster(call, notFound().message);
         const configs = await configsOf(call.client, scope.target);
-        const config = configs.find(({ name }) => name === call.part("name"));
+        const config = configs.find(({ name }) => name === call.param("name"));
         if (config === undefined) throw notFound();
         return configData(call, scope, config);
       },
@@ -221,13 +221,13 @@ async function listAll(call: Call, kind: string, scopes: readonly ConfigScope[],
 }
 
 /** Alters the configs of several topics, and reports the topics that failed. */
-async function alterTopics(call: Call): Promise<Answer> {
+async function alterTopics(call: Call): Promise<Reply> {
   const fields = validate(TOPICS_CHANGES, await call.requiredJson());
   const changes = fields.data.map(({ topic_name: name, configs }) =>
     [{ type: "TOPIC", name } as Target, configs.map(toChange)] as const
   );
   requireCluster(call);
-  if (changes.length === 0) return new Answer(204);
+  if (changes.length === 0) return new Reply(204);
   const described = await describeConfigs(call.client, changes.map(([target]) => target));
   for (const [i, [, entries]] of changes.entries()) {
     const known = new Set(described[i].configs.map(({ name }) => name));
@@ -241,7 +241,7 @@ async function alterTopics(call: Call): Promise<Answer> {
       const error = new KafkaError(errorName(errorCode), errorMessage || undefined);
       return { topic_name: resourceName, ...httpErrorOf(error)!.body(true) };
     });
-  return failures.length === 0 ? new Answer(204) : new Answer(207, { failures });
+  return failures.length === 0 ? new Reply(204) : new Reply(207, { failures });
 }
 
 const TOPIC_CONFIG = configSchema("KafkaTopicConfig", { topic_name: z.string() });
@@ -287,13 +287,13 @@ export const CONFIG_OPERATIONS: readonly ProxyOperation[] = [
     `${CLUSTER}/topics/{topic}/configs`,
     "a topic",
     TOPIC_CONFIG,
-    (call) => topicScope(call.part("topic")),
+    (call) => topicScope(call.param("topic")),
   ),
   ...configOperations(
     `${CLUSTER}/brokers/{broker}/configs`,
     "a broker",
     BROKER_CONFIG,
-    (call) => brokerScope(call.number("broker")),
+    (call) => brokerScope(call.intParam("broker")),
   ),
   ...configOperations(
     `${CLUSTER}/broker-configs`,

@@ -43,8 +43,8 @@ function toUpperSnakeCase(name: string): string {
 const NOT_FOUND_ERRORS: readonly ErrorName[] = ["GROUP_ID_NOT_FOUND", "GROUP_AUTHORIZATION_FAILED"];
 
 async function findGroup(call: Call, message: string): Promise<GroupDescription> {
-  const id = call.part("group");
-  requireCluster(call, `Cluster ${call.part("cluster")} could not be found.`);
+  const id = call.param("group");
+  requireCluster(call, `Cluster ${call.param("cluster")} could not be found.`);
   try {
     return await readGroup(monitoredOf(call), id, () => describeGroup(call.client, id));
   } catch (error) {
@@ -86,12 +86,12 @@ function consumerData(call: Call, group: string, member: GroupMember) {
 }
 
 function membersOf(call: Call): Promise<GroupDescription> {
-  return findGroup(call, `Consumer Group ${call.part("group")} does not exist.`);
+  return findGroup(call, `Consumer Group ${call.param("group")} does not exist.`);
 }
 
 async function findMember(call: Call, message?: string): Promise<GroupMember> {
   const { members } = await membersOf(call);
-  const member = members.find(({ memberId }) => memberId === call.part("consumer"));
+  const member = members.find(({ memberId }) => memberId === call.param("consumer"));
   if (member === undefined) throw notFound(message);
   return member;
 }
@@ -102,7 +102,7 @@ interface TopicPartition {
 }
 
 function assignmentData(call: Call, { topic, partition }: TopicPartition) {
-  const [group, consumer] = [call.part("group"), call.part("consumer")];
+  const [group, consumer] = [call.param("group"), call.param("consumer")];
   const path = ["consumer-groups", group, "consumers", consumer, "assignments", topic];
   return resource(call, "KafkaConsumerAssignment", [...path, "partitions", partition], [
     ["consumer-group", group],
@@ -123,7 +123,7 @@ function assignmentData(call: Call, { topic, partition }: TopicPartition) {
 async function assignmentsOf(call: Call): Promise<TopicPartition[]> {
   const { assignment } = await findMember(
     call,
-    `Consumer ${call.part("consumer")} does not exist.`,
+    `Consumer ${call.param("consumer")} does not exist.`,
   );
   return [...assignment ?? []].flatMap(([topic, partitions]) =>
     partitions.map((partition) => ({ topic, partition }))
@@ -177,12 +177,12 @@ async function findLags(
   call: Call,
   isRequested: (partition: TopicPartition) => boolean = () => true,
 ): Promise<Lag[]> {
-  const message = `Consumer Group ${call.part("group")} could not be found.`;
+  const message = `Consumer Group ${call.param("group")} could not be found.`;
   return await lagsOf(call, await findGroup(call, message), isRequested);
 }
 
 function lagData(call: Call, { topic, partition, current, end, lag, member }: Lag) {
-  const group = call.part("group");
+  const group = call.param("group");
   const path = ["consumer-groups", group, "lags", topic, "partitions", partition];
   return resource(call, "KafkaConsumerLag", path, [
     ["consumer-group", group],
@@ -205,7 +205,7 @@ async function lagSummary(call: Call) {
   const lags = await findLags(call);
   if (lags.length === 0) throw notFound();
   const [worst] = lags;
-  const group = call.part("group");
+  const group = call.param("group");
   const path = ["consumer-groups", group];
   const consumerId = worst.member?.memberId ?? "";
   return resource(call, "KafkaConsumerGroupLagSummary", [...path, "lag-summary"], [
@@ -233,8 +233,8 @@ export const GROUP_OPERATIONS: readonly ProxyOperation[] = [
     summary: "List consumer groups",
     response: GROUPS,
     async run(call) {
-      requireCluster(call, `Cluster ${call.part("cluster")} could not be found.`);
-      const partitions = call.surface.topics.get(GROUP_METADATA_TOPIC)?.partitions ?? [];
+      requireCluster(call, `Cluster ${call.param("cluster")} could not be found.`);
+      const partitions = call.serviceHost.topics.get(GROUP_METADATA_TOPIC)?.partitions ?? [];
       const groups = await describeAllGroups(monitoredOf(call), partitions);
       const data = groups.map((group) => groupData(call, group));
       return collection(call, "KafkaConsumerGroupList", ["consumer-groups"], data);
@@ -272,7 +272,7 @@ export const GROUP_OPERATIONS: readonly ProxyOperation[] = [
     ...JSON_ONLY,
     summary: "Get a member of a consumer group",
     response: MEMBER,
-    run: async (call) => consumerData(call, call.part("group"), await findMember(call)),
+    run: async (call) => consumerData(call, call.param("group"), await findMember(call)),
   },
   {
     method: "get",
@@ -282,7 +282,7 @@ export const GROUP_OPERATIONS: readonly ProxyOperation[] = [
     response: ASSIGNMENTS,
     async run(call) {
       const data = (await assignmentsOf(call)).map((each) => assignmentData(call, each));
-      const [group, consumer] = [call.part("group"), call.part("consumer")];
+      const [group, consumer] = [call.param("group"), call.param("consumer")];
       const path = ["consumer-groups", group, "consumers", consumer, "assignments"];
       return collection(call, "KafkaConsumerAssignmentList", path, data);
     },
@@ -294,9 +294,9 @@ export const GROUP_OPERATIONS: readonly ProxyOperation[] = [
     summary: "Get one of a member's assigned partitions",
     response: ASSIGNMENT,
     async run(call) {
-      const id = call.number("partition");
+      const id = call.intParam("partition");
       const assigned = (await assignmentsOf(call)).find(({ topic, partition }) =>
-        topic === call.part("topic") && partition === id
+        topic === call.param("topic") && partition === id
       );
       if (assigned === undefined) throw notFound();
       return assignmentData(call, assigned);
@@ -319,7 +319,7 @@ export const GROUP_OPERATIONS: readonly ProxyOperation[] = [
     async run(call) {
       const data = (await findLags(call)).map((lag) => lagData(call, lag));
       if (data.length === 0) throw notFound("Consumer lags not found.");
-      const path = ["consumer-groups", call.part("group"), "lags"];
+      const path = ["consumer-groups", call.param("group"), "lags"];
       return collection(call, "KafkaConsumerLagList", path, data);
     },
   },
@@ -330,10 +330,10 @@ export const GROUP_OPERATIONS: readonly ProxyOperation[] = [
     summary: "Get a consumer group's lag in one partition",
     response: LAG,
     async run(call) {
-      const id = call.number("partition");
+      const id = call.intParam("partition");
       const [lag] = await findLags(
         call,
-        ({ topic, partition }) => topic === call.part("topic") && partition === id,
+        ({ topic, partition }) => topic === call.param("topic") && partition === id,
       );
       if (lag === undefined) throw notFound();
       return lagData(call, lag);

@@ -21,9 +21,9 @@ export class OrderedLines {
   /** Set once the reader has stopped taking lines. */
   isClosed = false;
   private onReady: (() => void) | null = null;
-  private onRoom: (() => void) | null = null;
+  private onCapacity: (() => void) | null = null;
 
-  begin(): Line {
+  reserve(): Line {
     const line = { text: null };
     this.lines.push(line);
     return line;
@@ -43,7 +43,7 @@ export class OrderedLines {
   /** Signals that the reader has stopped, and releases a writer that is waiting for capacity. */
   close(): void {
     this.isClosed = true;
-    this.onRoom?.();
+    this.onCapacity?.();
   }
 
   private wake(): void {
@@ -57,9 +57,9 @@ export class OrderedLines {
   }
 
   /** Resolves once more lines can be reserved. Only one caller may wait at a time. */
-  room(): Promise<void> {
+  waitForCapacity(): Promise<void> {
     if (!this.isFull) return Promise.resolve();
-    return new Promise((resolve) => this.onRoom = resolve);
+    return new Promise((resolve) => this.onCapacity = resolve);
   }
 
   /**
@@ -82,8 +82,8 @@ export class OrderedLines {
       this.head = 0;
     }
     if (this.lines.length - this.head < LINES_MAX) {
-      this.onRoom?.();
-      this.onRoom = null;
+      this.onCapacity?.();
+      this.onCapacity = null;
     }
     return chunk;
   }

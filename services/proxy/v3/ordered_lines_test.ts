@@ -3,7 +3,7 @@ import { OrderedLines } from "./ordered_lines.ts";
 
 Deno.test("OrderedLines: a line is emitted as soon as it and all earlier lines are complete", async () => {
   const lines = new OrderedLines();
-  const [a, b, c] = [lines.begin(), lines.begin(), lines.begin()];
+  const [a, b, c] = [lines.reserve(), lines.reserve(), lines.reserve()];
   lines.finish(b, "b");
   const first = lines.take();
   lines.finish(a, "a");
@@ -16,9 +16,9 @@ Deno.test("OrderedLines: a line is emitted as soon as it and all earlier lines a
 
 Deno.test("OrderedLines: a full queue blocks the writer until lines are taken", async () => {
   const lines = new OrderedLines();
-  const all = Array.from({ length: 10_000 }, () => lines.begin());
+  const all = Array.from({ length: 10_000 }, () => lines.reserve());
   let hasCapacity = false;
-  const capacity = lines.room().then(() => hasCapacity = true);
+  const capacity = lines.waitForCapacity().then(() => hasCapacity = true);
   for (const line of all) lines.finish(line, "x");
   await Promise.resolve();
   assertEquals(hasCapacity, false);

@@ -64,9 +64,9 @@ function replicaData(call: Call, topic: string, partition: PartitionMetadata, br
 
 /** Returns the partition named in the path, or undefined. Throws if the topic does not exist. */
 async function findPartition(call: Call): Promise<PartitionMetadata | undefined> {
-  const id = call.number("partition");
+  const id = call.intParam("partition");
   requireCluster(call, notFound().message);
-  const topic = call.part("topic");
+  const topic = call.param("topic");
   try {
     const { partitions } = await describeTopic(call.client, topic);
     return partitions.find(({ partitionIndex }) => partitionIndex === id);
@@ -90,8 +90,8 @@ async function requirePartition(call: Call, error: () => Error): Promise<Partiti
 
 function replicasOf(call: Call): Promise<PartitionMetadata> {
   return requirePartition(call, () => {
-    const [partition, topic] = [call.part("partition"), call.part("topic")];
-    const { clusterId } = call.surface;
+    const [partition, topic] = [call.param("partition"), call.param("topic")];
+    const { clusterId } = call.serviceHost;
     return notFound(
       `Partition ${partition} of topic ${topic} could not be found on cluster ${clusterId}.`,
     );
@@ -105,7 +105,7 @@ async function offsetData(call: Call) {
   const type = call.query("offset_type") ?? OFFSET_TYPE;
   if (type !== OFFSET_TYPE) throw badRequest(`offset_type:${type} is invalid`);
   const { partitionIndex } = await requirePartition(call, partitionNotFound);
-  const topic = call.part("topic");
+  const topic = call.param("topic");
   const { path, names, fields } = partitionIdentity(topic, partitionIndex);
   const { earliest, latest } = await partitionOffsets(call, topic, partitionIndex);
   return resource(call, "KafkaPartitionWithOffsets", [...path, "offset"], [
@@ -116,11 +116,13 @@ async function offsetData(call: Call) {
 
 /** Lists the replicas that a broker hosts. */
 async function brokerReplicas(call: Call) {
-  const id = call.number("broker");
+  const id = call.intParam("broker");
   requireCluster(call);
   const node = (await call.client.nodes()).find((each) => each.id === id);
   if (node === undefined) throw notFound(`Broker ${id} cannot be found.`);
-  const { errorCode, results } = await call.client.askNode(node, DescribeLogDirs, { topics: null });
+  const { errorCode, results } = await call.client.sendToNode(node, DescribeLogDirs, {
+    topics: null,
+  });
   requireNoError(errorCode);
   for (const { errorCode } of results) requireNoError(errorCode, errorMessage(errorCode));
   const hosted = new Set(
@@ -153,7 +155,7 @@ interface Reassignment {
 
 /** Returns the ongoing reassignments, sorted by topic and partition. */
 async function reassignments(call: Call): Promise<Reassignment[]> {
-  const response = await call.client.ask(ListPartitionReassignments, { topics: null });
+  const response = await call.client.request(ListPartitionReassignments, { topics: null });
   requireNoError(response.errorCode, response.errorMessage);
   return response.topics.flatMap(({ name: topic, partitions }) =>
     partitions.map(({ partitionIndex, addingReplicas, removingReplicas }) => ({
@@ -201,7 +203,7 @@ export const PARTITION_OPERATIONS: readonly ProxyOperation[] = [
     ...JSON_ONLY,
     summary: "List the ongoing reassignments of a topic",
     response: REASSIGNMENTS,
-    run: (call) => listReassignments(call, call.part("topic")),
+    run: (call) => listReassignments(call, call.param("topic")),
   },
   {
     method: "get",
@@ -211,7 +213,7 @@ export const PARTITION_OPERATIONS: readonly ProxyOperation[] = [
     response: PARTITIONS_DATA,
     async run(call) {
       requireCluster(call);
-      const name = call.part("topic");
+      const name = call.param("topic");
       const partitions = partitionsOf(await describeTopic(call.client, name));
       const data = partitions.map((partition) => partitionData(call, name, partition));
       return collection(call, "KafkaPartitionList", ["topics", name, "partitions"], data);
@@ -224,7 +226,7 @@ export const PARTITION_OPERATIONS: readonly ProxyOperation[] = [
     summary: "Get a partition",
     response: PARTITION_DATA,
     run: async (call) =>
-      partitionData(call, call.part("topic"), await requirePartition(call, notFound)),
+      partitionData(call, call.param("topic"), await requirePartition(call, notFound)),
   },
   {
     method: "get",
@@ -243,7 +245,7 @@ export const PARTITION_OPERATIONS: readonly ProxyOperation[] = [
     response: REPLICAS,
     async run(call) {
       const partition = await replicasOf(call);
-      const topic = call.part("topic");
+      const topic = call.param("topic");
       const data = partition.replicaNodes.map((id) => replicaData(call, topic, partition, id));
       const { path } = partitionIdentity(topic, partition.partitionIndex);
       return collection(call, "KafkaReplicaList", [...path, "replicas"], data);
@@ -256,10 +258,10 @@ export const PARTITION_OPERATIONS: readonly ProxyOperation[] = [
     summary: "Get a partition's replica on a broker",
     response: REPLICA,
     async run(call) {
-      const id = call.number("broker");
+      const id = call.intParam("broker");
       const partition = await replicasOf(call);
       if (!partition.replicaNodes.includes(id)) throw notFound();
-      return replicaData(call, call.part("topic"), partition, id);
+      return replicaData(call, call.param("topic"), partition, id);
     },
   },
   {
@@ -269,10 +271,10 @@ export const PARTITION_OPERATIONS: readonly ProxyOperation[] = [
     summary: "Get the ongoing reassignment of a partition",
     response: REASSIGNMENT,
     async run(call) {
-      const id = call.number("partition");
+      const id = call.intParam("partition");
       requireCluster(call);
       const ongoing = (await reassignments(call)).find(({ topic, partition }) =>
-        topic === call.part("topic") && partition === id
+        topic === call.param("topic") && partition === id
       );
       if (ongoing === undefined) throw notFound();
       return reassignmentData(call, ongoing, "reassignment");

@@ -5,20 +5,20 @@
 import { concatenate } from "../../../lib/bytes.ts";
 import { charsetOf } from "../../../lib/text/text_encoding.ts";
 import { JSON_TYPE } from "../../http/media_types.ts";
-import { Answer, type ProxyOperation } from "../http/app.ts";
+import { type ProxyOperation, Reply } from "../http/app.ts";
 import { BODY_BYTES_MAX, decodeBody, parseBody } from "../http/body.ts";
 import type { Call } from "../http/call.ts";
 import { badBody, badRequest, HttpError, payloadError } from "../http/errors.ts";
 import { JsonSpans } from "../http/json_spans.ts";
 import { validate } from "../http/validation.ts";
 import type { Services } from "../services.ts";
-import { Turns } from "../../../lib/async/event_loop_yield.ts";
+import { EventLoopYielder } from "../../../lib/async/event_loop_yield.ts";
 import { OrderedLines } from "./ordered_lines.ts";
 import { type RecordFields, recordFrom } from "./record_fields.ts";
 import { RecordProducer } from "./record_producer.ts";
 import { BATCH, BATCH_ENVELOPE, invalidBatch, KEY_AND_VALUE, RECORD } from "./requests.ts";
 import { CLUSTER, WITH_BODY } from "./resources.ts";
-import { WRITTEN, WRITTEN_BATCH } from "./schemas.ts";
+import { PRODUCE_BATCH_RESPONSE, PRODUCE_RESPONSE } from "./schemas.ts";
 
 const LINE_END = "\r\n";
 
@@ -94,19 +94,19 @@ async function produceAll(
   body: AsyncIterable<Uint8Array>,
   producer: RecordProducer,
   lines: OrderedLines,
-  yielder: Turns,
+  yielder: EventLoopYielder,
 ): Promise<void> {
-  const finish = (line: ReturnType<OrderedLines["begin"]>, result: object) =>
+  const finish = (line: ReturnType<OrderedLines["reserve"]>, result: object) =>
     lines.finish(line, JSON.stringify(result) + LINE_END);
   try {
     for await (const values of valuesOf(body)) {
       for (const bytes of values) {
-        const yielded = yielder.next();
+        const yielded = yielder.yieldIfDue();
         if (yielded !== undefined) await yielded;
-        if (producer.isFull) await producer.room();
-        if (lines.isFull) await lines.room();
+        if (producer.isFull) await producer.waitForCapacity();
+        if (lines.isFull) await lines.waitForCapacity();
         if (lines.isClosed) return;
-        const line = lines.begin();
+        const line = lines.reserve();
         try {
           const queued = producer.produce(parse(bytes), (outcome) => {
             finish(
@@ -124,7 +124,7 @@ async function produceAll(
     }
   } catch (error) {
     // The stream itself is malformed, so report the error and stop reading.
-    finish(lines.begin(), producer.failure(error));
+    finish(lines.reserve(), producer.failure(error));
   }
 }
 
@@ -137,18 +137,18 @@ async function* chunksOf(
 
 async function* responseLines(services: Services, call: Call): AsyncGenerator<Uint8Array> {
   const { httpContext, request } = call;
-  using client = services.surface.clientOf(httpContext.asker);
+  using client = services.serviceHost.clientOf(httpContext.caller);
   await using producer = new RecordProducer({
     services,
     client,
-    asker: httpContext.asker,
-    clusterId: call.part("cluster"),
-    topic: call.part("topic"),
+    caller: httpContext.caller,
+    clusterId: call.param("cluster"),
+    topic: call.param("topic"),
   });
   const lines = new OrderedLines();
   const encoder = new TextEncoder();
   const reader = request.body!.getReader();
-  const yielder = new Turns(services.surface, SLICE_MS_MAX);
+  const yielder = new EventLoopYielder(services.serviceHost, SLICE_MS_MAX);
   const producing = produceAll(chunksOf(reader), producer, lines, yielder).finally(() =>
     lines.end()
   );
@@ -160,7 +160,7 @@ async function* responseLines(services: Services, call: Call): AsyncGenerator<Ui
   services.streams.add(end);
   let revoked: Error | null = null;
   // The records that are in flight still get their lines.
-  const unwatch = services.surface.watchAccess(httpContext.asker, null, (error) => {
+  const unwatch = services.serviceHost.watchAccess(httpContext.caller, null, (error) => {
     revoked = error;
     reader.cancel().catch(() => {});
   });
@@ -215,9 +215,9 @@ async function produceBatch(services: Services, call: Call) {
   }
   if (records.length === 0) throw invalidBatch("Empty batch.");
   if (records.length > ENTRIES_MAX) throw invalidBatch("Too many entries in batch.");
-  const { client, httpContext: { asker: caller } } = call;
-  const [clusterId, topic] = [call.part("cluster"), call.part("topic")];
-  await using producer = new RecordProducer({ services, client, asker: caller, clusterId, topic });
+  const { client, httpContext: { caller } } = call;
+  const [clusterId, topic] = [call.param("cluster"), call.param("topic")];
+  await using producer = new RecordProducer({ services, client, caller, clusterId, topic });
   const outcomes: Promise<object>[] = [];
   for (const { record } of records) {
     const { promise, resolve } = Promise.withResolvers<object>();
@@ -246,7 +246,7 @@ export function produceOperations(services: Services): readonly ProxyOperation[]
       ...WITH_BODY,
       summary: "Produce a record or a stream of records, with one response line for each",
       body: RECORD,
-      response: WRITTEN,
+      response: PRODUCE_RESPONSE,
       run: (call) => produce(services, call),
     },
     {
@@ -256,8 +256,8 @@ export function produceOperations(services: Services): readonly ProxyOperation[]
       summary: "Produce a batch of records",
       body: BATCH,
       status: 207,
-      response: WRITTEN_BATCH,
-      run: async (call) => new Answer(207, await produceBatch(services, call)),
+      response: PRODUCE_BATCH_RESPONSE,
+      run: async (call) => new Reply(207, await produceBatch(services, call)),
     },
   ];
 }

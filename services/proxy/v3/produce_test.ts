@@ -10,7 +10,7 @@ import { produceOperations } from "./produce.ts";
 const text = (bytes: Uint8Array | null) => bytes === null ? null : new TextDecoder().decode(bytes);
 
 async function recordsOf({ node }: ProxyNode, topic: string, partition = 0) {
-  using client = node.broker.surface.ownClient("test");
+  using client = node.broker.serviceHost.internalClient("test");
   const { records } = await fetchRecords(client, topic, partition, 0);
   return records.map(({ key, value, headers, timestamp }) => ({
     key: text(key),
@@ -23,7 +23,7 @@ async function recordsOf({ node }: ProxyNode, topic: string, partition = 0) {
 Deno.test("proxy v3: a record is produced unchanged, and the response has its partition and offset", async () => {
   await using proxy = await ProxyNode.start();
   await proxy.createTopic("t", 2);
-  const { status, body } = await proxy.ask("POST", `${proxy.cluster}/topics/t/records`, {
+  const { status, body } = await proxy.request("POST", `${proxy.cluster}/topics/t/records`, {
     body: '{"partition_id": 1, "timestamp": "2026-02-05T19:14:42.5Z",' +
       '"headers": [{"name": "h", "value": "YQ=="}, {"name": "h"}],' +
       '"key": {"type": "BINARY", "data": "a2V5"},' +
@@ -31,7 +31,7 @@ Deno.test("proxy v3: a record is produced unchanged, and the response has its pa
   });
   assertEquals([status, body], [200, {
     error_code: 200,
-    cluster_id: proxy.node.broker.surface.clusterId,
+    cluster_id: proxy.node.broker.serviceHost.clusterId,
     topic_name: "t",
     partition_id: 1,
     offset: 0,
@@ -50,7 +50,7 @@ Deno.test("proxy v3: a record is produced unchanged, and the response has its pa
 Deno.test("proxy v3: valid and invalid records in a stream get their responses in order", async () => {
   await using proxy = await ProxyNode.start({ "auto.create.topics.enable": "false" });
   await proxy.createTopic("t");
-  const { body } = await proxy.ask("POST", `${proxy.cluster}/topics/t/records`, {
+  const { body } = await proxy.request("POST", `${proxy.cluster}/topics/t/records`, {
     body: '{"value":{"type":"STRING","data":"a"}} {"value":{"type":"BINARY","data":1}}\n' +
       '{"records":[]}{"partition_id":9}{"partition_id":-1}{"value":{"type":"STRING"}}' +
       '{"value":{"type":"STRING","data":null}}{}{"value":',
@@ -61,7 +61,9 @@ Deno.test("proxy v3: valid and invalid records in a stream get their responses i
   ]);
   assertMatch(body[1].message, /data=1 is not a base64 string/);
   assertEquals((await recordsOf(proxy, "t")).map(({ value }) => value), ["a", null, null]);
-  const unknown = await proxy.ask("POST", `${proxy.cluster}/topics/none/records`, { body: "{}" });
+  const unknown = await proxy.request("POST", `${proxy.cluster}/topics/none/records`, {
+    body: "{}",
+  });
   assertEquals([unknown.status, unknown.body.error_code], [200, 40401]);
 });
 
@@ -91,7 +93,7 @@ Deno.test("proxy v3: a batch reports each record's result by its ID", async () =
   await using proxy = await ProxyNode.start();
   await proxy.createTopic("t");
   const produceBatch = (entries: unknown) =>
-    proxy.ask("POST", `${proxy.cluster}/topics/t/records:batch`, { body: { entries } });
+    proxy.request("POST", `${proxy.cluster}/topics/t/records:batch`, { body: { entries } });
   const value = { type: "STRING", data: "x" };
   const { status, body } = await produceBatch([
     { id: "a", value },
@@ -136,7 +138,7 @@ Deno.test("proxy v3: shutdown does not wait for an open record stream", async ()
 Deno.test("proxy v3: a disconnect in the middle of a record releases the stream", async () => {
   await using proxy = await ProxyNode.start();
   await proxy.createTopic("t");
-  const services = new Services(proxy.node.broker.surface);
+  const services = new Services(proxy.node.broker.serviceHost);
   const [stream] = produceOperations(services);
   const caller: Caller = {
     principal: { type: "User", name: "ANONYMOUS" },
@@ -151,12 +153,12 @@ Deno.test("proxy v3: a disconnect in the middle of a record releases the stream"
   const request = new Request(url, { method: "POST", body: body.readable });
   const response = stream.run(
     new Call({
-      surface: proxy.node.broker.surface,
-      httpContext: { asker: caller, url, base: "" },
+      serviceHost: proxy.node.broker.serviceHost,
+      httpContext: { caller, url, base: "" },
       request,
       path: { cluster: "-", topic: "t" },
       bodyType: "",
-      answerType: "",
+      responseType: "",
     }),
   ) as Response;
   const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();

@@ -16,7 +16,7 @@ export interface Serialized {
   readonly bytes: Uint8Array | null;
   /** The new value for the record's schema ID header at `index`. */
   readonly header?: { readonly index: number; readonly value: Uint8Array };
-  readonly told?: {
+  readonly details?: {
     readonly type: string;
     readonly subject?: string;
     readonly schema_id?: number;
@@ -32,7 +32,7 @@ function timeText(milliseconds: number): string {
   return milliseconds % 1000 === 0 ? `${text.slice(0, -5)}Z` : text;
 }
 
-function dataSummary({ bytes, told: details }: Serialized) {
+function dataSummary({ bytes, details }: Serialized) {
   return details && { ...details, size: bytes?.length ?? -1 };
 }
 
@@ -47,7 +47,7 @@ function withSchemaHeader(
 export interface ProducerOptions {
   readonly services: Services;
   readonly client: ClusterClient;
-  readonly asker: Caller;
+  readonly caller: Caller;
   /** The cluster ID from the request path. */
   readonly clusterId: string;
   readonly topic: string;
@@ -59,7 +59,7 @@ export type Success = object;
 export class RecordProducer implements AsyncDisposable {
   private readonly writer: TopicWriter;
   private readonly schemas: RecordSchemas;
-  private readonly texts = new TextBytes();
+  private readonly encoder = new TextBytes();
   /**
    * The last formatted timestamp. Formatting is slow, and consecutive records often share a
    * timestamp.
@@ -67,7 +67,7 @@ export class RecordProducer implements AsyncDisposable {
   private time = { milliseconds: 0, text: timeText(0) };
 
   constructor(private readonly options: ProducerOptions) {
-    this.schemas = new RecordSchemas(options.services.surface, options.asker, options.topic);
+    this.schemas = new RecordSchemas(options.services.serviceHost, options.caller, options.topic);
     this.writer = new TopicWriter(options.services, options.client, options.topic);
   }
 
@@ -79,7 +79,7 @@ export class RecordProducer implements AsyncDisposable {
     if (data === undefined) return ABSENT;
     const { format } = data;
     if (format === "BINARY" || format === "JSON" || format === "STRING") {
-      return { bytes: plainBytes(format, data.data, this.texts), told: { type: format } };
+      return { bytes: plainBytes(format, data.data, this.encoder), details: { type: format } };
     }
     return schemaBytes(this.schemas, data, isKey, record.headers);
   }
@@ -159,8 +159,8 @@ export class RecordProducer implements AsyncDisposable {
   }
 
   /** Resolves once more records can be queued. */
-  room(): Promise<void> {
-    return this.writer.room();
+  waitForCapacity(): Promise<void> {
+    return this.writer.waitForCapacity();
   }
 
   /**
@@ -170,7 +170,7 @@ export class RecordProducer implements AsyncDisposable {
   failure(error: unknown) {
     const details = httpErrorOf(error);
     if (details !== null) return details.body(true);
-    this.options.services.surface.logger.error("REST proxy failed to produce a record", {
+    this.options.services.serviceHost.logger.error("REST proxy failed to produce a record", {
       error: error instanceof Error ? error.stack : String(error),
     });
     return internalError().body();

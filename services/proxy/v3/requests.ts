@@ -17,7 +17,7 @@ import {
 import { PLAIN_FORMATS } from "../records/plain.ts";
 import { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from "./acl_names.ts";
 
-export const WITH_RIGHTS = z.object({
+export const AUTHORIZED_OPERATIONS_QUERY = z.object({
   include_authorized_operations: z.boolean().describe(
     "Include the operations that the caller is authorized to perform (default: false)",
   ),

@@ -14,7 +14,7 @@ type Path = readonly (string | number)[];
 
 /** Returns the URL of a resource in the cluster. */
 function selfOf(call: Call, path: Path): string {
-  return call.links.to("v3", "clusters", call.surface.clusterId, ...path);
+  return call.links.to("v3", "clusters", call.serviceHost.clusterId, ...path);
 }
 
 export function related(call: Call, ...path: Path): { readonly related: string } {
@@ -31,7 +31,7 @@ export function resource<T extends object>(
   names: Names,
   fields: T,
 ) {
-  const { clusterId } = call.surface;
+  const { clusterId } = call.serviceHost;
   return {
     kind,
     metadata: { self: selfOf(call, path), resource_name: crn(["kafka", clusterId], ...names) },
@@ -47,7 +47,7 @@ export function collection(call: Call, kind: string, path: Path, data: Iterable<
 
 /** Throws a 404 error if the path names another cluster. */
 export function requireCluster(call: Call, message?: string): void {
-  const requested = call.part("cluster");
-  if (requested === call.surface.clusterId) return;
+  const requested = call.param("cluster");
+  if (requested === call.serviceHost.clusterId) return;
   throw notFound(message ?? `Cluster ${requested} cannot be found.`);
 }

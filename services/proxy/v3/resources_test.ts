@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
-import { type Ask, ProxyNode } from "../testing/proxy_node.ts";
+import { ProxyNode, type RequestOptions } from "../testing/proxy_node.ts";
 
 const AUTHORIZER_CONFIGS = {
   "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -13,8 +13,8 @@ const AUTHORIZER_CONFIGS = {
  */
 function senderFor(proxy: ProxyNode) {
   return async (method: string, path: string, body?: unknown) => {
-    const options: Ask = body === undefined ? {} : { body };
-    const response = await proxy.ask(method, proxy.cluster + path, options);
+    const options: RequestOptions = body === undefined ? {} : { body };
+    const response = await proxy.request(method, proxy.cluster + path, options);
     return [response.status, response.body] as const;
   };
 }

@@ -13,7 +13,7 @@ import type { Serialized } from "./record_producer.ts";
 function serialized(bytes: Uint8Array, schema: RegisteredSchema): Serialized {
   return {
     bytes,
-    told: {
+    details: {
       type: TYPE_NAMES[schema.type],
       subject: schema.subject,
       schema_id: schema.id,
@@ -40,7 +40,7 @@ async function writeWithHeader(
   data: unknown,
   index: number,
 ): Promise<Serialized> {
-  const schema = schemas.known(request) ?? await schemas.resolve(request);
+  const schema = schemas.cached(request) ?? await schemas.resolve(request);
   const { payload, header } = await schemas.encodeWithHeader(schema, data, request.isKey);
   return { ...serialized(payload, schema), header: { index, value: header[1] } };
 }
@@ -66,7 +66,7 @@ export function schemaBytes(
   };
   const index = headers.findLastIndex(([name]) => decoder.decode(name) === headerOfGuid(isKey));
   if (index >= 0) return writeWithHeader(schemas, request, data, index);
-  const schema = schemas.known(request);
+  const schema = schemas.cached(request);
   if (schema === null) return findAndWrite(schemas, request, data);
   const bytes = schemas.encode(schema, data);
   return bytes instanceof Promise

@@ -188,12 +188,12 @@ const WRITTEN_FIELDS = z.object({
  * The HTTP status of a stream does not reflect its records, so each response line has an error
  * code.
  */
-export const WRITTEN = z.object({
+export const PRODUCE_RESPONSE = z.object({
   error_code: INTEGER,
   message: z.string().optional(),
   ...WRITTEN_FIELDS,
 }).meta({ id: "Written" });
-export const WRITTEN_BATCH = z.object({
+export const PRODUCE_BATCH_RESPONSE = z.object({
   successes: z.array(z.object({ id: z.string(), ...WRITTEN_FIELDS })),
   failures: z.array(z.object({ id: z.string(), error_code: INTEGER, message: z.string() })),
 });

@@ -5,13 +5,13 @@ import { requireNoError } from "../../../client/cluster.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
 import { CreatePartitions } from "../../../protocol/messages/37_create_partitions.ts";
-import { Answer, type ProxyOperation } from "../http/app.ts";
+import { type ProxyOperation, Reply } from "../http/app.ts";
 import type { Call } from "../http/call.ts";
 import { badBody, payloadError } from "../http/errors.ts";
 import { arrayOf, mapOf, optional, validate } from "../http/validation.ts";
 import { describeTopic, listTopics, type TopicMetadata } from "../topics.ts";
 import { operationsOf } from "./acl_names.ts";
-import { NEW_TOPIC, PARTITIONS_COUNT, WITH_RIGHTS } from "./requests.ts";
+import { AUTHORIZED_OPERATIONS_QUERY, NEW_TOPIC, PARTITIONS_COUNT } from "./requests.ts";
 import {
   CLUSTER,
   collection,
@@ -83,7 +83,7 @@ function assignmentsFrom(given: unknown) {
   });
 }
 
-async function createTopic(call: Call): Promise<Answer> {
+async function createTopic(call: Call): Promise<Reply> {
   const body = await call.requiredJson("Request body is empty. Data is required.");
   const fields = validate(NEW_TOPIC, body);
   const { topic_name: name, partitions_count: partitions, replication_factor: replicas } = fields;
@@ -93,7 +93,7 @@ async function createTopic(call: Call): Promise<Answer> {
   if (topicNameProblem(name) !== null) throw payloadError("Invalid topic name.");
   requireCluster(call);
   const isAssigned = assignments.length > 0;
-  const response = await call.client.ask(CreateTopics, {
+  const response = await call.client.request(CreateTopics, {
     topics: [{
       name,
       numPartitions: isAssigned ? BROKER_DEFAULT : partitions ?? BROKER_DEFAULT,
@@ -116,13 +116,13 @@ async function createTopic(call: Call): Promise<Answer> {
     partitionsCount: orRequested(numPartitions, isAssigned ? assignments.length : partitions),
     authorizedOperations: [],
   });
-  return new Answer(validateOnly ? 200 : 201, data, { location: data.metadata.self });
+  return new Reply(validateOnly ? 200 : 201, data, { location: data.metadata.self });
 }
 
 async function deleteTopic(call: Call): Promise<void> {
   requireCluster(call);
-  const name = call.part("topic");
-  const response = await call.client.ask(DeleteTopics, {
+  const name = call.param("topic");
+  const response = await call.client.request(DeleteTopics, {
     topics: [{ name }],
     topicNames: [name],
     timeoutMs: TIMEOUT_MS,
@@ -136,8 +136,8 @@ async function addPartitions(call: Call) {
   );
   const count = validate(PARTITIONS_COUNT, body).partitions_count;
   requireCluster(call);
-  const name = call.part("topic");
-  const response = await call.client.ask(CreatePartitions, {
+  const name = call.param("topic");
+  const response = await call.client.request(CreatePartitions, {
     topics: [{ name, count, assignments: null }],
     timeoutMs: TIMEOUT_MS,
   });
@@ -151,7 +151,7 @@ export const TOPIC_OPERATIONS: readonly ProxyOperation[] = [
     path: `${CLUSTER}/topics`,
     ...JSON_ONLY,
     summary: "List topics, excluding internal topics",
-    query: WITH_RIGHTS,
+    query: AUTHORIZED_OPERATIONS_QUERY,
     response: TOPICS,
     async run(call) {
       requireCluster(call);
@@ -178,12 +178,12 @@ export const TOPIC_OPERATIONS: readonly ProxyOperation[] = [
     path: `${CLUSTER}/topics/{topic}`,
     ...JSON_ONLY,
     summary: "Get a topic",
-    query: WITH_RIGHTS,
+    query: AUTHORIZED_OPERATIONS_QUERY,
     response: TOPIC,
     async run(call) {
       requireCluster(call);
       const includeOperations = isTrue(call.query("include_authorized_operations"));
-      const topic = await describeTopic(call.client, call.part("topic"), includeOperations);
+      const topic = await describeTopic(call.client, call.param("topic"), includeOperations);
       return topicData(call, fromMetadata(topic));
     },
   },

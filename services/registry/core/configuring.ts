@@ -4,7 +4,7 @@
 import { invalidMode, notPermitted, referenceExists, subjectNotFound } from "./errors.ts";
 import { withHighestIds } from "./highest_ids.ts";
 import type { Change } from "./records.ts";
-import { type Decision, requireWritable } from "./registering.ts";
+import { type RegistryResult, requireWritable } from "./registering.ts";
 import { changedConfig, type Config, type ConfigChange, type Mode } from "./settings.ts";
 import type { RegistryState } from "./state.ts";
 import { contextOf, DEFAULT_CONTEXT, GLOBAL_CONTEXT, parseSubject, prefixOf } from "./subjects.ts";
@@ -14,18 +14,18 @@ export function setConfig(
   state: RegistryState,
   subject: string | null,
   change: ConfigChange,
-): Decision<Config> {
+): RegistryResult<Config> {
   requireWritable(state, subject);
   const config = changedConfig(state.storedConfig(subject), change);
-  return { changes: [{ kind: "CONFIG", subject, value: config }], answer: config };
+  return { changes: [{ kind: "CONFIG", subject, value: config }], response: config };
 }
 
 /** Responds with the deleted config. Throws `RegistryError`. */
-export function deleteConfig(state: RegistryState, subject: string | null): Decision<Config> {
-  const config = state.ownConfig(subject);
+export function deleteConfig(state: RegistryState, subject: string | null): RegistryResult<Config> {
+  const config = state.explicitConfig(subject);
   if (config === null) throw subjectNotFound(subject);
   requireWritable(state, subject);
-  return { changes: [{ kind: "CONFIG", subject, value: null }], answer: config };
+  return { changes: [{ kind: "CONFIG", subject, value: null }], response: config };
 }
 
 /** A null mode deletes the current setting. Throws `RegistryError`. */
@@ -34,7 +34,7 @@ export function setMode(
   subject: string | null,
   mode: Mode | null,
   force: boolean,
-): Decision<Mode | null> {
+): RegistryResult<Mode | null> {
   if (mode === "FORWARD" && subject !== prefixOf(GLOBAL_CONTEXT)) {
     throw invalidMode("Forward mode only supported on global level");
   }
@@ -42,7 +42,7 @@ export function setMode(
   const changes: Change[] = startsImport
     ? withHighestIds(state, purgeForImport(state, subject))
     : [];
-  return { changes: [...changes, { kind: "MODE", subject, value: mode }], answer: mode };
+  return { changes: [...changes, { kind: "MODE", subject, value: mode }], response: mode };
 }
 
 /**
@@ -51,7 +51,7 @@ export function setMode(
  */
 function purgeForImport(state: RegistryState, subject: string | null): Change[] {
   if (state.has(subject, false)) throw notPermitted("Cannot import since found existing subjects");
-  const deleted = state.subjects(subject).flatMap((each) => state.listed(each));
+  const deleted = state.subjects(subject).flatMap((each) => state.sortedVersions(each));
   for (const { subject, version } of deleted) {
     if (state.referrersOf(subject, version, true).length > 0) {
       throw referenceExists(subject, version);
@@ -73,8 +73,8 @@ export function deleteMode(
   state: RegistryState,
   subject: string | null,
   recursive: boolean,
-): Decision<Mode | null> {
-  const mode = state.ownMode(subject);
+): RegistryResult<Mode | null> {
+  const mode = state.explicitMode(subject);
   if (mode === null && !recursive) throw subjectNotFound(subject);
   const isContext = subject === null || parseSubject(subject).name === "";
   const context = subject === null ? DEFAULT_CONTEXT : contextOf(subject);
@@ -85,6 +85,6 @@ export function deleteMode(
       subject: each,
       value: null,
     })),
-    answer: mode,
+    response: mode,
   };
 }

@@ -14,7 +14,7 @@ import {
 } from "./errors.ts";
 import { withHighestIds } from "./highest_ids.ts";
 import type { Change } from "./records.ts";
-import { type Decision, requireWritable } from "./registering.ts";
+import { type RegistryResult, requireWritable } from "./registering.ts";
 import type { RegistryState } from "./state.ts";
 import { contextOf, prefixOf } from "./subjects.ts";
 
@@ -26,7 +26,7 @@ export function deleteVersion(
   subject: string,
   requestedVersion: number,
   permanent: boolean,
-): Decision<number> {
+): RegistryResult<number> {
   const schema = state.version(subject, requestedVersion, true);
   if (schema === null) {
     throw state.has(subject, true) ? versionNotFound(requestedVersion) : subjectNotFound(subject);
@@ -39,7 +39,7 @@ export function deleteVersion(
   }
   if (!permanent) {
     const value = { ...schema, isDeleted: true };
-    return { changes: [{ kind: "SCHEMA", subject, version, value }], answer: version };
+    return { changes: [{ kind: "SCHEMA", subject, version, value }], response: version };
   }
   if (!isDeleted) throw versionNotSoftDeleted(subject, version);
   const isLast = state.versions(subject).size === 1;
@@ -48,7 +48,7 @@ export function deleteVersion(
       { kind: "SCHEMA", subject, version, value: null },
       ...(isLast ? settingsTombstones(state, subject) : []),
     ]),
-    answer: version,
+    response: version,
   };
 }
 
@@ -57,11 +57,11 @@ export function deleteSubject(
   state: RegistryState,
   subject: string,
   permanent: boolean,
-): Decision<number[]> {
+): RegistryResult<number[]> {
   if (!state.has(subject, true)) throw subjectNotFound(subject);
   if (!permanent && !state.has(subject, false)) throw subjectSoftDeleted(subject);
   requireWritable(state, subject);
-  const versions = state.listed(subject).filter(({ isDeleted }) => permanent || !isDeleted);
+  const versions = state.sortedVersions(subject).filter(({ isDeleted }) => permanent || !isDeleted);
   for (const { version, isDeleted } of versions) {
     // References from the same subject do not block the delete, because they are deleted too.
     const referrers = state.referrersOf(subject, version, permanent).flatMap(({ context, id }) =>
@@ -74,7 +74,7 @@ export function deleteSubject(
   if (!permanent) {
     return {
       changes: [{ kind: "DELETE_SUBJECT", subject, version: numbers.at(-1)! }],
-      answer: numbers,
+      response: numbers,
     };
   }
   const changes = numbers.toReversed().map((version): Change => (
@@ -82,22 +82,24 @@ export function deleteSubject(
   ));
   return {
     changes: withHighestIds(state, [...changes, ...settingsTombstones(state, subject)]),
-    answer: numbers,
+    response: numbers,
   };
 }
 
 function settingsTombstones(state: RegistryState, subject: string): Change[] {
   return [
-    ...(state.ownMode(subject) === null ? [] : [{ kind: "MODE", subject, value: null } as const]),
-    ...(state.ownConfig(subject) === null
+    ...(state.explicitMode(subject) === null
+      ? []
+      : [{ kind: "MODE", subject, value: null } as const]),
+    ...(state.explicitConfig(subject) === null
       ? []
       : [{ kind: "CONFIG", subject, value: null } as const]),
   ];
 }
 
 /** Throws `RegistryError`. */
-export function deleteContext(state: RegistryState, scope: string): Decision<null> {
+export function deleteContext(state: RegistryState, scope: string): RegistryResult<null> {
   const context = contextOf(scope);
   if (state.has(prefixOf(context) || null, true)) throw contextNotEmpty(scope);
-  return { changes: [{ kind: "CONTEXT", context, isThere: false }], answer: null };
+  return { changes: [{ kind: "CONTEXT", context, isThere: false }], response: null };
 }

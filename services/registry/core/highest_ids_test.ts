@@ -4,7 +4,7 @@ import { setMode } from "./configuring.ts";
 import { deleteSubject, deleteVersion } from "./deleting.ts";
 import { SchemaParser } from "./parsing.ts";
 import { decodeChange, encodeChange } from "./records.ts";
-import { type Decision, Registration } from "./registering.ts";
+import { Registration, type RegistryResult } from "./registering.ts";
 import { RegistryState } from "./state.ts";
 
 /** A registry whose topic is compacted and replayed after every change. */
@@ -12,14 +12,14 @@ class CompactedRegistry {
   readonly records = new Map<string, string>();
   state = new RegistryState();
 
-  apply<T>({ changes, answer }: Decision<T>): T {
+  apply<T>({ changes, response }: RegistryResult<T>): T {
     for (const { key, value } of changes.map(encodeChange)) {
       this.records.delete(key);
       if (value !== null) this.records.set(key, value);
     }
     this.state = new RegistryState();
     for (const [key, value] of this.records) this.state.apply(decodeChange({ key, value })!, 0);
-    return answer;
+    return response;
   }
 
   register(subject: string, name: string): number {
@@ -32,7 +32,7 @@ class CompactedRegistry {
 }
 
 Deno.test("registry: a schema ID is not reused after a permanent delete, compaction and restart", () => {
-  const deletes: ((state: RegistryState, subject: string) => Decision<unknown>)[] = [
+  const deletes: ((state: RegistryState, subject: string) => RegistryResult<unknown>)[] = [
     (state, subject) => deleteSubject(state, subject, true),
     (state, subject) => deleteVersion(state, subject, 1, true),
     (state, subject) => setMode(state, subject, "IMPORT", false),

@@ -42,7 +42,9 @@ function sortedObject<T>(object: Readonly<Record<string, T>>): Record<string, T>
 const sortedSet = (values: readonly string[]) => [...new Set(values)].sort();
 
 /** Sorts the entries, as the GUID hash requires, and omits empty parts. */
-export function normalMetadata({ tags = {}, properties = {}, sensitive = [] }: Metadata): Metadata {
+export function normalizeMetadata(
+  { tags = {}, properties = {}, sensitive = [] }: Metadata,
+): Metadata {
   const sets = Object.entries(tags).map(([path, names]) => [path, sortedSet(names)]);
   return {
     ...(sets.length > 0 && { tags: sortedObject(Object.fromEntries(sets)) }),
@@ -51,7 +53,7 @@ export function normalMetadata({ tags = {}, properties = {}, sensitive = [] }: M
   };
 }
 
-export function normalRuleSet(rules: RuleSet): RuleSet {
+export function normalizeRuleSet(rules: RuleSet): RuleSet {
   const lists = PHASES.map((phase) =>
     [
       phase,
@@ -71,7 +73,7 @@ export function normalRuleSet(rules: RuleSet): RuleSet {
 /** Entries in `other` override those in `old`. */
 export function mergeMetadata(old: Metadata | null, other: Metadata | null): Metadata | null {
   if (old === null || other === null) return other ?? old;
-  return normalMetadata({
+  return normalizeMetadata({
     tags: { ...old.tags, ...other.tags },
     properties: { ...old.properties, ...other.properties },
     sensitive: [...old.sensitive ?? [], ...other.sensitive ?? []],
@@ -86,7 +88,10 @@ export function mergeRuleSets(old: RuleSet | null, other: RuleSet | null): RuleS
     const names = new Set(added.map(({ name }) => name));
     return [phase, [...(old[phase] ?? []).filter(({ name }) => !names.has(name)), ...added]];
   });
-  return normalRuleSet({ enableAt: other.enableAt ?? old.enableAt, ...Object.fromEntries(merged) });
+  return normalizeRuleSet({
+    enableAt: other.enableAt ?? old.enableAt,
+    ...Object.fromEntries(merged),
+  });
 }
 
 export function withoutRules(rules: RuleSet, names: readonly string[]): RuleSet {
@@ -94,7 +99,7 @@ export function withoutRules(rules: RuleSet, names: readonly string[]): RuleSet 
     phase,
     (rules[phase] ?? []).filter(({ name }) => !names.includes(name ?? "")),
   ]);
-  return normalRuleSet({ ...rules, ...Object.fromEntries(remaining) });
+  return normalizeRuleSet({ ...rules, ...Object.fromEntries(remaining) });
 }
 
 export function hasRuleOfType(rules: RuleSet | null, type: string): boolean {
@@ -102,17 +107,17 @@ export function hasRuleOfType(rules: RuleSet | null, type: string): boolean {
 }
 
 /** Returns the value of `confluent:version`, or null if it is missing or not an integer. */
-export function toldVersion(metadata: Metadata | null): number | null {
+export function declaredVersion(metadata: Metadata | null): number | null {
   const text = metadata?.properties?.[VERSION];
   return text !== undefined && /^-?\d+$/.test(text) ? Number(text) : null;
 }
 
-export function tellsVersion(metadata: Metadata | null): boolean {
+export function declaresVersion(metadata: Metadata | null): boolean {
   return metadata?.properties?.[VERSION] !== undefined;
 }
 
 export function withVersion(metadata: Metadata | null, version: number): Metadata {
-  return normalMetadata({
+  return normalizeMetadata({
     ...metadata,
     properties: { ...metadata?.properties, [VERSION]: String(version) },
   });
@@ -120,7 +125,7 @@ export function withVersion(metadata: Metadata | null, version: number): Metadat
 
 export function withoutVersion(metadata: Metadata | null): Metadata {
   const { [VERSION]: _, ...properties } = metadata?.properties ?? {};
-  return normalMetadata({ ...metadata, properties });
+  return normalizeMetadata({ ...metadata, properties });
 }
 
 /** Throws `RegistryError`. */

@@ -13,7 +13,7 @@ import {
 import { invalidSchema } from "./errors.ts";
 import { guidOf, type Identity, type Reference } from "./guid.ts";
 import type { RegisteredSchema, RegistryState, StoredSchema } from "./state.ts";
-import { besides, contextOf } from "./subjects.ts";
+import { contextOf, qualifySubject } from "./subjects.ts";
 
 /** The size of the cache of parsed schemas. */
 const CACHED_SCHEMAS_MAX = 1000;
@@ -71,8 +71,8 @@ export class SchemaParser {
     const parse = (text: string) =>
       this.parse(subject, { ...candidate, type, text, references }, options.isStored);
     let parsed = parse(candidate.text);
-    if (options.checksTypes) this.refusing(type, () => parsed.checkTypes?.());
-    if (options.checksFields) this.refusing(type, () => parsed.checkFields?.());
+    if (options.checksTypes) this.translateErrors(type, () => parsed.checkTypes?.());
+    if (options.checksFields) this.translateErrors(type, () => parsed.checkFields?.());
     const original = parsed;
     const earlierTexts = () => original.earlierTexts?.(options.normalize) ?? [];
     // The normalized schema is a different schema, so it needs its own canonical text.
@@ -109,10 +109,10 @@ export class SchemaParser {
 
   private parse(subject: string, schema: TypedSchema, isStored: boolean): ParsedSchema {
     const source = this.source(subject, schema, isStored);
-    return this.refusing(schema.type, () => this.parserOf(schema.type)(source));
+    return this.translateErrors(schema.type, () => this.parserOf(schema.type)(source));
   }
 
-  private refusing<T>(type: SchemaType, work: () => T): T {
+  private translateErrors<T>(type: SchemaType, work: () => T): T {
     try {
       return work();
     } catch (error) {
@@ -123,11 +123,15 @@ export class SchemaParser {
 
   private withVersion(subject: string, reference: Reference): Reference {
     if (reference.version !== -1) return reference;
-    return { ...reference, version: this.referred(subject, reference, false).version };
+    return { ...reference, version: this.referencedSchema(subject, reference, false).version };
   }
 
-  private referred(subject: string, reference: Reference, withDeleted: boolean): StoredSchema {
-    const qualifiedSubject = besides(subject, reference.subject);
+  private referencedSchema(
+    subject: string,
+    reference: Reference,
+    withDeleted: boolean,
+  ): StoredSchema {
+    const qualifiedSubject = qualifySubject(subject, reference.subject);
     const schema = this.state.version(qualifiedSubject, reference.version, withDeleted);
     if (schema !== null) return schema;
     throw invalidSchema(
@@ -145,7 +149,7 @@ export class SchemaParser {
     const seen = new Set<string>();
     const visit = (referrer: string, names: readonly Reference[]) => {
       for (const reference of names) {
-        const schema = this.referred(referrer, reference, withDeleted);
+        const schema = this.referencedSchema(referrer, reference, withDeleted);
         if (seen.has(reference.name)) continue;
         seen.add(reference.name);
         if (seen.size > REFERENCES_MAX) {

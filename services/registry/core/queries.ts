@@ -2,11 +2,11 @@
 import { SCHEMA_TYPES } from "../schemas/parsed_schema.ts";
 import { hasRuleOfType } from "./metadata.ts";
 import type { ContextId, RegistryState, StoredSchema } from "./state.ts";
-import { besides, contextOf, DEFAULT_CONTEXT, parseSubject, prefixOf } from "./subjects.ts";
+import { contextOf, DEFAULT_CONTEXT, parseSubject, prefixOf, qualifySubject } from "./subjects.ts";
 
 export type DeletedFilter = "without" | "with" | "only";
 
-export function passes(isDeleted: boolean, filter: DeletedFilter): boolean {
+export function matchesDeletedFilter(isDeleted: boolean, filter: DeletedFilter): boolean {
   return filter === "with" || isDeleted === (filter === "only");
 }
 
@@ -31,7 +31,7 @@ function subjectsWithPrefix(state: RegistryState, prefix: string): readonly stri
 function aliasTargetsWithPrefix(state: RegistryState, prefix: string): string[] {
   const matches = prefixMatcher(prefix);
   return [...state.aliases()].filter(([subject]) => matches(subject))
-    .map(([subject, alias]) => besides(subject, alias));
+    .map(([subject, alias]) => qualifySubject(subject, alias));
 }
 
 /** A subject is deleted if all of its versions are. */
@@ -41,7 +41,10 @@ export function listSubjects(
   filter: DeletedFilter,
 ): string[] {
   return subjectsWithPrefix(state, prefix).filter((subject) =>
-    passes([...state.versions(subject).values()].every(({ isDeleted }) => isDeleted), filter)
+    matchesDeletedFilter(
+      [...state.versions(subject).values()].every(({ isDeleted }) => isDeleted),
+      filter,
+    )
   );
 }
 
@@ -60,8 +63,8 @@ export function listSchemas(state: RegistryState, query: SchemasQuery): StoredSc
   const aliased = query.byAlias ? aliasTargetsWithPrefix(state, query.prefix) : [];
   const subjects = [...new Set([...found, ...aliased])].sort();
   const schemas = subjects.flatMap((subject) => {
-    const versions = state.listed(subject).filter(({ isDeleted }) =>
-      passes(isDeleted, query.filter)
+    const versions = state.sortedVersions(subject).filter(({ isDeleted }) =>
+      matchesDeletedFilter(isDeleted, query.filter)
     );
     return query.latestOnly ? versions.slice(-1) : versions;
   });
@@ -74,7 +77,7 @@ export function listSchemas(state: RegistryState, query: SchemasQuery): StoredSc
  * Yields the subject's name in each named context, because an unqualified subject may refer to any
  * of them.
  */
-export function* elsewhere(state: RegistryState, subject: string): Generator<string> {
+export function* inOtherContexts(state: RegistryState, subject: string): Generator<string> {
   if (contextOf(subject) !== DEFAULT_CONTEXT) return;
   for (const context of state.namedContexts) yield prefixOf(context) + subject;
 }
@@ -86,7 +89,7 @@ export function findVersion(
   version: number,
   withDeleted: boolean,
 ): StoredSchema | null {
-  for (const each of [subject, ...elsewhere(state, subject)]) {
+  for (const each of [subject, ...inOtherContexts(state, subject)]) {
     const schema = state.version(each, version, withDeleted);
     if (schema !== null) return schema;
   }
@@ -101,7 +104,7 @@ export function findById(state: RegistryState, id: number, subject: string): Sto
   const exactMatch = state.byId(id, subject);
   const { context, name } = parseSubject(subject);
   if (exactMatch !== null || name === "" || context !== DEFAULT_CONTEXT) return exactMatch;
-  for (const each of elsewhere(state, subject)) {
+  for (const each of inOtherContexts(state, subject)) {
     const schema = state.byId(id, each);
     if (schema !== null) return schema;
   }
@@ -139,23 +142,23 @@ export function findByProperties(
   properties: readonly (readonly [name: string, value: string])[],
   withDeleted: boolean,
 ): StoredSchema | null {
-  return state.listed(subject).findLast(({ isDeleted, metadata }) =>
+  return state.sortedVersions(subject).findLast(({ isDeleted, metadata }) =>
     (withDeleted || !isDeleted) && metadata !== null &&
     properties.every(([name, value]) => metadata.properties?.[name] === value)
   ) ?? null;
 }
 
 /** Returns the target of an alias, or the subject itself if it is not an alias. */
-export function withoutAlias(state: RegistryState, subject: string): string {
+export function resolveAlias(state: RegistryState, subject: string): string {
   const alias = state.storedConfig(subject)?.alias;
-  return alias ? besides(subject, alias) : subject;
+  return alias ? qualifySubject(subject, alias) : subject;
 }
 
 /** Maps each subject to its aliases. */
 export function aliasesOf(state: RegistryState): Map<string, string[]> {
   const aliases = new Map<string, string[]>();
   for (const [subject, alias] of state.aliases()) {
-    const target = besides(subject, alias);
+    const target = qualifySubject(subject, alias);
     aliases.set(target, [...aliases.get(target) ?? [], subject]);
   }
   return aliases;

@@ -5,7 +5,7 @@
  */
 import { SCHEMA_TYPES, type SchemaType } from "../schemas/parsed_schema.ts";
 import type { Reference } from "./guid.ts";
-import { type Metadata, normalMetadata, normalRuleSet, type RuleSet } from "./metadata.ts";
+import { type Metadata, normalizeMetadata, normalizeRuleSet, type RuleSet } from "./metadata.ts";
 import { type Config, type Mode, MODES } from "./settings.ts";
 import { parseSubject, prefixOf } from "./subjects.ts";
 
@@ -205,8 +205,8 @@ function decodeSchema(subject: string, version: number, fields: Fields): SchemaV
     type: type ?? invalidField("schemaType", fields.schemaType),
     text: stringField(fields, "schema"),
     references: Array.isArray(references) ? references : [],
-    metadata: metadata ? normalMetadata(metadata as Metadata) : null,
-    ruleSet: ruleSet ? normalRuleSet(ruleSet as RuleSet) : null,
+    metadata: metadata ? normalizeMetadata(metadata as Metadata) : null,
+    ruleSet: ruleSet ? normalizeRuleSet(ruleSet as RuleSet) : null,
     isDeleted: fields.deleted === true,
   };
 }

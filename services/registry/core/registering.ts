@@ -15,11 +15,11 @@ import {
 import type { Reference } from "./guid.ts";
 import { withHighestIds } from "./highest_ids.ts";
 import {
+  declaresVersion,
   mergeMetadata,
   mergeRuleSets,
   type Metadata,
   type RuleSet,
-  tellsVersion,
   withoutRules,
   withVersion,
 } from "./metadata.ts";
@@ -31,9 +31,9 @@ import type { RegisteredSchema, RegistryState, StoredSchema } from "./state.ts";
 import { contextOf, DEFAULT_CONTEXT, prefixOf } from "./subjects.ts";
 
 /** The changes to write, and the response to return once they are written. */
-export interface Decision<T> {
+export interface RegistryResult<T> {
   readonly changes: readonly Change[];
-  readonly answer: T;
+  readonly response: T;
 }
 
 /** A schema as submitted by a client. */
@@ -53,7 +53,7 @@ export interface SchemaRequest {
   readonly version?: number;
   readonly tagsToAdd?: readonly TaggedEntity[];
   readonly tagsToRemove?: readonly TaggedEntity[];
-  readonly keepsTags?: boolean;
+  readonly propagatesTags?: boolean;
 }
 
 /** If the request matches a schema exactly, the response omits its timestamp and deleted flag. */
@@ -86,9 +86,9 @@ export class Registration {
     subject: string,
     request: SchemaRequest,
     options: RegisterOptions,
-  ): Decision<RegisteredSchema> {
-    const registeredMatch = this.known(subject, request, options.normalize);
-    if (registeredMatch !== null) return { changes: [], answer: registeredMatch };
+  ): RegistryResult<RegisteredSchema> {
+    const registeredMatch = this.registeredMatch(subject, request, options.normalize);
+    if (registeredMatch !== null) return { changes: [], response: registeredMatch };
     this.requireMode(subject, request);
     const tagged = this.withTags(subject, request);
     return this.write(subject, tagged, options);
@@ -98,10 +98,15 @@ export class Registration {
    * Returns the matching schema if it is already registered under the subject and the request would
    * not change it.
    */
-  private known(subject: string, request: SchemaRequest, normalize: boolean): FoundSchema | null {
+  private registeredMatch(
+    subject: string,
+    request: SchemaRequest,
+    normalize: boolean,
+  ): FoundSchema | null {
     const { id = -1, version = 0 } = request;
     const config = this.state.config(subject);
-    const changes = request.tagsToAdd?.length || request.tagsToRemove?.length || request.keepsTags;
+    const changes = request.tagsToAdd?.length || request.tagsToRemove?.length ||
+      request.propagatesTags;
     if (changes || changesSchemas(config)) return null;
     const found = this.find(subject, request, { normalize, latestOnly: version === -1 });
     if (found === null) return null;
@@ -137,17 +142,17 @@ export class Registration {
     subject: string,
     request: SchemaRequest,
     { normalize, force = false }: RegisterOptions,
-  ): Decision<RegisteredSchema> {
+  ): RegistryResult<RegisteredSchema> {
     const { state, parser } = this;
     const config = state.config(subject);
     const isImport = isImporting(state.mode(subject));
-    const versions = state.listed(subject);
+    const versions = state.sortedVersions(subject);
     const active = versions.filter(({ isDeleted }) => !isDeleted);
     const next = (versions.at(-1)?.version ?? 0) + 1;
     const { version: requested = 0 } = request;
     const withDefaults = isImport
       ? request
-      : this.filled(request, active.at(-1) ?? null, config, next);
+      : this.withDefaults(request, active.at(-1) ?? null, config, next);
     const requestedId = state.mode(subject) === "IMPORT" ? request.id ?? -1 : -1;
     const isStored = requestedId >= 0 || config.validateNewSchemas === false;
     const schema = this.canonical(subject, withDefaults, { isStored, normalize });
@@ -163,7 +168,7 @@ export class Registration {
         (each.guid === schema.guid && each.type === schema.type ||
           isSameSchema(schema, each, parser))
       );
-      if (existing !== undefined) return { changes: [], answer: withoutStorageFields(existing) };
+      if (existing !== undefined) return { changes: [], response: withoutStorageFields(existing) };
     }
     if (!isImport && !force) {
       const reasons = incompatibilitiesWith(schema, active, config, parser);
@@ -194,11 +199,11 @@ export class Registration {
     };
     const changes: Change[] = [
       ...this.newContext(context),
-      ...this.replaced(versions, value),
+      ...this.superseded(versions, value),
       { kind: "SCHEMA", subject, version, value },
     ];
     const { isDeleted: _, ...registered } = value;
-    return { changes: withHighestIds(state, changes), answer: { ...registered, guid } };
+    return { changes: withHighestIds(state, changes), response: { ...registered, guid } };
   }
 
   /**
@@ -226,7 +231,7 @@ export class Registration {
    * Fills in the fields that the request omits from the latest version, and applies the subject's
    * defaults and overrides.
    */
-  private filled(
+  private withDefaults(
     request: SchemaRequest,
     latest: StoredSchema | null,
     config: Config,
@@ -237,7 +242,7 @@ export class Registration {
       if (latest === null) throw invalidSchema("Empty schema");
       schema = { ...request, text: latest.text, type: latest.type, references: latest.references };
     }
-    if (request.keepsTags && latest !== null) {
+    if (request.propagatesTags && latest !== null) {
       const tags = this.parser.stored(latest).tagged?.() ?? [];
       const { parsed } = this.parser.canonical(latest.subject, schema, {
         isStored: true,
@@ -256,7 +261,7 @@ export class Registration {
       overrideRuleSet,
     );
     const recordsVersion = next !== null &&
-      ((request.version ?? 0) !== 0 || tellsVersion(metadata));
+      ((request.version ?? 0) !== 0 || declaresVersion(metadata));
     return {
       ...schema,
       metadata: recordsVersion ? withVersion(metadata, next) : metadata,
@@ -283,7 +288,7 @@ export class Registration {
    * Permanently deletes the soft-deleted versions of a schema that is registered again, unless they
    * are referenced.
    */
-  private replaced(versions: readonly StoredSchema[], { id, version }: SchemaVersion): Change[] {
+  private superseded(versions: readonly StoredSchema[], { id, version }: SchemaVersion): Change[] {
     const superseded = versions.filter((old) =>
       old.isDeleted && old.id === id && old.version < version &&
       this.state.referrersOf(old.subject, old.version, true).length === 0
@@ -310,8 +315,8 @@ export class Registration {
     const found = this.find(subject, request, options);
     const latest = this.state.latest(subject);
     if (found !== null || latest === null || request.text.trim() === "") return found;
-    const withDefaults = this.filled(
-      { ...request, keepsTags: false },
+    const withDefaults = this.withDefaults(
+      { ...request, propagatesTags: false },
       latest,
       this.state.config(subject),
       null,
@@ -331,7 +336,7 @@ export class Registration {
     const schema = this.canonical(subject, request, { isStored: true, normalize });
     const versions = latestOnly
       ? [state.latest(subject)].filter((each) => each !== null)
-      : state.listed(subject).filter(({ isDeleted }) => withDeleted || !isDeleted);
+      : state.sortedVersions(subject).filter(({ isDeleted }) => withDeleted || !isDeleted);
     const same = versions.findLast(({ guid, type }) =>
       guid === schema.guid && type === schema.type
     );
@@ -360,7 +365,7 @@ export class Registration {
   /**
    * Registers a copy of a version with different tags, metadata or rules. Throws `RegistryError`.
    */
-  retag(subject: string, version: number, change: TagChange): Decision<RegisteredSchema> {
+  retag(subject: string, version: number, change: TagChange): RegistryResult<RegisteredSchema> {
     const schema = this.state.version(subject, version);
     if (schema === null) {
       throw this.state.has(subject, false) ? versionNotFound(version) : subjectNotFound(subject);

@@ -3,7 +3,7 @@
  * other's references, or only one of the two may have `confluent:version` in its metadata.
  */
 import type { Reference } from "./guid.ts";
-import { type Metadata, toldVersion, withoutVersion } from "./metadata.ts";
+import { declaredVersion, type Metadata, withoutVersion } from "./metadata.ts";
 import type { CanonicalSchema, SchemaParser } from "./parsing.ts";
 import type { StoredSchema } from "./state.ts";
 
@@ -54,7 +54,7 @@ function haveSameReferences(a: readonly Reference[], b: readonly Reference[]): b
 }
 
 function isSameMetadata(metadata: Metadata | null, stored: StoredSchema): boolean {
-  const [declared, storedDeclared] = [toldVersion(metadata), toldVersion(stored.metadata)];
+  const [declared, storedDeclared] = [declaredVersion(metadata), declaredVersion(stored.metadata)];
   if ((declared === null) === (storedDeclared === null)) return isEqual(metadata, stored.metadata);
   if (declared !== null && declared !== stored.version) return false;
   return isEqual(withoutVersion(metadata), withoutVersion(stored.metadata));

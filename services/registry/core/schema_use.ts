@@ -6,7 +6,7 @@
 import type { SubjectNameStrategy } from "../../host.ts";
 import type { MarkedPayload, SchemaMark } from "../schemas/payload.ts";
 import type { SchemaParser } from "./parsing.ts";
-import { idsOfGuid, withoutAlias } from "./queries.ts";
+import { idsOfGuid, resolveAlias } from "./queries.ts";
 import type { ContextId, RegistryState, StoredSchema } from "./state.ts";
 import { contextOf, DEFAULT_CONTEXT, prefixOf } from "./subjects.ts";
 
@@ -26,29 +26,29 @@ export type SchemaVerdict =
     /**
      * False if the result also depends on the Protobuf message indexes at the start of the data.
      */
-    readonly isAlways: boolean;
+    readonly isCacheable: boolean;
   }
   & (
-    | { readonly isGood: true }
+    | { readonly isValid: true }
     /** `isRetriable` means that a newly registered schema could change the result. */
-    | { readonly isGood: false; readonly message: string; readonly mayPass: boolean }
+    | { readonly isValid: false; readonly message: string; readonly isRetriable: boolean }
   );
 
 /**
  * `marked` is null if the data has no schema ID. Throws `RegistryError` if a stored schema cannot
  * be parsed.
  */
-export function judgeSchema(
+export function validateSchemaUse(
   view: View,
   marked: MarkedPayload | null,
   use: SchemaUse,
 ): SchemaVerdict {
   let isCacheable = true;
   const reject = (reason: string, isRetriable = true): SchemaVerdict => ({
-    isGood: false,
-    isAlways: isCacheable,
+    isValid: false,
+    isCacheable,
     message: `The ${use.isKey ? "key" : "value"} ${reason}`,
-    mayPass: isRetriable,
+    isRetriable,
   });
   if (marked === null) {
     return reject(
@@ -68,8 +68,8 @@ export function judgeSchema(
         `has ${identifier}, but that schema has no record name, which ${use.strategy} requires`;
       continue;
     }
-    if (view.state.byId(schema.id, withoutAlias(view.state, subject)) !== null) {
-      return { isGood: true, isAlways: isCacheable };
+    if (view.state.byId(schema.id, resolveAlias(view.state, subject)) !== null) {
+      return { isValid: true, isCacheable };
     }
     problem = `has ${identifier}, which is not registered under subject '${subject}'`;
   }

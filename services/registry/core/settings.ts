@@ -60,7 +60,7 @@ const INHERITED = [
   "compatibilityGroup",
 ] as const;
 
-export function inheriting(config: Config, global: Config): Config {
+export function withInherited(config: Config, global: Config): Config {
   const inherited = INHERITED.filter((key) =>
     config[key] === undefined && global[key] !== undefined
   );

@@ -1,15 +1,15 @@
 /** The in-memory registry state, built by replaying the `_schemas` records in order. */
 import { guidOf } from "./guid.ts";
 import type { Change, SchemaVersion } from "./records.ts";
-import { type Config, DEFAULT_CONFIG, DEFAULT_MODE, inheriting, type Mode } from "./settings.ts";
+import { type Config, DEFAULT_CONFIG, DEFAULT_MODE, type Mode, withInherited } from "./settings.ts";
 import {
-  besides,
   contextOf,
   DEFAULT_CONTEXT,
   GLOBAL_CONTEXT,
   isWithin,
   parseSubject,
   prefixOf,
+  qualifySubject,
 } from "./subjects.ts";
 
 /** A stored schema version. */
@@ -114,7 +114,7 @@ export class RegistryState {
     if (versionsBySubject === undefined) ids.versions.set(id, new Map([[subject, version]]));
     else versionsBySubject.set(subject, version);
     for (const reference of references) {
-      const key = versionKey(besides(subject, reference.subject), reference.version);
+      const key = versionKey(qualifySubject(subject, reference.subject), reference.version);
       const referrers = this.referrers.get(key) ?? new Map<string, ContextId>();
       this.referrers.set(key, referrers.set(`${context} ${id}`, { context, id }));
     }
@@ -137,7 +137,7 @@ export class RegistryState {
     ids.versions.delete(schema.id);
     ids.byIdentity.delete(identityKey(schema));
     for (const reference of schema.references) {
-      const key = versionKey(besides(subject, reference.subject), reference.version);
+      const key = versionKey(qualifySubject(subject, reference.subject), reference.version);
       const referrers = this.referrers.get(key);
       referrers?.delete(`${context} ${schema.id}`);
       if (referrers?.size === 0) this.referrers.delete(key);
@@ -150,7 +150,7 @@ export class RegistryState {
   }
 
   /** Returns all versions of a subject from oldest to newest. */
-  listed(subject: string): StoredSchema[] {
+  sortedVersions(subject: string): StoredSchema[] {
     return [...this.versions(subject).values()].sort((a, b) => a.version - b.version);
   }
 
@@ -246,7 +246,7 @@ export class RegistryState {
    * Returns the config that is set on this exact scope, without inheritance. Null selects the
    * default context.
    */
-  ownConfig(subject: string | null): Config | null {
+  explicitConfig(subject: string | null): Config | null {
     const stored = this.configs.get(subject);
     if (stored !== undefined) return { ...DEFAULT_CONFIG, ...stored };
     return isGlobal(subject) ? DEFAULT_CONFIG : null;
@@ -266,17 +266,19 @@ export class RegistryState {
 
   config(subject: string | null): Config {
     const stored = this.configs.get(subject);
-    if (stored === undefined) return { ...DEFAULT_CONFIG, ...this.inScope(this.configs, subject) };
+    if (stored === undefined) {
+      return { ...DEFAULT_CONFIG, ...this.inheritedSetting(this.configs, subject) };
+    }
     if (subject === null) return { ...DEFAULT_CONFIG, ...stored };
-    return inheriting({ ...DEFAULT_CONFIG, ...stored }, this.ownConfig(null)!);
+    return withInherited({ ...DEFAULT_CONFIG, ...stored }, this.explicitConfig(null)!);
   }
 
-  ownMode(subject: string | null): Mode | null {
+  explicitMode(subject: string | null): Mode | null {
     return this.modes.get(subject) ?? (isGlobal(subject) ? DEFAULT_MODE : null);
   }
 
   mode(subject: string | null): Mode {
-    return this.modes.get(subject) ?? this.inScope(this.modes, subject) ?? DEFAULT_MODE;
+    return this.modes.get(subject) ?? this.inheritedSetting(this.modes, subject) ?? DEFAULT_MODE;
   }
 
   /** Returns the subjects in a context that have a subject-level mode. */
@@ -289,7 +291,7 @@ export class RegistryState {
   /**
    * Returns the setting that a subject inherits from its context, or else from the global context.
    */
-  private inScope<T>(
+  private inheritedSetting<T>(
     settings: ReadonlyMap<string | null, T>,
     subject: string | null,
   ): T | undefined {

@@ -36,7 +36,7 @@ function subjectText({ context, name }: Subject): string {
   return prefixOf(context) + name;
 }
 
-export function normalSubject(text: string): string {
+export function normalizeSubject(text: string): string {
   return subjectText(parseSubject(text));
 }
 
@@ -57,7 +57,7 @@ export function contextPrefix(text: string): string {
  * Resolves `target` relative to the context of `subject`. A qualified name keeps its
  * context.
  */
-export function besides(subject: string, target: string): string {
+export function qualifySubject(subject: string, target: string): string {
   const parsed = parseSubject(target);
   if (parsed.context !== DEFAULT_CONTEXT) return subjectText(parsed);
   return subjectText({ context: contextOf(subject), name: target });

@@ -14,7 +14,7 @@ export interface SchemaExtras {
 }
 
 /** The fields are in the same order as in Confluent Schema Registry. */
-export function schemaAnswer(schema: Schema, { text, tags, aliases, maxId }: SchemaExtras = {}) {
+export function schemaResponse(schema: Schema, { text, tags, aliases, maxId }: SchemaExtras = {}) {
   const { subject, version, id, guid, type, references, metadata, ruleSet } = schema;
   return {
     subject,
@@ -35,8 +35,8 @@ export function schemaAnswer(schema: Schema, { text, tags, aliases, maxId }: Sch
 }
 
 /** The response to a registration, which starts with the ID. */
-export function registeredAnswer(schema: RegisteredSchema, text?: string) {
-  const { subject: _, id, ...rest } = schemaAnswer(schema, { text });
+export function registrationResponse(schema: RegisteredSchema, text?: string) {
+  const { subject: _, id, ...rest } = schemaResponse(schema, { text });
   return { id, ...rest };
 }
 
@@ -45,7 +45,7 @@ function tagResponse({ path, kind, tags }: TaggedEntity) {
 }
 
 /** In PUT responses, the compatibility level is named `compatibility`. */
-export function changedConfigAnswer({ compatibilityLevel, ...rest }: Config) {
+export function configUpdateResponse({ compatibilityLevel, ...rest }: Config) {
   return {
     ...rest,
     ...(compatibilityLevel !== undefined && { compatibility: compatibilityLevel }),

@@ -1,14 +1,14 @@
 /** The registry's HTTP API, compatible with Confluent Schema Registry. */
 import { Hono } from "hono";
-import type { Mounted, ServiceHost } from "../../host.ts";
+import type { HttpServiceHandler, ServiceHost } from "../../host.ts";
 import { BodyAbortedError } from "../../../lib/net/body_aborted.ts";
 import { VERSION } from "../../../lib/version.ts";
 import { JSON_TYPE, requestType, responseType } from "../../http/media_types.ts";
 import { addOperations } from "../../http/router.ts";
 import { RegistryError } from "../core/errors.ts";
 import { sharedRegistry } from "../registry.ts";
-import { placeOf } from "./place.ts";
-import { answer, type Bindings, type RegistryOperation } from "./routing.ts";
+import { parseContextPath } from "./place.ts";
+import { type Bindings, type RegistryOperation, respond } from "./routing.ts";
 import { SCHEMA_OPERATIONS } from "./schema_routes.ts";
 import { SETTING_OPERATIONS } from "./setting_routes.ts";
 import { SUBJECT_OPERATIONS } from "./subject_routes.ts";
@@ -25,21 +25,21 @@ const RESPONSE_TYPES = [DEFAULT_TYPE, "application/vnd.schemaregistry+json", JSO
 const BODY_TYPES = [...RESPONSE_TYPES, "application/octet-stream"];
 
 const OPERATIONS: readonly RegistryOperation[] = [
-  { method: "get", path: "/", run: (c) => answer(c, {}) },
-  { method: "post", path: "/", run: (c) => answer(c, {}) },
+  { method: "get", path: "/", run: (c) => respond(c, {}) },
+  { method: "post", path: "/", run: (c) => respond(c, {}) },
   ...SUBJECT_OPERATIONS,
   ...SCHEMA_OPERATIONS,
   ...SETTING_OPERATIONS,
   {
     method: "get",
     path: "/v1/metadata/id",
-    run(c, { surface: serviceHost }) {
+    run(c, { serviceHost }) {
       const clusters = { "kafka-cluster": serviceHost.clusterId, "schema-registry-cluster": GROUP };
-      return answer(c, { scope: { path: [], clusters } });
+      return respond(c, { scope: { path: [], clusters } });
     },
   },
-  { method: "get", path: "/v1/metadata/version", run: (c) => answer(c, { version: VERSION }) },
-  { method: "get", path: "/v1/metadata/deployment", run: (c) => answer(c, { attributes: [] }) },
+  { method: "get", path: "/v1/metadata/version", run: (c) => respond(c, { version: VERSION }) },
+  { method: "get", path: "/v1/metadata/deployment", run: (c) => respond(c, { attributes: [] }) },
 ];
 
 function errorResponse(error: RegistryError, type: string | null): Response {
@@ -50,7 +50,7 @@ function errorResponse(error: RegistryError, type: string | null): Response {
   });
 }
 
-export interface RegistryApp extends Mounted {
+export interface RegistryApp extends HttpServiceHandler {
   /** The route table, for tests that must cover every route. */
   readonly routes: readonly { readonly method: string; readonly path: string }[];
 }
@@ -60,7 +60,7 @@ export function openRegistryApp(serviceHost: ServiceHost): RegistryApp {
   const app = new Hono<{ Bindings: Bindings }>({
     getPath: (_, options) => (options?.env as Bindings).path,
   });
-  const service = { surface: serviceHost, registry };
+  const service = { serviceHost, registry };
   addOperations(app, OPERATIONS, {
     run: (operation, c) => operation.run(c, service),
     otherMethod: (_, c) =>
@@ -81,16 +81,16 @@ export function openRegistryApp(serviceHost: ServiceHost): RegistryApp {
 
   return {
     routes: app.routes.filter(({ method }) => method !== "ALL"),
-    async handle(request, { asker: caller, base, url }) {
+    async handle(request, { caller, base, url }) {
       const type = responseType(request.headers.get("accept"), RESPONSE_TYPES, "server");
       try {
         if (type === null) throw new RegistryError(406, "HTTP 406 Not Acceptable");
-        const route = placeOf(url.pathname.slice(base.length) || "/");
+        const route = parseContextPath(url.pathname.slice(base.length) || "/");
         const hasBody = request.method === "POST" || request.method === "PUT";
         if (hasBody && requestType(request.headers.get("content-type"), BODY_TYPES) === null) {
           throw new RegistryError(415, "HTTP 415 Unsupported Media Type");
         }
-        return await app.fetch(request, { asker: caller, type, ...route });
+        return await app.fetch(request, { caller, type, ...route });
       } catch (error) {
         if (error instanceof RegistryError) return errorResponse(error, type);
         throw error;

@@ -5,7 +5,12 @@ import { z } from "zod";
 import { charsetOf, decodeText, TextEncodingError } from "../../../lib/text/text_encoding.ts";
 import { readBody } from "../../http/body.ts";
 import { invalidLevel, invalidMode, RegistryError } from "../core/errors.ts";
-import { checkRuleSet, normalMetadata, normalRuleSet, type RuleSet } from "../core/metadata.ts";
+import {
+  checkRuleSet,
+  normalizeMetadata,
+  normalizeRuleSet,
+  type RuleSet,
+} from "../core/metadata.ts";
 import type { SchemaRequest, TagChange } from "../core/registering.ts";
 import { type ConfigChange, LEVELS, type Mode, MODES, POLICIES } from "../core/settings.ts";
 
@@ -27,7 +32,7 @@ const metadata = z.object({
   properties: stringMap.nullish(),
   sensitive: names.nullish(),
 }).transform(({ tags, properties, sensitive }) =>
-  normalMetadata({
+  normalizeMetadata({
     tags: tags ?? undefined,
     properties: properties ?? undefined,
     sensitive: sensitive ?? undefined,
@@ -57,7 +62,7 @@ const ruleSet = z.object({
   domainRules: rules,
   encodingRules: rules,
   enableAt: text,
-}).transform((set) => normalRuleSet(set as RuleSet));
+}).transform((set) => normalizeRuleSet(set as RuleSet));
 
 const tagged = z.array(
   z.object({
@@ -161,7 +166,7 @@ export async function readSchema(
     version: body.version ?? undefined,
     tagsToAdd: body.schemaTagsToAdd,
     tagsToRemove: body.schemaTagsToRemove,
-    keepsTags: body.propagateSchemaTags ?? false,
+    propagatesTags: body.propagateSchemaTags ?? false,
   };
 }
 

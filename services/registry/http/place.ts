@@ -4,24 +4,24 @@
  */
 import { contextPrefix } from "../core/subjects.ts";
 
-export interface Place {
+export interface ContextPath {
   /** The path without the context, still percent-encoded. */
   readonly path: string;
   /** The prefix for unqualified subjects, such as `:.name:`. Empty for the default context. */
   readonly prefix: string;
   /** Whether the path names a context explicitly, even the default one. */
-  readonly isContext: boolean;
+  readonly hasContext: boolean;
 }
 
 /**
  * `/contexts` and `/contexts/NAME` are routes themselves, so they are not split. Throws
  * `RegistryError`.
  */
-export function placeOf(pathname: string): Place {
+export function parseContextPath(pathname: string): ContextPath {
   const path = pathname.length > 1 ? pathname.replace(/\/+$/, "") || "/" : pathname;
   const [, context, rest] = /^\/contexts\/([^/]+)(\/.+)$/.exec(path) ?? [];
-  if (context === undefined) return { path, prefix: "", isContext: false };
-  return { path: rest, prefix: contextPrefix(decoded(context)), isContext: true };
+  if (context === undefined) return { path, prefix: "", hasContext: false };
+  return { path: rest, prefix: contextPrefix(decoded(context)), hasContext: true };
 }
 
 function decoded(segment: string): string {
@@ -33,6 +33,6 @@ function decoded(segment: string): string {
 }
 
 /** Adds the context prefix unless the name is already qualified. */
-export function placed(name: string, prefix: string): string {
+export function withContextPrefix(name: string, prefix: string): string {
   return name.startsWith(":.") || name.startsWith(":*:") ? name : prefix + name;
 }

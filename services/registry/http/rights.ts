@@ -9,20 +9,20 @@ import { AUDIT_REQUEST } from "../audit.ts";
 import { RegistryError } from "../core/errors.ts";
 import { SCHEMAS_TOPIC } from "../store/schemas_topic.ts";
 
-export type Right = "Read" | "Write" | "Delete" | "AlterConfigs";
+export type Permission = "Read" | "Write" | "Delete" | "AlterConfigs";
 
 /**
  * Kafka's ACL operation codes, which are the bit positions in a Metadata response's authorized
  * operations (KIP-430).
  */
-const OPERATIONS: Readonly<Record<Right, number>> = {
+const OPERATIONS: Readonly<Record<Permission, number>> = {
   Read: 3,
   Write: 4,
   Delete: 6,
   AlterConfigs: 11,
 };
 
-const ROLES: Readonly<Record<Right, Role>> = {
+const ROLES: Readonly<Record<Permission, Role>> = {
   Read: "view",
   Write: "write",
   Delete: "admin",
@@ -32,10 +32,10 @@ const ROLES: Readonly<Record<Right, Role>> = {
 const FORBIDDEN = 40301;
 
 /** Throws `RegistryError`. */
-export async function requireRight(
+export async function requirePermission(
   serviceHost: ServiceHost,
   caller: Caller,
-  permission: Right,
+  permission: Permission,
 ): Promise<void> {
   const role = ROLES[permission];
   if (!includes(caller.role, role)) {
@@ -47,7 +47,7 @@ export async function requireRight(
   }
   if (!serviceHost.config.text("authorizer.class.name")) return;
   using cluster = serviceHost.clientOf(caller);
-  const { topics: [topic] } = await cluster.ask(Metadata, {
+  const { topics: [topic] } = await cluster.request(Metadata, {
     topics: [{ name: SCHEMAS_TOPIC }],
     allowAutoTopicCreation: false,
     includeTopicAuthorizedOperations: true,

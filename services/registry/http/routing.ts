@@ -3,16 +3,16 @@ import type { Context } from "hono";
 import type { Caller, ServiceHost } from "../../host.ts";
 import type { Operation } from "../../http/operation.ts";
 import { invalidVersion, RegistryError } from "../core/errors.ts";
-import { withoutAlias } from "../core/queries.ts";
-import type { Decision } from "../core/registering.ts";
+import { resolveAlias } from "../core/queries.ts";
+import type { RegistryResult } from "../core/registering.ts";
 import type { RegistryState } from "../core/state.ts";
-import { normalSubject } from "../core/subjects.ts";
+import { normalizeSubject } from "../core/subjects.ts";
 import type { Registry, RegistryView } from "../registry.ts";
-import { type Place, placed } from "./place.ts";
-import { requireRight, type Right } from "./rights.ts";
+import { type ContextPath, withContextPrefix } from "./place.ts";
+import { type Permission, requirePermission } from "./rights.ts";
 
-export interface Bindings extends Place {
-  readonly asker: Caller;
+export interface Bindings extends ContextPath {
+  readonly caller: Caller;
   readonly type: string;
 }
 
@@ -29,7 +29,7 @@ const VERSION_MAX = 0x7fffffff;
 export const isSet = (c: RegistryContext, name: string) =>
   c.req.query(name)?.toLowerCase() === "true";
 
-export function numberIn(c: RegistryContext, name: string, defaultValue: number): number {
+export function integerParam(c: RegistryContext, name: string, defaultValue: number): number {
   const text = c.req.query(name);
   if (text === undefined || text === "") return defaultValue;
   if (!/^-?\d{1,10}$/.test(text)) {
@@ -43,23 +43,23 @@ export function numberIn(c: RegistryContext, name: string, defaultValue: number)
  * limit.
  */
 export function paged<T>(c: RegistryContext, list: readonly T[]): readonly T[] {
-  const offset = Math.max(0, numberIn(c, "offset", 0));
-  const limit = numberIn(c, "limit", -1);
+  const offset = Math.max(0, integerParam(c, "offset", 0));
+  const limit = integerParam(c, "limit", -1);
   return list.slice(offset, limit > 0 ? offset + limit : undefined);
 }
 
 /** Returns the subject from the path, qualified with its context. */
-export function subjectIn(c: RegistryContext): string {
-  return normalSubject(placed(c.req.param("subject")!, c.env.prefix));
+export function subjectParam(c: RegistryContext): string {
+  return normalizeSubject(withContextPrefix(c.req.param("subject")!, c.env.prefix));
 }
 
 /** Like `subjectParam`, but resolves aliases. */
-export function aliasedIn(c: RegistryContext, state: RegistryState): string {
-  return withoutAlias(state, subjectIn(c));
+export function resolvedSubjectParam(c: RegistryContext, state: RegistryState): string {
+  return resolveAlias(state, subjectParam(c));
 }
 
 /** Returns the version from the path, or -1 for the latest. Throws `RegistryError`. */
-export function versionIn(c: RegistryContext): number {
+export function versionParam(c: RegistryContext): number {
   const text = c.req.param("version")!.trim();
   if (text.toLowerCase() === "latest") return -1;
   const version = /^[+-]?\d{1,10}$/.test(text) ? Number(text) : NaN;
@@ -68,38 +68,38 @@ export function versionIn(c: RegistryContext): number {
 }
 
 export interface Service {
-  readonly surface: ServiceHost;
+  readonly serviceHost: ServiceHost;
   readonly registry: Registry;
 }
 
 /** Responds with JSON in the negotiated content type. */
-export function answer(c: RegistryContext, value: unknown): Response {
+export function respond(c: RegistryContext, value: unknown): Response {
   return c.body(JSON.stringify(value), 200, { "content-type": c.env.type });
 }
 
 /** Creates a handler that requires the Read permission and returns the result of `query` as JSON. */
-export function reads(
+export function readHandler(
   query: (view: RegistryView, c: RegistryContext) => unknown,
 ): RegistryOperation["run"] {
   return async (c, service) => {
-    await permit(service, c, "Read");
-    return answer(c, await service.registry.read((view) => query(view, c)));
+    await authorize(service, c, "Read");
+    return respond(c, await service.registry.read((view) => query(view, c)));
   };
 }
 
 /** Changes the registry, and records the change in the audit log under the caller's name. */
 export function applyChange<T>(
-  { surface: serviceHost, registry }: Service,
+  { serviceHost, registry }: Service,
   c: RegistryContext,
-  decide: (view: RegistryView) => Decision<T>,
+  decide: (view: RegistryView) => RegistryResult<T>,
 ): Promise<T> {
-  return registry.change(decide, serviceHost.auditOf(c.env.asker));
+  return registry.change(decide, serviceHost.auditOf(c.env.caller));
 }
 
-export async function permit(
-  { surface: serviceHost }: Service,
+export async function authorize(
+  { serviceHost }: Service,
   c: RegistryContext,
-  permission: Right,
+  permission: Permission,
 ): Promise<void> {
-  await requireRight(serviceHost, c.env.asker, permission);
+  await requirePermission(serviceHost, c.env.caller, permission);
 }

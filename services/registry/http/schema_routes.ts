@@ -6,32 +6,37 @@ import {
   findById,
   idsOfGuid,
   listSchemas,
-  withoutAlias,
+  resolveAlias,
 } from "../core/queries.ts";
 import { Registration } from "../core/registering.ts";
 import type { RegistryState, StoredSchema } from "../core/state.ts";
-import { contextOf, normalSubject } from "../core/subjects.ts";
+import { contextOf, normalizeSubject } from "../core/subjects.ts";
 import { SCHEMA_TYPES } from "../schemas/parsed_schema.ts";
 import type { RegistryView } from "../registry.ts";
-import { schemaAnswer } from "./answers.ts";
+import { schemaResponse } from "./answers.ts";
 import { readSchema } from "./bodies.ts";
-import { placed } from "./place.ts";
+import { withContextPrefix } from "./place.ts";
 import {
-  aliasedIn,
-  answer,
+  authorize,
   isSet,
   paged,
-  permit,
-  reads,
+  readHandler,
   type RegistryContext,
   type RegistryOperation,
-  versionIn,
+  resolvedSubjectParam,
+  respond,
+  versionParam,
 } from "./routing.ts";
-import { formatted, normalizes, tagsIn, withContexts } from "./subject_routes.ts";
+import {
+  formatted,
+  requestedTags,
+  shouldNormalize,
+  withQualifiedReferences,
+} from "./subject_routes.ts";
 
 function findWithId(c: RegistryContext, state: RegistryState): StoredSchema | null {
-  const subject = normalSubject(placed(c.req.query("subject") ?? "", c.env.prefix));
-  return findById(state, Number(c.req.param("id")), withoutAlias(state, subject));
+  const subject = normalizeSubject(withContextPrefix(c.req.query("subject") ?? "", c.env.prefix));
+  return findById(state, Number(c.req.param("id")), resolveAlias(state, subject));
 }
 
 /** Throws `RegistryError`. */
@@ -66,14 +71,14 @@ function compatibilityCheck(
   previousOf: (c: RegistryContext, state: RegistryState, subject: string) => StoredSchema[],
 ): RegistryOperation["run"] {
   return async (c, service) => {
-    await permit(service, c, "Read");
+    await authorize(service, c, "Read");
     const isVerbose = isSet(c, "verbose");
     const check = async () => {
       const request = await readSchema(c.req.raw);
       return await service.registry.read(({ state, parser }) => {
-        const subject = aliasedIn(c, state);
+        const subject = resolvedSubjectParam(c, state);
         const previous = previousOf(c, state, subject);
-        const isNormalized = normalizes(c, state, subject);
+        const isNormalized = shouldNormalize(c, state, subject);
         return new Registration(state, parser).check(subject, request, previous, isNormalized);
       });
     };
@@ -82,7 +87,7 @@ function compatibilityCheck(
       if (!isVerbose || !isInvalid) throw error;
       return [error.message];
     });
-    return answer(c, {
+    return respond(c, {
       is_compatible: reasons.length === 0,
       ...(isVerbose && { messages: reasons }),
     });
@@ -93,9 +98,9 @@ export const SCHEMA_OPERATIONS: readonly RegistryOperation[] = [
   {
     method: "get",
     path: "/schemas",
-    run: reads(({ state }, c) => {
+    run: readHandler(({ state }, c) => {
       const schemas = listSchemas(state, {
-        prefix: placed(c.req.query("subjectPrefix") ?? "", c.env.prefix),
+        prefix: withContextPrefix(c.req.query("subjectPrefix") ?? "", c.env.prefix),
         filter: isSet(c, "deleted") ? "with" : "without",
         latestOnly: isSet(c, "latestOnly"),
         ruleType: c.req.query("ruleType") ?? "",
@@ -103,24 +108,24 @@ export const SCHEMA_OPERATIONS: readonly RegistryOperation[] = [
       });
       const aliases = isSet(c, "aliases") ? aliasesOf(state) : null;
       return paged(c, schemas).map((schema) =>
-        schemaAnswer(schema, { aliases: aliases?.get(schema.subject) })
+        schemaResponse(schema, { aliases: aliases?.get(schema.subject) })
       );
     }),
   },
   {
     method: "get",
     path: "/schemas/types",
-    run: reads(() => SCHEMA_TYPES.toSorted((a, b) => TYPE_ORDER[a] - TYPE_ORDER[b])),
+    run: readHandler(() => SCHEMA_TYPES.toSorted((a, b) => TYPE_ORDER[a] - TYPE_ORDER[b])),
   },
   {
     method: "get",
     path: "/schemas/ids/{id}",
     pathPatterns: NUMERIC_ID,
-    run: reads((view, c) => {
+    run: readHandler((view, c) => {
       const schema = byId(c, view.state);
-      const { id: _, ...found } = schemaAnswer(withContexts(c, schema), {
+      const { id: _, ...found } = schemaResponse(withQualifiedReferences(c, schema), {
         text: formatted(view, schema, c.req.query("format")),
-        tags: tagsIn(c, view, schema),
+        tags: requestedTags(c, view, schema),
         maxId: isSet(c, "fetchMaxId") ? view.state.highestId(contextOf(schema.subject)) : undefined,
       });
       return found;
@@ -131,7 +136,7 @@ export const SCHEMA_OPERATIONS: readonly RegistryOperation[] = [
     path: "/schemas/ids/{id}/schema",
     pathPatterns: NUMERIC_ID,
     async run(c, service) {
-      await permit(service, c, "Read");
+      await authorize(service, c, "Read");
       const text = await service.registry.read((view) =>
         formatted(view, byId(c, view.state), c.req.query("format"))
       );
@@ -142,22 +147,24 @@ export const SCHEMA_OPERATIONS: readonly RegistryOperation[] = [
     method: "get",
     path: "/schemas/ids/{id}/subjects",
     pathPatterns: NUMERIC_ID,
-    run: reads(({ state }, c) => paged(c, versionsWithId(c, state).map(({ subject }) => subject))),
+    run: readHandler(({ state }, c) =>
+      paged(c, versionsWithId(c, state).map(({ subject }) => subject))
+    ),
   },
   {
     method: "get",
     path: "/schemas/ids/{id}/versions",
     pathPatterns: NUMERIC_ID,
-    run: reads(({ state }, c) =>
+    run: readHandler(({ state }, c) =>
       paged(c, versionsWithId(c, state).map(({ subject, version }) => ({ subject, version })))
     ),
   },
   {
     method: "get",
     path: "/schemas/guids/{guid}",
-    run: reads((view, c) => {
+    run: readHandler((view, c) => {
       const schema = byGuid(c, view);
-      const { subject: _, version: _v, id: _i, ...found } = schemaAnswer(schema, {
+      const { subject: _, version: _v, id: _i, ...found } = schemaResponse(schema, {
         text: formatted(view, schema, c.req.query("format")),
       });
       return found;
@@ -166,20 +173,20 @@ export const SCHEMA_OPERATIONS: readonly RegistryOperation[] = [
   {
     method: "get",
     path: "/schemas/guids/{guid}/ids",
-    run: reads(({ state }, c) => idsOfGuid(state, c.req.param("guid")!.toLowerCase())),
+    run: readHandler(({ state }, c) => idsOfGuid(state, c.req.param("guid")!.toLowerCase())),
   },
   {
     method: "post",
     path: "/compatibility/subjects/{subject}/versions",
     run: compatibilityCheck((_, state, subject) =>
-      state.listed(subject).filter(({ isDeleted }) => !isDeleted)
+      state.sortedVersions(subject).filter(({ isDeleted }) => !isDeleted)
     ),
   },
   {
     method: "post",
     path: "/compatibility/subjects/{subject}/versions/{version}",
     run: compatibilityCheck((c, state, subject) => {
-      const version = versionIn(c);
+      const version = versionParam(c);
       const schema = state.version(subject, version);
       if (schema === null && version !== -1) throw versionNotFound(version);
       return schema === null ? [] : [schema];

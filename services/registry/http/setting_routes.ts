@@ -7,79 +7,79 @@ import {
   DEFAULT_CONTEXT,
   isDefaultContext,
   isValidSubject,
-  normalSubject,
+  normalizeSubject,
 } from "../core/subjects.ts";
-import { changedConfigAnswer } from "./answers.ts";
+import { configUpdateResponse } from "./answers.ts";
 import { readConfig, readMode } from "./bodies.ts";
-import { placed } from "./place.ts";
+import { withContextPrefix } from "./place.ts";
 import {
-  answer,
   applyChange,
+  authorize,
   isSet,
   paged,
-  permit,
-  reads,
+  readHandler,
   type RegistryContext,
   type RegistryOperation,
+  respond,
   type Service,
 } from "./routing.ts";
 
 /** Returns the subject or context that the request targets, or null for the default context. */
 function scopeParam(c: RegistryContext): string | null {
-  const text = placed(c.req.param("subject") ?? "", c.env.prefix);
-  return isDefaultContext(text) ? null : normalSubject(text);
+  const text = withContextPrefix(c.req.param("subject") ?? "", c.env.prefix);
+  return isDefaultContext(text) ? null : normalizeSubject(text);
 }
 
 /** Like `scopeParam`, but validates the name for a write. Throws `RegistryError`. */
 function validScopeParam(c: RegistryContext): string | null {
-  const text = placed(c.req.param("subject") ?? "", c.env.prefix);
+  const text = withContextPrefix(c.req.param("subject") ?? "", c.env.prefix);
   if (!isValidSubject(text, true)) throw invalidSubject(text);
   return scopeParam(c);
 }
 
-const getConfig = reads(({ state }, c) => {
+const getConfig = readHandler(({ state }, c) => {
   const scope = scopeParam(c);
-  const config = isSet(c, "defaultToGlobal") ? state.config(scope) : state.ownConfig(scope);
+  const config = isSet(c, "defaultToGlobal") ? state.config(scope) : state.explicitConfig(scope);
   if (config === null) throw levelNotSet(scope!);
   return config;
 });
 
 async function putConfig(c: RegistryContext, service: Service): Promise<Response> {
-  await permit(service, c, "AlterConfigs");
+  await authorize(service, c, "AlterConfigs");
   const [change, scope] = [await readConfig(c.req.raw), validScopeParam(c)];
-  return answer(
+  return respond(
     c,
-    changedConfigAnswer(
+    configUpdateResponse(
       await applyChange(service, c, ({ state }) => setConfig(state, scope, change)),
     ),
   );
 }
 
 async function dropConfig(c: RegistryContext, service: Service): Promise<Response> {
-  await permit(service, c, "AlterConfigs");
+  await authorize(service, c, "AlterConfigs");
   const scope = scopeParam(c);
-  return answer(c, await applyChange(service, c, ({ state }) => deleteConfig(state, scope)));
+  return respond(c, await applyChange(service, c, ({ state }) => deleteConfig(state, scope)));
 }
 
-const getMode = reads(({ state }, c) => {
+const getMode = readHandler(({ state }, c) => {
   const scope = scopeParam(c);
-  const mode = isSet(c, "defaultToGlobal") ? state.mode(scope) : state.ownMode(scope);
+  const mode = isSet(c, "defaultToGlobal") ? state.mode(scope) : state.explicitMode(scope);
   if (mode === null) throw modeNotSet(scope!);
   return { mode };
 });
 
 async function putMode(c: RegistryContext, service: Service): Promise<Response> {
-  await permit(service, c, "AlterConfigs");
+  await authorize(service, c, "AlterConfigs");
   const [{ mode, text }, scope] = [await readMode(c.req.raw), validScopeParam(c)];
   await applyChange(service, c, ({ state }) => setMode(state, scope, mode, isSet(c, "force")));
-  return answer(c, { mode: text });
+  return respond(c, { mode: text });
 }
 
 async function dropMode(c: RegistryContext, service: Service): Promise<Response> {
-  await permit(service, c, "AlterConfigs");
+  await authorize(service, c, "AlterConfigs");
   const [scope, recursive] = [scopeParam(c), isSet(c, "recursive")];
   const mode = await applyChange(service, c, ({ state }) => deleteMode(state, scope, recursive));
-  return answer(c, mode === null ? {} : { mode });
+  return respond(c, mode === null ? {} : { mode });
 }
 
 export const SETTING_OPERATIONS: readonly RegistryOperation[] = [
@@ -98,7 +98,7 @@ export const SETTING_OPERATIONS: readonly RegistryOperation[] = [
   {
     method: "get",
     path: "/contexts",
-    run: reads(({ state }, c) => {
+    run: readHandler(({ state }, c) => {
       const prefix = c.req.query("contextPrefix") ?? "";
       const contexts = [DEFAULT_CONTEXT, ...state.namedContexts];
       return paged(c, contexts.filter((context) => context.startsWith(prefix)));
@@ -108,7 +108,7 @@ export const SETTING_OPERATIONS: readonly RegistryOperation[] = [
     method: "delete",
     path: "/contexts/{context}",
     async run(c, service) {
-      await permit(service, c, "Delete");
+      await authorize(service, c, "Delete");
       const scope = contextPrefix(c.req.param("context")!);
       await applyChange(service, c, ({ state }) => deleteContext(state, scope));
       return c.body(null, 204);

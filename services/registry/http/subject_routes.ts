@@ -8,32 +8,38 @@ import {
   subjectNotFound,
   versionNotFound,
 } from "../core/errors.ts";
-import { elsewhere, findByProperties, findVersion, listSubjects, passes } from "../core/queries.ts";
+import {
+  findByProperties,
+  findVersion,
+  inOtherContexts,
+  listSubjects,
+  matchesDeletedFilter,
+} from "../core/queries.ts";
 import { type FoundSchema, Registration, type SchemaRequest } from "../core/registering.ts";
 import type { RegisteredSchema, RegistryState, StoredSchema } from "../core/state.ts";
 import {
   ALL_CONTEXTS,
-  besides,
   contextOf,
   DEFAULT_CONTEXT,
   isValidSubject,
+  qualifySubject,
 } from "../core/subjects.ts";
 import type { RegistryView } from "../registry.ts";
-import { registeredAnswer, schemaAnswer } from "./answers.ts";
+import { registrationResponse, schemaResponse } from "./answers.ts";
 import { readSchema, readTagChange } from "./bodies.ts";
-import { placed } from "./place.ts";
+import { withContextPrefix } from "./place.ts";
 import {
-  aliasedIn,
-  answer,
   applyChange,
+  authorize,
   isSet,
   paged,
-  permit,
-  reads,
+  readHandler,
   type RegistryContext,
   type RegistryOperation,
-  subjectIn,
-  versionIn,
+  resolvedSubjectParam,
+  respond,
+  subjectParam,
+  versionParam,
 } from "./routing.ts";
 
 function deletedFilterParam(c: RegistryContext) {
@@ -54,18 +60,18 @@ export function formatted(
 }
 
 /** Qualifies the references with their contexts if the query has `referenceFormat=qualified`. */
-export function withContexts(c: RegistryContext, schema: StoredSchema): StoredSchema {
+export function withQualifiedReferences(c: RegistryContext, schema: StoredSchema): StoredSchema {
   const shouldQualify = c.req.query("referenceFormat") === "qualified" &&
     contextOf(schema.subject) !== DEFAULT_CONTEXT;
   if (!shouldQualify) return schema;
   const references = schema.references.map((reference) => ({
     ...reference,
-    subject: besides(schema.subject, reference.subject),
+    subject: qualifySubject(schema.subject, reference.subject),
   }));
   return { ...schema, references };
 }
 
-export function tagsIn(c: RegistryContext, { parser }: RegistryView, schema: StoredSchema) {
+export function requestedTags(c: RegistryContext, { parser }: RegistryView, schema: StoredSchema) {
   const requested = c.req.queries("findTags") ?? [];
   if (requested.length === 0) return undefined;
   const found = parser.stored(schema).tagged?.() ?? [];
@@ -76,8 +82,8 @@ export function tagsIn(c: RegistryContext, { parser }: RegistryView, schema: Sto
 
 /** Throws `RegistryError`. */
 function versionOf(c: RegistryContext, { state }: RegistryView): StoredSchema {
-  const subject = aliasedIn(c, state);
-  const version = versionIn(c);
+  const subject = resolvedSubjectParam(c, state);
+  const version = versionParam(c);
   const withDeleted = isSet(c, "deleted");
   const schema = findVersion(state, subject, version, withDeleted);
   if (schema !== null) return schema;
@@ -93,20 +99,24 @@ function formatOf({ type, text }: SchemaRequest): string | undefined {
 }
 
 /** Throws `RegistryError`. */
-export function normalizes(c: RegistryContext, state: RegistryState, subject: string): boolean {
+export function shouldNormalize(
+  c: RegistryContext,
+  state: RegistryState,
+  subject: string,
+): boolean {
   return isSet(c, "normalize") || state.config(subject).normalize === true;
 }
 
 function lookUp(c: RegistryContext, view: RegistryView, request: SchemaRequest): FoundSchema {
   const { state, parser } = view;
-  const subject = aliasedIn(c, state);
+  const subject = resolvedSubjectParam(c, state);
   const withDeleted = isSet(c, "deleted");
   const registration = new Registration(state, parser);
   const find = (each: string) =>
-    registration.lookUp(each, request, normalizes(c, state, subject), withDeleted);
+    registration.lookUp(each, request, shouldNormalize(c, state, subject), withDeleted);
   const found = find(subject);
   if (found !== null) return found;
-  for (const each of elsewhere(state, subject)) {
+  for (const each of inOtherContexts(state, subject)) {
     const match = state.has(each, true) ? tryFind(() => find(each)) : null;
     if (match !== null) return match;
   }
@@ -129,11 +139,11 @@ export const SUBJECT_OPERATIONS: readonly RegistryOperation[] = [
   {
     method: "get",
     path: "/subjects",
-    run: reads(({ state }, c) => {
+    run: readHandler(({ state }, c) => {
       const prefix = c.req.query("subjectPrefix");
-      const qualifiedPrefix = prefix === undefined && !c.env.isContext
+      const qualifiedPrefix = prefix === undefined && !c.env.hasContext
         ? ALL_CONTEXTS
-        : placed(prefix ?? "", c.env.prefix);
+        : withContextPrefix(prefix ?? "", c.env.prefix);
       return paged(c, listSubjects(state, qualifiedPrefix, deletedFilterParam(c)));
     }),
   },
@@ -141,27 +151,27 @@ export const SUBJECT_OPERATIONS: readonly RegistryOperation[] = [
     method: "post",
     path: "/subjects/{subject}",
     async run(c, service) {
-      await permit(service, c, "Read");
+      await authorize(service, c, "Read");
       const request = await readSchema(c.req.raw);
       const found = await service.registry.read((view) => {
         const schema = lookUp(c, view, request);
-        return schemaAnswer(schema, { text: formatted(view, schema, c.req.query("format")) });
+        return schemaResponse(schema, { text: formatted(view, schema, c.req.query("format")) });
       });
-      return answer(c, found);
+      return respond(c, found);
     },
   },
   {
     method: "delete",
     path: "/subjects/{subject}",
     async run(c, service) {
-      await permit(service, c, "Delete");
+      await authorize(service, c, "Delete");
       const permanent = isSet(c, "permanent");
-      return answer(
+      return respond(
         c,
         await applyChange(
           service,
           c,
-          ({ state }) => deleteSubject(state, aliasedIn(c, state), permanent),
+          ({ state }) => deleteSubject(state, resolvedSubjectParam(c, state), permanent),
         ),
       );
     },
@@ -169,14 +179,14 @@ export const SUBJECT_OPERATIONS: readonly RegistryOperation[] = [
   {
     method: "get",
     path: "/subjects/{subject}/metadata",
-    run: reads((view, c) => {
-      const subject = aliasedIn(c, view.state);
+    run: readHandler((view, c) => {
+      const subject = resolvedSubjectParam(c, view.state);
       const [names, values] = [c.req.queries("key") ?? [], c.req.queries("value") ?? []];
       const properties = names.slice(0, values.length).map((name, i) => [name, values[i]] as const);
       const withDeleted = isSet(c, "deleted");
       const schema = findByProperties(view.state, subject, properties, withDeleted);
       if (schema !== null) {
-        return schemaAnswer(schema, { text: formatted(view, schema, c.req.query("format")) });
+        return schemaResponse(schema, { text: formatted(view, schema, c.req.query("format")) });
       }
       throw view.state.has(subject, withDeleted) ? schemaNotFound() : subjectNotFound(subject);
     }),
@@ -184,17 +194,21 @@ export const SUBJECT_OPERATIONS: readonly RegistryOperation[] = [
   {
     method: "get",
     path: "/subjects/{subject}/versions",
-    run: reads(({ state }, c) => {
-      const subject = aliasedIn(c, state);
+    run: readHandler(({ state }, c) => {
+      const subject = resolvedSubjectParam(c, state);
       const filter = deletedFilterParam(c);
       if (!state.has(subject, filter !== "without")) throw subjectNotFound(subject);
       if (isSet(c, "deletedAsNegative")) {
         return paged(
           c,
-          state.listed(subject).map(({ version, isDeleted }) => isDeleted ? -version : version),
+          state.sortedVersions(subject).map(({ version, isDeleted }) =>
+            isDeleted ? -version : version
+          ),
         );
       }
-      const versions = state.listed(subject).filter(({ isDeleted }) => passes(isDeleted, filter));
+      const versions = state.sortedVersions(subject).filter(({ isDeleted }) =>
+        matchesDeletedFilter(isDeleted, filter)
+      );
       return paged(c, versions.map(({ version }) => version));
     }),
   },
@@ -202,28 +216,28 @@ export const SUBJECT_OPERATIONS: readonly RegistryOperation[] = [
     method: "post",
     path: "/subjects/{subject}/versions",
     async run(c, service) {
-      await permit(service, c, "Write");
+      await authorize(service, c, "Write");
       const request = await readSchema(c.req.raw, { checksRules: true });
-      const requestedSubject = subjectIn(c);
+      const requestedSubject = subjectParam(c);
       if (!isValidSubject(requestedSubject)) throw invalidSubject(requestedSubject);
       const schema = await applyChange(service, c, ({ state, parser }) => {
-        const subject = aliasedIn(c, state);
-        const options = { normalize: normalizes(c, state, subject), force: isSet(c, "force") };
+        const subject = resolvedSubjectParam(c, state);
+        const options = { normalize: shouldNormalize(c, state, subject), force: isSet(c, "force") };
         return new Registration(state, parser).register(subject, request, options);
       });
       const format = c.req.query("format") ?? formatOf(request);
       const text = await service.registry.read((view) => formatted(view, schema, format));
-      return answer(c, registeredAnswer(schema, text));
+      return respond(c, registrationResponse(schema, text));
     },
   },
   {
     method: "get",
     path: "/subjects/{subject}/versions/{version}",
-    run: reads((view, c) => {
+    run: readHandler((view, c) => {
       const schema = versionOf(c, view);
-      return schemaAnswer(withContexts(c, schema), {
+      return schemaResponse(withQualifiedReferences(c, schema), {
         text: formatted(view, schema, c.req.query("format")),
-        tags: tagsIn(c, view, schema),
+        tags: requestedTags(c, view, schema),
       });
     }),
   },
@@ -231,7 +245,7 @@ export const SUBJECT_OPERATIONS: readonly RegistryOperation[] = [
     method: "get",
     path: "/subjects/{subject}/versions/{version}/schema",
     async run(c, service) {
-      await permit(service, c, "Read");
+      await authorize(service, c, "Read");
       const text = await service.registry.read((view) =>
         formatted(view, versionOf(c, view), c.req.query("format"))
       );
@@ -242,21 +256,21 @@ export const SUBJECT_OPERATIONS: readonly RegistryOperation[] = [
     method: "delete",
     path: "/subjects/{subject}/versions/{version}",
     async run(c, service) {
-      await permit(service, c, "Delete");
-      const [version, permanent] = [versionIn(c), isSet(c, "permanent")];
+      await authorize(service, c, "Delete");
+      const [version, permanent] = [versionParam(c), isSet(c, "permanent")];
       const deleted = await applyChange(
         service,
         c,
-        ({ state }) => deleteVersion(state, aliasedIn(c, state), version, permanent),
+        ({ state }) => deleteVersion(state, resolvedSubjectParam(c, state), version, permanent),
       );
-      return answer(c, deleted);
+      return respond(c, deleted);
     },
   },
   {
     method: "get",
     path: "/subjects/{subject}/versions/{version}/referencedby",
-    run: reads(({ state }, c) => {
-      const [subject, version] = [aliasedIn(c, state), versionIn(c)];
+    run: readHandler(({ state }, c) => {
+      const [subject, version] = [resolvedSubjectParam(c, state), versionParam(c)];
       const schema = findVersion(state, subject, version, true);
       if (schema === null) {
         throw state.has(subject, true) ? versionNotFound(version) : subjectNotFound(subject);
@@ -269,15 +283,15 @@ export const SUBJECT_OPERATIONS: readonly RegistryOperation[] = [
     method: "post",
     path: "/subjects/{subject}/versions/{version}/tags",
     async run(c, service) {
-      await permit(service, c, "Write");
-      const [version, change] = [versionIn(c), await readTagChange(c.req.raw)];
+      await authorize(service, c, "Write");
+      const [version, change] = [versionParam(c), await readTagChange(c.req.raw)];
       const schema = await applyChange(
         service,
         c,
         ({ state, parser }) =>
-          new Registration(state, parser).retag(aliasedIn(c, state), version, change),
+          new Registration(state, parser).retag(resolvedSubjectParam(c, state), version, change),
       );
-      return answer(c, registeredAnswer(schema));
+      return respond(c, registrationResponse(schema));
     },
   },
 ];

@@ -54,7 +54,7 @@ for (const isController of [false, true]) {
       const leader = NODE_IDS.find((id) => (id === controller) === isController)!;
       const others = NODE_IDS.filter((id) => id !== leader);
       await cluster.createTopic(TOPIC, [leader, ...others]);
-      const onNode = (id: number) => sharedRegistry(cluster.node(id).broker!.surface);
+      const onNode = (id: number) => sharedRegistry(cluster.node(id).broker!.serviceHost);
       const survivors = [...others.map(onNode), externalRegistry(cluster, leader)];
       const all = [onNode(leader), ...survivors];
       const ids: number[] = [];
@@ -72,7 +72,7 @@ for (const isController of [false, true]) {
       const expected = ids.map((_, i) => i + 1);
       assertEquals(ids.toSorted((a, b) => a - b), expected);
       for (const registry of all) {
-        const stored = await registry.readAll(({ state }) => state.listed("orders"));
+        const stored = await registry.readLatest(({ state }) => state.sortedVersions("orders"));
         assertEquals(stored.map(({ id }) => id), expected);
       }
       // The nodes' registries are left open: a node that is killed must close its own.

@@ -3,13 +3,13 @@
  * ID and continue from the last sequence number that they read, so the partition accepts a batch
  * only from a writer that has seen all earlier ones (docs/adr/0009-registry-writes.md).
  */
-import { type ClusterClient, mayPass, requireNoError } from "../../../client/cluster.ts";
+import { type ClusterClient, isRetriableError, requireNoError } from "../../../client/cluster.ts";
 import { offsetOutOfRangeError } from "../../../client/consumer/fetch.ts";
 import { Fetcher } from "../../../client/consumer/fetcher.ts";
 import { EARLIEST, LATEST, listOffset } from "../../../client/consumer/reader.ts";
 import { RECHECK_MS } from "../../../client/stall_watch.ts";
 import { CLEANUP_POLICY, SCHEMAS, SCHEMAS_TOPIC } from "../../../config/internal_topics.ts";
-import { type Clock, every, pause } from "../../../lib/async/clock.ts";
+import { type Clock, every, sleep } from "../../../lib/async/clock.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import type { Pacer, Steps } from "../../../lib/async/pacer.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
@@ -128,7 +128,7 @@ export class SchemasTopic {
   private topicId: string | null = null;
   private partitionCount = 0;
   private logStartOffset = 0;
-  private isBegun = false;
+  private isStarted = false;
   /** The offset of the next record to apply. */
   private position = 0;
   private sequence = NO_SEQUENCE;
@@ -162,21 +162,21 @@ export class SchemasTopic {
     ]);
     const exists = errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
     const id = exists ? topicId : null;
-    if (this.topicId !== null && this.topicId !== id) this.startOver("the topic was deleted");
+    if (this.topicId !== null && this.topicId !== id) this.resetReader("the topic was deleted");
     this.topicId = id;
     this.partitionCount = partitions.length;
     if (exists) this.reading ??= this.read();
     return exists;
   }
 
-  private startOver(reason: string): void {
+  private resetReader(reason: string): void {
     this.options.logger.warn("reloading schemas from the start of the topic", { reason });
-    this.isBegun = false;
+    this.isStarted = false;
     this.position = 0;
     this.logStartOffset = 0;
     this.sequence = NO_SEQUENCE;
-    this.cluster.forget(SCHEMAS_TOPIC);
-    this.readerCluster.forget(SCHEMAS_TOPIC);
+    this.cluster.invalidateTopic(SCHEMAS_TOPIC);
+    this.readerCluster.invalidateTopic(SCHEMAS_TOPIC);
     this.options.reader.reset();
   }
 
@@ -184,7 +184,7 @@ export class SchemasTopic {
    * Resolves to true once all written records are applied, or to false if the topic does not exist.
    * Throws `KafkaError` and `ConnectionError`.
    */
-  async caughtUp(): Promise<boolean> {
+  async catchUp(): Promise<boolean> {
     // Without a topic, the reader stays idle until the next call.
     if (!await this.open()) return false;
     await this.waitForOffset(await listOffset(this.cluster, SCHEMAS_TOPIC, PARTITION, LATEST));
@@ -228,7 +228,7 @@ export class SchemasTopic {
    * The last sequence number read. A change is valid only for the sequence number at which it was
    * computed.
    */
-  get newest(): number {
+  get lastSequence(): number {
     return this.sequence;
   }
 
@@ -245,10 +245,10 @@ export class SchemasTopic {
     const pending: Pending = { sequence, records, isFirst: false };
     this.pending = pending;
     try {
-      const baseOffset = await this.cluster.retrying(() => this.produce(batch));
+      const baseOffset = await this.cluster.withRetries(() => this.produce(batch));
       // Even a rejected batch may be in the log, if a former leader replicated an earlier attempt.
       await (baseOffset === null
-        ? this.caughtUp()
+        ? this.catchUp()
         : this.waitForOffset(baseOffset + records.length));
       return pending.isFirst;
     } finally {
@@ -263,7 +263,7 @@ export class SchemasTopic {
   private async produce(records: Uint8Array): Promise<number | null> {
     const { cluster } = this;
     const { topicId } = await cluster.topic(SCHEMAS_TOPIC);
-    const response = await cluster.askLeader(SCHEMAS_TOPIC, PARTITION, Produce, {
+    const response = await cluster.sendToLeader(SCHEMAS_TOPIC, PARTITION, Produce, {
       acks: ACKS_ALL,
       timeoutMs: WRITE_TIMEOUT_MS,
       topicData: [{
@@ -282,7 +282,7 @@ export class SchemasTopic {
     const { clock, replicationFactor } = this.options;
     const deadlineMs = clock.monotonic() + CREATE_MS_MAX;
     for (;;) {
-      const { topics: [{ errorCode, errorMessage }] } = await this.cluster.ask(CreateTopics, {
+      const { topics: [{ errorCode, errorMessage }] } = await this.cluster.request(CreateTopics, {
         topics: [{
           name: SCHEMAS_TOPIC,
           numPartitions: 1,
@@ -300,7 +300,7 @@ export class SchemasTopic {
           `Timed out waiting for ${SCHEMAS_TOPIC} to be created`,
         );
       }
-      await pause(clock, RETRY_MS);
+      await sleep(clock, RETRY_MS);
     }
   }
 
@@ -308,27 +308,27 @@ export class SchemasTopic {
     const { clock, logger } = this.options;
     while (!this.isClosed) {
       try {
-        if (!this.isBegun && !await this.begin()) break;
+        if (!this.isStarted && !await this.startReading()) break;
         await this.readNext();
       } catch (error) {
         if (this.isClosed) return;
         if (error instanceof KafkaError && LOG_REPLACED_ERRORS.includes(error.errorName)) {
-          this.startOver(error.message);
-        } else if (!mayPass(error)) {
+          this.resetReader(error.message);
+        } else if (!isRetriableError(error)) {
           logger.error("failed to read schemas", { error: String(error) });
         }
-        this.readerCluster.forget(SCHEMAS_TOPIC);
-        await pause(clock, RETRY_MS);
+        this.readerCluster.invalidateTopic(SCHEMAS_TOPIC);
+        await sleep(clock, RETRY_MS);
       }
     }
     this.reading = null;
   }
 
-  private async begin(): Promise<boolean> {
+  private async startReading(): Promise<boolean> {
     if (!await this.open()) return false;
     this.position = await listOffset(this.readerCluster, SCHEMAS_TOPIC, PARTITION, EARLIEST);
     this.logStartOffset = this.position;
-    this.isBegun = true;
+    this.isStarted = true;
     this.wake();
     return true;
   }

@@ -40,14 +40,17 @@ export class StateWithFirstId extends RegistryState {
 }
 
 export function readTopicConfigs(cluster: ClusterClient): Promise<TopicConfigs | null> {
-  return cluster.retrying(async () => {
-    const { results: [{ errorCode, errorMessage, configs }] } = await cluster.ask(DescribeConfigs, {
-      resources: [{
-        resourceType: TOPIC_RESOURCE,
-        resourceName: SCHEMAS_TOPIC,
-        configurationKeys: [CLEANUP_POLICY, FIRST_SCHEMA_ID],
-      }],
-    });
+  return cluster.withRetries(async () => {
+    const { results: [{ errorCode, errorMessage, configs }] } = await cluster.request(
+      DescribeConfigs,
+      {
+        resources: [{
+          resourceType: TOPIC_RESOURCE,
+          resourceName: SCHEMAS_TOPIC,
+          configurationKeys: [CLEANUP_POLICY, FIRST_SCHEMA_ID],
+        }],
+      },
+    );
     if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) return null;
     requireNoError(errorCode, errorMessage);
     const valueOf = (key: string) => configs.find(({ name }) => name === key)?.value ?? "";

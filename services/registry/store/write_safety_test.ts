@@ -19,7 +19,7 @@ const TOPIC_RESOURCE = 2;
 const POLL_MS = 10;
 const POLLS_MAX = 3_000;
 
-const register = ({ surface: serviceHost }: Broker, subject: string, name: string, id?: number) =>
+const register = ({ serviceHost }: Broker, subject: string, name: string, id?: number) =>
   registerWith(sharedRegistry(serviceHost), subject, name, id);
 
 async function registerWith(registry: Registry, subject: string, name: string, id?: number) {
@@ -33,7 +33,7 @@ async function registerWith(registry: Registry, subject: string, name: string, i
 
 /** Writes metadata as earlier versions did, without the controller's checks. */
 async function writeMetadata(broker: Broker, ...records: MetadataRecord[]): Promise<void> {
-  await internalsOf(broker).metadata.controller.decide(() => ({ records, response: null }));
+  await internalsOf(broker).metadata.controller.submit(() => ({ records, response: null }));
 }
 
 const policyRecord = (resourceName: string, value: string | null) =>
@@ -45,21 +45,21 @@ const policyRecord = (resourceName: string, value: string | null) =>
   });
 
 async function configOf(broker: Broker, resourceName: string, key: string) {
-  using client = broker.surface.ownClient("test");
+  using client = broker.serviceHost.internalClient("test");
   const resources = [{ resourceType: TOPIC_RESOURCE, resourceName, configurationKeys: [key] }];
-  return (await client.ask(DescribeConfigs, { resources })).results[0].configs[0]?.value;
+  return (await client.request(DescribeConfigs, { resources })).results[0].configs[0]?.value;
 }
 
 async function setConfig(broker: Broker, resourceName: string, name: string, value: string) {
-  using client = broker.surface.ownClient("test");
+  using client = broker.serviceHost.internalClient("test");
   const configs = [{ name, value, configOperation: 0 }];
   const resources = [{ resourceType: TOPIC_RESOURCE, resourceName, configs }];
-  const { responses } = await client.ask(IncrementalAlterConfigs, { resources });
+  const { responses } = await client.request(IncrementalAlterConfigs, { resources });
   requireNoError(responses[0].errorCode, responses[0].errorMessage);
 }
 
 async function autoCreate(broker: Broker, topic: string): Promise<void> {
-  using client = broker.surface.ownClient("test");
+  using client = broker.serviceHost.internalClient("test");
   await until(async () => (await client.metadata([topic], true)).topics[0].errorCode === 0);
 }
 
@@ -81,7 +81,7 @@ Deno.test("_schemas: Metadata creates it compacted and with one partition", asyn
   await using node = await TestBroker.start({ "num.partitions": "3" });
   await autoCreate(node.broker, TOPIC);
   assertEquals(await configOf(node.broker, TOPIC, "cleanup.policy"), "compact");
-  assertEquals(node.broker.surface.topics.get(TOPIC)!.partitions.length, 1);
+  assertEquals(node.broker.serviceHost.topics.get(TOPIC)!.partitions.length, 1);
   assertEquals(await register(node.broker, "orders", "A"), 1);
 });
 
@@ -135,7 +135,7 @@ Deno.test("_schemas: a dedicated controller and a broker both register, with a r
     )
   );
   assertEquals(await register(first, "A", "A"), 1);
-  await until(() => second.surface.topics.has(TOPIC));
+  await until(() => second.serviceHost.topics.has(TOPIC));
   assertEquals(await register(controller, "B", "B"), 2);
   assertEquals(await problemCodes(first), []);
   assertEquals(await problemCodes(second), ["internalTopicNotReplicated"]);
@@ -143,7 +143,7 @@ Deno.test("_schemas: a dedicated controller and a broker both register, with a r
 
 Deno.test("_schemas: a principal without DescribeConfigs can register", async () => {
   await using secured = await SecuredBroker.start();
-  const { surface: serviceHost } = secured.node.broker;
+  const { serviceHost } = secured.node.broker;
   await register(secured.node.broker, "A", "A");
   await secured.allow(
     ...(["READ", "WRITE"] as const).map((operation) => ({
@@ -172,8 +172,8 @@ Deno.test("_schemas: after records were deleted, no ID is assigned until the fir
   assertMatch(message, /lost its records before offset 2.*takhin\.schemas\.first\.id=N/);
 
   // Stored schemas stay usable, and lost ones can be imported.
-  const registry = sharedRegistry(broker.surface);
-  assertEquals(await registry.readAll(({ state }) => state.subjects()), ["C"]);
+  const registry = sharedRegistry(broker.serviceHost);
+  assertEquals(await registry.readLatest(({ state }) => state.subjects()), ["C"]);
   assertEquals(await register(broker, "other", "C"), 3);
   await registry.change(({ state }) => setMode(state, "A", "IMPORT", false));
   assertEquals(await register(broker, "A", "A", 1), 1);
@@ -197,11 +197,11 @@ Deno.test("_schemas: with several partitions, no ID is assigned until the first 
   await using node = await TestBroker.start(HTTP);
   const { broker } = node;
   await register(broker, "A", "A");
-  const { id: topicId, partitions: [{ directories }] } = broker.surface.topics.get(TOPIC)!;
+  const { id: topicId, partitions: [{ directories }] } = broker.serviceHost.topics.get(TOPIC)!;
   const state = { replicas: [1], isr: [1], leader: 1, directories: [...directories] };
   const partition = { topicId, partitionId: 1, leaderEpoch: 0, partitionEpoch: 0, ...state };
   await writeMetadata(broker, metadataRecord("PartitionRecord", 2, partition));
-  await until(() => broker.surface.topics.get(TOPIC)!.partitions.length === 2);
+  await until(() => broker.serviceHost.topics.get(TOPIC)!.partitions.length === 2);
   const { message } = await assertRejects(() => register(broker, "B", "B"), RegistryError);
   assertMatch(message, /has 2 partitions/);
   assertEquals(await problemCodes(broker), ["internalTopicIncomplete"]);
@@ -216,12 +216,12 @@ Deno.test("_schemas: compaction is not mistaken for lost records", async () => {
     "log.cleaner.min.cleanable.ratio": "0",
     "log.roll.ms": "1",
   });
-  const registry = sharedRegistry(node.broker.surface);
+  const registry = sharedRegistry(node.broker.serviceHost);
   await until(async () => {
     await registry.change(({ state }) => setMode(state, null, "READWRITE", false));
     return internalsOf(node.broker).replicas.find(TOPIC, 0)!.log.activeSegmentOffset >= 2;
   });
-  using client = node.broker.surface.ownClient("test");
+  using client = node.broker.serviceHost.internalClient("test");
   await until(async () => (await fetchRecords(client, TOPIC, 0, 0)).records[0]?.offset !== 0);
   await node.restart();
   assertEquals(await register(node.broker, "A", "A"), 1);

@@ -24,7 +24,7 @@ export interface CheckedLog {
   /** The offset in the cleaner checkpoint. */
   readonly cleanedOffset: number;
   /** Selects the records to look up. */
-  readonly turn: number;
+  readonly round: number;
 }
 
 const decoder = new TextDecoder();
@@ -102,7 +102,7 @@ function checkLastValues({ log, model, view }: CheckedLog): void {
     if (key !== null) seen.set(key, offset);
   }
   for (const [key, record] of last) {
-    if (record.isForgiven) continue;
+    if (record.mayBeMissing) continue;
     const found = seen.get(key);
     if (found === undefined) {
       assertEquals(record.value, null, `the last value of ${key} is present`);
@@ -138,7 +138,7 @@ function checkEpochs({ log, model, view, announcedEpoch }: CheckedLog): void {
 }
 
 /** Sampled records can be found by offset and by timestamp. */
-function checkLookups({ log, view, turn: round }: CheckedLog): void {
+function checkLookups({ log, view, round }: CheckedLog): void {
   const { records } = view;
   for (let i = round % LOOKUP_STRIDE; i < records.length; i += LOOKUP_STRIDE) {
     const { offset, timestamp } = records[i];

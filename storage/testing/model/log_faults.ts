@@ -2,9 +2,9 @@
 import type { FileHandle } from "../../../lib/fs/files.ts";
 import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { patchAccessor, patchMethod, replace } from "../../../lib/testing/patches.ts";
-import { DeviceProgress, type SyncScope } from "../../log/sync_progress.ts";
+import { SyncProgress, type SyncScope } from "../../log/sync_progress.ts";
 import { LOG_START_CHECKPOINT, PARTITION_METADATA } from "../../text_formats.ts";
-import { LeaderEpochs } from "../../log/leader_epochs.ts";
+import { LeaderEpochCache } from "../../log/leader_epochs.ts";
 import { PartitionLog } from "../../log/log.ts";
 import type { LogOffsets } from "../../log/log_offsets.ts";
 import { LogDirectory } from "../../manager/log_directory.ts";
@@ -83,7 +83,7 @@ export const LOG_FAULTS: Readonly<Record<string, Fault>> = {
     },
   ),
   "an fsync from before a truncation covers later appends": method(
-    DeviceProgress,
+    SyncProgress,
     "begin",
     (begin) =>
       function (scope: SyncScope) {
@@ -127,18 +127,18 @@ export const LOG_FAULTS: Readonly<Record<string, Fault>> = {
   "truncation skips the offset index": method(OffsetIndex, "truncateTo", () => () => {}),
   "truncation skips the time index": method(TimeIndex, "truncateTo", () => () => {}),
   "truncation skips the leader epochs": method(
-    LeaderEpochs,
+    LeaderEpochCache,
     "truncateFromEnd",
     () => () => {},
   ),
   "leader epochs are not persisted": method(
-    LeaderEpochs,
+    LeaderEpochCache,
     "persistInBackground",
     () => () => Promise.resolve(),
   ),
   "truncation does not lower the cleaner checkpoint": method(
     LogDirectory,
-    "lowerCleaned",
+    "lowerCleanedOffset",
     () => () => {},
   ),
   "a producer snapshot is stale": wholeFiles((path, content, files) => {

@@ -32,7 +32,7 @@ export interface ModelBatch {
    * Whether compaction may have removed the batch, either because its producer expired or because
    * of a later batch that was then truncated.
    */
-  isForgiven: boolean;
+  mayBeMissing: boolean;
 }
 
 export interface ModelRecord {
@@ -47,7 +47,7 @@ export interface ModelRecord {
   /**
    * Whether compaction may have removed the record because of a later one that was then truncated.
    */
-  isForgiven: boolean;
+  mayBeMissing: boolean;
 }
 
 export class ModelLog {
@@ -65,7 +65,7 @@ export class ModelLog {
   /** Records below this offset are fsynced and survive a power failure. */
   syncedEnd = 0;
   /** Records at or above this offset have never been eligible for compaction. */
-  openedUpTo = 0;
+  cleanableEnd = 0;
   /** The minimum number of recent batches that the log must retain for each known producer. */
   readonly batchesKnown = new Map<number, number>();
 
@@ -76,7 +76,7 @@ export class ModelLog {
   /** Returns the offset after the last record below `offset` that must be present. */
   lastRecordEnd(offset: number): number {
     return this.records.findLastIndex((record, at) =>
-      at < offset && record !== null && !record.isForgiven
+      at < offset && record !== null && !record.mayBeMissing
     ) + 1;
   }
 
@@ -88,7 +88,7 @@ export class ModelLog {
         offset: batch.baseOffset + i,
         batch,
         cleanableMs: Infinity,
-        isForgiven: false,
+        mayBeMissing: false,
       })
     );
     this.batches.push(batch);
@@ -109,27 +109,27 @@ export class ModelLog {
   }
 
   /** After loading, only each producer's last batch is guaranteed to be retained. */
-  forgetBatches(): void {
+  resetKnownBatches(): void {
     for (const id of this.batchesKnown.keys()) this.batchesKnown.set(id, 1);
   }
 
   /** Marks the records below `offset` as eligible for compaction from `nowMs` to `endMs`. */
-  openUpTo(offset: number, nowMs: number, endMs: number): void {
-    for (let at = this.openedUpTo; at < offset; at++) {
+  markCleanable(offset: number, nowMs: number, endMs: number): void {
+    for (let at = this.cleanableEnd; at < offset; at++) {
       const record = this.records[at];
       if (record !== null) record.cleanableMs = nowMs;
     }
-    this.openedUpTo = Math.max(this.openedUpTo, offset);
+    this.cleanableEnd = Math.max(this.cleanableEnd, offset);
     for (const batch of this.batches) {
       const isExpired = endMs - batch.maxTimestamp >= PRODUCER_EXPIRATION_MS;
-      if (isExpired && batch.baseOffset < this.openedUpTo) batch.isForgiven = true;
+      if (isExpired && batch.baseOffset < this.cleanableEnd) batch.mayBeMissing = true;
     }
   }
 
   /** Returns each key's last offset that compaction could have seen. */
   private lastCleanable(): Map<string, number> {
     const last = new Map<string, number>();
-    for (let at = 0; at < this.openedUpTo; at++) {
+    for (let at = 0; at < this.cleanableEnd; at++) {
       const record = this.records[at];
       if (record?.key != null) last.set(record.key, at);
     }
@@ -140,8 +140,8 @@ export class ModelLog {
   compactionRule(nowMs: number): (record: ModelRecord) => boolean {
     const last = this.lastCleanable();
     return (record) => {
-      if (record.isForgiven) return true;
-      if (record.offset >= this.openedUpTo) return false;
+      if (record.mayBeMissing) return true;
+      if (record.offset >= this.cleanableEnd) return false;
       if (record.key === null || last.get(record.key)! > record.offset) return true;
       return this.isExpiredTombstone(record, nowMs);
     };
@@ -152,29 +152,29 @@ export class ModelLog {
   }
 
   /** Before a truncation, stops requiring the records that compaction may already have removed. */
-  forgiveCompacted(nowMs: number): void {
+  allowCompactedMissing(nowMs: number): void {
     const mayBeCompacted = this.compactionRule(nowMs);
     for (const record of this.records) {
-      if (record !== null && mayBeCompacted(record)) record.isForgiven = true;
+      if (record !== null && mayBeCompacted(record)) record.mayBeMissing = true;
     }
     const later = new Set<number | undefined>();
     for (const batch of this.batches.toReversed()) {
       const id = batch.producer?.id;
-      if (later.has(id) && batch.baseOffset < this.openedUpTo) batch.isForgiven = true;
+      if (later.has(id) && batch.baseOffset < this.cleanableEnd) batch.mayBeMissing = true;
       later.add(id);
     }
   }
 
   /** Truncates to `offset`. The batch that contains it is removed entirely. */
-  cutAt(offset: number, nowMs: number): void {
-    this.forgiveCompacted(nowMs);
+  truncateTo(offset: number, nowMs: number): void {
+    this.allowCompactedMissing(nowMs);
     const retained = this.batches.filter(({ lastOffset }) => lastOffset < offset);
     const end = this.batches[retained.length]?.baseOffset ?? offset;
     this.batches = retained;
     this.records.fill(null, Math.min(end, offset));
     this.endAt(offset);
     this.startOffset = Math.min(this.startOffset, offset);
-    this.forgetBatches();
+    this.resetKnownBatches();
   }
 
   /** Removes all records, so that the log starts and ends at `offset`. */
@@ -184,7 +184,7 @@ export class ModelLog {
     this.endAt(offset);
     this.startOffset = offset;
     this.highWatermark = offset;
-    this.openedUpTo = Math.min(this.openedUpTo, offset);
+    this.cleanableEnd = Math.min(this.cleanableEnd, offset);
     this.batchesKnown.clear();
   }
 
@@ -195,7 +195,7 @@ export class ModelLog {
     this.highWatermark = Math.min(this.highWatermark, offset);
     this.flushedEnd = Math.min(this.flushedEnd, offset);
     this.syncedEnd = Math.min(this.syncedEnd, offset);
-    this.openedUpTo = Math.min(this.openedUpTo, offset);
+    this.cleanableEnd = Math.min(this.cleanableEnd, offset);
   }
 
   /** Drops the records at or after `offset`, which were lost in a crash. */
@@ -211,12 +211,12 @@ export class ModelLog {
       const record = this.records[at];
       if (record === null) continue;
       const { key } = record;
-      const isCleanable = at < this.openedUpTo;
+      const isCleanable = at < this.cleanableEnd;
       const isReplaced = isCleanable && (key === null || later.has(key));
       if (!isPresent(at) && !isReplaced) {
         // The tombstone was either compacted or lost, so the state of its key is unknown.
-        if (isCleanable && this.isExpiredTombstone(record, nowMs)) record.isForgiven = true;
-        if (!record.isForgiven) {
+        if (isCleanable && this.isExpiredTombstone(record, nowMs)) record.mayBeMissing = true;
+        if (!record.mayBeMissing) {
           record.batch.isLost = true;
           this.records[at] = null;
           continue;

@@ -17,7 +17,7 @@ const LAST_BATCHES = 4;
 const DELETED_OFFSETS = 20;
 
 /** The node that hosts a log. It may be killed in the middle of a step. */
-export interface World {
+export interface Environment {
   readonly clock: ManualClock;
   readonly files: MemoryFiles;
   readonly manager: LogManager;
@@ -25,14 +25,14 @@ export interface World {
   readonly isDead: boolean;
   /** Whether fsyncs are stalled until the disk is sped up. */
   readonly isSlow: boolean;
-  endTurn(): void;
+  endIteration(): void;
   /** Unblocks stalled fsyncs and waits for `done`. */
   settled<T>(done: Promise<T>): Promise<T>;
 }
 
-export type Ending = "clean" | "killed" | "power lost";
+export type ShutdownKind = "clean" | "killed" | "power lost";
 
-export class ModelledLog {
+export class ModeledLog {
   log!: PartitionLog;
   model = new ModelLog();
   config: LogConfig;
@@ -43,17 +43,21 @@ export class ModelledLog {
   view: LogView = { batches: [], segments: [], records: [] };
   /** Incremented by truncations and restarts, which invalidate fsyncs in progress. */
   private generation = 0;
-  private isBeingCut = false;
+  private isTruncating = false;
   /** The target offset of a full truncation in progress. */
   private restartingAt: number | null = null;
   /** Whether retention may delete segments during the current step. */
   private mayBeShortened = false;
   /** Violations found in callbacks, where an exception would go unnoticed. */
-  private readonly complaints: string[] = [];
-  private turn = 0;
+  private readonly violations: string[] = [];
+  private round = 0;
   private incarnation = 0;
 
-  constructor(readonly world: World, readonly topic: string, config: Partial<LogConfig>) {
+  constructor(
+    readonly environment: Environment,
+    readonly topic: string,
+    config: Partial<LogConfig>,
+  ) {
     this.config = { ...DEFAULT_LOG_CONFIG, ...config };
   }
 
@@ -61,7 +65,7 @@ export class ModelledLog {
   attach(log: PartitionLog): void {
     this.log = log;
     // Sometimes enable the journal, as for a replicated log, to cover both truncation paths.
-    if (this.generation++ % 2 === 0) log.producerState.keepJournal();
+    if (this.generation++ % 2 === 0) log.producerState.enableJournal();
   }
 
   /** Ignores the results of operations in flight, because the node was killed. */
@@ -71,17 +75,17 @@ export class ModelledLog {
 
   /** Records an acknowledged end offset, unless the node is dead. */
   noteFlushed(endOffset: number): void {
-    if (this.world.isDead) return;
+    if (this.environment.isDead) return;
     const { log, model } = this;
     if (endOffset > log.logEndOffset) {
-      this.complaints.push(`acknowledged offset ${endOffset} is beyond the log end offset`);
+      this.violations.push(`acknowledged offset ${endOffset} is beyond the log end offset`);
     }
     model.flushedEnd = Math.max(model.flushedEnd, endOffset);
     if (log.config.flushMessages === 1) this.noteSynced(endOffset);
   }
 
   noteSynced(endOffset: number): void {
-    if (this.world.isDead) return;
+    if (this.environment.isDead) return;
     const { model } = this;
     model.flushedEnd = Math.max(model.flushedEnd, endOffset);
     model.syncedEnd = Math.max(model.syncedEnd, endOffset);
@@ -96,9 +100,9 @@ export class ModelledLog {
   }
 
   async sync(): Promise<void> {
-    this.world.endTurn();
+    this.environment.endIteration();
     const done = this.noteSyncedWhen(this.log.sync(), this.model.endOffset);
-    if (!this.world.isSlow) await done;
+    if (!this.environment.isSlow) await done;
     else done.catch(() => {}); // The node may be killed before the fsync completes.
   }
 
@@ -139,7 +143,7 @@ export class ModelledLog {
   }
 
   async truncate(step: LogStep & { do: "truncate" }): Promise<void> {
-    const { log, model, world: environment } = this;
+    const { log, model, environment } = this;
     const offset = this.truncationPoint(step);
     const isTruncated = offset < model.endOffset;
     const isRestart = isTruncated && offset < log.segments.first.baseOffset;
@@ -153,14 +157,14 @@ export class ModelledLog {
       isTruncated,
     );
     if (environment.isDead) return;
-    this.isBeingCut = false;
+    this.isTruncating = false;
     if (isRestart) this.endRestart(offset);
-    else if (isTruncated) model.cutAt(offset, environment.clock.now());
+    else if (isTruncated) model.truncateTo(offset, environment.clock.now());
     model.checkpointedStart = Math.min(model.checkpointedStart, model.startOffset);
   }
 
   async truncateFully(ahead: number): Promise<void> {
-    const { log, model, world: environment } = this;
+    const { log, model, environment } = this;
     const offset = Math.max(0, model.endOffset + ahead);
     this.expectRestart(offset);
     await environment.settled(environment.manager.truncateFullyAndStartAt(log, offset));
@@ -171,7 +175,7 @@ export class ModelledLog {
   private expectEnd(offset: number): void {
     const { model } = this;
     this.generation++;
-    this.isBeingCut = true;
+    this.isTruncating = true;
     model.flushedEnd = Math.min(model.flushedEnd, offset);
     model.syncedEnd = Math.min(model.syncedEnd, offset);
     model.checkpointedStart = Math.min(model.checkpointedStart, offset);
@@ -186,7 +190,7 @@ export class ModelledLog {
     this.model.restartAt(offset);
     this.model.checkpointedStart = offset;
     this.noteSynced(offset);
-    this.isBeingCut = false;
+    this.isTruncating = false;
     this.restartingAt = null;
   }
 
@@ -204,7 +208,7 @@ export class ModelledLog {
 
   /** The log start offset that retention should produce, based on the current view. */
   private get retainedFrom(): number {
-    const { config, model, world: environment } = this;
+    const { config, model, environment } = this;
     return retainedFrom(this.view, model.startOffset, {
       ...config,
       highWatermark: model.highWatermark,
@@ -224,7 +228,7 @@ export class ModelledLog {
     model.startMax = Math.max(model.startMax, expected);
     while (log.enforceRetention().length > 0);
     // The view lacks the exact age of compacted, partially hidden and empty segments.
-    const isExact = model.openedUpTo === 0 &&
+    const isExact = model.cleanableEnd === 0 &&
       this.view.segments.every(({ isPartlyHidden, batches, size }) =>
         !isPartlyHidden && (batches.length > 0 || (size === 0 && this.view.segments.length === 1))
       );
@@ -246,13 +250,13 @@ export class ModelledLog {
   }
 
   /** Records which offsets become eligible for compaction and retention in the next `ms` ms. */
-  noteOpen(ms: number): void {
-    const { log, model, config, world: environment } = this;
+  noteCleanable(ms: number): void {
+    const { log, model, config, environment } = this;
     this.mayBeShortened = true;
     if (!config.compact) return;
     const youngest = environment.clock.now() + ms - config.minCompactionLagMs;
     const tooYoung = this.view.segments.slice(0, -1).find(({ endOffset, batches }) =>
-      endOffset > model.openedUpTo && config.minCompactionLagMs > 0 &&
+      endOffset > model.cleanableEnd && config.minCompactionLagMs > 0 &&
       batches.some(({ maxTimestamp }) => maxTimestamp > youngest)
     );
     const end = Math.min(
@@ -260,7 +264,7 @@ export class ModelledLog {
       log.activeSegmentOffset,
       tooYoung?.baseOffset ?? Infinity,
     );
-    model.openUpTo(end, environment.clock.now(), environment.clock.now() + ms);
+    model.markCleanable(end, environment.clock.now(), environment.clock.now() + ms);
   }
 
   /** Changes each time the topic is re-created. */
@@ -269,7 +273,11 @@ export class ModelledLog {
   }
 
   open(): PartitionLog {
-    return this.world.manager.open({ topic: this.topic, partition: 0 }, this.topicId, this.config);
+    return this.environment.manager.open(
+      { topic: this.topic, partition: 0 },
+      this.topicId,
+      this.config,
+    );
   }
 
   /** Deletes and re-creates the topic. The controller assigns the new ID before the node acts. */
@@ -278,9 +286,9 @@ export class ModelledLog {
     this.model = new ModelLog();
     this.leaderEpoch = 0;
     this.view = { batches: [], segments: [], records: [] };
-    this.world.manager.delete(this.log.partition);
+    this.environment.manager.delete(this.log.partition);
     this.attach(this.open());
-    this.world.endTurn();
+    this.environment.endIteration();
     this.view = viewLog(this.log, null);
   }
 
@@ -292,7 +300,7 @@ export class ModelledLog {
   }
 
   /** Checks the recovered log after a restart and updates the model to match. */
-  noteRestarted(shutdown: Ending): void {
+  noteRestarted(shutdown: ShutdownKind): void {
     const { log, model } = this;
     const { logStartOffset: start, logEndOffset: end } = log;
     const at = this.restartingAt;
@@ -301,8 +309,8 @@ export class ModelledLog {
     this.view = viewLog(log, null);
     if (at !== null && end === at && this.view.batches.length === 0) model.restartAt(at);
     this.restartingAt = null;
-    if (this.isBeingCut) model.forgiveCompacted(this.world.clock.now());
-    this.isBeingCut = false;
+    if (this.isTruncating) model.allowCompactedMissing(this.environment.clock.now());
+    this.isTruncating = false;
     const durableEnd = shutdown === "power lost" ? model.syncedEnd : model.flushedEnd;
     assert(
       end >= model.lastRecordEnd(durableEnd),
@@ -315,7 +323,7 @@ export class ModelledLog {
     model.startOffset = start;
     if (shutdown === "power lost") {
       const present = new Set(this.view.records.map(({ offset }) => offset));
-      model.loseUnsynced((offset) => present.has(offset), this.world.clock.now());
+      model.loseUnsynced((offset) => present.has(offset), this.environment.clock.now());
     }
     model.loseEnd(end);
     const hwMax = Math.max(model.highWatermark, start);
@@ -323,7 +331,7 @@ export class ModelledLog {
     model.highWatermark = log.highWatermark;
     model.flushedEnd = end;
     model.checkpointedStart = start;
-    model.forgetBatches();
+    model.resetKnownBatches();
     this.leaderEpoch++;
   }
 
@@ -331,8 +339,8 @@ export class ModelledLog {
   check(): void {
     this.noteRetention();
     this.mayBeShortened = false;
-    assertEquals(this.complaints, []);
-    const { log, model, world: environment } = this;
+    assertEquals(this.violations, []);
+    const { log, model, environment } = this;
     this.view = viewLog(log, this.view);
     checkLog({
       log,
@@ -342,7 +350,7 @@ export class ModelledLog {
       nowMs: environment.clock.now(),
       announcedEpoch: this.announcedEpoch,
       cleanedOffset: environment.manager.directories[0].cleanedOffset(log) ?? 0,
-      turn: this.turn++,
+      round: this.round++,
     });
   }
 }

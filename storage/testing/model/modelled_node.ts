@@ -3,7 +3,7 @@
  * compared. The node can restart, crash or lose power between steps or in the middle of one.
  */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
-import { inLaterTurn } from "../../../lib/async/clock.ts";
+import { inNextIteration } from "../../../lib/async/clock.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import type { Patch } from "../../../lib/testing/patches.ts";
@@ -13,9 +13,9 @@ import type { LogConfig } from "../../log/log_config.ts";
 import type { LogManager } from "../../manager/log_manager.ts";
 import { TEST_TIME_MS } from "../batches.ts";
 import { FLUSH_CHECK_MS, START_CHECKPOINT_MS, TestManager } from "../test_manager.ts";
-import { type Ending, ModelledLog, type World } from "./modelled_log.ts";
+import { type Environment, ModeledLog, type ShutdownKind } from "./modelled_log.ts";
 import { findByTime, findLargestTime, readFrom } from "./modelled_reads.ts";
-import { ModelledWrites } from "./modelled_writes.ts";
+import { ModeledWrites } from "./modelled_writes.ts";
 import { afterPowerLoss } from "./power_loss.ts";
 import { SlowCleaning } from "./slow_cleaning.ts";
 import type { Interruption, LogStep, NodeStep, SimpleStep, Step } from "./steps.ts";
@@ -60,28 +60,28 @@ export interface NodeOptions {
   readonly counts?: Counts;
 }
 
-export class ModelledNode implements World {
+export class ModeledNode implements Environment {
   readonly clock = new ManualClock(TEST_TIME_MS);
   files = new MemoryFiles(() => this.clock.now());
   private node!: TestManager;
   /** The manager whose notifications apply, or null while a killed node is being discarded. */
-  private told: TestManager["manager"] | null = null;
+  private activeManager: TestManager["manager"] | null = null;
   private cleaning!: SlowCleaning;
-  private readonly logs: readonly ModelledLog[];
-  private readonly writes: readonly ModelledWrites[];
+  private readonly logs: readonly ModeledLog[];
+  private readonly writes: readonly ModeledWrites[];
   private trap: Trap | null = null;
   /** Unblocks stalled fsyncs. */
   private speedUp: (() => void) | null = null;
   private keysMax = 100;
 
   private constructor(private readonly options: NodeOptions) {
-    this.logs = options.configs.map((config, i) => new ModelledLog(this, `topic${i}`, config));
-    this.writes = this.logs.map((log) => new ModelledWrites(log));
+    this.logs = options.configs.map((config, i) => new ModeledLog(this, `topic${i}`, config));
+    this.writes = this.logs.map((log) => new ModeledWrites(log));
   }
 
   /** Starts a node on an empty disk. */
-  static async start(options: NodeOptions): Promise<ModelledNode> {
-    const node = new ModelledNode(options);
+  static async start(options: NodeOptions): Promise<ModeledNode> {
+    const node = new ModeledNode(options);
     await node.begin(node.files, "clean");
     return node;
   }
@@ -103,25 +103,25 @@ export class ModelledNode implements World {
     counts?.set(event, (counts.get(event) ?? 0) + 1);
   }
 
-  endTurn(): void {
-    this.node.endTurn();
+  endIteration(): void {
+    this.node.endIteration();
   }
 
   async settled<T>(done: Promise<T>): Promise<T> {
-    this.makeFast();
+    this.resumeDisk();
     return await done;
   }
 
-  private makeSlow(): void {
+  private stallDisk(): void {
     if (this.isSlow) return;
     const { promise, resolve } = Promise.withResolvers<void>();
     this.files.slowness = promise;
     this.speedUp = resolve;
   }
 
-  private makeFast(): void {
+  private resumeDisk(): void {
     // Compaction may have been waiting for an fsync.
-    if (this.isSlow) { for (const log of this.logs) log.noteOpen(0); }
+    if (this.isSlow) { for (const log of this.logs) log.noteCleanable(0); }
     this.files.slowness = null;
     this.speedUp?.();
     this.speedUp = null;
@@ -140,7 +140,7 @@ export class ModelledNode implements World {
 
   /** Waits for all work that does not depend on the clock. */
   private async settle(): Promise<void> {
-    await new Promise<void>((resolve) => inLaterTurn(resolve));
+    await new Promise<void>((resolve) => inNextIteration(resolve));
   }
 
   private async perform(step: SimpleStep): Promise<void> {
@@ -148,7 +148,7 @@ export class ModelledNode implements World {
     else await this.performOnNode(step);
   }
 
-  private performOn(log: ModelledLog, writes: ModelledWrites, step: LogStep): void | Promise<void> {
+  private performOn(log: ModeledLog, writes: ModeledWrites, step: LogStep): void | Promise<void> {
     switch (step.do) {
       case "append":
         return writes.append(step);
@@ -194,7 +194,7 @@ export class ModelledNode implements World {
   private performOnNode(step: NodeStep): void | Promise<void> {
     switch (step.do) {
       case "end the iteration":
-        return this.endTurn();
+        return this.endIteration();
       case "pass time":
         return this.passTime(step.ms);
       case "clean":
@@ -204,9 +204,9 @@ export class ModelledNode implements World {
       case "checkpoint":
         return this.checkpoint(step.which);
       case "slow down the disk":
-        return this.makeSlow();
+        return this.stallDisk();
       case "speed up the disk":
-        return this.makeFast();
+        return this.resumeDisk();
       case "restart":
         return this.restart();
       case "kill":
@@ -218,8 +218,8 @@ export class ModelledNode implements World {
 
   /** Advances the clock, which runs the node's periodic tasks. */
   private async passTime(ms: number): Promise<void> {
-    this.endTurn();
-    for (const log of this.logs) log.noteOpen(ms);
+    this.endIteration();
+    for (const log of this.logs) log.noteCleanable(ms);
     const before = this.logs.map(({ model }) => ({
       start: model.startOffset,
       end: model.flushedEnd,
@@ -235,7 +235,7 @@ export class ModelledNode implements World {
   }
 
   private async clean({ keysMax, isSlow, commit }: NodeStep & { do: "clean" }): Promise<void> {
-    this.endTurn();
+    this.endIteration();
     if (commit) { for (const log of this.logs) log.raiseHighWatermark(1); }
     this.keysMax = keysMax;
     this.setCleaner();
@@ -246,8 +246,8 @@ export class ModelledNode implements World {
 
   /** Delivers the delayed compaction result. The cleaner may immediately start on another log. */
   private endCleaning(): void {
-    this.endTurn();
-    for (const log of this.logs) log.noteOpen(0);
+    this.endIteration();
+    for (const log of this.logs) log.noteCleanable(0);
     this.cleaning.end();
   }
 
@@ -272,7 +272,7 @@ export class ModelledNode implements World {
   }
 
   private async restart(): Promise<void> {
-    this.makeFast();
+    this.resumeDisk();
     await this.manager.close(1);
     if (this.isDead) return;
     for (const log of this.logs) log.noteStopped();
@@ -281,8 +281,8 @@ export class ModelledNode implements World {
   }
 
   /** Discards the node and starts a new one on the files that it left. */
-  private async end(files: MemoryFiles, shutdown: Ending): Promise<void> {
-    this.told = null;
+  private async end(files: MemoryFiles, shutdown: ShutdownKind): Promise<void> {
+    this.activeManager = null;
     for (const log of this.logs) log.detach();
     this.manager.abandon();
     this.files.slowness = null;
@@ -296,7 +296,7 @@ export class ModelledNode implements World {
   }
 
   /** Starts a node on a disk and updates the models from the recovered logs. */
-  private async begin(files: MemoryFiles, shutdown: Ending): Promise<void> {
+  private async begin(files: MemoryFiles, shutdown: ShutdownKind): Promise<void> {
     const { clock, options } = this;
     const { fault, tailBytesMax } = options;
     this.files = files;
@@ -309,19 +309,19 @@ export class ModelledNode implements World {
         this.cleaning = new SlowCleaning(fault?.runner?.(runner, files) ?? runner),
     });
     const { manager } = this.node;
-    this.told = manager;
+    this.activeManager = manager;
     manager.onFlushed((flushed, endOffset) => {
-      if (this.told !== manager) return;
+      if (this.activeManager !== manager) return;
       this.logs.find(({ log }) => log === flushed)?.noteFlushed(endOffset);
     });
     this.setCleaner();
     manager.reconfigureCleaner();
-    manager.removeDeletedFolders(0);
+    manager.removeDeletedDirectories(0);
     const [directory] = manager.directories;
-    for (const partitionDirectory of manager.folders.current()) {
+    for (const partitionDirectory of manager.partitionDirectories.current()) {
       const { topicId } = this.logs.find(({ topic }) => partitionDirectory.name === `${topic}-0`)!;
-      if (manager.folders.belongsTo(partitionDirectory, topicId)) continue;
-      manager.folders.putAside(partitionDirectory);
+      if (manager.partitionDirectories.belongsTo(partitionDirectory, topicId)) continue;
+      manager.partitionDirectories.markStray(partitionDirectory);
       this.count("stray after a crash");
     }
     const existing = this.logs.filter(({ topic }) => files.exists(`/data/${topic}-0`));

@@ -2,11 +2,11 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { bytesOf } from "../test_log.ts";
 import { checkFindByTime } from "./log_checks.ts";
-import type { ModelledLog } from "./modelled_log.ts";
+import type { ModeledLog } from "./modelled_log.ts";
 import type { LogStep } from "./steps.ts";
 
 /** A read starts at the batch that contains the offset and returns as many bytes as allowed. */
-export function readFrom({ log, view }: ModelledLog, step: LogStep & { do: "read" }): void {
+export function readFrom({ log, view }: ModeledLog, step: LogStep & { do: "read" }): void {
   const { logStartOffset, logEndOffset } = log;
   const at = (fraction: number) =>
     logStartOffset + Math.round(fraction * (logEndOffset - logStartOffset));
@@ -30,14 +30,14 @@ export function readFrom({ log, view }: ModelledLog, step: LogStep & { do: "read
   assertEquals(slice?.continues, upper > segment.endOffset, "whether the slice continues");
 }
 
-export function findByTime({ log, view }: ModelledLog, at: number, more: number): void {
+export function findByTime({ log, view }: ModeledLog, at: number, more: number): void {
   const { records } = view;
   const record = records[Math.floor(at * (records.length - 1))];
   checkFindByTime(log, records, (record?.timestamp ?? 0) + more);
 }
 
 /** The lookup returns the first record with the max timestamp, even below the log start offset. */
-export function findLargestTime({ log, view, model }: ModelledLog): void {
+export function findLargestTime({ log, view, model }: ModeledLog): void {
   const largest = Math.max(-1, ...view.records.map(({ timestamp }) => timestamp));
   const found = log.findMaxTimestamp();
   if (found === null) return assertEquals(largest, -1, "max timestamp");

@@ -4,7 +4,7 @@ import { KafkaError } from "../../../protocol/errors.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
 import type { CompressionId } from "../../../protocol/records/compression/compression.ts";
-import type { ModelledLog } from "./modelled_log.ts";
+import type { ModeledLog } from "./modelled_log.ts";
 import type { ModelBatch, ModelProducer } from "./model_log.ts";
 import type { LogStep, Write } from "./steps.ts";
 
@@ -30,11 +30,11 @@ const encode = (text: string | null) => text === null ? null : encoder.encode(te
 /** The size overhead of encrypting a batch with the test key. */
 const ENCRYPTION_BYTES = 40;
 
-export class ModelledWrites {
+export class ModeledWrites {
   /** The epoch of each producer. */
   private readonly epochs = new Map<number, number>();
 
-  constructor(private readonly target: ModelledLog) {}
+  constructor(private readonly target: ModeledLog) {}
 
   append({ endIteration, ...shape }: LogStep & { do: "append" }): void {
     this.write({ ...shape, producer: null }, endIteration);
@@ -42,7 +42,7 @@ export class ModelledWrites {
 
   /** Appends a batch to the log and to the model. */
   private write(shape: Shape, endIteration: boolean): void {
-    const { log, model, config, leaderEpoch, world: environment } = this.target;
+    const { log, model, config, leaderEpoch, environment } = this.target;
     const { producer } = shape;
     const nowMs = environment.clock.now();
     const baseOffset = model.endOffset;
@@ -65,7 +65,7 @@ export class ModelledWrites {
       },
     );
     if (config.compact && records.some(({ key }) => key === null)) {
-      return this.refused(bytes, "INVALID_RECORD");
+      return this.assertRejected(bytes, "INVALID_RECORD");
     }
     const stored = config.logAppendTime
       ? records.map((record) => ({ ...record, timestamp: nowMs }))
@@ -83,7 +83,7 @@ export class ModelledWrites {
       producer,
       sent: bytes.slice(),
       isLost: false,
-      isForgiven: false,
+      mayBeMissing: false,
     }, stored);
     const activeBefore = log.activeSegmentOffset;
     const info = log.appendAsLeader(bytes, leaderEpoch, "client");
@@ -96,7 +96,7 @@ export class ModelledWrites {
     });
     const isRolled = log.activeSegmentOffset !== activeBefore;
     this.checkRolled(isRolled, maxTimestamp, bytes.length);
-    if (endIteration) environment.endTurn();
+    if (endIteration) environment.endIteration();
   }
 
   /**
@@ -124,7 +124,7 @@ export class ModelledWrites {
     }
   }
 
-  private refused(bytes: Uint8Array, errorName: string): void {
+  private assertRejected(bytes: Uint8Array, errorName: string): void {
     const { log, leaderEpoch } = this.target;
     const append = () => log.appendAsLeader(bytes, leaderEpoch, "client");
     assertEquals(assertThrows(append, KafkaError).errorName, errorName);
@@ -165,7 +165,7 @@ export class ModelledWrites {
 
   private bytesOf(producer: number, epoch: number, sequence: number): Uint8Array {
     const record = { key: encode("key"), value: encode("out of order"), timestamp: 0 };
-    return buildBatch([{ ...record, timestamp: this.target.world.clock.now() }], {
+    return buildBatch([{ ...record, timestamp: this.target.environment.clock.now() }], {
       producerId: producer,
       producerEpoch: epoch,
       baseSequence: sequence,
@@ -177,13 +177,13 @@ export class ModelledWrites {
     const epoch = this.epochOf(producer);
     if (!log.producerState.entries.has(producer)) return;
     const bytes = this.bytesOf(producer, epoch, this.nextSequence(producer) + 1);
-    this.refused(bytes, "OUT_OF_ORDER_SEQUENCE_NUMBER");
+    this.assertRejected(bytes, "OUT_OF_ORDER_SEQUENCE_NUMBER");
   }
 
   fence(producer: number): void {
     const entry = this.target.log.producerState.entries.get(producer);
     if (entry === undefined || entry.epoch === 0) return;
-    this.refused(this.bytesOf(producer, entry.epoch - 1, 0), "INVALID_PRODUCER_EPOCH");
+    this.assertRejected(this.bytesOf(producer, entry.epoch - 1, 0), "INVALID_PRODUCER_EPOCH");
   }
 
   /**
@@ -195,7 +195,7 @@ export class ModelledWrites {
     const written = model.batchesOf(producer);
     const batch = written.at(-1 - back);
     const isIntact = written.slice(-INTACT_BATCHES).every((each) =>
-      !each.isLost && !each.isForgiven
+      !each.isLost && !each.mayBeMissing
     );
     if (batch === undefined || entry === undefined || !isIntact) return;
     let info;
@@ -205,7 +205,7 @@ export class ModelledWrites {
       if (!(error instanceof KafkaError) || error.errorName === "KAFKA_STORAGE_ERROR") throw error;
       const mustBeKnown = back < (model.batchesKnown.get(producer) ?? 0);
       assert(
-        !mustBeKnown && !this.isRemembered(batch),
+        !mustBeKnown && !this.isRetained(batch),
         `the batch at ${batch.baseOffset} should be detected as a duplicate`,
       );
       const isFenced = batch.producer!.epoch < entry.epoch;
@@ -219,7 +219,7 @@ export class ModelledWrites {
     );
   }
 
-  private isRemembered({ baseOffset, producer }: ModelBatch): boolean {
+  private isRetained({ baseOffset, producer }: ModelBatch): boolean {
     const entry = this.target.log.producerState.entries.get(producer!.id);
     return entry !== undefined && entry.epoch === producer!.epoch &&
       entry.batches.some(({ firstOffset }) => firstOffset === baseOffset);

@@ -12,7 +12,7 @@ export function checkProducers({ log, model, nowMs }: CheckedLog): void {
   ]);
   for (const id of ids) {
     const written = model.batchesOf(id);
-    const last = written.findLast((batch) => !batch.isLost && !batch.isForgiven);
+    const last = written.findLast((batch) => !batch.isLost && !batch.mayBeMissing);
     const entry = entries.get(id);
     if (entry !== undefined) checkEntry(id, entry, written, last);
     else if (last !== undefined) {

@@ -11,7 +11,12 @@ type Fraction = number;
 export type Write = readonly [key: number | null, isTombstone: boolean];
 
 /** The range from which a truncation offset is chosen. "deleted" is below the log start offset. */
-export type CutPlace = "uncommitted" | "anywhere" | "the last batches" | "in a batch" | "deleted";
+export type TruncationRange =
+  | "uncommitted"
+  | "anywhere"
+  | "the last batches"
+  | "in a batch"
+  | "deleted";
 
 /** A step that applies to one log. */
 export type LogStep =
@@ -34,7 +39,7 @@ export type LogStep =
   | { do: "read"; from: Fraction; bytesMax: number; upper: Fraction; minOneBatch: boolean }
   | { do: "find by timestamp"; at: Fraction; more: number }
   | { do: "find the max timestamp" }
-  | { do: "truncate"; to: Fraction; where: CutPlace }
+  | { do: "truncate"; to: Fraction; where: TruncationRange }
   | { do: "truncate fully"; ahead: number }
   | { do: "delete records"; before: Fraction }
   | { do: "enforce retention" }

@@ -2,8 +2,8 @@
 import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 
 export class Trap {
-  private left: number;
-  private caught: MemoryFiles | null = null;
+  private remaining: number;
+  private captured: MemoryFiles | null = null;
 
   /** @param take Captures the disk that the next node starts on. */
   constructor(
@@ -11,20 +11,22 @@ export class Trap {
     private readonly renaming: boolean,
     private readonly take: (files: MemoryFiles) => MemoryFiles,
   ) {
-    this.left = operations;
+    this.remaining = operations;
   }
 
   /** The disk at the time of the crash, or null if the node is still alive. */
   get disk(): MemoryFiles | null {
-    return this.caught;
+    return this.captured;
   }
 
   /** Starts counting the operations on a disk. */
   arm(files: MemoryFiles): void {
     files.failure = (operation) => {
       const counts = !this.renaming || operation === "rename";
-      if (counts && this.caught === null && this.left-- === 0) this.caught = this.take(files);
-      return this.caught === null ? null : new Error("killed");
+      if (counts && this.captured === null && this.remaining-- === 0) {
+        this.captured = this.take(files);
+      }
+      return this.captured === null ? null : new Error("killed");
     };
   }
 }

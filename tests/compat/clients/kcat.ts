@@ -20,7 +20,7 @@ const optionsOf = (security: ClientSecurity | undefined) =>
   ) => ["-X", `${key}=${value}`]);
 
 /** Reduces a record to what kcat can produce. */
-export function withinKcat(record: CompatRecord): CompatRecord {
+export function adaptForKcat(record: CompatRecord): CompatRecord {
   const orNull = (bytes: Uint8Array | null) => bytes?.length === 0 ? null : bytes;
   return {
     ...record,

@@ -1,7 +1,7 @@
 /** A common interface for the third-party clients. */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { javaCommand } from "../nodes.ts";
-import { cached, ownFile, PYTHON } from "../paths.ts";
+import { cached, compatFile, PYTHON } from "../paths.ts";
 import { mustRun } from "../processes.ts";
 import { linesOf } from "../records/lines.ts";
 import type { CompatRecord } from "../records/lines.ts";
@@ -14,7 +14,7 @@ import {
   kafkaPythonSettings,
   librdkafkaSettings,
 } from "./security.ts";
-import { kcatRead, kcatWrite, withinKcat } from "./kcat.ts";
+import { adaptForKcat, kcatRead, kcatWrite } from "./kcat.ts";
 
 export type Codec = "none" | "gzip" | "snappy" | "lz4" | "zstd";
 
@@ -29,7 +29,7 @@ export interface Writer {
   readonly name: string;
   /** Describes which records the client cannot produce, and adapts its input accordingly. */
   readonly limits?: {
-    readonly because: string;
+    readonly reason: string;
     readonly adapt: (record: CompatRecord) => CompatRecord;
     /** False if the client library assigns the timestamps. */
     readonly timestamps?: false;
@@ -89,7 +89,7 @@ function program(
 }
 
 const withoutNullHeaders: Writer["limits"] = {
-  because: "it rejects null header values, so it gets empty ones",
+  reason: "it rejects null header values, so it gets empty ones",
   adapt: (record) => ({
     ...record,
     headers: record.headers.map(([name, value]) => [name, value ?? new Uint8Array()] as const),
@@ -103,13 +103,13 @@ const java = program(
 );
 const confluent = program(
   "confluent-kafka",
-  [PYTHON, ownFile("clients/confluent_client.py")],
+  [PYTHON, compatFile("clients/confluent_client.py")],
   (security) => asEnvironment(librdkafkaSettings(security)),
 );
 const kafkaPython: Writer & Reader = {
   ...program(
     "kafka-python",
-    [PYTHON, ownFile("clients/kafka_python_client.py")],
+    [PYTHON, compatFile("clients/kafka_python_client.py")],
     (security) => asEnvironment(kafkaPythonSettings(security)),
   ),
   limits: withoutNullHeaders,
@@ -124,7 +124,7 @@ const kafkajs: Writer = {
     "--allow-env",
     "--allow-sys",
     "--allow-ffi",
-    ownFile("clients/kafkajs_client.ts"),
+    compatFile("clients/kafkajs_client.ts"),
   ], (security) => asEnvironment(kafkajsSettings(security))),
   limits: withoutNullHeaders,
 };
@@ -132,10 +132,9 @@ const kafkajs: Writer = {
 const kcat: Writer & Reader = {
   name: "kcat",
   limits: {
-    because:
-      "it cannot set timestamps, uses the same headers for all records of a run, and sends " +
+    reason: "it cannot set timestamps, uses the same headers for all records of a run, and sends " +
       "empty keys and values as null",
-    adapt: withinKcat,
+    adapt: adaptForKcat,
     timestamps: false,
   },
   write: kcatWrite,

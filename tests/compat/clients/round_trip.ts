@@ -1,6 +1,6 @@
 /** Authenticates a client, produces records, and consumes them again. */
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
-import { cached, emptyFolder } from "../paths.ts";
+import { cached, emptyDirectory } from "../paths.ts";
 import { generateRecords } from "../records/generator.ts";
 import {
   byPartition,
@@ -31,14 +31,14 @@ export interface RoundTrip {
   /** Distinguishes the topic and files from those of the client's other round trips. */
   readonly label: string;
   /** The parent of the directory for this round trip's files. */
-  readonly folder: string;
+  readonly directory: string;
 }
 
 /** Returns a summary for the report. */
 export async function roundTrip(writer: Writer, trip: RoundTrip): Promise<string> {
   const { bootstrap, security } = trip;
   const topic = `${writer.name} ${trip.label}`.replaceAll(" ", "-");
-  const directory = await emptyFolder(joinPath(trip.folder, topic));
+  const directory = await emptyDirectory(joinPath(trip.directory, topic));
   const adapt = writer.limits?.adapt ?? ((record: CompatRecord) => record);
   const written = Array.from(generateRecords(INPUT), (record) => lineOf(adapt(record)));
   const input = joinPath(directory, "input");

@@ -16,7 +16,7 @@ import { isUuid } from "../../../protocol/codec/uuid.ts";
 import { Writer } from "../../../protocol/codec/writer.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../../protocol/schema/schema.ts";
 import { describeFailure, describeRequest, type Target, TIMEOUT_MS, versionsOf } from "./target.ts";
-import { pause } from "../../support/pause.ts";
+import { sleep } from "../../support/pause.ts";
 import { createTopic, deleteTopics } from "./topics_setup.ts";
 
 /** Maximum number of concurrent scenarios per broker. */
@@ -196,7 +196,7 @@ export class ScenarioClient {
         this.slots.push({ ...slot, response: json });
         return response;
       }
-      await pause(POLL_INTERVAL_MS);
+      await sleep(POLL_INTERVAL_MS);
     }
   }
 

@@ -1,8 +1,8 @@
 /** Copies a stopped node's log directories, modifies the copy, and starts either broker on it. */
 import { ClusterClient } from "../../../client/cluster.ts";
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
-import { makeSite, type NodeSite, type RunningNode } from "../nodes.ts";
-import { copyFolder, emptyFolder } from "../paths.ts";
+import { createSite, type NodeSite, type RunningNode } from "../nodes.ts";
+import { copyDirectory, emptyDirectory } from "../paths.ts";
 
 export type Start = (site: NodeSite) => Promise<RunningNode>;
 
@@ -22,28 +22,28 @@ export function siteOf(
   directory: string,
   config: Readonly<Record<string, string>>,
 ): Promise<NodeSite> {
-  return makeSite(directory, { ...config, "log.dirs": logDirsOf(directory).join(",") });
+  return createSite(directory, { ...config, "log.dirs": logDirsOf(directory).join(",") });
 }
 
-export interface Opening<T> {
+export interface ModifiedCopyOptions<T> {
   readonly start: Start;
   readonly config: Readonly<Record<string, string>>;
   /** The base directories of the original and of the copy. */
   readonly from: string;
   readonly to: string;
   readonly change: (copy: Copy) => Promise<unknown>;
-  readonly look: (client: ClusterClient, copy: Copy) => Promise<T>;
+  readonly inspect: (client: ClusterClient, copy: Copy) => Promise<T>;
 }
 
 /**
  * Starts a broker on a modified copy and returns the result of `inspect`. Throws `ProgramError` if
  * the node exits.
  */
-export async function openChanged<T>(options: Opening<T>): Promise<T> {
-  const { start, config, from, to, change, look: inspect } = options;
-  await emptyFolder(to);
+export async function openModifiedCopy<T>(options: ModifiedCopyOptions<T>): Promise<T> {
+  const { start, config, from, to, change, inspect } = options;
+  await emptyDirectory(to);
   const logDirs = logDirsOf(to);
-  for (const [i, logDir] of logDirsOf(from).entries()) await copyFolder(logDir, logDirs[i]);
+  for (const [i, logDir] of logDirsOf(from).entries()) await copyDirectory(logDir, logDirs[i]);
   const find = (partition: string) =>
     logDirs.map((logDir) => joinPath(logDir, partition)).find((path) => systemFiles.exists(path))!;
   const copy = { logDirs, find };

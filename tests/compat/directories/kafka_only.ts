@@ -49,7 +49,7 @@ export async function writeKafkaOnly(
   });
 }
 
-export async function showKafkaOnly(
+export async function describeKafkaOnly(
   node: RunningNode,
   client: ClusterClient,
   tools: KafkaTools,

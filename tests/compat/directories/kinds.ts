@@ -112,7 +112,7 @@ export async function writeKinds(
 }
 
 async function createTopics(client: ClusterClient, names: readonly string[]): Promise<void> {
-  const { topics } = await client.ask(CreateTopics, {
+  const { topics } = await client.request(CreateTopics, {
     topics: names.map((name) => {
       const { partitions: numPartitions = 1, configs = {} } = TOPIC_KINDS[name] ?? {};
       const topicConfigs = Object.entries(configs).map(([name, value]) => ({ name, value }));
@@ -125,13 +125,13 @@ async function createTopics(client: ClusterClient, names: readonly string[]): Pr
 
 async function deleteTopics(client: ClusterClient, names: readonly string[]): Promise<void> {
   const topics = names.map((name) => ({ name }));
-  const { responses } = await client.ask(DeleteTopics, { topics, timeoutMs: TIMEOUT_MS });
+  const { responses } = await client.request(DeleteTopics, { topics, timeoutMs: TIMEOUT_MS });
   for (const { errorCode, errorMessage } of responses) requireNoError(errorCode, errorMessage);
 }
 
 async function addPartition(client: ClusterClient, name: string): Promise<void> {
-  const { partitions } = await client.retrying(() => client.topic(name));
-  const { results } = await client.ask(CreatePartitions, {
+  const { partitions } = await client.withRetries(() => client.topic(name));
+  const { results } = await client.request(CreatePartitions, {
     topics: [{ name, count: partitions.length + 1, assignments: null }],
     timeoutMs: TIMEOUT_MS,
     validateOnly: false,
@@ -161,7 +161,7 @@ async function writeTopic(client: ClusterClient, name: string, round: number): P
 /** Moves the log start offset to the log end offset plus `from`, which is zero or negative. */
 async function deleteRecords(client: ClusterClient, name: string, from: number): Promise<void> {
   const offset = from + await listOffset(client, name, 0, LATEST);
-  const response = await client.askLeader(name, 0, DeleteRecords, {
+  const response = await client.sendToLeader(name, 0, DeleteRecords, {
     topics: [{ name, partitions: [{ partitionIndex: 0, offset }] }],
     timeoutMs: TIMEOUT_MS,
   });
@@ -175,7 +175,7 @@ async function alterConfigs(
   name: string,
   value: string,
 ): Promise<void> {
-  const { responses } = await client.ask(IncrementalAlterConfigs, {
+  const { responses } = await client.request(IncrementalAlterConfigs, {
     resources: [{ resourceType, resourceName, configs: [{ name, configOperation: SET, value }] }],
     validateOnly: false,
   });

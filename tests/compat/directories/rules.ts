@@ -33,7 +33,7 @@ const NODE_ID = 1;
  * Throws `CheckError` if a directory contains a file that Kafka does not know, or a temporary file
  * after a graceful shutdown. Returns a summary with the file count.
  */
-export function requireKafkasFiles(logDirs: readonly string[], end: "stop" | "kill"): string {
+export function requireOnlyKafkaFiles(logDirs: readonly string[], end: "stop" | "kill"): string {
   const finalName = (name: string) => end === "kill" ? name.replace(TEMPORARY_SUFFIX, "") : name;
   let count = 0;
   for (const logDir of logDirs) {

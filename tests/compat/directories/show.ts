@@ -21,7 +21,7 @@ const DYNAMIC_SOURCES = [1, 2, 3];
 /** Matches the internal topics other than `__consumer_offsets`, which both brokers write. */
 const isIgnoredTopic = (topic: string) => topic.startsWith("__") && topic !== "__consumer_offsets";
 
-export async function showFolder(client: ClusterClient): Promise<string> {
+export async function describeState(client: ClusterClient): Promise<string> {
   const lines = [
     ...await clusterLines(client),
     ...await topicLines(client),
@@ -34,7 +34,7 @@ export async function showFolder(client: ClusterClient): Promise<string> {
 
 /** Returns the finalized feature levels by name. */
 export async function featureLevels(client: ClusterClient): Promise<Map<string, number>> {
-  const { finalizedFeatures } = await client.ask(ApiVersions, {
+  const { finalizedFeatures } = await client.request(ApiVersions, {
     clientSoftwareName: "compat",
     clientSoftwareVersion: "1",
   });
@@ -85,10 +85,10 @@ const recordLine = (at: string, { offset, timestamp, key, value }: ReadRecord) =
   `${at}@${offset} ${timestamp} ${key} ${value}`;
 
 async function configLines(client: ClusterClient): Promise<string[]> {
-  const { configResources } = await client.ask(ListConfigResources, {
+  const { configResources } = await client.request(ListConfigResources, {
     resourceTypes: [TOPIC_RESOURCE, BROKER_RESOURCE],
   });
-  const { results } = await client.ask(DescribeConfigs, {
+  const { results } = await client.request(DescribeConfigs, {
     resources: configResources
       .filter(({ resourceType }) => [TOPIC_RESOURCE, BROKER_RESOURCE].includes(resourceType))
       .map(({ resourceType, resourceName }) => ({
@@ -121,7 +121,7 @@ async function groupLines(client: ClusterClient): Promise<string[]> {
 
 /** Lists the log directory of each partition. */
 async function placementLines(client: ClusterClient): Promise<string[]> {
-  const { results } = await client.ask(DescribeLogDirs, { topics: null });
+  const { results } = await client.request(DescribeLogDirs, { topics: null });
   return results.flatMap(({ errorCode, logDir, topics }) => {
     requireNoError(errorCode);
     return topics.filter(({ name }) => !isIgnoredTopic(name)).flatMap(({ name, partitions }) =>

@@ -24,16 +24,16 @@ export class Feed implements AsyncDisposable {
   private readonly input: WritableStreamDefaultWriter<Uint8Array>;
   private readonly encoder = new TextEncoder();
   private readonly timer: Timer;
-  private readonly said: Promise<string>;
+  private readonly stderr: Promise<string>;
   private isPaused = false;
   private fraction = 0;
   private produced = 0;
-  private handing: Promise<void> = Promise.resolve();
+  private pendingWrite: Promise<void> = Promise.resolve();
   private failure: Error | null = null;
 
   private constructor(private readonly child: Deno.ChildProcess, private readonly records: number) {
     this.input = child.stdin.getWriter();
-    this.said = new Response(child.stderr).text();
+    this.stderr = new Response(child.stderr).text();
     let last = systemClock.monotonic();
     this.timer = every(systemClock, PERIOD_MS, () => {
       const now = systemClock.monotonic();
@@ -44,7 +44,7 @@ export class Feed implements AsyncDisposable {
       if (this.isPaused) return;
       const count = Math.floor(this.fraction);
       this.fraction -= count;
-      this.handOver(count);
+      this.enqueue(count);
     });
   }
 
@@ -68,11 +68,11 @@ export class Feed implements AsyncDisposable {
   }
 
   /** Queues the next records behind any pending writes. */
-  private handOver(count: number): void {
+  private enqueue(count: number): void {
     let lines = "";
     const end = Math.min(this.produced + count, this.records);
     for (; this.produced < end; this.produced++) lines += `${this.produced}\t${this.produced}\n`;
-    this.handing = this.handing
+    this.pendingWrite = this.pendingWrite
       .then(() => this.input.write(this.encoder.encode(lines)))
       .catch((error) => {
         this.failure ??= new ProgramError(`failed to write records to kcat: ${messageOf(error)}`);
@@ -89,13 +89,13 @@ export class Feed implements AsyncDisposable {
   async finish(): Promise<void> {
     this.timer.cancel();
     while (this.produced < this.records) {
-      this.handOver(CHUNK_RECORDS);
-      await this.handing;
+      this.enqueue(CHUNK_RECORDS);
+      await this.pendingWrite;
     }
     if (this.failure !== null) throw this.failure;
     await this.input.close();
     const { code } = await this.child.status;
-    if (code !== 0) throw new ProgramError(`kcat exited with ${code}: ${await this.said}`);
+    if (code !== 0) throw new ProgramError(`kcat exited with ${code}: ${await this.stderr}`);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -106,6 +106,6 @@ export class Feed implements AsyncDisposable {
       if (!(error instanceof TypeError)) throw error; // It has already exited.
     }
     await this.child.status;
-    await this.said;
+    await this.stderr;
   }
 }

@@ -5,7 +5,7 @@
 import { joinPath } from "../../../lib/fs/files.ts";
 import { requireTrue } from "../report.ts";
 import type { MemberEvent } from "./events.ts";
-import { type GroupEvent, inOrder, justAfter } from "./history.ts";
+import { type GroupEvent, justAfter, sortedByTime } from "./history.ts";
 import type { ClientKind } from "./kinds.ts";
 import { Member } from "./member.ts";
 
@@ -19,7 +19,7 @@ export interface GroupOptions {
   readonly topic: string;
   readonly partitions: number;
   /** The directory for the members' standard error logs. */
-  readonly folder: string;
+  readonly directory: string;
 }
 
 /** Formats an event as JSON, with maps as lists. */
@@ -31,7 +31,7 @@ export class Group implements AsyncDisposable {
   /** By partition, the consumed position and the offset that members reported as committed. */
   readonly consumed = new Map<number, number>();
   readonly committed = new Map<number, number>();
-  private readonly present = new Set<Member>();
+  private readonly members = new Set<Member>();
   private started = 0;
   private changed = Promise.withResolvers<void>();
 
@@ -39,7 +39,7 @@ export class Group implements AsyncDisposable {
 
   /** Starts a member. */
   join(): Member {
-    const { kind, bootstrap, group, topic, folder: directory } = this.options;
+    const { kind, bootstrap, group, topic, directory } = this.options;
     const number = ++this.started;
     const member = Member.start(
       number,
@@ -48,17 +48,17 @@ export class Group implements AsyncDisposable {
       (member, events) => {
         for (const event of events) {
           this.events.push({ ...event, member: member.number });
-          this.note(event);
+          this.trackOffsets(event);
         }
         this.changed.resolve();
         this.changed = Promise.withResolvers();
       },
     );
-    this.present.add(member);
+    this.members.add(member);
     return member;
   }
 
-  private note(event: MemberEvent): void {
+  private trackOffsets(event: MemberEvent): void {
     if (event.type === "record") {
       const { partition, offset } = event;
       this.consumed.set(partition, Math.max(this.consumed.get(partition) ?? 0, offset + 1));
@@ -69,13 +69,13 @@ export class Group implements AsyncDisposable {
 
   /** Makes a member leave gracefully. */
   async leave(member: Member): Promise<void> {
-    this.present.delete(member);
+    this.members.delete(member);
     await member.leave();
     this.end(member, false);
   }
 
   async kill(member: Member): Promise<void> {
-    this.present.delete(member);
+    this.members.delete(member);
     await member.kill();
     this.end(member, true);
   }
@@ -85,8 +85,8 @@ export class Group implements AsyncDisposable {
   }
 
   /** Makes all members leave concurrently. */
-  async dissolve(): Promise<void> {
-    await Promise.all([...this.present].map((member) => this.leave(member)));
+  async leaveAll(): Promise<void> {
+    await Promise.all([...this.members].map((member) => this.leave(member)));
   }
 
   /**
@@ -95,8 +95,8 @@ export class Group implements AsyncDisposable {
    */
   async settle(since: number): Promise<void> {
     await this.until("the partitions are evenly assigned and all members consume", () => {
-      const members = [...this.present];
-      const { partitions, kind: { commitsByItself } } = this.options;
+      const members = [...this.members];
+      const { partitions, kind: { autoCommits } } = this.options;
       const assignmentSizes = members.map(({ owned }) => owned.size);
       const all = new Set(members.flatMap(({ owned }) => [...owned]));
       if (
@@ -108,7 +108,7 @@ export class Group implements AsyncDisposable {
       if (Math.max(...assignmentSizes) - Math.min(...assignmentSizes) > 1) return false;
       const start = Math.max(since, ...members.map(({ changedAt }) => changedAt));
       return members.every(({ consumedAt, committedAt }) =>
-        consumedAt > start && (committedAt > start || commitsByItself)
+        consumedAt > start && (committedAt > start || autoCommits)
       );
     });
   }
@@ -125,7 +125,7 @@ export class Group implements AsyncDisposable {
     }, WAIT_MS_MAX);
     try {
       for (;;) {
-        for (const member of this.present) member.requireAlive();
+        for (const member of this.members) member.requireAlive();
         if (condition()) return;
         requireTrue(
           !hasTimedOut,
@@ -139,7 +139,7 @@ export class Group implements AsyncDisposable {
   }
 
   private describe(): string {
-    const members = [...this.present].map(({ number, owned, consumedAt }) => {
+    const members = [...this.members].map(({ number, owned, consumedAt }) => {
       const seconds = consumedAt === 0 ? "never" : `${(justAfter() - consumedAt) / 1e6} s ago`;
       return `member ${number} owns ${[...owned].join(",") || "nothing"}, consumed ${seconds}`;
     });
@@ -152,9 +152,9 @@ export class Group implements AsyncDisposable {
 
   /** Kills the remaining members and writes all events except `record` to a file. */
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const member of this.present) await member.kill();
-    const logged = inOrder(this.events).filter(({ type }) => type !== "record");
-    const path = joinPath(this.options.folder, "events.log");
+    for (const member of this.members) await member.kill();
+    const logged = sortedByTime(this.events).filter(({ type }) => type !== "record");
+    const path = joinPath(this.options.directory, "events.log");
     await Deno.writeTextFile(path, `${logged.map(lineOf).join("\n")}\n`);
   }
 }

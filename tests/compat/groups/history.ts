@@ -36,7 +36,7 @@ export interface History {
 }
 
 /** Returns the events sorted by time. */
-export function inOrder(events: readonly GroupEvent[]): GroupEvent[] {
+export function sortedByTime(events: readonly GroupEvent[]): GroupEvent[] {
   return events.toSorted((a, b) => a.at - b.at);
 }
 
@@ -48,6 +48,6 @@ export const justBefore = () => (Date.now() - 1) * 1000;
 export const justAfter = () => (Date.now() + 1) * 1000;
 
 /** Resolves once `time` has passed, so that every process gives later actions a later timestamp. */
-export async function passed(time: number): Promise<void> {
+export async function sleepUntilAfter(time: number): Promise<void> {
   while (Date.now() * 1000 <= time) await new Promise((resolve) => setTimeout(resolve, 1));
 }

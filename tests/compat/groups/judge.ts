@@ -12,13 +12,13 @@
  * Until then it may consume the records that it has already fetched, but must not commit them.
  */
 import type { Offsets } from "./events.ts";
-import { type GroupEvent, type History, inOrder, type Phase } from "./history.ts";
+import { type GroupEvent, type History, type Phase, sortedByTime } from "./history.ts";
 
 /**
  * The violations of each guarantee, with partition and offset. A list is empty if the guarantee
  * held.
  */
-export interface Verdict {
+export interface Violations {
   readonly missed: string[];
   readonly duplicates: string[];
   readonly owners: string[];
@@ -36,7 +36,7 @@ interface PartitionState {
   /** Whether the owner was killed and the partition has not been reassigned yet. */
   isOrphan: boolean;
   /** The phase whose fault permits redeliveries. */
-  hurtIn: number;
+  faultPhase: number;
   /** The highest offset known to be committed. */
   committed: number;
   /** Indexed by offset. */
@@ -44,31 +44,31 @@ interface PartitionState {
   readonly ids: number[];
 }
 
-export function judge(history: History): Verdict {
+export function checkHistory(history: History): Violations {
   const checker = new HistoryChecker(history);
-  for (const event of inOrder(history.events)) checker.hear(event);
+  for (const event of sortedByTime(history.events)) checker.apply(event);
   return checker.close();
 }
 
 class HistoryChecker {
   private readonly states: PartitionState[];
-  private readonly verdict: Verdict;
+  private readonly violations: Violations;
   private phase = 0;
 
   constructor(private readonly history: History) {
     this.states = Array.from({ length: history.partitions }, () => ({
       owner: null,
       isOrphan: false,
-      hurtIn: 0,
+      faultPhase: 0,
       committed: 0,
       records: [],
       ids: [],
     }));
     const redeliveries = history.phases.map(() => 0);
-    this.verdict = { missed: [], duplicates: [], owners: [], commits: [], redeliveries };
+    this.violations = { missed: [], duplicates: [], owners: [], commits: [], redeliveries };
   }
 
-  hear(event: GroupEvent): void {
+  apply(event: GroupEvent): void {
     const { phases } = this.history;
     while (this.phase < phases.length - 1 && event.at >= phases[this.phase].to) this.phase++;
     switch (event.type) {
@@ -77,7 +77,7 @@ class HistoryChecker {
         break;
       case "revoked":
       case "lost":
-        for (const partition of event.partitions) this.giveUp(partition, event.member);
+        for (const partition of event.partitions) this.release(partition, event.member);
         break;
       case "ended":
         this.end(event.member, event.isKilled);
@@ -100,13 +100,13 @@ class HistoryChecker {
   private assign(partition: number, member: number): void {
     const state = this.states[partition];
     if (state.owner !== null && this.current.fault !== "broker") {
-      this.verdict.owners.push(
+      this.violations.owners.push(
         `partition ${partition} is assigned to member ${member} at offset ${state.records.length} ` +
           `while member ${state.owner} owns it (${this.current.name})`,
       );
     }
     if (state.isOrphan || this.current.fault === "broker") {
-      state.hurtIn = this.phase;
+      state.faultPhase = this.phase;
       for (let offset = state.committed; offset < state.records.length; offset++) {
         if (state.records[offset] === CONSUMED) state.records[offset] = REDELIVERABLE;
       }
@@ -115,7 +115,7 @@ class HistoryChecker {
     state.isOrphan = false;
   }
 
-  private giveUp(partition: number, member: number): void {
+  private release(partition: number, member: number): void {
     if (this.states[partition].owner === member) this.states[partition].owner = null;
   }
 
@@ -132,16 +132,16 @@ class HistoryChecker {
     const where = `partition ${partition} offset ${offset}`;
     const known = state.records[offset];
     if (known !== undefined && state.ids[offset] !== id) {
-      this.verdict.missed.push(`${where} was record ${state.ids[offset]} and is record ${id}`);
+      this.violations.missed.push(`${where} was record ${state.ids[offset]} and is record ${id}`);
     }
     if (known === CONSUMED && state.owner === member) {
-      this.verdict.duplicates.push(
+      this.violations.duplicates.push(
         `${where} was redelivered to member ${member} with committed offset ` +
           `${state.committed} (${this.current.name})`,
       );
-    } else if (known !== undefined) this.verdict.redeliveries[state.hurtIn]++;
+    } else if (known !== undefined) this.violations.redeliveries[state.faultPhase]++;
     if (state.owner !== member && this.current.fault !== "broker") {
-      this.verdict.owners.push(
+      this.violations.owners.push(
         `member ${member} consumes ${where}, whose owner is ${state.owner} (${this.current.name})`,
       );
     }
@@ -155,7 +155,7 @@ class HistoryChecker {
       const state = this.states[partition];
       state.committed = Math.max(state.committed, offset);
       if (state.owner === member) continue;
-      this.verdict.owners.push(
+      this.violations.owners.push(
         `member ${member} commits partition ${partition} offset ${offset}, ` +
           `whose owner is ${state.owner} (${this.current.name})`,
       );
@@ -167,7 +167,7 @@ class HistoryChecker {
     for (const [partition, state] of this.states.entries()) {
       const found = offsets.get(partition) ?? 0;
       if (found < state.committed) {
-        this.verdict.commits.push(
+        this.violations.commits.push(
           `partition ${partition} has committed offset ${found} instead of ` +
             `${state.committed} (${this.current.name})`,
         );
@@ -176,9 +176,9 @@ class HistoryChecker {
     }
   }
 
-  close(): Verdict {
+  close(): Violations {
     const { endOffsets, records } = this.history;
-    const { missed } = this.verdict;
+    const { missed } = this.violations;
     const ids = new Set<number>();
     let logRecords = 0;
     for (const [partition, state] of this.states.entries()) {
@@ -195,6 +195,6 @@ class HistoryChecker {
     } else if (ids.size !== records) {
       missed.push(`${records - ids.size} of ${records} IDs are missing`);
     }
-    return this.verdict;
+    return this.violations;
   }
 }

@@ -1,7 +1,7 @@
 import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { parseEvent } from "./events.ts";
 import type { GroupEvent, History, Phase } from "./history.ts";
-import { judge, type Verdict } from "./judge.ts";
+import { checkHistory, type Violations } from "./judge.ts";
 import { movesOf } from "./moves.ts";
 
 /**
@@ -57,11 +57,11 @@ function historyOf(lines: readonly string[]): History {
 }
 
 /** Checks the valid history with lines added and one line removed. */
-function checkModified(added: readonly string[], without?: string): Verdict {
-  return judge(historyOf([...VALID_HISTORY.filter((line) => line !== without), ...added]));
+function checkModified(added: readonly string[], without?: string): Violations {
+  return checkHistory(historyOf([...VALID_HISTORY.filter((line) => line !== without), ...added]));
 }
 
-const NO_VIOLATIONS: Verdict = {
+const NO_VIOLATIONS: Violations = {
   missed: [],
   duplicates: [],
   owners: [],
@@ -70,16 +70,16 @@ const NO_VIOLATIONS: Verdict = {
 };
 
 Deno.test("checkHistory: accepts redelivery of uncommitted records after a fault", () => {
-  assertEquals(judge(historyOf(VALID_HISTORY)), NO_VIOLATIONS);
+  assertEquals(checkHistory(historyOf(VALID_HISTORY)), NO_VIOLATIONS);
 });
 
 Deno.test("checkHistory: the result does not depend on the order in which events were received", () => {
-  assertEquals(judge(historyOf(VALID_HISTORY.toReversed())), NO_VIOLATIONS);
+  assertEquals(checkHistory(historyOf(VALID_HISTORY.toReversed())), NO_VIOLATIONS);
 });
 
 const VIOLATION_CASES: {
   fault: string;
-  rule: Exclude<keyof Verdict, "redeliveries">;
+  rule: Exclude<keyof Violations, "redeliveries">;
   expected: string;
   added: string[];
   without?: string;
@@ -165,7 +165,7 @@ for (const { fault, rule, expected, added, without } of VIOLATION_CASES) {
 
 Deno.test("checkHistory: reports a log with more records than were produced", () => {
   const history = historyOf(VALID_HISTORY);
-  const { missed } = judge({ ...history, records: 5 });
+  const { missed } = checkHistory({ ...history, records: 5 });
   assertEquals(missed, ["the log has 6 records instead of 5"]);
 });
 
@@ -173,9 +173,9 @@ Deno.test("checkHistory: an evicted member may consume fetched records but must 
   const zombie = ["3 441 assigned 1", "2 442 record 1 2 5", "3 443 record 1 2 5"];
   const lines = VALID_HISTORY.filter((line) => !/ 4[4-7]\d /.test(line) && !line.includes("lost"));
   const rest = ["2 444 lost 0,1", "3 446 committed 1:3"];
-  const { duplicates, owners } = judge(historyOf([...lines, ...zombie, ...rest]));
+  const { duplicates, owners } = checkHistory(historyOf([...lines, ...zombie, ...rest]));
   assertEquals([duplicates, owners], [[], []]);
-  const committing = judge(historyOf([...lines, ...zombie, ...rest, "2 445 committed 1:3"]));
+  const committing = checkHistory(historyOf([...lines, ...zombie, ...rest, "2 445 committed 1:3"]));
   assertStringIncludes(committing.owners.join(), "member 2 commits partition 1 offset 3");
 });
 

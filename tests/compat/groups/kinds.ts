@@ -1,7 +1,7 @@
 /** The clients that the group scenario runs, and their capabilities. */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { javaCommand } from "../nodes.ts";
-import { ownFile, PYTHON } from "../paths.ts";
+import { compatFile, PYTHON } from "../paths.ts";
 
 export interface ClientKind {
   readonly name: string;
@@ -13,14 +13,14 @@ export interface ClientKind {
    * Whether the client auto-commits. Such a member does not report commits, and when it leaves it
    * may commit a record that it has received but not printed.
    */
-  readonly commitsByItself: boolean;
+  readonly autoCommits: boolean;
   /** Returns the command line of a member. */
   command(bootstrap: string, group: string, topic: string): string[];
 }
 
 const JAVA_HEAP_MIB = 64;
 
-const program = (name: string) => ownFile(joinPath("groups", name));
+const program = (name: string) => compatFile(joinPath("groups", name));
 
 function kind(
   name: string,
@@ -32,7 +32,7 @@ function kind(
     name: `${name} ${mode}`,
     protocol: mode === "consumer" ? "consumer" : "classic",
     isIncremental: mode === "consumer" || mode === "cooperative-sticky",
-    commitsByItself: autoCommits,
+    autoCommits,
     command: (...target) => [...command, ...target, mode],
   };
 }

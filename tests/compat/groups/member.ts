@@ -19,10 +19,10 @@ export class Member {
 
   private pid: number | null = null;
   private hasLeft = false;
-  private isEnding = false;
-  private hasEnded = false;
+  private isStopping = false;
+  private hasExited = false;
   private failure: Error | null = null;
-  private readonly ended: Promise<Deno.CommandStatus>;
+  private readonly exited: Promise<Deno.CommandStatus>;
 
   private constructor(
     /** Members are numbered in join order, starting at 1. */
@@ -31,7 +31,7 @@ export class Member {
     private readonly logPath: string,
     private readonly listener: EventsListener,
   ) {
-    this.ended = this.follow();
+    this.exited = this.monitor();
   }
 
   /** Starts a member and redirects its standard error to a file. */
@@ -56,15 +56,15 @@ export class Member {
     if (this.failure !== null) throw this.failure;
   }
 
-  private async follow(): Promise<Deno.CommandStatus> {
+  private async monitor(): Promise<Deno.CommandStatus> {
     const log = await Deno.open(this.logPath, { create: true, write: true, truncate: true });
     const [, , status] = await Promise.all([
       this.readEvents().catch((error: Error) => this.failure ??= error),
       this.child.stderr.pipeTo(log.writable),
       this.child.status,
     ]);
-    this.hasEnded = true;
-    if (!this.isEnding) {
+    this.hasExited = true;
+    if (!this.isStopping) {
       const exitStatus = status.signal ?? status.code;
       this.failure ??= new ProgramError(
         `member ${this.number} exited with ${exitStatus}; see ${this.logPath}`,
@@ -115,12 +115,12 @@ export class Member {
    * gracefully.
    */
   async leave(): Promise<void> {
-    this.isEnding = true;
+    this.isStopping = true;
     const input = this.child.stdin.getWriter();
     await input.write(new TextEncoder().encode("leave\n"));
     await input.close();
     const timer = setTimeout(() => this.kill(), LEAVE_MS_MAX);
-    const { code, signal } = await this.ended;
+    const { code, signal } = await this.exited;
     clearTimeout(timer);
     if (this.failure !== null) throw this.failure;
     if (code === 0 && this.hasLeft) return;
@@ -132,13 +132,13 @@ export class Member {
 
   /** Sends SIGKILL. Resolves after all of the member's output has been processed. */
   async kill(): Promise<void> {
-    this.isEnding = true;
+    this.isStopping = true;
     try {
       if (this.pid === null) this.child.kill("SIGKILL");
-      else if (!this.hasEnded) Deno.kill(this.pid, "SIGKILL");
+      else if (!this.hasExited) Deno.kill(this.pid, "SIGKILL");
     } catch {
       // It has already exited.
     }
-    await this.ended;
+    await this.exited;
   }
 }

@@ -2,7 +2,7 @@
  * Computes how partitions moved in each phase of a group's history, and what members consumed
  * meanwhile.
  */
-import { type GroupEvent, type History, inOrder, type Phase } from "./history.ts";
+import { type GroupEvent, type History, type Phase, sortedByTime } from "./history.ts";
 
 export interface PhaseMoves {
   readonly phase: Phase;
@@ -24,7 +24,7 @@ const NO_OWNER = -1;
 
 /** Returns the moves of each phase, in order. */
 export function movesOf({ events, phases, partitions }: History): PhaseMoves[] {
-  const all = inOrder(events);
+  const all = sortedByTime(events);
   let owners: Owners = new Array(partitions).fill(NO_OWNER);
   return phases.map((phase) => {
     const within = all.filter(({ at }) => at >= phase.from && at < phase.to);

@@ -10,7 +10,7 @@ import { Subject } from "../subject.ts";
 import type { Offsets } from "./events.ts";
 import { Feed } from "./feed.ts";
 import { Group } from "./group.ts";
-import { type History, justAfter, justBefore, passed, type Phase } from "./history.ts";
+import { type History, justAfter, justBefore, type Phase, sleepUntilAfter } from "./history.ts";
 import type { ClientKind } from "./kinds.ts";
 import type { Member } from "./member.ts";
 import { endOffsets, fetchCommitted, requireAllCommitted } from "./offsets.ts";
@@ -42,7 +42,7 @@ export interface ScenarioOptions {
   /** The number of nodes in the cluster. */
   readonly nodes: number;
   /** An empty directory for the broker's data and all log files. */
-  readonly folder: string;
+  readonly directory: string;
   readonly tools: KafkaTools;
 }
 
@@ -56,7 +56,7 @@ export interface Outcome {
  * Runs the scenario. Throws `CheckError` or `ProgramError` with the name of the phase that failed.
  */
 export async function runScenario(
-  { kind, nodes, folder: directory, tools }: ScenarioOptions,
+  { kind, nodes, directory, tools }: ScenarioOptions,
 ): Promise<Outcome> {
   await using started = new AsyncDisposableStack();
   const broker = started.use(await Subject.start(directory, CONFIG, nodes));
@@ -70,7 +70,7 @@ export async function runScenario(
       group: groupId,
       topic: TOPIC,
       partitions: PARTITIONS,
-      folder: directory,
+      directory,
     }),
   );
   const feed = started.use(Feed.start(bootstrap, TOPIC, RECORDS));
@@ -112,7 +112,7 @@ async function runPhases(
     });
   for (const number of [1, 2, 3]) await joins(number);
   await runPhase(phases, "1 leaves", "none", async (from) => {
-    if (kind.commitsByItself) {
+    if (kind.autoCommits) {
       feed.pause(true);
       await drain(group, () => endOffsets(broker, tools, TOPIC));
     }
@@ -135,7 +135,7 @@ async function runPhases(
       await fetch();
       await restart();
       await group.settle(justAfter());
-      if (kind.commitsByItself) {
+      if (kind.autoCommits) {
         await waitForCommittedOffsets(broker, groupId, new Map(group.consumed));
       }
       await fetch();
@@ -148,10 +148,10 @@ async function runPhases(
   await runPhase(phases, "the remaining records are consumed", "broker", async () => {
     await feed.finish();
     ends = await endOffsets(broker, tools, TOPIC);
-    await (kind.commitsByItself
+    await (kind.autoCommits
       ? waitForCommittedOffsets(broker, groupId, ends)
       : waitForReportedCommits(group, ends));
-    await group.dissolve();
+    await group.leaveAll();
   });
   return { phases, ends };
 }
@@ -171,7 +171,7 @@ async function runPhase(
   }
   const to = justAfter();
   phases.push({ name, fault, from, to });
-  await passed(to);
+  await sleepUntilAfter(to);
 }
 
 async function createTopic({ bootstrap }: Subject, tools: KafkaTools): Promise<void> {

@@ -4,14 +4,14 @@
  * start.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
-import { CLASS_ARCHIVE, makeSite, startKafka } from "../nodes.ts";
-import { emptyFolder, removeFolder } from "../paths.ts";
+import { CLASS_ARCHIVE, createSite, startKafka } from "../nodes.ts";
+import { emptyDirectory, removeDirectory } from "../paths.ts";
 
 /** Starts and stops a Kafka broker, which writes the archive on exit. */
-export async function makeClassArchive(directory: string): Promise<void> {
-  const data = await emptyFolder(joinPath(directory, "data"));
+export async function createClassArchive(directory: string): Promise<void> {
+  const data = await emptyDirectory(joinPath(directory, "data"));
   const jvmOptions = [`-XX:ArchiveClassesAtExit=${CLASS_ARCHIVE}`];
-  await using node = await startKafka(await makeSite(data), [], jvmOptions);
+  await using node = await startKafka(await createSite(data), [], jvmOptions);
   await node.stop();
-  await removeFolder(data);
+  await removeDirectory(data);
 }

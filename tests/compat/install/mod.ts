@@ -4,9 +4,16 @@
  * project itself. Installations are cached in `.cache/compat` until their version lists change.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
-import { cached, emptyFolder, filesBelow, KAFKA_CLASS_PATH, ownFile, PYTHON } from "../paths.ts";
+import {
+  cached,
+  compatFile,
+  emptyDirectory,
+  filesBelow,
+  KAFKA_CLASS_PATH,
+  PYTHON,
+} from "../paths.ts";
 import { mustDownload, mustRun, succeeds } from "../processes.ts";
-import { makeClassArchive } from "./class_archive.ts";
+import { createClassArchive } from "./class_archive.ts";
 import { installSystemPrograms } from "./system.ts";
 
 /** Installs missing dependencies. Throws `ProgramError` if an installation fails. */
@@ -15,7 +22,7 @@ export async function install(log: (line: string) => void): Promise<void> {
   await Deno.mkdir(cached("stamps"), { recursive: true });
   await Promise.all([
     installJava(log),
-    buildIfChanged("python", [ownFile("install/requirements.txt")], log, installPython),
+    buildIfChanged("python", [compatFile("install/requirements.txt")], log, installPython),
     installFranzGo(log),
   ]);
 }
@@ -23,20 +30,20 @@ export async function install(log: (line: string) => void): Promise<void> {
 /** Without Go, the parts that use franz-go report that they skip it. */
 async function installFranzGo(log: (line: string) => void): Promise<void> {
   if (!await succeeds(["go", "version"])) return log("skipping franz-go: Go is not installed");
-  const sources = (await filesBelow(ownFile("clients/franz_go"))).sort();
+  const sources = (await filesBelow(compatFile("clients/franz_go"))).sort();
   await buildIfChanged("franz-go", sources, log, async (directory) => {
     const output = joinPath(directory, "client");
-    await mustDownload(["go", "build", "-C", ownFile("clients/franz_go"), "-o", output, "."]);
+    await mustDownload(["go", "build", "-C", compatFile("clients/franz_go"), "-o", output, "."]);
   });
 }
 
 async function installJava(log: (line: string) => void): Promise<void> {
-  await buildIfChanged("kafka", [ownFile("install/pom.xml")], log, installKafka);
-  const sources = (await filesBelow(ownFile("."))).filter((path) => path.endsWith(".java"));
+  await buildIfChanged("kafka", [compatFile("install/pom.xml")], log, installKafka);
+  const sources = (await filesBelow(compatFile("."))).filter((path) => path.endsWith(".java"));
   // This file is an input too, because it has the build options.
-  const inputs = ["install/pom.xml", "install/mod.ts"].map(ownFile).concat(sources);
+  const inputs = ["install/pom.xml", "install/mod.ts"].map(compatFile).concat(sources);
   await buildIfChanged("classes", inputs, log, (directory) => compileJava(directory, sources));
-  await buildIfChanged("archive", inputs, log, makeClassArchive);
+  await buildIfChanged("archive", inputs, log, createClassArchive);
 }
 
 /** Rebuilds a cache directory if any of its source files has changed. */
@@ -52,7 +59,7 @@ async function buildIfChanged(
   const found = await Deno.readTextFile(stamp).catch(() => "");
   if (found === digest) return;
   log(`installing ${name}`);
-  await build(await emptyFolder(cached(name)));
+  await build(await emptyDirectory(cached(name)));
   await Deno.writeTextFile(stamp, digest);
 }
 
@@ -67,7 +74,7 @@ async function installKafka(directory: string): Promise<void> {
     "mvn",
     "--batch-mode",
     "--quiet",
-    `--file=${ownFile("install/pom.xml")}`,
+    `--file=${compatFile("install/pom.xml")}`,
     "dependency:copy-dependencies",
     "-DincludeScope=runtime",
     `-DoutputDirectory=${directory}`,
@@ -83,13 +90,13 @@ async function installPython(directory: string): Promise<void> {
     "install",
     "--quiet",
     "--requirement",
-    ownFile("install/requirements.txt"),
+    compatFile("install/requirements.txt"),
   ]);
 }
 
 /** Returns the directory to add to PYTHONPATH. Throws `ProgramError` if the build fails. */
 export async function installPythonGssapi(log: (line: string) => void): Promise<string> {
-  const requirements = ownFile("install/gssapi.txt");
+  const requirements = compatFile("install/gssapi.txt");
   await buildIfChanged("python-gssapi", [requirements], log, async (directory) => {
     const pip = [PYTHON, "-m", "pip", "install", "--quiet"];
     await mustRun([...pip, "--target", directory, "--requirement", requirements]);
@@ -99,7 +106,7 @@ export async function installPythonGssapi(log: (line: string) => void): Promise<
 
 /** Compiles into a JAR, because a class data sharing archive supports only classes from JARs. */
 async function compileJava(directory: string, sources: readonly string[]): Promise<void> {
-  const compiled = await emptyFolder(joinPath(directory, "compiled"));
+  const compiled = await emptyDirectory(joinPath(directory, "compiled"));
   await mustRun([
     "javac",
     "-Xlint:all,-processing",

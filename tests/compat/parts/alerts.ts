@@ -7,8 +7,8 @@ import { batchOf, fetchPartitions, produceBatch } from "../../support/wire_recor
 import { createTopic, TestBroker } from "../../support/test_broker.ts";
 import { commitOffsets } from "../../../client/admin/group_offsets.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
-import { pause } from "../../support/pause.ts";
-import { dataFolder, emptyFolder, PROJECT } from "../paths.ts";
+import { sleep } from "../../support/pause.ts";
+import { dataDirectory, emptyDirectory, PROJECT } from "../paths.ts";
 import { mustDownload, mustRun, ProgramError, run } from "../processes.ts";
 import type { Report } from "../report.ts";
 
@@ -46,7 +46,7 @@ async function hasGo(): Promise<boolean> {
 async function scrapeBusyNode(directory: string): Promise<string[]> {
   await using node = await TestBroker.start({ "takhin.http.address": "127.0.0.1:0" });
   const client = await node.connect();
-  using cluster = node.broker.surface.ownClient("compat");
+  using cluster = node.broker.serviceHost.internalClient("compat");
   await createTopic(client, "orders");
   const files: string[] = [];
   for (let i = 0; i < SCRAPES; i++) {
@@ -54,7 +54,7 @@ async function scrapeBusyNode(directory: string): Promise<string[]> {
     await produceBatch(client, "none", batchOf(["a"]));
     await fetchPartitions(client, [{ topic: "orders" }]);
     await commitOffsets(cluster, "billing", [{ topic: "orders", partition: 0, offset: i }]);
-    await pause(SCRAPE_MS);
+    await sleep(SCRAPE_MS);
     const path = joinPath(directory, `${i}.prom`);
     const { body } = await fetch(`${node.broker.httpUrl}/metrics`);
     await Deno.writeFile(path, body!);
@@ -65,7 +65,7 @@ async function scrapeBusyNode(directory: string): Promise<string[]> {
 
 export async function alerts(report: Report): Promise<void> {
   if (!await hasGo()) return report.skip("alert rules", "Go is not installed");
-  const directory = await emptyFolder(dataFolder("alerts"));
+  const directory = await emptyDirectory(dataDirectory("alerts"));
   const program = joinPath(directory, "alerts");
   const runProgram = async (...args: string[]) =>
     new TextDecoder().decode(await mustRun([program, ...args])).trim();

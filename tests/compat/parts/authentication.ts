@@ -12,8 +12,8 @@ import { unsecuredToken } from "../../../security/sasl/token_source.ts";
 import { secureConnect } from "../../../security/secure_connect.ts";
 import { installedWriters, PARTITIONS, roundTrip } from "../clients/round_trip.ts";
 import type { ClientSecurity } from "../clients/security.ts";
-import { freePort, HOST, makeSite, startTakhin } from "../nodes.ts";
-import { dataFolder, emptyFolder } from "../paths.ts";
+import { createSite, freePort, HOST, startTakhin } from "../nodes.ts";
+import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { renewCertificate } from "../renewal.ts";
 import type { Report } from "../report.ts";
 
@@ -79,11 +79,11 @@ function configs(certificate: string): Record<string, string> {
 }
 
 export async function authentication(report: Report): Promise<void> {
-  const directory = await emptyFolder(dataFolder("authentication"));
+  const directory = await emptyDirectory(dataDirectory("authentication"));
   const certificate = joinPath(directory, "server.pem");
   await Deno.copyFile(testdataPath("tls/server.pem"), certificate);
   const writers = installedWriters(report);
-  await using node = await startTakhin(await makeSite(directory, configs(certificate)));
+  await using node = await startTakhin(await createSite(directory, configs(certificate)));
   const checkAll = (method: string, when = "") => {
     const security = METHODS[method];
     const label = `with ${method}${when}`;
@@ -91,7 +91,7 @@ export async function authentication(report: Report): Promise<void> {
       bootstrap: `${HOST}:${PORTS[security.protocol]}`,
       security,
       label,
-      folder: directory,
+      directory,
     };
     return Promise.all(
       writers.map((writer) =>
@@ -99,7 +99,7 @@ export async function authentication(report: Report): Promise<void> {
       ),
     );
   };
-  for (const method of report.some(Object.keys(METHODS), METHODS_SMALL)) await checkAll(method);
+  for (const method of report.sample(Object.keys(METHODS), METHODS_SMALL)) await checkAll(method);
   await report.check(
     "a config change reloads the certificate",
     () => renewCertificate(certificate, PORTS.SASL_SSL, alterConfig),
@@ -114,7 +114,7 @@ async function alterConfig(): Promise<void> {
   const authorities = await Deno.readTextFile(testdataPath("tls/ca.crt"));
   const security = {
     tls: { authorities, identity: null, checksHost: true },
-    login: () => ({ mechanism: "PLAIN", ...USER }),
+    credentials: () => ({ mechanism: "PLAIN", ...USER }),
   };
   const connection = await ClientConnection.connect({
     host: HOST,

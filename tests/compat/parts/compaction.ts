@@ -12,8 +12,8 @@ import { batchesOf, readRecords } from "../../../protocol/records/read.ts";
 import type { BatchView } from "../../../protocol/records/batch.ts";
 import { readPartition } from "../../support/records.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import { makeSite, type NodeSite, type RunningNode, startKafka, startTakhin } from "../nodes.ts";
-import { copyFolder, dataFolder, emptyFolder } from "../paths.ts";
+import { createSite, type NodeSite, type RunningNode, startKafka, startTakhin } from "../nodes.ts";
+import { copyDirectory, dataDirectory, emptyDirectory } from "../paths.ts";
 import { ProgramError } from "../processes.ts";
 import { type Report, requireSame } from "../report.ts";
 
@@ -55,7 +55,7 @@ const POLL_INTERVAL_MS = 100;
 type Start = (site: NodeSite) => Promise<RunningNode>;
 
 async function site(name: string): Promise<NodeSite> {
-  return await makeSite(await emptyFolder(dataFolder(`compaction/${name}`)), NODE_CONFIG);
+  return await createSite(await emptyDirectory(dataDirectory(`compaction/${name}`)), NODE_CONFIG);
 }
 
 async function unpack(directory: string): Promise<void> {
@@ -234,7 +234,7 @@ async function exchange(
 ): Promise<void> {
   const copy = await site(`${ownerName.toLowerCase().replace(" ", "-")}-opened`);
   await report.check(`${otherName} reads the logs that ${ownerName} compacted`, async () => {
-    await copyFolder(data, copy.data);
+    await copyDirectory(data, copy.data);
     const expected = await readAll(owner, copy);
     requireSame(await readAll(other, copy), expected, "all records");
     return `${expected.split("\n").length} records`;

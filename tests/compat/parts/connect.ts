@@ -9,7 +9,7 @@ import { joinPath } from "../../../lib/fs/files.ts";
 import { eventually } from "../eventually.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { freePort, HOST, javaCommand } from "../nodes.ts";
-import { dataFolder, emptyFolder } from "../paths.ts";
+import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { ProgramError } from "../processes.ts";
 import { type Check, type Report, requireSame, requireTrue } from "../report.ts";
 import { RunningProgram } from "../running_program.ts";
@@ -48,7 +48,7 @@ const WORKER_SETTINGS = {
 };
 
 export async function connect(report: Report, tools: KafkaTools): Promise<void> {
-  const directory = await emptyFolder(dataFolder("connect"));
+  const directory = await emptyDirectory(dataDirectory("connect"));
   await using broker = await Subject.start(directory);
   const describe = (topic: string) => {
     const args = ["--bootstrap-server", broker.bootstrap, "--describe", "--topic", topic];
@@ -87,7 +87,7 @@ export async function connect(report: Report, tools: KafkaTools): Promise<void> 
         file: files.sink,
         topics: TOPIC,
       });
-      await worker.allRun();
+      await worker.waitUntilRunning();
       return await files.requireArrived();
     },
     ...restartChecks(broker, worker, files),
@@ -110,18 +110,18 @@ export async function connect(report: Report, tools: KafkaTools): Promise<void> 
 function restartChecks(broker: Subject, worker: Worker, files: Files): Record<string, Check> {
   return {
     "a worker restart loses and duplicates no lines": async () => {
-      const detail = await files.writeAndLeaveUndone();
+      const detail = await files.writeAndAwaitProgress();
       await worker.stop();
       await files.write();
       await worker.start();
-      await worker.allRun();
+      await worker.waitUntilRunning();
       return `${await files.requireArrived()}, stopped ${detail}`;
     },
     "a broker restart loses no lines": async () => {
-      const detail = await files.writeAndLeaveUndone();
+      const detail = await files.writeAndAwaitProgress();
       await broker.restart(() => files.write());
       const arrived = await files.requireArrived(true);
-      await worker.allRun();
+      await worker.waitUntilRunning();
       return `${arrived}, stopped ${detail}`;
     },
     "restarting the idle broker and worker loses and duplicates no lines": async () => {
@@ -129,7 +129,7 @@ function restartChecks(broker: Subject, worker: Worker, files: Files): Record<st
       await broker.restart();
       await files.write();
       await worker.start();
-      await worker.allRun();
+      await worker.waitUntilRunning();
       return await files.requireArrived();
     },
   };
@@ -167,7 +167,7 @@ class Files {
   }
 
   /** Appends lines to the source file and returns as soon as some of them reach the sink. */
-  async writeAndLeaveUndone(): Promise<string> {
+  async writeAndAwaitProgress(): Promise<string> {
     const before = this.lines;
     await this.write();
     const { lines } = await this.arrival(before + 1);
@@ -234,7 +234,7 @@ class Worker implements AsyncDisposable {
       /^the worker has started$/,
     );
     await eventually("the worker is healthy", async (observe) => {
-      const { status, answer: text } = await this.call("GET", "health");
+      const { status, response: text } = await this.call("GET", "health");
       observe(`${status} ${text}`);
       return status === 200 ? true : undefined;
     });
@@ -253,21 +253,21 @@ class Worker implements AsyncDisposable {
     method: string,
     path: string,
     body?: unknown,
-  ): Promise<{ status: number; answer: string }> {
+  ): Promise<{ status: number; response: string }> {
     const response = await fetch(`${this.url}/${path}`, {
       method,
       headers: { "Content-Type": "application/json" },
       body: body === undefined ? undefined : JSON.stringify(body),
       signal: AbortSignal.timeout(CALL_TIMEOUT_MS),
     });
-    return { status: response.status, answer: await response.text() };
+    return { status: response.status, response: await response.text() };
   }
 
   /** Creates a connector with one task. */
   create(name: string, config: Readonly<Record<string, string>>): Promise<true> {
     return eventually(`${name} is created`, async (observe) => {
       const fullConfig = { "tasks.max": "1", ...config };
-      const { status, answer: text } = await this.call("POST", "connectors", {
+      const { status, response: text } = await this.call("POST", "connectors", {
         name,
         config: fullConfig,
       });
@@ -279,9 +279,9 @@ class Worker implements AsyncDisposable {
   }
 
   /** Waits until both connectors and their tasks are running. */
-  allRun(): Promise<string> {
+  waitUntilRunning(): Promise<string> {
     return eventually("the source and sink connectors are running", async (observe) => {
-      const { answer: text } = await this.call("GET", "connectors?expand=status");
+      const { response: text } = await this.call("GET", "connectors?expand=status");
       observe(text);
       const states = [...text.matchAll(/"state":"(\w+)"/g)].map(([, state]) => state);
       if (states.includes("FAILED")) throw new ProgramError(`a task failed: ${text}`);
@@ -292,7 +292,7 @@ class Worker implements AsyncDisposable {
   /** Waits until a connector has committed the given offset. */
   async requireOffset(name: string, field: string, value: number): Promise<void> {
     await eventually(`the offset of ${name} is ${value}`, async (observe) => {
-      const { answer: text } = await this.call("GET", `connectors/${name}/offsets`);
+      const { response: text } = await this.call("GET", `connectors/${name}/offsets`);
       observe(text);
       return text.includes(`"offset":{"${field}":${value}}`) ? true : undefined;
     });

@@ -23,7 +23,7 @@ export async function console(report: Report): Promise<void> {
   if (!await succeeds([Deno.env.get("CHROMIUM") ?? "chromium", "--version"])) {
     return report.skip("console pages", "Chromium is not installed; set CHROMIUM to its path");
   }
-  const suites = report.some(SUITES, SUITES_SMALL);
+  const suites = report.sample(SUITES, SUITES_SMALL);
   const { code, stdout, stderr } = await run([
     ...[Deno.execPath(), "run", "--allow-all", "--no-check", "tests/web/main.ts"],
     ...suites,

@@ -7,7 +7,7 @@ import { commitOffsets } from "../../../client/admin/group_offsets.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { CONSOLE } from "../../../services/console/mount.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
-import { dataFolder, emptyFolder, PYTHON } from "../paths.ts";
+import { dataDirectory, emptyDirectory, PYTHON } from "../paths.ts";
 import { run } from "../processes.ts";
 import { CheckError, type Report } from "../report.ts";
 
@@ -15,9 +15,9 @@ import { CheckError, type Report } from "../report.ts";
 const SECONDS = { small: 25, full: 120 };
 
 /** Creates a topic, records and a group for the requests to find. */
-async function populate({ broker: { surface } }: TestBroker): Promise<void> {
-  using client = surface.ownClient("compat");
-  await client.ask(CreateTopics, {
+async function populate({ broker: { serviceHost } }: TestBroker): Promise<void> {
+  using client = serviceHost.internalClient("compat");
+  await client.request(CreateTopics, {
     topics: [{ name: "orders", numPartitions: 2, replicationFactor: 1 }],
   });
   const producer = new Producer(client, { topic: "orders" });
@@ -30,7 +30,7 @@ async function populate({ broker: { surface } }: TestBroker): Promise<void> {
 }
 
 export async function consoleApi(report: Report): Promise<void> {
-  const directory = await emptyFolder(dataFolder("console_api"));
+  const directory = await emptyDirectory(dataDirectory("console_api"));
   await using node = await TestBroker.start({}, {
     httpAddress: "127.0.0.1:0",
     mounts: [CONSOLE],

@@ -14,9 +14,9 @@ import { ErrorCode, errorName, KafkaError } from "../../../protocol/errors.ts";
 import { ListOffsets } from "../../../protocol/messages/02_list_offsets.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { readPartition } from "../../support/records.ts";
-import { type Copy, openChanged, siteOf, type Start } from "../directories/changed_copy.ts";
+import { type Copy, openModifiedCopy, siteOf, type Start } from "../directories/changed_copy.ts";
 import { startKafka, startTakhin } from "../nodes.ts";
-import { dataFolder, emptyFolder } from "../paths.ts";
+import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { messageOf } from "../processes.ts";
 import { type Report, requireSame } from "../report.ts";
 import { isKafka, startSubject, subjectName } from "../subject.ts";
@@ -185,7 +185,7 @@ const DIRECTORIES: Readonly<Record<string, DirectoryCorruption>> = {
 const DIRECTORIES_SMALL = 4;
 
 export async function corruption(report: Report): Promise<void> {
-  const directory = await emptyFolder(dataFolder("corruption"));
+  const directory = await emptyDirectory(dataDirectory("corruption"));
   const intact = joinPath(directory, "intact");
   const created = await report.check(
     "log directories with test topics are created",
@@ -197,15 +197,15 @@ export async function corruption(report: Report): Promise<void> {
     change: (copy: Copy) => Promise<unknown>,
     inspect: (client: ClusterClient) => Promise<T>,
   ) =>
-    openChanged({
+    openModifiedCopy({
       start,
       config: CONFIG,
       from: intact,
       to: joinPath(directory, start.name),
       change,
-      look: inspect,
+      inspect,
     });
-  for (const isClean of report.some([true, false], 1, (isClean) => isClean ? "stop" : "kill")) {
+  for (const isClean of report.sample([true, false], 1, (isClean) => isClean ? "stop" : "kill")) {
     const name = `corrupt partitions are readable ${
       isClean ? "after a graceful shutdown" : "after a kill"
     }`;
@@ -217,7 +217,7 @@ export async function corruption(report: Report): Promise<void> {
       );
     });
   }
-  const names = report.some(Object.keys(DIRECTORIES), DIRECTORIES_SMALL);
+  const names = report.sample(Object.keys(DIRECTORIES), DIRECTORIES_SMALL);
   for (const name of names) {
     const { change, kafka, takhin = kafka } = DIRECTORIES[name];
     const expected = isKafka ? kafka : takhin;
@@ -273,7 +273,7 @@ async function outcomeOf(client: ClusterClient): Promise<Outcome> {
 async function createTestData(directory: string): Promise<void> {
   await using node = await startTakhin(await siteOf(directory, CONFIG));
   const client = new ClusterClient({ bootstrapServers: node.bootstrap, clientId: "corruption" });
-  const { topics } = await client.ask(CreateTopics, {
+  const { topics } = await client.request(CreateTopics, {
     topics: Object.keys(PARTITIONS).map((name) => ({
       name,
       numPartitions: 1,
@@ -328,7 +328,7 @@ async function queryTopic(client: ClusterClient, topic: string): Promise<string>
  * client's retries.
  */
 async function offsetAt(client: ClusterClient, topic: string, timestamp: number): Promise<string> {
-  const { topics } = await client.askLeader(topic, 0, ListOffsets, {
+  const { topics } = await client.sendToLeader(topic, 0, ListOffsets, {
     replicaId: -1,
     topics: [{ name: topic, partitions: [{ partitionIndex: 0, timestamp }] }],
   });

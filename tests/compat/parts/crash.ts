@@ -13,8 +13,8 @@ import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
 import { killUnderLoad } from "../../support/load/kill_rounds.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import { makeSite, type NodeSite, type RunningNode, startTakhin } from "../nodes.ts";
-import { dataFolder, emptyFolder } from "../paths.ts";
+import { createSite, type NodeSite, type RunningNode, startTakhin } from "../nodes.ts";
+import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { mustRun, ProgramError, run } from "../processes.ts";
 import { CheckError, type Report, requireTrue } from "../report.ts";
 
@@ -52,8 +52,8 @@ const WRITE_TIMEOUT_MS = 400_000;
 const CONFIG = { "log.segment.bytes": "33554432" };
 
 export async function crash(report: Report, tools: KafkaTools): Promise<void> {
-  const directory = await emptyFolder(dataFolder("crash"));
-  const site = await makeSite(directory, CONFIG);
+  const directory = await emptyDirectory(dataDirectory("crash"));
+  const site = await createSite(directory, CONFIG);
   const load = report.isSmall ? SMALL : FULL;
   const { lines, kills, killAtBytes } = load;
   const amount = `${lines * LINE_BYTES / 1_024_000} MB`;
@@ -94,7 +94,7 @@ export async function crash(report: Report, tools: KafkaTools): Promise<void> {
     `no record is lost, duplicated or reordered after ${kills} kills`,
     async () => {
       const killed = joinPath(directory, "kills/logs");
-      return JSON.stringify(await killUnderLoad({ dataFolder: killed, kills, seed }));
+      return JSON.stringify(await killUnderLoad({ dataDirectory: killed, kills, seed }));
     },
   );
 }

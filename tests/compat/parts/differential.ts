@@ -52,7 +52,7 @@ const SETS_SMALL = 8;
 export async function differential(report: Report): Promise<void> {
   const selected = Deno.env.get("COMPAT_SETS");
   const all = setsOf(selected?.split(","), isKafka, report.skip.bind(report));
-  const sets = selected === undefined ? report.some(all, SETS_SMALL) : all;
+  const sets = selected === undefined ? report.sample(all, SETS_SMALL) : all;
   const pairs = Map.groupBy(
     sets,
     (set) =>

@@ -9,13 +9,13 @@ import { EARLIEST, listOffset } from "../../../client/consumer/reader.ts";
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { LOG_SUFFIX, offsetFileName } from "../../../storage/segment/file_names.ts";
 import { eventually } from "../eventually.ts";
-import { showKafkaOnly, writeKafkaOnly } from "../directories/kafka_only.ts";
+import { describeKafkaOnly, writeKafkaOnly } from "../directories/kafka_only.ts";
 import { KINDS_CONFIG, writeKinds } from "../directories/kinds.ts";
-import { requireDirectories, requireKafkasFiles } from "../directories/rules.ts";
-import { showFolder } from "../directories/show.ts";
+import { requireDirectories, requireOnlyKafkaFiles } from "../directories/rules.ts";
+import { describeState } from "../directories/show.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import { makeSite, type NodeSite, type RunningNode, startKafka, startTakhin } from "../nodes.ts";
-import { copyFolder, dataFolder, emptyFolder } from "../paths.ts";
+import { createSite, type NodeSite, type RunningNode, startKafka, startTakhin } from "../nodes.ts";
+import { copyDirectory, dataDirectory, emptyDirectory } from "../paths.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 
 type Start = (site: NodeSite) => Promise<RunningNode>;
@@ -25,14 +25,14 @@ interface Round {
   readonly start: Start;
   readonly end: "stop" | "kill";
   /** The name under which the directories are copied for `dump_log`. */
-  readonly keptAs?: string;
+  readonly saveAs?: string;
 }
 
 const takhin = (end: Round["end"], saveAs?: string): Round => ({
   by: "Takhin",
   start: startTakhin,
   end,
-  keptAs: saveAs,
+  saveAs,
 });
 const kafka = (end: Round["end"], ...formatOptions: string[]): Round => ({
   by: "Kafka",
@@ -72,9 +72,9 @@ const SEQUENCES: Readonly<Record<string, readonly Round[]>> = {
 const ROUNDS_SMALL = 3;
 
 export async function directories(report: Report, tools: KafkaTools): Promise<void> {
-  const directory = await emptyFolder(dataFolder("directories"));
+  const directory = await emptyDirectory(dataDirectory("directories"));
   const features = await Promise.all(
-    report.some(Object.keys(SEQUENCES), 1).map(async (name) => {
+    report.sample(Object.keys(SEQUENCES), 1).map(async (name) => {
       const rounds = report.isSmall ? SEQUENCES[name].slice(0, ROUNDS_SMALL) : SEQUENCES[name];
       if (report.isSmall) report.notRun(`${name}, rounds ${ROUNDS_SMALL + 1} and later`);
       const state = await new Handover(name, directory, report, tools).run(rounds);
@@ -96,26 +96,26 @@ class Handover {
    * The state before the last shutdown, the state that only Kafka reports, and a label for the last
    * round.
    */
-  private shown = "";
+  private state = "";
   private kafkaOnly = "";
   private before = "";
 
   constructor(
     private readonly name: string,
-    private readonly folder: string,
+    private readonly directory: string,
     private readonly report: Report,
     private readonly tools: KafkaTools,
   ) {}
 
   private get logDirs(): string[] {
-    return ["logs", "logs-2"].map((each) => joinPath(joinPath(this.folder, this.name), each));
+    return ["logs", "logs-2"].map((each) => joinPath(joinPath(this.directory, this.name), each));
   }
 
   /** Runs the rounds until one fails. Returns the last described state. */
   async run(rounds: readonly Round[]): Promise<string> {
-    const { folder: directory, name, logDirs } = this;
+    const { directory, name, logDirs } = this;
     const settings = { ...KINDS_CONFIG, "log.dirs": logDirs.join(",") };
-    const site = await makeSite(joinPath(directory, name), settings);
+    const site = await createSite(joinPath(directory, name), settings);
     for (const [i, round] of rounds.entries()) {
       const label = `${name}, round ${i + 1}`;
       const passed = await this.report.check(
@@ -126,39 +126,39 @@ class Handover {
       if (!passed) break;
       this.before = `${round.by} before its ${round.end}`;
       await this.checkFiles(label, round.end);
-      if (round.keptAs !== undefined) await this.keep(round.keptAs);
+      if (round.saveAs !== undefined) await this.saveCopy(round.saveAs);
     }
-    return this.shown;
+    return this.state;
   }
 
   private async open(site: NodeSite, { by, start, end }: Round, round: number): Promise<string> {
     const { tools } = this;
     await using node = await start(site);
     const client = new ClusterClient({ bootstrapServers: node.bootstrap, clientId: "directories" });
-    if (round > 0) requireSame(await showFolder(client), this.shown, "client-visible state");
+    if (round > 0) requireSame(await describeState(client), this.state, "client-visible state");
     if (by === "Kafka" && this.kafkaOnly !== "") {
       requireSame(
-        await showKafkaOnly(node, client, tools),
+        await describeKafkaOnly(node, client, tools),
         this.kafkaOnly,
         "Kafka-only state",
       );
     }
     await writeKinds(node, client, tools, round);
     if (by === "Kafka") await writeKafkaOnly(node, client, tools);
-    this.shown = await showFolder(client);
-    if (by === "Kafka") this.kafkaOnly = await showKafkaOnly(node, client, tools);
+    this.state = await describeState(client);
+    if (by === "Kafka") this.kafkaOnly = await describeKafkaOnly(node, client, tools);
     if (end === "kill") await waitForLogStartCheckpoint(client, this.logDirs);
     client.close();
     if (end === "stop") await node.stop();
     else await node.kill();
-    return `${this.shown.split("\n").length} lines`;
+    return `${this.state.split("\n").length} lines`;
   }
 
   private async checkFiles(label: string, end: Round["end"]): Promise<void> {
     const { report, logDirs } = this;
     await report.check(
       `${label}: the directories contain only Kafka's files`,
-      () => requireKafkasFiles(logDirs, end),
+      () => requireOnlyKafkaFiles(logDirs, end),
     );
     await report.check(
       `${label}: the metadata has each partition's log directory`,
@@ -166,10 +166,10 @@ class Handover {
     );
   }
 
-  private async keep(name: string): Promise<void> {
+  private async saveCopy(name: string): Promise<void> {
     for (const logDir of this.logDirs) {
       const last = logDir.slice(logDir.lastIndexOf("/") + 1);
-      await copyFolder(logDir, joinPath(joinPath(this.folder, name), last));
+      await copyDirectory(logDir, joinPath(joinPath(this.directory, name), last));
     }
   }
 }

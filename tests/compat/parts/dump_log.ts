@@ -12,7 +12,7 @@ import { METADATA_LOG_NAME, metadataImageIn } from "../directories/metadata_imag
 import { CLUSTER_METADATA_TOPIC } from "../../../storage/topic_partition.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { takhinCommand } from "../nodes.ts";
-import { dataFolder, emptyFolder, filesBelow } from "../paths.ts";
+import { dataDirectory, emptyDirectory, filesBelow } from "../paths.ts";
 import { ProgramError, run } from "../processes.ts";
 import { CheckError, type Report, requireTrue } from "../report.ts";
 
@@ -60,16 +60,16 @@ const INDEX = /\.(index|timeindex)$/;
 
 export async function dumpLog(report: Report, tools: KafkaTools): Promise<void> {
   for (
-    const [part, directory] of report.some(
+    const [part, directory] of report.sample(
       Object.entries(DIRECTORIES),
       DIRECTORIES_SMALL,
       ([part]) => part,
     )
   ) {
     // A missing directory is reported below.
-    const files = await filesBelow(dataFolder(directory)).catch(() => []);
+    const files = await filesBelow(dataDirectory(directory)).catch(() => []);
     const dumped = files.filter((path) => DUMPED.test(path) && !PENDING_DELETION.test(path));
-    if (report.hasLeftOut && dumped.length === 0) {
+    if (report.hasOmittedChecks && dumped.length === 0) {
       report.notRun(part);
       continue;
     }
@@ -255,9 +255,9 @@ const CORRUPTIONS: readonly Corruption[] = [
 
 /** Flips one bit in a copy of a partition's files and checks that both tools report it. */
 async function checkCorruption(report: Report, tools: KafkaTools): Promise<void> {
-  const source = dataFolder("matrix/logs/java-gzip-0");
+  const source = dataDirectory("matrix/logs/java-gzip-0");
   for (const { what, suffix, at, kafka, takhin } of CORRUPTIONS) {
-    const directory = await emptyFolder(dataFolder(`dump${suffix}`));
+    const directory = await emptyDirectory(dataDirectory(`dump${suffix}`));
     const name = `${"0".repeat(20)}${suffix}`;
     const path = joinPath(directory, name);
     await report.check(`kafka-dump-log and takhin dump-log report ${what}`, async () => {

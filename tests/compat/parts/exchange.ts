@@ -3,8 +3,8 @@
  */
 import { type Codec, CODECS, READERS, WRITERS } from "../clients/mod.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import { makeSite, type NodeSite, type RunningNode, startKafka } from "../nodes.ts";
-import { copyFolder, dataFolder, emptyFolder } from "../paths.ts";
+import { createSite, type NodeSite, type RunningNode, startKafka } from "../nodes.ts";
+import { copyDirectory, dataDirectory, emptyDirectory } from "../paths.ts";
 import { generateRecords } from "../records/generator.ts";
 import { byPartition, lineOf, requireRecords } from "../records/lines.ts";
 import { type Report, requireSame } from "../report.ts";
@@ -53,7 +53,7 @@ export async function writeMore(node: RunningNode, prefix: string): Promise<void
 /** Checks that the topics contain the records exactly once. */
 export async function requireWritten(node: RunningNode, prefix: string): Promise<void> {
   const expected = byPartition(inputLines());
-  const directory = await emptyFolder(nodeFile(node, "read"));
+  const directory = await emptyDirectory(nodeFile(node, "read"));
   const topics = [...topicsOf(prefix).keys()];
   for await (const [, lines] of reader.read(node.bootstrap, topics, directory)) {
     requireRecords(byPartition(lines), expected);
@@ -107,7 +107,7 @@ export const kafka: Starter = { name: "Apache Kafka", start: startKafka };
  * Opens a copy of each log directory with its original broker, the other broker, and the original
  * again.
  */
-export async function exchangeFolders(
+export async function exchangeDirectories(
   kafkaSite: NodeSite,
   takhinSite: NodeSite,
   report: Report,
@@ -125,8 +125,8 @@ async function exchange(
   tools: KafkaTools,
 ): Promise<void> {
   const name = `${owner.name.toLowerCase().replace(" ", "-")}-opened`;
-  const site = await makeSite(await emptyFolder(dataFolder(`tools/${name}`)));
-  await copyFolder(data, site.data);
+  const site = await createSite(await emptyDirectory(dataDirectory(`tools/${name}`)));
+  await copyDirectory(data, site.data);
   const withNode = async ({ start }: Starter, inspect: (node: RunningNode) => Promise<void>) => {
     await using node = await start(site);
     await inspect(node);

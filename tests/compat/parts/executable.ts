@@ -9,7 +9,7 @@ import packageJson from "../../../package.json" with { type: "json" };
 import { type Payload, readPayload } from "../../../tools/executable_payload.ts";
 import { type Target, targetOfBinary, TARGETS } from "../../../tools/targets.ts";
 import { extractPayload, permissionFlags } from "../../executable/extract.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { mustDownload, mustRun, run, succeeds } from "../processes.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 import { SYSTEM_TESTS } from "./packages.ts";
@@ -81,7 +81,7 @@ function checkSettings(payload: Payload): void {
  * parent of its root, which is the shared temporary directory.
  */
 async function checkAddonFailure(payload: Payload): Promise<void> {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const program = await extractPayload(payload, directory.path);
   for (const path of payload.files.keys()) {
     if (!path.endsWith(".node")) continue;
@@ -99,7 +99,7 @@ async function checkAddonFailure(payload: Payload): Promise<void> {
 
 async function checkThisMachine(report: Report): Promise<void> {
   // This directory is outside of the project, whose node_modules could hide a missing package.
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const output = directory.join("compiled");
   const isReal = await hasDenort();
   const isOffline = await succeeds([...WITHOUT_NETWORK, "true"]);
@@ -132,7 +132,7 @@ async function checkThisMachine(report: Report): Promise<void> {
 }
 
 async function checkOtherTarget(target: Target): Promise<void> {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const output = directory.join("takhin");
   await compileWithStandIn(await downloadDeno(target, directory.path), target.name, output);
   const bytes = await Deno.readFile(output);
@@ -141,7 +141,7 @@ async function checkOtherTarget(target: Target): Promise<void> {
 }
 
 async function checkBrokenOutputIsRejected(): Promise<void> {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const output = directory.join("takhin");
   await Deno.writeTextFile(output, "previous build");
   const env = { DENORT_BIN: Deno.execPath() };
@@ -154,7 +154,7 @@ async function checkBrokenOutputIsRejected(): Promise<void> {
 export async function executable(report: Report): Promise<void> {
   await checkThisMachine(report);
   const others = TARGETS.filter(({ name }) => name !== Deno.build.target);
-  for (const target of report.some(others, 1, ({ name }) => name)) {
+  for (const target of report.sample(others, 1, ({ name }) => name)) {
     await report.check(
       `--target ${target.name} embeds its bindings`,
       () => checkOtherTarget(target),

@@ -8,9 +8,9 @@
 import { joinPath } from "../../../lib/fs/files.ts";
 import { CLIENT_KINDS } from "../groups/kinds.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import { dataFolder, emptyFolder } from "../paths.ts";
+import { dataDirectory, emptyDirectory } from "../paths.ts";
 import type { Report } from "../report.ts";
-import { tryKind } from "./groups.ts";
+import { checkClient } from "./groups.ts";
 import { moveRecords } from "./transactions.ts";
 
 const NODES = 3;
@@ -22,8 +22,8 @@ const KINDS = Deno.env.get("COMPAT_FAILOVER_KINDS")?.split(",") ??
 export async function failover(report: Report, tools: KafkaTools): Promise<void> {
   await moveRecords("failover/transactions", NODES, report, tools);
   const chosen = CLIENT_KINDS.filter(({ name }) => KINDS.includes(name));
-  for (const kind of report.some(chosen, 1, ({ name }) => name)) {
-    const directory = joinPath(dataFolder("failover"), kind.name.replaceAll(" ", "-"));
-    await tryKind(kind, NODES, await emptyFolder(directory), report, tools);
+  for (const kind of report.sample(chosen, 1, ({ name }) => name)) {
+    const directory = joinPath(dataDirectory("failover"), kind.name.replaceAll(" ", "-"));
+    await checkClient(kind, NODES, await emptyDirectory(directory), report, tools);
   }
 }

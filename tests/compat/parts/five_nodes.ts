@@ -3,12 +3,12 @@
  * and not every broker has a replica. The full size injects every fault once; the small size
  * injects two, which rotate with the commit.
  */
-import { hurtCluster, type HurtName } from "../../cluster/history.ts";
-import { networkRefusal } from "../../cluster/network.ts";
-import { CUTS } from "../../cluster/network_faults.ts";
-import { HURTS } from "../../cluster/node_faults.ts";
+import { type FaultName, runFaultHistory } from "../../cluster/history.ts";
+import { whyNetworkUnavailable } from "../../cluster/network.ts";
+import { NETWORK_FAULTS } from "../../cluster/network_faults.ts";
+import { NODE_FAULTS } from "../../cluster/node_faults.ts";
 import { runInOwnNetwork } from "../../cluster/own_network.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import type { Report } from "../report.ts";
 
 const CLUSTER = { nodes: 5, seed: 1 };
@@ -18,20 +18,22 @@ const SMALL_FAULT_COUNT = 2;
 const NETWORK_CHECK = "no acknowledged record is lost in network partitions or on a full disk";
 
 export async function fiveNodes(report: Report): Promise<void> {
-  const skipReason = await networkRefusal();
+  const skipReason = await whyNetworkUnavailable();
   if (skipReason !== null) report.skip(NETWORK_CHECK, skipReason);
-  const available = Object.keys(skipReason === null ? { ...HURTS, ...CUTS } : HURTS) as HurtName[];
-  const faults = report.some(available, SMALL_FAULT_COUNT);
+  const available = Object.keys(
+    skipReason === null ? { ...NODE_FAULTS, ...NETWORK_FAULTS } : NODE_FAULTS,
+  ) as FaultName[];
+  const faults = report.sample(available, SMALL_FAULT_COUNT);
 
-  const processFaults = faults.filter((fault) => fault in HURTS);
+  const processFaults = faults.filter((fault) => fault in NODE_FAULTS);
   if (processFaults.length > 0) {
     await report.check("no acknowledged record is lost if nodes fail", async () => {
-      await using directory = await TemporaryFolder.make();
-      await hurtCluster({ ...CLUSTER, folder: directory.path, hurts: processFaults });
+      await using directory = await TemporaryDirectory.create();
+      await runFaultHistory({ ...CLUSTER, directory: directory.path, faults: processFaults });
     });
   }
-  const networkFaults = faults.filter((fault) => fault in CUTS);
+  const networkFaults = faults.filter((fault) => fault in NETWORK_FAULTS);
   if (networkFaults.length > 0) {
-    await report.check(NETWORK_CHECK, () => runInOwnNetwork({ ...CLUSTER, hurts: networkFaults }));
+    await report.check(NETWORK_CHECK, () => runInOwnNetwork({ ...CLUSTER, faults: networkFaults }));
   }
 }

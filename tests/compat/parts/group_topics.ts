@@ -27,7 +27,7 @@ export const ALL_RECORDS = TRADES_RECORDS + QUOTES.partitions * QUOTES.records;
 export async function writeGroupTopics(bootstrapServers: string): Promise<void> {
   using client = new ClusterClient({ bootstrapServers });
   const specs = [TRADES, QUOTES, SPARE];
-  const { topics } = await client.ask(CreateTopics, {
+  const { topics } = await client.request(CreateTopics, {
     topics: specs.map(({ topic, partitions }) => ({
       name: topic,
       numPartitions: partitions,

@@ -6,12 +6,12 @@
  * comma-separated list of the clients to run.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
-import { judge } from "../groups/judge.ts";
+import { checkHistory } from "../groups/judge.ts";
 import { CLIENT_KINDS, type ClientKind } from "../groups/kinds.ts";
 import { movesOf, type PhaseMoves } from "../groups/moves.ts";
 import { type Outcome, runScenario } from "../groups/scenario.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import { dataFolder, emptyFolder } from "../paths.ts";
+import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { CheckError, type Report, requireTrue } from "../report.ts";
 import { isKafka } from "../subject.ts";
 
@@ -25,25 +25,25 @@ const KINDS_SMALL = 2;
 const SHOWN_MAX = 3;
 
 export async function groups(report: Report, tools: KafkaTools): Promise<void> {
-  const directory = await emptyFolder(dataFolder("groups"));
+  const directory = await emptyDirectory(dataDirectory("groups"));
   const chosen = Deno.env.get("COMPAT_GROUPS_KINDS")?.split(",");
   const pending = chosen === undefined
-    ? report.some(CLIENT_KINDS, KINDS_SMALL, ({ name }) => name)
+    ? report.sample(CLIENT_KINDS, KINDS_SMALL, ({ name }) => name)
     : CLIENT_KINDS.filter(({ name }) => chosen.includes(name));
   requireTrue(pending.length > 0, `no client is named ${chosen}`);
   if (isKafka) report.note("the broker is Apache Kafka");
   const runSome = async () => {
     for (let kind = pending.shift(); kind !== undefined; kind = pending.shift()) {
-      const clientDirectory = await emptyFolder(
+      const clientDirectory = await emptyDirectory(
         joinPath(directory, kind.name.replaceAll(" ", "-")),
       );
-      await tryKind(kind, 1, clientDirectory, report, tools);
+      await checkClient(kind, 1, clientDirectory, report, tools);
     }
   };
   await Promise.all(Array.from({ length: CONCURRENT_GROUPS }, runSome));
 }
 
-export async function tryKind(
+export async function checkClient(
   kind: ClientKind,
   nodes: number,
   directory: string,
@@ -54,12 +54,12 @@ export async function tryKind(
   const startMs = performance.now();
   let outcome: Outcome | undefined;
   await report.check(`${name}: the group completes the scenario`, async () => {
-    outcome = await runScenario({ kind, nodes, folder: directory, tools });
+    outcome = await runScenario({ kind, nodes, directory, tools });
     return `${Math.round((performance.now() - startMs) / 1000)} s`;
   });
   if (outcome === undefined) return;
   const { history, committed } = outcome;
-  const { missed, duplicates, owners, commits, redeliveries } = judge(history);
+  const { missed, duplicates, owners, commits, redeliveries } = checkHistory(history);
   const moves = movesOf(history);
   const check = (what: string, violations: readonly string[], detail: string) =>
     report.check(`${name}: ${what}`, () => requireNone(violations, detail));

@@ -56,7 +56,7 @@ export class HeldGroups {
     const groups = new HeldGroups(bootstrapServers);
     const first = await groups.join("rebalancing", CONSUMER);
     await first.sync(ASSIGNMENT);
-    await groups.joinInVain("rebalancing", CONSUMER);
+    await groups.joinWithoutWaiting("rebalancing", CONSUMER);
     await groups.join("completing", CONSUMER);
     await (await groups.join("workers", CONNECT)).sync(new Uint8Array([2]));
     for (const group of ["assigning", "reconciling"]) {
@@ -80,11 +80,11 @@ export class HeldGroups {
    * Requests a member ID and joins with it. The second JoinGroup response may be delayed for a long
    * time.
    */
-  private async begin(groupId: string, { type, name, metadata }: Protocol) {
+  private async startJoin(groupId: string, { type, name, metadata }: Protocol) {
     const client = this.client(`held-${groupId}`);
     const sendJoin = (memberId: string) =>
-      client.retrying(() =>
-        client.askCoordinator(groupId, JoinGroup, {
+      client.withRetries(() =>
+        client.sendToCoordinator(groupId, JoinGroup, {
           groupId,
           sessionTimeoutMs: HELD_MS,
           rebalanceTimeoutMs: HELD_MS,
@@ -97,7 +97,7 @@ export class HeldGroups {
     if (errorCode !== ErrorCode.MEMBER_ID_REQUIRED) requireNoError(errorCode);
     this.leaving.push(async () => {
       const other = this.client("held");
-      await other.askCoordinator(groupId, LeaveGroup, { groupId, members: [{ memberId }] });
+      await other.sendToCoordinator(groupId, LeaveGroup, { groupId, members: [{ memberId }] });
       other.close();
       client.close();
     });
@@ -105,11 +105,11 @@ export class HeldGroups {
   }
 
   private async join(groupId: string, protocol: Protocol) {
-    const { client, memberId, joined } = await this.begin(groupId, protocol);
+    const { client, memberId, joined } = await this.startJoin(groupId, protocol);
     const { errorCode, generationId } = await joined;
     requireNoError(errorCode);
     const sync = async (assignment: Uint8Array) => {
-      const response = await client.askCoordinator(groupId, SyncGroup, {
+      const response = await client.sendToCoordinator(groupId, SyncGroup, {
         groupId,
         generationId,
         memberId,
@@ -123,15 +123,15 @@ export class HeldGroups {
   }
 
   /** Joins without waiting for the response, because the other members never rejoin. */
-  private async joinInVain(groupId: string, protocol: Protocol): Promise<void> {
-    const { joined } = await this.begin(groupId, protocol);
+  private async joinWithoutWaiting(groupId: string, protocol: Protocol): Promise<void> {
+    const { joined } = await this.startJoin(groupId, protocol);
     joined.catch(() => {}); // The request fails when the connection closes.
   }
 
   private async heartbeat(groupId: string, memberId: string): Promise<void> {
     const client = this.client(`held-${groupId}`);
     const send = async (memberEpoch: number) => {
-      const { errorCode, errorMessage } = await client.askCoordinator(
+      const { errorCode, errorMessage } = await client.sendToCoordinator(
         groupId,
         ConsumerGroupHeartbeat,
         {
@@ -145,7 +145,7 @@ export class HeldGroups {
       );
       requireNoError(errorCode, errorMessage);
     };
-    await client.retrying(() => send(JOIN_EPOCH));
+    await client.withRetries(() => send(JOIN_EPOCH));
     this.leaving.push(async () => {
       await send(LEAVE_EPOCH);
       client.close();

@@ -11,8 +11,8 @@ import { type ClientSecurity, javaProperties } from "../clients/security.ts";
 import { installPythonGssapi } from "../install/mod.ts";
 import { hasKerberos } from "../install/system.ts";
 import { KerberosRealm, REALM } from "../kerberos_realm.ts";
-import { freePort, HOST, makeSite, startTakhin, takhinCommand } from "../nodes.ts";
-import { dataFolder, emptyFolder } from "../paths.ts";
+import { createSite, freePort, HOST, startTakhin, takhinCommand } from "../nodes.ts";
+import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { run } from "../processes.ts";
 import { renewCertificate } from "../renewal.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
@@ -79,13 +79,16 @@ export async function kerberos(report: Report): Promise<void> {
       "the Debian packages for the KDC are not installed",
     );
   }
-  const directory = await emptyFolder(dataFolder("kerberos"));
-  const realmDirectory = await emptyFolder(joinPath(directory, "realm"));
+  const directory = await emptyDirectory(dataDirectory("kerberos"));
+  const realmDirectory = await emptyDirectory(joinPath(directory, "realm"));
   await using realm = await KerberosRealm.start(realmDirectory, [NODE_PRINCIPAL, ALICE, BOB]);
   const certificate = joinPath(directory, "server.pem");
   await Deno.copyFile(testdataPath("tls/server.pem"), certificate);
   const start = async (id: number) => {
-    const site = await makeSite(joinPath(directory, `node-${id}`), configs(id, realm, certificate));
+    const site = await createSite(
+      joinPath(directory, `node-${id}`),
+      configs(id, realm, certificate),
+    );
     return await startTakhin(site, { KRB5_CONFIG: realm.config });
   };
   await using node = await start(1);
@@ -105,7 +108,7 @@ export async function kerberos(report: Report): Promise<void> {
       bootstrap: `${HOST_NAME}:${PORTS[protocol]}`,
       security,
       label,
-      folder: directory,
+      directory,
     };
     return Promise.all(
       writers.map((writer) =>

@@ -8,7 +8,7 @@ import { type NodeSite, type RunningNode, startKafka } from "../nodes.ts";
 import { withPair } from "../pair.ts";
 import { type Report, requireTrue } from "../report.ts";
 import { startSubject } from "../subject.ts";
-import { ownCommandFile, type ToolCommand, ToolPair } from "./tool_pair.ts";
+import { brokerCommandFile, type ToolCommand, ToolPair } from "./tool_pair.ts";
 
 const TOPIC = "moved";
 const DIRECTORIES = 3;
@@ -132,7 +132,7 @@ async function completeMove(node: RunningNode, tools: KafkaTools): Promise<void>
   const throttle = ["--delete-config", "replica.alter.log.dirs.io.max.bytes.per.second"];
   const broker = ["--alter", "--entity-type", "brokers", "--entity-name", "1"];
   await tools.mustRun("kafka-configs", [...address, ...broker, ...throttle]);
-  const file = ["--reassignment-json-file", ownCommandFile(node.site, "to-0.json")];
+  const file = ["--reassignment-json-file", brokerCommandFile(node.site, "to-0.json")];
   await eventually("the move completes", async (observe) => {
     const output = await tools.mustRun("kafka-reassign-partitions", [
       ...address,
@@ -187,7 +187,7 @@ export async function logDirTools(report: Report, tools: KafkaTools): Promise<vo
             log_dirs: [`${site.data}/${to}`],
           };
           await Deno.writeTextFile(
-            ownCommandFile(site, `to-${to}.json`),
+            brokerCommandFile(site, `to-${to}.json`),
             JSON.stringify({ version: 1, partitions: [move] }),
           );
         }

@@ -5,8 +5,8 @@
 import { joinPath } from "../../../lib/fs/files.ts";
 import { type Codec, CODECS, READERS, type Writer, WRITERS } from "../clients/mod.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import { makeSite, type RunningNode, startTakhin } from "../nodes.ts";
-import { dataFolder, emptyFolder, filesBelow, removeFolder } from "../paths.ts";
+import { createSite, type RunningNode, startTakhin } from "../nodes.ts";
+import { dataDirectory, emptyDirectory, filesBelow, removeDirectory } from "../paths.ts";
 import { generateRecords } from "../records/generator.ts";
 import {
   byPartition,
@@ -33,8 +33,8 @@ const COMPRESSIBLE_RECORDS_MIN = 10;
 const topicOf = (writer: Writer, codec: Codec) => `${writer.name}-${codec}`;
 
 export async function matrix(report: Report, tools: KafkaTools): Promise<void> {
-  const directory = await emptyFolder(dataFolder("matrix"));
-  const site = await makeSite(directory);
+  const directory = await emptyDirectory(dataDirectory("matrix"));
+  const site = await createSite(directory);
   await using node = await startTakhin(site);
   const inputs = await writeInputs(directory, report);
   const written = await writeTopics(node, tools, inputs, report);
@@ -54,7 +54,7 @@ async function writeInputs(directory: string, report: Report): Promise<Map<strin
   for (const { name, limits } of WRITERS) {
     inputs.set(name, common);
     if (limits === undefined) continue;
-    report.note(`${name}: ${limits.because}`);
+    report.note(`${name}: ${limits.reason}`);
     const clientPath = joinPath(directory, `input-${name}`);
     const adapted = lines.map((line) => lineOf(limits.adapt(recordOf(line))));
     await Deno.writeTextFile(clientPath, `${adapted.join("\n")}\n`);
@@ -112,7 +112,7 @@ async function readTopics(
   };
   await Promise.all(READERS.map(async (reader) => {
     const unread = new Set(topics);
-    const clientPath = await emptyFolder(joinPath(directory, reader.name));
+    const clientPath = await emptyDirectory(joinPath(directory, reader.name));
     const readAll = async () => {
       for await (const [topic, lines] of reader.read(node.bootstrap, topics, clientPath)) {
         unread.delete(topic);
@@ -123,7 +123,7 @@ async function readTopics(
     for (const topic of unread) {
       await report.check(`${reader.name} reads ${topic}`, () => Promise.reject(failure));
     }
-    await removeFolder(clientPath);
+    await removeDirectory(clientPath);
   }));
 }
 

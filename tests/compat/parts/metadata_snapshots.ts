@@ -7,14 +7,14 @@ import { joinPath } from "../../../lib/fs/files.ts";
 import { eventually } from "../eventually.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import {
-  makeSite,
+  createSite,
   type NodeSite,
   type RunningNode,
   startKafka,
   startTakhin,
   takhinCommand,
 } from "../nodes.ts";
-import { dataFolder, emptyFolder, filesBelow } from "../paths.ts";
+import { dataDirectory, emptyDirectory, filesBelow } from "../paths.ts";
 import { mustRun } from "../processes.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 
@@ -86,9 +86,9 @@ class Cluster {
     private readonly tools: KafkaTools,
   ) {}
 
-  static async make(tools: KafkaTools): Promise<Cluster> {
-    const directory = await emptyFolder(dataFolder("metadata_snapshots"));
-    const site = await makeSite(directory, CONFIG);
+  static async create(tools: KafkaTools): Promise<Cluster> {
+    const directory = await emptyDirectory(dataDirectory("metadata_snapshots"));
+    const site = await createSite(directory, CONFIG);
     const config = joinPath(directory, "kafka.properties");
     await Deno.writeTextFile(config, await Deno.readTextFile(site.config) + KAFKA_CONFIG);
     return new Cluster(site, { ...site, config }, tools);
@@ -146,13 +146,13 @@ class Cluster {
   }
 
   /** Describes the topics. Works with both brokers. */
-  async showTopics(node: RunningNode): Promise<string> {
+  async describeTopics(node: RunningNode): Promise<string> {
     const topics = await this.tool(node, ["kafka-topics", "--describe"]);
     return topics.split("\n").sort().join("\n");
   }
 
   /** Describes the ACLs, credentials and quotas. Works only with Kafka. */
-  async showAccess(node: RunningNode): Promise<string> {
+  async describeAccess(node: RunningNode): Promise<string> {
     const outputs = [
       await this.tool(node, ["kafka-acls", "--list"]),
       await this.tool(node, ["kafka-configs", "--describe", "--entity-type", "users"]),
@@ -218,7 +218,7 @@ class Cluster {
 }
 
 export async function metadataSnapshots(report: Report, tools: KafkaTools): Promise<void> {
-  const cluster = await Cluster.make(tools);
+  const cluster = await Cluster.create(tools);
   if (report.isSmall) {
     report.notRun("waiting for Apache Kafka to delete the log before its snapshots");
   }
@@ -229,15 +229,15 @@ export async function metadataSnapshots(report: Report, tools: KafkaTools): Prom
       cluster.withKafka(async (node) => {
         for (const command of ACCESS_COMMANDS) await cluster.tool(node, command);
         await cluster.replaceAll(node, "kafka", report.isSmall);
-        topics = await cluster.showTopics(node);
-        access = await cluster.showAccess(node);
+        topics = await cluster.describeTopics(node);
+        access = await cluster.describeAccess(node);
         requireTrue(access.includes("SCRAM-SHA-512") && access.includes("User:bob"), access);
       }),
     "Takhin starts from Kafka's snapshots and replaces them": () =>
       cluster.withTakhin(async (node) => {
-        requireSame(await cluster.showTopics(node), topics, "topics");
+        requireSame(await cluster.describeTopics(node), topics, "topics");
         await cluster.replaceAll(node, "takhin");
-        topics = await cluster.showTopics(node);
+        topics = await cluster.describeTopics(node);
       }),
     "kafka-dump-log finds the ACLs, credentials and quotas in Takhin's snapshot": async () => {
       const types = await cluster.snapshotTypes();
@@ -249,12 +249,12 @@ export async function metadataSnapshots(report: Report, tools: KafkaTools): Prom
     "takhin dump-log reads the snapshots": () => cluster.requireDumped(),
     "Takhin starts from its own snapshots": () =>
       cluster.withTakhin(async (node) => {
-        requireSame(await cluster.showTopics(node), topics, "topics");
+        requireSame(await cluster.describeTopics(node), topics, "topics");
       }),
     "Apache Kafka starts from Takhin's snapshots with all metadata intact": () =>
       cluster.withKafka(async (node) => {
-        requireSame(await cluster.showTopics(node), topics, "topics");
-        requireSame(await cluster.showAccess(node), access, "ACLs, credentials and quotas");
+        requireSame(await cluster.describeTopics(node), topics, "topics");
+        requireSame(await cluster.describeAccess(node), access, "ACLs, credentials and quotas");
       }),
   });
 }

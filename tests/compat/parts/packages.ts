@@ -3,7 +3,7 @@
  * home directory. Runs the documentation's examples, and the system tests on each distribution.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
-import { dataFolder, emptyFolder, PROJECT } from "../paths.ts";
+import { dataDirectory, emptyDirectory, PROJECT } from "../paths.ts";
 import { mustDownload, mustRun } from "../processes.ts";
 import type { Report } from "../report.ts";
 
@@ -39,8 +39,8 @@ function asUser(home: string, directory: string, command: string) {
 }
 
 export async function packages(report: Report): Promise<void> {
-  const home = await emptyFolder(dataFolder("packages-home"));
-  const project = await emptyFolder(dataFolder("packages-project"));
+  const home = await emptyDirectory(dataDirectory("packages-home"));
+  const project = await emptyDirectory(dataDirectory("packages-project"));
   const bundle = joinPath(home, "takhin");
   const install = (what: string) => {
     const { command, options } = asUser(home, project, `npm install --no-audit --no-fund ${what}`);
@@ -51,7 +51,7 @@ export async function packages(report: Report): Promise<void> {
     return new TextDecoder().decode(await mustRun(command, options));
   };
   const systemTests = (program: string) => () => {
-    const files = report.some(SYSTEM_TESTS, 2);
+    const files = report.sample(SYSTEM_TESTS, 2);
     return runIn(PROJECT, `TEST_PROGRAM='${program}' deno task test ${files.join(" ")}`).then((
       output,
     ) => /(\d+ passed)/.exec(output)?.[1]);

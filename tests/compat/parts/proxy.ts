@@ -4,7 +4,7 @@ import { PROXY } from "../../../services/proxy/mount.ts";
 import { REGISTRY } from "../../../services/registry/mount.ts";
 import { eventually } from "../eventually.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import { ownFile, PYTHON } from "../paths.ts";
+import { compatFile, PYTHON } from "../paths.ts";
 import { mustRun } from "../processes.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 
@@ -135,7 +135,7 @@ export async function proxy(report: Report, kafkaTools: KafkaTools): Promise<voi
         const path = `/topics/${topic}`;
         await send("POST", path, `application/vnd.kafka.${format}.v2+json`, body);
       }
-      const client = ownFile("clients/registry_client.py");
+      const client = compatFile("clients/registry_client.py");
       await mustRun([PYTHON, client, `${url}/registry`, "orders", "consume", bootstrap]);
     },
   );

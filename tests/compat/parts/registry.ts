@@ -8,7 +8,7 @@ import { errorName } from "../../../protocol/errors.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
 import { openSchemaValidator, REGISTRY } from "../../../services/registry/mount.ts";
 import { registryOf } from "../../../services/registry/serdes.ts";
-import { ownFile, PYTHON } from "../paths.ts";
+import { compatFile, PYTHON } from "../paths.ts";
 import { mustRun } from "../processes.ts";
 import { type Report, requireSame } from "../report.ts";
 
@@ -35,14 +35,14 @@ export async function registry(report: Report): Promise<void> {
       ...[...program, url, TOPIC, action],
       ...[...payloads].map(([type, hex]) => `${type}=${hex}`),
     ]);
-  const python = [PYTHON, ownFile("clients/registry_client.py")];
-  const kafkajs = [...KAFKAJS, ownFile("clients/registry_client.ts")];
+  const python = [PYTHON, compatFile("clients/registry_client.py")];
+  const kafkajs = [...KAFKAJS, compatFile("clients/registry_client.ts")];
   /** Returns the client's payloads for all schema types. */
   const written = async (program: readonly string[]): Promise<Payloads> => {
     const lines = new TextDecoder().decode(await run(program, "encode", new Map())).trim();
     return new Map(lines.split("\n").map((line) => line.split("=") as [Type, string]));
   };
-  const serdes = registryOf(node.broker.surface);
+  const serdes = registryOf(node.broker.serviceHost);
   const payloadsBy = new Map<string, Payloads>();
 
   await report.check("confluent-kafka for Python writes all types", async () => {

@@ -3,7 +3,7 @@ import { createTopic, TestBroker } from "../../support/test_broker.ts";
 import { CONSOLE } from "../../../services/console/mount.ts";
 import { PROXY } from "../../../services/proxy/mount.ts";
 import { openSchemaValidator, REGISTRY } from "../../../services/registry/mount.ts";
-import { dataFolder, emptyFolder, ownFile, PYTHON } from "../paths.ts";
+import { compatFile, dataDirectory, emptyDirectory, PYTHON } from "../paths.ts";
 import { mustRun } from "../processes.ts";
 import { type Report, requireSame } from "../report.ts";
 import { CASES, ID_LOCATIONS } from "../serializers/cases.ts";
@@ -16,7 +16,7 @@ const VALIDATED = {
 };
 
 export function serializers(report: Report): Promise<void> {
-  const program = [PYTHON, ownFile("serializers/confluent_serializers.py")];
+  const program = [PYTHON, compatFile("serializers/confluent_serializers.py")];
   return roundTrips(report, "confluent-kafka for Python", program);
 }
 
@@ -34,7 +34,7 @@ export async function roundTrips(
   const target = {
     httpUrl: node.broker.httpUrl!,
     bootstrap: node.broker.bootstrapServers,
-    directory: await emptyFolder(dataFolder("serializers")),
+    directory: await emptyDirectory(dataDirectory("serializers")),
   };
   const run = async (action: "produce" | "consume") => {
     const args = [action, target.bootstrap, `${target.httpUrl}/registry`, JSON.stringify(CASES)];

@@ -7,11 +7,11 @@ import { ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
-import { showFolder } from "../directories/show.ts";
+import { describeState } from "../directories/show.ts";
 import { eventually } from "../eventually.ts";
-import { type Copy, openChanged, siteOf } from "../directories/changed_copy.ts";
+import { type Copy, openModifiedCopy, siteOf } from "../directories/changed_copy.ts";
 import { startKafka, startTakhin } from "../nodes.ts";
-import { copyFolder, dataFolder, emptyFolder } from "../paths.ts";
+import { copyDirectory, dataDirectory, emptyDirectory } from "../paths.ts";
 import { messageOf } from "../processes.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 
@@ -29,7 +29,7 @@ const UNKNOWN_TOPIC_METADATA = "version: 0\ntopic_id: 5L6g3nShT-eMCtK--X86sw";
 
 const copyPartition = async (copy: Copy, to: string, logDirIndex = 0) => {
   const target = joinPath(copy.logDirs[logDirIndex], to);
-  await copyFolder(copy.find("intact-0"), target);
+  await copyDirectory(copy.find("intact-0"), target);
   return target;
 };
 
@@ -60,7 +60,7 @@ const CHANGES: Readonly<Record<string, (copy: Copy) => Promise<unknown>>> = {
 };
 
 export async function strayLogs(report: Report): Promise<void> {
-  const directory = await emptyFolder(dataFolder("stray_logs"));
+  const directory = await emptyDirectory(dataDirectory("stray_logs"));
   const intact = joinPath(directory, "intact");
   const created = await report.check(
     "log directories with test topics are created",
@@ -71,13 +71,13 @@ export async function strayLogs(report: Report): Promise<void> {
     const change = async (copy: Copy) => {
       for (const change of Object.values(CHANGES)) await change(copy);
     };
-    const from = { config: CONFIG, from: intact, change, look: inspect };
-    const theirs = await openChanged({
+    const from = { config: CONFIG, from: intact, change, inspect };
+    const theirs = await openModifiedCopy({
       start: startKafka,
       to: joinPath(directory, "kafka"),
       ...from,
     });
-    const ours = await openChanged({
+    const ours = await openModifiedCopy({
       start: startTakhin,
       to: joinPath(directory, "takhin"),
       ...from,
@@ -94,14 +94,17 @@ export async function strayLogs(report: Report): Promise<void> {
       from: intact,
       to: joinPath(directory, "twice"),
       change,
-      look: inspect,
+      inspect,
     };
-    const failure = await openChanged({ start: startKafka, ...from }).then(() => null, messageOf);
+    const failure = await openModifiedCopy({ start: startKafka, ...from }).then(
+      () => null,
+      messageOf,
+    );
     requireTrue(
       failure?.includes("exited with") === true,
       `expected Kafka to exit, got: ${failure}`,
     );
-    const ours = await openChanged({ start: startTakhin, ...from });
+    const ours = await openModifiedCopy({ start: startTakhin, ...from });
     requireTrue(ours.match(/-stray /g)?.length === 1, ours);
     return "Takhin renames one copy as a stray log";
   });
@@ -110,7 +113,7 @@ export async function strayLogs(report: Report): Promise<void> {
 async function createTestData(directory: string): Promise<void> {
   await using node = await startTakhin(await siteOf(directory, CONFIG));
   const client = new ClusterClient({ bootstrapServers: node.bootstrap, clientId: "strays" });
-  const { topics } = await client.ask(CreateTopics, {
+  const { topics } = await client.request(CreateTopics, {
     topics: TOPICS.map((name) => ({ name, numPartitions: 2, replicationFactor: 1 })),
     timeoutMs: 30_000,
   });
@@ -133,7 +136,7 @@ async function inspect(client: ClusterClient, { logDirs }: Copy): Promise<string
     return Promise.resolve(isDeleted ? true : undefined);
   });
   // A recreated partition may be placed in either log directory.
-  const state = (await showFolder(client)).replace(/ is stored in .*/g, "");
+  const state = (await describeState(client)).replace(/ is stored in .*/g, "");
   return [...listing(logDirs), state].join("\n");
 }
 

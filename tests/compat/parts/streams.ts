@@ -6,7 +6,7 @@
  */
 import { joinPath } from "../../../lib/fs/files.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import { dataFolder, emptyFolder } from "../paths.ts";
+import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { mustRun } from "../processes.ts";
 import { type Report, requireTrue } from "../report.ts";
 import { Subject } from "../subject.ts";
@@ -33,13 +33,13 @@ const SOME_TASKS = new RegExp(`^RUNNING with tasks( [01]_\\d){1,${2 * PARTITIONS
 
 export async function streams(report: Report, tools: KafkaTools): Promise<void> {
   const guarantees = { "at least once": streamsAtLeastOnce, "exactly once": streamsExactlyOnce };
-  for (const [, run] of report.some(Object.entries(guarantees), 1, ([name]) => name)) {
+  for (const [, run] of report.sample(Object.entries(guarantees), 1, ([name]) => name)) {
     await run(report, tools);
   }
 }
 
 async function streamsAtLeastOnce(report: Report, tools: KafkaTools): Promise<void> {
-  const directory = await emptyFolder(dataFolder("streams"));
+  const directory = await emptyDirectory(dataDirectory("streams"));
   await using broker = await Subject.start(directory);
   for (const topic of ["lines", "counts"]) {
     const topicArgs = ["--topic", topic, "--partitions", String(PARTITIONS)];
@@ -55,41 +55,41 @@ async function streamsAtLeastOnce(report: Report, tools: KafkaTools): Promise<vo
       await first.start("remain");
       await first.waitForLine(ALL_TASKS);
       await input.write();
-      await input.counted();
+      await input.waitUntilCounted();
       return await requireTopics(broker, tools);
     },
     "counting resumes after a restart without leaving the group": async () => {
-      const detail = await input.writeAndLeaveUndone();
+      const detail = await input.writeAndAwaitProgress();
       await first.stop();
       await first.start("leave");
       await first.waitForLine(ALL_TASKS);
-      await input.counted();
+      await input.waitUntilCounted();
       return `stopped ${detail}`;
     },
     "counting resumes after the store is restored from its changelog": async () => {
       await first.stop();
-      await first.forget();
+      await first.deleteState();
       await input.write();
       await first.start("leave");
       await first.waitForLine(ALL_TASKS);
-      await input.counted();
+      await input.waitUntilCounted();
     },
     "a second instance takes over tasks and returns them when it leaves": async () => {
       await second.start("leave");
       await Promise.all([first.waitForLine(SOME_TASKS), second.waitForLine(SOME_TASKS)]);
       await input.write();
-      await input.counted();
-      const detail = await input.writeAndLeaveUndone();
+      await input.waitUntilCounted();
+      const detail = await input.writeAndAwaitProgress();
       await second.stop();
       await first.waitForLine(ALL_TASKS);
-      await input.counted();
+      await input.waitUntilCounted();
       return `left ${detail}`;
     },
     "counting resumes after a broker restart": async () => {
-      const detail = await input.writeAndLeaveUndone();
+      const detail = await input.writeAndAwaitProgress();
       await broker.restart();
       await input.write();
-      await input.counted();
+      await input.waitUntilCounted();
       return `stopped ${detail}`;
     },
     "all counts are correct after a graceful shutdown": async () => {

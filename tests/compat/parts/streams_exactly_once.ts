@@ -7,7 +7,7 @@
  */
 import { joinPath } from "../../../lib/fs/files.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import { dataFolder, emptyFolder } from "../paths.ts";
+import { dataDirectory, emptyDirectory } from "../paths.ts";
 import type { Report } from "../report.ts";
 import { Subject } from "../subject.ts";
 import { Input, Instance } from "./word_count.ts";
@@ -31,7 +31,7 @@ const ALL_TASKS = new RegExp(`^RUNNING with tasks( [01]_\\d){${2 * PARTITIONS}}$
 const SOME_TASKS = new RegExp(`^RUNNING with tasks( [01]_\\d){1,${2 * PARTITIONS - 1}}$`);
 
 export async function streamsExactlyOnce(report: Report, tools: KafkaTools): Promise<void> {
-  const directory = await emptyFolder(dataFolder("streams-exactly-once"));
+  const directory = await emptyDirectory(dataDirectory("streams-exactly-once"));
   await using broker = await Subject.start(directory, CONFIG);
   for (const topic of ["lines", "counts"]) {
     const topicArgs = ["--topic", topic, "--partitions", String(PARTITIONS)];
@@ -48,32 +48,32 @@ export async function streamsExactlyOnce(report: Report, tools: KafkaTools): Pro
       await first.start("remain");
       await first.waitForLine(ALL_TASKS);
       await input.write();
-      await input.counted();
+      await input.waitUntilCounted();
     },
     "counting resumes after the broker is killed": async () => {
       const details: string[] = [];
       for (let i = 0; i < KILLS; i++) {
-        details.push(await input.writeAndLeaveUndone());
+        details.push(await input.writeAndAwaitProgress());
         await broker.killAndStart();
-        await input.counted();
+        await input.waitUntilCounted();
       }
       return `${KILLS} times, ${details.join(", ")}`;
     },
     "counting resumes after the instance is killed": async () => {
-      const detail = await input.writeAndLeaveUndone();
+      const detail = await input.writeAndAwaitProgress();
       await first.kill();
       await first.start("leave");
-      await input.counted();
+      await input.waitUntilCounted();
       return `killed ${detail}`;
     },
     "one instance continues after the other instance and the broker are killed": async () => {
       await second.start("remain");
       await second.waitForLine(SOME_TASKS);
       await input.write();
-      const detail = await input.writeAndLeaveUndone();
+      const detail = await input.writeAndAwaitProgress();
       await second.kill();
       await broker.killAndStart();
-      await input.counted();
+      await input.waitUntilCounted();
       return `killed ${detail}`;
     },
     "every final count is exact": async () => {

@@ -4,7 +4,7 @@ import { eventually } from "../eventually.ts";
 import type { KafkaTool, KafkaTools, ToolResult } from "../kafka_tools.ts";
 import { HOST, type NodeSite, type RunningNode } from "../nodes.ts";
 import type { Pair } from "../pair.ts";
-import { dataFolder, filesBelow } from "../paths.ts";
+import { dataDirectory, filesBelow } from "../paths.ts";
 import { CheckError, type Report, requireSame, requireTrue } from "../report.ts";
 
 export interface ToolCommand {
@@ -27,10 +27,10 @@ export interface ToolCommand {
 }
 
 /** Returns the path of a shared input file. */
-export const commandFile = (name: string) => `${dataFolder("tools")}/${name}`;
+export const commandFile = (name: string) => `${dataDirectory("tools")}/${name}`;
 
 /** Returns the path of a per-broker input file. */
-export const ownCommandFile = ({ config }: NodeSite, name: string) => `${config}.${name}`;
+export const brokerCommandFile = ({ config }: NodeSite, name: string) => `${config}.${name}`;
 
 /** Sorts rows that are printed in hash map order. */
 export const sorted = (output: string) => output.split("\n").sort().join("\n");
@@ -67,12 +67,12 @@ export class ToolPair {
   }
 
   private async compare(command: ToolCommand): Promise<void> {
-    let [theirs, ours] = await this.askBoth(command);
+    let [theirs, ours] = await this.runOnBoth(command);
     // A failing tool sometimes exits before it logs its error. It has changed nothing, so a retry
     // is safe.
     const isFailure = theirs.code !== 0 && theirs.code === ours.code;
     if (isFailure && failureOf(theirs.stderr) !== failureOf(ours.stderr)) {
-      [theirs, ours] = await this.askBoth(command);
+      [theirs, ours] = await this.runOnBoth(command);
     }
     for (const { stdout, stderr } of [theirs, ours]) {
       const output = stdout + stderr;
@@ -90,19 +90,19 @@ export class ToolPair {
     requireSame(comparable(ours.stderr), comparable(theirs.stderr), "standard error");
   }
 
-  private askBoth(command: ToolCommand): Promise<[theirs: ToolResult, ours: ToolResult]> {
+  private runOnBoth(command: ToolCommand): Promise<[theirs: ToolResult, ours: ToolResult]> {
     return Promise.all([
-      this.settled(command, this.pair.kafka),
-      this.settled(command, this.pair.takhin),
+      this.runUntilSettled(command, this.pair.kafka),
+      this.runUntilSettled(command, this.pair.takhin),
     ]);
   }
 
-  private settled(command: ToolCommand, node: RunningNode): Promise<ToolResult> {
-    if (!command.settles) return this.give(command, node);
+  private runUntilSettled(command: ToolCommand, node: RunningNode): Promise<ToolResult> {
+    if (!command.settles) return this.runOn(command, node);
     return eventually(
       `the output for ${node.name} matches ${command.expected}`,
       async (observe) => {
-        const result = await this.give(command, node);
+        const result = await this.runOn(command, node);
         const output = result.stdout + result.stderr;
         observe(output);
         return command.expected.test(output) ? result : undefined;
@@ -111,7 +111,7 @@ export class ToolPair {
   }
 
   /** Runs a command against one broker and masks the broker-specific values in the output. */
-  private async give(
+  private async runOn(
     { line, input, toController, select = (output) => output }: ToolCommand,
     { bootstrap, site }: RunningNode,
   ): Promise<ToolResult> {
@@ -141,7 +141,7 @@ export class ToolPair {
 /** Expands a path placeholder. Paths that match a `*` are joined with commas. */
 async function pathsOf(word: string, site: NodeSite): Promise<string> {
   const { data } = site;
-  if (word.startsWith("OWN/")) return ownCommandFile(site, word.slice("OWN/".length));
+  if (word.startsWith("OWN/")) return brokerCommandFile(site, word.slice("OWN/".length));
   if (word.startsWith("FILES/")) return commandFile(word.slice("FILES/".length));
   if (!word.startsWith("DATA/")) return word;
   const [prefix, suffix] = joinPath(data, word.slice("DATA/".length)).split("*");

@@ -5,7 +5,7 @@
 import type { KafkaTools } from "../kafka_tools.ts";
 import { withPair } from "../pair.ts";
 import type { Report } from "../report.ts";
-import { exchangeFolders, writeRecords } from "./exchange.ts";
+import { exchangeDirectories, writeRecords } from "./exchange.ts";
 import { GROUP_PAIR_CONFIG, groupTools } from "./group_tools.ts";
 import { logDirTools } from "./log_dir_tools.ts";
 import { COMMAND_FILES, TOOL_COMMANDS } from "./tool_commands.ts";
@@ -16,7 +16,7 @@ import { commandFile, ToolPair } from "./tool_pair.ts";
 const SECTIONS = ["groups", "transactions", "replica moves", "log directories"] as const;
 
 export async function tools(report: Report, tools: KafkaTools): Promise<void> {
-  const sections = new Set(report.some(SECTIONS, 1));
+  const sections = new Set(report.sample(SECTIONS, 1));
   const { kafka, takhin } = await withPair("tools", async (pair) => {
     for (const [name, content] of Object.entries(COMMAND_FILES)) {
       await Deno.writeTextFile(commandFile(name), JSON.stringify(content));
@@ -32,6 +32,6 @@ export async function tools(report: Report, tools: KafkaTools): Promise<void> {
   }, GROUP_PAIR_CONFIG);
   if (sections.has("replica moves")) await logDirTools(report, tools);
   if (sections.has("log directories")) {
-    await exchangeFolders(kafka.site, takhin.site, report, tools);
+    await exchangeDirectories(kafka.site, takhin.site, report, tools);
   }
 }

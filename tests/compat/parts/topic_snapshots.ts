@@ -3,8 +3,8 @@
  * start on the restored directory with exactly the data from the time of the snapshot.
  */
 import type { KafkaTools } from "../kafka_tools.ts";
-import { makeSite, type NodeSite, type RunningNode, takhinCommand } from "../nodes.ts";
-import { dataFolder, emptyFolder } from "../paths.ts";
+import { createSite, type NodeSite, type RunningNode, takhinCommand } from "../nodes.ts";
+import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { mustRun } from "../processes.ts";
 import { type Report, requireSame } from "../report.ts";
 import {
@@ -22,7 +22,7 @@ const GROUP = "saved";
 export async function topicSnapshots(report: Report, tools: KafkaTools): Promise<void> {
   const directions = [{ owner: takhin, other: kafka }, { owner: kafka, other: takhin }];
   for (
-    const { owner, other } of report.some(
+    const { owner, other } of report.sample(
       directions,
       1,
       ({ owner }) => `snapshots of ${owner.name}`,
@@ -59,10 +59,10 @@ async function restoreOn(
   report: Report,
   tools: KafkaTools,
 ): Promise<void> {
-  const directory = await emptyFolder(
-    dataFolder(`topic_snapshots/${owner.name.toLowerCase().replace(" ", "-")}`),
+  const directory = await emptyDirectory(
+    dataDirectory(`topic_snapshots/${owner.name.toLowerCase().replace(" ", "-")}`),
   );
-  const site = await makeSite(directory);
+  const site = await createSite(directory);
   const snapshot = `${directory}/snapshot`;
   const command = async (...args: string[]) =>
     void await mustRun([...await takhinCommand(), "snapshot", ...args]);

@@ -131,7 +131,7 @@ class History {
 }
 
 /** Creates the transactions. The topic must exist and verification must be disabled. */
-export async function makeTransactions({ host, port }: RunningNode): Promise<void> {
+export async function createTransactions({ host, port }: RunningNode): Promise<void> {
   const connection = await ClientConnection.connect({ host, port, clientId: "history" });
   try {
     const history = new History(connection);

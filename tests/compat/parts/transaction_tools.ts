@@ -11,7 +11,7 @@ import {
   TRANSACTION_FILES,
   WITHOUT_VERIFICATION,
 } from "./transaction_commands.ts";
-import { makeTransactions } from "./transaction_history.ts";
+import { createTransactions } from "./transaction_history.ts";
 
 export async function transactionTools(
   { kafka, takhin }: Pair,
@@ -23,7 +23,7 @@ export async function transactionTools(
   }
   await both.compareAll(WITHOUT_VERIFICATION);
   const created = await report.check("both brokers have transactions in all states", async () => {
-    for (const node of [kafka, takhin]) await makeTransactions(node);
+    for (const node of [kafka, takhin]) await createTransactions(node);
   });
   if (created) await both.compareAll(TRANSACTION_COMMANDS);
   await both.compareAll(FEATURE_COMMANDS);

@@ -15,7 +15,7 @@ import { ClusterClient } from "../../../client/cluster.ts";
 import { ListTransactions } from "../../../protocol/messages/66_list_transactions.ts";
 import { eventually } from "../eventually.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import { dataFolder, emptyFolder } from "../paths.ts";
+import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { type Report, requireTrue } from "../report.ts";
 import { Subject } from "../subject.ts";
 import { Chain, PARTITIONS } from "../transactions/chain.ts";
@@ -66,9 +66,9 @@ export async function moveRecords(
   report: Report,
   tools: KafkaTools,
 ): Promise<void> {
-  const directory = await emptyFolder(dataFolder(part));
+  const directory = await emptyDirectory(dataDirectory(part));
   await using broker = await Subject.start(directory, CONFIG, nodes);
-  const versions = report.some(VERSIONS, 1, (version) => `transaction.version ${version}`);
+  const versions = report.sample(VERSIONS, 1, (version) => `transaction.version ${version}`);
   for (const version of versions) await phase(version, directory, broker, report, tools);
   await report.check("the broker shuts down gracefully", () => broker.stop());
 }
@@ -134,7 +134,7 @@ async function phase(
  */
 const MOVER_FAULTS: readonly ((chain: Chain, slot: number) => Promise<void> | void)[] = [
   (chain, slot) => chain.killOne(slot),
-  (chain, slot) => chain.startTwin(slot),
+  (chain, slot) => chain.startDuplicate(slot),
   (chain, slot) => chain.stall(slot),
 ];
 
@@ -169,7 +169,7 @@ async function untilMoved(chains: readonly Chain[], fraction: number): Promise<v
   const due = Math.floor(total * fraction);
   const names = chains.map(({ name }) => name).join(", ");
   await eventually(`${due} of ${total} records are moved by ${names}`, async (observe) => {
-    for (const chain of chains) chain.requireSound();
+    for (const chain of chains) chain.throwIfFailed();
     const moved = await Promise.all(chains.map((chain) => chain.progress()));
     const sum = moved.reduce<number>((all, each) => all + (each ?? 0), 0);
     observe(String(sum));
@@ -182,7 +182,7 @@ async function untilMoved(chains: readonly Chain[], fraction: number): Promise<v
 async function statesOf(client: ClusterClient): Promise<string[]> {
   const nodes = await client.nodes();
   const responses = await Promise.all(
-    nodes.map((node) => client.askNode(node, ListTransactions, {})),
+    nodes.map((node) => client.sendToNode(node, ListTransactions, {})),
   );
   return responses.flatMap(({ transactionStates }) =>
     transactionStates.map(({ transactionState }) => transactionState)

@@ -5,7 +5,7 @@ import { joinPath } from "../../../lib/fs/files.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { eventually } from "../eventually.ts";
 import { javaCommand } from "../nodes.ts";
-import { removeFolder } from "../paths.ts";
+import { removeDirectory } from "../paths.ts";
 import { mustRun } from "../processes.ts";
 import { CheckError, requireTrue } from "../report.ts";
 import { RunningProgram } from "../running_program.ts";
@@ -33,13 +33,13 @@ export class Instance implements AsyncDisposable {
 
   constructor(
     private readonly name: string,
-    private readonly folder: string,
+    private readonly directory: string,
     private readonly broker: Subject,
     private readonly settings: Readonly<Record<string, string>>,
   ) {}
 
-  private get stateFolder(): string {
-    return joinPath(this.folder, `state-${this.name}`);
+  private get stateDirectory(): string {
+    return joinPath(this.directory, `state-${this.name}`);
   }
 
   async start(membership: keyof typeof MEMBERSHIPS): Promise<void> {
@@ -48,12 +48,12 @@ export class Instance implements AsyncDisposable {
       ...MEMBERSHIPS[membership],
       "bootstrap.servers": this.broker.bootstrap,
       "client.id": this.name,
-      "state.dir": this.stateFolder,
+      "state.dir": this.stateDirectory,
     };
     const args = Object.entries(config).map(([key, value]) => `${key}=${value}`);
     this.program = await RunningProgram.start(
       `the ${this.name} instance`,
-      joinPath(this.folder, `${this.name}.log`),
+      joinPath(this.directory, `${this.name}.log`),
       [...javaCommand(HEAP_MIB, "warn"), "WordCount", "lines", "counts", membership, ...args],
       /^CREATED|^REBALANCING|^RUNNING/,
     );
@@ -73,8 +73,8 @@ export class Instance implements AsyncDisposable {
     await this.program!.waitForLine(/^closed$/);
   }
 
-  forget(): Promise<void> {
-    return removeFolder(this.stateFolder);
+  deleteState(): Promise<void> {
+    return removeDirectory(this.stateDirectory);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -102,10 +102,10 @@ export class Input {
   }
 
   /** Produces one chunk and returns as soon as some of its words are counted. */
-  async writeAndLeaveUndone(): Promise<string> {
+  async writeAndAwaitProgress(): Promise<string> {
     const before = this.words;
     await this.write();
-    const sum = await this.counted(before + 1);
+    const sum = await this.waitUntilCounted(before + 1);
     return `when ${sum - before} of ${this.words - before} words were counted`;
   }
 
@@ -121,7 +121,7 @@ export class Input {
   }
 
   /** Waits until at least this many words are counted, and returns the total. */
-  counted(words = this.words): Promise<number> {
+  waitUntilCounted(words = this.words): Promise<number> {
     return eventually(`${words} words are counted`, async (observe) => {
       const counts = await readCounts(this.broker, "counts", "%s");
       const sum = counts.values().reduce((total, count) => total + count, 0);

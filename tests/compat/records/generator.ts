@@ -28,7 +28,7 @@ class RandomValues {
   constructor(private readonly random: Random) {}
 
   /** Returns an integer from `low` to `high`, inclusive. */
-  whole(low: number, high: number): number {
+  integer(low: number, high: number): number {
     return low + Math.floor(this.random.fraction() * (high - low + 1));
   }
 
@@ -37,11 +37,11 @@ class RandomValues {
   }
 
   word(): string {
-    return WORDS[this.whole(0, WORDS.length - 1)];
+    return WORDS[this.integer(0, WORDS.length - 1)];
   }
 
   bytes(low: number, high: number): Uint8Array {
-    return this.random.bytes(this.whole(low, high));
+    return this.random.bytes(this.integer(low, high));
   }
 }
 
@@ -55,8 +55,8 @@ export function* generateRecords(
   const values = new RandomValues(new SeededRandom(seed));
   const offsets = new Array<number>(partitions).fill(0);
   for (let i = 0; i < count; i++) {
-    const partition = Math.min(values.whole(0, partitions), partitions - 1); // Skewed to the last.
-    const timestamp = FIRST_TIMESTAMP + i * 10 + values.whole(-500, 500);
+    const partition = Math.min(values.integer(0, partitions), partitions - 1); // Skewed to the last.
+    const timestamp = FIRST_TIMESTAMP + i * 10 + values.integer(-500, 500);
     const key = keyOf(values);
     yield {
       partition,
@@ -73,7 +73,7 @@ function keyOf(values: RandomValues): Bytes {
   if (values.chance(0.1)) return null;
   if (values.chance(0.02)) return utf8("");
   if (values.chance(0.3)) return values.bytes(1, 16);
-  return utf8(`customer-${values.whole(0, 4999)}`);
+  return utf8(`customer-${values.integer(0, 4999)}`);
 }
 
 function valueOf(values: RandomValues, i: number, key: Bytes): Bytes {
@@ -87,7 +87,7 @@ function valueOf(values: RandomValues, i: number, key: Bytes): Bytes {
   const order = {
     order: i,
     state: values.word(),
-    amount: values.whole(1, 99_999),
+    amount: values.integer(1, 99_999),
     note: values.word(),
   };
   return utf8(JSON.stringify(order));
@@ -95,7 +95,7 @@ function valueOf(values: RandomValues, i: number, key: Bytes): Bytes {
 
 function headersOf(values: RandomValues): [Uint8Array, Bytes][] {
   if (values.chance(0.5)) return [];
-  const headers: [Uint8Array, Bytes][] = [[utf8("trace"), utf8(`span ${values.whole(0, 1e6)}`)]];
+  const headers: [Uint8Array, Bytes][] = [[utf8("trace"), utf8(`span ${values.integer(0, 1e6)}`)]];
   if (values.chance(0.3)) headers.push([utf8("trace"), utf8(values.word())]);
   if (values.chance(0.2)) headers.push([utf8("größe"), null]);
   if (values.chance(0.2)) headers.push([utf8("flag"), utf8("")]);

@@ -1,7 +1,7 @@
 /** Reads and writes the cases through the REST proxy, the CLI and the console's API. */
 import { parseExactJson } from "../../../lib/text/exact_json.ts";
 import { eventually } from "../eventually.ts";
-import { ownFile } from "../paths.ts";
+import { compatFile } from "../paths.ts";
 import { mustRun } from "../processes.ts";
 import { requireTrue } from "../report.ts";
 import { type Case, CASES, ID_LOCATIONS } from "./cases.ts";
@@ -78,7 +78,12 @@ const PROXY: Interface = {
 };
 
 async function runCommands({ bootstrap }: Target, commands: string[][]): Promise<string> {
-  const program = [Deno.execPath(), "run", "--allow-all", ownFile("serializers/run_commands.ts")];
+  const program = [
+    Deno.execPath(),
+    "run",
+    "--allow-all",
+    compatFile("serializers/run_commands.ts"),
+  ];
   const all = commands.map((args) => [...args, "--bootstrap-server", bootstrap]);
   return new TextDecoder().decode(await mustRun([...program, JSON.stringify(all)]));
 }

@@ -9,7 +9,7 @@ import { eventually } from "../eventually.ts";
 import { mustRun } from "../processes.ts";
 import { CheckError, requireTrue } from "../report.ts";
 import { javaCommand } from "../nodes.ts";
-import { judgeOutput } from "./judge.ts";
+import { checkOutput } from "./judge.ts";
 import type { MoverKind } from "./kinds.ts";
 import { Mover, type MoverCounts, noCounts } from "./mover.ts";
 
@@ -36,7 +36,7 @@ export class Chain implements AsyncDisposable {
   readonly sizes: readonly number[];
   /** The movers that may be running, by slot, newest last. */
   private readonly movers: Mover[][];
-  private readonly vainStarts: number[];
+  private readonly failedStarts: number[];
   private movedAtStart = 0;
   private finishing = false;
   private failure: Error | null = null;
@@ -47,7 +47,7 @@ export class Chain implements AsyncDisposable {
     version: number,
     records: number,
     private readonly bootstrap: () => string,
-    private readonly folder: string,
+    private readonly directory: string,
   ) {
     const name = `${kind.name}-${version}`;
     this.input = `${name}-input`;
@@ -58,7 +58,7 @@ export class Chain implements AsyncDisposable {
       (_, i) => Math.floor((records + i) / PARTITIONS),
     );
     this.movers = Array.from({ length: kind.count }, () => []);
-    this.vainStarts = this.movers.map(() => 0);
+    this.failedStarts = this.movers.map(() => 0);
   }
 
   get total(): number {
@@ -71,7 +71,7 @@ export class Chain implements AsyncDisposable {
 
   /** Produces the input: consecutive numbers in each partition. */
   async fill(): Promise<void> {
-    const path = joinPath(this.folder, `${this.input}.txt`);
+    const path = joinPath(this.directory, `${this.input}.txt`);
     for (const [partition, size] of this.sizes.entries()) {
       await Deno.writeTextFile(path, Array.from({ length: size }, (_, i) => `${i}\n`).join(""));
       const target = ["-b", this.bootstrap(), "-t", this.input, "-p", String(partition)];
@@ -88,25 +88,27 @@ export class Chain implements AsyncDisposable {
     const { kind, group, input, output } = this;
     const id = `${group}-${slot}`;
     const instance = kind.hasStatic && slot === 0 ? id : "-";
-    const log = joinPath(this.folder, `${id}.log`);
+    const log = joinPath(this.directory, `${id}.log`);
     const target = [this.bootstrap(), group, input, output, id, instance];
     const command = [...kind.command, ...target, String(TRANSACTION_TIMEOUT_MS), kind.protocol];
     const mover = Mover.start(`${id}, start ${++this.started}`, command, log, this.counts, () => {
-      if (mover.hasEnded) this.onEnd(slot);
+      if (mover.hasExited) this.onExit(slot);
     });
     this.movers[slot].push(mover);
   }
 
   /** Replaces a mover that was fenced or failed, unless its duplicate is still running. */
-  private onEnd(slot: number): void {
+  private onExit(slot: number): void {
     try {
-      for (const mover of this.movers[slot]) mover.requireSound();
-      this.movers[slot] = this.movers[slot].filter(({ hasEnded }) => !hasEnded);
+      for (const mover of this.movers[slot]) mover.throwIfFailed();
+      this.movers[slot] = this.movers[slot].filter(({ hasExited }) => !hasExited);
       if (this.finishing || this.failure !== null || this.movers[slot].length > 0) return;
-      this.vainStarts[slot] = this.counts.moved > this.movedAtStart ? 0 : this.vainStarts[slot] + 1;
+      this.failedStarts[slot] = this.counts.moved > this.movedAtStart
+        ? 0
+        : this.failedStarts[slot] + 1;
       this.movedAtStart = this.counts.moved;
-      if (this.vainStarts[slot] > FAILED_STARTS_MAX) {
-        throw new CheckError(`the movers of ${this.group} fail repeatedly; see ${this.folder}`);
+      if (this.failedStarts[slot] > FAILED_STARTS_MAX) {
+        throw new CheckError(`the movers of ${this.group} fail repeatedly; see ${this.directory}`);
       }
       this.startIn(slot);
     } catch (error) {
@@ -115,7 +117,7 @@ export class Chain implements AsyncDisposable {
   }
 
   /** Throws the first failure, if any. */
-  requireSound(): void {
+  throwIfFailed(): void {
     if (this.failure !== null) throw this.failure;
   }
 
@@ -129,7 +131,7 @@ export class Chain implements AsyncDisposable {
   }
 
   /** Starts a second mover with the same transactional ID, which fences the first. */
-  startTwin(slot: number): void {
+  startDuplicate(slot: number): void {
     this.startIn(slot % this.movers.length);
   }
 
@@ -156,25 +158,25 @@ export class Chain implements AsyncDisposable {
   async finish(): Promise<void> {
     let moved = -1;
     await eventually(`${this.group} have moved ${this.total} records`, async (observe) => {
-      this.requireSound();
+      this.throwIfFailed();
       moved = await this.progress() ?? moved;
       observe(String(moved));
       return moved >= this.total ? true : undefined;
     }, FINISH_TIMEOUT_MS);
     this.finishing = true;
     for (const mover of this.movers.flat()) await mover.leave();
-    this.requireSound();
+    this.throwIfFailed();
   }
 
   /** Checks with each reader that the committed output equals the input. Returns a summary. */
   async requireMoved(): Promise<string> {
-    const path = joinPath(this.folder, `${this.output}.txt`);
+    const path = joinPath(this.directory, `${this.output}.txt`);
     const reader = [...javaCommand(HEAP_MIB, "error"), "CommittedReader"];
     await mustRun([...reader, this.bootstrap(), this.output, String(PARTITIONS), path]);
     const lines = (await Deno.readTextFile(path)).split("\n").slice(0, -1);
-    const { records, transactions } = judgeOutput(lines, this.sizes);
+    const { records, transactions } = checkOutput(lines, this.sizes);
     const kcat = await this.readWithKcat("read_committed");
-    judgeOutput(kcat, this.sizes);
+    checkOutput(kcat, this.sizes);
     const all = (await this.readWithKcat("read_uncommitted")).length;
     await this.requireOffsets();
     await Deno.remove(path);

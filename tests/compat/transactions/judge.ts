@@ -3,7 +3,7 @@
  */
 import { CheckError } from "../report.ts";
 
-export interface Verdict {
+export interface OutputSummary {
   readonly records: number;
   readonly transactions: number;
 }
@@ -12,7 +12,7 @@ export interface Verdict {
  * Checks the `PARTITION VALUE` lines of an output topic. Input partition i has the numbers from 0
  * to `counts[i] - 1`. Throws `CheckError` on the first violation.
  */
-export function judgeOutput(lines: Iterable<string>, counts: readonly number[]): Verdict {
+export function checkOutput(lines: Iterable<string>, counts: readonly number[]): OutputSummary {
   /** The next expected number, by kind and origin. */
   const next = new Map<string, number>();
   const transactions = new Map<string, { size: number; found: number }>();

@@ -1,6 +1,6 @@
 import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { CheckError } from "../report.ts";
-import { judgeOutput } from "./judge.ts";
+import { checkOutput } from "./judge.ts";
 
 /** Two records from each of two partitions, moved in three transactions. */
 const MOVED = [
@@ -17,12 +17,12 @@ const MOVED = [
 const without = (line: string) => MOVED.filter((each) => each !== line);
 
 Deno.test("checkOutput: accepts records that were moved exactly once", () => {
-  assertEquals(judgeOutput(MOVED, [2, 2]), { records: 8, transactions: 3 });
+  assertEquals(checkOutput(MOVED, [2, 2]), { records: 8, transactions: 3 });
 });
 
 Deno.test("checkOutput: rejects a missing, duplicate, reordered or misplaced record", () => {
   const assertRejected = (lines: readonly string[], message: string) =>
-    assertThrows(() => judgeOutput(lines, [2, 2]), CheckError, message);
+    assertThrows(() => checkOutput(lines, [2, 2]), CheckError, message);
   assertRejected(without("0 o 0 1 c 2"), "1 of 2 o of 0");
   assertRejected([...MOVED, "0 o 0 1 c 2"], "is duplicated");
   assertRejected([...without("0 o 0 0 a 2"), "0 o 0 0 a 2"], "is too early");
@@ -31,5 +31,5 @@ Deno.test("checkOutput: rejects a missing, duplicate, reordered or misplaced rec
 
 Deno.test("checkOutput: rejects a partial transaction even if every record is present", () => {
   const torn = MOVED.map((line) => line.replace("1 c 0 1 c 2", "1 c 0 1 d 2"));
-  assertThrows(() => judgeOutput(torn, [2, 2]), CheckError, "1 of 2 records of transaction c");
+  assertThrows(() => checkOutput(torn, [2, 2]), CheckError, "1 of 2 records of transaction c");
 });

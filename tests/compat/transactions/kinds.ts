@@ -1,7 +1,7 @@
 /** The clients that move records, and their settings. */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { javaCommand } from "../nodes.ts";
-import { ownFile, PYTHON } from "../paths.ts";
+import { compatFile, PYTHON } from "../paths.ts";
 
 export interface MoverKind {
   readonly name: string;
@@ -16,7 +16,7 @@ export interface MoverKind {
 
 const JAVA_HEAP_MIB = 64;
 
-const program = (name: string) => ownFile(joinPath("transactions", name));
+const program = (name: string) => compatFile(joinPath("transactions", name));
 
 const java = [...javaCommand(JAVA_HEAP_MIB, "error"), "TransactionMover"];
 const confluent = [PYTHON, program("confluent_mover.py")];

@@ -40,12 +40,12 @@ export const noCounts = (): MoverCounts => ({
 });
 
 export class Mover {
-  hasEnded = false;
-  private isEnding = false;
+  hasExited = false;
+  private isStopping = false;
   private hasLeft = false;
   private hasFailed = false;
   private readonly input: WritableStreamDefaultWriter<Uint8Array>;
-  private readonly ended: Promise<void>;
+  private readonly exited: Promise<void>;
   private problem: ProgramError | null = null;
 
   private constructor(
@@ -56,7 +56,7 @@ export class Mover {
     private readonly onChange: () => void,
   ) {
     this.input = child.stdin.getWriter();
-    this.ended = this.follow();
+    this.exited = this.monitor();
   }
 
   /** Starts a mover and appends its output to a log file. */
@@ -77,12 +77,12 @@ export class Mover {
     return new Mover(name, child, logPath, counts, onChange);
   }
 
-  private async follow(): Promise<void> {
+  private async monitor(): Promise<void> {
     const log = await Deno.open(this.logPath, { create: true, append: true });
     await Promise.all([this.readLines(log), this.child.stderr.pipeTo(log.writable)]);
     const { code, signal } = await this.child.status;
-    this.hasEnded = true;
-    if (!this.isEnding && !this.hasFailed) {
+    this.hasExited = true;
+    if (!this.isStopping && !this.hasFailed) {
       this.problem = new ProgramError(
         `${this.name} exited with ${signal ?? code}; see ${this.logPath}`,
       );
@@ -95,12 +95,12 @@ export class Mover {
     for await (const text of this.child.stdout.pipeThrough(new TextDecoderStream())) {
       const lines = (rest + text).split("\n");
       rest = lines.pop()!;
-      for (const line of lines) this.hear(line, log);
+      for (const line of lines) this.handleLine(line, log);
       this.onChange();
     }
   }
 
-  private hear(line: string, log: Deno.FsFile): void {
+  private handleLine(line: string, log: Deno.FsFile): void {
     const { counts } = this;
     log.writeSync(new TextEncoder().encode(`${new Date().toISOString()} ${this.name}: ${line}\n`));
     const [event, detail = ""] = line.split(" ", 2);
@@ -115,7 +115,7 @@ export class Mover {
   }
 
   /** Throws if the mover exited without reporting a reason. */
-  requireSound(): void {
+  throwIfFailed(): void {
     if (this.problem !== null) throw this.problem;
   }
 
@@ -137,11 +137,11 @@ export class Mover {
    * gracefully.
    */
   async leave(): Promise<void> {
-    if (this.hasEnded) return;
-    this.isEnding = true;
+    if (this.hasExited) return;
+    this.isStopping = true;
     await this.write("leave\n");
     const timer = setTimeout(() => this.kill(), LEAVE_MS_MAX);
-    await this.ended;
+    await this.exited;
     clearTimeout(timer);
     if (!this.hasLeft && !this.hasFailed) {
       throw new ProgramError(`${this.name} failed to leave; see ${this.logPath}`);
@@ -150,12 +150,12 @@ export class Mover {
 
   /** Sends SIGKILL. */
   async kill(): Promise<void> {
-    this.isEnding = true;
+    this.isStopping = true;
     try {
       this.child.kill("SIGKILL");
     } catch {
       // It has already exited.
     }
-    await this.ended;
+    await this.exited;
   }
 }

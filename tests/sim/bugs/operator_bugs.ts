@@ -31,7 +31,7 @@ export const OPERATOR_BUGS: Readonly<Record<string, OperatorBug>> = {
     symptom: /a minimum ISR of 1/,
     plant: overrideMethod(
       ClusterClient.prototype,
-      (it) => it.ask,
+      (it) => it.request,
       (send) =>
         function (...args) {
           if (args[0].key !== IncrementalAlterConfigs.key) return send.apply(this, args);

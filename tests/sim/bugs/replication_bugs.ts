@@ -2,19 +2,19 @@
 import { Partition } from "../../../cluster/replicas/partition.ts";
 import { FollowedPartition } from "../../../cluster/replication/followed_partition.ts";
 import { Follower } from "../../../cluster/replication/follower.ts";
-import { InSyncSet } from "../../../cluster/replication/isr.ts";
+import { Isr } from "../../../cluster/replication/isr.ts";
 import { Leadership } from "../../../cluster/replication/leadership.ts";
 import { ReplicaFetcher } from "../../../cluster/replication/replica_fetcher.ts";
 import { Replication } from "../../../cluster/replication/replication.ts";
-import { forgetsWhoLives } from "../../../cluster/testing/controller_faults.ts";
+import { ignoreFencing } from "../../../cluster/testing/controller_faults.ts";
 import type { Patch } from "../../../lib/testing/patches.ts";
-import { LeaderEpochs } from "../../../storage/log/leader_epochs.ts";
+import { LeaderEpochCache } from "../../../storage/log/leader_epochs.ts";
 import { ProducerState } from "../../../storage/producer/producer_state.ts";
 import { allOf, overrideGetter, overrideMethod } from "../core/overrides.ts";
 
 const allowAnyBrokerInIsr = overrideMethod(
   Replication.prototype,
-  (it) => it.mayBeInSync,
+  (it) => it.isEligibleForIsr,
   () => () => true,
 );
 
@@ -28,12 +28,12 @@ export const REPLICATION_BUGS = {
         applyImage.call(this, image);
         const { log } = this;
         if (isNewEpoch && !this.isLeader && log.highWatermark < log.logEndOffset) {
-          void this.cutBy(() => log.truncateTo(log.highWatermark));
+          void this.runTruncation(() => log.truncateTo(log.highWatermark));
         }
       },
   ),
   "a leader reports an epoch that it never had (KIP-279)": overrideMethod(
-    LeaderEpochs.prototype,
+    LeaderEpochCache.prototype,
     (it) => it.endOffsetFor,
     (endOffsetFor) =>
       function (requested, logEndOffset) {
@@ -42,12 +42,12 @@ export const REPLICATION_BUGS = {
   ),
   "records are committed below min.insync.replicas (KIP-966)": overrideGetter(
     Partition.prototype,
-    (it) => it.minInSync,
+    (it) => it.minIsr,
     () => 1,
   ),
   "a broker with an empty disk joins the ISR by its previous broker epoch (KIP-903)": allOf(
     allowAnyBrokerInIsr,
-    overrideMethod(Replication.prototype, (it) => it.isReplaced, () => () => false),
+    overrideMethod(Replication.prototype, (it) => it.isStaleBrokerEpoch, () => () => false),
     overrideMethod(
       Leadership.prototype,
       (it) => it.withEpochs,
@@ -56,7 +56,7 @@ export const REPLICATION_BUGS = {
   ),
   "a follower raises its high watermark before it truncates (KAFKA-14704)": overrideMethod(
     ReplicaFetcher.prototype,
-    (it) => it["takeOne"],
+    (it) => it["processPartition"],
     (handleResponse) =>
       function (...args) {
         const [followed, { highWatermark }] = args;
@@ -66,10 +66,10 @@ export const REPLICATION_BUGS = {
   ),
   "a follower applies a fetch response from an earlier leader epoch (KAFKA-18991)": overrideMethod(
     FollowedPartition.prototype,
-    (it) => it.isAnsweredBy,
+    (it) => it.isResponseCurrent,
     () =>
       function () {
-        return this.isAsked;
+        return this.isRequested;
       },
   ),
   "a follower joins the ISR before it reaches the leader's epoch start offset": overrideMethod(
@@ -96,14 +96,14 @@ export const REPLICATION_BUGS = {
   ),
   "fenced and shutting-down brokers can join the ISR (KIP-841)": allOf(
     allowAnyBrokerInIsr,
-    forgetsWhoLives,
+    ignoreFencing,
   ),
   "a leader waits for a follower that is not eligible for the ISR (KAFKA-15021)": allOf(
     overrideMethod(Leadership.prototype, (it) => it["isEligible"], () => () => true),
-    overrideMethod(Follower.prototype, (it) => it.leftSync, () => () => {}),
+    overrideMethod(Follower.prototype, (it) => it.onRemovedFromIsr, () => () => {}),
   ),
   "an ISR shrink takes effect before it is committed": overrideMethod(
-    InSyncSet.prototype,
+    Isr.prototype,
     (it) => it.propose,
     (propose) =>
       function (isr) {

@@ -61,7 +61,7 @@ export const TRANSACTION_BUGS: Readonly<Record<string, PlantedBug>> = {
     symptom: MARKER_BEFORE_PREPARE,
     plant: overrideMethod(
       TransactionShard.prototype,
-      (it) => it["decide"],
+      (it) => it["prepare"],
       (prepare) =>
         function (id, prepared, response) {
           this["options"].onPrepared(this, id, prepared);

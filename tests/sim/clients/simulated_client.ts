@@ -1,7 +1,7 @@
 /**
  * The connections, leader and coordinator lookup, and backoff that all simulated clients build on.
  */
-import { atMost } from "../../../lib/async/clock.ts";
+import { awaitWithTimeout } from "../../../lib/async/clock.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
@@ -67,7 +67,7 @@ export class SimulatedClient {
 
   /** Returns the result of `work`, or null if it fails or times out. */
   private withTimeout<T>(work: Promise<T>): Promise<T | null> {
-    return atMost(this.sim.clock, this.timeoutMs, work.catch(() => null));
+    return awaitWithTimeout(this.sim.clock, this.timeoutMs, work.catch(() => null));
   }
 
   private async connectionTo(node: number): Promise<WireClient | null> {

@@ -172,7 +172,7 @@ export class ScriptedCluster {
 
   /** Waits until these nodes know that they are the ISR. */
   inSync(topic: string, ids: readonly number[] = NODE_IDS): Promise<void> {
-    const isInSync = (id: number) => this.replicaOn(id, topic)?.inSyncCount === ids.length;
+    const isInSync = (id: number) => this.replicaOn(id, topic)?.isrSize === ids.length;
     return this.until(`${ids} are the ISR of ${topic}`, () => ids.every(isInSync));
   }
 

@@ -1,5 +1,5 @@
 /** The state that all parts of one history share: virtual time, randomness, and the event log. */
-import { inLaterTurn } from "../../../lib/async/clock.ts";
+import { inNextIteration } from "../../../lib/async/clock.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 
@@ -105,7 +105,7 @@ export async function runUntilDone(
   for (let elapsedMs = 0; !isDone; elapsedMs += TICK_MS) {
     if (elapsedMs >= timeoutMs) sim.fail(`the history did not finish within ${timeoutMs} ms`);
     if (sim.failure !== null) throw sim.failure;
-    await new Promise<void>(inLaterTurn);
+    await new Promise<void>(inNextIteration);
     sim.clock.advance(TICK_MS);
   }
 }

@@ -2,7 +2,7 @@
  * Makes log loading take virtual time. A simulated node has a few small logs and would load them within
  * one event loop iteration, while a real node needs seconds and receives metadata changes meanwhile.
  */
-import { type Clock, pause } from "../../../lib/async/clock.ts";
+import { type Clock, sleep } from "../../../lib/async/clock.ts";
 import { LogManager } from "../../../storage/manager/log_manager.ts";
 import { overrideMethod } from "./overrides.ts";
 
@@ -27,9 +27,9 @@ overrideMethod(
       const { clock } = this["options"];
       const delay = delays.get(clock);
       if (delay === undefined) return await recover.apply(this, args);
-      await pause(clock, delay.beforeMs);
+      await sleep(clock, delay.beforeMs);
       const result = await recover.apply(this, args);
-      await pause(clock, delay.afterMs);
+      await sleep(clock, delay.afterMs);
       return result;
     },
 )();

@@ -4,7 +4,7 @@ import { systemRandom } from "../../../lib/random.ts";
 import { ReservedPorts } from "../../../server/local_cluster/free_ports.ts";
 import { NodeProcess } from "../node_process.ts";
 import { runProgram } from "../program.ts";
-import type { TemporaryFolder } from "../temporary_directory.ts";
+import type { TemporaryDirectory } from "../temporary_directory.ts";
 
 const GUIDE = new URL("../../../docs/operate/cluster.md", import.meta.url);
 
@@ -28,7 +28,7 @@ export class GuideMachines implements AsyncDisposable {
 
   /** `settings` holds extra configs that the test needs and the guide does not mention. */
   constructor(
-    readonly folder: TemporaryFolder,
+    readonly folder: TemporaryDirectory,
     private readonly settings: Readonly<Record<string, string>>,
   ) {}
 
@@ -75,7 +75,7 @@ export class GuideMachines implements AsyncDisposable {
     args: readonly string[],
   ): Promise<NodeProcess> {
     const node = await NodeProcess.start({
-      dataFolder: this.dataDirectory(id),
+      dataDirectory: this.dataDirectory(id),
       settings: { ...this.settings, ...settings },
       arguments: args,
     });

@@ -7,7 +7,7 @@ import { systemRandom } from "../../../lib/random.ts";
 import { ReservedPorts } from "../../../server/local_cluster/free_ports.ts";
 import { NodeProcess } from "../node_process.ts";
 import { programCommand } from "../program.ts";
-import { TemporaryFolder } from "../temporary_directory.ts";
+import { TemporaryDirectory } from "../temporary_directory.ts";
 
 const GUIDE = new URL("../../../docs/security/secure-a-cluster.md", import.meta.url);
 
@@ -30,10 +30,10 @@ export class GuideReader implements AsyncDisposable {
   readonly nodes: NodeProcess[] = [];
   private readonly ports = ReservedPorts.find([0, 1, 2, 3, 4, 5, 100, 101, 102], systemRandom);
 
-  private constructor(readonly directory: TemporaryFolder) {}
+  private constructor(readonly directory: TemporaryDirectory) {}
 
   static async create(): Promise<GuideReader> {
-    const directory = await TemporaryFolder.make();
+    const directory = await TemporaryDirectory.create();
     const command = (await programCommand()).map((word) => `'${word}'`).join(" ");
     await Deno.mkdir(directory.join("bin"));
     const script = `#!/bin/sh\nexec ${command} "$@"\n`;
@@ -81,7 +81,7 @@ export class GuideReader implements AsyncDisposable {
   private async start(environment: Record<string, string>, args: readonly string[]): Promise<void> {
     const { path } = this.directory;
     const settings = { "listeners": null, "log.dirs": null };
-    const options = { dataFolder: path, folder: path, settings, environment, arguments: args };
+    const options = { dataDirectory: path, cwd: path, settings, environment, arguments: args };
     this.nodes.push(await NodeProcess.launch(options));
   }
 

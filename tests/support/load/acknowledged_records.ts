@@ -6,7 +6,7 @@ import { assert, assertEquals, assertGreater } from "../../../lib/testing/assert
 import type { ReadRecord } from "../records.ts";
 
 /** Which acknowledged records a partition must retain. */
-export type Keeping = "all" | "tail" | "latestPerKey";
+export type Retention = "all" | "tail" | "latestPerKey";
 
 /**
  * A record as it was sent. `writer` and `number` identify it, and are stored in its `id` header.
@@ -21,14 +21,14 @@ export interface SentRecord {
 
 export const idOf = ({ writer, number }: SentRecord) => `${writer}/${number}`;
 
-export class KeptRecords {
+export class AcknowledgedRecords {
   private readonly sent = new Map<string, SentRecord>();
   /** The offsets of records that were acknowledged or read. They must never change. */
   private readonly offsets = new Map<string, number>();
   private readonly ids = new Map<number, string>();
   private start = 0;
 
-  constructor(readonly name: string, private readonly keeping: Keeping) {}
+  constructor(readonly name: string, private readonly retention: Retention) {}
 
   /** The number of records that are known to have been appended. */
   get count(): number {
@@ -36,7 +36,7 @@ export class KeptRecords {
   }
 
   /** Registers a record before it is sent. */
-  note(record: SentRecord): void {
+  addSent(record: SentRecord): void {
     this.sent.set(idOf(record), record);
   }
 
@@ -44,7 +44,7 @@ export class KeptRecords {
    * Stores a record's offset. Throws if the record has another offset, or the offset another
    * record.
    */
-  place(id: string, offset: number): void {
+  setOffset(id: string, offset: number): void {
     const what = `${this.name}: record ${id}`;
     assertEquals(offset, this.offsets.get(id) ?? offset, `${what} is duplicated`);
     assertEquals(id, this.ids.get(offset) ?? id, `${what} has the offset of another record`);
@@ -74,7 +74,7 @@ export class KeptRecords {
       );
       lastOffset = record.offset;
       lastNumbers.set(sent.writer, sent.number);
-      this.place(id, record.offset);
+      this.setOffset(id, record.offset);
     }
     this.checkMissing(read);
   }
@@ -85,8 +85,8 @@ export class KeptRecords {
       `the start offset of ${this.name} went back from ${this.start} to ${start}`,
     );
     this.start = start;
-    if (this.keeping === "all") assertEquals(start, 0, `start offset of ${this.name}`);
-    if (this.keeping === "latestPerKey") return;
+    if (this.retention === "all") assertEquals(start, 0, `start offset of ${this.name}`);
+    if (this.retention === "latestPerKey") return;
     assertEquals(read.length, end - start, `${this.name} has gaps`);
   }
 
@@ -99,7 +99,7 @@ export class KeptRecords {
     for (const [offset, id] of this.ids) {
       if (offset < this.start || present.has(offset)) continue;
       const later = last.get(this.sent.get(id)!.key) ?? -1;
-      const isSuperseded = this.keeping === "latestPerKey" && later > offset;
+      const isSuperseded = this.retention === "latestPerKey" && later > offset;
       assert(isSuperseded, `${this.name}: record ${id} is missing from offset ${offset}`);
     }
   }

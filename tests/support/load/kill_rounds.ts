@@ -14,7 +14,7 @@ import { OffsetCommit } from "../../../protocol/messages/08_offset_commit.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
 import { InitProducerId } from "../../../protocol/messages/22_init_producer_id.ts";
-import { type Keeping, KeptRecords } from "./acknowledged_records.ts";
+import { AcknowledgedRecords, type Retention } from "./acknowledged_records.ts";
 import { LoadWriter } from "./load_writer.ts";
 import { NodeProcess } from "../node_process.ts";
 import { readPartition } from "../records.ts";
@@ -31,7 +31,7 @@ interface LoadedTopic {
   readonly name: string;
   readonly partitions: number;
   readonly writersPerPartition: number;
-  readonly keeping: Keeping;
+  readonly retention: Retention;
   readonly configs: Readonly<Record<string, string>>;
 }
 
@@ -40,14 +40,14 @@ const TOPICS: readonly LoadedTopic[] = [
     name: "kept",
     partitions: 3,
     writersPerPartition: 3,
-    keeping: "all",
+    retention: "all",
     configs: ROLLING,
   },
   {
     name: "compacted",
     partitions: 1,
     writersPerPartition: 2,
-    keeping: "latestPerKey",
+    retention: "latestPerKey",
     configs: {
       ...ROLLING,
       ...DELETING,
@@ -59,7 +59,7 @@ const TOPICS: readonly LoadedTopic[] = [
     name: "retained",
     partitions: 1,
     writersPerPartition: 1,
-    keeping: "tail",
+    retention: "tail",
     configs: { ...ROLLING, ...DELETING, "retention.bytes": "100000" },
   },
 ];
@@ -87,7 +87,7 @@ const TRIGGERS = ["records", "records", "log compacted", "old segments deleted",
 type Trigger = typeof TRIGGERS[number];
 
 export interface KillOptions {
-  readonly dataFolder: string;
+  readonly dataDirectory: string;
   readonly kills: number;
   readonly seed: number;
 }
@@ -117,9 +117,13 @@ export async function killUnderLoad(options: KillOptions): Promise<KillCounts> {
 class KillRounds {
   private readonly random: SeededRandom;
   private readonly writers: LoadWriter[] = [];
-  private readonly kept: { topic: string; partition: number; records: KeptRecords }[] = [];
-  private readonly moments: Trigger[] = [];
-  private readonly made = new Set<string>();
+  private readonly partitions: {
+    topic: string;
+    partition: number;
+    records: AcknowledgedRecords;
+  }[] = [];
+  private readonly triggers: Trigger[] = [];
+  private readonly createdTopics = new Set<string>();
   private committed = 0;
   private compactions = 0;
   private deletions = 0;
@@ -130,15 +134,15 @@ class KillRounds {
   }
 
   get history(): string {
-    return this.moments.join(", ");
+    return this.triggers.join(", ");
   }
 
-  private whole(from: number, to: number): number {
+  private randomInteger(from: number, to: number): number {
     return from + Math.floor(this.random.fraction() * (to - from + 1));
   }
 
   private start(): Promise<NodeProcess> {
-    return NodeProcess.start({ dataFolder: this.options.dataFolder, settings: SETTINGS });
+    return NodeProcess.start({ dataDirectory: this.options.dataDirectory, settings: SETTINGS });
   }
 
   async run(): Promise<KillCounts> {
@@ -147,25 +151,25 @@ class KillRounds {
       await node.withClient((client) => this.setUp(client));
       await node.kill();
     }
-    while (this.moments.length < this.options.kills) await this.live();
-    await this.end();
+    while (this.triggers.length < this.options.kills) await this.runUntilKill();
+    await this.finish();
     const kills = Object.fromEntries(
-      TRIGGERS.map((each) => [each, this.moments.filter((trigger) => trigger === each).length]),
+      TRIGGERS.map((each) => [each, this.triggers.filter((trigger) => trigger === each).length]),
     ) as Record<Trigger, number>;
     const { committed: commits, compactions, deletions } = this;
-    const records = this.kept.reduce((sum, { records }) => sum + records.count, 0);
+    const records = this.partitions.reduce((sum, { records }) => sum + records.count, 0);
     return { kills, records, commits, compactions, deletions };
   }
 
   private async setUp(client: ClusterClient): Promise<void> {
     for (const topic of TOPICS) {
-      const { name, partitions, writersPerPartition, keeping: retention, configs } = topic;
+      const { name, partitions, writersPerPartition, retention, configs } = topic;
       await createTopic(client, name, partitions, configs);
       for (let partition = 0; partition < partitions; partition++) {
-        const records = new KeptRecords(`${name}-${partition}`, retention);
-        this.kept.push({ topic: name, partition, records });
+        const records = new AcknowledgedRecords(`${name}-${partition}`, retention);
+        this.partitions.push({ topic: name, partition, records });
         for (let id = 0; id < writersPerPartition; id++) {
-          const producer = await client.ask(InitProducerId, {
+          const producer = await client.request(InitProducerId, {
             transactionalId: null,
             transactionTimeoutMs: 60_000,
           });
@@ -175,8 +179,8 @@ class KillRounds {
               topic: name,
               partition,
               producer,
-              random: new SeededRandom(this.whole(1, 1e9)),
-              kept: records,
+              random: new SeededRandom(this.randomInteger(1, 1e9)),
+              ledger: records,
               onAcknowledged: (count) => this.onAcknowledged(count),
             }),
           );
@@ -187,16 +191,16 @@ class KillRounds {
   }
 
   /** Starts the node, checks its data, puts it under load, and kills it. */
-  private async live(): Promise<void> {
-    const trigger = TRIGGERS[this.whole(0, TRIGGERS.length - 1)];
-    if (trigger === "start") return await this.dieStarting();
+  private async runUntilKill(): Promise<void> {
+    const trigger = TRIGGERS[this.randomInteger(0, TRIGGERS.length - 1)];
+    if (trigger === "start") return await this.killDuringRecovery();
     await using node = await this.start();
     await node.withClient(async (client) => {
       await this.check(client);
       await this.changeTopics(client);
     });
     const records = Promise.withResolvers<void>();
-    let remaining = this.whole(...RECORDS_PER_RUN);
+    let remaining = this.randomInteger(...RECORDS_PER_RUN);
     this.onAcknowledged = (count) => {
       remaining -= count;
       if (remaining <= 0) records.resolve();
@@ -207,23 +211,23 @@ class KillRounds {
     await Promise.race([load, trigger === "records" ? records.promise : node.logged(trigger)]);
     await this.delay();
     isKilled = true;
-    this.moments.push(trigger);
+    this.triggers.push(trigger);
     await node.kill();
     await load;
     this.count(node);
   }
 
   /** Kills the node while it recovers from the previous kill. */
-  private async dieStarting(): Promise<void> {
-    const { dataFolder: dataDirectory } = this.options;
-    await using node = await NodeProcess.launch({ dataFolder: dataDirectory, settings: SETTINGS });
+  private async killDuringRecovery(): Promise<void> {
+    const { dataDirectory } = this.options;
+    await using node = await NodeProcess.launch({ dataDirectory, settings: SETTINGS });
     await node.logged("recovering logs after an unclean shutdown");
     await this.delay();
-    this.moments.push("start");
+    this.triggers.push("start");
   }
 
   private delay(): Promise<void> {
-    return new Promise((resolve) => setTimeout(resolve, this.whole(0, DELAY_MS_MAX)));
+    return new Promise((resolve) => setTimeout(resolve, this.randomInteger(0, DELAY_MS_MAX)));
   }
 
   private count({ log }: NodeProcess): void {
@@ -269,28 +273,32 @@ class KillRounds {
 
   /** Creates a topic and deletes an older one. */
   private async changeTopics(client: ClusterClient): Promise<void> {
-    const name = `temp-${this.moments.length}`;
+    const name = `temp-${this.triggers.length}`;
     await createTopic(client, name, 1, {});
-    this.made.add(name);
-    if (this.made.size <= 2) return;
-    const [oldest] = this.made;
-    const { responses } = await client.ask(DeleteTopics, {
+    this.createdTopics.add(name);
+    if (this.createdTopics.size <= 2) return;
+    const [oldest] = this.createdTopics;
+    const { responses } = await client.request(DeleteTopics, {
       topics: [{ name: oldest }],
       timeoutMs: 30_000,
     });
     requireNoError(responses[0].errorCode, responses[0].errorMessage);
-    this.made.delete(oldest);
+    this.createdTopics.delete(oldest);
   }
 
   /** Checks that all acknowledged data exists exactly once and in order. */
   private async check(client: ClusterClient): Promise<void> {
     const { topics } = await client.metadata(null);
-    const expected = ["__consumer_offsets", ...TOPICS.map(({ name }) => name), ...this.made];
+    const expected = [
+      "__consumer_offsets",
+      ...TOPICS.map(({ name }) => name),
+      ...this.createdTopics,
+    ];
     assertEquals(topics.map(({ name }) => name!).sort(), expected.sort());
     const found = (await committedOffsets(client, GROUP)).get("kept-0")?.offset ?? -1;
     assert(found === this.committed || found === this.committed + 1, `committed: ${found}`);
     this.committed = found;
-    for (const { topic, partition, records } of this.kept) {
+    for (const { topic, partition, records } of this.partitions) {
       const start = await listOffset(client, topic, partition, EARLIEST);
       const read = await readPartition(client, topic, partition, start);
       // Retention may have advanced the start offset during the read.
@@ -304,7 +312,7 @@ class KillRounds {
    * Retries the batches that were in flight at the last kill, and checks the data after a graceful
    * shutdown.
    */
-  private async end(): Promise<void> {
+  private async finish(): Promise<void> {
     this.onAcknowledged = () => {};
     {
       await using node = await this.start();
@@ -329,7 +337,7 @@ async function createTopic(
   numPartitions: number,
   configs: Readonly<Record<string, string>>,
 ): Promise<void> {
-  const { topics } = await client.ask(CreateTopics, {
+  const { topics } = await client.request(CreateTopics, {
     topics: [{
       name,
       numPartitions,

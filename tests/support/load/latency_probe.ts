@@ -6,7 +6,7 @@
  */
 import type { FromProbe, ToProbe } from "./latency_probe_worker.ts";
 
-export interface Answers {
+export interface LatencyStats {
   /** The number of responses. A node that stalls for the whole period returns only one. */
   readonly count: number;
   /**
@@ -17,14 +17,14 @@ export interface Answers {
   readonly longestMs: number;
 }
 
-export class AnswerProbe implements AsyncDisposable {
+export class LatencyProbe implements AsyncDisposable {
   private readonly messages: FromProbe[] = [];
-  private arrived: () => void = () => {};
+  private onMessage: () => void = () => {};
 
   private constructor(private readonly worker: Worker) {
     worker.onmessage = ({ data }: MessageEvent<FromProbe>) => {
       this.messages.push(data);
-      this.arrived();
+      this.onMessage();
     };
   }
 
@@ -32,11 +32,11 @@ export class AnswerProbe implements AsyncDisposable {
    * Resolves after the first response from the node at `host:port` (Takhin or Kafka). Throws if
    * there is none.
    */
-  static async start(address: string): Promise<AnswerProbe> {
+  static async start(address: string): Promise<LatencyProbe> {
     const module = new URL("./latency_probe_worker.ts", import.meta.url);
-    const probe = new AnswerProbe(new Worker(module, { type: "module", name: "latency probe" }));
+    const probe = new LatencyProbe(new Worker(module, { type: "module", name: "latency probe" }));
     try {
-      await probe.ask({ address });
+      await probe.request({ address });
       return probe;
     } catch (error) {
       probe.worker.terminate();
@@ -44,9 +44,11 @@ export class AnswerProbe implements AsyncDisposable {
     }
   }
 
-  private async ask(command: ToProbe): Promise<Answers> {
+  private async request(command: ToProbe): Promise<LatencyStats> {
     this.worker.postMessage(command);
-    while (this.messages.length === 0) await new Promise<void>((resolve) => this.arrived = resolve);
+    while (this.messages.length === 0) {
+      await new Promise<void>((resolve) => this.onMessage = resolve);
+    }
     const message = this.messages.shift()!;
     if ("failure" in message) throw new Error(`the probe got no response: ${message.failure}`);
     return message;
@@ -56,8 +58,8 @@ export class AnswerProbe implements AsyncDisposable {
    * Returns the statistics since the start or the previous call, after waiting for the in-flight
    * request. Calls must not overlap. Throws if the node has closed the connection.
    */
-  answers(): Promise<Answers> {
-    return this.ask("stats");
+  stats(): Promise<LatencyStats> {
+    return this.request("stats");
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,16 +1,16 @@
 import { assert, assertRejects } from "../../../lib/testing/assert.ts";
-import { AnswerProbe } from "./latency_probe.ts";
+import { LatencyProbe } from "./latency_probe.ts";
 import { NodeProcess } from "../node_process.ts";
-import { TemporaryFolder } from "../temporary_directory.ts";
+import { TemporaryDirectory } from "../temporary_directory.ts";
 
 Deno.test("LatencyProbe: counts responses and measures how long a node stalled", async () => {
-  await using directory = await TemporaryFolder.make();
-  await using node = await NodeProcess.start({ dataFolder: directory.path });
-  await using probe = await AnswerProbe.start(node.address);
-  const first = await probe.answers();
+  await using directory = await TemporaryDirectory.create();
+  await using node = await NodeProcess.start({ dataDirectory: directory.path });
+  await using probe = await LatencyProbe.start(node.address);
+  const first = await probe.stats();
   assert(first.count >= 1 && first.medianMs <= first.longestMs, JSON.stringify(first));
   Deno.kill(node.pid, "SIGSTOP");
-  const stats = probe.answers();
+  const stats = probe.stats();
   const stallMs = 300;
   await new Promise((resolve) => setTimeout(resolve, stallMs));
   Deno.kill(node.pid, "SIGCONT");
@@ -18,5 +18,5 @@ Deno.test("LatencyProbe: counts responses and measures how long a node stalled",
   assert(count <= 2, `${count} responses from a stalled node`);
   assert(longestMs > stallMs / 2, `${longestMs}`);
   await node.kill();
-  await assertRejects(() => probe.answers(), Error, "the probe got no response");
+  await assertRejects(() => probe.stats(), Error, "the probe got no response");
 });

@@ -2,14 +2,14 @@
 import { parseAddress } from "../../../client/cluster.ts";
 import { ClientConnection } from "../../../peers/connection.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";
-import type { Answers } from "./latency_probe.ts";
+import type { LatencyStats } from "./latency_probe.ts";
 
 /**
  * The first message is the address, which is acknowledged after the node's first response. Later
  * messages request statistics.
  */
 export type ToProbe = { readonly address: string } | "stats";
-export type FromProbe = Answers | { readonly failure: string };
+export type FromProbe = LatencyStats | { readonly failure: string };
 
 const PERIOD_MS = 50;
 /** Both Kafka and Takhin support this version. */

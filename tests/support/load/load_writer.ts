@@ -7,7 +7,7 @@ import { ErrorCode } from "../../../protocol/errors.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
 import { Compression } from "../../../protocol/records/compression/compression.ts";
-import { idOf, type KeptRecords, type SentRecord } from "./acknowledged_records.ts";
+import { type AcknowledgedRecords, idOf, type SentRecord } from "./acknowledged_records.ts";
 
 /** The limit for an idempotent producer. */
 const IN_FLIGHT_MAX = 5;
@@ -35,7 +35,7 @@ export interface LoadWriterOptions {
   readonly partition: number;
   readonly producer: { readonly producerId: number; readonly producerEpoch: number };
   readonly random: Random;
-  readonly kept: KeptRecords;
+  readonly ledger: AcknowledgedRecords;
   readonly onAcknowledged: (records: number) => void;
   /** Awaited before each new batch, so that the writer does not starve other work of CPU. */
   readonly pace?: () => Promise<void>;
@@ -57,14 +57,14 @@ export class LoadWriter {
   constructor(private readonly options: LoadWriterOptions) {}
 
   private nextRecord(): SentRecord {
-    const { id, random, kept: ledger } = this.options;
+    const { id, random, ledger } = this.options;
     const randomInteger = (below: number) => Math.floor(random.fraction() * below);
     const number = this.nextNumber++;
     const key = new TextEncoder().encode(`key-${randomInteger(KEYS)}`).toBase64();
     const isTombstone = randomInteger(TOMBSTONE_EVERY) === 0;
     const value = isTombstone ? null : random.bytes(randomInteger(RECORD_BYTES_MAX)).toBase64();
     const record = { writer: id, number, key, value };
-    ledger.note(record);
+    ledger.addSent(record);
     return record;
   }
 
@@ -110,7 +110,7 @@ export class LoadWriter {
   }
 
   private async deliver(connection: ClientConnection, batch: Batch): Promise<void> {
-    const { topic, partition, kept: ledger, onAcknowledged } = this.options;
+    const { topic, partition, ledger, onAcknowledged } = this.options;
     const { records, sent } = batch;
     const response = await connection.request(Produce, PRODUCE_VERSION, {
       acks: -1,
@@ -126,7 +126,7 @@ export class LoadWriter {
     assertEquals(this.pending.indexOf(batch), this.failed, "batches are acknowledged in order");
     this.pending.splice(this.failed, 1);
     this.hasWritten = true;
-    if (!isDuplicate) sent.forEach((record, i) => ledger.place(idOf(record), baseOffset + i));
+    if (!isDuplicate) sent.forEach((record, i) => ledger.setOffset(idOf(record), baseOffset + i));
     onAcknowledged(sent.length);
   }
 }

@@ -3,11 +3,11 @@
  * brokers, with a controller that the test operates. Random histories run in `tests/sim/` instead.
  */
 import { alterPartition } from "../../../cluster/controller/alter_partition.ts";
-import type { Decide } from "../../../cluster/controller/operation.ts";
+import type { ControllerOperation } from "../../../cluster/controller/operation.ts";
 import { requestOf, TestCluster } from "../../../cluster/testing/test_cluster.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { MemoryFiles } from "../../../lib/testing/memory_files.ts";
-import { PeerGoneError } from "../../../peers/peer_gone.ts";
+import { PeerUnreachableError } from "../../../peers/peer_gone.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import {
   AlterPartitionRequest,
@@ -38,11 +38,11 @@ export class ReplicaCluster {
   readonly nodes = new Map<number, ReplicaNode>();
   readonly logger = new LogRecorder();
   /** Returns a promise that delays a response in transit, or null to deliver it immediately. */
-  holdAnswer: (from: number, to: number, response: unknown) => Promise<void> | null = () => null;
+  delayResponse: (from: number, to: number, response: unknown) => Promise<void> | null = () => null;
   /** Nodes whose broker session has expired. */
-  readonly silent = new Set<number>();
+  readonly expiredSessions = new Set<number>();
   /** Partitioned links, as `FROM-TO`. Messages on them are delayed until `heal`. */
-  private readonly cuts = new Map<string, PromiseWithResolvers<void>>();
+  private readonly blockedLinks = new Map<string, PromiseWithResolvers<void>>();
   private readonly disks = new Map<number, MemoryFiles>();
 
   constructor(private readonly options: ReplicaClusterOptions = {}) {
@@ -64,7 +64,7 @@ export class ReplicaCluster {
     this.nodes.set(id, node);
     await node.start(this.controller.records);
     this.controller.heartbeat(id);
-    this.inform();
+    this.publishMetadata();
   }
 
   /** Kills a node. Its connections close immediately, but the controller does not fence it yet. */
@@ -79,56 +79,58 @@ export class ReplicaCluster {
 
   fence(id: number): void {
     this.controller.fence(id);
-    this.inform();
+    this.publishMetadata();
   }
 
   /** Runs a controller operation, and publishes the new metadata to the nodes. */
-  decide<R>(operation: Decide<R>): R {
-    const response = this.controller.decide(operation);
-    this.inform();
+  submit<R>(operation: ControllerOperation<R>): R {
+    const response = this.controller.submit(operation);
+    this.publishMetadata();
     return response;
   }
 
   /** Publishes the controller's metadata to all running nodes. */
-  inform(): void {
+  publishMetadata(): void {
     for (const node of this.nodes.values()) node.follow(this.controller.records);
   }
 
   createTopic(name: string, replicas: number[][], configs: Record<string, string> = {}): void {
     this.controller.createTopic(name, replicas, configs);
-    this.inform();
+    this.publishMetadata();
   }
 
   /** Blocks messages from one node to another until `heal`. */
-  cut(from: number, to: number): void {
-    if (!this.cuts.has(`${from}-${to}`)) this.cuts.set(`${from}-${to}`, Promise.withResolvers());
+  blockLink(from: number, to: number): void {
+    if (!this.blockedLinks.has(`${from}-${to}`)) {
+      this.blockedLinks.set(`${from}-${to}`, Promise.withResolvers());
+    }
   }
 
   isolate(id: number): void {
     for (const other of this.disks.keys()) {
       if (other === id) continue;
-      this.cut(id, other);
-      this.cut(other, id);
+      this.blockLink(id, other);
+      this.blockLink(other, id);
     }
   }
 
   heal(): void {
-    for (const { resolve } of this.cuts.values()) resolve();
-    this.cuts.clear();
+    for (const { resolve } of this.blockedLinks.values()) resolve();
+    this.blockedLinks.clear();
   }
 
   private linksOf(from: number): NodeLinks {
     return {
-      ask: (to, api, body) => this.ask(from, to, api, body),
-      isInSession: () => !this.silent.has(from),
+      request: (to, api, body) => this.request(from, to, api, body),
+      isInSession: () => !this.expiredSessions.has(from),
       alterPartition: async (request) => {
         const node = this.nodes.get(from);
-        await this.travel(from, 0);
-        if (this.nodes.get(from) !== node) throw new PeerGoneError("the sender was killed");
+        await this.transmit(from, 0);
+        if (this.nodes.get(from) !== node) throw new PeerUnreachableError("the sender was killed");
         const version = parseVersions(AlterPartitionRequest.versions).max;
         try {
           const decoded = requestOf(AlterPartitionRequest, request);
-          const response = this.decide((context) => alterPartition(decoded, version, context));
+          const response = this.submit((context) => alterPartition(decoded, version, context));
           return requestOf(AlterPartitionResponse, response);
         } catch (error) {
           if (!(error instanceof KafkaError)) throw error;
@@ -138,7 +140,7 @@ export class ReplicaCluster {
     };
   }
 
-  private async ask<Q extends Fields, S extends Fields>(
+  private async request<Q extends Fields, S extends Fields>(
     from: number,
     to: number,
     api: Api<Q, S>,
@@ -149,29 +151,29 @@ export class ReplicaCluster {
     const sender = this.nodes.get(from);
     const target = this.nodes.get(to);
     if (sender === undefined || target === undefined) {
-      throw new PeerGoneError(`node ${to} is not running`);
+      throw new PeerUnreachableError(`node ${to} is not running`);
     }
     const delivery = (async () => {
-      await this.travel(from, to);
-      const response = withBytes(await target.answer(from, api, version, request));
-      await this.travel(to, from);
-      await this.holdAnswer(to, from, response);
+      await this.transmit(from, to);
+      const response = withBytes(await target.handle(from, api, version, request));
+      await this.transmit(to, from);
+      await this.delayResponse(to, from, response);
       return requestOf(api.response, response, version) as Decoded<Message<S>>;
     })();
     delivery.catch(() => {}); // The caller may have timed out.
     const timeout = Promise.withResolvers<never>();
     const timer = this.clock.schedule(REQUEST_MS_MAX, () => {
-      timeout.reject(new PeerGoneError(`request to node ${to} timed out`));
+      timeout.reject(new PeerUnreachableError(`request to node ${to} timed out`));
     });
     try {
-      return await Promise.race([delivery, target.gone, sender.gone, timeout.promise]);
+      return await Promise.race([delivery, target.killed, sender.killed, timeout.promise]);
     } finally {
       timer.cancel();
     }
   }
 
-  private async travel(from: number, to: number): Promise<void> {
-    await this.cuts.get(`${from}-${to}`)?.promise;
+  private async transmit(from: number, to: number): Promise<void> {
+    await this.blockedLinks.get(`${from}-${to}`)?.promise;
   }
 
   /** Runs all work that can finish without advancing the clock. */
@@ -180,7 +182,7 @@ export class ReplicaCluster {
       if (iterations === ITERATIONS_MAX) throw new Error("the nodes never became idle");
       const before = this.progress;
       this.clock.advance(0);
-      for (const node of [...this.nodes.values()]) node.endTurn();
+      for (const node of [...this.nodes.values()]) node.endIteration();
       await settle();
       quiet = this.progress === before ? quiet + 1 : 0;
     }

@@ -12,7 +12,7 @@ import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { Pacer } from "../../../lib/async/pacer.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
-import { PeerGoneError } from "../../../peers/peer_gone.ts";
+import { PeerUnreachableError } from "../../../peers/peer_gone.ts";
 import { codeOf } from "../../../protocol/errors.ts";
 import type { MetadataRecord } from "../../../protocol/metadata_records/mod.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../../protocol/schema/schema.ts";
@@ -23,7 +23,7 @@ import { WaitingFetches } from "../../../broker/fetch/waiting_fetch.ts";
 import { fetch } from "../../../broker/handlers/01_fetch.ts";
 import { listOffsets } from "../../../broker/handlers/02_list_offsets.ts";
 import { offsetForLeaderEpoch } from "../../../broker/handlers/23_offset_for_leader_epoch.ts";
-import { NodeCounts } from "../../../broker/metrics/node_counters.ts";
+import { NodeCounters } from "../../../broker/metrics/node_counters.ts";
 import { Client } from "../../../broker/network/client.ts";
 import type { Services } from "../../../broker/dispatch/services.ts";
 
@@ -33,7 +33,7 @@ export const LISTENER = "PLAINTEXT";
 
 /** A node's connections to the other brokers and the controller. */
 export interface NodeLinks {
-  readonly ask: <Q extends Fields, S extends Fields>(
+  readonly request: <Q extends Fields, S extends Fields>(
     to: number,
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
@@ -59,20 +59,20 @@ export class ReplicaNode {
   readonly replicas: ReplicaManager;
   image = EMPTY_IMAGE;
   /** Rejects when the node is killed. */
-  readonly gone: Promise<never>;
-  private readonly end = Promise.withResolvers<never>();
+  readonly killed: Promise<never>;
+  private readonly termination = Promise.withResolvers<never>();
   private readonly services: Services;
   private readonly clients = new Map<number, { client: Client; last: Promise<unknown> }>();
   private later: (() => void)[] = [];
   private isStarted = false;
-  private isOver = false;
+  private isKilled = false;
 
   constructor(readonly options: ReplicaNodeOptions) {
     const { id, brokerEpoch, files, clock, logger, links, configs = {} } = options;
     this.id = id;
     this.brokerEpoch = brokerEpoch;
-    this.gone = this.end.promise;
-    this.gone.catch(() => {});
+    this.killed = this.termination.promise;
+    this.killed.catch(() => {});
     this.logs = new TestManager(files, ["/data"], 1000, { clock });
     const config = new BrokerConfig(new Map(Object.entries(configs)));
     const { manager: logs } = this.logs;
@@ -88,7 +88,7 @@ export class ReplicaNode {
       pacer,
       later,
       assign: () => Promise.resolve(),
-      brokers: { ask: links.ask },
+      brokers: { request: links.request },
       isInSession: links.isInSession,
       alterPartition: links.alterPartition,
     });
@@ -101,7 +101,7 @@ export class ReplicaNode {
       logger,
       logs,
       replicas: this.replicas,
-      counts: new NodeCounts(),
+      counts: new NodeCounters(),
       authorizer: null,
       fetchSessions: new FetchSessions({
         clock,
@@ -133,20 +133,20 @@ export class ReplicaNode {
   }
 
   partition(topic: string, index = 0): Partition | undefined {
-    return this.isOver ? undefined : this.replicas.find(topic, index);
+    return this.isKilled ? undefined : this.replicas.find(topic, index);
   }
 
   /** Runs the work that was deferred to the end of the event loop iteration. */
-  endTurn(): void {
-    this.logs.endTurn();
+  endIteration(): void {
+    this.logs.endIteration();
     const { later } = this;
     this.later = [];
     for (const run of later) run();
-    this.logs.endTurn();
+    this.logs.endIteration();
   }
 
   /** Handles a request. As in a broker, requests from the same node are handled one at a time. */
-  async answer<Q extends Fields, S extends Fields>(
+  async handle<Q extends Fields, S extends Fields>(
     from: number,
     api: Api<Q, S>,
     version: number,
@@ -160,11 +160,11 @@ export class ReplicaNode {
       this.clients.set(from, connection = { client, last: Promise.resolve() });
     }
     const { client, last } = connection;
-    client.asksNext();
+    client.onRequestQueued();
     const { services } = this;
     const context: RequestContext = { services, client, clientId: null, version, throttle: null };
     const response = last.then(async () => {
-      if (this.isOver) throw new PeerGoneError("the node was killed");
+      if (this.isKilled) throw new PeerUnreachableError("the node was killed");
       try {
         return await handler.handle(request, context);
       } catch (error) {
@@ -177,14 +177,14 @@ export class ReplicaNode {
 
   /** Closes the connection from a node that was killed. */
   disconnected(from: number): void {
-    this.clients.get(from)?.client.left();
+    this.clients.get(from)?.client.markDisconnected();
     this.clients.delete(from);
   }
 
   /** Kills the node. Its written files are preserved. */
   kill(): void {
-    this.isOver = true;
-    this.end.reject(new PeerGoneError("the node was killed"));
+    this.isKilled = true;
+    this.termination.reject(new PeerUnreachableError("the node was killed"));
     this.replicas.stop();
     this.logs.manager.abandon();
   }

@@ -158,9 +158,9 @@ Deno.test("consumer: poll() fails without a committed offset or a reset policy",
 
 /** Writes a record to t-0 in a new transaction, and returns the function that ends the transaction. */
 async function beginTransaction(cluster: ClusterClient, transactionalId: string, value: string) {
-  const { producerId, producerEpoch } = await cluster.retrying(async () => {
-    await cluster.ask(FindCoordinator, { keyType: 1, coordinatorKeys: [transactionalId] });
-    const response = await cluster.ask(InitProducerId, {
+  const { producerId, producerEpoch } = await cluster.withRetries(async () => {
+    await cluster.request(FindCoordinator, { keyType: 1, coordinatorKeys: [transactionalId] });
+    const response = await cluster.request(InitProducerId, {
       transactionalId,
       transactionTimeoutMs: 60_000,
     });
@@ -174,7 +174,7 @@ async function beginTransaction(cluster: ClusterClient, transactionalId: string,
     transactional: true,
   });
   const { topicId } = await cluster.topic("t");
-  const { responses } = await cluster.askLeader("t", 0, Produce, {
+  const { responses } = await cluster.sendToLeader("t", 0, Produce, {
     transactionalId,
     acks: -1,
     timeoutMs: LONG_MS,
@@ -183,7 +183,7 @@ async function beginTransaction(cluster: ClusterClient, transactionalId: string,
   requireNoError(responses[0].partitionResponses[0].errorCode);
   return async (committed: boolean) => {
     const request = { transactionalId, producerId, producerEpoch, committed };
-    requireNoError((await cluster.ask(EndTxn, request)).errorCode);
+    requireNoError((await cluster.request(EndTxn, request)).errorCode);
   };
 }
 

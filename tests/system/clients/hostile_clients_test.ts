@@ -13,7 +13,7 @@ import { ApiVersions } from "../../../protocol/messages/18_api_versions.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { NodeProcess } from "../../support/node_process.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 const MIB = 1024 * 1024;
 
@@ -40,7 +40,7 @@ const RECORD_BYTES = 64 * 1024;
 const FETCH_VERSION = 12;
 
 async function createTopic(client: ClusterClient): Promise<void> {
-  await client.ask(CreateTopics, {
+  await client.request(CreateTopics, {
     topics: [{ name: TOPIC, numPartitions: 2, replicationFactor: 1 }],
     timeoutMs: 30_000,
   });
@@ -71,7 +71,7 @@ class GoodClient {
 
   constructor(private readonly client: ClusterClient) {}
 
-  async isServed(): Promise<void> {
+  async assertServed(): Promise<void> {
     const value = new TextEncoder().encode(`good ${this.count}`);
     const producer = new Producer(this.client, { topic: TOPIC });
     await producer.start();
@@ -177,15 +177,15 @@ async function warmUp(
 }
 
 Deno.test("hostile connections are closed with a logged reason and use bounded memory", async (t) => {
-  await using directory = await TemporaryFolder.make();
-  await using node = await NodeProcess.start({ dataFolder: directory.path });
+  await using directory = await TemporaryDirectory.create();
+  await using node = await NodeProcess.start({ dataDirectory: directory.path });
   using client = node.client();
   const good = new GoodClient(client);
   const random = new SeededRandom(20);
   const open: WireClient[] = [];
 
   await warmUp(node, client, random);
-  await good.isServed();
+  await good.assertServed();
   const warmBytes = await node.residentBytes();
   let expectedClosed = WARM_UP_CONNECTIONS;
   const growth: string[] = [];
@@ -194,9 +194,9 @@ Deno.test("hostile connections are closed with a logged reason and use bounded m
   const step = (name: string, run: () => Promise<void>) =>
     t.step(name, async () => {
       const running = run();
-      await good.isServed();
+      await good.assertServed();
       await running;
-      await good.isServed();
+      await good.assertServed();
       const grown = await node.residentBytes() - warmBytes;
       growth.push(`${name}: ${(grown / MIB).toFixed(1)}`);
       assertLess(grown, GROWTH_BYTES_MAX);
@@ -237,7 +237,7 @@ Deno.test("hostile connections are closed with a logged reason and use bounded m
   await node.loggedWhere(({ message }) =>
     message === "connection closed" && ++count === expectedClosed
   );
-  await good.isServed();
+  await good.assertServed();
   assertEquals(await node.stop(), 0);
   const reasons = closeReasons(node);
   assertEquals(reasons.length, expectedClosed);
@@ -246,9 +246,9 @@ Deno.test("hostile connections are closed with a logged reason and use bounded m
 });
 
 Deno.test("a connection that is idle for connections.max.idle.ms is closed with that reason", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   await using node = await NodeProcess.start({
-    dataFolder: directory.path,
+    dataDirectory: directory.path,
     settings: { "connections.max.idle.ms": "500" },
   });
   await node.withClient(async (client) => {

@@ -3,7 +3,7 @@ import { type Consumer, type Kafka, Partitioners } from "kafkajs";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { kafkaJs } from "../../support/kafkajs.ts";
 import { NodeProcess } from "../../support/node_process.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 const TOPIC = "work";
 const GROUP = "workers";
@@ -61,7 +61,7 @@ class ConditionWaiter {
   private readonly waiting = new Set<() => void>();
   readonly notify = () => this.waiting.forEach((check) => check());
 
-  holds(what: string, condition: () => boolean): Promise<void> {
+  waitFor(what: string, condition: () => boolean): Promise<void> {
     return new Promise((resolve, reject) => {
       const end = (settle: () => void) => {
         clearTimeout(timer);
@@ -94,13 +94,13 @@ async function produce(kafka: Kafka, from: number, count: number): Promise<strin
 const sorted = (values: Iterable<string>) => [...values].sort((a, b) => Number(a) - Number(b));
 
 Deno.test("kafkajs: a group rebalances and resumes from its offsets after joins, leaves and restarts", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const waiter = new ConditionWaiter();
   const all: string[] = [];
   const workers: Worker[] = [];
   const seen = () => workers.flatMap((worker) => worker.seen);
   const awaitAllConsumed = (what: string) =>
-    waiter.holds(what, () => new Set(seen()).size === all.length);
+    waiter.waitFor(what, () => new Set(seen()).size === all.length);
   const shares = () => workers.map(({ partitions }) => partitions.length).filter((n) => n > 0);
   const add = async (kafka: Kafka) => {
     const worker = new Worker(kafka, waiter.notify);
@@ -110,7 +110,10 @@ Deno.test("kafkajs: a group rebalances and resumes from its offsets after joins,
   };
 
   {
-    await using node = await NodeProcess.start({ dataFolder: directory.path, settings: SETTINGS });
+    await using node = await NodeProcess.start({
+      dataDirectory: directory.path,
+      settings: SETTINGS,
+    });
     const kafka = kafkaJs(node.address, RETRIES);
     const admin = kafka.admin();
     await admin.connect();
@@ -120,14 +123,14 @@ Deno.test("kafkajs: a group rebalances and resumes from its offsets after joins,
     await awaitAllConsumed("the first records");
     const second = await add(kafka);
     await add(kafka);
-    await waiter.holds(
+    await waiter.waitFor(
       "an even assignment across three members",
       () => shares().join() === "2,2,2",
     );
     all.push(...await produce(kafka, 60, 60));
     await awaitAllConsumed("records after two more members joined");
     await second.stop();
-    await waiter.holds("an even assignment across two members", () => shares().join() === "3,3");
+    await waiter.waitFor("an even assignment across two members", () => shares().join() === "3,3");
     all.push(...await produce(kafka, 120, 60));
     await awaitAllConsumed("records after a member left");
     assertEquals(sorted(seen()), all, "no duplicates if members leave gracefully");
@@ -141,7 +144,7 @@ Deno.test("kafkajs: a group rebalances and resumes from its offsets after joins,
     assertEquals(await node.stop(), 0);
   }
 
-  await using node = await NodeProcess.start({ dataFolder: directory.path, settings: SETTINGS });
+  await using node = await NodeProcess.start({ dataDirectory: directory.path, settings: SETTINGS });
   const kafka = kafkaJs(node.address, RETRIES);
   all.push(...await produce(kafka, 180, 60));
   await add(kafka);

@@ -10,7 +10,7 @@ import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { kafkaJs, kafkaJsRead } from "../../support/kafkajs.ts";
 import { NodeProcess } from "../../support/node_process.ts";
 import { readPartition, type ReadRecord } from "../../support/records.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 const BASE_TIME_MS = 1_700_000_000_000;
 
@@ -18,8 +18,8 @@ const BASE_TIME_MS = 1_700_000_000_000;
 async function withNode(
   run: (node: NodeProcess, kafka: ReturnType<typeof kafkaJs>) => Promise<void>,
 ): Promise<void> {
-  await using directory = await TemporaryFolder.make();
-  await using node = await NodeProcess.start({ dataFolder: directory.path });
+  await using directory = await TemporaryDirectory.create();
+  await using node = await NodeProcess.start({ dataDirectory: directory.path });
   await run(node, kafkaJs(node.address));
   assertEquals(await node.stop(), 0);
   assertEquals(node.log.filter(({ level }) => level !== "info"), []);

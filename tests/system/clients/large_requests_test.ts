@@ -5,13 +5,13 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { CreateAcls } from "../../../protocol/messages/30_create_acls.ts";
 import { DeleteAcls } from "../../../protocol/messages/31_delete_acls.ts";
-import { NAMED_MAX } from "../../../broker/dispatch/api_handler.ts";
+import { REQUEST_ELEMENTS_MAX } from "../../../broker/dispatch/api_handler.ts";
 import { API_TABLE } from "../../../broker/dispatch/api_table.ts";
 import { LargeRequestNode, USERS } from "../../support/load/large_request_node.ts";
 import { largeRequests, resourceNames } from "../../support/load/large_requests.ts";
 import { OperationMeter, type Work } from "../../../lib/testing/operation_meter.ts";
 
-const LARGE = Deno.env.get("LARGE_REQUESTS") === "limit" ? NAMED_MAX : 2400;
+const LARGE = Deno.env.get("LARGE_REQUESTS") === "limit" ? REQUEST_ELEMENTS_MAX : 2400;
 const SMALL = LARGE / 4;
 
 /** Linear work grows by a factor of 4 between the two sizes, and quadratic work by a factor of 16. */
@@ -44,7 +44,7 @@ const ATOMIC_CASES = [
 
 function problemOf(name: string, small: Work, large: Work): string | null {
   const isAtomic = ATOMIC_CASES.some((each) => each.test(name));
-  const isAtLimit = LARGE === NAMED_MAX;
+  const isAtLimit = LARGE === REQUEST_ELEMENTS_MAX;
   if (
     !(isAtomic && isAtLimit) && large.total > small.total * GROWTH_MAX + BACKGROUND_OPERATIONS_MAX
   ) {

@@ -16,7 +16,7 @@ import {
   type CompressionId,
 } from "../../../protocol/records/compression/compression.ts";
 import { NodeProcess } from "../../support/node_process.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 const TOPIC = "limited";
 const PRODUCE_VERSION = 12;
@@ -26,8 +26,8 @@ async function withNode(
   settings: Readonly<Record<string, string>>,
   run: (node: NodeProcess) => Promise<void>,
 ): Promise<void> {
-  await using directory = await TemporaryFolder.make();
-  await using node = await NodeProcess.start({ dataFolder: directory.path, settings });
+  await using directory = await TemporaryDirectory.create();
+  await using node = await NodeProcess.start({ dataDirectory: directory.path, settings });
   await run(node);
   assertEquals(await node.stop(), 0);
 }
@@ -36,7 +36,7 @@ async function createTopic(
   client: ClusterClient,
   configs: Readonly<Record<string, string>> = {},
 ): Promise<void> {
-  const { topics } = await client.ask(CreateTopics, {
+  const { topics } = await client.request(CreateTopics, {
     topics: [{
       name: TOPIC,
       numPartitions: 1,
@@ -92,7 +92,7 @@ Deno.test("message.max.bytes and max.message.bytes limit the compressed size of 
       const { responses } = await client.request(Produce, PRODUCE_VERSION, zeros);
       assertEquals(responses[0].partitionResponses[0].errorCode, ErrorCode.NONE);
 
-      await cluster.ask(IncrementalAlterConfigs, {
+      await cluster.request(IncrementalAlterConfigs, {
         resources: [{
           resourceType: 2,
           resourceName: TOPIC,
@@ -164,9 +164,9 @@ Deno.test({
   name: "at the open file limit, existing clients are served and new clients wait",
   ignore: Deno.build.os === "windows", // Windows has no such limit.
   async fn() {
-    await using directory = await TemporaryFolder.make();
+    await using directory = await TemporaryDirectory.create();
     await using node = await NodeProcess.start({
-      dataFolder: directory.path,
+      dataDirectory: directory.path,
       through: ["sh", "-c", `ulimit -n ${DESCRIPTORS} && exec "$0" "$@"`],
     });
     using first = await WireClient.connect(node.port);

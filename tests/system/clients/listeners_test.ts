@@ -10,7 +10,7 @@ import { ApiVersions } from "../../../protocol/messages/18_api_versions.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { DescribeCluster } from "../../../protocol/messages/60_describe_cluster.ts";
 import { NodeProcess } from "../../support/node_process.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 const SETTINGS = {
   "listeners": "INSIDE://127.0.0.1:0,OUTSIDE://127.0.0.1:0,CONTROLLER://127.0.0.1:0",
@@ -20,8 +20,8 @@ const SETTINGS = {
   "controller.listener.names": "CONTROLLER",
 };
 
-async function start(directory: TemporaryFolder) {
-  const node = await NodeProcess.start({ dataFolder: directory.path, settings: SETTINGS });
+async function start(directory: TemporaryDirectory) {
+  const node = await NodeProcess.start({ dataDirectory: directory.path, settings: SETTINGS });
   const { listeners } = await node.logged("takhin is ready");
   const ports = new Map(
     (listeners as string[]).map((text) => {
@@ -33,7 +33,7 @@ async function start(directory: TemporaryFolder) {
 }
 
 Deno.test("each listener advertises its own address, including an ephemeral port", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const { node, ports } = await start(directory);
   await using _ = node;
   assertEquals([...ports.keys()], ["INSIDE", "OUTSIDE", "CONTROLLER"]);
@@ -54,7 +54,7 @@ Deno.test("each listener advertises its own address, including an ephemeral port
 });
 
 Deno.test("the controller listener serves only controller APIs", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const { node, ports } = await start(directory);
   await using _ = node;
   const keysOn = async (listener: string) => {

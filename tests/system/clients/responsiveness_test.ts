@@ -4,9 +4,9 @@ import { requireNoError } from "../../../client/cluster.ts";
 import { assert } from "../../../lib/testing/assert.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs.ts";
-import { AnswerProbe } from "../../support/load/latency_probe.ts";
+import { LatencyProbe } from "../../support/load/latency_probe.ts";
 import { NodeProcess } from "../../support/node_process.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const TOPICS = 1000;
@@ -16,7 +16,7 @@ const REQUESTS_PER_SECOND = 20;
 const SHARE_MIN = 0.3;
 
 async function createTopics(client: ClusterClient): Promise<void> {
-  const { topics } = await client.ask(CreateTopics, {
+  const { topics } = await client.request(CreateTopics, {
     topics: Array.from(
       { length: TOPICS },
       (_, i) => ({ name: `topic-${i}`, numPartitions: 1, replicationFactor: 1 }),
@@ -27,21 +27,21 @@ async function createTopics(client: ClusterClient): Promise<void> {
 }
 
 async function countLogs(client: ClusterClient): Promise<number> {
-  const { results } = await client.ask(DescribeLogDirs, { topics: null });
+  const { results } = await client.request(DescribeLogDirs, { topics: null });
   return results.flatMap(({ topics }) => topics).length;
 }
 
 Deno.test("clients get responses while 1000 topics and their logs are created", async () => {
-  await using directory = await TemporaryFolder.make();
-  await using node = await NodeProcess.start({ dataFolder: directory.path });
-  await using probe = await AnswerProbe.start(node.address);
+  await using directory = await TemporaryDirectory.create();
+  await using node = await NodeProcess.start({ dataDirectory: directory.path });
+  await using probe = await LatencyProbe.start(node.address);
   const startMs = performance.now();
   await node.withClient(async (client) => {
     await createTopics(client);
     await waitUntil(async () => await countLogs(client) >= TOPICS);
   });
   const elapsedMs = performance.now() - startMs;
-  const { count } = await probe.answers();
+  const { count } = await probe.stats();
   const requests = elapsedMs / 1000 * REQUESTS_PER_SECOND;
   assert(
     count > requests * SHARE_MIN,

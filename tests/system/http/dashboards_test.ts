@@ -1,7 +1,7 @@
 /** Every metric that the dashboards and alerts query exists under that name. */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { parseYaml } from "../../../lib/text/yaml.ts";
-import { Scraped } from "../../support/scraped_metrics.ts";
+import { ScrapedMetrics } from "../../support/scraped_metrics.ts";
 import { batchOf, fetchPartitions, produceBatch } from "../../support/wire_records.ts";
 import { createTopic, TestBroker } from "../../support/test_broker.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
@@ -69,7 +69,7 @@ async function busyNode(): Promise<TestBroker> {
 
 Deno.test("every metric that the dashboards and alerts query is exported", async () => {
   await using node = await busyNode();
-  const { values } = await Scraped.from(node.broker.httpUrl!);
+  const { values } = await ScrapedMetrics.from(node.broker.httpUrl!);
   const names = new Set([...values.keys()].map((series) => /^\w+/.exec(series)![0]));
   // This one has series only during an outage; outage_test.ts checks its name.
   names.add("takhin_consumergroup_lag_unknown_partitions");

@@ -1,7 +1,7 @@
 /** The HTTP APIs of three nodes: each reports the same cluster state, and their metrics add up. */
 import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
 import { batchOf } from "../../support/wire_records.ts";
-import { Scraped } from "../../support/scraped_metrics.ts";
+import { ScrapedMetrics } from "../../support/scraped_metrics.ts";
 import { run } from "../../../cli/testing/run.ts";
 import { ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { commitOffsets } from "../../../client/admin/group_offsets.ts";
@@ -58,15 +58,18 @@ class Fixture implements AsyncDisposable {
       brokerIds,
     }));
     const topic = { name, numPartitions: -1, replicationFactor: -1, assignments };
-    const { topics } = await this.client.ask(CreateTopics, { topics: [topic], timeoutMs: 30_000 });
+    const { topics } = await this.client.request(CreateTopics, {
+      topics: [topic],
+      timeoutMs: 30_000,
+    });
     requireNoError(topics[0].errorCode, topics[0].errorMessage);
   }
 
   /** Produces a batch in one request. */
   async produce(topic: string, index: number, records: Uint8Array): Promise<void> {
-    await this.client.retrying(async () => {
+    await this.client.withRetries(async () => {
       const partitionData = [{ index, records }];
-      const { responses } = await this.client.askLeader(topic, index, Produce, {
+      const { responses } = await this.client.sendToLeader(topic, index, Produce, {
         ...{
           acks: -1,
           timeoutMs: 10_000,
@@ -112,7 +115,7 @@ Deno.test("three nodes: the metrics add up to exactly the bytes that clients pro
     read += (await fetchRecords(fixture.client, "t", partition, 0)).records.length;
   }
   assertEquals(read, sent.records);
-  const scraped = await Promise.all(fixture.urls.map((url) => Scraped.from(url)));
+  const scraped = await Promise.all(fixture.urls.map((url) => ScrapedMetrics.from(url)));
   const sum = (series: string) =>
     scraped.reduce((total, { values }) => total + (values.get(series) ?? 0), 0);
   const traffic = (name: string) => sum(`kafka_server_brokertopicmetrics_${name}_total{topic="t"}`);
@@ -139,7 +142,7 @@ Deno.test("three nodes: a node that leads no partition serves the same data as t
   await fixture.createTopic("t", [[1, 2], [2, 1]]);
   await fixture.createTopic("live", [[1, 2]]);
   for (const partition of [0, 1]) await fixture.produce("t", partition, batchOf(["a", "b", "c"]));
-  await fixture.client.retrying(async () => {
+  await fixture.client.withRetries(async () => {
     const committed = [{ topic: "t", partition: 0, offset: 1 }];
     const [failed] = await commitOffsets(fixture.client, "g", committed);
     if (failed !== undefined) requireNoError(failed.errorCode);

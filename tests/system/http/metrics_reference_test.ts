@@ -5,7 +5,7 @@ import { ErrorCode } from "../../../protocol/errors.ts";
 import { OffsetCommit } from "../../../protocol/messages/08_offset_commit.ts";
 import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
 import { DOCUMENTED_METRICS } from "../../../tools/docs/metrics_reference.ts";
-import { Scraped } from "../../support/scraped_metrics.ts";
+import { ScrapedMetrics } from "../../support/scraped_metrics.ts";
 import { createTopic, TestBroker } from "../../support/test_broker.ts";
 import { batchOf, produceBatch } from "../../support/wire_records.ts";
 
@@ -29,7 +29,7 @@ Deno.test("/metrics: every series is documented with its labels", async () => {
     return topics[0].partitions[0].errorCode === ErrorCode.NONE;
   }, "the offset commit");
 
-  const { values } = await Scraped.from(node.broker.httpUrl!);
+  const { values } = await ScrapedMetrics.from(node.broker.httpUrl!);
   assert(values.has('kafka_consumergroup_lag{consumergroup="g",topic="t",partition="0"}'));
   for (const series of values.keys()) {
     const [name] = series.split("{");

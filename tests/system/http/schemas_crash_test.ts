@@ -4,7 +4,7 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { NodeProcess } from "../../support/node_process.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 /**
  * The number of kills that must hit an in-flight registration, and the maximum number of restarts.
@@ -23,7 +23,7 @@ const subjectOf = (name: string) => `subject-${name.split("_")[1]}`;
 
 async function startRegistry(dataDirectory: string) {
   const node = await NodeProcess.start({
-    dataFolder: dataDirectory,
+    dataDirectory,
     settings: { "takhin.registry.address": "127.0.0.1:0" },
   });
   const { address } = await node.logged("listening for HTTP");
@@ -60,7 +60,7 @@ async function check(
 }
 
 Deno.test("schema registry: acknowledged schemas survive kill -9, and no ID is reused", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const random = new SeededRandom(7);
   const acknowledged: Ids = new Map();
   const sent: string[] = [];

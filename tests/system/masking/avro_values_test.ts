@@ -23,7 +23,7 @@ async function write(
   json: string,
 ): Promise<void> {
   await fixture.createTopics(topic);
-  const serdes = registryOf(fixture.node.broker.surface);
+  const serdes = registryOf(fixture.node.broker.serviceHost);
   const text = JSON.stringify(schema);
   const registered = await serdes.resolve({ subject: `${topic}-value`, type: "AVRO", text });
   const value = serdes.encode(registered, json, { logicalTypes: true });

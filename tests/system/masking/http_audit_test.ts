@@ -65,12 +65,12 @@ Deno.test("audit: a raw download that a mask denies is logged, and a masked down
 Deno.test("audit: offset resets and transaction aborts over HTTP are recorded, but not dry runs", async () => {
   await using fixture = await start();
   fixture.role = "admin";
-  using client = fixture.node.broker.surface.ownClient("test");
-  const producer = await client.retrying(async () => {
+  using client = fixture.node.broker.serviceHost.internalClient("test");
+  const producer = await client.withRetries(async () => {
     const [node] = await client.nodes();
-    await client.ask(FindCoordinator, { keyType: 1, coordinatorKeys: ["tx"] });
+    await client.request(FindCoordinator, { keyType: 1, coordinatorKeys: ["tx"] });
     const request = { transactionalId: "tx", transactionTimeoutMs: 60_000 };
-    const response = await client.askNode(node, InitProducerId, request);
+    const response = await client.sendToNode(node, InitProducerId, request);
     requireNoError(response.errorCode);
     return response;
   });

@@ -10,7 +10,7 @@ import { IncrementalAlterConfigs } from "../../../protocol/messages/44_increment
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import { PROXY } from "../../../services/proxy/mount.ts";
 import { REGISTRY } from "../../../services/registry/mount.ts";
-import { makeApiKey } from "../../../security/api_keys.ts";
+import { createApiKey } from "../../../security/api_keys.ts";
 
 export const PROXY_V2 = "application/vnd.kafka.v2+json";
 
@@ -34,7 +34,7 @@ export class HttpNode implements AsyncDisposable {
     const random = new SeededRandom(1);
     for (const role of ROLES) {
       const grant = { role, principal: null, expiresMs: null };
-      const { key, value } = makeApiKey(role, grant, Date.now(), random);
+      const { key, value } = createApiKey(role, grant, Date.now(), random);
       await fixture.setConfig(4, "", apiKeyConfig(role), JSON.stringify(value));
       fixture.keys.set(role, key);
     }
@@ -55,8 +55,8 @@ export class HttpNode implements AsyncDisposable {
     name: string,
     value: string,
   ): Promise<void> {
-    using client = this.node.broker.surface.ownClient("test");
-    const { responses } = await client.ask(IncrementalAlterConfigs, {
+    using client = this.node.broker.serviceHost.internalClient("test");
+    const { responses } = await client.request(IncrementalAlterConfigs, {
       resources: [{ resourceType, resourceName, configs: [{ name, configOperation: 0, value }] }],
     });
     assertEquals(responses.map(({ errorMessage }) => errorMessage), [null]);
@@ -68,7 +68,7 @@ export class HttpNode implements AsyncDisposable {
   }
 
   async produce(topic: string, ...records: RecordInput[]): Promise<void> {
-    using client = this.node.broker.surface.ownClient("test");
+    using client = this.node.broker.serviceHost.internalClient("test");
     const producer = new Producer(client, { topic });
     await producer.start();
     for (const record of records) await producer.send(record);

@@ -34,12 +34,12 @@ async function assertReadsFail(
 
 Deno.test("reads without the READ ACL get 403, also for an empty topic", async () => {
   await using fixture = await HttpNode.start(SECURED);
-  using client = fixture.node.broker.surface.ownClient("test");
-  await client.ask(CreateTopics, {
+  using client = fixture.node.broker.serviceHost.internalClient("test");
+  await client.request(CreateTopics, {
     topics: [{ name: "t", numPartitions: 1, replicationFactor: 1 }],
   });
   const [literal, allow] = [3, 3];
-  await client.ask(CreateAcls, {
+  await client.request(CreateAcls, {
     creations: [{
       resourceType: ResourceType.TOPIC,
       resourceName: "t",

@@ -220,13 +220,13 @@ async function start(): Promise<HttpNode> {
 
 Deno.test("masking: every route is classified, and routes without records do not leak", async () => {
   await using fixture = await start();
-  const { surface } = fixture.node.broker;
+  const { serviceHost } = fixture.node.broker;
   const router = createConnectRouter();
-  addServices(router, surface, OPERATIONS);
-  const proxy = new RestProxy(surface);
+  addServices(router, serviceHost, OPERATIONS);
+  const proxy = new RestProxy(serviceHost);
   const routes = [
     // The console registers ALL only to reject other methods, and for Connect, whose routes follow below.
-    ...openConsole(surface).routes.filter(({ method, path }) =>
+    ...openConsole(serviceHost).routes.filter(({ method, path }) =>
       method !== "ALL" ||
       !(path.startsWith("/:service") ||
         OPERATIONS.some((operation) =>
@@ -234,7 +234,7 @@ Deno.test("masking: every route is classified, and routes without records do not
         ))
     ).map(({ method, path }) => `${method} ${path}`),
     ...proxy.operations.map((each) => `${each.method.toUpperCase()} /proxy${routePath(each)}`),
-    ...openRegistryApp(surface).routes.map(({ method, path }) =>
+    ...openRegistryApp(serviceHost).routes.map(({ method, path }) =>
       `${method} /registry${path.replace(/\{.*?\}/, "")}`
     ),
     ...router.handlers.map(({ requestPath }) => `RPC ${requestPath}`),
@@ -247,9 +247,9 @@ Deno.test("masking: every route is classified, and routes without records do not
   );
   const params: Record<string, string> = {
     topic: "orders",
-    cluster: surface.clusterId,
+    cluster: serviceHost.clusterId,
     partition: "0",
-    broker: String(surface.nodeId),
+    broker: String(serviceHost.nodeId),
     kind: "topic",
     name: "orders",
   };
@@ -346,7 +346,7 @@ Deno.test("masking: a caller cannot rename a masked field by writing to _schemas
 Deno.test("masking: the rules cannot be changed at runtime", async () => {
   await using fixture = await start();
   fixture.role = "admin";
-  const { clusterId, nodeId } = fixture.node.broker.surface;
+  const { clusterId, nodeId } = fixture.node.broker.serviceHost;
   const cluster = `/proxy/v3/clusters/${clusterId}`;
   for (const [name, value] of [["takhin.mask.fields", "x"], ["takhin.mask.exempt.role", "read"]]) {
     for (const scope of ["broker-configs", `brokers/${nodeId}/configs`]) {
@@ -363,7 +363,7 @@ Deno.test("masking: a page of large records yields to the event loop between rec
   const RECORDS = 4;
   const value = encode(JSON.stringify(Array.from({ length: 50_000 }, (_, id) => ({ id }))));
   for (let i = 0; i < RECORDS; i++) await fixture.produce("orders", { value, timestamp: 9 });
-  const { pacer } = fixture.node.broker.surface;
+  const { pacer } = fixture.node.broker.serviceHost;
   const rest = pacer.rest.bind(pacer);
   let yields = 0;
   pacer.rest = () => (yields++, rest());

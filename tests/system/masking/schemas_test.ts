@@ -116,7 +116,7 @@ async function written(
   subject: string,
   [, type, schema, data]: Case,
 ): Promise<Uint8Array> {
-  const serdes = registryOf(fixture.node.broker.surface);
+  const serdes = registryOf(fixture.node.broker.serviceHost);
   const text = typeof schema === "string" ? schema : JSON.stringify(schema);
   return serdes.encode(await serdes.resolve({ subject, type, text }), JSON.stringify(data));
 }

@@ -65,7 +65,10 @@ export class OutageCluster implements AsyncDisposable {
     const plan = planCluster(common, 3, { files: systemFiles, random: systemRandom });
     using _ports = plan.reserved;
     for (const { id, configs: settings } of plan.nodes) {
-      this.nodes.set(id, await NodeProcess.launch({ dataFolder: settings["log.dirs"], settings }));
+      this.nodes.set(
+        id,
+        await NodeProcess.launch({ dataDirectory: settings["log.dirs"], settings }),
+      );
     }
     await Promise.all(this.nodes.values().map((node) => node.logged("takhin is ready")));
     this.url = String((await this.nodes.get(1)!.logged("listening for HTTP")).address);
@@ -81,7 +84,7 @@ export class OutageCluster implements AsyncDisposable {
       replicationFactor: -1,
       assignments: leaders.map((id, partitionIndex) => ({ partitionIndex, brokerIds: [id] })),
     }));
-    const created = await client.ask(CreateTopics, { topics, timeoutMs: 30_000 });
+    const created = await client.request(CreateTopics, { topics, timeoutMs: 30_000 });
     for (const { errorCode } of created.topics) requireNoError(errorCode);
     for (const [name, leaders] of Object.entries(TOPICS)) {
       for (const index of leaders.keys()) await produce(client, name, index, RECORDS_PER_PARTITION);
@@ -101,7 +104,7 @@ export class OutageCluster implements AsyncDisposable {
       assertEquals(await commitOffsets(client, groupId, offsets), []);
     }
     this.transactionalId = await keyCoordinatedBy(client, "payments", TRANSACTION_KEY, 3);
-    await client.retrying(() => client.topic(TRANSACTION_STATE_TOPIC));
+    await client.withRetries(() => client.topic(TRANSACTION_STATE_TOPIC));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -123,9 +126,9 @@ export function produce(
   count: number,
 ): Promise<void> {
   const records = batchOf(Array.from({ length: count }, (_, i) => `record ${i}`));
-  return client.retrying(async () => {
+  return client.withRetries(async () => {
     const { topicId } = await client.topic(name);
-    const { responses } = await client.askLeader(name, index, Produce, {
+    const { responses } = await client.sendToLeader(name, index, Produce, {
       acks: -1,
       timeoutMs: 10_000,
       topicData: [{ name, topicId, partitionData: [{ index, records }] }],
@@ -142,8 +145,8 @@ function keyCoordinatedBy(
   nodeId: number,
 ): Promise<string> {
   const coordinatorKeys = [0, 1, 2].map((suffix) => `${prefix}-${suffix}`);
-  return client.retrying(async () => {
-    const { coordinators } = await client.ask(FindCoordinator, { keyType, coordinatorKeys });
+  return client.withRetries(async () => {
+    const { coordinators } = await client.request(FindCoordinator, { keyType, coordinatorKeys });
     for (const { errorCode } of coordinators) requireNoError(errorCode);
     return coordinators.find((each) => each.nodeId === nodeId)!.key;
   });

@@ -6,13 +6,13 @@ import { LiveClient } from "../../../services/console/live/testing/live_client.t
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { COMMITTED, OutageCluster, produce, RECORDS_PER_PARTITION, until } from "./cluster.ts";
 import {
-  commandSurfaces,
-  consoleSurfaces,
-  proxyAndMetricSurfaces,
+  commandProbes,
+  consoleProbes,
+  type Probe,
+  proxyAndMetricProbes,
   request,
-  type Surface,
 } from "./surfaces.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const isObject = (value: unknown): value is Record<string, unknown> =>
@@ -29,7 +29,7 @@ function selected(actual: unknown, expected: unknown): unknown {
 
 async function runProbes(cluster: OutageCluster, down: readonly number[]): Promise<void> {
   const mismatches: string[] = [];
-  const check = async ([name, read, expected]: Surface) => {
+  const check = async ([name, read, expected]: Probe) => {
     const result = await read().catch(String);
     const [actual, wanted] = [selected(result, expected), expected].map((each) =>
       JSON.stringify(each)
@@ -38,9 +38,9 @@ async function runProbes(cluster: OutageCluster, down: readonly number[]): Promi
       mismatches.push(`${name}: expected ${wanted}, got ${JSON.stringify(result).slice(0, 1_000)}`);
     }
   };
-  const overHttp = [...consoleSurfaces(cluster, down), ...proxyAndMetricSurfaces(cluster)]
+  const overHttp = [...consoleProbes(cluster, down), ...proxyAndMetricProbes(cluster)]
     .map(check);
-  for (const probe of commandSurfaces(cluster, down)) await check(probe);
+  for (const probe of commandProbes(cluster, down)) await check(probe);
   await Promise.all(overHttp);
   assertEquals(mismatches, []);
   using client = cluster.nodes.get(1)!.client();
@@ -61,7 +61,7 @@ async function nextWith(tail: LiveClient, unavailable: readonly number[]): Promi
 }
 
 Deno.test("outage: no API or command reports an unavailable partition or coordinator as empty", async (t) => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   await using cluster = await OutageCluster.start(directory.path);
   const api = `${cluster.url}/api/v1`;
   const pageOf = (query: string): Promise<Records> =>

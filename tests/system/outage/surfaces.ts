@@ -2,7 +2,7 @@
  * Every API and command that depends on offsets, sizes or records, and what it reports during an
  * outage.
  */
-import { Scraped } from "../../support/scraped_metrics.ts";
+import { ScrapedMetrics } from "../../support/scraped_metrics.ts";
 import { run } from "../../../cli/testing/run.ts";
 import { LiveClient } from "../../../services/console/live/testing/live_client.ts";
 import type { LiveMessage } from "../../../services/console/api/live.ts";
@@ -12,7 +12,7 @@ import { COMMITTED, type OutageCluster, RECORDS_PER_PARTITION } from "./cluster.
 type Json = any;
 
 /** `expected` names a subset of the fields of the result. Arrays are compared in full. */
-export type Surface = readonly [name: string, read: () => Promise<unknown>, expected: unknown];
+export type Probe = readonly [name: string, read: () => Promise<unknown>, expected: unknown];
 
 /** The response body, with the HTTP status as `status`. */
 export async function request(url: string, method = "GET", body?: unknown): Promise<Json> {
@@ -47,23 +47,23 @@ function knownWithout(down: readonly number[]) {
 
 /** Builders for the probes of the console's REST, gRPC and WebSocket APIs. */
 function probeBuilders(url: string) {
-  const api = (method: string, path: string, expected: unknown, body?: unknown): Surface => [
+  const api = (method: string, path: string, expected: unknown, body?: unknown): Probe => [
     `${method} ${path} ${JSON.stringify(body) ?? ""}`,
     () => request(`${url}/api/v1${path}`, method, body),
     expected,
   ];
   // On a busy machine, node 2 may miss the short deadline for reports too.
-  const missesThird = (path: string): Surface => [
+  const missesThird = (path: string): Probe => [
     `GET ${path}`,
     async () => (await request(`${url}/api/v1${path}`)).missingNodes.includes(3),
     true,
   ];
-  const grpc = (method: string, body: unknown, expected: unknown): Surface => [
+  const grpc = (method: string, body: unknown, expected: unknown): Probe => [
     `gRPC ${method}`,
     () => request(`${url}/takhin.console.v1.${method}`, "POST", body),
     expected,
   ];
-  const live = (subscribe: string, type: LiveMessage["type"], expected: unknown): Surface => [
+  const live = (subscribe: string, type: LiveMessage["type"], expected: unknown): Probe => [
     `WebSocket ${subscribe}`,
     async () => {
       await using client = await LiveClient.connect(url);
@@ -75,7 +75,7 @@ function probeBuilders(url: string) {
   return { api, missesThird, grpc, live };
 }
 
-function topicProbes(cluster: OutageCluster, down: readonly number[]): Surface[] {
+function topicProbes(cluster: OutageCluster, down: readonly number[]): Probe[] {
   const { api, grpc, live } = probeBuilders(cluster.url);
   const { billing } = cluster.groups;
   const { unavailablePartitions, records, lag } = knownWithout(down);
@@ -126,7 +126,7 @@ function topicProbes(cluster: OutageCluster, down: readonly number[]): Surface[]
   ];
 }
 
-function coordinatorProbes(cluster: OutageCluster, down: readonly number[]): Surface[] {
+function coordinatorProbes(cluster: OutageCluster, down: readonly number[]): Probe[] {
   const { api, grpc, live } = probeBuilders(cluster.url);
   const { groups: { billing, stranded, remote }, transactionalId } = cluster;
   const { lag, ofGroup } = knownWithout(down);
@@ -159,7 +159,7 @@ function coordinatorProbes(cluster: OutageCluster, down: readonly number[]): Sur
   ];
 }
 
-export function consoleSurfaces(cluster: OutageCluster, down: readonly number[]): Surface[] {
+export function consoleProbes(cluster: OutageCluster, down: readonly number[]): Probe[] {
   const { api, missesThird } = probeBuilders(cluster.url);
   return [
     api("GET", "/availability", {
@@ -173,16 +173,16 @@ export function consoleSurfaces(cluster: OutageCluster, down: readonly number[])
   ];
 }
 
-export function proxyAndMetricSurfaces(cluster: OutageCluster): Surface[] {
+export function proxyAndMetricProbes(cluster: OutageCluster): Probe[] {
   const { url, clusterId, groups: { billing, stranded, remote } } = cluster;
   const proxy = (
     path: string,
     expected: unknown,
-  ): Surface => [`proxy ${path}`, () => request(`${url}/proxy${path}`), expected];
+  ): Probe => [`proxy ${path}`, () => request(`${url}/proxy${path}`), expected];
   const v3 = `/v3/clusters/${clusterId}`;
   const groups = `${v3}/consumer-groups`;
   const lagMetrics = async () => {
-    const scraped = await Scraped.from(
+    const scraped = await ScrapedMetrics.from(
       url,
       "?name[]=kafka_consumergroup_lag_sum&name[]=takhin_consumergroup_lag_unknown_partitions",
     );
@@ -206,9 +206,9 @@ export function proxyAndMetricSurfaces(cluster: OutageCluster): Surface[] {
 }
 
 /** These capture the process's output, so they must run one at a time. */
-export function commandSurfaces(cluster: OutageCluster, down: readonly number[]): Surface[] {
+export function commandProbes(cluster: OutageCluster, down: readonly number[]): Probe[] {
   const { address, groups: { billing, stranded } } = cluster;
-  const command = (line: string, expected: unknown): Surface => [line, async () => {
+  const command = (line: string, expected: unknown): Probe => [line, async () => {
     const { code, out, err } = await run(...line.split(" "), "-b", address);
     const printed = out.split("\n").filter(Boolean).map((each) => JSON.parse(each));
     return { code, printed, error: /[A-Z_]{10,}/.exec(err)?.[0] };

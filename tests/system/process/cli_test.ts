@@ -7,7 +7,7 @@ import {
 } from "../../../lib/testing/assert.ts";
 import { NodeProcess } from "../../support/node_process.ts";
 import { type ProgramResult, runProgram } from "../../support/program.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 /** Runs commands against a node. */
 class Shell {
@@ -29,8 +29,8 @@ class Shell {
 async function withShell(
   run: (shell: Shell, dataDirectory: string, node: NodeProcess) => Promise<void>,
 ): Promise<void> {
-  await using directory = await TemporaryFolder.make();
-  await using node = await NodeProcess.start({ dataFolder: directory.path });
+  await using directory = await TemporaryDirectory.create();
+  await using node = await NodeProcess.start({ dataDirectory: directory.path });
   await run(new Shell(node), directory.path, node);
 }
 
@@ -160,7 +160,7 @@ Deno.test("cli: dump-log prints and checks the files of a stopped node", () =>
   }));
 
 Deno.test("cli: config lists keys and validates a configuration", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const list = await runProgram(["config", "list", "--json"]);
   assertEquals(list.code, 0);
   const keys = list.stdout.trim().split("\n").map((line) => JSON.parse(line));

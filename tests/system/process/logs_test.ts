@@ -1,12 +1,12 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { NodeProcess } from "../../support/node_process.ts";
 import { startProgram } from "../../support/program.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 Deno.test("logs: the log file has the same lines as standard output", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const settings = { "takhin.log.file": directory.join("logs/takhin.log") };
-  const node = await NodeProcess.start({ dataFolder: directory.join("data"), settings });
+  const node = await NodeProcess.start({ dataDirectory: directory.join("data"), settings });
   assertEquals(await node.stop(), 0);
   const lines = (await Deno.readTextFile(settings["takhin.log.file"])).trimEnd().split("\n");
   assertEquals(lines.map((line) => JSON.parse(line)), node.log);
@@ -24,7 +24,7 @@ Deno.test({
   name: "logs: each line starts with its priority if the output is the journal",
   ignore: Deno.build.os !== "linux",
   async fn() {
-    await using directory = await TemporaryFolder.make();
+    await using directory = await TemporaryDirectory.create();
     const configs = ["listeners=PLAINTEXT://127.0.0.1:0", `log.dirs=${directory.path}`];
     const closed = ["http", "registry", "proxy"].map((name) => `takhin.${name}.address=`);
     const args = [...configs, ...closed].flatMap((each) => ["--set", each]);

@@ -1,6 +1,6 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { NodeProcess } from "../../support/node_process.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 /** A shell that waits for its command instead of calling exec, as Debian's `sh` does under npm. */
 const SHELL = `sh -c '"$@"; true' sh "$@"; true`;
@@ -9,21 +9,21 @@ Deno.test({
   name: "npx: the node stops when npx exits, although the shell forwards no signal",
   ignore: Deno.build.os !== "linux", // Only Linux exposes the ancestor processes.
   async fn() {
-    await using directory = await TemporaryFolder.make();
+    await using directory = await TemporaryDirectory.create();
     await using node = await NodeProcess.start({
-      dataFolder: directory.path,
+      dataDirectory: directory.path,
       // npm gives its process this name.
       through: ["bash", "-c", `exec -a "npm exec deno" bash -c "$0" bash "$@"`, SHELL],
     });
-    node.killStarter();
+    node.killLauncher();
     assertEquals((await node.logged("stopping")).signal, "npx exited");
     await node.logged("stopped");
   },
 });
 
 Deno.test("npx: a Ctrl-C that is delivered twice still shuts down gracefully", async () => {
-  await using directory = await TemporaryFolder.make();
-  await using node = await NodeProcess.start({ dataFolder: directory.path });
+  await using directory = await TemporaryDirectory.create();
+  await using node = await NodeProcess.start({ dataDirectory: directory.path });
   const stopped = node.stop("SIGINT");
   assertEquals([await node.stop("SIGINT"), await stopped], [0, 0]);
   await node.logged("stopped");

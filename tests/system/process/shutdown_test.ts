@@ -13,7 +13,7 @@ import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
 import { NodeProcess } from "../../support/node_process.ts";
 import { readPartition } from "../../support/records.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 const TOPIC = "kept";
 const PRODUCE_VERSION = 12;
@@ -25,7 +25,7 @@ const LONG_MS = 600_000;
 const encoder = new TextEncoder();
 
 async function createTopic(client: ClusterClient): Promise<void> {
-  await client.ask(CreateTopics, {
+  await client.request(CreateTopics, {
     topics: [{ name: TOPIC, numPartitions: 1, replicationFactor: 1 }],
     timeoutMs: 30_000,
   });
@@ -59,8 +59,8 @@ function frames(requests: readonly Uint8Array[]): Uint8Array {
 
 for (const signal of ["SIGTERM", "SIGINT"] as const) {
   Deno.test(`${signal} completes a pending fetch, and the exit code is 0`, async () => {
-    await using root = await TemporaryFolder.make();
-    await using node = await NodeProcess.start({ dataFolder: root.path });
+    await using root = await TemporaryDirectory.create();
+    await using node = await NodeProcess.start({ dataDirectory: root.path });
     await node.withClient(createTopic);
     using client = await WireClient.connect(node.port);
     const fetch = client.encode(Fetch, FETCH_VERSION, {
@@ -88,10 +88,10 @@ for (const signal of ["SIGTERM", "SIGINT"] as const) {
 }
 
 Deno.test("records that are acknowledged during shutdown survive the restart", async () => {
-  await using root = await TemporaryFolder.make();
+  await using root = await TemporaryDirectory.create();
   const correlationIds: number[] = [];
   {
-    await using node = await NodeProcess.start({ dataFolder: root.path });
+    await using node = await NodeProcess.start({ dataDirectory: root.path });
     await node.withClient(createTopic);
     using client = await WireClient.connect(node.port);
     const requests = Array.from(
@@ -113,7 +113,7 @@ Deno.test("records that are acknowledged during shutdown survive the restart", a
     correlationIds.map((_, i) => i + 1),
     "responses are in order, without gaps",
   );
-  await using node = await NodeProcess.start({ dataFolder: root.path });
+  await using node = await NodeProcess.start({ dataDirectory: root.path });
   await node.withClient(async (client) => {
     const values = (await readPartition(client, TOPIC, 0, 0)).map(({ value }) => value);
     assertGreater(values.length, correlationIds.length - 1);
@@ -132,7 +132,7 @@ async function modificationTimes(root: string): Promise<Record<string, number>> 
 }
 
 Deno.test("logs are recovered after a crash, but not after a clean shutdown", async () => {
-  await using root = await TemporaryFolder.make();
+  await using root = await TemporaryDirectory.create();
   const logDirectory = root.join(`${TOPIC}-0`);
   const recovering = "recovering logs after an unclean shutdown";
   const isRecovering = (node: NodeProcess) =>
@@ -140,7 +140,7 @@ Deno.test("logs are recovered after a crash, but not after a clean shutdown", as
   const countRecords = (node: NodeProcess) =>
     node.withClient((client) => listOffset(client, TOPIC, 0, -1));
 
-  await using first = await NodeProcess.start({ dataFolder: root.path });
+  await using first = await NodeProcess.start({ dataDirectory: root.path });
   await first.withClient(createTopic);
   using client = await WireClient.connect(first.port);
   await client.request(Produce, PRODUCE_VERSION, produceRequest("one"));
@@ -148,13 +148,13 @@ Deno.test("logs are recovered after a crash, but not after a clean shutdown", as
   assertEquals(isRecovering(first), false, "a new directory needs no recovery");
   const times = await modificationTimes(logDirectory);
 
-  await using second = await NodeProcess.start({ dataFolder: root.path });
+  await using second = await NodeProcess.start({ dataDirectory: root.path });
   assertEquals(await countRecords(second), 1);
   assertEquals(isRecovering(second), false);
   assertEquals(await modificationTimes(logDirectory), times, "no file is rewritten");
   await second.kill();
 
-  await using third = await NodeProcess.start({ dataFolder: root.path });
+  await using third = await NodeProcess.start({ dataDirectory: root.path });
   assertEquals(await countRecords(third), 1);
   assertEquals(isRecovering(third), true);
   assertEquals(await third.stop(), 0);

@@ -10,16 +10,16 @@ import {
 } from "../../../lib/testing/assert.ts";
 import { NodeProcess } from "../../support/node_process.ts";
 import { type ProgramOptions, runProgram } from "../../support/program.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 /** An ephemeral port, so that no test conflicts with a running broker. */
 const FREE_PORT = ["--set", "listeners=PLAINTEXT://127.0.0.1:0"];
 
 /** Runs `start`, which must fail immediately. Returns its one line of error output. */
 async function startError(args: readonly string[], options: ProgramOptions = {}): Promise<string> {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const { code, stdout, stderr } = await runProgram(["start", ...FREE_PORT, ...args], {
-    folder: directory.path,
+    cwd: directory.path,
     ...options,
   });
   assertEquals(code, 2, stderr);
@@ -65,9 +65,9 @@ Deno.test("start: environment variables set keys, and a misspelled one is reject
   assertIncludesAll(value, ["num.partitions", "many"]);
   const name = await startError([], { environment: { TAKHIN_NUM_PARTITION: "3" } });
   assertIncludesAll(name, ["TAKHIN_NUM_PARTITION", "did you mean num.partitions?"]);
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   await using node = await NodeProcess.start({
-    dataFolder: directory.join("set"),
+    dataDirectory: directory.join("set"),
     environment: { TAKHIN_LOG_DIRS: directory.join("variable"), TAKHIN_NODE_ID: "12" },
   });
   const ready = await node.logged("takhin is ready");
@@ -83,7 +83,7 @@ Deno.test("start: an unexpected argument is rejected", async () => {
 });
 
 Deno.test("start: an unreadable or invalid configuration file is rejected", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const missing = directory.join("missing.yaml");
   assertIncludesAll(await startError(["--config", missing]), [
     "--config",
@@ -105,14 +105,14 @@ Deno.test("start: an unreadable or invalid configuration file is rejected", asyn
 });
 
 Deno.test("start: an unknown key in a .properties file only causes a warning", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const file = directory.join("server.properties");
   await Deno.writeTextFile(file, "num.partitions=3\nsome.plugin.setting=x\n");
   const result = await runProgram(["config", "check", "--config", file]);
   assertEquals(result.code, 0);
   assertEquals(result.stderr, `${file}:2: unknown key some.plugin.setting is ignored\n`);
   await using node = await NodeProcess.start({
-    dataFolder: directory.join("data"),
+    dataDirectory: directory.join("data"),
     arguments: ["--config", file],
   });
   assertEquals(await node.stop(), 0);
@@ -120,19 +120,19 @@ Deno.test("start: an unknown key in a .properties file only causes a warning", a
 });
 
 Deno.test("start: a port in use is reported, and the data directory stays usable", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   using socket = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const { port } = socket.addr;
   const args = ["--set", `log.dirs=${directory.path}`];
   const line = await startError([...args, "--set", `listeners=PLAINTEXT://127.0.0.1:${port}`]);
   assertIncludesAll(line, ["listeners", `port ${port} is in use`, "choose another port"]);
-  await using node = await NodeProcess.start({ dataFolder: directory.path });
+  await using node = await NodeProcess.start({ dataDirectory: directory.path });
   assertEquals(await node.stop(), 0);
 });
 
 Deno.test("start: a data directory in use is reported, and the running node is unaffected", async () => {
-  await using directory = await TemporaryFolder.make();
-  await using node = await NodeProcess.start({ dataFolder: directory.path });
+  await using directory = await TemporaryDirectory.create();
+  await using node = await NodeProcess.start({ dataDirectory: directory.path });
   const line = await startError(["--set", `log.dirs=${directory.path}`]);
   assertIncludesAll(line, [
     "log.dirs",
@@ -145,11 +145,11 @@ Deno.test("start: a data directory in use is reported, and the running node is u
 });
 
 Deno.test("start: the directory of another node or cluster is rejected and left unchanged", async () => {
-  await using directory = await TemporaryFolder.make();
-  const first = await NodeProcess.start({ dataFolder: directory.join("a") });
+  await using directory = await TemporaryDirectory.create();
+  const first = await NodeProcess.start({ dataDirectory: directory.join("a") });
   const { clusterId } = await first.logged("takhin is ready");
   assertEquals(await first.stop(), 0);
-  const other = await NodeProcess.start({ dataFolder: directory.join("b") });
+  const other = await NodeProcess.start({ dataDirectory: directory.join("b") });
   assertEquals(await other.stop(), 0);
   const properties = await Deno.readTextFile(directory.join("a", "meta.properties"));
 

@@ -1,10 +1,10 @@
 /** The options of `start` that set config keys or control the node's lifetime. */
 import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { runProgram, startProgram } from "../../support/program.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 Deno.test("start: --until-input-ends shuts down gracefully when standard input is closed", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const args = ["start", "--port", "0", "--data", directory.join("its data"), "--until-input-ends"];
   const node = await startProgram(args, {}, "piped");
   let text = "";
@@ -40,7 +40,7 @@ Deno.test("start: invalid --port and --nodes options are rejected with the reaso
     "--nodes: a local cluster can have at most 100 nodes",
   );
   // Avoids the default data directory, which a developer may be using.
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   assertStringIncludes(
     await startError("--nodes", "3", "--set", "node.id=4", "--data", directory.path),
     "node.id cannot be shared by several nodes",

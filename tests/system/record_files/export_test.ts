@@ -10,7 +10,7 @@ import {
 } from "../../../lib/testing/assert.ts";
 import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
 import { encode, EVENTS, PAYMENT, withPrefix } from "./samples.ts";
-import { Site } from "./site.ts";
+import { RecordFilesFixture } from "./site.ts";
 
 const values = (...texts: string[]) => texts.map((text) => ({ value: encode(text), timestamp: 1 }));
 const parsed = (text: string): Record[] => lines(text).map((line) => JSON.parse(line));
@@ -18,7 +18,7 @@ const states = (text: string) =>
   parsed(text).map((each) => `${each.value?.data} ${each.transaction}`);
 
 Deno.test("exports and consume read committed records by default, and report an open transaction", async () => {
-  await using fixture = await Site.start();
+  await using fixture = await RecordFilesFixture.start();
   await fixture.createTopic("t");
   await fixture.transact("t", values("a"), "commit");
   await fixture.transact("t", values("b"), "abort");
@@ -26,16 +26,17 @@ Deno.test("exports and consume read committed records by default, and report an 
   await fixture.transact("t", values("d"), "open");
   await fixture.produce("t", values("e"));
 
-  const committed = await fixture.api.ask("POST", "/topics/t/export", {});
+  const committed = await fixture.api.request("POST", "/topics/t/export", {});
   assertEquals(states(committed.body), ["a committed", "c null"]);
   assertEquals(committed.headers.get("takhin-blocked-partitions"), "1");
-  const all = await fixture.api.ask("POST", "/topics/t/export", { isolation: "uncommitted" });
+  const all = await fixture.api.request("POST", "/topics/t/export", { isolation: "uncommitted" });
   assertEquals(states(all.body), ["a committed", "b aborted", "c null", "d pending", "e null"]);
   assertEquals(all.headers.get("takhin-blocked-partitions"), null);
 
-  const { id } = (await fixture.api.ask("POST", "/topics/t/searches", { order: "newest" })).body;
+  const { id } =
+    (await fixture.api.request("POST", "/topics/t/searches", { order: "newest" })).body;
   const found = async (query: string) =>
-    (await fixture.api.ask("GET", `/searches/${id}/export?${query}`)).body;
+    (await fixture.api.request("GET", `/searches/${id}/export?${query}`)).body;
   assertEquals(await found("order=oldest"), committed.body);
   assertEquals(await found("order=oldest&isolation=uncommitted"), all.body);
 
@@ -68,7 +69,7 @@ Deno.test("exports and consume read committed records by default, and report an 
 });
 
 Deno.test("a CSV export keeps the old columns, and adds the time, tombstones and a byte-order mark", async () => {
-  await using fixture = await Site.start();
+  await using fixture = await RecordFilesFixture.start();
   await fixture.createTopic("t");
   await fixture.produce("t", [
     { key: encode(" 张"), value: null, timestamp: 1_700_000_000_123 },
@@ -91,18 +92,18 @@ Deno.test("a CSV export keeps the old columns, and adds the time, tombstones and
 });
 
 Deno.test("Avro logical types are readable in records, search conditions, exports and consume", async () => {
-  await using fixture = await Site.start({ "takhin.mask.fields": "masked:amount" });
+  await using fixture = await RecordFilesFixture.start({ "takhin.mask.fields": "masked:amount" });
   const value = withPrefix((await fixture.register(PAYMENT)).id, PAYMENT.payloads[0]);
   for (const topic of ["t", "masked"]) {
     await fixture.createTopic(topic);
     await fixture.produce(topic, [{ value, timestamp: 1 }]);
   }
   const matching = async (topic: string, ...fields: string[]) =>
-    parsed((await fixture.api.ask("POST", `/topics/${topic}/export`, { fields })).body).map((
+    parsed((await fixture.api.request("POST", `/topics/${topic}/export`, { fields })).body).map((
       { value },
     ) => value!.data);
   const json = '{"amount":30.99,"day":"2026-12-26"}';
-  assertEquals((await fixture.api.ask("GET", "/topics/t/records/0/0")).body.value.data, json);
+  assertEquals((await fixture.api.request("GET", "/topics/t/records/0/0")).body.value.data, json);
   assertEquals((await fixture.cli("consume", "t", "--schema")).out, `${json}\n`);
   assertEquals(await matching("t", "$.amount > 30.9", "$.day >= 2026-12-01"), [json]);
   assertEquals(await matching("t", "$.amount > 31"), []);
@@ -113,13 +114,13 @@ Deno.test("Avro logical types are readable in records, search conditions, export
 });
 
 Deno.test("a topic with masks exports no original bytes, even if no visible field is masked", async () => {
-  await using fixture = await Site.start({ "takhin.mask.fields": "email" });
+  await using fixture = await RecordFilesFixture.start({ "takhin.mask.fields": "email" });
   await fixture.createTopic("t");
   const value = withPrefix((await fixture.register(EVENTS)).id, EVENTS.payloads.at(-1)!);
   const headers = [[encode("\ufeffemail"), encode("a@b.c")] as const];
   await fixture.produce("t", [{ key: Uint8Array.of(0xff), value, headers, timestamp: 1 }]);
   for (const encoding of [undefined, "text", "json", "base64"]) {
-    const { body } = await fixture.api.ask("POST", "/topics/t/export", {
+    const { body } = await fixture.api.request("POST", "/topics/t/export", {
       keyAs: encoding,
       valueAs: encoding,
     });
@@ -129,7 +130,7 @@ Deno.test("a topic with masks exports no original bytes, even if no visible fiel
 });
 
 Deno.test("the record view flags text and header names that were decoded lossily", async () => {
-  await using fixture = await Site.start();
+  await using fixture = await RecordFilesFixture.start();
   await fixture.createTopic("t");
   const headers = [Uint8Array.of(0xff), encode("\ufeffa")].map((name) => [name, null] as const);
   await fixture.produce("t", [{
@@ -139,7 +140,7 @@ Deno.test("the record view flags text and header names that were decoded lossily
     timestamp: 1,
   }]);
   const record: Record =
-    (await fixture.api.ask("GET", "/topics/t/records/0/0?keyAs=text&valueAs=text")).body;
+    (await fixture.api.request("GET", "/topics/t/records/0/0?keyAs=text&valueAs=text")).body;
   assertEquals([record.key!.lossy, record.value!.lossy, record.value!.original], [
     undefined,
     true,
@@ -152,10 +153,10 @@ Deno.test("the record view flags text and header names that were decoded lossily
 });
 
 Deno.test("a corrupt batch fails exports and consume, and leaves an existing file unchanged", async () => {
-  await using fixture = await Site.start();
+  await using fixture = await RecordFilesFixture.start();
   await fixture.createTopic("t");
   for (const text of ["first", "second", "third"]) await fixture.produce("t", values(text));
-  const segment = `${fixture.api.node.folder}/t-0/${"0".repeat(20)}.log`;
+  const segment = `${fixture.api.node.directory}/t-0/${"0".repeat(20)}.log`;
   const at = new TextDecoder("latin1").decode(await Deno.readFile(segment)).indexOf("second");
   using log = await Deno.open(segment, { write: true });
   await log.seek(at, Deno.SeekMode.Start);
@@ -163,7 +164,10 @@ Deno.test("a corrupt batch fails exports and consume, and leaves an existing fil
   await fixture.api.node.restart();
 
   const cause = /cannot read offsets 1 to 1 of t-0: .*CRC/;
-  assertMatch((await fixture.api.ask("POST", "/topics/t/export", {})).body.error.message, cause);
+  assertMatch(
+    (await fixture.api.request("POST", "/topics/t/export", {})).body.error.message,
+    cause,
+  );
   const file = `${fixture.directory}/t.jsonl`;
   await Deno.writeTextFile(file, "earlier export");
   for (
@@ -178,7 +182,7 @@ Deno.test("a corrupt batch fails exports and consume, and leaves an existing fil
 });
 
 Deno.test("an export is aborted and logged if its records are deleted meanwhile, but not logged if the client cancels", async () => {
-  await using fixture = await Site.start();
+  await using fixture = await RecordFilesFixture.start();
   await fixture.createTopic("t");
   // As hex, this is more than the socket buffers hold.
   const large = [{ value: new Uint8Array(500_000).fill(0xff), timestamp: 1 }];

@@ -36,7 +36,7 @@ class Fixture implements AsyncDisposable {
   }
 
   client(): ClusterClient {
-    return this.node.broker.surface.ownClient("test");
+    return this.node.broker.serviceHost.internalClient("test");
   }
 
   async newTopic(partitions: number, configs: Record<string, string> = {}): Promise<void> {
@@ -52,7 +52,7 @@ class Fixture implements AsyncDisposable {
       read: (chunks) => readRecordFile(chunks, { format: "json" }),
       openSchemas: null,
       clock: systemClock,
-      turns: { next: () => undefined },
+      yielder: { yieldIfDue: () => undefined },
       ...options,
     });
   }
@@ -82,9 +82,9 @@ class Fixture implements AsyncDisposable {
   /** A client whose produce request number `failAt` fails, before or after the broker has handled it. */
   failing(failAt: number, error: ErrorName, isAppended: boolean): ClusterClient {
     const cluster = this.client();
-    const askLeader = cluster.askLeader.bind(cluster);
+    const askLeader = cluster.sendToLeader.bind(cluster);
     let requests = 0;
-    cluster.askLeader = async (...args) => {
+    cluster.sendToLeader = async (...args) => {
       if (requests++ !== failAt) return await askLeader(...args);
       if (isAppended) await askLeader(...args);
       throw new KafkaError(error);
@@ -151,8 +151,8 @@ Deno.test("import: an error that is not about the record does not reject a batch
   await using fixture = await Fixture.open();
   await fixture.newTopic(1);
   const cluster = fixture.client();
-  const askLeader = cluster.askLeader.bind(cluster);
-  cluster.askLeader = async (...args) => {
+  const askLeader = cluster.sendToLeader.bind(cluster);
+  cluster.sendToLeader = async (...args) => {
     const response = await askLeader(...args);
     const { responses: [{ partitionResponses: [result] }] } = response as Decoded<
       typeof Produce.response

@@ -3,7 +3,7 @@ import { assertEquals } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import { encode, fingerprint, records, SCHEMAS } from "./samples.ts";
-import { Site, until } from "./site.ts";
+import { RecordFilesFixture, until } from "./site.ts";
 
 const PARTITIONS = 2;
 const ENCRYPTED = { "takhin.encryption": "true" };
@@ -14,19 +14,22 @@ const CONFIGS = {
 
 type File = Uint8Array<ArrayBuffer>;
 
-async function cli(fixture: Site, ...args: string[]): Promise<File> {
+async function cli(fixture: RecordFilesFixture, ...args: string[]): Promise<File> {
   const { code, out, err } = await fixture.cli(...args);
   assertEquals(code, 0, err);
   return new TextEncoder().encode(out);
 }
 
-async function saved(fixture: Site, file: File): Promise<string> {
+async function saved(fixture: RecordFilesFixture, file: File): Promise<string> {
   const path = `${fixture.directory}/records`;
   await Deno.writeFile(path, file);
   return path;
 }
 
-const IMPORTS: Record<string, (fixture: Site, topic: string, file: File) => Promise<unknown>> = {
+const IMPORTS: Record<
+  string,
+  (fixture: RecordFilesFixture, topic: string, file: File) => Promise<unknown>
+> = {
   async api(fixture, topic, file) {
     const response = await fixture.post(
       `/topics/${topic}/import?keepPartitions=true`,
@@ -43,7 +46,7 @@ const IMPORTS: Record<string, (fixture: Site, topic: string, file: File) => Prom
 };
 
 async function assertRoundTrips(
-  fixture: Site,
+  fixture: RecordFilesFixture,
   expected: readonly (readonly RecordInput[])[],
 ): Promise<void> {
   const files: Record<string, File> = {
@@ -72,7 +75,7 @@ async function assertRoundTrips(
 }
 
 Deno.test("an encrypted topic with transactions round-trips through the API and the CLI", async () => {
-  await using fixture = await Site.start(CONFIGS);
+  await using fixture = await RecordFilesFixture.start(CONFIGS);
   const schemas = [];
   for (const schema of SCHEMAS) schemas.push(await fixture.register(schema));
   const samples = fc.sample(records(schemas), 200);
@@ -88,7 +91,7 @@ Deno.test("an encrypted topic with transactions round-trips through the API and 
 });
 
 Deno.test("a compacted topic with transactions round-trips through the API and the CLI", async () => {
-  await using fixture = await Site.start(CONFIGS);
+  await using fixture = await RecordFilesFixture.start(CONFIGS);
   const configs = {
     "cleanup.policy": "compact",
     "segment.ms": "1",

@@ -22,7 +22,7 @@ export function until(what: string, condition: () => Promise<boolean>): Promise<
   return waitUntil(condition, what, { intervalMs: POLL_MS });
 }
 
-export class Site implements AsyncDisposable {
+export class RecordFilesFixture implements AsyncDisposable {
   private count = 0;
 
   private constructor(
@@ -31,12 +31,16 @@ export class Site implements AsyncDisposable {
     readonly directory: string,
   ) {}
 
-  static async start(configs: Configs = {}): Promise<Site> {
+  static async start(configs: Configs = {}): Promise<RecordFilesFixture> {
     const api = await ConsoleNode.start({
       "transaction.state.log.num.partitions": "1",
       ...configs,
     });
-    return new Site(api, await api.node.connect(), await Deno.makeTempDir({ prefix: "takhin_" }));
+    return new RecordFilesFixture(
+      api,
+      await api.node.connect(),
+      await Deno.makeTempDir({ prefix: "takhin_" }),
+    );
   }
 
   async createTopic(name: string, partitions = 1, configs: Configs = {}): Promise<void> {
@@ -45,7 +49,7 @@ export class Site implements AsyncDisposable {
 
   register({ type, text }: SampleSchema): Promise<RegisteredSchema> {
     const subject = `subject-${this.count++}`;
-    return registryOf(this.api.node.broker.surface).resolve({ subject, type, text });
+    return registryOf(this.api.node.broker.serviceHost).resolve({ subject, type, text });
   }
 
   async produce(topic: string, records: readonly RecordInput[], partition = 0): Promise<void> {
@@ -61,8 +65,8 @@ export class Site implements AsyncDisposable {
   ): Promise<void> {
     using client = this.api.client();
     const transactionalId = `tx-${this.count++}`;
-    const { producerId, producerEpoch } = await client.retrying(async () => {
-      await client.ask(FindCoordinator, { keyType: 1, coordinatorKeys: [transactionalId] });
+    const { producerId, producerEpoch } = await client.withRetries(async () => {
+      await client.request(FindCoordinator, { keyType: 1, coordinatorKeys: [transactionalId] });
       const init = { transactionalId, transactionTimeoutMs: 600_000 };
       const response = await this.wire.request(InitProducerId, 5, init);
       requireNoError(response.errorCode);

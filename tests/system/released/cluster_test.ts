@@ -19,7 +19,7 @@ import { startNode } from "../../../server/start_node.ts";
 import { unpackArchive } from "../../support/data_directory.ts";
 import { MemoryNetwork } from "../../support/memory_network.ts";
 import { readPartition } from "../../support/records.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 const NODES = 3;
 
@@ -38,7 +38,7 @@ interface Expected {
 }
 
 /** The network is in memory, because the metadata log stores the voters' ports, which may be in use. */
-async function startNodes(directory: TemporaryFolder, stack: AsyncDisposableStack) {
+async function startNodes(directory: TemporaryDirectory, stack: AsyncDisposableStack) {
   const config = {
     "log.dirs": directory.join("c"),
     "log.cleaner.enable": "false",
@@ -69,7 +69,7 @@ async function startNodes(directory: TemporaryFolder, stack: AsyncDisposableStac
 async function digestOf(client: ClusterClient, topic: string): Promise<string> {
   const lines: string[] = [];
   for (const { partitionIndex } of (await client.topic(topic)).partitions) {
-    const records = await client.retrying(() => readPartition(client, topic, partitionIndex, 0));
+    const records = await client.withRetries(() => readPartition(client, topic, partitionIndex, 0));
     for (const { partition, offset, timestamp, key, value } of records) {
       lines.push(`${partition} ${offset} ${timestamp} ${atob(key ?? "")} ${atob(value ?? "")}`);
     }
@@ -78,7 +78,9 @@ async function digestOf(client: ClusterClient, topic: string): Promise<string> {
 }
 
 async function usersOf(client: ClusterClient): Promise<Expected["state"]["users"]> {
-  const { errorCode, results } = await client.ask(DescribeUserScramCredentials, { users: null });
+  const { errorCode, results } = await client.request(DescribeUserScramCredentials, {
+    users: null,
+  });
   requireNoError(errorCode);
   const names = ["UNKNOWN", "SCRAM-SHA-256", "SCRAM-SHA-512"];
   return results.map(({ user, credentialInfos }) => ({
@@ -89,7 +91,7 @@ async function usersOf(client: ClusterClient): Promise<Expected["state"]["users"
 
 /** The ACLs of the kind that the release created, in the form of `acl list --json`. */
 async function prefixedTopicAclsOf(client: ClusterClient): Promise<Expected["state"]["acls"]> {
-  const { errorCode, resources } = await client.ask(DescribeAcls, {
+  const { errorCode, resources } = await client.request(DescribeAcls, {
     resourceTypeFilter: ResourceType.TOPIC,
     resourceNameFilter: null,
     patternTypeFilter: PatternType.PREFIXED,
@@ -119,7 +121,7 @@ async function get(node: Broker, path: string, apiKey: string) {
 }
 
 Deno.test("release 1db13c1: its three-node cluster starts with all its data", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   await unpackArchive("released/1db13c1/cluster.tar.gz", directory);
   await Deno.chmod(directory.join("c.keys"), 0o600);
   const { apiKey, state }: Expected = JSON.parse(
@@ -128,7 +130,7 @@ Deno.test("release 1db13c1: its three-node cluster starts with all its data", as
   await using stack = new AsyncDisposableStack();
   const [node] = await startNodes(directory, stack);
   const caller = { role: "admin", host: "127.0.0.1", port: 1, clientId: "test" } as const;
-  using client = node.surface.clientOf({ ...caller, principal: ANONYMOUS });
+  using client = node.serviceHost.clientOf({ ...caller, principal: ANONYMOUS });
 
   await waitUntil(async () => {
     const { topics } = await client.metadata(null);

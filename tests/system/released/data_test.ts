@@ -2,12 +2,12 @@
 import { committedOffsets } from "../../../client/admin/group_offsets.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { compareAll, readExpected, startOn, unpackArchive } from "../../support/data_directory.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 for (const release of ["6cd81bb", "1db13c1"]) {
   Deno.test(`release ${release}: its node's records and committed offsets are intact`, async () => {
     const testdata = `released/${release}`;
-    await using directory = await TemporaryFolder.make();
+    await using directory = await TemporaryDirectory.create();
     await unpackArchive(`${testdata}/data.tar.gz`, directory);
     await using node = await startOn(directory.join("d"));
     await node.withClient(async (client) => {

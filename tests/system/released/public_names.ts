@@ -9,7 +9,7 @@ import { assertEquals } from "../../../lib/testing/assert.ts";
 import * as exported from "../../../mod.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
 import { startNode } from "../../../server/start_node.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { WireClient } from "../../support/wire_client.ts";
 import { produceBatch } from "../../support/wire_records.ts";
 import { type OpenApiDocument, routeNames } from "./route_names.ts";
@@ -89,7 +89,7 @@ async function populate(port: number, passwordFile: string): Promise<void> {
 
 /** The names that only a running node shows: JSON fields, routes and metrics. */
 async function* nodeNames(): AsyncGenerator<string> {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   await using node = await startNode({
     config: {
       "listeners": "PLAINTEXT://127.0.0.1:0",

@@ -9,7 +9,7 @@ import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.
 import { guideLines, GuideMachines } from "../../support/guides/cluster_guide.ts";
 import { unpackArchive } from "../../support/data_directory.ts";
 import type { NodeProcess } from "../../support/node_process.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 const SECTION = "From one node to three";
 const AUDIT_TOPIC = "_audit";
@@ -32,12 +32,12 @@ async function createInternalTopics(machines: GuideMachines, node: NodeProcess):
   await machines.run("takhin topic create audited");
   await node.withClient(async (client) => {
     for (const keyType of Object.values(KeyType)) {
-      await client.retrying(async () => {
-        const response = await client.ask(FindCoordinator, { keyType, coordinatorKeys: ["k"] });
+      await client.withRetries(async () => {
+        const response = await client.request(FindCoordinator, { keyType, coordinatorKeys: ["k"] });
         requireNoError(response.coordinators[0].errorCode);
       });
     }
-    for (const name of INTERNAL_TOPICS) await client.retrying(() => client.topic(name));
+    for (const name of INTERNAL_TOPICS) await client.withRetries(() => client.topic(name));
   });
 }
 
@@ -59,7 +59,7 @@ async function grow(machines: GuideMachines, single: NodeProcess): Promise<NodeP
 
 async function assertAllTopicsProtected(client: ClusterClient): Promise<void> {
   const { topics } = await client.metadata(null);
-  const { results } = await client.ask(DescribeConfigs, {
+  const { results } = await client.request(DescribeConfigs, {
     resources: topics.map(({ name }) => ({
       resourceType: TOPIC_RESOURCE,
       resourceName: name!,
@@ -85,7 +85,7 @@ async function assertLoneLeaderRejects(machines: GuideMachines, nodes: NodeProce
     for (const name of ["old", "new"]) {
       const { topicId, partitions: [{ leaderId, isrNodes }] } = await client.topic(name);
       assertEquals([leaderId, isrNodes], [1, [1]]);
-      const { responses } = await client.ask(Produce, {
+      const { responses } = await client.request(Produce, {
         acks: -1,
         timeoutMs: 30_000,
         topicData: [{ name, topicId, partitionData: [{ index: 0, records: batchOf(["x"]) }] }],
@@ -96,7 +96,7 @@ async function assertLoneLeaderRejects(machines: GuideMachines, nodes: NodeProce
 }
 
 Deno.test("growth: an earlier release's topics get 3 replicas and min.insync.replicas=2", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   await unpackArchive("released/6cd81bb/data.tar.gz", directory);
   await using machines = new GuideMachines(directory, SETTINGS);
   const single = await machines.startSingle();
@@ -111,7 +111,7 @@ Deno.test("growth: an earlier release's topics get 3 replicas and min.insync.rep
 });
 
 Deno.test("growth: later internal topics are protected too, and records outlive node 1", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   await using machines = new GuideMachines(directory, SETTINGS);
   const nodes = await grow(machines, await machines.startSingle({ "takhin.audit.topic": "" }));
   await createInternalTopics(machines, nodes[0]);

@@ -45,7 +45,7 @@ async function start(
   const cluster = await TestCluster.start(NODES.length, () => configs);
   const client = new ClusterClient(cluster);
   let target = 0;
-  await client.ask(() => client.node(NODES[target++ % NODES.length]), CreateTopics, 7, {
+  await client.request(() => client.node(NODES[target++ % NODES.length]), CreateTopics, 7, {
     topics: [{
       name: TOPIC,
       numPartitions: -1,
@@ -90,13 +90,13 @@ class Producer {
     return { transactionalId: this.id, ...this.producer };
   }
 
-  private get at() {
+  private get coordinatorKey() {
     return [TRANSACTION, this.id] as const;
   }
 
   async init(): Promise<void> {
     this.producer = await this.client.atCoordinator(
-      this.at,
+      this.coordinatorKey,
       InitProducerId,
       4,
       { transactionalId: this.id, transactionTimeoutMs: 60_000 },
@@ -107,7 +107,7 @@ class Producer {
   async addPartitions(): Promise<void> {
     const { producerId, producerEpoch } = this.producer;
     await this.client.atCoordinator(
-      this.at,
+      this.coordinatorKey,
       AddPartitionsToTxn,
       3,
       {
@@ -126,7 +126,7 @@ class Producer {
     const { version, producer, sequence: baseSequence } = this;
     const records = batchOf([value], { ...producer, baseSequence, transactional: true });
     const errors = await Promise.all(NODES.map(async (_, index) => {
-      const { responses } = await this.client.ask(
+      const { responses } = await this.client.request(
         () => this.client.leader(TOPIC, index),
         Produce,
         version === 1 ? 11 : 12,
@@ -147,7 +147,7 @@ class Producer {
   async commitOffset(groupId: string, committedOffset: number): Promise<void> {
     if (this.version === 1) {
       await this.client.atCoordinator(
-        this.at,
+        this.coordinatorKey,
         AddOffsetsToTxn,
         3,
         { ...this.owner, groupId },
@@ -170,7 +170,7 @@ class Producer {
 
   async end(committed: boolean): Promise<void> {
     const { errorCode, ...next } = await this.client.atCoordinator(
-      this.at,
+      this.coordinatorKey,
       EndTxn,
       this.version === 1 ? 4 : 5,
       { ...this.owner, committed },
@@ -198,7 +198,7 @@ async function committedIn(client: ClusterClient, partition: number): Promise<st
     const { records, next } = visibleRecords(fetched.records, fetchOffset, aborted);
     values.push(...records.map(({ value }) => value));
     if (next > 0 && next === fetched.highWatermark) return values;
-    if (next === fetchOffset) await client.pause();
+    if (next === fetchOffset) await client.backOff();
     fetchOffset = next;
   }
   throw new Error(`${TOPIC}-${partition} still has an open transaction`);

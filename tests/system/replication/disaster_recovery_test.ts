@@ -49,7 +49,7 @@ class Disaster implements AsyncDisposable {
   ) {}
 
   /** The active controller dies, the other two create the topic `forked`, and then they lose their disks. */
-  static async happen(brokerConfigs: Configs = {}): Promise<Disaster> {
+  static async start(brokerConfigs: Configs = {}): Promise<Disaster> {
     const cluster = await TestCluster.start(3, () => FAST_ELECTIONS);
     const { active: survivor } = await cluster.controllers();
     const disaster = new Disaster(cluster, survivor, brokerConfigs);
@@ -128,7 +128,7 @@ class Disaster implements AsyncDisposable {
 for (const isInSnapshot of [false, true]) {
   const where = isInSnapshot ? "snapshot" : "log";
   Deno.test(`recovery: a restarted broker drops the fork in its ${where}, and no id or epoch is reused`, async () => {
-    await using disaster = await Disaster.happen(
+    await using disaster = await Disaster.start(
       isInSnapshot ? { "metadata.log.max.record.bytes.between.snapshots": "1" } : {},
     );
     const { broker, survivor } = disaster;
@@ -160,7 +160,7 @@ for (const isInSnapshot of [false, true]) {
 }
 
 Deno.test("recovery: a running broker exits, keeps the logs of lost topics, and converges after a restart", async () => {
-  await using disaster = await Disaster.happen();
+  await using disaster = await Disaster.start();
   const { broker } = disaster;
   disaster.loseMajority();
   await disaster.recover();
@@ -171,7 +171,7 @@ Deno.test("recovery: a running broker exits, keeps the logs of lost topics, and 
 });
 
 Deno.test("recovery: no topic is lost if the broker's metadata log is copied to the survivor first", async () => {
-  await using disaster = await Disaster.happen();
+  await using disaster = await Disaster.start();
   const { broker, survivor } = disaster;
   disaster.loseMajority();
   kill(broker);
@@ -186,7 +186,7 @@ Deno.test("recovery: no topic is lost if the broker's metadata log is copied to 
 });
 
 Deno.test("a broker whose metadata log was removed fetches it again and keeps its records", async () => {
-  await using disaster = await Disaster.happen();
+  await using disaster = await Disaster.start();
   const { broker } = disaster;
   disaster.loseMajority();
   kill(broker);

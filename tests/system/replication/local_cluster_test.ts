@@ -4,12 +4,12 @@ import { assertEquals } from "../../../lib/testing/assert.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { ReservedPorts } from "../../../server/local_cluster/free_ports.ts";
 import { type LogLine, type NodeOptions, NodeProcess } from "../../support/node_process.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
 /** Starts a cluster, and returns its supervisor process and bootstrap servers. */
 async function startNodes(dataDirectory: string, settings: NodeOptions["settings"] = {}) {
-  const options: NodeOptions = { dataFolder: dataDirectory, settings, arguments: ["--nodes", "3"] };
+  const options: NodeOptions = { dataDirectory, settings, arguments: ["--nodes", "3"] };
   const cluster = await NodeProcess.launch(options);
   const { bootstrapServers } = await cluster.logged("the cluster is ready");
   return { cluster, bootstrapServers: bootstrapServers as string };
@@ -39,7 +39,7 @@ async function awaitExit(pid: number): Promise<void> {
 }
 
 Deno.test("local cluster: a killed node is restarted, and the next start uses the same ports", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   using ports = ReservedPorts.find([0, 1, 2, 100, 101, 102], systemRandom);
   const listeners = `PLAINTEXT://127.0.0.1:${ports.first}`;
   const first = await startNodes(directory.path, { listeners });
@@ -65,9 +65,9 @@ Deno.test("local cluster: a killed node is restarted, and the next start uses th
 });
 
 Deno.test("local cluster: the nodes exit if the supervisor is killed", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const { cluster } = await startNodes(directory.path);
   const pids = [...pidsOf(cluster.log).values()];
-  cluster.killStarter();
+  cluster.killLauncher();
   for (const pid of pids) await awaitExit(pid);
 });

@@ -10,24 +10,24 @@ import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { DescribeQuorum } from "../../../protocol/messages/55_describe_quorum.ts";
 import { ClusterProcesses } from "../../cluster/processes.ts";
 import { runProgram } from "../../support/program.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { Deadline, waitUntil } from "../../../lib/testing/wait.ts";
 
 const TOPIC = "kept";
 
 Deno.test("cluster recover: one of three controllers continues after the other two lose their disks", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   // Keeps all three nodes in the ISR on a busy machine.
   const settings = { "broker.session.timeout.ms": "60000" };
   await using cluster = await ClusterProcesses.start({
-    folder: directory.path,
+    directory: directory.path,
     count: 3,
     settings,
   });
   using client = cluster.client();
-  await client.retrying(async () => {
+  await client.withRetries(async () => {
     const topics = [{ name: TOPIC, numPartitions: 1, replicationFactor: 3 }];
-    const response = await client.ask(CreateTopics, { topics, timeoutMs: 30_000 });
+    const response = await client.request(CreateTopics, { topics, timeoutMs: 30_000 });
     requireNoError(response.topics[0].errorCode);
   });
   const servers = ["-b", cluster.bootstrapServers];
@@ -36,24 +36,24 @@ Deno.test("cluster recover: one of three controllers continues after the other t
   cluster.signal(1, "SIGSTOP");
   await cluster.kill(2, 3);
   await cluster.kill(1);
-  for (const id of [2, 3]) await Deno.remove(cluster.folderOf(id), { recursive: true });
+  for (const id of [2, 3]) await Deno.remove(cluster.directoryOf(id), { recursive: true });
 
   const recover = (...args: string[]) =>
-    runProgram(["cluster", "recover", cluster.folderOf(1), ...args]);
+    runProgram(["cluster", "recover", cluster.directoryOf(1), ...args]);
   const dryRun = await recover();
   assertStringIncludes(dryRun.stdout, "The other voters are 2, 3.");
   assertStringIncludes(dryRun.stdout, "Nothing was changed");
   assertEquals((await recover("--apply")).code, 0);
   assertStringIncludes((await recover()).stderr, "node 1 is already the only voter");
 
-  const log = `${cluster.folderOf(1)}/__cluster_metadata-0`;
+  const log = `${cluster.directoryOf(1)}/__cluster_metadata-0`;
   assertEquals(readStoredImage(systemFiles, log).topicsByName.get(TOPIC)!.partitions[0].isr, [1]);
 
   await cluster.start(1);
   await cluster.start(2, 3);
   const quorum = async () => {
     const topics = [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }];
-    const response = await client.retrying(() => client.ask(DescribeQuorum, { topics }));
+    const response = await client.withRetries(() => client.request(DescribeQuorum, { topics }));
     return response.topics[0].partitions[0];
   };
   // Nodes 2 and 3 are in the configuration, so they become voters again.
@@ -69,9 +69,9 @@ Deno.test("cluster recover: one of three controllers continues after the other t
   }
   assertEquals(read.stdout, "a\nb\n", read.stderr);
   await cluster.kill(1); // The other two voters form a majority.
-  await client.retrying(async () => {
+  await client.withRetries(async () => {
     const topics = [{ name: "later", numPartitions: 1, replicationFactor: 2 }];
-    const response = await client.ask(CreateTopics, { topics, timeoutMs: 30_000 });
+    const response = await client.request(CreateTopics, { topics, timeoutMs: 30_000 });
     requireNoError(response.topics[0].errorCode);
   });
 });

@@ -31,7 +31,7 @@ Deno.test("ELR: records acknowledged after the minimum ISR was lowered to 1 surv
       await cluster.start(1);
       await cluster.until(
         "both are in the ISR",
-        () => cluster.replicaOn(1, "t")?.inSyncCount === 2,
+        () => cluster.replicaOn(1, "t")?.isrSize === 2,
       );
       assertEquals(cluster.valuesOn(1, "t"), ["a", "b"]);
     } finally {

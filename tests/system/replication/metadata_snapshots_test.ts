@@ -12,7 +12,7 @@ import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
 import { NodeProcess } from "../../support/node_process.ts";
 import { runProgram } from "../../support/program.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 /** Takes a snapshot every few topics, rolls small segments, and retains as little as possible. */
 const SETTINGS = {
@@ -24,8 +24,7 @@ const RUNS = 4;
 const TOPICS_PER_RUN = 15;
 const METADATA_LOG = "__cluster_metadata-0";
 
-const start = (dataDirectory: string) =>
-  NodeProcess.start({ dataFolder: dataDirectory, settings: SETTINGS });
+const start = (dataDirectory: string) => NodeProcess.start({ dataDirectory, settings: SETTINGS });
 
 /** Returns the topic IDs by name. */
 function topicsOf(node: NodeProcess): Promise<Map<string, string>> {
@@ -40,14 +39,14 @@ function change(node: NodeProcess, known: Map<string, string>, run: number): Pro
   return node.withClient(async (client) => {
     for (let i = 0; i < TOPICS_PER_RUN; i++) {
       const name = `topic-${run}-${i}`;
-      const { topics } = await client.ask(CreateTopics, {
+      const { topics } = await client.request(CreateTopics, {
         topics: [{ name, numPartitions: 3, replicationFactor: 1 }],
         timeoutMs: 30_000,
       });
       known.set(name, topics[0].topicId);
       if (i % 3 !== 0) continue;
       const topicId = topics[0].topicId;
-      await client.ask(DeleteTopics, { topics: [{ name: null, topicId }], timeoutMs: 30_000 });
+      await client.request(DeleteTopics, { topics: [{ name: null, topicId }], timeoutMs: 30_000 });
       known.delete(name);
     }
   });
@@ -59,7 +58,7 @@ function metadataFiles(dataDirectory: string, suffix: string): string[] {
 }
 
 Deno.test("metadata: acknowledged changes survive kill -9 across snapshots and segment deletion", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const known = new Map<string, string>();
   for (let run = 0; run < RUNS; run++) {
     await using node = await start(directory.path);
@@ -83,7 +82,7 @@ Deno.test("metadata: acknowledged changes survive kill -9 across snapshots and s
 });
 
 Deno.test("metadata: a corrupt snapshot fails the start with one line that names the file and the fix", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   {
     await using node = await start(directory.path);
     await change(node, new Map(), 0);

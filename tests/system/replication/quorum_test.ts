@@ -11,7 +11,7 @@ import { decodeMetadataRecord } from "../../../protocol/metadata_records/mod.ts"
 import { readRecords } from "../../../protocol/records/read.ts";
 import { batchesInFile } from "../../../storage/segment/batches_in_file.ts";
 import { ClusterProcesses } from "../../cluster/processes.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const KILLS = 2;
@@ -19,15 +19,15 @@ const TOPICS_PER_ROUND = 5;
 
 async function quorum(client: ClusterClient) {
   const topics = [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }];
-  const response = await client.retrying(() => client.ask(DescribeQuorum, { topics }));
+  const response = await client.withRetries(() => client.request(DescribeQuorum, { topics }));
   return response.topics[0].partitions[0];
 }
 
 /** Creates a topic, retrying until it exists. */
 async function create(client: ClusterClient, name: string): Promise<void> {
   await waitUntil(async () => {
-    const { topics } = await client.retrying(() =>
-      client.ask(CreateTopics, {
+    const { topics } = await client.withRetries(() =>
+      client.request(CreateTopics, {
         topics: [{ name, numPartitions: 1, replicationFactor: 1 }],
         timeoutMs: 5000,
       })
@@ -47,7 +47,7 @@ async function awaitCaughtUp(client: ClusterClient): Promise<void> {
 }
 
 const logOf = (cluster: ClusterProcesses, id: number) =>
-  `${cluster.folderOf(id)}/__cluster_metadata-0/00000000000000000000.log`;
+  `${cluster.directoryOf(id)}/__cluster_metadata-0/00000000000000000000.log`;
 
 /** Returns the names of the topics that a metadata log created, in order. */
 function topicsIn(path: string): string[] {
@@ -63,8 +63,8 @@ function topicsIn(path: string): string[] {
 }
 
 Deno.test("quorum: three nodes have identical metadata logs after leaders are killed", async () => {
-  await using directory = await TemporaryFolder.make();
-  await using cluster = await ClusterProcesses.start({ folder: directory.path, count: 3 });
+  await using directory = await TemporaryDirectory.create();
+  await using cluster = await ClusterProcesses.start({ directory: directory.path, count: 3 });
   const client = cluster.client();
   const acknowledged: string[] = [];
   const createTopics = async () => {

@@ -18,10 +18,10 @@ import { altNames, basicConstraints, certificate } from "../../../lib/testing/ce
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import { CreateAcls } from "../../../protocol/messages/30_create_acls.ts";
 import { DeleteAcls } from "../../../protocol/messages/31_delete_acls.ts";
-import { makeAcl } from "../../../security/testing/acls.ts";
+import { createAcl } from "../../../security/testing/acls.ts";
 import { jwksOf, SigningKey } from "../../../security/testing/identity_provider.ts";
 import * as streams from "./streams.ts";
-import { ABORTED, type Open, Site } from "./streams.ts";
+import { ABORTED, type Open, StreamsFixture } from "./streams.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const JAAS = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
@@ -64,7 +64,7 @@ Deno.test("revocation: the tests cover every declared streaming route", () => {
 });
 
 Deno.test("revocation: revoking an API key ends every kind of stream, and no other key's", async () => {
-  await using fixture = await Site.start();
+  await using fixture = await StreamsFixture.start();
   await fixture.createTopic("idle");
   const headers = bearer(await fixture.credentials.createKey("ci"));
   const other = bearer(await fixture.credentials.createKey("other"));
@@ -85,7 +85,7 @@ Deno.test("revocation: revoking an API key ends every kind of stream, and no oth
 });
 
 Deno.test("revocation: a new key of the same name gets neither the searches nor the export", async () => {
-  await using fixture = await Site.start();
+  await using fixture = await StreamsFixture.start();
   const headers = bearer(await fixture.credentials.createKey("ci"));
   const records = [{ value: { data: "x".repeat(900_000) } }];
   for (let i = 0; i < 30; i++) {
@@ -121,7 +121,7 @@ const LIFETIME_MS = 2_500;
 
 Deno.test("revocation: every kind of credential ends its streams and sessions", async () => {
   const plain = { admin: "a", removed: "p", changed: "p", readded: "p", kept: "p" };
-  await using fixture = await Site.start({
+  await using fixture = await StreamsFixture.start({
     "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,OAUTHBEARER",
     [JAAS]: plainJaas(plain),
     "listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config":
@@ -164,7 +164,7 @@ Deno.test("revocation: every kind of credential ends its streams and sessions", 
   await credentials.setScram("scram-changed", "new");
   await credentials.setScram("scram-readded", null);
   await credentials.setScram("scram-readded", "p");
-  const stored = JSON.parse(fixture.node.broker.surface.config.value(apiKeyConfig("role"))!);
+  const stored = JSON.parse(fixture.node.broker.serviceHost.config.value(apiKeyConfig("role"))!);
   await credentials.setConfig(
     apiKeyConfig("role"),
     JSON.stringify({ ...stored, role: "view" }),
@@ -184,7 +184,7 @@ Deno.test("revocation: withdrawing a signing key ends the streams and sessions o
   const path = await Deno.makeTempFile();
   await using _ = { [Symbol.asyncDispose]: () => Deno.remove(path) };
   await Deno.writeTextFile(path, jwksOf(withdrawn, kept));
-  await using fixture = await Site.start({
+  await using fixture = await StreamsFixture.start({
     "sasl.enabled.mechanisms": "PLAIN,OAUTHBEARER",
     "sasl.oauthbearer.jwks.endpoint.url": `file://${path}`,
   });
@@ -205,7 +205,7 @@ Deno.test("revocation: withdrawing a signing key ends the streams and sessions o
 Deno.test("revocation: a client certificate that expires ends its streams and connections", async () => {
   const ca = certificate({ name: "ca", extensions: [basicConstraints(true)] });
   const server = certificate({ name: "node", issuer: ca, extensions: [altNames("127.0.0.1")] });
-  await using fixture = await Site.start({
+  await using fixture = await StreamsFixture.start({
     "listeners": "SSL://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0",
     "takhin.http.address": "https://127.0.0.1:0",
     "ssl.keystore.type": "PEM",
@@ -236,11 +236,11 @@ Deno.test("revocation: a client certificate that expires ends its streams and co
 });
 
 Deno.test("revocation: removing an ACL ends open streams and hides stored results", async () => {
-  await using fixture = await Site.start();
+  await using fixture = await StreamsFixture.start();
   const { client } = fixture.credentials;
-  const creations = [makeAcl("", {}), makeAcl("", { type: "GROUP", name: "g" })]
+  const creations = [createAcl("", {}), createAcl("", { type: "GROUP", name: "g" })]
     .map(({ id: _, patternType, ...acl }) => ({ ...acl, resourcePatternType: patternType }));
-  await client.ask(CreateAcls, { creations });
+  await client.request(CreateAcls, { creations });
   const alice = basic("alice", "alice-secret");
   const records = ["a", "b"].map((data) => ({ value: { data } }));
   await fixture.status(basic("admin", "admin-secret"), "POST", "/api/v1/topics/t/records", {
@@ -267,7 +267,7 @@ Deno.test("revocation: removing an ACL ends open streams and hides stored result
     operation: 1,
     permissionType: 1,
   };
-  await client.ask(DeleteAcls, { filters: [filter] });
+  await client.request(DeleteAcls, { filters: [filter] });
   assertEquals(await eventually("the WebSocket", socket.ended), "TOPIC_AUTHORIZATION_FAILED");
   assertEquals(await eventually("Tail", tail.ended), "PermissionDenied");
   assertEquals(await fixture.status(alice, "GET", path), 403);
@@ -275,7 +275,7 @@ Deno.test("revocation: removing an ACL ends open streams and hides stored result
 });
 
 Deno.test("revocation: a consumer instance survives the rotation of its client's key", async () => {
-  await using fixture = await Site.start();
+  await using fixture = await StreamsFixture.start();
   const old = bearer(await fixture.credentials.createKey("old"));
   const rotated = bearer(await fixture.credentials.createKey("new"));
   const use = () => fixture.status(rotated, "GET", `${streams.CONSUMER}/assignments`);

@@ -37,7 +37,7 @@ const CARELESS: HttpService = {
   }),
 };
 
-export class Site implements AsyncDisposable {
+export class StreamsFixture implements AsyncDisposable {
   readonly credentials: Credentials;
 
   private constructor(readonly node: TestBroker) {
@@ -45,8 +45,8 @@ export class Site implements AsyncDisposable {
   }
 
   /** Has the topic `t`. */
-  static async start(configs: Configs = {}): Promise<Site> {
-    const fixture = new Site(
+  static async start(configs: Configs = {}): Promise<StreamsFixture> {
+    const fixture = new StreamsFixture(
       await TestBroker.start({ ...SECURED, "takhin.grpc.address": "127.0.0.1:0", ...configs }, {
         httpAddress: "127.0.0.1:0",
         mounts: [CONSOLE, PROXY, CARELESS],
@@ -58,7 +58,7 @@ export class Site implements AsyncDisposable {
 
   async createTopic(name: string): Promise<void> {
     const topics = [{ name, numPartitions: 1, replicationFactor: 1 }];
-    await this.credentials.client.ask(CreateTopics, { topics, timeoutMs: 10_000 });
+    await this.credentials.client.request(CreateTopics, { topics, timeoutMs: 10_000 });
   }
 
   get url(): string {
@@ -115,7 +115,7 @@ export interface OpenStream {
   readonly ended: Promise<string>;
 }
 
-export type Open = (fixture: Site, headers: AuthHeaders) => Promise<OpenStream>;
+export type Open = (fixture: StreamsFixture, headers: AuthHeaders) => Promise<OpenStream>;
 
 export const ABORTED = "aborted";
 
@@ -153,13 +153,15 @@ async function grpcStream(messages: AsyncIterable<unknown>): Promise<OpenStream>
   return { ended: drain().catch((error) => Code[ConnectError.from(error).code]) };
 }
 
-export const tail = (protocol: Parameters<Site["transport"]>[0]): Open => (fixture, headers) =>
-  grpcStream(
-    createClient(RecordService, fixture.transport(protocol)).tail({ topic: "t" }, { headers }),
-  );
+export const tail =
+  (protocol: Parameters<StreamsFixture["transport"]>[0]): Open => (fixture, headers) =>
+    grpcStream(
+      createClient(RecordService, fixture.transport(protocol)).tail({ topic: "t" }, { headers }),
+    );
 
-export const watch = (protocol: Parameters<Site["transport"]>[0]): Open => (fixture, headers) =>
-  grpcStream(createClient(MetricsService, fixture.transport(protocol)).watch({}, { headers }));
+export const watch =
+  (protocol: Parameters<StreamsFixture["transport"]>[0]): Open => (fixture, headers) =>
+    grpcStream(createClient(MetricsService, fixture.transport(protocol)).watch({}, { headers }));
 
 export const reflection: Open = (fixture, headers) => {
   async function* requests() {
@@ -175,7 +177,7 @@ const endless = (chunk: string) =>
   new ReadableStream({ start: (controller) => controller.enqueue(encoder.encode(chunk)) });
 
 export const produceStream: Open = async (fixture, headers) => {
-  const path = `/proxy/v3/clusters/${fixture.node.broker.surface.clusterId}/topics/t/records`;
+  const path = `/proxy/v3/clusters/${fixture.node.broker.serviceHost.clusterId}/topics/t/records`;
   const response = await fixture.fetch(headers, "POST", path, endless("{}"));
   return { ended: textOf(response).then((text) => /"error_code":401/.test(text) ? "401" : text) };
 };

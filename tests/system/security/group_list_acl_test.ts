@@ -6,7 +6,7 @@ Deno.test("groups: listing them without access to the offsets topic logs no deni
   await using secured = await SecuredBroker.start();
   const { broker, logger } = secured.node;
   const principal = { type: "User", name: "alice" };
-  using client = broker.surface.clientOf({
+  using client = broker.serviceHost.clientOf({
     principal,
     role: "admin",
     host: "127.0.0.1",

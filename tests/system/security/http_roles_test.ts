@@ -3,7 +3,7 @@ import { ROLES } from "../../../services/host.ts";
 import { run } from "../../../cli/testing/run.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { startNode } from "../../../server/start_node.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 type Role = typeof ROLES[number];
 
@@ -113,7 +113,7 @@ const OTHER_ROUTES: Readonly<Record<string, RouteCase>> = {
  * Starts a node that requires authentication, with one API key per role. No ACL restricts the keys.
  */
 async function start() {
-  const directory = await TemporaryFolder.make();
+  const directory = await TemporaryDirectory.create();
   const node = await startNode({
     httpAddress: "127.0.0.1:0",
     config: {

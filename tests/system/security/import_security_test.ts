@@ -3,8 +3,8 @@ import { CreateAcls } from "../../../protocol/messages/30_create_acls.ts";
 import { AclOperation } from "../../../security/acl.ts";
 import { apiKeyConfig } from "../../../config/api_keys.ts";
 import { systemRandom } from "../../../lib/random.ts";
-import { makeApiKey } from "../../../security/api_keys.ts";
-import { Site } from "../revocation/streams.ts";
+import { createApiKey } from "../../../security/api_keys.ts";
+import { StreamsFixture } from "../revocation/streams.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const IMPORT = "/api/v1/topics/t/import";
@@ -12,7 +12,7 @@ const RECORD = { value: "a" };
 
 const basic = (user: string) => ({ authorization: `Basic ${btoa(`${user}:${user}-secret`)}` });
 
-async function allow(fixture: Site, principal: string, operation: number): Promise<void> {
+async function allow(fixture: StreamsFixture, principal: string, operation: number): Promise<void> {
   const creations = [{
     resourceType: 2,
     resourceName: "t",
@@ -22,11 +22,11 @@ async function allow(fixture: Site, principal: string, operation: number): Promi
     host: "*",
     operation,
   }];
-  await fixture.credentials.client.ask(CreateAcls, { creations });
+  await fixture.credentials.client.request(CreateAcls, { creations });
 }
 
 Deno.test("import: requires Write on the topic, and only its principal sees its status", async () => {
-  await using fixture = await Site.start();
+  await using fixture = await StreamsFixture.start();
   await allow(fixture, "User:alice", AclOperation.WRITE);
   await allow(fixture, "User:bob", AclOperation.DESCRIBE);
   for (const query of ["", "?dryRun=true"]) {
@@ -41,12 +41,12 @@ Deno.test("import: requires Write on the topic, and only its principal sees its 
 });
 
 Deno.test("import: a revoked credential gets the counts and a resume token", async () => {
-  await using fixture = await Site.start();
+  await using fixture = await StreamsFixture.start();
   await allow(fixture, "ApiKey:ci", AclOperation.WRITE);
   // The key is its own principal, so a later key with the same name is another caller.
   const bearer = async () => {
     const grant = { role: "write", principal: null, expiresMs: null } as const;
-    const { key, value } = makeApiKey("ci", grant, Date.now(), systemRandom);
+    const { key, value } = createApiKey("ci", grant, Date.now(), systemRandom);
     await fixture.credentials.setConfig(apiKeyConfig("ci"), JSON.stringify(value), true);
     return { authorization: `Bearer ${key}` };
   };

@@ -4,7 +4,7 @@ import { run } from "../../../cli/testing/run.ts";
 import { setPassword } from "../../../client/admin/scram_passwords.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { systemRandom } from "../../../lib/random.ts";
-import { logInAt } from "../../../security/sasl/client_login.ts";
+import { authenticateClient } from "../../../security/sasl/client_login.ts";
 import { CONSOLE } from "../../../services/console/mount.ts";
 
 const MECHANISMS = ["SCRAM-SHA-256", "SCRAM-SHA-512"];
@@ -23,7 +23,11 @@ const start = () =>
 async function accepting(node: TestBroker, password: string): Promise<string[]> {
   const accepted: string[] = [];
   for (const mechanism of MECHANISMS) {
-    await logInAt(await node.connect(), { mechanism, user: "admin", password }, systemRandom)
+    await authenticateClient(
+      await node.connect(),
+      { mechanism, user: "admin", password },
+      systemRandom,
+    )
       .then(() => accepted.push(mechanism), () => {});
   }
   return accepted;
@@ -55,7 +59,7 @@ Deno.test("users: changing or removing your own user affects every mechanism", a
 Deno.test("users: the commands change and remove the user that they authenticate as", async () => {
   await using node = await start();
   const [config, passwordFile] = ["client.properties", "password"].map((f) =>
-    `${node.folder}.${f}`
+    `${node.directory}.${f}`
   );
   const user = async (mechanism: string, password: string, ...args: string[]) => {
     const module = "org.apache.kafka.common.security.scram.ScramLoginModule";
@@ -82,10 +86,10 @@ Deno.test("users: the commands change and remove the user that they authenticate
 
 Deno.test("users: setting a password for one mechanism never leaves the other without a credential", async () => {
   await using node = await start();
-  using cluster = node.broker.surface.ownClient("test");
-  const send = cluster.ask.bind(cluster);
+  using cluster = node.broker.serviceHost.internalClient("test");
+  const send = cluster.request.bind(cluster);
   const deletions: unknown[] = [];
-  cluster.ask = (api, body, ...rest) => {
+  cluster.request = (api, body, ...rest) => {
     if ("deletions" in body) deletions.push(body.deletions);
     return send(api, body, ...rest);
   };

@@ -2,10 +2,10 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { readTestText } from "../../../lib/testing/testdata.ts";
-import { logInAt } from "../../../security/sasl/client_login.ts";
+import { authenticateClient } from "../../../security/sasl/client_login.ts";
 import { WireClient } from "../../support/wire_client.ts";
 import { NodeProcess } from "../../support/node_process.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 const PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule";
 
@@ -15,12 +15,12 @@ Deno.test({
   name: "SIGHUP reloads the TLS key and the JAAS file",
   ignore: Deno.build.os === "windows",
   async fn() {
-    await using directory = await TemporaryFolder.make();
+    await using directory = await TemporaryDirectory.create();
     const [keys, jaas] = [directory.join("server.pem"), directory.join("jaas.conf")];
     await Deno.writeTextFile(keys, await readTestText("tls/server.pem"));
     await Deno.writeTextFile(jaas, jaasFile("alice"));
     await using node = await NodeProcess.launch({
-      dataFolder: directory.join("data"),
+      dataDirectory: directory.join("data"),
       settings: {
         "listeners": "SASL_PLAINTEXT://127.0.0.1:0",
         "inter.broker.listener.name": "SASL_PLAINTEXT",
@@ -34,7 +34,11 @@ Deno.test({
     await node.logged("takhin is ready");
     const authenticate = async (user: string) => {
       using client = await WireClient.connect(node.port);
-      return await logInAt(client, { mechanism: "PLAIN", user, password: "pw" }, systemRandom);
+      return await authenticateClient(
+        client,
+        { mechanism: "PLAIN", user, password: "pw" },
+        systemRandom,
+      );
     };
     assertEquals(await authenticate("alice"), 0);
     await Deno.writeTextFile(jaas, jaasFile("bob"));

@@ -2,7 +2,7 @@
 import { type Admin, Kafka, logLevel } from "kafkajs";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { startCluster } from "../../../mod.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const SECRET = "plaintext that must not leak";
@@ -25,7 +25,7 @@ async function isrSize(admin: Admin): Promise<number> {
 }
 
 Deno.test("encryption: all replicas have identical bytes, and any of them can lead", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const key = new Uint8Array(32).fill(1).toBase64();
   const data = directory.join("data");
   {

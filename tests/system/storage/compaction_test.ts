@@ -11,7 +11,7 @@ import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { Compression } from "../../../protocol/records/compression/compression.ts";
 import { NodeProcess } from "../../support/node_process.ts";
 import { readPartition } from "../../support/records.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 const TOPIC = "state";
 const KEYS = 500;
@@ -37,7 +37,7 @@ async function createTopic(client: ClusterClient): Promise<void> {
     "segment.bytes": String(SEGMENT_BYTES),
     "min.cleanable.dirty.ratio": "0.01",
   };
-  const { topics } = await client.ask(CreateTopics, {
+  const { topics } = await client.request(CreateTopics, {
     topics: [{
       name: TOPIC,
       numPartitions: 1,
@@ -88,10 +88,13 @@ class State {
 }
 
 Deno.test("compaction: the latest value of each key is retained", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const state = new State();
   {
-    await using node = await NodeProcess.start({ dataFolder: directory.path, settings: SETTINGS });
+    await using node = await NodeProcess.start({
+      dataDirectory: directory.path,
+      settings: SETTINGS,
+    });
     await node.withClient(async (client) => {
       await createTopic(client);
       await state.write(client, RECORDS);
@@ -107,7 +110,10 @@ Deno.test("compaction: the latest value of each key is retained", async () => {
     assertEquals(node.log.filter(({ level }) => level === "error"), []);
     assertEquals(await node.stop(), 0);
   }
-  await using again = await NodeProcess.start({ dataFolder: directory.path, settings: SETTINGS });
+  await using again = await NodeProcess.start({
+    dataDirectory: directory.path,
+    settings: SETTINGS,
+  });
   await again.withClient((client) => state.check(client));
 });
 
@@ -122,12 +128,12 @@ async function awaitCleaning(directory: string): Promise<boolean> {
 }
 
 Deno.test("compaction: no value is lost if the node is killed while it compacts", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const state = new State();
   for (let round = 0; round < ROUNDS; round++) {
     // Throttle the cleaner, so that it is usually still running at the kill.
     const slow = { ...SETTINGS, "log.cleaner.io.max.bytes.per.second": "1e7" };
-    await using node = await NodeProcess.start({ dataFolder: directory.path, settings: slow });
+    await using node = await NodeProcess.start({ dataDirectory: directory.path, settings: slow });
     await node.withClient(async (client) => {
       if (round === 0) await createTopic(client);
       else await state.check(client);
@@ -140,7 +146,7 @@ Deno.test("compaction: no value is lost if the node is killed while it compacts"
     } while (!await awaitCleaning(directory.join(`${TOPIC}-0`)));
     await node.kill();
   }
-  await using node = await NodeProcess.start({ dataFolder: directory.path, settings: SETTINGS });
+  await using node = await NodeProcess.start({ dataDirectory: directory.path, settings: SETTINGS });
   await node.withClient((client) => state.check(client));
   assertEquals(await node.stop(), 0);
 });

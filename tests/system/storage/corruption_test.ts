@@ -19,7 +19,7 @@ import { ClientConnection } from "../../../peers/connection.ts";
 import { NodeProcess } from "../../support/node_process.ts";
 import { runProgram } from "../../support/program.ts";
 import { readPartition } from "../../support/records.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 const TOPIC = "corrupt";
 const BATCHES = 5;
@@ -36,7 +36,7 @@ const batchOf = (value: string) =>
   buildBatch([{ value: new TextEncoder().encode(value), timestamp: 1_700_000_000_000 }]);
 
 function createTopic(client: ClusterClient, partitions: number) {
-  return client.ask(CreateTopics, {
+  return client.request(CreateTopics, {
     topics: [{ name: TOPIC, numPartitions: partitions, replicationFactor: 1 }],
     timeoutMs: 30_000,
   });
@@ -102,11 +102,11 @@ const valuesIn = (node: NodeProcess, partition: number) =>
   );
 
 Deno.test("corruption: only the corrupt partition is offline, until it is repaired", async () => {
-  await using root = await TemporaryFolder.make();
+  await using root = await TemporaryDirectory.create();
   const dataDirectory = root.path;
   const directory = root.join(`${TOPIC}-1`);
   {
-    await using node = await NodeProcess.start({ dataFolder: dataDirectory });
+    await using node = await NodeProcess.start({ dataDirectory });
     await node.withClient((client) => createTopic(client, 3));
     await withConnection(node, async (connection) => {
       for (let partition = 0; partition < 3; partition++) {
@@ -124,7 +124,7 @@ Deno.test("corruption: only the corrupt partition is offline, until it is repair
 
   // The second start follows a clean shutdown, and must detect the same corruption.
   for (let start = 0; start < 2; start++) {
-    await using node = await NodeProcess.start({ dataFolder: dataDirectory });
+    await using node = await NodeProcess.start({ dataDirectory });
     const { error } = await node.logged("failed to open log; the partition is offline", {
       log: `${TOPIC}-1`,
     });
@@ -162,7 +162,7 @@ Deno.test("corruption: only the corrupt partition is offline, until it is repair
   assertMatch(repaired.stdout, /Saved corrupt data to .*\/damaged-0{20}-\d+\n/);
   assertEquals((await runProgram(["log", "repair", directory])).code, 0);
 
-  await using node = await NodeProcess.start({ dataFolder: dataDirectory });
+  await using node = await NodeProcess.start({ dataDirectory });
   const intact = [0, 1, 3, 4].map((i) => [i, valueOf(1, i)]);
   assertEquals(await valuesIn(node, 1), intact);
   assertEquals(await withConnection(node, (connection) => produce(connection, 1, "next")), 0);
@@ -171,12 +171,12 @@ Deno.test("corruption: only the corrupt partition is offline, until it is repair
 });
 
 Deno.test("recovery: an unwritten page after a power failure loses only the records on that page", async () => {
-  await using root = await TemporaryFolder.make();
+  await using root = await TemporaryDirectory.create();
   const dataDirectory = root.path;
   const log = root.join(`${TOPIC}-0`, LOG);
   const values = Array.from({ length: 12 }, (_, i) => `${i}`.padEnd(1500, "x"));
   {
-    await using node = await NodeProcess.start({ dataFolder: dataDirectory });
+    await using node = await NodeProcess.start({ dataDirectory });
     await node.withClient((client) => createTopic(client, 1));
     await withConnection(node, async (connection) => {
       for (const value of values) assertEquals(await produce(connection, 0, value), 0);
@@ -189,7 +189,7 @@ Deno.test("recovery: an unwritten page after a power failure loses only the reco
   const survives = (i: number) => (i + 1) * size <= 4096 || i * size >= 8192;
   const surviving = values.map((value, i) => [i, value]).filter((_, i) => survives(i));
 
-  await using node = await NodeProcess.start({ dataFolder: dataDirectory });
+  await using node = await NodeProcess.start({ dataDirectory });
   await node.logged(
     `recovery: dropped ${
       (values.length - surviving.length) * size
@@ -206,11 +206,11 @@ Deno.test("recovery: an unwritten page after a power failure loses only the reco
 const SPARSE_BYTES = 100 * 1024 ** 3;
 
 Deno.test("recovery: SIGTERM stops the node promptly and leaves the logs unchanged", async () => {
-  await using root = await TemporaryFolder.make();
+  await using root = await TemporaryDirectory.create();
   const dataDirectory = root.path;
   const log = root.join(`${TOPIC}-0`, LOG);
   {
-    await using node = await NodeProcess.start({ dataFolder: dataDirectory });
+    await using node = await NodeProcess.start({ dataDirectory });
     await node.withClient((client) => createTopic(client, 1));
     await withConnection(node, (connection) => produce(connection, 0, "kept"));
     await node.kill();
@@ -225,7 +225,7 @@ Deno.test("recovery: SIGTERM stops the node promptly and leaves the logs unchang
   assert(!names.includes(".kafka_cleanshutdown"), "the shutdown is not marked as clean");
 
   await Deno.truncate(log, size + 1000);
-  await using node = await NodeProcess.start({ dataFolder: dataDirectory });
+  await using node = await NodeProcess.start({ dataDirectory });
   assertEquals(await node.withClient((client) => listOffset(client, TOPIC, 0, -1)), 1);
   assertEquals((await Deno.stat(log)).size, size);
   assertEquals(await node.stop(), 0);
@@ -235,7 +235,7 @@ Deno.test("recovery: SIGTERM stops the node promptly and leaves the logs unchang
 async function stopWhileRecovering(
   dataDirectory: string,
 ): Promise<{ code: number; lines: string[] }> {
-  await using node = await NodeProcess.launch({ dataFolder: dataDirectory });
+  await using node = await NodeProcess.launch({ dataDirectory });
   await node.logged("recovering logs after an unclean shutdown");
   const code = await node.stop();
   return { code, lines: node.log.map(({ message }) => message) };

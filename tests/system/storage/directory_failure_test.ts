@@ -11,7 +11,7 @@ import { OffsetForLeaderEpoch } from "../../../protocol/messages/23_offset_for_l
 import { DescribeTopicPartitions } from "../../../protocol/messages/75_describe_topic_partitions.ts";
 import { DirectoryUnusableError } from "../../../storage/manager/log_directory.ts";
 import { fetchPartitions, readValues } from "../../support/wire_records.ts";
-import { Machine } from "../../support/multi_disk_node.ts";
+import { MultiDiskNode } from "../../support/multi_disk_node.ts";
 import { createTopic, describeTopics } from "../../support/test_broker.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
@@ -21,16 +21,16 @@ const OFFLINE = "log directory is offline; repair the disk or free up space, the
  * Creates topic `t` with one partition in each of three directories. Returns the partition in the
  * last one.
  */
-async function createSpreadTopic(machine: Machine): Promise<number> {
+async function createSpreadTopic(machine: MultiDiskNode): Promise<number> {
   await createTopic(machine.client, "t", { partitions: 3 });
   for (let i = 0; i < 3; i++) assertEquals(await machine.produce("t", i, `first ${i}`), "NONE");
-  const disks = await machine.placesOf("t", 3);
+  const disks = await machine.disksOf("t", 3);
   assertEquals(disks.toSorted(), [0, 1, 2]);
   return disks.indexOf(2);
 }
 
 Deno.test("directory failure: its partitions fail in every API, and other partitions stay available", async () => {
-  await using machine = await Machine.start();
+  await using machine = await MultiDiskNode.start();
   const { client } = machine;
   const lost = await createSpreadTopic(machine);
   machine.break(2);
@@ -57,16 +57,16 @@ Deno.test("directory failure: its partitions fail in every API, and other partit
       deleted.topics[0].partitions[0].errorCode,
     ];
     assertEquals(all.map(errorName), Array(4).fill("KAFKA_STORAGE_ERROR"));
-    await machine.noLeader("t", lost); // The errors stay the same without a leader.
+    await machine.awaitNoLeader("t", lost); // The errors stay the same without a leader.
   }
   const [line, ...more] = machine.node.logger.lines.filter(({ level }) => level === "error");
   assertEquals([line.message, line.fields.directory, more], [OFFLINE, machine.paths[2], []]);
 });
 
 Deno.test("directory failure: a pending fetch on another partition of the directory fails immediately", async () => {
-  await using machine = await Machine.start({ disks: 2 });
+  await using machine = await MultiDiskNode.start({ disks: 2 });
   await createTopic(machine.client, "t", { partitions: 4 });
-  const disks = await machine.placesOf("t", 4);
+  const disks = await machine.disksOf("t", 4);
   const [first, second] = [disks.indexOf(1), disks.lastIndexOf(1)];
   const waiting = await machine.node.connect();
   const pending = fetchPartitions(waiting, [{ topic: "t", partition: second }], {
@@ -79,9 +79,9 @@ Deno.test("directory failure: a pending fetch on another partition of the direct
 });
 
 Deno.test("directory failure: a write that waits for a failing fsync gets an error", async () => {
-  await using machine = await Machine.start({ disks: 2 });
+  await using machine = await MultiDiskNode.start({ disks: 2 });
   await createTopic(machine.client, "t", { partitions: 2, configs: { "flush.messages": "1" } });
-  const lost = (await machine.placesOf("t", 2)).indexOf(1);
+  const lost = (await machine.disksOf("t", 2)).indexOf(1);
   assertEquals(await machine.produce("t", lost), "NONE");
   machine.files.failure = (operation, path) =>
     operation === "sync" && path.startsWith(machine.paths[1])
@@ -93,12 +93,12 @@ Deno.test("directory failure: a write that waits for a failing fsync gets an err
 });
 
 Deno.test("directory failure: metadata reports it, and new partitions use other directories", async () => {
-  await using machine = await Machine.start();
+  await using machine = await MultiDiskNode.start();
   const { client } = machine;
   const lost = await createSpreadTopic(machine);
   machine.break(2);
   await machine.produce("t", lost);
-  await machine.noLeader("t", lost);
+  await machine.awaitNoLeader("t", lost);
   const [{ partitions }] = await describeTopics(client, "t");
   const { errorCode, leaderEpoch, replicaNodes, isrNodes, offlineReplicas } = partitions[lost];
   assertEquals(
@@ -118,22 +118,22 @@ Deno.test("directory failure: metadata reports it, and new partitions use other 
   assertEquals([described.lastKnownElr, described.offlineReplicas], [[1], [1]]);
   assertEquals(await machine.directoryErrors(), ["NONE", "NONE", "KAFKA_STORAGE_ERROR"]);
   await createTopic(client, "u", { partitions: 4 });
-  assertEquals((await machine.placesOf("u", 4)).toSorted(), [0, 0, 1, 1]);
+  assertEquals((await machine.disksOf("u", 4)).toSorted(), [0, 0, 1, 1]);
   assertEquals(await machine.produce("u", 3), "NONE");
 });
 
 Deno.test("directory failure: a recreated topic uses another directory, and its old log becomes a stray", async () => {
-  await using machine = await Machine.start({ disks: 2 });
+  await using machine = await MultiDiskNode.start({ disks: 2 });
   await createTopic(machine.client, "t", { partitions: 2 });
-  const lost = (await machine.placesOf("t", 2)).indexOf(1);
+  const lost = (await machine.disksOf("t", 2)).indexOf(1);
   machine.break(1);
   await machine.produce("t", lost);
-  await machine.noLeader("t", lost);
+  await machine.awaitNoLeader("t", lost);
   await machine.client.request(DeleteTopics, 5, { topicNames: ["t"], timeoutMs: 10_000 });
   await createTopic(machine.client, "t", { partitions: 2 });
-  assertEquals(await machine.placesOf("t", 2), [0, 0]);
+  assertEquals(await machine.disksOf("t", 2), [0, 0]);
   assertEquals(await machine.produce("t", lost, "recreated"), "NONE");
-  machine.mend(1);
+  machine.repair(1);
   await machine.restart();
   assertEquals(await readValues(machine.client, "t", lost), ["recreated"]);
   const names = machine.files.list(machine.paths[1]).map(({ name }) => name);
@@ -144,7 +144,7 @@ Deno.test("directory failure: a recreated topic uses another directory, and its 
 });
 
 Deno.test("directory failure: only groups on an offline partition lose their coordinator", async () => {
-  await using machine = await Machine.start();
+  await using machine = await MultiDiskNode.start();
   await createTopic(machine.client, "t");
   const commit = async (groupId: string) => {
     const { topics } = await machine.client.request(OffsetCommit, 8, {
@@ -168,7 +168,7 @@ Deno.test("directory failure: only groups on an offline partition lose their coo
       await coordinator(group) === "NONE" && await commit(group) === "NONE"
     );
   }
-  const disks = await machine.placesOf("__consumer_offsets", 3);
+  const disks = await machine.disksOf("__consumer_offsets", 3);
   assertEquals(disks.toSorted(), [0, 1, 2]);
   const isLost = (group: string) => disks[partitionOf(group)] === 2;
   machine.break(2);
@@ -179,21 +179,21 @@ Deno.test("directory failure: only groups on an offline partition lose their coo
     return errors;
   };
   assertEquals(await each(commit), expected("NOT_COORDINATOR"));
-  await machine.noLeader("__consumer_offsets", disks.indexOf(2));
+  await machine.awaitNoLeader("__consumer_offsets", disks.indexOf(2));
   assertEquals(await each(commit), expected("NOT_COORDINATOR"));
   assertEquals(await each(coordinator), expected("COORDINATOR_NOT_AVAILABLE"));
-  machine.mend(2);
+  machine.repair(2);
   await machine.restart();
   await waitUntil(async () => (await each(commit)).every((error) => error === "NONE"));
 });
 
 Deno.test("directory failure: acknowledged records are intact after a repair and a restart", async () => {
-  await using machine = await Machine.start();
+  await using machine = await MultiDiskNode.start();
   const lost = await createSpreadTopic(machine);
   machine.break(2);
   assertEquals(await machine.produce("t", lost, "not acknowledged"), "KAFKA_STORAGE_ERROR");
-  await machine.noLeader("t", lost);
-  machine.mend(2);
+  await machine.awaitNoLeader("t", lost);
+  machine.repair(2);
   machine.node.logger.lines.length = 0;
   await machine.restart();
   assertEquals(await machine.leaders("t"), [1, 1, 1]);
@@ -206,15 +206,15 @@ Deno.test("directory failure: acknowledged records are intact after a repair and
 });
 
 Deno.test("directory failure: after a restart without it, its partitions are offline and not recreated", async () => {
-  await using machine = await Machine.start();
+  await using machine = await MultiDiskNode.start();
   const lost = await createSpreadTopic(machine);
   machine.break(2);
   await machine.produce("t", lost);
-  await machine.noLeader("t", lost);
+  await machine.awaitNoLeader("t", lost);
   machine.node.logger.lines.length = 0;
   await machine.restart();
   const disks = [0, 1, 2].map((i) => i === lost ? -1 : 0);
-  assertEquals((await machine.placesOf("t", 3)).map((at) => Math.min(at, 0)), disks);
+  assertEquals((await machine.disksOf("t", 3)).map((at) => Math.min(at, 0)), disks);
   assertEquals(await machine.directoryErrors(), ["NONE", "NONE", "KAFKA_STORAGE_ERROR"]);
   assertEquals(await machine.leaders("t"), [0, 1, 2].map((i) => i === lost ? -1 : 1));
   assertEquals(await machine.produce("t", lost), "KAFKA_STORAGE_ERROR");
@@ -229,15 +229,15 @@ Deno.test("directory failure: after a restart without it, its partitions are off
     [1],
   );
   await createTopic(machine.client, "u", { partitions: 2 });
-  assertEquals((await machine.placesOf("u", 2)).toSorted(), [0, 1]);
-  machine.mend(2);
+  assertEquals((await machine.disksOf("u", 2)).toSorted(), [0, 1]);
+  machine.repair(2);
   await machine.restart();
   assertEquals(await machine.leaders("t"), [1, 1, 1]);
   assertEquals(await readValues(machine.client, "t", lost), [`first ${lost}`]);
 });
 
 Deno.test("directory failure: a partition has no leader if its directory fails while logs are opened", async () => {
-  await using machine = await Machine.start();
+  await using machine = await MultiDiskNode.start();
   const lost = await createSpreadTopic(machine);
   const directory = `${machine.paths[2]}/t-${lost}/`;
   machine.files.failure = (operation, path) =>
@@ -255,8 +255,8 @@ Deno.test("directory failure: a partition has no leader if its directory fails w
 });
 
 Deno.test("directory failure: the node shuts down with the cause if the metadata log directory fails", async () => {
-  await using machine = await Machine.start();
-  const lost = (await createSpreadTopic(machine), (await machine.placesOf("t", 3)).indexOf(0));
+  await using machine = await MultiDiskNode.start();
+  const lost = (await createSpreadTopic(machine), (await machine.disksOf("t", 3)).indexOf(0));
   machine.break(0);
   machine.produce("t", lost).catch(() => {}); // The connection may close before the response.
   const cause = await machine.node.broker.ended;
@@ -272,12 +272,12 @@ Deno.test("directory failure: the node shuts down with the cause if the metadata
     again.message.startsWith(`metadata.log.dir: the metadata log directory ${machine.paths[0]}`),
     again.message,
   );
-  machine.mend(0);
+  machine.repair(0);
   await machine.restart();
 });
 
 Deno.test("directory failure: the node shuts down if a dedicated metadata log directory fails", async () => {
-  await using machine = await Machine.start({ logDirs: [0, 1], metadata: 2 });
+  await using machine = await MultiDiskNode.start({ logDirs: [0, 1], metadata: 2 });
   machine.break(2);
   createTopic(machine.client, "t").catch(() => {}); // The connection may close before the response.
   const cause = await machine.node.broker.ended;
@@ -285,22 +285,22 @@ Deno.test("directory failure: the node shuts down if a dedicated metadata log di
     cause.message.startsWith(`metadata.log.dir: the metadata log directory ${machine.paths[2]}`),
     cause.message,
   );
-  machine.mend(2);
+  machine.repair(2);
   await machine.restart();
 });
 
 Deno.test("directory failure: the node shuts down if all log directories fail", async () => {
-  await using machine = await Machine.start({ logDirs: [0, 1], metadata: 2 });
+  await using machine = await MultiDiskNode.start({ logDirs: [0, 1], metadata: 2 });
   await createTopic(machine.client, "t", { partitions: 2 });
-  const disks = await machine.placesOf("t", 2);
+  const disks = await machine.disksOf("t", 2);
   machine.break(0);
   assertEquals(await machine.produce("t", disks.indexOf(0)), "KAFKA_STORAGE_ERROR");
   machine.break(1);
   machine.produce("t", disks.indexOf(1)).catch(() => {}); // The connection may close.
   const cause = await machine.node.broker.ended;
   assert(cause.message.startsWith("log.dirs: all log directories have failed"), cause.message);
-  machine.mend(0);
-  machine.mend(1);
+  machine.repair(0);
+  machine.repair(1);
   await machine.restart();
   assertEquals(await machine.leaders("t"), [1, 1]);
 });

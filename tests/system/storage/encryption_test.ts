@@ -48,7 +48,7 @@ Deno.test("encryption: records are readable by clients but not on disk, also aft
   assertEquals(await readValues(await node.connect(), "secret"), [SECRET]);
   await node.restart({ crash: true });
   assertEquals(await readValues(await node.connect(), "secret"), [SECRET]);
-  const found = await filesWith(node.folder, SECRET);
+  const found = await filesWith(node.directory, SECRET);
   assert(found.length > 0 && found.every((path) => path.includes("/open-0/")), found.join());
 });
 
@@ -144,17 +144,17 @@ Deno.test("encryption: a key that is added to the file takes effect without a re
     await createTopic(client, "secret", ENCRYPTED);
     await produceBatch(client, "secret", batchOf(["1"]));
     await Deno.writeTextFile(path, `a=${FIRST}\nb=${SECOND}\n`);
-    node.broker.renewKeys();
+    node.broker.reloadKeys();
     await produceBatch(client, "secret", batchOf(["2"]));
     await Deno.writeTextFile(path, "b=mistake\n");
-    node.broker.renewKeys();
+    node.broker.reloadKeys();
     await produceBatch(client, "secret", batchOf(["3"]));
     assertEquals(await readValues(client, "secret"), ["1", "2", "3"]);
     const [{ fields }] = node.logger.of("reloaded encryption keys");
     assertEquals(fields, { current: "b", keys: ["a", "b"] });
     const failure = "failed to reload encryption keys; keeping the previous keys";
     assertEquals(node.logger.of(failure).length, 1);
-    const log = await Deno.readFile(`${node.folder}/secret-0/${"0".repeat(20)}.log`);
+    const log = await Deno.readFile(`${node.directory}/secret-0/${"0".repeat(20)}.log`);
     const keys = [...batchesOf(log)].map((batch) => keyIdOf(batch));
     assertEquals(keys, ["a", "b", "b"]);
   } finally {

@@ -11,11 +11,11 @@ import { type NodeOptions, NodeProcess } from "../../support/node_process.ts";
 import { readPartition } from "../../support/records.ts";
 import {
   LIMITED_FILES,
-  mountRefusal,
   mountSmallDisk,
   type SmallDisk,
+  whyMountUnavailable,
 } from "../../support/small_disk.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const TOPIC = "t";
@@ -65,9 +65,9 @@ async function directories(client: WireClient) {
 }
 
 /** Uses three log directories with relative paths. The third is on the small disk. */
-async function testFullDisk(root: TemporaryFolder, disk: SmallDisk): Promise<void> {
+async function testFullDisk(root: TemporaryDirectory, disk: SmallDisk): Promise<void> {
   const names = ["first", "./second", "third"];
-  const options: NodeOptions = { dataFolder: names.join(","), folder: root.path };
+  const options: NodeOptions = { dataDirectory: names.join(","), cwd: root.path };
   let acknowledged = 0;
   let lost: number[] = [];
   {
@@ -106,7 +106,7 @@ async function testFullDisk(root: TemporaryFolder, disk: SmallDisk): Promise<voi
     }
     assertEquals(await node.stop(), 0);
   }
-  await disk.mend();
+  await disk.expand();
   await using node = await NodeProcess.start(options);
   using client = await WireClient.connect(node.port);
   const recovered = node.log.filter(({ message }) => message.startsWith("recovering logs"));
@@ -123,7 +123,7 @@ async function testFullDisk(root: TemporaryFolder, disk: SmallDisk): Promise<voi
   assertEquals(await node.stop(), 0);
 }
 
-const skipReason = await mountRefusal();
+const skipReason = await whyMountUnavailable();
 if (skipReason !== null) {
   console.log(`full disk: skipped because tmpfs cannot be mounted: ${skipReason}`);
 }
@@ -132,7 +132,7 @@ Deno.test({
   name: "full disk: only the full directory goes offline, and no acknowledged record is lost",
   ignore: skipReason !== null,
   async fn() {
-    await using root = await TemporaryFolder.make();
+    await using root = await TemporaryDirectory.create();
     await Deno.mkdir(root.join("third"));
     await using disk = await mountSmallDisk(root.join("third"));
     await testFullDisk(root, disk);
@@ -145,7 +145,7 @@ Deno.test({
     "lost",
   ignore: Deno.build.os === "windows",
   async fn() {
-    await using root = await TemporaryFolder.make();
+    await using root = await TemporaryDirectory.create();
     await testFullDisk(root, LIMITED_FILES);
   },
 });
@@ -155,9 +155,9 @@ Deno.test({
     "fails",
   ignore: Deno.build.os === "windows",
   async fn() {
-    await using root = await TemporaryFolder.make();
+    await using root = await TemporaryDirectory.create();
     const { through } = LIMITED_FILES;
-    await using node = await NodeProcess.start({ dataFolder: root.path, through });
+    await using node = await NodeProcess.start({ dataDirectory: root.path, through });
     using client = await WireClient.connect(node.port);
     await createTopic(client);
     // The node may exit before it responds.

@@ -27,7 +27,7 @@ import {
 } from "../../support/data_directory.ts";
 import { NodeProcess } from "../../support/node_process.ts";
 import { assertSameRecords, readPartition } from "../../support/records.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 const TESTDATA = "kafka_4_3_1";
 
@@ -62,13 +62,13 @@ const SET = 0;
 const readExpected = (isolation: Isolation = "read_uncommitted") =>
   readExpectedOf(TESTDATA, isolation);
 
-async function unpackDirectory(directory: TemporaryFolder): Promise<string> {
+async function unpackDirectory(directory: TemporaryDirectory): Promise<string> {
   await unpackArchive(`${TESTDATA}/logs.tar.gz`, directory);
   return directory.join("kafka");
 }
 
 Deno.test("Kafka directory: the node keeps its identity and metadata", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const dataDirectory = await unpackDirectory(directory);
   const properties = await Deno.readTextFile(`${dataDirectory}/meta.properties`);
   await using node = await startOn(dataDirectory);
@@ -80,7 +80,7 @@ Deno.test("Kafka directory: the node keeps its identity and metadata", async () 
     const ids = new Map(topics.map(({ name, topicId }) => [name!, topicId]));
     for (const [name, id] of Object.entries(TOPIC_IDS)) assertEquals(ids.get(name), id, name);
 
-    const { finalizedFeatures } = await client.ask(ApiVersions, {
+    const { finalizedFeatures } = await client.request(ApiVersions, {
       clientSoftwareName: "takhin",
       clientSoftwareVersion: "1",
     });
@@ -88,7 +88,7 @@ Deno.test("Kafka directory: the node keeps its identity and metadata", async () 
     const finalized = Object.fromEntries(levels.filter(([name]) => name in FEATURE_LEVELS));
     assertEquals(finalized, FEATURE_LEVELS);
 
-    const { results } = await client.ask(DescribeConfigs, {
+    const { results } = await client.request(DescribeConfigs, {
       resources: [{
         resourceType: TOPIC_RESOURCE,
         resourceName: "logappend",
@@ -108,7 +108,7 @@ Deno.test("Kafka directory: a group keeps its offsets and can commit new ones", 
   const ends = new Map(
     (await readExpected()).map(({ topic, partition, end }) => [`${topic}-${partition}`, end]),
   );
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const dataDirectory = await unpackDirectory(directory);
   {
     await using node = await startOn(dataDirectory);
@@ -132,7 +132,7 @@ Deno.test("Kafka directory: a group keeps its offsets and can commit new ones", 
 
 Deno.test("Kafka directory: every record is readable, also after new records are appended", async () => {
   const partitions = await readExpected();
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const dataDirectory = await unpackDirectory(directory);
   {
     await using node = await startOn(dataDirectory);
@@ -169,7 +169,7 @@ Deno.test("Kafka directory: transactions are read correctly at both isolation le
   const { topic, partition, beginning, end, records } = expected;
   const [all] = (await readExpected()).filter((each) => each.topic === topic);
   assertEquals([topic, records.length, all.records.length], ["txn", 988, 1520]);
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const dataDirectory = await unpackDirectory(directory);
   const compareBoth = async (client: ClusterClient) => {
     for (const isolation of [READ_UNCOMMITTED, READ_COMMITTED]) {
@@ -208,14 +208,14 @@ Deno.test("Kafka directory: transactions are read correctly at both isolation le
 
 Deno.test("Kafka directory: compaction resumes from Kafka's checkpoint", async () => {
   const { records } = (await readExpected()).find(({ topic }) => topic === "compacted")!;
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const settings = { "log.cleaner.backoff.ms": "20", "log.retention.ms": "-1" };
   await using node = await NodeProcess.start({
-    dataFolder: await unpackDirectory(directory),
+    dataDirectory: await unpackDirectory(directory),
     settings: { ...settings, "log.cleaner.min.cleanable.ratio": "0" },
   });
   await node.withClient(async (client) => {
-    await client.ask(IncrementalAlterConfigs, {
+    await client.request(IncrementalAlterConfigs, {
       resources: [{
         resourceType: TOPIC_RESOURCE,
         resourceName: "compacted",
@@ -240,13 +240,13 @@ Deno.test("Kafka directory: compaction resumes from Kafka's checkpoint", async (
 
 Deno.test("Kafka directory: an unsupported feature level is rejected by name", async () => {
   for (const [name, featureLevel] of [["metadata.version", 31], ["group.version", 2]] as const) {
-    await using directory = await TemporaryFolder.make();
+    await using directory = await TemporaryDirectory.create();
     const levels = { ...FEATURE_LEVELS, [name]: featureLevel };
     const records = Object.entries(levels).map(([name, featureLevel]) =>
       encodeMetadataRecord(metadataRecord("FeatureLevelRecord", 0, { name, featureLevel }))
     );
     await Deno.writeFile(directory.join("bootstrap.checkpoint"), snapshotBytes(records, 0));
-    const start = NodeProcess.start({ dataFolder: directory.path });
+    const start = NodeProcess.start({ dataDirectory: directory.path });
     await assertRejects(() => start, Error, `does not support level ${featureLevel} of ${name}`);
   }
 });

@@ -16,11 +16,11 @@ import { AlterReplicaLogDirs } from "../../../protocol/messages/34_alter_replica
 import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs.ts";
 import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
 import { batchesOf } from "../../../protocol/records/read.ts";
-import { KeptRecords } from "../../support/load/acknowledged_records.ts";
+import { AcknowledgedRecords } from "../../support/load/acknowledged_records.ts";
 import { LoadWriter } from "../../support/load/load_writer.ts";
 import { NodeProcess } from "../../support/node_process.ts";
 import { readPartition } from "../../support/records.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 /** Each round's initial throttle in bytes per second, and whether the node is killed in it. */
 const ROUNDS = [
@@ -69,7 +69,7 @@ const RATE = "replica.alter.log.dirs.io.max.bytes.per.second";
 interface Written {
   readonly topic: string;
   readonly partition: number;
-  readonly records: KeptRecords;
+  readonly records: AcknowledgedRecords;
 }
 
 const sleep = () => new Promise((resolve) => setTimeout(resolve, POLL_MS));
@@ -81,20 +81,20 @@ class Moves {
   /** The number of records that the consumers have read. */
   read = 0;
 
-  constructor(private readonly folder: TemporaryFolder) {
-    this.directories = Array.from({ length: DIRECTORIES }, (_, i) => folder.join(`disk-${i}`));
+  constructor(private readonly directory: TemporaryDirectory) {
+    this.directories = Array.from({ length: DIRECTORIES }, (_, i) => directory.join(`disk-${i}`));
   }
 
   start(): Promise<NodeProcess> {
     return NodeProcess.start({
-      dataFolder: this.folder.path,
+      dataDirectory: this.directory.path,
       settings: { ...SETTINGS, "log.dirs": this.directories.join(",") },
     });
   }
 
   async setUp(client: ClusterClient): Promise<void> {
     for (const { name, partitions, retention, configs } of TOPICS) {
-      const { topics } = await client.ask(CreateTopics, {
+      const { topics } = await client.request(CreateTopics, {
         topics: [{
           name,
           numPartitions: partitions,
@@ -105,7 +105,7 @@ class Moves {
       });
       requireNoError(topics[0].errorCode, topics[0].errorMessage);
       for (let partition = 0; partition < partitions; partition++) {
-        const records = new KeptRecords(`${name}-${partition}`, retention);
+        const records = new AcknowledgedRecords(`${name}-${partition}`, retention);
         this.written.push({ topic: name, partition, records });
         for (let id = 0; id < WRITERS_PER_PARTITION; id++) {
           await this.addWriter(client, id, name, partition, records);
@@ -119,15 +119,15 @@ class Moves {
     id: number,
     topic: string,
     partition: number,
-    ledger: KeptRecords,
+    ledger: AcknowledgedRecords,
   ): Promise<void> {
-    const producer = await client.ask(InitProducerId, {
+    const producer = await client.request(InitProducerId, {
       transactionalId: null,
       transactionTimeoutMs: 60_000,
     });
     const random = new SeededRandom(this.writers.length + 1);
     this.writers.push(
-      new LoadWriter({ id, topic, partition, producer, random, kept: ledger, onAcknowledged() {} }),
+      new LoadWriter({ id, topic, partition, producer, random, ledger, onAcknowledged() {} }),
     );
   }
 
@@ -186,7 +186,7 @@ class Moves {
   }
 
   async throttle(client: ClusterClient, rate: number | null): Promise<void> {
-    const { responses } = await client.ask(IncrementalAlterConfigs, {
+    const { responses } = await client.request(IncrementalAlterConfigs, {
       resources: [{
         resourceType: BROKER_RESOURCE,
         resourceName: "1",
@@ -201,15 +201,15 @@ class Moves {
     requireNoError(responses[0].errorCode, responses[0].errorMessage);
   }
 
-  private placeIn(round: number, index: number): string {
+  private targetDirectory(round: number, index: number): string {
     return this.directories[(round + index) % DIRECTORIES];
   }
 
   /** Moves every partition to a different directory than in the previous round. */
-  async begin(client: ClusterClient, round: number): Promise<void> {
-    const { results } = await client.ask(AlterReplicaLogDirs, {
+  async startMoves(client: ClusterClient, round: number): Promise<void> {
+    const { results } = await client.request(AlterReplicaLogDirs, {
       dirs: this.written.map(({ topic, partition }, index) => ({
-        path: this.placeIn(round, index),
+        path: this.targetDirectory(round, index),
         topics: [{ name: topic, partitions: [partition] }],
       })),
     });
@@ -218,8 +218,8 @@ class Moves {
   }
 
   /** Returns the directory of each partition, and the number of future replicas. */
-  private async look(client: ClusterClient) {
-    const { results } = await client.ask(DescribeLogDirs, { topics: null });
+  private async describe(client: ClusterClient) {
+    const { results } = await client.request(DescribeLogDirs, { topics: null });
     const current = new Map<string, string>();
     let futures = 0;
     for (const { logDir, topics } of results) {
@@ -233,17 +233,17 @@ class Moves {
     return { current, futures };
   }
 
-  async isUnderWay(client: ClusterClient): Promise<boolean> {
-    return (await this.look(client)).futures > 0;
+  async isInProgress(client: ClusterClient): Promise<boolean> {
+    return (await this.describe(client)).futures > 0;
   }
 
   /** Waits until every partition is in its target directory. */
-  async settled(client: ClusterClient, round: number): Promise<void> {
+  async awaitMoves(client: ClusterClient, round: number): Promise<void> {
     for (let waitedMs = 0;; waitedMs += POLL_MS) {
       assert(waitedMs < MOVE_MS_MAX, "timed out waiting for the moves to finish");
-      const { current, futures } = await this.look(client);
+      const { current, futures } = await this.describe(client);
       const hasMoved = this.written.every(({ records }, index) =>
-        current.get(records.name) === this.placeIn(round, index)
+        current.get(records.name) === this.targetDirectory(round, index)
       );
       if (futures === 0 && hasMoved) return;
       await sleep();
@@ -260,7 +260,7 @@ class Moves {
   }
 
   /** Runs rounds under load until the node is killed or stopped. Returns the next round. */
-  async live(from: number, first: boolean): Promise<number> {
+  async runNode(from: number, first: boolean): Promise<number> {
     await using node = await this.start();
     let [isStopping, dies] = [false, false];
     if (first) await node.withClient((client) => this.setUp(client));
@@ -271,22 +271,22 @@ class Moves {
     // Moves that were in progress at the kill resume automatically.
     if (!first) {
       await this.throttle(control, null);
-      await this.settled(control, from - 1);
+      await this.awaitMoves(control, from - 1);
     }
     for (; round < ROUNDS.length && !dies; round++) {
       const { rate } = ROUNDS[round];
       await this.throttle(control, rate);
-      await this.begin(control, round);
+      await this.startMoves(control, round);
       if (rate !== null) {
         for (let i = 0; i < THROTTLED_POLLS; i++) await sleep();
-        assert(await this.isUnderWay(control));
+        assert(await this.isInProgress(control));
       }
       if (ROUNDS[round].dies) {
         dies = true;
         await node.kill();
       } else {
         await this.throttle(control, null);
-        await this.settled(control, round);
+        await this.awaitMoves(control, round);
       }
     }
     isStopping = true;
@@ -301,7 +301,7 @@ class Moves {
   }
 
   /** Returns the paths of all partition directories. */
-  folders(): string[] {
+  partitionDirectories(): string[] {
     return this.directories.flatMap((path) =>
       [...Deno.readDirSync(path)].filter(({ name }) => /^(kept|compacted)-/.test(name))
         .map(({ name }) => `${path}/${name}`)
@@ -310,15 +310,15 @@ class Moves {
 }
 
 Deno.test("replica moves: no record is lost or duplicated under load", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const moves = new Moves(directory);
-  for (let round = 0; round < ROUNDS.length;) round = await moves.live(round, round === 0);
+  for (let round = 0; round < ROUNDS.length;) round = await moves.runNode(round, round === 0);
   const count = moves.written.reduce((sum, { records }) => sum + records.count, 0);
   assert(moves.read > 0);
   console.log(`${count} records, ${moves.read} consumed during the moves`);
   await using node = await moves.start();
   await node.withClient((client) => moves.check(client));
   assertEquals(await node.stop(), 0);
-  const current = moves.folders().filter((path) => !path.endsWith("-delete"));
+  const current = moves.partitionDirectories().filter((path) => !path.endsWith("-delete"));
   assertEquals(current.length, moves.written.length, current.join("\n"));
 });

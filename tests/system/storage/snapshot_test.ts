@@ -18,7 +18,7 @@ import {
 import { NodeProcess } from "../../support/node_process.ts";
 import { runProgram } from "../../support/program.ts";
 import { readPartition, type ReadRecord } from "../../support/records.ts";
-import { TemporaryFolder } from "../../support/temporary_directory.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const GROUP = "readers";
@@ -49,7 +49,7 @@ const SETTINGS = {
 };
 
 async function createTopics(client: ClusterClient): Promise<void> {
-  const { topics } = await client.ask(CreateTopics, {
+  const { topics } = await client.request(CreateTopics, {
     topics: TOPICS.map(({ name, partitions, configs }) => ({
       name,
       numPartitions: partitions,
@@ -209,11 +209,11 @@ async function checkAppend(node: NodeProcess, { topics }: SnapshotManifest): Pro
 }
 
 Deno.test("snapshot: a busy node's snapshot restores exactly the records below its end offsets", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const data = directory.join("data");
   const before: Map<string, number>[] = [];
   {
-    await using node = await NodeProcess.start({ dataFolder: data, settings: SETTINGS });
+    await using node = await NodeProcess.start({ dataDirectory: data, settings: SETTINGS });
     await node.withClient(createTopics);
     const writers = TOPICS.map(({ name, partitions }) => ({
       name,
@@ -247,7 +247,7 @@ Deno.test("snapshot: a busy node's snapshot restores exactly the records below i
     const restored = directory.join(`restored${i}`);
     await mustRun("snapshot", "restore", snapshot, "--to", restored, "--node-id", "5");
     await using second = await NodeProcess.start({
-      dataFolder: restored,
+      dataDirectory: restored,
       settings: { "log.cleaner.enable": "false" },
     });
     await checkNode(second, manifest);
@@ -264,12 +264,12 @@ Deno.test("snapshot: a busy node's snapshot restores exactly the records below i
 });
 
 Deno.test("snapshot: an offline snapshot requires a clean shutdown, and topics can be selected", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const data = directory.join("data");
   const create = (...more: string[]) =>
     runProgram(["snapshot", "create", "--log-dirs", data, "--topics", "orders,state", ...more]);
   {
-    await using node = await NodeProcess.start({ dataFolder: data });
+    await using node = await NodeProcess.start({ dataDirectory: data });
     await node.withClient(createTopics);
     const writers = TOPICS.map(({ name, partitions }) => new Writer(node, name, partitions));
     await node.withClient(async (client) => {
@@ -284,14 +284,14 @@ Deno.test("snapshot: an offline snapshot requires a clean shutdown, and topics c
   const unclean = await create("--to", directory.join("none"));
   assertEquals(unclean.code, 1);
   assertStringIncludes(unclean.stderr, "start it and stop it again");
-  await (await NodeProcess.start({ dataFolder: data })).stop();
+  await (await NodeProcess.start({ dataDirectory: data })).stop();
   assertEquals((await create("--to", directory.join("snapshot"))).code, 0);
   const manifest = readManifest(systemFiles, directory.join("snapshot"));
   assertEquals(manifest.topics.map(({ name }) => name), ["orders", "state"]);
   const restored = directory.join("restored");
   const chosen = ["--topics", "orders", "--cluster-id", "another", "--to", restored];
   await mustRun("snapshot", "restore", directory.join("snapshot"), ...chosen);
-  await using second = await NodeProcess.start({ dataFolder: restored });
+  await using second = await NodeProcess.start({ dataDirectory: restored });
   const { topics, clusterId } = await second.withClient((client) => client.metadata(null));
   assertEquals([topics.map(({ name }) => name), clusterId], [["orders"], "another"]);
   const [orders] = manifest.topics;
@@ -299,10 +299,10 @@ Deno.test("snapshot: an offline snapshot requires a clean shutdown, and topics c
 });
 
 Deno.test("snapshot: a corrupt snapshot is reported and not restored", async () => {
-  await using directory = await TemporaryFolder.make();
+  await using directory = await TemporaryDirectory.create();
   const data = directory.join("data");
   {
-    await using node = await NodeProcess.start({ dataFolder: data });
+    await using node = await NodeProcess.start({ dataDirectory: data });
     await node.withClient(createTopics);
     const writer = new Writer(node, "orders", 2);
     await node.withClient(async (client) => {

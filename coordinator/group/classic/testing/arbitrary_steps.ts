@@ -1,7 +1,7 @@
 /** Generates random clients and random steps for the classic group model. */
 import { fc } from "../../../../lib/testing/fast_check.ts";
 import type { ClientTraits } from "./model_client.ts";
-import { ModelledGroup, type Step } from "./modelled_group.ts";
+import { GroupModel, type Step } from "./modelled_group.ts";
 
 const clientIndex = fc.nat({ max: 4 });
 
@@ -49,14 +49,14 @@ const traits = (rebalanceTimeoutMs: number): fc.Arbitrary<ClientTraits[]> =>
   ));
 
 /** The property that invariants hold after every random step and the group eventually converges. */
-export function holds(counts?: Map<string, number>) {
+export function classicGroupProperty(counts?: Map<string, number>) {
   return fc.property(
     fc.constantFrom(5000, 60_000).chain(traits),
     fc.constantFrom(3, 5),
     fc.nat(),
     fc.array(steps, { minLength: 10, maxLength: 120, size: "max" }),
     (clients, sizeMax, seed, sequence) => {
-      const model = new ModelledGroup(clients, sizeMax, seed, counts);
+      const model = new GroupModel(clients, sizeMax, seed, counts);
       for (const each of sequence) model.run(each);
       model.settle();
     },

@@ -5,8 +5,8 @@ import type { GroupRecord } from "../../../../protocol/group_records/mod.ts";
 import type { JoinGroupResponse } from "../../../../protocol/messages/11_join_group.ts";
 import type { SyncGroupResponse } from "../../../../protocol/messages/14_sync_group.ts";
 import { ClassicGroup } from "../classic_group.ts";
-import { groupRecordAsIs } from "../group_record.ts";
-import type { ModelledGroup } from "./modelled_group.ts";
+import { currentGroupRecord } from "../group_record.ts";
+import type { GroupModel } from "./modelled_group.ts";
 import { GROUP, text } from "./test_classic_groups.ts";
 
 function lastRecordedGeneration(records: readonly GroupRecord[]): number {
@@ -17,16 +17,16 @@ function lastRecordedGeneration(records: readonly GroupRecord[]): number {
 /** The responses that clients have seen, which later states must not contradict. */
 export class Observations {
   /** The last generation returned to each member, by member ID. */
-  readonly toldGenerations = new Map<string, number>();
+  readonly returnedGenerations = new Map<string, number>();
   /** The owner of each token, keyed by token and generation. */
   private readonly owners = new Map<string, string>();
   generation = 0;
   recordedGeneration = 0;
   /** Whether the last append was rejected, in which case memory may be ahead of the log. */
-  isUnrecorded = false;
+  isAheadOfLog = false;
 
   joined({ errorCode, memberId, generationId }: JoinGroupResponse): void {
-    if (errorCode === ErrorCode.NONE) this.toldGenerations.set(memberId!, generationId!);
+    if (errorCode === ErrorCode.NONE) this.returnedGenerations.set(memberId!, generationId!);
   }
 
   synced(owner: string, generation: number, { errorCode, assignment }: SyncGroupResponse): void {
@@ -44,7 +44,7 @@ export class Observations {
   coordinatorLost(records: readonly GroupRecord[]): void {
     this.recordedGeneration = lastRecordedGeneration(records);
     this.generation = this.recordedGeneration;
-    this.isUnrecorded = false;
+    this.isAheadOfLog = false;
   }
 
   groupDeleted(): void {
@@ -54,11 +54,11 @@ export class Observations {
   }
 }
 
-type Invariant = (model: ModelledGroup, group: ClassicGroup) => void;
+type Invariant = (model: GroupModel, group: ClassicGroup) => void;
 
 /** Returns the persisted form of a group. The timestamp matters only for an empty group. */
 function persisted(group: ClassicGroup) {
-  const { currentStateTimestamp, members, ...rest } = groupRecordAsIs(group).value!;
+  const { currentStateTimestamp, members, ...rest } = currentGroupRecord(group).value!;
   return {
     ...rest,
     state: group.state,
@@ -68,8 +68,8 @@ function persisted(group: ClassicGroup) {
 }
 
 const INVARIANTS: Readonly<Record<string, Invariant>> = {
-  "no request gets two responses": ({ tickets }) => {
-    for (const { answers: responseCount } of tickets) assert(responseCount <= 1);
+  "no request gets two responses": ({ requests }) => {
+    for (const { responseCount } of requests) assert(responseCount <= 1);
   },
   "generations never decrease": ({ seen, test }, { generation }) => {
     assert(generation >= seen.generation);
@@ -79,7 +79,7 @@ const INVARIANTS: Readonly<Record<string, Invariant>> = {
     seen.recordedGeneration = recorded;
   },
   "the replayed state equals the live state": ({ seen, test }, group) => {
-    if (seen.isUnrecorded || test.runtime.isHolding) return;
+    if (seen.isAheadOfLog || test.runtime.isHolding) return;
     if (group.state !== "Stable" && group.state !== "Empty") return;
     const replayed = test.replayed().find(GROUP);
     assert(replayed instanceof ClassicGroup);
@@ -118,7 +118,9 @@ const INVARIANTS: Readonly<Record<string, Invariant>> = {
     if (group.state !== "Stable" && group.state !== "CompletingRebalance") return;
     for (const { memberId, instanceId } of group.members.values()) {
       // A generation can be lost in a coordinator failover and then be reused.
-      assert(instanceId !== null || (seen.toldGenerations.get(memberId) ?? -1) >= group.generation);
+      assert(
+        instanceId !== null || (seen.returnedGenerations.get(memberId) ?? -1) >= group.generation,
+      );
     }
   },
   "pending joins do not exceed the maximum group size": ({ sizeMax }, { joins }) => {
@@ -126,7 +128,7 @@ const INVARIANTS: Readonly<Record<string, Invariant>> = {
   },
 };
 
-export function checkInvariants(model: ModelledGroup): void {
+export function checkInvariants(model: GroupModel): void {
   const { group } = model;
   if (group === undefined) return;
   for (const [name, check] of Object.entries(INVARIANTS)) {

@@ -22,13 +22,13 @@ export interface ClientTraits {
 }
 
 /** A request, with the client incarnation that sent it and the number of responses it received. */
-export interface Ticket {
+export interface TrackedRequest {
   readonly kind: "join" | "sync";
   readonly client: ModelClient;
-  readonly life: number;
-  answers: number;
+  readonly incarnation: number;
+  responseCount: number;
   /** Whether the connection was lost, so that no response is expected. */
-  isVoid: boolean;
+  isAbandoned: boolean;
 }
 
 /** Errors after which a client keeps its member ID and retries. */
@@ -42,7 +42,7 @@ const RETRIABLE_ERRORS: ReadonlySet<ErrorName> = new Set([
 export class ModelClient {
   isAlive = true;
   /** Incremented each time the client restarts and loses its state. */
-  life = 0;
+  incarnation = 0;
   memberId = "";
   generation = -1;
   /** The members to assign tokens to, or null if this client is not the leader. */
@@ -50,8 +50,8 @@ export class ModelClient {
   /** The assigned tokens, or null if the client must still join or sync. */
   tokens: readonly string[] | null = null;
   /** The time of the last successful heartbeat, or null if one has failed since. */
-  wellAtMs: number | null = null;
-  waiting: Ticket | null = null;
+  lastHeartbeatMs: number | null = null;
+  waiting: TrackedRequest | null = null;
   metadata = 0;
   isLazy: boolean;
 
@@ -69,14 +69,14 @@ export class ModelClient {
   }
 
   restart(): void {
-    this.life++;
+    this.incarnation++;
     this.isAlive = true;
     this.waiting = null;
-    this.forget();
+    this.resetMemberId();
   }
 
   /** Makes the client join as a new member. */
-  forget(): void {
+  resetMemberId(): void {
     this.memberId = "";
     this.rejoin();
   }
@@ -86,11 +86,11 @@ export class ModelClient {
     this.generation = -1;
     this.followers = null;
     this.tokens = null;
-    this.wellAtMs = null;
+    this.lastHeartbeatMs = null;
   }
 
   /** Computes the assignment of each member. */
-  share(): Record<string, string> {
+  computeAssignment(): Record<string, string> {
     const { followers } = this;
     if (followers === null || followers.length === 0) return {};
     return Object.fromEntries(
@@ -107,7 +107,7 @@ export class ModelClient {
       this.memberId = memberId;
       return;
     }
-    if (errorCode !== ErrorCode.NONE) return this.refused(errorName(errorCode!));
+    if (errorCode !== ErrorCode.NONE) return this.onError(errorName(errorCode!));
     this.rejoin();
     this.memberId = memberId;
     this.generation = response.generationId!;
@@ -116,14 +116,14 @@ export class ModelClient {
   }
 
   synced({ errorCode, assignment }: SyncGroupResponse): void {
-    if (errorCode !== ErrorCode.NONE) return this.refused(errorName(errorCode!));
+    if (errorCode !== ErrorCode.NONE) return this.onError(errorName(errorCode!));
     this.tokens = text(assignment).split(",").filter((token) => token !== "");
   }
 
   /** Updates the client's state after an error response. */
-  refused(error: ErrorName): void {
+  onError(error: ErrorName): void {
     if (error === "FENCED_INSTANCE_ID") this.isAlive = false;
     if (RETRIABLE_ERRORS.has(error) || error === "ILLEGAL_GENERATION") this.rejoin();
-    else this.forget();
+    else this.resetMemberId();
   }
 }

@@ -6,7 +6,7 @@ import { assert, assertEquals } from "../../../../lib/testing/assert.ts";
 import { errorName, KafkaError } from "../../../../protocol/errors.ts";
 import { ClassicGroup } from "../classic_group.ts";
 import { checkInvariants, Observations } from "./invariants.ts";
-import { type ClientTraits, ModelClient, type Ticket, TOKENS } from "./model_client.ts";
+import { type ClientTraits, ModelClient, TOKENS, type TrackedRequest } from "./model_client.ts";
 import { bytes, GROUP, TestClassicGroups } from "./test_classic_groups.ts";
 
 /** One operation of the model. */
@@ -24,10 +24,10 @@ export type Step =
 const SETTLE_MS_MAX = 8 * 60_000;
 const SETTLE_STEP_MS = 3000;
 
-export class ModelledGroup {
+export class GroupModel {
   readonly test: TestClassicGroups;
   readonly clients: readonly ModelClient[];
-  readonly tickets: Ticket[] = [];
+  readonly requests: TrackedRequest[] = [];
   readonly seen = new Observations();
   /** Counts of each type of step and response. */
   readonly counts: Map<string, number>;
@@ -56,10 +56,10 @@ export class ModelledGroup {
     this.count(step.do);
     const { test: { runtime }, seen } = this;
     const recorded = runtime.records.length;
-    const willReject = runtime.refuseNext !== null;
+    const willReject = runtime.rejectNext !== null;
     this.perform(step);
-    if (willReject && runtime.refuseNext === null) seen.isUnrecorded = true;
-    else if (runtime.records.length > recorded) seen.isUnrecorded = false;
+    if (willReject && runtime.rejectNext === null) seen.isAheadOfLog = true;
+    else if (runtime.records.length > recorded) seen.isAheadOfLog = false;
     checkInvariants(this);
   }
 
@@ -102,11 +102,11 @@ export class ModelledGroup {
         runtime.holdCommits = false;
         return runtime.commit();
       case "commit late":
-        this.seen.isUnrecorded ||= runtime.isHolding;
+        this.seen.isAheadOfLog ||= runtime.isHolding;
         return runtime.commitLate();
       case "reject records":
         // Later steps determine which append, if any, is rejected.
-        runtime.refuseNext = new KafkaError("RECORD_LIST_TOO_LARGE");
+        runtime.rejectNext = new KafkaError("RECORD_LIST_TOO_LARGE");
         return;
       case "crash coordinator":
         return this.crashCoordinator();
@@ -137,28 +137,34 @@ export class ModelledGroup {
     }
   }
 
-  private ticket(kind: Ticket["kind"], client: ModelClient): Ticket {
-    const tracked: Ticket = { kind, client, life: client.life, answers: 0, isVoid: false };
-    this.tickets.push(tracked);
+  private track(kind: TrackedRequest["kind"], client: ModelClient): TrackedRequest {
+    const tracked: TrackedRequest = {
+      kind,
+      client,
+      incarnation: client.incarnation,
+      responseCount: 0,
+      isAbandoned: false,
+    };
+    this.requests.push(tracked);
     client.waiting = tracked;
     return tracked;
   }
 
   /** Counts a response. Returns whether the client is still waiting for it. */
-  private answered(tracked: Ticket, errorCode: number): boolean {
-    tracked.answers++;
+  private onResponse(tracked: TrackedRequest, errorCode: number): boolean {
+    tracked.responseCount++;
     this.count(`${tracked.kind}: ${errorName(errorCode)}`);
     const { client } = tracked;
     if (client.waiting !== tracked) return false;
     client.waiting = null;
-    return client.isAlive && client.life === tracked.life;
+    return client.isAlive && client.incarnation === tracked.incarnation;
   }
 
   private join(client: ModelClient): void {
     if (!client.isAlive) return;
     const { traits, traits: { instanceId, version, protocols }, memberId } = client;
     if (memberId === "") this.fence(instanceId);
-    const tracked = this.ticket("join", client);
+    const tracked = this.track("join", client);
     const { test } = this;
     this.attempt(() =>
       test.runtime.run(test.classic.join(
@@ -175,7 +181,7 @@ export class ModelledGroup {
         },
         (response) => {
           this.seen.joined(response);
-          if (this.answered(tracked, response.errorCode!)) client.joined(response);
+          if (this.onResponse(tracked, response.errorCode!)) client.joined(response);
         },
       ))
     );
@@ -184,15 +190,17 @@ export class ModelledGroup {
   /** Marks all clients with this instance ID as possibly fenced. */
   private fence(instanceId: string | null): void {
     for (const client of this.clients) {
-      if (instanceId !== null && client.traits.instanceId === instanceId) client.wellAtMs = null;
+      if (instanceId !== null && client.traits.instanceId === instanceId) {
+        client.lastHeartbeatMs = null;
+      }
     }
   }
 
   private sync(client: ModelClient): void {
     if (!client.isAlive || !client.isMember) return;
     const { memberId, generation, identity } = client;
-    const assignments = Object.entries(client.share());
-    const tracked = this.ticket("sync", client);
+    const assignments = Object.entries(client.computeAssignment());
+    const tracked = this.track("sync", client);
     const { test } = this;
     this.attempt(() =>
       test.runtime.run(test.classic.sync(
@@ -212,7 +220,7 @@ export class ModelledGroup {
         (response) => {
           this.seen.synced(identity, generation, response);
           if (response.errorCode === 0) assertEquals(generation, this.group?.generation);
-          if (this.answered(tracked, response.errorCode!)) client.synced(response);
+          if (this.onResponse(tracked, response.errorCode!)) client.synced(response);
         },
       ))
     );
@@ -228,15 +236,16 @@ export class ModelledGroup {
     const nowMs = this.test.runtime.context.now();
     if (name === "NONE") {
       // Heartbeats alone do not keep a member that never sends SyncGroup in the group.
-      if (client.tokens !== null) client.wellAtMs = nowMs;
+      if (client.tokens !== null) client.lastHeartbeatMs = nowMs;
       return;
     }
-    const isInTime = client.wellAtMs !== null && nowMs - client.wellAtMs < sessionTimeoutMs;
+    const isInTime = client.lastHeartbeatMs !== null &&
+      nowMs - client.lastHeartbeatMs < sessionTimeoutMs;
     assert(
       !isInTime || name !== "UNKNOWN_MEMBER_ID" || this.isTooLateToJoin(client),
       "a member that sends heartbeats in time stays in the group",
     );
-    if (!client.isLazy || name !== "REBALANCE_IN_PROGRESS") client.refused(name);
+    if (!client.isLazy || name !== "REBALANCE_IN_PROGRESS") client.onError(name);
   }
 
   /** Whether the client may have been removed for missing a rebalance. */
@@ -270,15 +279,15 @@ export class ModelledGroup {
   private coordinatorLost(): void {
     this.seen.coordinatorLost(this.test.runtime.records);
     // A generation is not persisted until it has an assignment, so its members may be lost.
-    for (const client of this.clients) client.wellAtMs = null;
+    for (const client of this.clients) client.lastHeartbeatMs = null;
   }
 
   private crashCoordinator(): void {
     this.test.crash();
     this.coordinatorLost();
-    for (const tracked of this.tickets) {
-      if (tracked.answers > 0) continue;
-      tracked.isVoid = true;
+    for (const tracked of this.requests) {
+      if (tracked.responseCount > 0) continue;
+      tracked.isAbandoned = true;
       if (tracked.client.waiting === tracked) tracked.client.waiting = null;
     }
   }
@@ -294,7 +303,7 @@ export class ModelledGroup {
   /** Stops injecting faults and runs until the group converges. */
   settle(): void {
     const { test, test: { runtime } } = this;
-    runtime.refuseNext = null;
+    runtime.rejectNext = null;
     runtime.holdCommits = false;
     runtime.commit();
     for (const client of this.clients) client.isLazy = false;
@@ -313,7 +322,7 @@ export class ModelledGroup {
   /** Returns why the group has not converged, or null if it has. */
   private unsettled(): string | null {
     for (
-      const { answers: responseCount, isVoid: isAbandoned, kind, client: { name } } of this.tickets
+      const { responseCount, isAbandoned, kind, client: { name } } of this.requests
     ) {
       if (responseCount === 0 && !isAbandoned) return `${name} is waiting for a ${kind} response`;
     }

@@ -3,12 +3,12 @@ import { GroupSettings } from "../../group_settings.ts";
 import { ClassicGroup } from "../classic_group.ts";
 import { ClassicGroups } from "../classic_groups.ts";
 import { ClassicMember } from "../classic_member.ts";
-import { Leaves } from "../leaves.ts";
+import { LeaveHandler } from "../leaves.ts";
 import { LiveRecords } from "../live_records.ts";
-import { NOTHING, Rebalances } from "../rebalances.ts";
-import { StaticReturns } from "../static_returns.ts";
-import { Syncs } from "../syncs.ts";
-import { WaitingAnswers } from "../waiting_answers.ts";
+import { EMPTY_RESULT, Rebalances } from "../rebalances.ts";
+import { StaticRejoinHandler } from "../static_returns.ts";
+import { SyncHandler } from "../syncs.ts";
+import { PendingResponses } from "../waiting_answers.ts";
 
 /** Calls `run` with a bug injected. */
 type InjectedBug = (run: () => void) => void;
@@ -48,7 +48,7 @@ const groups = ClassicGroups.prototype;
 const group = ClassicGroup.prototype;
 
 const disableKeepAlive = method(rebalances, "keepAlive", () => () => {});
-const disableRebalance = method(rebalances, "prepareOrContinue", () => () => NOTHING);
+const disableRebalance = method(rebalances, "prepareOrContinue", () => () => EMPTY_RESULT);
 
 /** Wraps `original` so that it runs with another bug injected. */
 function during<A extends unknown[], R>(
@@ -62,7 +62,7 @@ function during<A extends unknown[], R>(
   };
 }
 
-export const PLANTED_FAULTS: Readonly<Record<string, InjectedBug>> = {
+export const INJECTED_BUGS: Readonly<Record<string, InjectedBug>> = {
   "a heartbeat does not extend the session": method(
     groups,
     "heartbeat",
@@ -88,20 +88,20 @@ export const PLANTED_FAULTS: Readonly<Record<string, InjectedBug>> = {
       },
   ),
   "an assignment is returned before it is committed": method(
-    Syncs.prototype,
+    SyncHandler.prototype,
     "sync",
     (original) =>
-      function (this: Syncs, ...args) {
+      function (this: SyncHandler, ...args) {
         const { records, onCommitted } = original.apply(this, args);
         onCommitted?.(null);
         return { records, response: undefined };
       },
   ),
   "a member of another generation receives an assignment": method(
-    Syncs.prototype,
+    SyncHandler.prototype,
     "sync",
     (original) =>
-      function (this: Syncs, target, request, respond) {
+      function (this: SyncHandler, target, request, respond) {
         return original.call(
           this,
           target,
@@ -117,21 +117,21 @@ export const PLANTED_FAULTS: Readonly<Record<string, InjectedBug>> = {
     () => () => {},
   ),
   "a fenced member gets no response": method(
-    WaitingAnswers.prototype,
+    PendingResponses.prototype,
     "fail",
     (original) =>
-      function (this: WaitingAnswers<unknown>, memberId, error) {
+      function (this: PendingResponses<unknown>, memberId, error) {
         return error !== "FENCED_INSTANCE_ID" && original.call(this, memberId, error);
       },
   ),
   "the new ID of a rejoining static member is not persisted": method(
-    StaticReturns.prototype,
+    StaticRejoinHandler.prototype,
     "replace",
     (original) =>
-      function (this: StaticReturns, rejoin) {
+      function (this: StaticRejoinHandler, rejoin) {
         const { onCommitted } = original.call(this, rejoin);
         onCommitted?.(null);
-        return NOTHING;
+        return EMPTY_RESULT;
       },
   ),
   "members that did not join stay in the next generation": getter(
@@ -140,7 +140,7 @@ export const PLANTED_FAULTS: Readonly<Record<string, InjectedBug>> = {
     true,
   ),
   "a leaving member does not trigger a rebalance": method(
-    Leaves.prototype,
+    LeaveHandler.prototype,
     "leave",
     (original) => during(disableRebalance, original),
   ),

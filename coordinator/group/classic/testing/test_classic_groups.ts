@@ -28,7 +28,7 @@ export const bytes = (text: string): Uint8Array => encoder.encode(text);
 export const text = (data: Uint8Array | undefined): string => new TextDecoder().decode(data);
 
 /** JoinGroup fields. Omitted fields get typical client values. */
-export interface JoinDraft {
+export interface JoinOptions {
   readonly groupId?: string;
   readonly memberId?: string;
   readonly instanceId?: string | null;
@@ -41,7 +41,7 @@ export interface JoinDraft {
   readonly rebalanceTimeoutMs?: number;
 }
 
-export interface SyncDraft {
+export interface SyncOptions {
   readonly groupId?: string;
   readonly memberId: string;
   readonly generation: number;
@@ -53,9 +53,9 @@ export interface SyncDraft {
 }
 
 /** Captures the response to a request that may complete later. */
-export class Asked<R> {
+export class PendingCall<R> {
   readonly responses: R[] = [];
-  readonly answer = (response: R): void => void this.responses.push(response);
+  readonly respond = (response: R): void => void this.responses.push(response);
 
   get isWaiting(): boolean {
     return this.responses.length === 0;
@@ -81,10 +81,10 @@ export class TestClassicGroups {
       new BrokerConfig(new Map(Object.entries(values))),
       () => this.runtime.image,
     );
-    this.classic = this.make();
+    this.classic = this.createGroups();
   }
 
-  private make(): ClassicGroups {
+  private createGroups(): ClassicGroups {
     const { runtime: { context }, settings, groups } = this;
     const classic = new ClassicGroups({ context, settings, groups });
     this.runtime.replay = (record) => {
@@ -108,7 +108,7 @@ export class TestClassicGroups {
   crash(): void {
     this.runtime.crash();
     this.groups = new GroupStore();
-    this.classic = this.make();
+    this.classic = this.createGroups();
     for (const record of this.runtime.records) this.runtime.replay({ ...record }, 0, -1);
     this.classic.onLoaded();
   }
@@ -129,21 +129,21 @@ export class TestClassicGroups {
     return group;
   }
 
-  join(options: JoinDraft = {}): Asked<JoinGroupResponse> {
-    const call = new Asked<JoinGroupResponse>();
-    this.runtime.run(this.askJoin(options, call));
+  join(options: JoinOptions = {}): PendingCall<JoinGroupResponse> {
+    const call = new PendingCall<JoinGroupResponse>();
+    this.runtime.run(this.sendJoin(options, call));
     return call;
   }
 
   /** Like `join`, but expects the records to be rejected. */
-  joinRefused(options: JoinDraft): Asked<JoinGroupResponse> {
-    const call = new Asked<JoinGroupResponse>();
-    const result = this.askJoin(options, call);
+  joinRejected(options: JoinOptions): PendingCall<JoinGroupResponse> {
+    const call = new PendingCall<JoinGroupResponse>();
+    const result = this.sendJoin(options, call);
     assertThrows(() => this.runtime.run(result), KafkaError);
     return call;
   }
 
-  private askJoin(options: JoinDraft, call: Asked<JoinGroupResponse>): Result {
+  private sendJoin(options: JoinOptions, call: PendingCall<JoinGroupResponse>): Result {
     const { version = JOIN_VERSION, clientId = "client", protocols = [["range", "r"]] } = options;
     return this.classic.join(
       { clientId, clientHost: "/127.0.0.1", version },
@@ -157,30 +157,30 @@ export class TestClassicGroups {
         rebalanceTimeoutMs: options.rebalanceTimeoutMs ?? REBALANCE_MS,
         reason: null,
       },
-      call.answer,
+      call.respond,
     );
   }
 
   /** Requests a member ID for a dynamic member. */
-  newId(options: JoinDraft = {}): string {
+  newId(options: JoinOptions = {}): string {
     return this.join(options).response.memberId!;
   }
 
-  sync(options: SyncDraft): Asked<SyncGroupResponse> {
-    const call = new Asked<SyncGroupResponse>();
-    this.runtime.run(this.askSync(options, call));
+  sync(options: SyncOptions): PendingCall<SyncGroupResponse> {
+    const call = new PendingCall<SyncGroupResponse>();
+    this.runtime.run(this.sendSync(options, call));
     return call;
   }
 
   /** Like `sync`, but expects the records to be rejected. */
-  syncRefused(options: SyncDraft): Asked<SyncGroupResponse> {
-    const call = new Asked<SyncGroupResponse>();
-    const result = this.askSync(options, call);
+  syncRejected(options: SyncOptions): PendingCall<SyncGroupResponse> {
+    const call = new PendingCall<SyncGroupResponse>();
+    const result = this.sendSync(options, call);
     assertThrows(() => this.runtime.run(result), KafkaError);
     return call;
   }
 
-  private askSync(options: SyncDraft, call: Asked<SyncGroupResponse>): Result {
+  private sendSync(options: SyncOptions, call: PendingCall<SyncGroupResponse>): Result {
     const { memberId, generation, assignments = {} } = options;
     return this.classic.sync(
       { clientId: "client", clientHost: "/127.0.0.1", version: 5 },
@@ -196,7 +196,7 @@ export class TestClassicGroups {
           assignment: bytes(assignment),
         })),
       },
-      call.answer,
+      call.respond,
     );
   }
 
@@ -229,7 +229,7 @@ export class TestClassicGroups {
    * Creates a stable group whose members join in order, and returns their IDs. The first is the
    * leader. Member `m` is assigned `to m`.
    */
-  stable(...memberOptions: JoinDraft[]): string[] {
+  stable(...memberOptions: JoinOptions[]): string[] {
     const joins = memberOptions.map((options) =>
       this.join({ ...options, memberId: options.instanceId ? "" : this.newId(options) })
     );

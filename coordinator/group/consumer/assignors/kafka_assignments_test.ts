@@ -4,7 +4,7 @@
  * arbitrary state.
  */
 import { assertEquals } from "../../../../lib/testing/assert.ts";
-import { type AssignmentSpec, assignorNamed, type MemberAssignment } from "./mod.ts";
+import { type AssignmentSpec, findAssignor, type MemberAssignment } from "./mod.ts";
 
 type Partitions = Record<string, number[]>;
 
@@ -46,6 +46,6 @@ Deno.test("assignors: compute the same assignments as Kafka", () => {
       subscription,
     };
     const expected = new Map(entries.map(([memberId, { result }]) => [memberId, setsOf(result)]));
-    assertEquals(assignorNamed(assignor)!.assign(spec), expected, `line ${line + 1}`);
+    assertEquals(findAssignor(assignor)!.assign(spec), expected, `line ${line + 1}`);
   });
 });

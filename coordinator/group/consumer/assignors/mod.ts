@@ -7,6 +7,6 @@ export * from "./assignor.ts";
 
 const ASSIGNORS: readonly Assignor[] = [uniformAssignor, rangeAssignor];
 
-export function assignorNamed(name: string): Assignor | undefined {
+export function findAssignor(name: string): Assignor | undefined {
   return ASSIGNORS.find((assignor) => assignor.name === name);
 }

@@ -1,15 +1,15 @@
 import { assertEquals, assertThrows } from "../../../../lib/testing/assert.ts";
-import { assignorNamed, PartitionAssignorError } from "./mod.ts";
+import { findAssignor, PartitionAssignorError } from "./mod.ts";
 import { groupOf } from "./testing/groups.ts";
 
 Deno.test("assignors: uniform and range can be looked up by name", () => {
-  assertEquals(assignorNamed("uniform")!.name, "uniform");
-  assertEquals(assignorNamed("range")!.name, "range");
-  assertEquals(assignorNamed("cooperative-sticky"), undefined);
+  assertEquals(findAssignor("uniform")!.name, "uniform");
+  assertEquals(findAssignor("range")!.name, "range");
+  assertEquals(findAssignor("cooperative-sticky"), undefined);
 });
 
 for (const name of ["uniform", "range"]) {
-  const { assign } = assignorNamed(name)!;
+  const { assign } = findAssignor(name)!;
 
   Deno.test(`${name}: throws if a subscribed topic does not exist`, () => {
     const equal = groupOf({ a: 1 }, { m1: { topics: ["a", "x"] }, m2: { topics: ["a", "x"] } });

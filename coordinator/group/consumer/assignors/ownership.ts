@@ -7,7 +7,7 @@ export interface Member extends MemberSpec {
 }
 
 /** Marks a partition without an owner. */
-export const NOBODY = -1;
+export const UNASSIGNED = -1;
 
 /** Maps each partition of a topic to the index of its owner, or `UNASSIGNED`. */
 export type Owners = Int32Array;
@@ -24,14 +24,14 @@ export function membersInOrder({ members }: AssignmentSpec): Member[] {
  * upgraded from the classic protocol starts with client-computed assignments. Throws
  * `PartitionAssignorError`.
  */
-export function presentOwners(
+export function currentOwners(
   spec: AssignmentSpec,
   members: readonly Member[],
   topicIds: Iterable<string>,
 ): Map<string, Owners> {
   const owners = new Map<string, Owners>();
   for (const topicId of topicIds) {
-    owners.set(topicId, new Int32Array(partitionCountOf(spec.topics, topicId)).fill(NOBODY));
+    owners.set(topicId, new Int32Array(partitionCountOf(spec.topics, topicId)).fill(UNASSIGNED));
   }
   members.forEach(({ assigned, subscribedTopicIds }, member) => {
     for (const [topicId, partitions] of assigned) {

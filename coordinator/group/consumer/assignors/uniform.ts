@@ -7,7 +7,7 @@
  */
 import type { AssignmentSpec, Assignor, GroupAssignment } from "./assignor.ts";
 import { hashOfUuid, hashOrder } from "./hash_order.ts";
-import { membersInOrder, NOBODY, presentOwners } from "./ownership.ts";
+import { currentOwners, membersInOrder, UNASSIGNED } from "./ownership.ts";
 import { assignHeterogeneous } from "./uniform_heterogeneous.ts";
 
 export const uniformAssignor: Assignor = {
@@ -28,21 +28,21 @@ interface TopicPartition {
 /** A member that is below its quota, and how many more partitions it needs. */
 interface UnfilledMember {
   readonly memberId: string;
-  readonly room: number;
+  readonly remainingQuota: number;
 }
 
 function assignHomogeneous(spec: AssignmentSpec): GroupAssignment {
   const members = membersInOrder(spec);
   const subscribed = members[0].subscribedTopicIds;
   const topicIds = hashOrder(subscribed, hashOfUuid, subscribed.size + 1);
-  const owners = presentOwners(spec, members, topicIds);
+  const owners = currentOwners(spec, members, topicIds);
 
   const unassigned: TopicPartition[] = [];
   let partitionCount = 0;
   for (const [topicId, topicOwners] of owners) {
     partitionCount += topicOwners.length;
     topicOwners.forEach((owner, partition) => {
-      if (owner === NOBODY) unassigned.push({ topicId, partition });
+      if (owner === UNASSIGNED) unassigned.push({ topicId, partition });
     });
   }
 
@@ -74,7 +74,7 @@ function assignHomogeneous(spec: AssignmentSpec): GroupAssignment {
       if (remainingQuota > 0 && enoughMembersRemain) remainingQuota--;
       else extras--;
     }
-    if (remainingQuota > 0) unfilled.push({ memberId, room: remainingQuota });
+    if (remainingQuota > 0) unfilled.push({ memberId, remainingQuota });
     result.set(memberId, retained);
   });
 
@@ -89,7 +89,7 @@ function fill(
   result: ReadonlyMap<string, Map<string, Set<number>>>,
 ): void {
   let next = 0;
-  for (const { memberId, room: remainingQuota } of unfilled) {
+  for (const { memberId, remainingQuota } of unfilled) {
     const assignment = result.get(memberId)!;
     for (const { topicId, partition } of unassigned.slice(next, next + remainingQuota)) {
       const partitions = assignment.get(topicId);

@@ -7,7 +7,13 @@
  */
 import type { AssignmentSpec, GroupAssignment } from "./assignor.ts";
 import { compareUuids } from "./hash_order.ts";
-import { type Member, membersInOrder, NOBODY, type Owners, presentOwners } from "./ownership.ts";
+import {
+  currentOwners,
+  type Member,
+  membersInOrder,
+  type Owners,
+  UNASSIGNED,
+} from "./ownership.ts";
 
 /**
  * Each round over all topics roughly halves the imbalance. One round is enough if a topic's
@@ -27,7 +33,7 @@ export function assignHeterogeneous(spec: AssignmentSpec): GroupAssignment {
   const topics = topicsInOrder(spec, members);
   const load = new Int32Array(members.length);
   for (const { owners } of topics) {
-    for (const owner of owners) if (owner !== NOBODY) load[owner]++;
+    for (const owner of owners) if (owner !== UNASSIGNED) load[owner]++;
   }
   for (const topic of topics) assignUnowned(topic, load);
   balance(topics.filter(({ subscribers }) => subscribers.length > 1), load);
@@ -47,7 +53,7 @@ function topicsInOrder(spec: AssignmentSpec, members: readonly Member[]): Topic[
       else subscribers.set(topicId, [member]);
     }
   });
-  const owners = presentOwners(spec, members, subscribers.keys());
+  const owners = currentOwners(spec, members, subscribers.keys());
   const share = (topic: Topic) => topic.owners.length / topic.subscribers.length;
   return [...owners]
     .map(([topicId, owners]) => ({ topicId, owners, subscribers: subscribers.get(topicId)! }))
@@ -61,7 +67,7 @@ function topicsInOrder(spec: AssignmentSpec, members: readonly Member[]): Topic[
 function assignUnowned({ owners, subscribers }: Topic, load: Int32Array): void {
   const receivers = leastLoaded(byLoad(subscribers, load), load);
   owners.forEach((owner, partition) => {
-    if (owner !== NOBODY) return;
+    if (owner !== UNASSIGNED) return;
     const receiver = receivers.next().value.member;
     owners[partition] = receiver;
     load[receiver]++;

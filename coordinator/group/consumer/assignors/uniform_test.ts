@@ -5,8 +5,8 @@ import {
   anyGroup,
   assertComplete,
   groupOf,
-  keptOf,
   namesOf,
+  retainedCount,
   sizeOf,
   withTarget,
 } from "./testing/groups.ts";
@@ -120,7 +120,7 @@ Deno.test("uniform (homogeneous): members keep as many partitions as balance all
         const before = new Map([...assigned].filter(([id]) => subscribedTopicIds.has(id)));
         expected += Math.min(sizeOf(before), quota);
         if (sizeOf(before) > quota) overQuota++;
-        retained += keptOf(before, result.get(memberId)!);
+        retained += retainedCount(before, result.get(memberId)!);
       }
       assertEquals(retained, expected + Math.min(overQuota, total % spec.members.size));
     }),
@@ -150,7 +150,7 @@ Deno.test("uniform: adding a member to a balanced group moves only that member's
       const total = [...after.values()].reduce((sum, member) => sum + sizeOf(member), 0);
       let moved = 0;
       for (const [memberId, member] of before) {
-        moved += sizeOf(member) - keptOf(member, after.get(memberId)!);
+        moved += sizeOf(member) - retainedCount(member, after.get(memberId)!);
       }
       assertEquals(moved, Math.floor(total / members.size));
       assertEquals(moved, sizeOf(after.get("joined")!));

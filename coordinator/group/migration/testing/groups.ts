@@ -4,7 +4,7 @@ import { type ErrorName, KafkaError } from "../../../../protocol/errors.ts";
 import {
   assignmentBytes,
   ClassicClient,
-  type ClassicTraits,
+  type ClassicClientOptions,
   type Partitions,
 } from "../../../testing/classic_client.ts";
 import { TestConsumerGroups } from "../../../testing/test_consumer_groups.ts";
@@ -29,12 +29,12 @@ export function testGroups(config: Readonly<Record<string, string>> = {}): TestC
  */
 export function classicGroup(
   test: TestConsumerGroups,
-  ...traits: ClassicTraits[]
+  ...traits: ClassicClientOptions[]
 ): ClassicClient[] {
   const clients = traits.map((each) => new ClassicClient(test, each));
   const joins = clients.map((client) => client.join());
   test.advance(0);
-  joins.forEach((joinCall, i) => clients[i].take(joinCall.response));
+  joins.forEach((joinCall, i) => clients[i].adopt(joinCall.response));
   const count = 4 / clients.length;
   const shares = clients.map((_, i): Partitions => ({
     topic: Array.from({ length: count }, (_, p) => i * count + p),
@@ -70,7 +70,7 @@ export function acknowledge(test: TestConsumerGroups, memberId: string, partitio
  */
 export function mixedGroup(
   test: TestConsumerGroups,
-  traits: ClassicTraits = {},
+  traits: ClassicClientOptions = {},
 ): ClassicClient {
   test.join("consumer");
   const classic = new ClassicClient(test, traits);

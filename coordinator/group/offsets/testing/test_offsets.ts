@@ -1,6 +1,6 @@
 /** A test harness for the offsets of one shard, with fake groups and an in-memory log. */
 import { BrokerConfig, checkBrokerConfigs } from "../../../../config/broker_config.ts";
-import { atOnce } from "../../../../lib/async/pacer.ts";
+import { runToCompletion } from "../../../../lib/async/pacer.ts";
 import { ZERO_UUID } from "../../../../protocol/codec/uuid.ts";
 import { type ErrorName, KafkaError } from "../../../../protocol/errors.ts";
 import { type GroupRecord, groupRecords } from "../../../../protocol/group_records/mod.ts";
@@ -35,12 +35,12 @@ export class FakeGroup implements Group {
   readonly members = new Set<string>();
   readonly subscriptions = new Set<string>();
   /** If set, thrown when validating commits, fetches and deletions. */
-  refusal: ErrorName | null = null;
+  validationError: ErrorName | null = null;
   /** If set, thrown when validating this partition of a commit. */
-  refusedPartition: { readonly partition: number; readonly error: ErrorName } | null = null;
+  rejectedPartition: { readonly partition: number; readonly error: ErrorName } | null = null;
   expiry: OffsetExpiry | null = {
     baseMs: (commitTimeMs) => commitTimeMs,
-    keeps: (topic) => this.subscriptions.has(topic),
+    retains: (topic) => this.subscriptions.has(topic),
   };
   /** The commits, partitions and fetches that were validated. */
   readonly commits: CommitOrigin[] = [];
@@ -65,31 +65,31 @@ export class FakeGroup implements Group {
     return { groupId: this.groupId };
   }
 
-  private admit(): void {
-    if (this.refusal !== null) throw new KafkaError(this.refusal);
+  private validate(): void {
+    if (this.validationError !== null) throw new KafkaError(this.validationError);
   }
 
   checkOffsetCommit(origin: CommitOrigin): CommitPartitionCheck {
     this.commits.push(origin);
-    this.admit();
+    this.validate();
     return (topic, topicId, partition) => {
       this.checked.push([topic, topicId, partition]);
-      const { refusedPartition: rejectedPartition } = this;
+      const { rejectedPartition } = this;
       if (rejectedPartition?.partition === partition) throw new KafkaError(rejectedPartition.error);
     };
   }
 
   checkOffsetFetch(memberId: string | null, memberEpoch: number): void {
     this.fetches.push([memberId, memberEpoch]);
-    this.admit();
+    this.validate();
   }
 
   checkOffsetDelete(): void {
-    this.admit();
+    this.validate();
   }
 
   checkDelete(): void {
-    this.admit();
+    this.validate();
   }
 
   isSubscribedTo(topic: string): boolean {
@@ -115,7 +115,7 @@ export type LogEntry =
 /** Offsets by topic and partition. */
 export type Topics = Readonly<Record<string, Readonly<Record<number, number>>>>;
 
-export interface CommitDraft {
+export interface CommitOptions {
   readonly groupId?: string;
   readonly memberId?: string;
   readonly instanceId?: string | null;
@@ -133,7 +133,7 @@ export class TestOffsets {
   readonly groups = new GroupStore();
   readonly offsets: OffsetManager;
   /** The members for which `onCommitted` was called. */
-  readonly alive: string[] = [];
+  readonly heartbeats: string[] = [];
   readonly log: LogEntry[] = [];
   private readonly settings = new GroupSettings(
     new BrokerConfig(checkBrokerConfigs([
@@ -148,7 +148,7 @@ export class TestOffsets {
       { context: this.runtime.context, settings: this.settings, groups: this.groups },
       {
         createGroup: (groupId) => this.group(groupId),
-        onCommitted: (_, memberId) => this.alive.push(memberId),
+        onCommitted: (_, memberId) => this.heartbeats.push(memberId),
       },
     );
     this.runtime.replay = (record) => this.append(record as OffsetRecord);
@@ -206,20 +206,20 @@ export class TestOffsets {
   deleteTopics(...topics: readonly Omit<DeletedTopic, "endOffset">[]): void {
     const { endOffset } = this.offsets;
     const deleted = topics.map((topic) => ({ ...topic, endOffset }));
-    this.runtime.context.workOff(this.offsets.deleteOfTopics(deleted));
+    this.runtime.context.writeInBackground(this.offsets.deleteOfTopics(deleted));
   }
 
   /** Expires offsets as the shard does. Returns the groups that can be deleted. */
   expire(): string[] {
     const deletable: string[] = [];
-    for (const { group, records, isEmptied } of this.offsets.expire()) {
+    for (const { group, records, isDeletable } of this.offsets.expire()) {
       this.runtime.run({ records, response: undefined });
-      if (isEmptied) deletable.push(group.groupId);
+      if (isDeletable) deletable.push(group.groupId);
     }
     return deletable;
   }
 
-  commit(options: CommitDraft): OffsetCommitResponse {
+  commit(options: CommitOptions): OffsetCommitResponse {
     const { metadata = "", leaderEpoch = -1, topicIds = {} } = options;
     return this.runtime.run(this.offsets.commit(
       { clientId: "client", clientHost: "/127.0.0.1", version: options.version ?? VERSION },
@@ -252,7 +252,7 @@ export class TestOffsets {
       ([name, indexes]) => ({ name, topicId, partitionIndexes: [...indexes] }),
     );
     const group = { groupId, memberId: null, memberEpoch: -1, topics };
-    return atOnce(this.offsets.fetch(group, stable, version));
+    return runToCompletion(this.offsets.fetch(group, stable, version));
   }
 
   /** Returns a group's committed offsets as `topic-partition: offset` lines. */

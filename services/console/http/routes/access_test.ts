@@ -19,49 +19,49 @@ const AUTHORIZED = {
 
 Deno.test("access: ACLs can be created (also as a dry run), listed and deleted", async () => {
   await using api = await ConsoleNode.start(AUTHORIZED);
-  const planned = await api.ask("POST", "/acls?dryRun=true", { create: [ACL] });
+  const planned = await api.request("POST", "/acls?dryRun=true", { create: [ACL] });
   assertEquals([planned.status, planned.body.created], [200, [ACL]]);
-  assertEquals((await api.ask("GET", "/acls")).body.total, 0);
-  await api.ask("POST", "/acls", { create: [ACL] });
-  const { items, isEnforced } = (await api.ask("GET", "/acls?q=user:app")).body;
+  assertEquals((await api.request("GET", "/acls")).body.total, 0);
+  await api.request("POST", "/acls", { create: [ACL] });
+  const { items, isEnforced } = (await api.request("GET", "/acls?q=user:app")).body;
   assertEquals([items, isEnforced], [[ACL], true]);
-  const again = await api.ask("POST", "/acls", { create: [ACL], delete: [ACL] });
+  const again = await api.request("POST", "/acls", { create: [ACL], delete: [ACL] });
   assertEquals([again.body.created, again.body.deleted], [[], [ACL]]);
-  assertEquals((await api.ask("GET", "/acls")).body.total, 0);
+  assertEquals((await api.request("GET", "/acls")).body.total, 0);
 });
 
 Deno.test("access: creating an ACL without an authorizer fails with SECURITY_DISABLED", async () => {
   await using api = await ConsoleNode.start();
-  assertEquals((await api.ask("GET", "/acls")).body.isEnforced, false);
-  const { status, body } = await api.ask("POST", "/acls", { create: [ACL] });
+  assertEquals((await api.request("GET", "/acls")).body.isEnforced, false);
+  const { status, body } = await api.request("POST", "/acls", { create: [ACL] });
   assertEquals([status, body.error.name], [409, "SECURITY_DISABLED"]);
 });
 
 Deno.test("access: a SCRAM user can be created and deleted", async () => {
   await using api = await ConsoleNode.start();
-  const set = (path: string) => api.ask("PUT", path, { password: "secret" });
+  const set = (path: string) => api.request("PUT", path, { password: "secret" });
   assertEquals((await set("/users/alice?dryRun=true")).status, 200);
-  assertEquals((await api.ask("GET", "/users")).body.total, 0);
+  assertEquals((await api.request("GET", "/users")).body.total, 0);
   assertEquals((await set("/users/alice")).status, 200);
   const credentials = [{ mechanism: "SCRAM-SHA-512", iterations: 4096 }];
-  assertEquals((await api.ask("GET", "/users")).body.items, [{ name: "alice", credentials }]);
-  assertEquals((await api.ask("DELETE", "/users/alice")).status, 200);
-  assertEquals((await api.ask("DELETE", "/users/alice")).status, 404);
+  assertEquals((await api.request("GET", "/users")).body.items, [{ name: "alice", credentials }]);
+  assertEquals((await api.request("DELETE", "/users/alice")).status, 200);
+  assertEquals((await api.request("DELETE", "/users/alice")).status, 404);
 });
 
 Deno.test("access: quotas can be set (also as a dry run) and removed", async () => {
   await using api = await ConsoleNode.start();
   const entity = { user: null, clientId: "loader" };
   const patch = (value: number | null) => ({ entity, values: { producer_byte_rate: value } });
-  const planned = await api.ask("PATCH", "/quotas?dryRun=true", patch(1000));
+  const planned = await api.request("PATCH", "/quotas?dryRun=true", patch(1000));
   assertEquals(planned.body.changes, [{ name: "producer_byte_rate", before: null, after: 1000 }]);
-  assertEquals((await api.ask("GET", "/quotas")).body.total, 0);
-  await api.ask("PATCH", "/quotas", patch(1000));
-  const { items } = (await api.ask("GET", "/quotas")).body;
+  assertEquals((await api.request("GET", "/quotas")).body.total, 0);
+  await api.request("PATCH", "/quotas", patch(1000));
+  const { items } = (await api.request("GET", "/quotas")).body;
   assertEquals(items, [{ entity, values: { producer_byte_rate: 1000 } }]);
-  await api.ask("PATCH", "/quotas", patch(null));
-  assertEquals((await api.ask("GET", "/quotas")).body.total, 0);
-  assertEquals((await api.ask("PATCH", "/quotas", { entity: {}, values: {} })).status, 400);
+  await api.request("PATCH", "/quotas", patch(null));
+  assertEquals((await api.request("GET", "/quotas")).body.total, 0);
+  assertEquals((await api.request("PATCH", "/quotas", { entity: {}, values: {} })).status, 400);
 });
 
 Deno.test("access: the write role cannot change ACLs, users or quotas", async () => {
@@ -72,6 +72,6 @@ Deno.test("access: the write role cannot change ACLs, users or quotas", async ()
     ["PATCH", "/quotas", { entity: { user: "a" }, values: { producer_byte_rate: 1 } }],
   ] as const;
   for (const [method, path, body] of requests) {
-    assertEquals((await api.ask(method, path, body, "write")).status, 403, path);
+    assertEquals((await api.request(method, path, body, "write")).status, 403, path);
   }
 });

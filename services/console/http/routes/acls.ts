@@ -27,7 +27,7 @@ const ANY = 1;
 
 /** Returns all ACLs, or null if no authorizer is configured. */
 async function aclsOf(cluster: ClusterClient): Promise<Acl[] | null> {
-  const { errorCode, errorMessage, resources } = await cluster.ask(DescribeAcls, {
+  const { errorCode, errorMessage, resources } = await cluster.request(DescribeAcls, {
     resourceTypeFilter: ANY,
     resourceNameFilter: null,
     patternTypeFilter: ANY,
@@ -86,7 +86,7 @@ const list = operation({
     context,
   ) => {
     const acls = await aclsOf(context.cluster);
-    const page = await listPage(context.surface, acls ?? [], {
+    const page = await listPage(context.serviceHost, acls ?? [], {
       q,
       order: order ?? "asc",
       limit,
@@ -118,7 +118,7 @@ const change = operation({
     const created = (body.create ?? []).filter((acl) => !names.has(nameOf(acl)));
     const deleted = (body.delete ?? []).filter((acl) => names.has(nameOf(acl)));
     if (!dryRun && created.length > 0) {
-      const { results } = await cluster.ask(CreateAcls, {
+      const { results } = await cluster.request(CreateAcls, {
         creations: created.map((acl) => {
           const { patternType: resourcePatternType, ...codes } = codesOf(acl);
           const { resourceName, principal, host } = acl;
@@ -128,7 +128,7 @@ const change = operation({
       for (const { errorCode, errorMessage } of results) requireNoError(errorCode, errorMessage);
     }
     if (!dryRun && deleted.length > 0) {
-      const { filterResults } = await cluster.ask(DeleteAcls, {
+      const { filterResults } = await cluster.request(DeleteAcls, {
         filters: deleted.map((acl) => {
           const { resourceType, patternType, ...codes } = codesOf(acl);
           return {

@@ -52,7 +52,7 @@ export function batchOf(operations: readonly Operation[]): Operation {
     role: "view",
     body: BatchRequest,
     response: BatchResponse,
-    async run({ body }, { surface: serviceHost, asker: caller }) {
+    async run({ body }, { serviceHost, caller }) {
       const results = [];
       for (const step of body.operations) {
         using context = new ApiContext(serviceHost, caller);

@@ -11,7 +11,7 @@ Deno.test("batch: returns a result for each operation and continues after a fail
     { method: "POST", path: "/batch", body: { operations: [] } },
     { method: "GET", path: "/groups/%zz" },
   ];
-  const { status, body } = await api.ask("POST", "/batch", { operations });
+  const { status, body } = await api.request("POST", "/batch", { operations });
   assertEquals(status, 200);
   const found = body.results.map((each: { status: number; body: { error?: { name: string } } }) => [
     each.status,
@@ -25,21 +25,26 @@ Deno.test("batch: returns a result for each operation and continues after a fail
     [404, "RESOURCE_NOT_FOUND"],
     [400, "INVALID_REQUEST"],
   ]);
-  const asViewer = await api.ask("POST", "/batch", { operations: operations.slice(0, 1) }, "view");
+  const asViewer = await api.request(
+    "POST",
+    "/batch",
+    { operations: operations.slice(0, 1) },
+    "view",
+  );
   assertEquals(asViewer.body.results[0].status, 403);
 });
 
 Deno.test("reassignments: invalid requests are rejected, also in a dry run", async () => {
   await using api = await ConsoleNode.start();
-  await api.ask("POST", "/topics", { name: "a" });
+  await api.request("POST", "/topics", { name: "a" });
   const move = (replicas: number[] | null) => ({
     partitions: [{ topic: "a", partition: 0, replicas }],
   });
-  assertEquals((await api.ask("GET", "/reassignments")).body.items, []);
-  const plan = await api.ask("POST", "/reassignments?dryRun=true", move([1]));
+  assertEquals((await api.request("GET", "/reassignments")).body.items, []);
+  const plan = await api.request("POST", "/reassignments?dryRun=true", move([1]));
   assertEquals(plan.body.partitions, [{ topic: "a", partition: 0, before: [1], after: [1] }]);
-  const invalid = await api.ask("POST", "/reassignments?dryRun=true", move([1, 7]));
+  const invalid = await api.request("POST", "/reassignments?dryRun=true", move([1, 7]));
   assertEquals([invalid.status, invalid.body.error.name], [409, "INVALID_REPLICA_ASSIGNMENT"]);
-  const none = await api.ask("POST", "/reassignments", move(null));
+  const none = await api.request("POST", "/reassignments", move(null));
   assertEquals(none.body.error.name, "NO_REASSIGNMENT_IN_PROGRESS");
 });

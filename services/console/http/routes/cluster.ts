@@ -9,7 +9,7 @@ const me = operation({
   summary: "Get the current user and role",
   role: "view",
   response: Me,
-  run: (_, { asker: { principal, role } }) => ({
+  run: (_, { caller: { principal, role } }) => ({
     user: `${principal.type}:${principal.name}`,
     role,
   }),

@@ -36,7 +36,7 @@ const search = operation({
   role: "view",
   query: ConfigSearchQuery,
   response: FoundConfigs,
-  async run({ query }, { cluster, surface: serviceHost }) {
+  async run({ query }, { cluster, serviceHost }) {
     const { q = "", kind = CONFIG_KINDS, set = false, limit = PAGE_LIMIT, order = "asc" } = query;
     const text = q.toLowerCase();
     const matches = ({ name, value, entity, isSet }: FoundConfig) =>
@@ -60,7 +60,7 @@ const read = operation({
   role: "view",
   params,
   response: ConfigEntity,
-  run: async ({ params }, { cluster, surface: serviceHost }) => ({
+  run: async ({ params }, { cluster, serviceHost }) => ({
     ...params,
     configs: await configsOf(cluster, params, serviceHost.config),
   }),
@@ -78,7 +78,7 @@ const change = operation({
   response: ConfigPlan,
   run: async (
     { params, query: { dryRun = false }, body: { configs } },
-    { cluster, surface: serviceHost },
+    { cluster, serviceHost },
   ) => ({
     ...params,
     dryRun,

@@ -10,30 +10,32 @@ Deno.test("configs: a change can be previewed, applied, described and searched",
   const expected = [
     { name: "log.retention.ms", before: null, after: "5000", sourceAfter: "all-brokers" },
   ];
-  assertEquals((await api.ask("PATCH", `${path}?dryRun=true`, patch)).body.changes, expected);
+  assertEquals((await api.request("PATCH", `${path}?dryRun=true`, patch)).body.changes, expected);
   const find = (configs: { name: string }[]) =>
     configs.find(({ name }) => name === "log.retention.ms") as Record<string, unknown> | undefined;
-  assertEquals(find((await api.ask("GET", path)).body.configs), undefined);
-  assertEquals((await api.ask("PATCH", path, patch)).body.changes, expected);
-  const config = find((await api.ask("GET", path)).body.configs)!;
+  assertEquals(find((await api.request("GET", path)).body.configs), undefined);
+  assertEquals((await api.request("PATCH", path, patch)).body.changes, expected);
+  const config = find((await api.request("GET", path)).body.configs)!;
   assertEquals([config.value, config.isSet], ["5000", true]);
 
-  const brokerConfig = find((await api.ask("GET", "/configs/broker/1")).body.configs)!;
+  const brokerConfig = find((await api.request("GET", "/configs/broker/1")).body.configs)!;
   assertEquals([brokerConfig.value, brokerConfig.source, brokerConfig.isSet], [
     "5000",
     "all-brokers",
     false,
   ]);
 
-  await api.ask("PATCH", "/configs/topic/orders", { configs: { "cleanup.policy": "compact" } });
-  const { items } = (await api.ask("GET", "/configs?q=cleanup.policy&set=true")).body;
+  await api.request("PATCH", "/configs/topic/orders", { configs: { "cleanup.policy": "compact" } });
+  const { items } = (await api.request("GET", "/configs?q=cleanup.policy&set=true")).body;
   assertEquals(items.map(({ entity, value }: { [name: string]: string }) => [entity, value]), [
     ["orders", "compact"],
   ]);
 
-  const invalid = await api.ask("PATCH", "/configs/topic/orders", { configs: { "no.such": "1" } });
+  const invalid = await api.request("PATCH", "/configs/topic/orders", {
+    configs: { "no.such": "1" },
+  });
   assertEquals([invalid.status, invalid.body.error.name], [409, "INVALID_CONFIG"]);
-  const missing = await api.ask("GET", "/configs/broker/77");
+  const missing = await api.request("GET", "/configs/broker/77");
   assertEquals([missing.status, missing.body.error.name], [404, "BROKER_ID_NOT_REGISTERED"]);
-  assertEquals((await api.ask("PATCH", path, patch, "write")).status, 403);
+  assertEquals((await api.request("PATCH", path, patch, "write")).status, 403);
 });

@@ -42,7 +42,7 @@ const list = operation({
   role: "view",
   query: GroupsQuery,
   response: Groups,
-  run: ({ query: { limit = PAGE_LIMIT, ...query } }, { surface: serviceHost, asker: caller }) =>
+  run: ({ query: { limit = PAGE_LIMIT, ...query } }, { serviceHost, caller }) =>
     groupsPage(serviceHost, caller, { ...query, limit }),
 });
 
@@ -57,7 +57,7 @@ const ofTopic = operation({
   response: Groups,
   run({ params, query: { limit = PAGE_LIMIT, ...query } }, context) {
     const { name: topic } = requireTopic(context, params.topic);
-    return groupsPage(context.surface, context.asker, { ...query, limit, topic });
+    return groupsPage(context.serviceHost, context.caller, { ...query, limit, topic });
   },
 });
 

@@ -26,7 +26,7 @@ Deno.test("groups: lag is reported in records and in time", async () => {
   await commitOffsets(client, "billing", [{ topic: "orders", partition: 0, offset: 7 }]);
   await commitOffsets(client, "mail", [{ topic: "orders", partition: 0, offset: 10 }]);
 
-  const { items, total } = (await api.ask("GET", "/groups?sort=lagSeconds")).body;
+  const { items, total } = (await api.request("GET", "/groups?sort=lagSeconds")).body;
   assertEquals(total, 2);
   const [billing, mail] = items;
   assertEquals([billing.groupId, billing.lag, billing.state, billing.members], [
@@ -37,16 +37,16 @@ Deno.test("groups: lag is reported in records and in time", async () => {
   ]);
   assertEquals(Math.floor(billing.lagSeconds / 60), 3);
   assertEquals([mail.lag, mail.lagSeconds], [0, 0]);
-  assertEquals((await api.ask("GET", "/topics/orders/groups?q=bill")).body.total, 1);
+  assertEquals((await api.request("GET", "/topics/orders/groups?q=bill")).body.total, 1);
 
-  const details = (await api.ask("GET", "/groups/billing")).body;
+  const details = (await api.request("GET", "/groups/billing")).body;
   assertEquals(details.problems[0].code, "noMembers");
   const [{ partition, committed, end, lag }] = details.partitions;
   assertEquals([partition, committed, end, lag], [0, "7", "10", 3]);
-  const { samples } = (await api.ask("GET", "/groups/billing/history")).body;
+  const { samples } = (await api.request("GET", "/groups/billing/history")).body;
   assertEquals(samples.map((sample: { lag: number }) => sample.lag), [3]);
   for (const path of ["/groups/none", "/groups/none/history"]) {
-    const missing = await api.ask("GET", path);
+    const missing = await api.request("GET", path);
     assertEquals([missing.status, missing.body.error.name], [404, "GROUP_ID_NOT_FOUND"]);
   }
 });
@@ -59,8 +59,8 @@ Deno.test("groups: an offset reset commits the offsets that its dry run reported
   await fill(client, "orders", startMs);
   const path = "/groups/billing/offsets";
   const set = async (targets: unknown[]) => {
-    const plan = await api.ask("POST", `${path}?dryRun=true`, { targets });
-    const done = await api.ask("POST", path, { targets }, "write");
+    const plan = await api.request("POST", `${path}?dryRun=true`, { targets });
+    const done = await api.request("POST", path, { targets }, "write");
     assertEquals(done.body, { ...plan.body, ...(done.status === 200 ? { dryRun: false } : {}) });
     return done;
   };
@@ -75,11 +75,14 @@ Deno.test("groups: an offset reset commits the offsets that its dry run reported
   assertEquals(await afterOf(one), ["2"]);
   const moved = await set([one]);
   assertEquals([moved.status, moved.body.error.name], [409, "INVALID_REQUEST"]);
-  assertEquals((await api.ask("POST", path, { targets: [one] }, "read")).status, 403);
+  assertEquals((await api.request("POST", path, { targets: [one] }, "read")).status, 403);
 
-  const deleted = await api.ask("DELETE", `${path}?topic=orders&partition=1`);
+  const deleted = await api.request("DELETE", `${path}?topic=orders&partition=1`);
   assertEquals(deleted.body.partitions, [{ topic: "orders", partition: 1, committed: "4" }]);
-  assertEquals((await api.ask("DELETE", "/groups/billing?dryRun=true")).body.partitions.length, 1);
-  assertEquals((await api.ask("DELETE", "/groups/billing")).status, 200);
-  assertEquals((await api.ask("GET", "/groups/billing")).status, 404);
+  assertEquals(
+    (await api.request("DELETE", "/groups/billing?dryRun=true")).body.partitions.length,
+    1,
+  );
+  assertEquals((await api.request("DELETE", "/groups/billing")).status, 200);
+  assertEquals((await api.request("GET", "/groups/billing")).status, 404);
 });

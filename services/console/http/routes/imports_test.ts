@@ -26,7 +26,7 @@ async function start(configs: Record<string, string> = {}) {
     /** Polls the status of an import until it satisfies `isReached`. */
     async until(id: string, isReached: (status: Record<string, unknown>) => boolean) {
       return await waitFor(async () => {
-        const { status, body } = await api.ask("GET", `/imports/${id}`);
+        const { status, body } = await api.request("GET", `/imports/${id}`);
         if (status === 200 && isReached(body)) return body;
       }, `import ${id} to reach ${isReached}`);
     },
@@ -161,7 +161,7 @@ Deno.test("import API: the outcome of an aborted upload can be read and resumed"
   assertEquals([written, (await fixture.values()).length], [2_000, 2_000]);
   await fixture.post(`key,value\n${rows(0, 2_001)}`, `resume=${resume}`);
   assertEquals(await fixture.values(), Array.from({ length: 2_001 }, (_, i) => `${i}`));
-  const { items } = (await fixture.api.ask("GET", "/imports")).body;
+  const { items } = (await fixture.api.request("GET", "/imports")).body;
   assertEquals(items.map(({ state }: { state: string }) => state), ["completed", "failed"]);
 });
 

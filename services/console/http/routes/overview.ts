@@ -15,8 +15,7 @@ const cluster = operation({
   summary: "Describe the cluster's nodes, disks, totals and problems",
   role: "view",
   response: Cluster,
-  run: (_, { surface: serviceHost, asker: caller, cluster }) =>
-    clusterOverview(serviceHost, caller, cluster),
+  run: (_, { serviceHost, caller, cluster }) => clusterOverview(serviceHost, caller, cluster),
 });
 
 const availability = operation({
@@ -26,7 +25,7 @@ const availability = operation({
   summary: "Report unavailable brokers and partitions",
   role: "view",
   response: Availability,
-  run: (_, { surface: serviceHost, asker: caller }) => availabilityOf(serviceHost, caller),
+  run: (_, { serviceHost, caller }) => availabilityOf(serviceHost, caller),
 });
 
 const history = operation({
@@ -36,7 +35,7 @@ const history = operation({
   summary: "Get the cluster's throughput over the last hour",
   role: "view",
   response: History,
-  run: async (_, { surface: serviceHost, asker: caller }) =>
+  run: async (_, { serviceHost, caller }) =>
     withFencedBrokers(serviceHost, await serviceHost.reports.history(caller)),
 });
 
@@ -50,10 +49,10 @@ const clients = operation({
   role: "view",
   query: ClientsQuery,
   response: Clients,
-  run: async ({ query }, { surface: serviceHost, asker: caller }) => {
+  run: async ({ query }, { serviceHost, caller }) => {
     const { q = "", sort = "clientId", limit = PAGE_LIMIT, after } = query;
     const { clients, missingNodes } = await serviceHost.reports.clients(caller, query.internal);
-    const canDescribe = serviceHost.sightOf(caller, "TOPIC");
+    const canDescribe = serviceHost.describeFilter(caller, "TOPIC");
     const visibleFlow = ({ bytes, topics }: ClientReport["produced"]) => {
       return { bytes, topics: topics.filter(canDescribe) };
     };

@@ -44,7 +44,7 @@ async function stored(api: ConsoleNode) {
 }
 
 function produce(api: ConsoleNode, record: object, query = "") {
-  return api.ask("POST", PATH + query, { records: [record] }, "write");
+  return api.request("POST", PATH + query, { records: [record] }, "write");
 }
 
 async function assertRejected(api: ConsoleNode, record: object, field: string, reason: RegExp) {
@@ -56,7 +56,7 @@ async function assertRejected(api: ConsoleNode, record: object, field: string, r
 }
 
 function register(api: ConsoleNode, type: "AVRO" | "PROTOBUF", text: string) {
-  return registryOf(api.node.broker.surface).resolve({ subject: "t-value", type, text });
+  return registryOf(api.node.broker.serviceHost).resolve({ subject: "t-value", type, text });
 }
 
 Deno.test("produce: fields omitted next to a source keep their original bytes", async () => {
@@ -75,7 +75,7 @@ Deno.test("produce: fields omitted next to a source keep their original bytes", 
   assertEquals((await produce(api, { source: source(9) })).status, 404);
   assertEquals((await produce(api, { key: { data: "k" } })).body.error.field, "records.0.value");
 
-  const [shown] = (await api.ask("GET", `${PATH}?from=oldest&keyAs=text`)).body.items;
+  const [shown] = (await api.request("GET", `${PATH}?from=oldest&keyAs=text`)).body.items;
   const again = (edit: object) => ({ source: source(0), ...edit });
   await assertRejected(api, again({ key: { data: `${shown.key.data}!` } }), "key", /U\+FFFD/);
   await assertRejected(
@@ -138,8 +138,8 @@ Deno.test("produce: masked bytes are never compressed together with other data",
   await seed(api, { value: secret }, { value: utf8("{}"), headers: [[utf8("pan"), secret]] });
   const statusOf = async (compression: string, ...records: object[]) => {
     const body = { compression, records };
-    const dryRun = await api.ask("POST", `${PATH}?dryRun=true`, body, "write");
-    assertEquals((await api.ask("POST", PATH, body, "write")).status, dryRun.status);
+    const dryRun = await api.request("POST", `${PATH}?dryRun=true`, body, "write");
+    assertEquals((await api.request("POST", PATH, body, "write")).status, dryRun.status);
     return dryRun.status;
   };
   const guess = { data: '{"pan":"4111' };
@@ -157,7 +157,7 @@ Deno.test("produce: masked bytes are never compressed together with other data",
       201,
     ]);
   }
-  await api.ask("PATCH", "/topics/t", { configs: { "compression.type": "gzip" } });
+  await api.request("PATCH", "/topics/t", { configs: { "compression.type": "gzip" } });
   for (const records of mixed) assertEquals(await statusOf("none", ...records), 409);
   assertEquals(await statusOf("gzip", { ...copy, headers: [] }), 201);
   assertEquals(await statusOf("gzip", { ...copy, value: { data: '{"pan":"1"}' } }), 201);
@@ -166,7 +166,7 @@ Deno.test("produce: masked bytes are never compressed together with other data",
 Deno.test("produce: selects the Protobuf message, and the location of the schema ID", async () => {
   await using api = await start();
   const { id: schemaId, guid } = await register(api, "PROTOBUF", PROTO);
-  const { body } = await api.ask("GET", `/schemas/${schemaId}/messages`, undefined, "view");
+  const { body } = await api.request("GET", `/schemas/${schemaId}/messages`, undefined, "view");
   assertEquals(body.messages, ["shop.Created", "shop.Cancelled"]);
   const value = { encoding: "schema", schemaId, data: '{"id":7}' };
   const cancelled = { ...value, message: "shop.Cancelled" };
@@ -210,7 +210,7 @@ Deno.test("produce: a dry run reports size, partition and schema, and writes not
   await assertRejected(api, { value: { ...value, data: '"x"' } }, "value", /64 bits/);
 
   const configs = { "cleanup.policy": "compact", "max.message.bytes": "200" };
-  await api.ask("PATCH", "/topics/t", { configs });
+  await api.request("PATCH", "/topics/t", { configs });
   const errorOf = async (record: object) => (await produce(api, record, "?dryRun=true")).body.error;
   assertEquals((await errorOf({ value })).field, "records.0.key");
   const large = { key: { data: "k" }, value: { data: "x".repeat(200) } };
@@ -227,7 +227,7 @@ Deno.test("download: returns the complete key or value as an attachment", async 
   await seed(api, { key: utf8('{"email":"a@example.com"}'), value: utf8(page) });
   await produce(api, { value: { encoding: "schema", schemaId, data: '"hi"' } });
   const get = (path: string, role: "view" | "read" | "admin") =>
-    api.ask("GET", `${PATH}/0/${path}`, undefined, role);
+    api.request("GET", `${PATH}/0/${path}`, undefined, role);
 
   const { body, headers } = await get("0/value", "read");
   assertEquals(body, page);

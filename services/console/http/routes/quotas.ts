@@ -36,7 +36,7 @@ function nameOf(entity: QuotaEntity): string {
 }
 
 async function quotasOf(cluster: ClusterClient): Promise<Quota[]> {
-  const { errorCode, errorMessage, entries } = await cluster.ask(DescribeClientQuotas, {
+  const { errorCode, errorMessage, entries } = await cluster.request(DescribeClientQuotas, {
     components: [],
     strict: false,
   });
@@ -59,7 +59,7 @@ const list = operation({
   query: QuotasQuery,
   response: Quotas,
   run: async ({ query: { q = "", order = "asc", limit = PAGE_LIMIT, after } }, context) =>
-    await listPage(context.surface, await quotasOf(context.cluster), {
+    await listPage(context.serviceHost, await quotasOf(context.cluster), {
       q,
       order,
       limit,
@@ -93,7 +93,7 @@ const change = operation({
       const before = existing?.values[name] ?? null;
       return after === undefined || after === before ? [] : [{ name, before, after }];
     });
-    const { entries: [{ errorCode, errorMessage }] } = await cluster.ask(AlterClientQuotas, {
+    const { entries: [{ errorCode, errorMessage }] } = await cluster.request(AlterClientQuotas, {
       entries: [{
         entity: parts,
         ops: changes.map(({ name, after }) => ({

@@ -1,6 +1,6 @@
 /** Routes for partition reassignments. */
 import { requireNoError } from "../../../../client/cluster.ts";
-import { atMost } from "../../../../lib/async/clock.ts";
+import { awaitWithTimeout } from "../../../../lib/async/clock.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import { AlterPartitionReassignments } from "../../../../protocol/messages/45_alter_partition_reassignments.ts";
 import { ListPartitionReassignments } from "../../../../protocol/messages/46_list_partition_reassignments.ts";
@@ -32,8 +32,8 @@ const list = operation({
   query: ReassignmentsQuery,
   response: Reassignments,
   async run({ query: { q = "", order = "asc", limit = PAGE_LIMIT, after } }, context) {
-    const request = context.cluster.ask(ListPartitionReassignments, { topics: null });
-    const response = await atMost(context.surface.clock, CONTROLLER_MS_MAX, request);
+    const request = context.cluster.request(ListPartitionReassignments, { topics: null });
+    const response = await awaitWithTimeout(context.serviceHost.clock, CONTROLLER_MS_MAX, request);
     if (response === null) {
       throw new KafkaError("REQUEST_TIMED_OUT", "The controller did not respond");
     }
@@ -47,7 +47,7 @@ const list = operation({
         removing: [...each.removingReplicas],
       }))
     );
-    return await listPage(context.surface, all, {
+    return await listPage(context.serviceHost, all, {
       q,
       order,
       limit,
@@ -101,7 +101,7 @@ const change = operation({
   async run({ query: { dryRun = false }, body: { partitions: requested } }, context) {
     const partitions = await planReassignments(requested, context);
     if (!dryRun) {
-      const response = await context.cluster.ask(AlterPartitionReassignments, {
+      const response = await context.cluster.request(AlterPartitionReassignments, {
         topics: Array.from(Map.groupBy(requested, ({ topic }) => topic), ([name, ofTopic]) => ({
           name,
           partitions: ofTopic.map(({ partition: partitionIndex, replicas }) => ({

@@ -17,7 +17,7 @@ import { messageNames } from "../../state/records/record_schemas.ts";
 import { downloadPart } from "../../state/records/record_download.ts";
 import { previewRecords } from "../../state/records/record_preview.ts";
 import { produceRecords } from "../../state/records/record_writing.ts";
-import { recordsPage, wholeRecord } from "../../state/records/record_reading.ts";
+import { fullRecord, recordsPage } from "../../state/records/record_reading.ts";
 import { operation } from "../operation.ts";
 
 const tag = "Records";
@@ -56,7 +56,7 @@ const read = operation({
   query: RecordQuery,
   response: Record,
   run: ({ params: { topic, partition, offset }, query }, context) =>
-    wholeRecord(context, topic, partition, Number(offset), query),
+    fullRecord(context, topic, partition, Number(offset), query),
 });
 
 const download = operation({
@@ -114,7 +114,7 @@ const messages = operation({
     }),
   }),
   response: SchemaMessages,
-  run: async ({ params: { id }, query: { subject } }, { surface: serviceHost, asker: caller }) => ({
+  run: async ({ params: { id }, query: { subject } }, { serviceHost, caller }) => ({
     messages: [...await messageNames(serviceHost, caller, id, subject)],
   }),
 });

@@ -38,8 +38,8 @@ const start = operation({
   status: 201,
   response: Search,
   async run({ params: { topic }, body }, context) {
-    const job = await searchesOf(context.surface).begin(context.asker, topic, body);
-    return jsonResponse(job.answer(0), 201);
+    const job = await searchesOf(context.serviceHost).start(context.caller, topic, body);
+    return jsonResponse(job.poll(0), 201);
   },
 });
 
@@ -54,8 +54,8 @@ const read = operation({
   query: SearchQuery,
   response: Search,
   run({ params: { id }, query: { after = 0 } }, context) {
-    const { job } = searchesOf(context.surface).find(id, context.asker);
-    return jsonResponse(job.answer(after));
+    const { job } = searchesOf(context.serviceHost).find(id, context.caller);
+    return jsonResponse(job.poll(after));
   },
 });
 
@@ -69,10 +69,10 @@ const resume = operation({
   query: SearchQuery,
   response: Search,
   run({ params: { id }, query: { after = 0 } }, context) {
-    const searches = searchesOf(context.surface);
-    const { job } = searches.find(id, context.asker);
+    const searches = searchesOf(context.serviceHost);
+    const { job } = searches.find(id, context.caller);
     searches.resume(job);
-    return jsonResponse(job.answer(after));
+    return jsonResponse(job.poll(after));
   },
 });
 
@@ -85,15 +85,15 @@ const cancel = operation({
   params,
   response: Search,
   run({ params: { id } }, context) {
-    const searches = searchesOf(context.surface);
-    const { job } = searches.find(id, context.asker);
+    const searches = searchesOf(context.serviceHost);
+    const { job } = searches.find(id, context.caller);
     searches.remove(job);
-    return jsonResponse(job.answer(Infinity));
+    return jsonResponse(job.poll(Infinity));
   },
 });
 
 async function exportResponse(
-  { surface: serviceHost, asker: caller }: ApiContext,
+  { serviceHost, caller }: ApiContext,
   topic: string,
   request: z.output<typeof ExportRequest>,
   query: ExportQuery,
@@ -127,7 +127,7 @@ const exportMatches = operation({
   contentTypes: ["application/jsonl", "text/csv"],
   response: z.string(),
   async run({ params: { id }, query }, context) {
-    const { job, request } = searchesOf(context.surface).find(id, context.asker);
+    const { job, request } = searchesOf(context.serviceHost).find(id, context.caller);
     const { limit: _, ...planned } = request;
     return await exportResponse(context, job.topic, planned, query);
   },

@@ -23,7 +23,7 @@ import {
   changeTopic,
   createTopic,
   deleteTopic,
-  emptyTopic,
+  purgeTopic,
   requireTopic,
 } from "../../state/topics/topic_changes.ts";
 import { topicDetails } from "../../state/topics/topic_details.ts";
@@ -44,7 +44,7 @@ const list = operation({
   role: "view",
   query: TopicsQuery,
   response: Topics,
-  run: ({ query: { limit = PAGE_LIMIT, ...query } }, { surface: serviceHost, asker: caller }) =>
+  run: ({ query: { limit = PAGE_LIMIT, ...query } }, { serviceHost, caller }) =>
     topicsPage(serviceHost, caller, { ...query, limit }),
 });
 
@@ -110,7 +110,7 @@ const purge = operation({
   response: TopicEmptied,
   run({ params: { topic }, query: { dryRun = false, partition: partitions, before } }, context) {
     const range = { partitions, before: before === undefined ? before : Number(before) };
-    return emptyTopic(context, topic, range, dryRun);
+    return purgeTopic(context, topic, range, dryRun);
   },
 });
 
@@ -134,7 +134,7 @@ const producers = operation({
         producerId.includes(text) || transactionalId?.toLowerCase().includes(text) === true
       )
       .map((item) => ({ item, value: item.partition, name: item.producerId }));
-    const page = await context.surface.pacer.run(pageOf(entries, { limit, order, after }));
+    const page = await context.serviceHost.pacer.run(pageOf(entries, { limit, order, after }));
     return { ...page, unavailablePartitions: [...unavailable] };
   },
 });
@@ -149,7 +149,7 @@ const history = operation({
   params,
   response: TopicHistory,
   run({ params: { topic } }, context) {
-    const { surface: serviceHost, asker: caller } = context;
+    const { serviceHost, caller } = context;
     return serviceHost.reports.topicHistory(caller, requireTopic(context, topic));
   },
 });

@@ -20,14 +20,14 @@ Deno.test("topics: the list is paginated and includes totals and the group with 
   await commitOffsets(client, "billing", [{ topic: "orders", partition: 0, offset: 2 }]);
   await commitOffsets(client, "mail", [{ topic: "orders", partition: 0, offset: 5 }]);
 
-  const first = (await api.ask("GET", "/topics?limit=2")).body;
+  const first = (await api.request("GET", "/topics?limit=2")).body;
   assertEquals(first.items.map((topic: { name: string }) => topic.name), ["Orders.old", "orders"]);
   assertEquals(first.total, 3);
-  const second = (await api.ask("GET", `/topics?limit=2&after=${first.next}`)).body;
+  const second = (await api.request("GET", `/topics?limit=2&after=${first.next}`)).body;
   assertEquals(second.items.map((topic: { name: string }) => topic.name), ["payments"]);
   assertEquals(second.next, null);
 
-  const { items: [orders] } = (await api.ask("GET", "/topics?q=orders&sort=records")).body;
+  const { items: [orders] } = (await api.request("GET", "/topics?q=orders&sort=records")).body;
   const { partitions, records, groups, slowestGroup } = orders;
   assertEquals([partitions, records, groups], [2, 10, 2]);
   assertEquals([slowestGroup.groupId, slowestGroup.lag], ["billing", 3]);
@@ -37,49 +37,52 @@ Deno.test("topics: the list is paginated and includes totals and the group with 
 Deno.test("topics: create, update and delete take effect only without dryRun", async () => {
   await using api = await ConsoleNode.start();
   const topic = { name: "orders", partitions: 2, configs: { "retention.ms": "1000" } };
-  const plan = await api.ask("POST", "/topics?dryRun=true", topic);
+  const plan = await api.request("POST", "/topics?dryRun=true", topic);
   assertEquals([plan.status, plan.body.dryRun, plan.body.id], [201, true, null]);
-  assertEquals((await api.ask("GET", "/topics/orders")).status, 404);
+  assertEquals((await api.request("GET", "/topics/orders")).status, 404);
 
-  assertEquals((await api.ask("POST", "/topics", topic)).body.partitions, 2);
-  const again = await api.ask("POST", "/topics", topic);
+  assertEquals((await api.request("POST", "/topics", topic)).body.partitions, 2);
+  const again = await api.request("POST", "/topics", topic);
   assertEquals([again.status, again.body.error.name], [409, "TOPIC_ALREADY_EXISTS"]);
-  const { partitionDetails, configs } = (await api.ask("GET", "/topics/orders")).body;
+  const { partitionDetails, configs } = (await api.request("GET", "/topics/orders")).body;
   assertEquals(partitionDetails[1].leader, 1);
   const retention = configs.find(({ name }: { name: string }) => name === "retention.ms");
   assertEquals([retention.value, retention.source, retention.isSet], ["1000", "topic", true]);
   assertEquals(retention.inherited.value, "604800000");
 
   const patch = { partitions: 3, configs: { "retention.ms": null, "cleanup.policy": "compact" } };
-  const changed = (await api.ask("PATCH", "/topics/orders?dryRun=true", patch)).body;
+  const changed = (await api.request("PATCH", "/topics/orders?dryRun=true", patch)).body;
   assertEquals(changed.partitions, { before: 2, after: 3 });
   assertEquals(changed.warnings[0].code, "keysMove");
   assertEquals(changed.configs, [
     { name: "retention.ms", before: "1000", after: "604800000", sourceAfter: "default" },
     { name: "cleanup.policy", before: "delete", after: "compact", sourceAfter: "topic" },
   ]);
-  assertEquals((await api.ask("GET", "/topics/orders")).body.partitions, 2);
-  assertEquals((await api.ask("PATCH", "/topics/orders", patch)).status, 200);
-  assertEquals((await api.ask("GET", "/topics/orders")).body.partitions, 3);
+  assertEquals((await api.request("GET", "/topics/orders")).body.partitions, 2);
+  assertEquals((await api.request("PATCH", "/topics/orders", patch)).status, 200);
+  assertEquals((await api.request("GET", "/topics/orders")).body.partitions, 3);
 
-  const fewer = await api.ask("PATCH", "/topics/orders", { partitions: 1 });
+  const fewer = await api.request("PATCH", "/topics/orders", { partitions: 1 });
   assertEquals([fewer.status, fewer.body.error.name], [409, "INVALID_PARTITIONS"]);
-  const compacted = await api.ask("DELETE", "/topics/orders/records");
+  const compacted = await api.request("DELETE", "/topics/orders/records");
   assertEquals(compacted.body.error.name, "POLICY_VIOLATION");
 
-  assertEquals((await api.ask("DELETE", "/topics/orders?dryRun=true")).body.partitions, 3);
-  assertEquals((await api.ask("DELETE", "/topics/orders")).status, 200);
-  assertEquals((await api.ask("GET", "/topics/orders")).status, 404);
+  assertEquals((await api.request("DELETE", "/topics/orders?dryRun=true")).body.partitions, 3);
+  assertEquals((await api.request("DELETE", "/topics/orders")).status, 200);
+  assertEquals((await api.request("GET", "/topics/orders")).status, 404);
 });
 
 Deno.test("topics: the history omits changes to a deleted topic of the same name", async () => {
   await using api = await ConsoleNode.start();
-  await api.ask("POST", "/topics", { name: "orders", configs: { "retention.ms": "1" } });
-  await api.ask("DELETE", "/topics/orders");
-  await api.ask("POST", "/topics", { name: "orders", configs: { "retention.ms": "2" } });
-  await api.ask("POST", "/topics", { name: "payments", configs: { "retention.ms": "3" } });
-  await api.ask("PATCH", "/topics/orders", { partitions: 3, configs: { "retention.ms": null } });
-  const { status, body: { since, items } } = await api.ask("GET", "/topics/orders/history");
+  await api.request("POST", "/topics", { name: "orders", configs: { "retention.ms": "1" } });
+  await api.request("DELETE", "/topics/orders");
+  await api.request("POST", "/topics", { name: "orders", configs: { "retention.ms": "2" } });
+  await api.request("POST", "/topics", { name: "payments", configs: { "retention.ms": "3" } });
+  await api.request("PATCH", "/topics/orders", {
+    partitions: 3,
+    configs: { "retention.ms": null },
+  });
+  const { status, body: { since, items } } = await api.request("GET", "/topics/orders/history");
   assertEquals([status, since], [200, null]);
   assertEquals(
     items.map(({ what, name, value }: Record<string, string>) => [what, name, value]).sort(),
@@ -102,24 +105,25 @@ Deno.test("topics: records can be purged up to an offset or entirely", async () 
   for (let i = 0; i < 10; i++) await producer.send(record, i % 2);
   await producer.flush();
 
-  const { activeProducers } = (await api.ask("DELETE", "/topics/orders?dryRun=true")).body.usedBy;
+  const { activeProducers } =
+    (await api.request("DELETE", "/topics/orders?dryRun=true")).body.usedBy;
   assertEquals(activeProducers, 1);
-  const producers = (await api.ask("GET", "/topics/orders/producers")).body;
+  const producers = (await api.request("GET", "/topics/orders/producers")).body;
   assertEquals(producers.items.map((each: { partition: number }) => each.partition), [0, 1]);
 
-  const some = await api.ask("DELETE", "/topics/orders/records?partition=1&before=3");
+  const some = await api.request("DELETE", "/topics/orders/records?partition=1&before=3");
   assertEquals(some.body.partitions, [{ partition: 1, before: "0", after: "3" }]);
-  assertEquals((await api.ask("GET", "/topics/orders")).body.records, 7);
-  assertEquals((await api.ask("DELETE", "/topics/orders/records?dryRun=true")).body.records, 7);
-  assertEquals((await api.ask("DELETE", "/topics/orders/records")).status, 200);
-  assertEquals((await api.ask("GET", "/topics/orders")).body.records, 0);
+  assertEquals((await api.request("GET", "/topics/orders")).body.records, 7);
+  assertEquals((await api.request("DELETE", "/topics/orders/records?dryRun=true")).body.records, 7);
+  assertEquals((await api.request("DELETE", "/topics/orders/records")).status, 200);
+  assertEquals((await api.request("GET", "/topics/orders")).body.records, 0);
 });
 
 Deno.test("topics: only the admin role can change topics", async () => {
   await using api = await ConsoleNode.start();
   await createTopic(await api.node.connect(), "orders");
   for (const role of ["view", "read", "write"] as const) {
-    assertEquals((await api.ask("GET", "/topics/orders", undefined, role)).status, 200);
+    assertEquals((await api.request("GET", "/topics/orders", undefined, role)).status, 200);
     const changes: [string, string, unknown?][] = [
       ["POST", "/topics", { name: "new" }],
       ["PATCH", "/topics/orders", { partitions: 2 }],
@@ -127,7 +131,7 @@ Deno.test("topics: only the admin role can change topics", async () => {
       ["DELETE", "/topics/orders/records"],
     ];
     for (const [method, path, body] of changes) {
-      const { status, body: { error } } = await api.ask(method, path, body, role);
+      const { status, body: { error } } = await api.request(method, path, body, role);
       assertEquals([status, error.name], [403, "CLUSTER_AUTHORIZATION_FAILED"]);
     }
   }
@@ -135,10 +139,10 @@ Deno.test("topics: only the admin role can change topics", async () => {
 
 Deno.test("topics: unsetting the policy of an internal topic reports the policy that it keeps", async () => {
   await using api = await ConsoleNode.start();
-  await api.ask("POST", "/topics", { name: "_schemas" });
+  await api.request("POST", "/topics", { name: "_schemas" });
   const patch = { configs: { "cleanup.policy": null } };
-  assertEquals((await api.ask("PATCH", "/topics/_schemas", patch)).body.configs, []);
-  const { configs } = (await api.ask("GET", "/topics/_schemas")).body;
+  assertEquals((await api.request("PATCH", "/topics/_schemas", patch)).body.configs, []);
+  const { configs } = (await api.request("GET", "/topics/_schemas")).body;
   const policy = configs.find(({ name }: { name: string }) => name === "cleanup.policy");
   assertEquals([policy.value, policy.inherited.value], ["compact", "compact"]);
 });

@@ -42,9 +42,9 @@ async function listTransactions(
   const { nodes } = stateOf(serviceHost);
   const partitions = serviceHost.topics.get(TRANSACTION_STATE_TOPIC)?.partitions ?? [];
   const responded = new Set<number>();
-  const transactions = await nodes.askAll(async (node) => {
-    const { errorCode, transactionStates } = await nodes.whole(
-      () => cluster.askNode(node, ListTransactions, { stateFilters: [], producerIdFilters: [] }),
+  const transactions = await nodes.queryAll(async (node) => {
+    const { errorCode, transactionStates } = await nodes.retrying(
+      () => cluster.sendToNode(node, ListTransactions, { stateFilters: [], producerIdFilters: [] }),
       ({ errorCode }) => [errorCode],
     );
     requireNoError(errorCode);
@@ -68,7 +68,7 @@ async function describeTransactions(
 ): Promise<Transaction[]> {
   const found: Transaction[] = [];
   for (let i = 0; i < ids.length; i += DESCRIBED_MAX) {
-    const { transactionStates } = await cluster.askNode(coordinator, DescribeTransactions, {
+    const { transactionStates } = await cluster.sendToNode(coordinator, DescribeTransactions, {
       transactionalIds: ids.slice(i, i + DESCRIBED_MAX),
     });
     for (const each of transactionStates) {
@@ -105,7 +105,7 @@ const list = operation({
   role: "view",
   query: TransactionsQuery,
   response: Transactions,
-  run: async ({ query }, { surface: serviceHost, cluster }) => {
+  run: async ({ query }, { serviceHost, cluster }) => {
     const { q = "", sort = "transactionalId", limit = PAGE_LIMIT, after } = query;
     const { transactions, unavailable } = await listTransactions(serviceHost, cluster);
     const all = transactions.map(({ transaction }) => transaction);
@@ -134,7 +134,7 @@ const abort = operation({
   response: TransactionAborted,
   run: async (
     { params, query: { dryRun = false } },
-    { surface: serviceHost, asker: caller, cluster },
+    { serviceHost, caller, cluster },
   ) => {
     const { transactionalId } = params;
     const { transactions: [found], unavailable } = await listTransactions(
@@ -159,8 +159,8 @@ const abort = operation({
     if (!dryRun) {
       // Like Kafka's `Admin.fenceProducers`: InitProducerId bumps the epoch, which aborts the open
       // transaction.
-      await cluster.retrying(async () => {
-        const { errorCode } = await cluster.askNode(node, InitProducerId, {
+      await cluster.withRetries(async () => {
+        const { errorCode } = await cluster.sendToNode(node, InitProducerId, {
           transactionalId,
           transactionTimeoutMs: transaction.timeoutMs!,
         });

@@ -15,8 +15,8 @@ import { findTarget, requireWriteAccess } from "../../../../client/record_files/
 import { KafkaError } from "../../../../protocol/errors.ts";
 import { createImport } from "../../records/import_records.ts";
 import { importsOf } from "../../records/imports.ts";
-import { Resending } from "../../records/resend.ts";
-import { Turns } from "../../../../lib/async/event_loop_yield.ts";
+import { DeadLetterReplay } from "../../records/resend.ts";
+import { EventLoopYielder } from "../../../../lib/async/event_loop_yield.ts";
 import { maskingClientOf, masksOf, viewOf } from "../../records/view_of.ts";
 import { Matcher } from "../../search/matcher.ts";
 import { operation } from "../operation.ts";
@@ -55,7 +55,7 @@ const importAll = operation({
   failure: ImportFailure,
   async run(
     { params: { topic }, query },
-    { surface: serviceHost, asker: caller, cluster, request },
+    { serviceHost, caller, cluster, request },
   ) {
     const headers = request?.headers ?? new Headers();
     requireAcceptableType(headers);
@@ -74,7 +74,7 @@ const importAll = operation({
     const { id, dryRun = false, prefix: isPrefix = false } = query;
     const { status, problem } = await importsOf(serviceHost)
       .run(
-        { id, asker: caller, topic, dryRun, isPrefix, job },
+        { id, caller, topic, dryRun, isPrefix, job },
         request?.body ?? new Blob().stream(),
       );
     const { id: _id, topic: _topic, state: _state, error, ...report } = status;
@@ -91,7 +91,7 @@ const listImports = operation({
   summary: "List your running and recent imports on this node",
   role: "write",
   response: z.object({ items: z.array(ImportStatus) }),
-  run: (_, { surface: serviceHost, asker: caller }) => ({
+  run: (_, { serviceHost, caller }) => ({
     items: importsOf(serviceHost).list(caller),
   }),
 });
@@ -104,8 +104,7 @@ const showImport = operation({
   role: "write",
   params: z.strictObject({ id: ImportId }),
   response: ImportStatus,
-  run: ({ params: { id } }, { surface: serviceHost, asker: caller }) =>
-    importsOf(serviceHost).find(id, caller),
+  run: ({ params: { id } }, { serviceHost, caller }) => importsOf(serviceHost).find(id, caller),
 });
 
 const resend = operation({
@@ -123,13 +122,13 @@ const resend = operation({
   response: Resent,
   async run(
     { params: { topic }, query: { dryRun = false }, body },
-    { surface: serviceHost, asker: caller },
+    { serviceHost, caller },
   ) {
     using cluster = maskingClientOf(serviceHost, caller);
     const masks = masksOf(serviceHost, caller, topic);
     const matcher = new Matcher(body.filter ?? {}, masks);
     const view = viewOf(serviceHost, caller, topic);
-    const yielder = new Turns(serviceHost);
+    const yielder = new EventLoopYielder(serviceHost);
     const options = {
       client: cluster,
       topic,
@@ -138,9 +137,9 @@ const resend = operation({
       masks,
       matcher,
       view,
-      turns: yielder,
+      yielder,
     };
-    return await new Resending(options).run();
+    return await new DeadLetterReplay(options).run();
   },
 });
 

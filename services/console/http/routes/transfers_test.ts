@@ -46,7 +46,7 @@ for (const [format, type] of [["jsonl", "application/jsonl"], ["csv", "text/csv"
   Deno.test(`export: a ${format} export can be imported without loss`, async () => {
     await using api = await start(["orders", "copy"]);
     await produce(api, "orders", RECORDS);
-    const exported = await api.ask("POST", `/topics/orders/export?format=${format}`, {});
+    const exported = await api.request("POST", `/topics/orders/export?format=${format}`, {});
     assertEquals(exported.headers.get("content-type")?.split(";")[0], type);
     const url = `${api.node.broker.httpUrl}/api/v1/topics/copy/import`;
     const headers = { "content-type": type };
@@ -73,7 +73,7 @@ Deno.test("import: invalid lines are reported and valid lines are written", asyn
   assertEquals([written, refused], [2, 3]);
   assertEquals(problems.map(({ line }: { line: number }) => line), [2, 3, 4]);
   assertEquals((await read(api, "orders")).length, 2);
-  assertEquals((await api.ask("POST", "/topics/orders/import", {}, "read")).status, 403);
+  assertEquals((await api.request("POST", "/topics/orders/import", {}, "read")).status, 403);
 });
 
 Deno.test("export: requires the configured role and does not reveal masked fields", async () => {
@@ -82,10 +82,10 @@ Deno.test("export: requires the configured role and does not reveal masked field
     "takhin.mask.fields": "email",
   });
   await produce(api, "orders", [{ value: encode('{"email":"a@b.c"}'), timestamp: 1 }]);
-  assertEquals((await api.ask("POST", "/topics/orders/export", {}, "write")).status, 403);
-  const { body } = await api.ask("POST", "/topics/orders/export", {});
+  assertEquals((await api.request("POST", "/topics/orders/export", {}, "write")).status, 403);
+  const { body } = await api.request("POST", "/topics/orders/export", {});
   assertEquals(JSON.parse(body).value.data, '{"email":"***"}');
-  const none = await api.ask("POST", "/topics/orders/export", { text: "a@b.c" });
+  const none = await api.request("POST", "/topics/orders/export", { text: "a@b.c" });
   assertEquals(none.body, "");
 });
 
@@ -109,13 +109,13 @@ Deno.test("resend: dead letters are replayed to their original topics without th
     letter("stray", []),
   ]);
   const topics = [{ topic: "orders", records: 1 }, { topic: "payments", records: 1 }];
-  const plan = await api.ask("POST", "/topics/dead/resend?dryRun=true", {});
+  const plan = await api.request("POST", "/topics/dead/resend?dryRun=true", {});
   assertEquals([plan.body.topics, plan.body.refused], [topics, 2]);
   assertEquals(await read(api, "orders"), []);
-  const { body } = await api.ask("POST", "/topics/dead/resend", {});
+  const { body } = await api.request("POST", "/topics/dead/resend", {});
   assertEquals([body.topics, body.refused, body.next], [topics, 2, null]);
   assertEquals(await read(api, "orders"), [letter("a", [[encode("trace"), encode("7")]])]);
-  const chosen = await api.ask("POST", "/topics/dead/resend", {
+  const chosen = await api.request("POST", "/topics/dead/resend", {
     to: "payments",
     filter: { text: "stray" },
   });
@@ -131,18 +131,18 @@ Deno.test("resend: a failure reports the records that were already written", asy
   });
   await produce(api, "dead", [letter("orders"), letter("orders"), letter("full"), letter("full")]);
   await createTopic(await api.node.connect(), "full");
-  const { surface: serviceHost } = api.node.broker;
+  const { serviceHost } = api.node.broker;
   const clientOf = serviceHost.clientOf.bind(serviceHost);
   serviceHost.clientOf = (...args) => {
     const client = clientOf(...args);
-    const askLeader = client.askLeader.bind(client);
-    client.askLeader = (topic, ...rest) =>
+    const askLeader = client.sendToLeader.bind(client);
+    client.sendToLeader = (topic, ...rest) =>
       topic === "full"
         ? Promise.reject(new KafkaError("POLICY_VIOLATION"))
         : askLeader(topic, ...rest);
     return client;
   };
-  const { status, body } = await api.ask("POST", "/topics/dead/resend", {});
+  const { status, body } = await api.request("POST", "/topics/dead/resend", {});
   assertEquals(status, 409);
   assertMatch(body.error.message, /by this request: 2 to orders,/);
 });

@@ -30,7 +30,7 @@ const DEFAULT_MECHANISM = "SCRAM-SHA-512";
  * Callers who change their own password revoke their credential with the first of several requests. Stopping
  * there would leave the old password valid for the other mechanism.
  */
-function uninterruptedClient({ surface: serviceHost, asker: caller }: ApiContext): ClusterClient {
+function uninterruptedClient({ serviceHost, caller }: ApiContext): ClusterClient {
   serviceHost.requireAccess(caller);
   return serviceHost.clientOf({ ...caller, revocation: undefined });
 }
@@ -42,7 +42,7 @@ function nameOf(code: number): MechanismName {
 }
 
 async function usersOf(cluster: ClusterClient): Promise<User[]> {
-  const { errorCode, errorMessage, results } = await cluster.ask(DescribeUserScramCredentials, {
+  const { errorCode, errorMessage, results } = await cluster.request(DescribeUserScramCredentials, {
     users: null,
   });
   requireNoError(errorCode, errorMessage);
@@ -65,7 +65,7 @@ const list = operation({
   query: UsersQuery,
   response: Users,
   run: async ({ query: { q = "", order = "asc", limit = PAGE_LIMIT, after } }, context) =>
-    await listPage(context.surface, await usersOf(context.cluster), {
+    await listPage(context.serviceHost, await usersOf(context.cluster), {
       q,
       order,
       limit,

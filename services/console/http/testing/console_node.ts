@@ -9,7 +9,7 @@ import { CONSOLE } from "../../mount.ts";
 import type { Operation } from "../operation.ts";
 import { openConsole } from "../app.ts";
 
-export interface Answer {
+export interface ApiResponse {
   readonly status: number;
   // deno-lint-ignore no-explicit-any -- each test knows the shape that it expects.
   readonly body: any;
@@ -48,10 +48,10 @@ export class ConsoleNode implements AsyncDisposable {
         ...CONSOLE,
         http2: undefined,
         open(serviceHost) {
-          const app = openConsole(serviceHost, { onAnswer: requireDeclared });
+          const app = openConsole(serviceHost, { onResponse: requireDeclared });
           return {
             handle: (request, visit) =>
-              app.handle(request, { ...visit, asker: { ...visit.asker, role: role.current } }),
+              app.handle(request, { ...visit, caller: { ...visit.caller, role: role.current } }),
             close: () => app.close(),
           };
         },
@@ -61,7 +61,12 @@ export class ConsoleNode implements AsyncDisposable {
   }
 
   /** Sends a request with the given role. */
-  async ask(method: string, path: string, body?: unknown, role: Role = "admin"): Promise<Answer> {
+  async request(
+    method: string,
+    path: string,
+    body?: unknown,
+    role: Role = "admin",
+  ): Promise<ApiResponse> {
     this.role.current = role;
     const response = await fetch(`${this.node.broker.httpUrl}/api/v1${path}`, {
       method,
@@ -80,7 +85,7 @@ export class ConsoleNode implements AsyncDisposable {
 
   /** Returns a client with full permissions. */
   client(): ClusterClient {
-    return this.node.broker.surface.ownClient("test");
+    return this.node.broker.serviceHost.internalClient("test");
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

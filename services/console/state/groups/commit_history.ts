@@ -10,8 +10,8 @@ import { groupRecords } from "../../../../protocol/group_records/mod.ts";
 import { fetchStored } from "../../../../client/consumer/transactions.ts";
 import { offsetsAt } from "../../records/starts.ts";
 import { storedBatches, type StoredRecord } from "../../records/stored_records.ts";
-import { Turns } from "../../../../lib/async/event_loop_yield.ts";
-import type { By } from "../caller_context.ts";
+import { EventLoopYielder } from "../../../../lib/async/event_loop_yield.ts";
+import type { CallerContext } from "../caller_context.ts";
 import { stateOf } from "../cluster_state.ts";
 
 /** The maximum number of records to scan. The partition also holds the records of other groups. */
@@ -59,7 +59,7 @@ function commitIn({ key, value, timestamp }: StoredRecord, groupId: string) {
  * describe the group.
  */
 export async function commitsSince(
-  { surface: serviceHost }: By,
+  { serviceHost }: CallerContext,
   groupId: string,
   sinceMs: number,
 ): Promise<Commits> {
@@ -79,14 +79,14 @@ export async function commitsSince(
   const id = Buffer.from(groupId);
   const filter = { batch: () => true, data: (data: Uint8Array) => bufferOf(data).includes(id) };
   const limits = { maxWaitMs: 0, bytesMax: FETCH_BYTES, isolation: "committed" } as const;
-  const yielder = new Turns(serviceHost);
+  const yielder = new EventLoopYielder(serviceHost);
   for (let offset = start; offset < end;) {
     const positions = new Map([[partition, offset]]);
-    const fetched = (await client.retrying(() =>
+    const fetched = (await client.withRetries(() =>
       fetchStored(client, GROUP_METADATA_TOPIC, positions, limits)
     ))
       .get(partition)!;
-    yielder.hadRest();
+    yielder.resetSlice();
     if (fetched.bytes.length === 0) break;
     for (const { records, nextOffset, firstTime } of storedBatches(fetched, offset, filter)) {
       since ??= firstTime;
@@ -99,7 +99,7 @@ export async function commitsSince(
         else commits.push(found.commit);
       }
       offset = nextOffset;
-      await yielder.next();
+      await yielder.yieldIfDue();
     }
   }
   return { since: since ?? sinceMs, byPartition };

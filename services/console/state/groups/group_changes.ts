@@ -6,7 +6,7 @@ import {
   type CommittedOffset,
   committedOffsets,
   comparePartitions,
-  type NotedOffset,
+  type OffsetAndMetadata,
   partitionName,
 } from "../../../../client/admin/group_offsets.ts";
 import {
@@ -18,13 +18,13 @@ import { KafkaError } from "../../../../protocol/errors.ts";
 import { OffsetDelete } from "../../../../protocol/messages/47_offset_delete.ts";
 import type { Notice } from "../../api/common.ts";
 import type { GroupDeleted, OffsetsSet, OffsetTarget } from "../../api/groups.ts";
-import type { By } from "../caller_context.ts";
+import type { CallerContext } from "../caller_context.ts";
 import { stateOf } from "../cluster_state.ts";
 import { fromCoordinator } from "./group_reads.ts";
 import { requireTopic } from "../topics/topic_changes.ts";
 import { NO_RECORD, requireAvailable, topicOffsets } from "../topics/topic_offsets.ts";
 
-function describe(context: By, groupId: string): Promise<GroupDescription> {
+function describe(context: CallerContext, groupId: string): Promise<GroupDescription> {
   return fromCoordinator(context, groupId, () => describeGroup(context.cluster, groupId));
 }
 
@@ -32,7 +32,7 @@ function describe(context: By, groupId: string): Promise<GroupDescription> {
  * Throws NON_EMPTY_GROUP. Active members would continue from their positions and overwrite the
  * offsets.
  */
-async function requireNoMembers(context: By, groupId: string): Promise<void> {
+async function requireNoMembers(context: CallerContext, groupId: string): Promise<void> {
   try {
     const { members, state } = await describe(context, groupId);
     if (members.length === 0) return;
@@ -56,7 +56,7 @@ interface OffsetReset {
 
 /** Returns the partitions that a target selects, by topic. Throws UNKNOWN_TOPIC_OR_PARTITION. */
 function selectedBy(
-  context: By,
+  context: CallerContext,
   target: OffsetTarget,
   committed: Committed,
 ): Map<string, number[]> {
@@ -71,7 +71,7 @@ function selectedBy(
     return new Map([[target.topic, [...wanted]]]);
   }
   const matching = [...committed.values()].filter(({ topic, partition }) =>
-    target.partitions?.includes(partition) !== false && context.surface.topics.has(topic)
+    target.partitions?.includes(partition) !== false && context.serviceHost.topics.has(topic)
   );
   return new Map(
     Array.from(Map.groupBy(matching, ({ topic }) => topic), ([topic, offsets]) => [
@@ -91,12 +91,12 @@ function requireUnchanged(name: string, expected: string | null, before: number 
 }
 
 async function resetsOf(
-  context: By,
+  context: CallerContext,
   target: OffsetTarget,
   committed: Committed,
   warnings: Notice[],
 ): Promise<OffsetReset[]> {
-  const { nodes } = stateOf(context.surface);
+  const { nodes } = stateOf(context.serviceHost);
   const selected = selectedBy(context, target, committed);
   const topics = [...selected.keys()].map((name) => requireTopic(context, name));
   // This throws if a leader is unavailable, which must not be mistaken for a partition with no
@@ -122,7 +122,7 @@ async function resetsOf(
       }
       const wanted = targetOffset(
         target,
-        { before, begin: start, end, name },
+        { before, start, end, name },
         atTime.get(topic)?.get(partition),
       );
       const after = Math.min(end, Math.max(start, wanted));
@@ -135,9 +135,9 @@ async function resetsOf(
 
 function targetOffset(
   target: OffsetTarget,
-  { before, begin: start, end, name }: {
+  { before, start, end, name }: {
     readonly before: number | null;
-    readonly begin: number;
+    readonly start: number;
     readonly end: number;
     readonly name: string;
   },
@@ -179,9 +179,9 @@ const AUDITED_PER_EVENT = 16;
  * is audited here.
  */
 function auditReset(
-  { surface: serviceHost, asker: caller }: By,
+  { serviceHost, caller }: CallerContext,
   groupId: string,
-  offsets: readonly NotedOffset[],
+  offsets: readonly OffsetAndMetadata[],
 ): void {
   for (let i = 0; i < offsets.length; i += AUDITED_PER_EVENT) {
     const topics = offsets.slice(i, i + AUDITED_PER_EVENT)
@@ -196,7 +196,7 @@ function auditReset(
 
 /** Computes a group's new offsets, and commits them unless this is a dry run. */
 export async function setOffsets(
-  context: By,
+  context: CallerContext,
   groupId: string,
   targets: readonly OffsetTarget[],
   dryRun: boolean,
@@ -248,7 +248,7 @@ function deletedOffsets(committed: Iterable<CommittedOffset>): GroupDeleted["par
 }
 
 export async function removeGroup(
-  context: By,
+  context: CallerContext,
   groupId: string,
   dryRun: boolean,
 ): Promise<GroupDeleted> {
@@ -262,7 +262,7 @@ export async function removeGroup(
 
 /** Deletes a group's committed offsets for a topic, or for some of its partitions. */
 export async function deleteOffsets(
-  context: By,
+  context: CallerContext,
   groupId: string,
   { topic, partitions }: { readonly topic: string; readonly partitions?: readonly number[] },
   dryRun: boolean,
@@ -273,7 +273,7 @@ export async function deleteOffsets(
     each.topic === topic && partitions?.includes(each.partition) !== false
   );
   if (!dryRun && matching.length > 0) {
-    const response = await cluster.askCoordinator(groupId, OffsetDelete, {
+    const response = await cluster.sendToCoordinator(groupId, OffsetDelete, {
       groupId,
       topics: [{
         name: topic,

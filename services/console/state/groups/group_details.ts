@@ -15,12 +15,12 @@ import { LATEST } from "../../../../client/consumer/reader.ts";
 import type { TopicPartition } from "../../../../client/consumer/fetch.ts";
 import type { Notice } from "../../api/common.ts";
 import type { GroupDetails, GroupPartition } from "../../api/groups.ts";
-import type { By } from "../caller_context.ts";
+import type { CallerContext } from "../caller_context.ts";
 import { type ClusterState, stateOf } from "../cluster_state.ts";
 import type { CommittedTopic } from "./group_offsets.ts";
 import { fromCoordinator } from "./group_reads.ts";
 import { rowsFrom } from "./group_rows.ts";
-import { lagAt, secondsSince, waitingAt } from "./lag.ts";
+import { firstUnconsumed, lagAt, secondsSince } from "./lag.ts";
 import { producersOf } from "../topics/producers.ts";
 import {
   type Offsets,
@@ -56,7 +56,7 @@ function ownersOf({ members }: GroupDescription): Map<string, string> {
 
 /** Reports the open transaction that blocks read_committed consumers of a partition. */
 async function openTransaction(
-  context: By,
+  context: CallerContext,
   topic: TopicImage,
   partition: number,
 ): Promise<Notice[]> {
@@ -68,7 +68,7 @@ async function openTransaction(
   const whose = transactionalId ?? `producer ${producerId}`;
   const seconds = lastTimestamp === null
     ? 0
-    : Math.max(0, Math.round((context.surface.clock.now() - lastTimestamp) / 1000));
+    : Math.max(0, Math.round((context.serviceHost.clock.now() - lastTimestamp) / 1000));
   return [{
     code: "openTransaction",
     message:
@@ -89,12 +89,12 @@ interface PartitionProgress {
 }
 
 async function stallReasons(
-  context: By,
+  context: CallerContext,
   state: ClusterState,
   { topic, partition, committed, offsets, stable }: PartitionProgress,
   { hasMembers, hasOwner }: { readonly hasMembers: boolean; readonly hasOwner: boolean },
 ): Promise<Notice[]> {
-  const position = waitingAt(topic, offsets, partition, committed);
+  const position = firstUnconsumed(topic, offsets, partition, committed);
   if (position === null) return [];
   const problems: Notice[] = [];
   if (hasMembers && !hasOwner) {
@@ -175,11 +175,11 @@ interface GroupSnapshot {
 }
 
 async function partitionRow(
-  context: By,
+  context: CallerContext,
   { group, committed, owners, offsets, stable }: GroupSnapshot,
   { topic: name, partition }: TopicPartition,
 ): Promise<GroupPartition> {
-  const { surface: serviceHost } = context;
+  const { serviceHost } = context;
   const state = stateOf(serviceHost);
   const key = partitionName(name, partition);
   const committedOffset = committed.get(key) ?? null;
@@ -189,7 +189,7 @@ async function partitionRow(
   const lag = committedOffset === null ? null : lagAt(committedOffset.offset, ends, partition);
   const waiting = committedOffset === null || topic === undefined
     ? null
-    : waitingAt(topic, ends, partition, committedOffset.offset);
+    : firstUnconsumed(topic, ends, partition, committedOffset.offset);
   const memberId = owners.get(key) ?? null;
   return {
     topic: name,
@@ -214,8 +214,8 @@ async function partitionRow(
   };
 }
 
-export async function groupDetails(context: By, groupId: string): Promise<GroupDetails> {
-  const { surface: serviceHost, cluster } = context;
+export async function groupDetails(context: CallerContext, groupId: string): Promise<GroupDetails> {
+  const { serviceHost, cluster } = context;
   const state = stateOf(serviceHost);
   const [group, committed] = await fromCoordinator(context, groupId, () =>
     Promise.all([

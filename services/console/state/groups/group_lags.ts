@@ -3,7 +3,7 @@ import type { TopicImage } from "../../../host.ts";
 import { ascending } from "../../../../client/availability.ts";
 import type { Pacer, Steps } from "../../../../lib/async/pacer.ts";
 import type { TopicPartitions } from "../../api/groups.ts";
-import type { CommittedTopic, Readers } from "./group_offsets.ts";
+import type { CommittedTopic, TopicConsumers } from "./group_offsets.ts";
 import { type LagClock, secondsSince, topicLag } from "./lag.ts";
 import { lowerBound } from "../partial.ts";
 import type { Position } from "./record_times.ts";
@@ -49,7 +49,7 @@ export interface GroupLags {
 
 /** The cached cluster state from which lag is computed. */
 export interface LagSources extends LagClock {
-  readonly readers: { get(): Promise<Readers> };
+  readonly consumers: { get(): Promise<TopicConsumers> };
   readonly offsets: { get(): Promise<ReadonlyMap<string, TopicOffsets>> };
 }
 
@@ -59,7 +59,7 @@ export async function groupLags(
   state: LagSources,
 ): Promise<GroupLags> {
   const [{ byGroup, unavailableCoordinators }, offsets] = await Promise.all([
-    state.readers.get(),
+    state.consumers.get(),
     state.offsets.get(),
   ]);
   const { pacer } = serviceHost;

@@ -44,9 +44,9 @@ export async function listedGroups(
   topics: ReadonlyMap<string, TopicImage>,
 ): Promise<GroupListing> {
   const responded = new Set<number>();
-  const groups = await nodes.askAll(async (node) => {
-    const response = await nodes.whole(
-      () => nodes.client.askNode(node, ListGroups, {}),
+  const groups = await nodes.queryAll(async (node) => {
+    const response = await nodes.retrying(
+      () => nodes.client.sendToNode(node, ListGroups, {}),
       ({ errorCode }) => [errorCode],
     );
     if (response.errorCode === ErrorCode.NONE) responded.add(node.id);
@@ -75,11 +75,11 @@ export async function committedBy(
   const committed = new Map<string, readonly CommittedTopic[]>();
   let remaining = OFFSETS_MAX;
   const byNode = Map.groupBy(groups, ({ coordinator }) => coordinator);
-  await nodes.ask(byNode, GROUPS_PER_REQUEST, async (node, chunk) => {
+  await nodes.query(byNode, GROUPS_PER_REQUEST, async (node, chunk) => {
     if (remaining <= 0) return [];
     const request = { groups: chunk.map(({ groupId }) => ({ groupId, topics: null })) };
-    const response = await nodes.whole(
-      () => nodes.client.askNode(node, OffsetFetch, request, TOPIC_NAMES_VERSION_MAX),
+    const response = await nodes.retrying(
+      () => nodes.client.sendToNode(node, OffsetFetch, request, TOPIC_NAMES_VERSION_MAX),
       ({ groups }) => groups.map(({ errorCode }) => errorCode),
     );
     for (const { groupId, errorCode, topics } of response.groups) {
@@ -104,14 +104,17 @@ export async function committedBy(
 }
 
 /** The consumer groups of each topic, derived from committed offsets. */
-export interface Readers {
+export interface TopicConsumers {
   readonly byGroup: ReadonlyMap<string, readonly CommittedTopic[]>;
   readonly byTopic: ReadonlyMap<string, readonly CommittedTopic[]>;
   /** Brokers whose groups or committed offsets are missing. */
   readonly unavailableCoordinators: readonly number[];
 }
 
-export async function readersOf(nodes: Nodes, listing: GroupListing): Promise<Readers> {
+export async function topicConsumersOf(
+  nodes: Nodes,
+  listing: GroupListing,
+): Promise<TopicConsumers> {
   const byGroup = await committedBy(nodes, listing.byId.values());
   const missing = listing.byId.values().filter(({ groupId }) => !byGroup.has(groupId));
   return {

@@ -3,12 +3,12 @@ import { groupUnavailableError, readGroup } from "../../../../client/availabilit
 import { partitionName } from "../../../../client/admin/group_offsets.ts";
 import { GROUP_METADATA_TOPIC } from "../../../../config/internal_topics.ts";
 import { hashOf } from "../../../../lib/crypto/java_hash.ts";
-import type { By } from "../caller_context.ts";
+import type { CallerContext } from "../caller_context.ts";
 import { stateOf } from "../cluster_state.ts";
 
 /** Throws COORDINATOR_NOT_AVAILABLE. `read` must have no side effects. */
 export async function fromCoordinator<T>(
-  { surface: serviceHost, cluster }: By,
+  { serviceHost, cluster }: CallerContext,
   groupId: string,
   read: () => Promise<T>,
 ): Promise<T> {

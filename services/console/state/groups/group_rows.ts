@@ -28,11 +28,11 @@ async function memberCounts(
     return !counts.has(groupId);
   });
   const describe = async (type: string, byNode: ReadonlyMap<number, readonly ListedGroup[]>) => {
-    await nodes.ask(byNode, GROUPS_PER_REQUEST, async (node, chunk) => {
+    await nodes.query(byNode, GROUPS_PER_REQUEST, async (node, chunk) => {
       const ids = chunk.map(({ groupId }) => groupId);
       const { groups } = type === "Consumer"
-        ? await nodes.client.askNode(node, ConsumerGroupDescribe, { groupIds: ids })
-        : await nodes.client.askNode(node, DescribeGroups, { groups: ids });
+        ? await nodes.client.sendToNode(node, ConsumerGroupDescribe, { groupIds: ids })
+        : await nodes.client.sendToNode(node, DescribeGroups, { groups: ids });
       for (const { groupId, errorCode, members } of groups) {
         if (errorCode === 0) counts.set(groupId, members.length);
       }
@@ -47,7 +47,7 @@ async function memberCounts(
 }
 
 /** The data from which group rows are built. */
-export interface GroupFacts {
+export interface GroupRowData {
   /** Keyed by group, like `members`. */
   readonly committed: ReadonlyMap<string, readonly CommittedTopic[]>;
   readonly members: ReadonlyMap<string, number>;
@@ -58,7 +58,7 @@ export interface GroupFacts {
 export async function rowsFrom(
   serviceHost: ServiceHost,
   groups: readonly ListedGroup[],
-  { committed, members, offsets }: GroupFacts,
+  { committed, members, offsets }: GroupRowData,
 ): Promise<Group[]> {
   const state = stateOf(serviceHost);
   const { topics } = serviceHost;
@@ -114,7 +114,7 @@ async function sortValues(
     }
   }
   if (sort === "topics") {
-    const { byGroup } = await state.readers.get();
+    const { byGroup } = await state.consumers.get();
     return ({ groupId }) => byGroup.get(groupId)?.length ?? null;
   }
   const { byGroup: lags } = await state.lags.get();
@@ -122,7 +122,7 @@ async function sortValues(
   return ({ groupId }) => lags.get(groupId)?.seconds ?? null;
 }
 
-export interface GroupsWanted {
+export interface GroupListOptions {
   readonly q?: string;
   readonly state?: readonly string[];
   readonly topic?: string;
@@ -134,7 +134,7 @@ export interface GroupsWanted {
 
 function* visibleGroups(
   groups: Iterable<ListedGroup>,
-  { q = "", state: states }: GroupsWanted,
+  { q = "", state: states }: GroupListOptions,
   canDescribe: (groupId: string) => boolean,
 ): Steps<ListedGroup[]> {
   const text = q.toLowerCase();
@@ -151,7 +151,7 @@ function* visibleGroups(
 export async function groupsPage(
   serviceHost: ServiceHost,
   caller: Caller,
-  options: GroupsWanted,
+  options: GroupListOptions,
 ): Promise<Groups> {
   const { sort = "groupId", topic, limit, after } = options;
   const { pacer } = serviceHost;
@@ -161,12 +161,12 @@ export async function groupsPage(
   const unavailable = [...listing.unavailableCoordinators];
   let groups: Iterable<ListedGroup> = known.values();
   if (topic !== undefined) {
-    const { byTopic, unavailableCoordinators } = await state.readers.get();
+    const { byTopic, unavailableCoordinators } = await state.consumers.get();
     unavailable.push(...unavailableCoordinators);
     groups = (byTopic.get(topic) ?? []).flatMap(({ groupId }) => known.get(groupId) ?? []);
   }
   const visible = await pacer.run(
-    visibleGroups(groups, options, serviceHost.sightOf(caller, "GROUP")),
+    visibleGroups(groups, options, serviceHost.describeFilter(caller, "GROUP")),
   );
   const valueOf = await sortValues(serviceHost, sort, visible);
   const entries = function* (): Generator<Entry<ListedGroup>> {

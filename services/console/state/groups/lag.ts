@@ -12,7 +12,7 @@ export function lagAt(committed: number, { ends }: TopicOffsets, partition: numb
 }
 
 /** Returns the position of the first unconsumed record, or null if there is none. */
-export function waitingAt(
+export function firstUnconsumed(
   topic: TopicImage,
   offsets: TopicOffsets,
   partition: number,
@@ -68,7 +68,7 @@ export function topicLag(
     const partitionLag = lagAt(committed[i], offsets, partition);
     if (partitionLag === null) unavailable.push(partition);
     else lag += partitionLag;
-    const position = waitingAt(topic, offsets, partition, committed[i]);
+    const position = firstUnconsumed(topic, offsets, partition, committed[i]);
     if (position !== null) waiting.push(position);
   }
   return { lag, waiting, unavailable };

@@ -7,7 +7,7 @@ import { committedOffsets, type PartitionOffset } from "../../../../client/admin
 import { describeGroup } from "../../../../client/admin/groups.ts";
 import { LATEST } from "../../../../client/consumer/reader.ts";
 import type { GroupHistory } from "../../api/groups.ts";
-import type { By } from "../caller_context.ts";
+import type { CallerContext } from "../caller_context.ts";
 import { stateOf } from "../cluster_state.ts";
 import { type Commit, type Commits, commitsSince } from "./commit_history.ts";
 import { fromCoordinator } from "./group_reads.ts";
@@ -57,8 +57,8 @@ export function lagAtTime(
   return lag;
 }
 
-export async function groupHistory(context: By, groupId: string): Promise<GroupHistory> {
-  const { surface: serviceHost, cluster } = context;
+export async function groupHistory(context: CallerContext, groupId: string): Promise<GroupHistory> {
+  const { serviceHost, cluster } = context;
   const { nodes } = stateOf(serviceHost);
   // The coordinator authorizes the caller here. A nonexistent group has no offsets, so describing
   // it then throws.

@@ -42,7 +42,7 @@ interface CachedBatch {
 }
 
 export class RecordTimes {
-  private readonly kept = new Map<string, CachedBatch>();
+  private readonly cache = new Map<string, CachedBatch>();
 
   constructor(private readonly nodes: Nodes) {}
 
@@ -51,14 +51,14 @@ export class RecordTimes {
     const unknown = new Map<string, Position>();
     for (const position of positions) {
       const key = keyOf(position);
-      if (this.kept.has(key) || unknown.has(key)) continue;
+      if (this.cache.has(key) || unknown.has(key)) continue;
       if (unknown.size === LOOKUPS_MAX) break;
       unknown.set(key, position);
     }
     if (unknown.size === 0) return;
-    for (const key of this.kept.keys()) {
-      if (this.kept.size + unknown.size <= CACHED_MAX) break;
-      this.kept.delete(key);
+    for (const key of this.cache.keys()) {
+      if (this.cache.size + unknown.size <= CACHED_MAX) break;
+      this.cache.delete(key);
     }
     // A Fetch request can contain each partition only once.
     const rounds: Map<string, Position>[] = [];
@@ -79,12 +79,12 @@ export class RecordTimes {
    * timestamp or was not loaded.
    */
   at(position: Position): number | null {
-    return this.kept.get(keyOf(position))?.time ?? null;
+    return this.cache.get(keyOf(position))?.time ?? null;
   }
 
   /** Returns the size of the record's batch, or null if it is unknown. */
   bytesAt(position: Position): number | null {
-    return this.kept.get(keyOf(position))?.bytes ?? null;
+    return this.cache.get(keyOf(position))?.bytes ?? null;
   }
 
   /** Returns the positions for which no batch was received. */
@@ -97,9 +97,9 @@ export class RecordTimes {
       positions,
       ({ topic, partition }) => topic.partitions[partition]?.leader ?? -1,
     );
-    return await this.nodes.ask(byNode, size, async (node, chunk) => {
+    return await this.nodes.query(byNode, size, async (node, chunk) => {
       const byTopic = Map.groupBy(chunk, ({ topic }) => topic);
-      const response = await this.nodes.client.askNode(node, Fetch, {
+      const response = await this.nodes.client.sendToNode(node, Fetch, {
         maxWaitMs: 0,
         minBytes: 0,
         maxBytes: size * bytesMax,
@@ -127,7 +127,7 @@ export class RecordTimes {
         const [batch] = batchesOf(bytes ?? new Uint8Array(0));
         if (batch === undefined) return true;
         const time = batch.isLogAppendTime ? batch.maxTimestamp : batch.baseTimestamp;
-        this.kept.set(keyOf(position), { time: time < 0 ? null : time, bytes: batch.size });
+        this.cache.set(keyOf(position), { time: time < 0 ? null : time, bytes: batch.size });
         return false;
       });
     });

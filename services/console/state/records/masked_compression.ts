@@ -3,7 +3,7 @@
  * could compress copied masked bytes together with its own guesses would learn them one character at a time.
  */
 import { Problem } from "../../http/problem.ts";
-import type { By } from "../caller_context.ts";
+import type { CallerContext } from "../caller_context.ts";
 import { produceConfigs } from "./produce_configs.ts";
 import type { EncodedRecord } from "./record_encoding.ts";
 
@@ -30,7 +30,7 @@ function isPlainCopy(record: EncodedRecord): boolean {
 
 /** `compression` is the codec of the request. Throws `Problem` and `KafkaError`. */
 export async function rejectMaskedCompression(
-  context: By,
+  context: CallerContext,
   topic: string,
   records: readonly EncodedRecord[],
   compression: string,

@@ -1,5 +1,5 @@
 /** The topic configs that the produce API checks records against. */
-import type { By } from "../caller_context.ts";
+import type { CallerContext } from "../caller_context.ts";
 import { configsOf } from "../configs.ts";
 
 export interface ProduceConfigs {
@@ -11,10 +11,10 @@ export interface ProduceConfigs {
 
 /** A producer needs no permission to describe configs, and would learn these by producing. */
 export async function produceConfigs(
-  { surface: serviceHost }: By,
+  { serviceHost }: CallerContext,
   name: string,
 ): Promise<ProduceConfigs> {
-  using cluster = serviceHost.ownClient("console");
+  using cluster = serviceHost.internalClient("console");
   const configs = await configsOf(cluster, { kind: "topic", name }, serviceHost.config);
   const valueOf = (key: string) => configs.find(({ name }) => name === key)?.value;
   const compression = valueOf("compression.type");

@@ -3,7 +3,7 @@ import { ReadDeniedError } from "../../../host.ts";
 import type { RecordPart } from "../../api/records.ts";
 import { Problem } from "../../http/problem.ts";
 import { viewOf } from "../../records/view_of.ts";
-import type { By } from "../caller_context.ts";
+import type { CallerContext } from "../caller_context.ts";
 import { type RecordPosition, storedRecord } from "./stored_record.ts";
 
 export interface Download {
@@ -16,13 +16,13 @@ export interface Download {
  * Throws `Problem` and `KafkaError`.
  */
 export async function downloadPart(
-  context: By,
+  context: CallerContext,
   topic: string,
   position: RecordPosition,
   part: RecordPart,
   isDecoded: boolean,
 ): Promise<Download> {
-  const { surface: serviceHost, asker: caller } = context;
+  const { serviceHost, caller } = context;
   const record = await storedRecord(context, topic, position);
   const bytes = record[part];
   if (bytes === null) {

@@ -5,7 +5,7 @@ import { contentBytes, ContentError, requireWellFormed } from "../../records/con
 import type { Masks } from "../../records/masks.ts";
 import { masksOf } from "../../records/view_of.ts";
 import { rejectIncomplete, rejectLossy, rejectMasks } from "../../records/write_back.ts";
-import type { By } from "../caller_context.ts";
+import type { CallerContext } from "../caller_context.ts";
 import { type Encoded, encodeWithSchema } from "./record_schemas.ts";
 import {
   hasSameSchemaHeader,
@@ -33,17 +33,17 @@ class RecordEncoder {
   private readonly masks: Masks;
 
   constructor(
-    private readonly by: By,
+    private readonly context: CallerContext,
     topic: string,
-    private readonly given: NewRecord,
+    private readonly input: NewRecord,
     private readonly source: Source | null,
     private readonly field: string,
   ) {
-    this.masks = masksOf(by.surface, by.asker, topic);
+    this.masks = masksOf(context.serviceHost, context.caller, topic);
   }
 
   async encode(): Promise<EncodedRecord> {
-    const { given: input, source } = this;
+    const { input, source } = this;
     let headers = source?.record.headers ?? [];
     if (input.headers !== undefined) {
       const encoded: RawHeader[] = [];
@@ -104,7 +104,7 @@ class RecordEncoder {
     const { encoding = "text", data, message, schemaIdIn } = content;
     if (encoding === "schema") {
       requireWellFormed(data);
-      return await encodeWithSchema(this.by.surface, content, part);
+      return await encodeWithSchema(this.context.serviceHost, content, part);
     }
     if (message !== undefined || schemaIdIn !== undefined) {
       throw new ContentError('message and schemaIdIn require the encoding "schema"');
@@ -146,7 +146,7 @@ class RecordEncoder {
   private withoutStale(headers: readonly RawHeader[], part: RecordPart): readonly RawHeader[] {
     const copied = new Set(this.source?.record.headers);
     const kept = headers.filter((header) => !(copied.has(header) && isSchemaHeader(header, part)));
-    const conflicts = this.given[part]?.encoding === "schema" &&
+    const conflicts = this.input[part]?.encoding === "schema" &&
       kept.some((header) => header[1] !== null && isSchemaHeader(header, part));
     if (!conflicts) return kept;
     throw this.invalid(
@@ -158,7 +158,7 @@ class RecordEncoder {
 
   /** Headers decide how a record is decoded and masked, so editing them could unmask copied bytes. */
   private requireSameMasking(source: Source, headers: readonly RawHeader[]): void {
-    const { given: input } = this;
+    const { input } = this;
     const copied = PARTS.filter((part) => input[part] === undefined && source.record[part]);
     const copiesHeader = input.headers?.some(({ value }) => value === undefined) ?? true;
     const isSame =
@@ -175,7 +175,7 @@ class RecordEncoder {
 
 /** `field` is the record's path in the request. Throws `Problem` and `KafkaError`. */
 export async function encodeRecord(
-  context: By,
+  context: CallerContext,
   topic: string,
   input: NewRecord,
   field: string,

@@ -1,7 +1,7 @@
 /** Reads pages of a topic's records, forward from a position or backward from the newest. */
 import type { ServiceHost, TopicImage } from "../../../host.ts";
 import { partitionsUnavailableError } from "../../../../client/availability.ts";
-import { type ClusterClient, mayPass } from "../../../../client/cluster.ts";
+import { type ClusterClient, isRetriableError } from "../../../../client/cluster.ts";
 import type { Steps } from "../../../../lib/async/pacer.ts";
 import type { Unreadable } from "../../api/records.ts";
 import { fetchStored } from "../../../../client/consumer/transactions.ts";
@@ -30,18 +30,18 @@ export interface FoundRecord {
   readonly record: StoredRecord;
 }
 
-export interface RecordsWanted {
+export interface PageRequest {
   readonly topic: TopicImage;
   readonly isForward: boolean;
   /**
    * The position in each partition. A forward read starts at this offset, and a backward read at
    * the one before it.
    */
-  readonly places: ReadonlyMap<number, number>;
+  readonly positions: ReadonlyMap<number, number>;
   readonly beginnings: ReadonlyMap<number, number>;
   readonly ends: ReadonlyMap<number, number>;
   readonly limit: number;
-  readonly isWanted: (record: StoredRecord) => boolean;
+  readonly isIncluded: (record: StoredRecord) => boolean;
 }
 
 /** Reads one partition in one direction, record by record. */
@@ -50,7 +50,7 @@ class PartitionReader {
   private at = 0;
   private window: number;
   private empty = 0;
-  private pieceBytes = CHUNK_BYTES_MIN;
+  private chunkBytes = CHUNK_BYTES_MIN;
   readonly unreadable: Unreadable[] = [];
   /**
    * Set if the leader failed while the page was read. `position` then still points to the first
@@ -60,22 +60,22 @@ class PartitionReader {
 
   constructor(
     private readonly client: ClusterClient,
-    private readonly surface: ServiceHost,
-    private readonly wanted: RecordsWanted,
+    private readonly serviceHost: ServiceHost,
+    private readonly request: PageRequest,
     readonly partition: number,
     /** The offset at which the next page continues. */
-    public place: number,
+    public position: number,
   ) {
-    this.window = Math.max(WINDOW_MIN, Math.ceil(2 * wanted.limit / wanted.places.size));
+    this.window = Math.max(WINDOW_MIN, Math.ceil(2 * request.limit / request.positions.size));
   }
 
   private get last(): number {
-    const { isForward, beginnings, ends } = this.wanted;
+    const { isForward, beginnings, ends } = this.request;
     return (isForward ? ends : beginnings).get(this.partition)!;
   }
 
   get isDone(): boolean {
-    return this.wanted.isForward ? this.place >= this.last : this.place <= this.last;
+    return this.request.isForward ? this.position >= this.last : this.position <= this.last;
   }
 
   /** Returns the next record, or null at the end or after too many empty chunks. */
@@ -83,9 +83,9 @@ class PartitionReader {
     while (this.at >= this.records.length) {
       if (this.isDone || this.empty >= EMPTY_CHUNKS_MAX) return null;
       try {
-        await (this.wanted.isForward ? this.readOn() : this.readBack());
+        await (this.request.isForward ? this.readForward() : this.readBackward());
       } catch (error) {
-        if (!mayPass(error)) throw error;
+        if (!isRetriableError(error)) throw error;
         this.isUnavailable = true;
         return null;
       }
@@ -97,25 +97,25 @@ class PartitionReader {
 
   take(): void {
     const { offset } = this.records[this.at++];
-    this.place = this.wanted.isForward ? offset + 1 : offset;
+    this.position = this.request.isForward ? offset + 1 : offset;
   }
 
   /** Returns the next offset to read and the number of bytes read. */
   private async read(from: number, until: number): Promise<[next: number, bytes: number]> {
-    const { topic: { name, partitions } } = this.wanted;
+    const { topic: { name, partitions } } = this.request;
     const fetch = () =>
-      this.client.retrying(() =>
+      this.client.withRetries(() =>
         fetchStored(this.client, name, new Map([[this.partition, from]]), {
           maxWaitMs: 0,
-          bytesMax: this.pieceBytes,
+          bytesMax: this.chunkBytes,
         })
       );
     const { leader } = partitions[this.partition];
-    const fetched = await stateOf(this.surface).nodes.readFrom(leader, fetch);
+    const fetched = await stateOf(this.serviceHost).nodes.readFrom(leader, fetch);
     if (fetched === null) throw partitionsUnavailableError(name, [this.partition]);
-    this.pieceBytes = Math.min(CHUNK_BYTES_MAX, this.pieceBytes * 2);
+    this.chunkBytes = Math.min(CHUNK_BYTES_MAX, this.chunkBytes * 2);
     const found = fetched.get(this.partition)!;
-    const next = await this.surface.pacer.run(
+    const next = await this.serviceHost.pacer.run(
       this.collect(storedBatches(found, from), from, until),
     );
     return [next, found.bytes.length];
@@ -130,7 +130,7 @@ class PartitionReader {
     for (const { nextOffset, records, unreadable } of batches) {
       yield;
       for (const record of records) {
-        if (record.offset < until && this.wanted.isWanted(record)) this.records.push(record);
+        if (record.offset < until && this.request.isIncluded(record)) this.records.push(record);
       }
       if (unreadable !== null && unreadable.offset < until) {
         const { offset, lastOffset, reason } = unreadable;
@@ -146,17 +146,17 @@ class PartitionReader {
     return next;
   }
 
-  private async readOn(): Promise<void> {
+  private async readForward(): Promise<void> {
     this.records = [];
-    const [next] = await this.read(this.place, this.last);
+    const [next] = await this.read(this.position, this.last);
     // Nothing is returned if the log has shrunk in the meantime, for example because of
     // DeleteRecords.
-    if (this.records.length === 0) this.place = next > this.place ? next : this.last;
+    if (this.records.length === 0) this.position = next > this.position ? next : this.last;
   }
 
   /** Reads the offsets before `position`, newest first. */
-  private async readBack(): Promise<void> {
-    const until = this.place;
+  private async readBackward(): Promise<void> {
+    const until = this.position;
     const start = Math.max(this.last, until - this.window);
     this.records = [];
     let bufferedBytes = 0;
@@ -172,7 +172,7 @@ class PartitionReader {
     }
     this.records.reverse();
     if (this.records.length > 0) return;
-    this.place = start;
+    this.position = start;
     this.window = Math.min(WINDOW_MAX, this.window * 4);
   }
 }
@@ -180,7 +180,7 @@ class PartitionReader {
 export interface RecordsPage {
   readonly records: readonly FoundRecord[];
   /** The position in each partition at which the next page continues. */
-  readonly places: ReadonlyMap<number, number>;
+  readonly positions: ReadonlyMap<number, number>;
   readonly isDone: boolean;
   readonly unreadable: readonly Unreadable[];
   readonly unavailable: readonly number[];
@@ -193,12 +193,12 @@ export interface RecordsPage {
 export async function readPage(
   client: ClusterClient,
   serviceHost: ServiceHost,
-  request: RecordsWanted,
+  request: PageRequest,
   shownBytes: (record: StoredRecord) => number,
   bytesMax: number,
 ): Promise<RecordsPage> {
   const readers = Array.from(
-    request.places,
+    request.positions,
     ([partition, position]) =>
       new PartitionReader(client, serviceHost, request, partition, position),
   );
@@ -226,7 +226,7 @@ export async function readPage(
   }
   return {
     records,
-    places: new Map(readers.map(({ partition, place: position }) => [partition, position])),
+    positions: new Map(readers.map(({ partition, position }) => [partition, position])),
     isDone: readers.every(({ isDone }) => isDone),
     unreadable: readers.flatMap(({ unreadable }) => unreadable),
     unavailable: readers.filter((reader) => reader.isUnavailable).map(({ partition }) => partition),

@@ -17,7 +17,7 @@ import { Problem } from "../../http/problem.ts";
 import { ContentError } from "../../records/content_bytes.ts";
 import type { StoredRecord } from "../../records/stored_records.ts";
 import { viewOf } from "../../records/view_of.ts";
-import type { By } from "../caller_context.ts";
+import type { CallerContext } from "../caller_context.ts";
 import { produceConfigs } from "./produce_configs.ts";
 import { encodeWithSchema, withRegistry } from "./record_schemas.ts";
 import type { Source } from "./record_source.ts";
@@ -29,11 +29,11 @@ const WRITE_BIT = 1 << 4;
 const names = new TextDecoder();
 
 async function requireWrite(
-  { surface: serviceHost, asker: caller, cluster }: By,
+  { serviceHost, caller, cluster }: CallerContext,
   topic: string,
 ): Promise<void> {
   if (!serviceHost.config.text("authorizer.class.name")) return;
-  const { topics: [{ errorCode, topicAuthorizedOperations }] } = await cluster.ask(Metadata, {
+  const { topics: [{ errorCode, topicAuthorizedOperations }] } = await cluster.request(Metadata, {
     topics: [{ name: topic }],
     allowAutoTopicCreation: false,
     includeTopicAuthorizedOperations: true,
@@ -46,7 +46,7 @@ async function requireWrite(
 
 /** Whether the source's decoded form encodes to fewer bytes than the source has. */
 async function dropsData(
-  { surface: serviceHost }: By,
+  { serviceHost }: CallerContext,
   source: Source,
   part: RecordPart,
 ): Promise<boolean> {
@@ -68,7 +68,7 @@ async function dropsData(
 }
 
 async function previewOf(
-  context: By,
+  context: CallerContext,
   topic: string,
   input: NewRecord,
   record: Pick<StoredRecord, "key" | "value" | "headers"> & { readonly source: Source | null },
@@ -77,7 +77,7 @@ async function previewOf(
   // Decoding reads only the key, the value and the headers of a record.
   const stored = { ...record, control: null } as unknown as StoredRecord;
   const decoded = await withRegistry(() =>
-    viewOf(context.surface, context.asker, topic).decode(stored)
+    viewOf(context.serviceHost, context.caller, topic).decode(stored)
   );
   const partOf = async (part: RecordPart): Promise<ContentPreview | null> => {
     if (record[part] === null) return null;
@@ -100,7 +100,7 @@ async function previewOf(
 
 /** Throws `KafkaError` and `Problem`, as producing would. */
 export async function previewRecords(
-  context: By,
+  context: CallerContext,
   topic: string,
   { records, compression = "none" }: ProduceRequest,
 ): Promise<Produced> {

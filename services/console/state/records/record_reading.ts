@@ -6,7 +6,7 @@ import {
   availableOffsets,
   type MonitoredCluster,
 } from "../../../../client/availability.ts";
-import { Turns } from "../../../../lib/async/event_loop_yield.ts";
+import { EventLoopYielder } from "../../../../lib/async/event_loop_yield.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import {
   type Record,
@@ -19,7 +19,7 @@ import {
 import { SHOWN_BYTES_MAX } from "../../records/content.ts";
 import type { StoredRecord } from "../../records/stored_records.ts";
 import { maskingClientOf, viewOf } from "../../records/view_of.ts";
-import type { By } from "../caller_context.ts";
+import type { CallerContext } from "../caller_context.ts";
 import { type ClusterState, stateOf } from "../cluster_state.ts";
 import {
   type Cursor,
@@ -28,7 +28,7 @@ import {
   cursorText,
   LOG_END,
 } from "./record_cursor.ts";
-import { readPage, type RecordsWanted } from "./record_pages.ts";
+import { type PageRequest, readPage } from "./record_pages.ts";
 import { storedRecord } from "./stored_record.ts";
 import { requireTopic } from "../topics/topic_changes.ts";
 import { NO_RECORD, topicOffsets } from "../topics/topic_offsets.ts";
@@ -63,7 +63,7 @@ async function resolve(
   { nodes }: ClusterState,
   topic: TopicImage,
   { positions }: Cursor,
-): Promise<Pick<RecordsWanted, "places" | "beginnings" | "ends">> {
+): Promise<Pick<PageRequest, "positions" | "beginnings" | "ends">> {
   const known = (await topicOffsets(nodes, [topic])).get(topic.name)!;
   const available = [...positions].filter(([partition]) => known.ends[partition] !== null);
   const places = new Map<number, number>();
@@ -88,15 +88,15 @@ async function resolve(
       if (offset !== undefined) add(partition, offset === NO_RECORD ? LOG_END : offset);
     }
   }
-  return { places, beginnings, ends };
+  return { positions: places, beginnings, ends };
 }
 
 export async function recordsPage(
-  context: By,
+  context: CallerContext,
   name: string,
   query: z.output<typeof RecordsQuery>,
 ): Promise<Records> {
-  const { surface: serviceHost, asker: caller } = context;
+  const { serviceHost, caller } = context;
   using cluster = maskingClientOf(serviceHost, caller);
   const { limit = RECORDS_LIMIT, isolation } = query;
   const topic = requireTopic(context, name);
@@ -106,7 +106,7 @@ export async function recordsPage(
     : cursorOf(query.after, topic);
   const { isForward } = cursor;
   const monitored = { cluster, monitor: state.nodes.monitor };
-  const { places, beginnings, ends } = await resolve(monitored, state, topic, cursor);
+  const { positions: places, beginnings, ends } = await resolve(monitored, state, topic, cursor);
   const isCommitted = ({ control, transaction }: StoredRecord) =>
     control === null && (transaction === null || transaction === "committed");
   const shown = (bytes: Uint8Array | null) => Math.min(bytes?.length ?? 0, SHOWN_BYTES_MAX);
@@ -116,11 +116,11 @@ export async function recordsPage(
     {
       topic,
       isForward,
-      places,
+      positions: places,
       beginnings,
       ends,
       limit,
-      isWanted: isolation === "committed" ? isCommitted : () => true,
+      isIncluded: isolation === "committed" ? isCommitted : () => true,
     },
     ({ key, value }) => shown(key) + shown(value),
     RECORDS_BYTES_MAX,
@@ -130,17 +130,17 @@ export async function recordsPage(
     valueFormat: query.valueAs,
   });
   // Decoding and masking read a whole value, however little of it is shown.
-  const yielder = new Turns(serviceHost);
+  const yielder = new EventLoopYielder(serviceHost);
   const items: Record[] = [];
   for (const { partition, record } of page.records) {
     items.push(await view.show(partition, record));
-    await yielder.next();
+    await yielder.yieldIfDue();
   }
   const unresolved = [...cursor.positions.keys()].filter((partition) => !places.has(partition));
   const unavailablePartitions = ascending([...unresolved, ...page.unavailable]);
   const isAtEnd = page.isDone && unavailablePartitions.length === 0;
   // An unavailable partition keeps its position, so that a later page returns its records.
-  const positions = new Map([...cursor.positions, ...page.places]);
+  const positions = new Map([...cursor.positions, ...page.positions]);
   return {
     items,
     next: isAtEnd && !isForward ? null : cursorText({ isForward, positions }),
@@ -154,15 +154,15 @@ export async function recordsPage(
  * Returns one record without truncation. Throws OFFSET_OUT_OF_RANGE if there is no record at the
  * offset.
  */
-export async function wholeRecord(
-  context: By,
+export async function fullRecord(
+  context: CallerContext,
   name: string,
   partition: number,
   offset: number,
   query: z.output<typeof RecordQuery>,
 ): Promise<Record> {
   const record = await storedRecord(context, name, { partition, offset });
-  const view = viewOf(context.surface, context.asker, name, {
+  const view = viewOf(context.serviceHost, context.caller, name, {
     keyFormat: query.keyAs,
     valueFormat: query.valueAs,
     bytesMax: Infinity,

@@ -38,8 +38,8 @@ export async function messageNames(
   id: number,
   subject?: string,
 ): Promise<readonly string[]> {
-  const { requireRight } = await import("../../../registry/http/rights.ts");
-  await withRegistry(() => requireRight(serviceHost, caller, "Read"));
+  const { requirePermission } = await import("../../../registry/http/rights.ts");
+  await withRegistry(() => requirePermission(serviceHost, caller, "Read"));
   const schema = await findSchema(serviceHost, id, subject);
   if (schema === null) throw new Problem(404, "RESOURCE_NOT_FOUND", `Schema ${id} not found.`);
   return schema.parsed.messageNames?.() ?? [];

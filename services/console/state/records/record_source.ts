@@ -7,7 +7,7 @@ import { Problem } from "../../http/problem.ts";
 import type { DecodedRecord } from "../../records/record_view.ts";
 import type { StoredRecord } from "../../records/stored_records.ts";
 import { masksOf, viewOf } from "../../records/view_of.ts";
-import type { By } from "../caller_context.ts";
+import type { CallerContext } from "../caller_context.ts";
 import { withRegistry } from "./record_schemas.ts";
 import { type RecordPosition, storedRecord } from "./stored_record.ts";
 
@@ -23,7 +23,7 @@ export interface Source {
 
 /** Requires permission to read the topic. Throws `Problem` and `KafkaError`. */
 export async function readSource(
-  context: By,
+  context: CallerContext,
   topic: string,
   position: RecordPosition,
   field: string,
@@ -33,11 +33,11 @@ export async function readSource(
     const message = `${field}: A transaction marker cannot be produced again.`;
     throw new Problem(409, "INVALID_RECORD", message, field);
   }
-  const view = viewOf(context.surface, context.asker, topic);
+  const view = viewOf(context.serviceHost, context.caller, topic);
   let viewed: ReturnType<Source["view"]> | undefined;
   return {
     record,
-    hasMasks: !masksOf(context.surface, context.asker, topic).forRecord(record).isEmpty,
+    hasMasks: !masksOf(context.serviceHost, context.caller, topic).forRecord(record).isEmpty,
     view: () =>
       viewed ??= withRegistry(async () => {
         const decoded = await view.decode(record);

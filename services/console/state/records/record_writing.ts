@@ -1,13 +1,13 @@
 /** Produces the records of a REST API request. */
 import { BatchWriter } from "../../../../client/producer/batch_writer.ts";
 import { partitionForKey } from "../../../../client/producer/partitioner.ts";
-import { Turns } from "../../../../lib/async/event_loop_yield.ts";
+import { EventLoopYielder } from "../../../../lib/async/event_loop_yield.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import type { RecordInput } from "../../../../protocol/records/builder.ts";
 import { compressionId } from "../../../../protocol/records/compression/compression.ts";
 import type { NewRecord, Produced, ProduceRequest } from "../../api/records.ts";
 import { Problem } from "../../http/problem.ts";
-import type { By } from "../caller_context.ts";
+import type { CallerContext } from "../caller_context.ts";
 import { stateOf } from "../cluster_state.ts";
 import { rejectMaskedCompression } from "./masked_compression.ts";
 import { type EncodedRecord, encodeRecord } from "./record_encoding.ts";
@@ -32,13 +32,13 @@ function retainedBytes({ key, value, headers, source }: EncodedRecord): number {
 
 /** Throws `KafkaError` and `Problem`. */
 export async function encodeRecords(
-  context: By,
+  context: CallerContext,
   topic: string,
   records: readonly NewRecord[],
   compression: string,
 ): Promise<PendingRecord[]> {
   const { length: partitionCount } = requireTopic(context, topic).partitions;
-  const yielder = new Turns(context.surface);
+  const yielder = new EventLoopYielder(context.serviceHost);
   const pending: PendingRecord[] = [];
   let bytes = 0;
   for (const [i, input] of records.entries()) {
@@ -55,9 +55,9 @@ export async function encodeRecords(
         `Topic ${topic} has no partition ${partition}; it has ${partitionCount} partitions`;
       throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", message);
     }
-    const timestamp = input.timestamp ?? Math.round(context.surface.clock.now());
+    const timestamp = input.timestamp ?? Math.round(context.serviceHost.clock.now());
     pending.push({ ...record, partition, timestamp });
-    await yielder.next();
+    await yielder.yieldIfDue();
   }
   await rejectMaskedCompression(context, topic, pending, compression);
   return pending;
@@ -68,18 +68,18 @@ export async function encodeRecords(
  * `KafkaError` and `Problem`.
  */
 export async function produceRecords(
-  context: By,
+  context: CallerContext,
   topic: string,
   { records, compression = "none" }: ProduceRequest,
 ): Promise<Produced> {
-  const { surface: serviceHost, cluster } = context;
+  const { serviceHost, cluster } = context;
   const inputs = await encodeRecords(context, topic, records, compression);
   // Records without a key all go to one partition, as with Kafka's sticky partitioner.
   const keyless = Math.floor(Math.random() * requireTopic(context, topic).partitions.length);
   const byPartition = Map.groupBy(inputs, ({ partition }) => partition ?? keyless);
   const positions = new Map<RecordInput, { readonly partition: number; readonly offset: string }>();
   const { identities } = stateOf(serviceHost);
-  const identity = await identities.take();
+  const identity = await identities.acquire();
   const writer = new BatchWriter({
     cluster,
     topic,
@@ -94,13 +94,13 @@ export async function produceRecords(
             positions.set(record, { partition, offset: String(baseOffset + i) });
           }
         },
-        refused(_, error) {
+        rejected(_, error) {
           throw error;
         },
       })),
   );
   // Reuse the producer ID only after success, because after a failure the leaders' sequence numbers
   // for it are unknown.
-  identities.giveBack(identity);
+  identities.release(identity);
   return { records: inputs.map((input) => positions.get(input)!) };
 }

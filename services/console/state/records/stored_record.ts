@@ -5,7 +5,7 @@ import { Problem } from "../../http/problem.ts";
 import { fetchStored } from "../../../../client/consumer/transactions.ts";
 import { storedBatches, type StoredRecord } from "../../records/stored_records.ts";
 import { maskingClientOf } from "../../records/view_of.ts";
-import type { By } from "../caller_context.ts";
+import type { CallerContext } from "../caller_context.ts";
 import { stateOf } from "../cluster_state.ts";
 import { requireTopic } from "../topics/topic_changes.ts";
 
@@ -16,7 +16,7 @@ export interface RecordPosition {
 
 /** Throws `Problem` if there is no readable record at the offset, and `KafkaError` if reading is denied. */
 export async function storedRecord(
-  context: By,
+  context: CallerContext,
   topic: string,
   { partition, ...position }: RecordPosition,
 ): Promise<StoredRecord> {
@@ -28,9 +28,9 @@ export async function storedRecord(
       `Topic ${topic} has no partition ${partition}`,
     );
   }
-  using cluster = maskingClientOf(context.surface, context.asker);
+  using cluster = maskingClientOf(context.serviceHost, context.caller);
   try {
-    const fetched = await stateOf(context.surface).nodes.readFrom(
+    const fetched = await stateOf(context.serviceHost).nodes.readFrom(
       leader,
       () =>
         fetchStored(cluster, topic, new Map([[partition, offset]]), { maxWaitMs: 0, bytesMax: 1 }),

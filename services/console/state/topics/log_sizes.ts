@@ -30,8 +30,8 @@ export async function logSizes(
   topics: ReadonlyMap<string, TopicImage>,
 ): Promise<LogSizes> {
   const replicas = new Map<string, Map<number, number>>();
-  const directories = await nodes.askAll(async (node) => {
-    const { results } = await nodes.client.askNode(node, DescribeLogDirs, { topics: null });
+  const directories = await nodes.queryAll(async (node) => {
+    const { results } = await nodes.client.sendToNode(node, DescribeLogDirs, { topics: null });
     return results.map(({ errorCode, logDir, topics, totalBytes, usableBytes }): LogDirectory => {
       let bytes = 0;
       for (const { name, partitions } of topics) {

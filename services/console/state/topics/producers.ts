@@ -5,7 +5,7 @@ import { isRetriable } from "../../../../protocol/errors.ts";
 import { DescribeProducers } from "../../../../protocol/messages/61_describe_producers.ts";
 import { ListTransactions } from "../../../../protocol/messages/66_list_transactions.ts";
 import type { TopicProducer } from "../../api/topics.ts";
-import type { By } from "../caller_context.ts";
+import type { CallerContext } from "../caller_context.ts";
 import { stateOf } from "../cluster_state.ts";
 
 /**
@@ -13,10 +13,10 @@ import { stateOf } from "../cluster_state.ts";
  * whose coordinator is unavailable.
  */
 async function transactionalIds(
-  { surface: serviceHost, cluster }: By,
+  { serviceHost, cluster }: CallerContext,
 ): Promise<Map<number, string>> {
-  const states = await stateOf(serviceHost).nodes.askAll(async (node) =>
-    (await cluster.askNode(node, ListTransactions, { producerIdFilters: [] })).transactionStates
+  const states = await stateOf(serviceHost).nodes.queryAll(async (node) =>
+    (await cluster.sendToNode(node, ListTransactions, { producerIdFilters: [] })).transactionStates
   );
   return new Map(states.map(({ producerId, transactionalId }) => [producerId, transactionalId]));
 }
@@ -28,19 +28,26 @@ export interface Producers {
 }
 
 export async function producersOf(
-  context: By,
+  context: CallerContext,
   { name, partitions }: TopicImage,
 ): Promise<Producers> {
   const byLeader = Map.groupBy(partitions.keys(), (partition) => partitions[partition].leader);
-  const { nodes } = stateOf(context.surface);
-  const responses = await nodes.ask(byLeader, partitions.length, async (node, partitionIndexes) => {
-    const { topics } = await nodes.whole(
-      () =>
-        context.cluster.askNode(node, DescribeProducers, { topics: [{ name, partitionIndexes }] }),
-      ({ topics }) => topics.flatMap(({ partitions }) => partitions.map((each) => each.errorCode)),
-    );
-    return topics.flatMap(({ partitions }) => partitions);
-  });
+  const { nodes } = stateOf(context.serviceHost);
+  const responses = await nodes.query(
+    byLeader,
+    partitions.length,
+    async (node, partitionIndexes) => {
+      const { topics } = await nodes.retrying(
+        () =>
+          context.cluster.sendToNode(node, DescribeProducers, {
+            topics: [{ name, partitionIndexes }],
+          }),
+        ({ topics }) =>
+          topics.flatMap(({ partitions }) => partitions.map((each) => each.errorCode)),
+      );
+      return topics.flatMap(({ partitions }) => partitions);
+    },
+  );
   const unavailable = new Set(partitions.keys());
   const found = responses.flatMap(
     ({ errorCode, errorMessage, partitionIndex, activeProducers }) => {

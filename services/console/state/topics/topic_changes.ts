@@ -2,7 +2,7 @@
 import type { ServiceHost, TopicImage } from "../../../host.ts";
 import { ascending } from "../../../../client/availability.ts";
 import { requireNoError } from "../../../../client/cluster.ts";
-import { pause } from "../../../../lib/async/clock.ts";
+import { sleep } from "../../../../lib/async/clock.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import { CreateTopics } from "../../../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../../../protocol/messages/20_delete_topics.ts";
@@ -16,9 +16,9 @@ import type {
   TopicDeleted,
   TopicEmptied,
   TopicPatch,
-  TopicUse,
+  TopicUsage,
 } from "../../api/topics.ts";
-import type { By } from "../caller_context.ts";
+import type { CallerContext } from "../caller_context.ts";
 import { stateOf } from "../cluster_state.ts";
 import { alterConfigs, changeConfigs, configsOf } from "../configs.ts";
 import { reportedLag, topicLag } from "../groups/lag.ts";
@@ -45,11 +45,11 @@ const LISTED_GROUPS_MAX = 100;
  * the caller may not describe it.
  */
 export function requireTopic(
-  { surface: serviceHost, asker: caller }: Omit<By, "cluster">,
+  { serviceHost, caller }: Omit<CallerContext, "cluster">,
   name: string,
 ): TopicImage {
   const topic = serviceHost.topics.get(name);
-  if (topic !== undefined && serviceHost.sightOf(caller, "TOPIC")(name)) return topic;
+  if (topic !== undefined && serviceHost.describeFilter(caller, "TOPIC")(name)) return topic;
   if (topic !== undefined) {
     serviceHost.auditOf(caller).denied("Metadata", {
       operation: "DESCRIBE",
@@ -64,17 +64,17 @@ async function waitForMetadata(serviceHost: ServiceHost, isApplied: () => boolea
   const { clock } = serviceHost;
   const untilMs = clock.monotonic() + PROPAGATION_MS_MAX;
   while (!isApplied() && clock.monotonic() < untilMs) {
-    await pause(clock, POLL_MS);
+    await sleep(clock, POLL_MS);
   }
 }
 
 export async function createTopic(
-  { surface: serviceHost, cluster }: By,
+  { serviceHost, cluster }: CallerContext,
   { name, partitions, replicationFactor, configs = {} }: NewTopic,
   dryRun: boolean,
 ): Promise<TopicCreated> {
   const set = Object.entries(configs).filter(([, value]) => value !== null);
-  const response = await cluster.ask(CreateTopics, {
+  const response = await cluster.request(CreateTopics, {
     topics: [{
       name,
       numPartitions: partitions ?? BROKER_DEFAULT,
@@ -111,17 +111,17 @@ function partitionsWarning(before: number, after: number): Notice[] {
 }
 
 export async function changeTopic(
-  context: By,
+  context: CallerContext,
   name: string,
   { partitions: count, configs = {} }: TopicPatch,
   dryRun: boolean,
 ): Promise<TopicChanged> {
-  const { surface: serviceHost, cluster } = context;
+  const { serviceHost, cluster } = context;
   const before = requireTopic(context, name).partitions.length;
   const after = count ?? before;
   const alter = async (validateOnly: boolean) => {
     if (after === before) return;
-    const response = await cluster.ask(CreatePartitions, {
+    const response = await cluster.request(CreatePartitions, {
       topics: [{ name, count: after, assignments: null }],
       timeoutMs: TIMEOUT_MS,
       validateOnly,
@@ -166,16 +166,16 @@ function hasMembers({ state }: { readonly state: string }): boolean {
 }
 
 /** Returns the groups and producers that use a topic. */
-async function usageOf(context: By, topic: TopicImage): Promise<TopicUse> {
-  const { surface: serviceHost, asker: caller } = context;
+async function usageOf(context: CallerContext, topic: TopicImage): Promise<TopicUsage> {
+  const { serviceHost, caller } = context;
   const state = stateOf(serviceHost);
   const [readers, groups, offsets, { producers, unavailable }] = await Promise.all([
-    state.readers.get(),
+    state.consumers.get(),
     state.groups.get(),
     topicOffsets(state.nodes, [topic]),
     producersOf(context, topic).catch(noneIfDenied),
   ]);
-  const canDescribe = serviceHost.sightOf(caller, "GROUP");
+  const canDescribe = serviceHost.describeFilter(caller, "GROUP");
   const matching = (readers.byTopic.get(topic.name) ?? []).filter(({ groupId }) =>
     canDescribe(groupId)
   );
@@ -201,7 +201,7 @@ async function usageOf(context: By, topic: TopicImage): Promise<TopicUse> {
   };
 }
 
-function usageWarnings(usage: TopicUse): Notice[] {
+function usageWarnings(usage: TopicUsage): Notice[] {
   const { groups, activeProducers, unavailablePartitions, unavailableCoordinators } = usage;
   const warnings: Notice[] = [];
   if (unavailablePartitions.length > 0 || unavailableCoordinators.length > 0) {
@@ -238,11 +238,11 @@ function usageWarnings(usage: TopicUse): Notice[] {
 }
 
 export async function deleteTopic(
-  context: By,
+  context: CallerContext,
   name: string,
   dryRun: boolean,
 ): Promise<TopicDeleted> {
-  const { surface: serviceHost, asker: caller, cluster } = context;
+  const { serviceHost, caller, cluster } = context;
   const topic = requireTopic(context, name);
   const usedBy = await usageOf(context, topic);
   const [{ partitions, unavailablePartitions, records, bytes }] = await topicRows(
@@ -253,7 +253,7 @@ export async function deleteTopic(
     ],
   );
   if (!dryRun) {
-    const response = await cluster.ask(DeleteTopics, {
+    const response = await cluster.request(DeleteTopics, {
       topics: [{ name }],
       topicNames: [],
       timeoutMs: TIMEOUT_MS,
@@ -274,18 +274,18 @@ export async function deleteTopic(
   };
 }
 
-export interface Emptying {
+export interface PurgeRange {
   readonly partitions?: readonly number[];
   readonly before?: number;
 }
 
-export async function emptyTopic(
-  context: By,
+export async function purgeTopic(
+  context: CallerContext,
   name: string,
-  { partitions: selected, before: until = Infinity }: Emptying,
+  { partitions: selected, before: until = Infinity }: PurgeRange,
   dryRun: boolean,
 ): Promise<TopicEmptied> {
-  const { surface: serviceHost, cluster } = context;
+  const { serviceHost, cluster } = context;
   const topic = requireTopic(context, name);
   const policy = (await configsOf(cluster, { kind: "topic", name }, serviceHost.config))
     .find((config) => config.name === "cleanup.policy")?.value ?? "delete";
@@ -326,13 +326,13 @@ export async function emptyTopic(
 }
 
 async function deleteRecords(
-  { cluster }: By,
+  { cluster }: CallerContext,
   { name, partitions }: TopicImage,
   moves: readonly { readonly partition: number; readonly after: number }[],
 ): Promise<void> {
   const byLeader = Map.groupBy(moves, ({ partition }) => partitions[partition].leader);
   await Promise.all(Array.from(byLeader.values(), async (matching) => {
-    const response = await cluster.askLeader(name, matching[0].partition, DeleteRecords, {
+    const response = await cluster.sendToLeader(name, matching[0].partition, DeleteRecords, {
       topics: [{
         name,
         partitions: matching.map(({ partition: partitionIndex, after: offset }) => ({

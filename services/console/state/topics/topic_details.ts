@@ -1,7 +1,7 @@
 /** The details of one topic: its partitions and configs. */
 import { LATEST } from "../../../../client/consumer/reader.ts";
 import type { TopicDetails } from "../../api/topics.ts";
-import type { By } from "../caller_context.ts";
+import type { CallerContext } from "../caller_context.ts";
 import { stateOf } from "../cluster_state.ts";
 import { configsOf } from "../configs.ts";
 import { sizeOf } from "./log_sizes.ts";
@@ -14,10 +14,10 @@ const READ_COMMITTED = 1;
 const text = (offset: number | null | undefined) => offset == null ? null : String(offset);
 
 export async function topicDetails(
-  context: By,
+  context: CallerContext,
   name: string,
 ): Promise<TopicDetails> {
-  const { surface: serviceHost, asker: caller, cluster } = context;
+  const { serviceHost, caller, cluster } = context;
   const topic = requireTopic(context, name);
   const { nodes, sizes } = stateOf(serviceHost);
   const found = topicOffsets(nodes, [topic]);

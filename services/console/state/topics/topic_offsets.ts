@@ -69,7 +69,7 @@ export async function offsetsAt(
     topics.map(({ name, partitions }) => [name, new Array<number | null>(partitions.length)]),
   );
   for (const offsets of found.values()) offsets.fill(null);
-  const responses = await nodes.ask(
+  const responses = await nodes.query(
     byLeader(topics),
     PARTITIONS_PER_REQUEST,
     async (node, chunk) => {
@@ -81,8 +81,8 @@ export async function offsetsAt(
           partitions: group.map(({ partition: partitionIndex }) => ({ partitionIndex, timestamp })),
         })),
       };
-      const { topics } = await nodes.whole(
-        () => nodes.client.askNode(node, ListOffsets, request),
+      const { topics } = await nodes.retrying(
+        () => nodes.client.sendToNode(node, ListOffsets, request),
         ({ topics }) =>
           topics.flatMap(({ partitions }) => partitions.map((each) => each.errorCode)),
       );

@@ -4,13 +4,13 @@ import { mapInSteps, type Steps } from "../../../../lib/async/pacer.ts";
 import type { SortOrder } from "../../api/common.ts";
 import type { Topic, TOPIC_SORTS, Topics } from "../../api/topics.ts";
 import { type ClusterState, stateOf } from "../cluster_state.ts";
-import type { CommittedTopic, Readers } from "../groups/group_offsets.ts";
-import { reportedLag, secondsSince, topicLag, waitingAt } from "../groups/lag.ts";
+import type { CommittedTopic, TopicConsumers } from "../groups/group_offsets.ts";
+import { firstUnconsumed, reportedLag, secondsSince, topicLag } from "../groups/lag.ts";
 import { type LogSizes, sizeOf } from "./log_sizes.ts";
 import { type Entry, pageOf, type SortValue } from "../page.ts";
 import { lowerBound } from "../partial.ts";
 import type { Position } from "../groups/record_times.ts";
-import type { Survey } from "../refreshing_cache.ts";
+import type { RefreshingCache } from "../refreshing_cache.ts";
 import {
   producedTo,
   recordsIn,
@@ -19,7 +19,7 @@ import {
   unknownOffsets,
 } from "./topic_offsets.ts";
 
-const NO_CONSUMERS: Readers = {
+const NO_CONSUMERS: TopicConsumers = {
   byGroup: new Map(),
   byTopic: new Map(),
   unavailableCoordinators: [],
@@ -29,7 +29,7 @@ const NO_CONSUMERS: Readers = {
 type ConsumersOf = (topic: string) => readonly CommittedTopic[];
 
 function visibleConsumers(
-  { byTopic }: Readers,
+  { byTopic }: TopicConsumers,
   canDescribe: (groupId: string) => boolean,
 ): ConsumersOf {
   return (topic) => (byTopic.get(topic) ?? []).filter(({ groupId }) => canDescribe(groupId));
@@ -55,7 +55,7 @@ function stragglers(
     }
   }
   return Array.from(last).flatMap(([partition, { committed, offset }]) => {
-    const position = waitingAt(topic, offsets, partition, offset);
+    const position = firstUnconsumed(topic, offsets, partition, offset);
     return position === null ? [] : [{ committed, position }];
   });
 }
@@ -104,15 +104,15 @@ export async function topicRows(
   { found, quick = false }: RowsOptions = {},
 ): Promise<Topic[]> {
   const state = stateOf(serviceHost);
-  const wait = <T>(cache: Survey<T>) => quick ? cache.within(QUICK_MS) : cache.get();
+  const wait = <T>(cache: RefreshingCache<T>) => quick ? cache.within(QUICK_MS) : cache.get();
   const [offsets, sizes, readers] = await Promise.all([
     found ?? topicOffsets(state.nodes, topics),
     wait(state.sizes),
-    wait(state.readers),
+    wait(state.consumers),
   ]);
   const consumersOf = visibleConsumers(
     readers ?? NO_CONSUMERS,
-    serviceHost.sightOf(caller, "GROUP"),
+    serviceHost.describeFilter(caller, "GROUP"),
   );
   const { unavailableCoordinators } = readers ?? NO_CONSUMERS;
   // Each topic may have thousands of groups, so yield between topics.
@@ -169,8 +169,8 @@ async function sortValues(
       return (topic) => bytesOf(topic, sizes);
     }
     case "groups": {
-      const readers = await state.readers.get();
-      const consumersOf = visibleConsumers(readers, serviceHost.sightOf(caller, "GROUP"));
+      const readers = await state.consumers.get();
+      const consumersOf = visibleConsumers(readers, serviceHost.describeFilter(caller, "GROUP"));
       const isComplete = readers.unavailableCoordinators.length === 0;
       return ({ name }) => lowerBound(consumersOf(name).length, isComplete);
     }
@@ -181,12 +181,13 @@ async function sortValues(
   if (sort === "recordsPerSecond") {
     // Use the time when the offsets were loaded. With the current time, cached offsets would yield
     // a rate of zero.
-    const { foundMs } = state.offsets;
-    return (topic) => state.rates.observe(`all/${topic.id}`, producedTo(offsetsOf(topic)), foundMs);
+    const { loadedMs } = state.offsets;
+    return (topic) =>
+      state.rates.observe(`all/${topic.id}`, producedTo(offsetsOf(topic)), loadedMs);
   }
   const consumersOf = visibleConsumers(
-    await state.readers.get(),
-    serviceHost.sightOf(caller, "GROUP"),
+    await state.consumers.get(),
+    serviceHost.describeFilter(caller, "GROUP"),
   );
   const positions = await serviceHost.pacer.run(positionsOf(topics, offsetsOf, consumersOf));
   await state.times.find([...positions.values()].flat());
@@ -211,7 +212,7 @@ function* positionsOf(
   return positions;
 }
 
-export interface TopicsWanted {
+export interface TopicListOptions {
   readonly q?: string;
   readonly internal?: boolean;
   /** Omits values that would be slow to load. */
@@ -224,7 +225,7 @@ export interface TopicsWanted {
 
 function* visibleTopics(
   { topics }: ServiceHost,
-  { q = "", internal = false }: TopicsWanted,
+  { q = "", internal = false }: TopicListOptions,
   canDescribe: (name: string) => boolean,
 ): Steps<TopicImage[]> {
   const text = q.toLowerCase();
@@ -241,12 +242,12 @@ function* visibleTopics(
 export async function topicsPage(
   serviceHost: ServiceHost,
   caller: Caller,
-  options: TopicsWanted,
+  options: TopicListOptions,
 ): Promise<Topics> {
   const { sort = "name", quick, limit, after } = options;
   const { pacer } = serviceHost;
   const topics = await pacer.run(
-    visibleTopics(serviceHost, options, serviceHost.sightOf(caller, "TOPIC")),
+    visibleTopics(serviceHost, options, serviceHost.describeFilter(caller, "TOPIC")),
   );
   const valueOf = await sortValues(serviceHost, caller, sort, topics);
   const entries = function* (): Generator<Entry<TopicImage>> {

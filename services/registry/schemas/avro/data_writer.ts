@@ -56,7 +56,7 @@ class DataWriter {
   }
 
   /** Reserves `length` bytes, growing the buffer if necessary, and returns their offset. */
-  private room(length: number): number {
+  private reserve(length: number): number {
     const start = this.at;
     this.at += length;
     if (this.at > this.bytes.length) {
@@ -69,7 +69,7 @@ class DataWriter {
   }
 
   private append(bytes: Uint8Array): void {
-    const at = this.room(bytes.length);
+    const at = this.reserve(bytes.length);
     this.bytes.set(bytes, at);
   }
 
@@ -83,7 +83,7 @@ class DataWriter {
   }
 
   private byte(value: number): void {
-    const at = this.room(1);
+    const at = this.reserve(1);
     this.bytes[at] = value;
   }
 
@@ -135,12 +135,12 @@ class DataWriter {
         return this.integer(type, json, 64, path);
       case "float": {
         const value = this.floating("float", json, path);
-        const at = this.room(4);
+        const at = this.reserve(4);
         return this.view.setFloat32(at, value, true);
       }
       case "double": {
         const value = this.floating("double", json, path);
-        const at = this.room(8);
+        const at = this.reserve(8);
         return this.view.setFloat64(at, value, true);
       }
       case "string":

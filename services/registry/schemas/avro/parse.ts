@@ -84,7 +84,7 @@ function aliasesOf(json: JsonObject): string[] {
 class SchemaReader {
   private readonly types = new Map<string, NamedAvroType>();
   /** Placeholders for forward references, with the names that they represent. */
-  private readonly awaited = new Map<AvroType, string>();
+  private readonly placeholders = new Map<AvroType, string>();
   private fields: Field[] = [];
 
   constructor(private readonly isStored: boolean) {}
@@ -99,8 +99,8 @@ class SchemaReader {
     }
     this.fields = [];
     const root = this.type(json, null, 0);
-    const resolved = this.found(root);
-    this.connect([resolved, ...this.types.values()]);
+    const resolved = this.resolved(root);
+    this.resolvePlaceholders([resolved, ...this.types.values()]);
     if (!this.isStored) { for (const field of this.fields) this.checkDefault(field); }
     return resolved;
   }
@@ -150,7 +150,7 @@ class SchemaReader {
       isError: false,
       fields: [],
     };
-    this.awaited.set(placeholder, name);
+    this.placeholders.set(placeholder, name);
     return placeholder;
   }
 
@@ -266,36 +266,36 @@ class SchemaReader {
     const name = fullName(type);
     const known = this.types.get(name);
     if (known === undefined) this.types.set(name, type);
-    else if (this.meaning(known) !== this.meaning(type)) fail(`"${name}" is defined twice`);
+    else if (this.equalityKey(known) !== this.equalityKey(type)) fail(`"${name}" is defined twice`);
     return type;
   }
 
   /** Returns the same string for definitions that Avro considers equal. */
-  private meaning(type: NamedAvroType): string {
-    const known = new Set(this.awaited.values());
+  private equalityKey(type: NamedAvroType): string {
+    const known = new Set(this.placeholders.values());
     known.delete(fullName(type));
     return writeType(type, { known, form: "meaning" });
   }
 
-  private found(type: AvroType): AvroType {
-    const name = this.awaited.get(type);
+  private resolved(type: AvroType): AvroType {
+    const name = this.placeholders.get(type);
     if (name === undefined) return type;
     return this.types.get(name) ?? fail(`Undefined schema: ${name}`);
   }
 
   /** Replaces the placeholders with the types that they represent. */
-  private connect(stack: AvroType[]): void {
+  private resolvePlaceholders(stack: AvroType[]): void {
     const seen = new Set<AvroType>();
     for (let type = stack.pop(); type !== undefined; type = stack.pop()) {
       if (seen.has(type)) continue;
       seen.add(type);
-      if (type.kind === "array") stack.push(type.items = this.found(type.items));
-      else if (type.kind === "map") stack.push(type.values = this.found(type.values));
+      if (type.kind === "array") stack.push(type.items = this.resolved(type.items));
+      else if (type.kind === "map") stack.push(type.values = this.resolved(type.values));
       else if (type.kind === "union") {
         const { branches } = type;
-        branches.forEach((branch, i) => stack.push(branches[i] = this.found(branch)));
+        branches.forEach((branch, i) => stack.push(branches[i] = this.resolved(branch)));
       } else if (type.kind === "record") {
-        for (const field of type.fields) stack.push(field.type = this.found(field.type));
+        for (const field of type.fields) stack.push(field.type = this.resolved(field.type));
       }
     }
   }

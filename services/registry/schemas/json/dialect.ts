@@ -13,7 +13,7 @@ const DRAFTS: Readonly<Record<string, Draft>> = {
 };
 
 /** Returns the draft that a meta-schema URI identifies. */
-export function draftOfAddress(uri: string): Draft | undefined {
+export function draftOfUri(uri: string): Draft | undefined {
   const path = /^https?:\/\/json-schema\.org\/([^#]*)#?$/.exec(uri)?.[1];
   return path === undefined ? undefined : DRAFTS[path];
 }
@@ -24,7 +24,7 @@ export function draftOfAddress(uri: string): Draft | undefined {
  */
 export function draftOf(document: JsonValue): Draft {
   const uri = isObject(document) ? document.get("$schema") : undefined;
-  return typeof uri === "string" ? draftOfAddress(uri) ?? "7" : "7";
+  return typeof uri === "string" ? draftOfUri(uri) ?? "7" : "7";
 }
 
 /**

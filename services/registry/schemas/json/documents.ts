@@ -2,7 +2,7 @@
  * Resolves `$ref`: within a document, to another document by URI, or to a schema reference by name.
  */
 import { InvalidSchemaError, type SchemaSource } from "../parsed_schema.ts";
-import { type Draft, draftOf, draftOfAddress, idKeyword, isModern } from "./dialect.ts";
+import { type Draft, draftOf, draftOfUri, idKeyword, isModern } from "./dialect.ts";
 import { isArray, isObject, type JsonValue, parseJson } from "./json_text.ts";
 
 /** The main schema or one of its references. */
@@ -10,7 +10,7 @@ export interface SchemaDocument {
   readonly root: JsonValue;
   readonly draft: Draft;
   /** The absolute URI. A document without an ID gets a synthetic one. */
-  readonly address: string;
+  readonly uri: string;
 }
 
 /** A location in a document. */
@@ -22,7 +22,7 @@ export interface Target {
 }
 
 /** A schema that is not loaded: a meta-schema, or an unresolved reference of a stored schema. */
-export interface ForeignSchema {
+export interface ExternalSchema {
   readonly external: string;
 }
 
@@ -53,7 +53,7 @@ function readDocument(text: string, label: string, uri?: string): SchemaDocument
   return {
     root,
     draft,
-    address: typeof id === "string" ? resolveUri(id, baseUri).replace(/#$/, "") : baseUri,
+    uri: typeof id === "string" ? resolveUri(id, baseUri).replace(/#$/, "") : baseUri,
   };
 }
 
@@ -74,17 +74,17 @@ export class SchemaDocuments {
     this.main = readDocument(source.text, "the schema");
     this.#collect(this.main);
     for (const { name, text } of source.references) {
-      const uri = resolveUri(name, this.main.address);
+      const uri = resolveUri(name, this.main.uri);
       const document = readDocument(text, `the reference ${JSON.stringify(name)}`, uri);
-      this.#references.set(name, document.address);
+      this.#references.set(name, document.uri);
       this.#collect(document);
-      const target = { raw: document.root, document, base: document.address };
+      const target = { raw: document.root, document, base: document.uri };
       this.#targets.set(uri.replace(/#$/, ""), target);
     }
   }
 
   /** Throws `InvalidSchemaError` if the reference cannot be resolved. */
-  resolve(reference: string, from: Target): Target | ForeignSchema {
+  resolve(reference: string, from: Target): Target | ExternalSchema {
     const absolute = resolveUri(reference, from.base);
     const [uri, fragment = ""] = absolute.split("#", 2);
     const found = this.#targets.get(absolute.replace(/#$/, "")) ??
@@ -92,7 +92,7 @@ export class SchemaDocuments {
       (reference.startsWith("#") ? resolvePointer(rootOf(from.document), fragment) : undefined) ??
       this.#byName(reference);
     if (found !== undefined) return found;
-    if (this.isStored || draftOfAddress(uri) !== undefined) return { external: uri };
+    if (this.isStored || draftOfUri(uri) !== undefined) return { external: uri };
     const remedy = reference.startsWith("#")
       ? "that location does not exist in the schema"
       : "add the target schema to references under the same name";
@@ -113,7 +113,7 @@ export class SchemaDocuments {
 
   /** Indexes the subschemas that have an ID or an anchor. */
   #collect(document: SchemaDocument): void {
-    const { address: base } = document;
+    const { uri: base } = document;
     this.#targets.set(base, rootOf(document));
     this.#collectBelow({ raw: document.root, document, base });
   }
@@ -152,7 +152,7 @@ export function baseOf(raw: JsonValue, { document, base }: Omit<Target, "raw">):
 }
 
 function rootOf(document: SchemaDocument): Target {
-  return { raw: document.root, document, base: document.address };
+  return { raw: document.root, document, base: document.uri };
 }
 
 function decode(token: string): string {

@@ -49,7 +49,7 @@ class JsonParser {
 
   parse(): JsonValue {
     const value = this.readValue(0);
-    this.takeBlank();
+    this.skipWhitespace();
     if (this.at < this.text.length) this.fail("expected end of input");
     return value;
   }
@@ -69,7 +69,7 @@ class JsonParser {
     return found[0];
   }
 
-  private takeBlank(): void {
+  private skipWhitespace(): void {
     if (this.text.charCodeAt(this.at) <= 32) this.take(WHITESPACE);
   }
 
@@ -83,21 +83,21 @@ class JsonParser {
   private readObject(depth: number): JsonObject {
     const members = new Map<string, JsonValue>();
     this.at++;
-    this.takeBlank();
+    this.skipWhitespace();
     if (this.text[this.at] === "}") this.at++;
     else {
       while (true) {
         const name = this.readString();
-        this.takeBlank();
+        this.skipWhitespace();
         if (this.text[this.at] !== ":") this.fail("expected a colon");
         this.at++;
         members.set(name, this.readValue(depth + 1));
-        this.takeBlank();
+        this.skipWhitespace();
         const next = this.text[this.at];
         if (next !== "," && next !== "}") this.fail("expected a comma or }");
         this.at++;
         if (next === "}") break;
-        this.takeBlank();
+        this.skipWhitespace();
       }
     }
     return members;
@@ -106,12 +106,12 @@ class JsonParser {
   private readArray(depth: number): JsonValue[] {
     const elements: JsonValue[] = [];
     this.at++;
-    this.takeBlank();
+    this.skipWhitespace();
     if (this.text[this.at] === "]") this.at++;
     else {
       while (true) {
         elements.push(this.readValue(depth + 1));
-        this.takeBlank();
+        this.skipWhitespace();
         const next = this.text[this.at];
         if (next !== "," && next !== "]") this.fail("expected a comma or ]");
         this.at++;
@@ -123,7 +123,7 @@ class JsonParser {
 
   private readValue(depth: number): JsonValue {
     if (depth > NESTING_MAX) throw new SyntaxError(`nested more than ${NESTING_MAX} levels deep`);
-    this.takeBlank();
+    this.skipWhitespace();
     const first = this.text[this.at];
     if (first === "{") return this.readObject(depth);
     if (first === "[") return this.readArray(depth);

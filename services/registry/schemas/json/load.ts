@@ -6,8 +6,8 @@ import { valueKey } from "./identities.ts";
 import { isArray, isObject, type JsonObject, type JsonValue } from "./json_text.ts";
 import type { PlainNode, ReferenceNode, SchemaNode } from "./model.ts";
 import type { Patterns } from "./patterns.ts";
-import { KeywordReader, wrongType } from "./reader.ts";
-import { type Below, readTyped, TYPED_KEYWORDS, type TypedKind } from "./typed.ts";
+import { KeywordReader, throwInvalidKeyword } from "./reader.ts";
+import { type ReadChild, readTyped, TYPED_KEYWORDS, type TypedKind } from "./typed.ts";
 
 const CRITERIA = ["allOf", "anyOf", "oneOf"] as const;
 const TYPES: Readonly<Record<string, TypedKind | "boolean" | "null">> = {
@@ -25,14 +25,14 @@ type Scope = Omit<Target, "raw">;
 
 class Loader {
   readonly #targets = new Map<JsonValue, SchemaNode>();
-  readonly #waiting: { reference: ReferenceNode; reader: KeywordReader; scope: Scope }[] = [];
+  readonly #pending: { reference: ReferenceNode; reader: KeywordReader; scope: Scope }[] = [];
 
   constructor(readonly documents: SchemaDocuments, readonly patterns: Patterns) {}
 
   load(target: Target, path: string): SchemaNode {
     const node = this.#target(target, path);
     // Resolve references iteratively, because a long chain would overflow the stack.
-    for (let next = this.#waiting.pop(); next !== undefined; next = this.#waiting.pop()) {
+    for (let next = this.#pending.pop(); next !== undefined; next = this.#pending.pop()) {
       const { reference, reader, scope } = next;
       const text = reader.string("$ref") ?? reader.string("$dynamicRef") ??
         reader.string("$recursiveRef")!;
@@ -95,14 +95,14 @@ class Loader {
     const { raw, path } = reader;
     const { draft } = scope.document;
     const parts: SchemaNode[] = [];
-    const readChild: Below = (value, step) => this.#read(value, `${path}/${step}`, scope);
+    const readChild: ReadChild = (value, step) => this.#read(value, `${path}/${step}`, scope);
     if (reader.has("$ref") || isModern(draft) && reader.has("$dynamicRef", "$recursiveRef")) {
       const reference: ReferenceNode = {
         kind: "reference",
         ...this.#common(raw, "$ref"),
         hasDefault: false,
       };
-      this.#waiting.push({ reference, reader, scope });
+      this.#pending.push({ reference, reader, scope });
       if (!isModern(draft)) return [reference];
       parts.push(reference);
     }
@@ -147,14 +147,14 @@ class Loader {
   }
 
   /** Reads the types that `type` lists, and those that other keywords imply. */
-  #readTypes(reader: KeywordReader, scope: Scope, parts: SchemaNode[], readChild: Below): void {
+  #readTypes(reader: KeywordReader, scope: Scope, parts: SchemaNode[], readChild: ReadChild): void {
     const { raw, path } = reader;
     const { draft } = scope.document;
     const declared = new Set<string>();
     const readType = (name: JsonValue): SchemaNode => {
       const kind = typeof name === "string" && Object.hasOwn(TYPES, name) ? TYPES[name] : undefined;
       if (kind === undefined) {
-        return wrongType(path, "type", `one of ${Object.keys(TYPES).join(", ")}`, name);
+        return throwInvalidKeyword(path, "type", `one of ${Object.keys(TYPES).join(", ")}`, name);
       }
       declared.add(kind);
       if (kind === "boolean" || kind === "null") return this.#plain(kind, raw);
@@ -180,7 +180,7 @@ class Loader {
   }
 
   /** Definitions must be valid schemas even if they are never referenced. */
-  #readDefinitions(reader: KeywordReader, readChild: Below): void {
+  #readDefinitions(reader: KeywordReader, readChild: ReadChild): void {
     const definitions: JsonObject = reader.object("$defs");
     for (const [name, definition] of definitions) {
       if (!this.#targets.has(definition)) {
@@ -201,9 +201,9 @@ export interface LoadedSchema {
 /** Throws `InvalidSchemaError`. */
 export function loadSchema(documents: SchemaDocuments, patterns: Patterns): LoadedSchema {
   const loader = new Loader(documents, patterns);
-  const { root, address } = documents.main;
+  const { root, uri } = documents.main;
   const read = (raw: JsonValue, path: string) => {
-    return loader.load({ raw, document: documents.main, base: address }, path);
+    return loader.load({ raw, document: documents.main, base: uri }, path);
   };
   return {
     root: read(root, "#"),

@@ -166,8 +166,8 @@ function parseData(text: string): JsonValue {
   }
 }
 
-function incompatibility({ kind, path, says: description, cause }: Finding): Incompatibility {
-  const because = cause === undefined ? "" : `: '#/${cause.path}' ${cause.says}`;
+function incompatibility({ kind, path, description, cause }: Finding): Incompatibility {
+  const because = cause === undefined ? "" : `: '#/${cause.path}' ${cause.description}`;
   return { kind, path: `#/${path}`, message: `'#/${path}' ${description}${because}` };
 }
 

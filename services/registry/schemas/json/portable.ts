@@ -88,15 +88,15 @@ type Schema = boolean | Record<string, unknown>;
 
 class Writer {
   readonly #names = new Map<JsonValue, string>();
-  readonly #waiting: { name: string; target: Target }[] = [];
+  readonly #pending: { name: string; target: Target }[] = [];
 
   constructor(readonly documents: SchemaDocuments) {}
 
   write(): Schema {
     const { main } = this.documents;
     const definitions: Record<string, Schema> = {};
-    const root = this.#refer({ raw: main.root, document: main, base: main.address });
-    for (let next = this.#waiting.pop(); next !== undefined; next = this.#waiting.pop()) {
+    const root = this.#refer({ raw: main.root, document: main, base: main.uri });
+    for (let next = this.#pending.pop(); next !== undefined; next = this.#pending.pop()) {
       definitions[next.name] = this.#schema(next.target);
     }
     return { ...root, $defs: definitions };
@@ -107,7 +107,7 @@ class Writer {
     if (name === undefined || typeof target.raw === "boolean") {
       name = `s${this.#names.size}`;
       this.#names.set(typeof target.raw === "boolean" ? [target.raw] : target.raw, name);
-      this.#waiting.push({ name, target });
+      this.#pending.push({ name, target });
     }
     return { $ref: `#/$defs/${name}` };
   }
@@ -116,7 +116,7 @@ class Writer {
    * Converts a subschema. One that has nested objects becomes a definition, because the validator
    * is slow to compile large schemas as a single unit.
    */
-  #within(target: Target): Schema {
+  #subschema(target: Target): Schema {
     const { raw } = target;
     const isSmall = !isObject(raw) || ![...raw.values()].some((value) => isObject(value));
     if (isSmall) return this.#schema(target);
@@ -130,7 +130,7 @@ class Writer {
     const { draft } = document;
     const scope = { document, base: baseOf(raw, { document, base }) };
     const written: Record<string, unknown> = {};
-    const convertChild = (value: JsonValue) => this.#within({ raw: value, ...scope });
+    const convertChild = (value: JsonValue) => this.#subschema({ raw: value, ...scope });
     for (const keyword of ["$ref", "$dynamicRef", "$recursiveRef"]) {
       const reference = raw.get(keyword);
       if (typeof reference !== "string" || keyword !== "$ref" && !isModern(draft)) continue;

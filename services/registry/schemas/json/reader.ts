@@ -16,7 +16,7 @@ function describe(value: JsonValue): string {
   return `the ${typeof value} ${JSON.stringify(value).slice(0, 100)}`;
 }
 
-export function wrongType(
+export function throwInvalidKeyword(
   path: string,
   keyword: string,
   expected: string,
@@ -44,13 +44,15 @@ export class KeywordReader {
     if (value === undefined) return undefined;
     const number = value instanceof JsonNumber ? value.value : NaN;
     if (Number.isSafeInteger(number)) return number;
-    return wrongType(this.path, keyword, "an integer", value);
+    return throwInvalidKeyword(this.path, keyword, "an integer", value);
   }
 
   limit(keyword: string): Limit | undefined {
     const value = this.get(keyword);
     if (value === undefined) return undefined;
-    if (!(value instanceof JsonNumber)) return wrongType(this.path, keyword, "a number", value);
+    if (!(value instanceof JsonNumber)) {
+      return throwInvalidKeyword(this.path, keyword, "a number", value);
+    }
     const exponent = Number(value.text.split("E")[1] ?? 0);
     if (value.text.length > LIMIT_CHARACTERS_MAX || Math.abs(exponent) > LIMIT_EXPONENT_MAX) {
       throw new InvalidSchemaError(`${this.path}: ${keyword} has too many digits`);
@@ -61,25 +63,25 @@ export class KeywordReader {
   boolean(keyword: string): boolean | undefined {
     const value = this.get(keyword);
     if (value === undefined || typeof value === "boolean") return value;
-    return wrongType(this.path, keyword, "true or false", value);
+    return throwInvalidKeyword(this.path, keyword, "true or false", value);
   }
 
   string(keyword: string): string | undefined {
     const value = this.get(keyword);
     if (value === undefined || typeof value === "string") return value;
-    return wrongType(this.path, keyword, "a string", value);
+    return throwInvalidKeyword(this.path, keyword, "a string", value);
   }
 
   object(keyword: string): JsonObject {
     const value = this.get(keyword);
     if (value === undefined) return new Map();
-    return isObject(value) ? value : wrongType(this.path, keyword, "an object", value);
+    return isObject(value) ? value : throwInvalidKeyword(this.path, keyword, "an object", value);
   }
 
   array(keyword: string): readonly JsonValue[] {
     const value = this.get(keyword);
     if (value === undefined) return [];
-    return isArray(value) ? value : wrongType(this.path, keyword, "an array", value);
+    return isArray(value) ? value : throwInvalidKeyword(this.path, keyword, "an array", value);
   }
 
   compile(pattern: string): TextPattern {
@@ -103,7 +105,7 @@ export function stringSet(
 ): ReadonlySet<string> {
   const strings = new Set<string>();
   for (const value of values) {
-    if (typeof value !== "string") wrongType(path, keyword, "an array of strings", value);
+    if (typeof value !== "string") throwInvalidKeyword(path, keyword, "an array of strings", value);
     else strings.add(value);
   }
   return strings;

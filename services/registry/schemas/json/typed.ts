@@ -2,12 +2,12 @@
 import { type Draft, isModern } from "./dialect.ts";
 import { isArray, isObject, type JsonValue } from "./json_text.ts";
 import type { ArrayNode, NumberNode, ObjectNode, SchemaNode, StringNode } from "./model.ts";
-import { type KeywordReader, stringSet, wrongType } from "./reader.ts";
+import { type KeywordReader, stringSet, throwInvalidKeyword } from "./reader.ts";
 
 export type TypedKind = "string" | "number" | "object" | "array";
 
 /** Reads the subschema at the relative path `step`. */
-export type Below = (raw: JsonValue, step: string) => SchemaNode;
+export type ReadChild = (raw: JsonValue, step: string) => SchemaNode;
 
 type Common = Pick<SchemaNode, "source" | "hasDefault" | "isConnectBytes">;
 
@@ -45,7 +45,7 @@ export function readTyped(
   kind: TypedKind,
   reader: KeywordReader,
   draft: Draft,
-  readChild: Below,
+  readChild: ReadChild,
   common: Common,
 ): SchemaNode {
   switch (kind) {
@@ -77,7 +77,7 @@ function readNumber(reader: KeywordReader, draft: Draft, common: Common): Number
   const [minimum, maximum] = [reader.limit("minimum"), reader.limit("maximum")];
   const multipleOf = reader.limit("multipleOf");
   if (multipleOf !== undefined && !(multipleOf.value > 0)) {
-    wrongType(reader.path, "multipleOf", "greater than 0", reader.get("multipleOf")!);
+    throwInvalidKeyword(reader.path, "multipleOf", "greater than 0", reader.get("multipleOf")!);
   }
   // In draft 4, these keywords are booleans that make `minimum` and `maximum` exclusive.
   const isBoolean = draft === "4";
@@ -100,7 +100,7 @@ function readNumber(reader: KeywordReader, draft: Draft, common: Common): Number
 function readSchemas(
   reader: KeywordReader,
   keyword: string,
-  readChild: Below,
+  readChild: ReadChild,
 ): ReadonlyMap<string, SchemaNode> {
   const schemas = [...reader.object(keyword)];
   return new Map(schemas.map(([name, raw]) => [name, readChild(raw, `${keyword}/${name}`)]));
@@ -112,7 +112,7 @@ function readSchemas(
 function readAdditional(
   reader: KeywordReader,
   keyword: string,
-  readChild: Below,
+  readChild: ReadChild,
 ): SchemaNode | false | undefined {
   const raw = reader.get(keyword);
   if (raw === undefined || raw === true) return undefined;
@@ -122,15 +122,16 @@ function readAdditional(
 function readObject(
   reader: KeywordReader,
   draft: Draft,
-  readChild: Below,
+  readChild: ReadChild,
   common: Common,
 ): ObjectNode {
   const dependentRequired = new Map<string, ReadonlySet<string>>();
   const dependentSchemas = new Map<string, SchemaNode>();
   if (isModern(draft)) {
     for (const [name, raw] of reader.object("dependentRequired")) {
-      if (!isArray(raw)) wrongType(reader.path, `dependentRequired/${name}`, "an array", raw);
-      else dependentRequired.set(name, stringSet(raw, reader.path, "dependentRequired"));
+      if (!isArray(raw)) {
+        throwInvalidKeyword(reader.path, `dependentRequired/${name}`, "an array", raw);
+      } else dependentRequired.set(name, stringSet(raw, reader.path, "dependentRequired"));
     }
     for (const [name, node] of readSchemas(reader, "dependentSchemas", readChild)) {
       dependentSchemas.set(name, node);
@@ -167,7 +168,7 @@ function readObject(
 function readArray(
   reader: KeywordReader,
   draft: Draft,
-  readChild: Below,
+  readChild: ReadChild,
   common: Common,
 ): ArrayNode {
   const items = reader.get("items");

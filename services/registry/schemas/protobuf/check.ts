@@ -36,11 +36,11 @@ function isWithin(tag: number, { start, end }: TagRange): boolean {
 class Names {
   readonly #names = new Set<string>();
 
-  constructor(readonly place: string) {}
+  constructor(readonly location: string) {}
 
   add(name: string, what: string): void {
     if (this.#names.has(name)) {
-      fail(this.place, `"${name}" is already defined (redefined as ${what})`);
+      fail(this.location, `"${name}" is already defined (redefined as ${what})`);
     }
     this.#names.add(name);
   }
@@ -65,10 +65,12 @@ class Checker {
 
   types(parent: FileElement | MessageElement, names: Names, scope: string): void {
     const groups = groupsOf(parent);
-    if (groups.length > 0 && this.isProto3) fail(names.place, "groups are not supported in proto3");
+    if (groups.length > 0 && this.isProto3) {
+      fail(names.location, "groups are not supported in proto3");
+    }
     if (groups.length > 0 && isEdition(this.file.syntax)) {
       fail(
-        names.place,
+        names.location,
         "groups are not supported in editions: use features.message_encoding = DELIMITED",
       );
     }

@@ -236,7 +236,7 @@ class Comparison {
       this.#fieldTypes(from.value, to.value, location, `${name}value type `);
     } else if (from.kind === "message" && to.kind === "message") {
       const isSame = from.info.localName === to.info.localName;
-      if (!isSame || !this.#takes(from, to)) {
+      if (!isSame || !this.#isMessageCompatible(from, to)) {
         this.add("FIELD_NAMED_TYPE_CHANGED", location, description);
       }
     } else if (before === undefined || after === undefined) {
@@ -248,7 +248,10 @@ class Comparison {
    * Whether two message types are compatible. Local messages are skipped, because they are compared
    * separately.
    */
-  #takes(from: FieldType & { kind: "message" }, to: FieldType & { kind: "message" }): boolean {
+  #isMessageCompatible(
+    from: FieldType & { kind: "message" },
+    to: FieldType & { kind: "message" },
+  ): boolean {
     const [before, after] = [from.element, to.element];
     if (before === after || from.info.isLocal && to.info.isLocal) return true;
     let seen = this.#seen.get(before);

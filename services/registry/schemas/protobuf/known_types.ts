@@ -139,7 +139,7 @@ const TEXTS: Readonly<Record<string, string>> = {
 const files = new Map<string, FileElement>();
 
 /** Returns a built-in file by its import path. */
-export function knownFile(path: string): FileElement | undefined {
+export function builtInFile(path: string): FileElement | undefined {
   let file = files.get(path);
   if (file !== undefined) return file;
   const descriptor = PROTOBUF_FILES.get(path);
@@ -153,11 +153,11 @@ export function knownFile(path: string): FileElement | undefined {
 const pathsByName = new Map<string, string>();
 
 /** Returns the path of the built-in file that defines a type or extension. */
-export function homeOf(fullName: string): string | undefined {
+export function builtInPathOf(fullName: string): string | undefined {
   if (!/^(?:google\.(?:protobuf|type)|confluent)\./.test(fullName)) return undefined;
   if (pathsByName.size === 0) {
     for (const path of [...PROTOBUF_FILES.keys(), ...Object.keys(TEXTS)]) {
-      const file = knownFile(path)!;
+      const file = builtInFile(path)!;
       const names = [...file.types, ...file.extends.flatMap(({ fields }) => fields)];
       for (const { name } of names) pathsByName.set(`${file.package}.${name}`, path);
     }

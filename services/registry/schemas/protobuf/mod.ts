@@ -15,7 +15,7 @@ import {
 } from "../parsed_schema.ts";
 import { checkFile } from "./check.ts";
 import { compareFiles } from "./compare.ts";
-import { homeFile, messageIndexes, ProtobufData } from "./data/data.ts";
+import { definingFile, messageIndexes, ProtobufData } from "./data/data.ts";
 import { compileFile } from "./descriptor.ts";
 import { fieldsOf, type FileElement } from "./syntax/elements.ts";
 import { isEdition } from "./syntax/features.ts";
@@ -112,7 +112,7 @@ class ProtobufSchema implements ParsedSchema {
   }
 
   messageNames(): readonly string[] {
-    return [...messageIndexes(homeFile(this.#file, this.#references)).keys()];
+    return [...messageIndexes(definingFile(this.#file, this.#references)).keys()];
   }
 
   recordName(payload: Uint8Array): string | null {
@@ -134,7 +134,7 @@ class ProtobufSchema implements ParsedSchema {
   }
 
   hasField(name: string): boolean {
-    const { types } = homeFile(this.#file, this.#references);
+    const { types } = definingFile(this.#file, this.#references);
     const messages = types.filter((type) => type.kind === "message");
     return messages.flatMap(fieldsOf).some((field) => field.name === name);
   }

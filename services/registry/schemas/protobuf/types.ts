@@ -11,7 +11,7 @@ import {
   SCALARS,
   type TypeElement,
 } from "./syntax/elements.ts";
-import { homeOf, knownFile } from "./known_types.ts";
+import { builtInFile, builtInPathOf } from "./known_types.ts";
 
 export interface TypeInfo {
   /** Without a leading dot. */
@@ -78,7 +78,7 @@ class Symbols {
   }
 
   builtIn(path: string): FileElement | undefined {
-    const file = knownFile(path);
+    const file = builtInFile(path);
     if (file === undefined || this.paths.has(file)) return file;
     this.paths.set(file, path);
     this.#add(file, false);
@@ -169,7 +169,7 @@ export class Types {
     let notImported: T | undefined;
     for (let outer = isAbsolute ? "" : scope;; outer = parentOf(outer)) {
       const fullName = isAbsolute ? name.slice(1) : outer === "" ? name : `${outer}.${name}`;
-      const builtInPath = symbols.has(fullName) ? undefined : homeOf(fullName);
+      const builtInPath = symbols.has(fullName) ? undefined : builtInPathOf(fullName);
       if (builtInPath !== undefined) this.#symbols.builtIn(builtInPath);
       const info = symbols.get(fullName);
       if (info !== undefined && this.#visible.has(info.file)) return info;

@@ -57,13 +57,13 @@ export interface WriteMode {
 const isGroup = ({ group }: FieldElement) => group !== undefined;
 
 class Writer {
-  readonly normal: Normalizer | undefined;
+  readonly normalizer: Normalizer | undefined;
   readonly isBare: boolean;
   readonly isLegacy: boolean;
   readonly isEdition: boolean;
 
   constructor(file: FileElement, { normalizer, isBare = false, isLegacy = false }: WriteMode) {
-    this.normal = normalizer;
+    this.normalizer = normalizer;
     this.isBare = isBare;
     this.isLegacy = isLegacy;
     this.isEdition = isEdition(file.syntax);
@@ -77,23 +77,23 @@ class Writer {
   }
 
   /** Returns the options to write. */
-  chosen(options: readonly OptionElement[], scope: string): readonly OptionElement[] {
+  selectOptions(options: readonly OptionElement[], scope: string): readonly OptionElement[] {
     const selected = this.isBare
       ? options.filter(({ name, isCustom }) => !isCustom || name.startsWith("confluent."))
       : options;
-    return this.normal?.options(selected, scope) ?? selected;
+    return this.normalizer?.options(selected, scope) ?? selected;
   }
 
   file(file: FileElement): string {
     const imports = (keywords: string, paths: readonly string[]) => {
-      const sorted = this.normal === undefined ? paths : [...new Set(paths)].sort();
+      const sorted = this.normalizer === undefined ? paths : [...new Set(paths)].sort();
       return sorted.map((path) => `${keywords} ${this.quoteName(path)};`);
     };
     const { syntax } = file;
     const scope = file.package ?? "";
     const head = this.isEdition ? `edition = "${syntax}";` : `syntax = "${syntax}";`;
     const hasSyntaxLine = syntax !== undefined &&
-      (this.normal === undefined || syntax !== "proto2");
+      (this.normalizer === undefined || syntax !== "proto2");
     const sections: Section[] = [
       [
         ...hasSyntaxLine ? [head] : [],
@@ -117,7 +117,7 @@ class Writer {
   }
 
   options(options: readonly OptionElement[], scope: string): string[] {
-    const written = this.chosen(options, scope);
+    const written = this.selectOptions(options, scope);
     return written.flatMap((option) => {
       const [first, ...others] = end(writeOptionLines(option, this.isLegacy), ";");
       return [`option ${first}`, ...others];
@@ -126,7 +126,7 @@ class Writer {
 
   types(types: readonly TypeElement[], scope: string): string[] {
     // The normalized form uses `map<...>` instead of map entry messages.
-    const written = types.filter((type) => !this.normal?.isMapEntry(type, scope));
+    const written = types.filter((type) => !this.normalizer?.isMapEntry(type, scope));
     const head = ({ visibility, kind, name }: TypeElement) => {
       return `${visibility === undefined ? "" : `${visibility} `}${kind} ${name}`;
     };
@@ -142,11 +142,11 @@ class Writer {
 
   message(head: string, message: MessageElement, parent: string): string[] {
     const scope = join(parent, message.name);
-    const fields = this.normal === undefined
+    const fields = this.normalizer === undefined
       ? message.fields
       : message.fields.toSorted((a, b) => a.tag - b.tag);
-    const oneofs = this.normal?.oneofs(message.oneofs) ?? message.oneofs;
-    const extensions = this.normal?.extensions(message.extensions) ?? message.extensions;
+    const oneofs = this.normalizer?.oneofs(message.oneofs) ?? message.oneofs;
+    const extensions = this.normalizer?.extensions(message.extensions) ?? message.extensions;
     const max = rangeMaxOf(message.options);
     // protoc resolves the names in a message's options from the enclosing scope.
     const optionScope = this.isLegacy ? scope : parent;
@@ -166,12 +166,12 @@ class Writer {
   }
 
   range({ start, end, isRange }: TagRange, max: number): string {
-    if (!isRange || this.normal !== undefined && start === end) return String(start);
+    if (!isRange || this.normalizer !== undefined && start === end) return String(start);
     return `${start} to ${end < (this.isLegacy ? TAG_MAX : max) ? end : "max"}`;
   }
 
   reserved(reserved: readonly Reserved[], max: number): string[] {
-    const written = this.normal?.reserved(reserved) ?? reserved;
+    const written = this.normalizer?.reserved(reserved) ?? reserved;
     return written.map((values) => {
       const texts = values.map((value) => {
         if (typeof value !== "string") return this.range(value, max);
@@ -188,7 +188,7 @@ class Writer {
   }
 
   withOptions(text: string, options: readonly OptionElement[], scope: string): string[] {
-    const written = this.chosen(options, scope);
+    const written = this.selectOptions(options, scope);
     if (written.length === 0) return [`${text};`];
     const [first, ...others] = end(writeOptions(written, this.isLegacy), ";");
     return [`${text} ${first}`, ...others];
@@ -196,8 +196,8 @@ class Writer {
 
   field(field: FieldElement, scope: string): string[] {
     const { group } = field;
-    const type = group ? "group" : this.normal?.fieldType(field.type, scope) ?? field.type;
-    const isMap = this.normal !== undefined && type.startsWith("map<");
+    const type = group ? "group" : this.normalizer?.fieldType(field.type, scope) ?? field.type;
+    const isMap = this.normalizer !== undefined && type.startsWith("map<");
     const label = field.label === undefined || isMap ? "" : `${field.label} `;
     const text = `${label}${type} ${group?.name ?? field.name} = ${field.tag}`;
     const special = (name: string, text: string | undefined, isString: boolean) => {
@@ -226,14 +226,14 @@ class Writer {
   }
 
   extends(elements: readonly ExtendElement[], scope: string): string[] {
-    const written = this.isBare ? [] : this.normal?.extends(elements, scope) ?? elements;
+    const written = this.isBare ? [] : this.normalizer?.extends(elements, scope) ?? elements;
     return written.flatMap(({ name, fields }) => {
       return block(`extend ${name}`, fields.flatMap((field) => this.field(field, scope)));
     });
   }
 
   enum(head: string, type: EnumElement, scope: string): string[] {
-    const values = this.normal?.enumValues(type.values) ?? type.values;
+    const values = this.normalizer?.enumValues(type.values) ?? type.values;
     // An enum body has no blank lines.
     return block(head, [
       ...this.reserved(type.reserved, ENUM_VALUE_MAX),
@@ -254,7 +254,7 @@ class Writer {
 
   rpc(rpc: RpcElement, scope: string): string[] {
     const write = (type: string, isStream: boolean) => {
-      return `(${isStream ? "stream " : ""}${this.normal?.typeName(type, scope) ?? type})`;
+      return `(${isStream ? "stream " : ""}${this.normalizer?.typeName(type, scope) ?? type})`;
     };
     const request = write(rpc.request, rpc.isRequestStream);
     const text = `rpc ${rpc.name} ${request} returns ${write(rpc.response, rpc.isResponseStream)}`;

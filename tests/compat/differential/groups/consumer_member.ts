@@ -4,7 +4,7 @@ import {
   type ConsumerGroupHeartbeatRequest,
 } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
 import { ConsumerGroupDescribe } from "../../../../protocol/messages/69_consumer_group_describe.ts";
-import { pause } from "../../../support/pause.ts";
+import { sleep } from "../../../support/pause.ts";
 import type { ScenarioClient, SendOptions } from "../scenario.ts";
 import { TOPIC_A } from "./setup.ts";
 
@@ -130,7 +130,7 @@ export async function untilAssigned(member: ConsumerMember, wanted: number): Pro
   const count = () => member.assigned.reduce((sum, { partitions }) => sum + partitions.length, 0);
   for (let attempt = 0; count() !== wanted && attempt < ATTEMPTS_MAX; attempt++) {
     await member.poll();
-    await pause(POLL_INTERVAL_MS);
+    await sleep(POLL_INTERVAL_MS);
   }
 }
 

@@ -2,7 +2,7 @@
 import { FindCoordinator } from "../../../../protocol/messages/10_find_coordinator.ts";
 import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups.ts";
 import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
-import { pause } from "../../../support/pause.ts";
+import { sleep } from "../../../support/pause.ts";
 import type { Target } from "../target.ts";
 import { createTopic } from "../topics_setup.ts";
 import { OFFSETS_PARTITIONS } from "./node_configs.ts";
@@ -33,7 +33,7 @@ export async function until(
 ): Promise<void> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     if (await condition()) return;
-    await pause(POLL_INTERVAL_MS);
+    await sleep(POLL_INTERVAL_MS);
   }
   throw new Error(`${target.name}: ${what}`);
 }

@@ -9,7 +9,7 @@ import {
   PermissionType,
   ResourceType,
 } from "../../../../security/acl.ts";
-import { type AclDraft, makeAcl } from "../../../../security/testing/acls.ts";
+import { type AclDraft, createAcl } from "../../../../security/testing/acls.ts";
 import { until } from "../dynamic_configs.ts";
 import type { Target } from "../target.ts";
 import type { User } from "./setup.ts";
@@ -36,7 +36,7 @@ export class AclRounds {
     const mark = `round-${this.round++}`;
     const marked: AclDraft = { name: mark, user: "nobody" };
     const creations = [...drafts, marked].map((draft) => {
-      const { id: _, patternType, ...acl } = makeAcl("", { user: this.user, ...draft });
+      const { id: _, patternType, ...acl } = createAcl("", { user: this.user, ...draft });
       return { ...acl, resourcePatternType: patternType };
     });
     const { results } = await this.admin.get(CreateAcls, 3, { creations });

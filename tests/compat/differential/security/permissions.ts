@@ -4,7 +4,7 @@ import { Metadata } from "../../../../protocol/messages/03_metadata.ts";
 import { CreateAcls } from "../../../../protocol/messages/30_create_acls.ts";
 import type { Draft, Message } from "../../../../protocol/schema/schema.ts";
 import { CLUSTER_NAME } from "../../../../security/acl.ts";
-import { type AclDraft, makeAcl } from "../../../../security/testing/acls.ts";
+import { type AclDraft, createAcl } from "../../../../security/testing/acls.ts";
 import { until } from "../dynamic_configs.ts";
 import type { Target } from "../target.ts";
 import { deleteTopics } from "../topics_setup.ts";
@@ -39,7 +39,7 @@ const ACLS: readonly AclDraft[] = [
 async function prepare(admin: Target): Promise<Map<string, string>> {
   const ids = await createResources(admin);
   const creations = ACLS.map((draft) => {
-    const { id: _, patternType, ...acl } = makeAcl("", { user: "bob", ...draft });
+    const { id: _, patternType, ...acl } = createAcl("", { user: "bob", ...draft });
     return { ...acl, resourcePatternType: patternType };
   });
   await admin.get(CreateAcls, 3, { creations });

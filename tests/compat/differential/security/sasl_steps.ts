@@ -8,8 +8,11 @@ import { ApiVersions } from "../../../../protocol/messages/18_api_versions.ts";
 import { SaslAuthenticate } from "../../../../protocol/messages/36_sasl_authenticate.ts";
 import { CreateDelegationToken } from "../../../../protocol/messages/38_create_delegation_token.ts";
 import { systemRandom } from "../../../../lib/random.ts";
-import { type ClientLogin, logInAt } from "../../../../security/sasl/client_login.ts";
-import { LoginRefusedError } from "../../../../security/sasl/exchange.ts";
+import {
+  authenticateClient,
+  type SaslCredentials,
+} from "../../../../security/sasl/client_login.ts";
+import { SaslAuthenticationError } from "../../../../security/sasl/exchange.ts";
 import { bytesOf } from "./sasl_messages.ts";
 
 /** One client step. Returns a summary of the response. */
@@ -29,13 +32,13 @@ export const authenticate = (text: string, version = 2): Step => async (connecti
 };
 
 /** Runs a complete authentication. Returns whether the session expires, or the error message. */
-export const authenticateWith = (login: ClientLogin): Step => async (connection) => {
+export const authenticateWith = (login: SaslCredentials): Step => async (connection) => {
   try {
-    return await logInAt(connection, login, systemRandom) > 0
+    return await authenticateClient(connection, login, systemRandom) > 0
       ? "session expires"
       : "session does not expire";
   } catch (error) {
-    if (error instanceof LoginRefusedError) return error.message;
+    if (error instanceof SaslAuthenticationError) return error.message;
     throw error;
   }
 };

@@ -2,7 +2,7 @@
  * Broker configs for authentication and authorization, and a helper that runs test cases as a user.
  */
 import { systemRandom } from "../../../../lib/random.ts";
-import { type ClientLogin } from "../../../../security/sasl/client_login.ts";
+import { type SaslCredentials } from "../../../../security/sasl/client_login.ts";
 import { secureConnect } from "../../../../security/secure_connect.ts";
 import { Target } from "../target.ts";
 
@@ -44,8 +44,12 @@ export async function asUser(
   run: (target: Target) => Promise<void>,
 ): Promise<void> {
   const { name, host, port, controllerPort } = target;
-  const login: ClientLogin = { mechanism: "PLAIN", user, password: passwordOf(user) };
-  const connect = secureConnect(Deno.connect, { tls: null, login: () => login }, systemRandom);
+  const login: SaslCredentials = { mechanism: "PLAIN", user, password: passwordOf(user) };
+  const connect = secureConnect(
+    Deno.connect,
+    { tls: null, credentials: () => login },
+    systemRandom,
+  );
   const userTarget = new Target(name, host, port, controllerPort, connect);
   try {
     await run(userTarget);

@@ -1,5 +1,5 @@
 /** The operator's admin requests. They use the same client as the commands, on the simulated network. */
-import { ClusterClient, mayPass, requireNoError } from "../../../../client/cluster.ts";
+import { ClusterClient, isRetriableError, requireNoError } from "../../../../client/cluster.ts";
 import { ErrorCode } from "../../../../protocol/errors.ts";
 import { CreateTopics } from "../../../../protocol/messages/19_create_topics.ts";
 import { ElectLeaders } from "../../../../protocol/messages/43_elect_leaders.ts";
@@ -32,7 +32,9 @@ export class Admin {
     try {
       return await command(client);
     } catch (error) {
-      if (!mayPass(error)) throw new InvariantViolationError(`an admin command failed: ${error}`);
+      if (!isRetriableError(error)) {
+        throw new InvariantViolationError(`an admin command failed: ${error}`);
+      }
       sim.log(`an admin command will be retried: ${error.message}`);
       return null;
     }
@@ -57,7 +59,7 @@ export class Admin {
       })).filter(({ partitions }) => partitions.length > 0);
       if (topicPartitions.length === 0) return true;
       const timeoutMs = ADMIN_TIMEOUT_MS;
-      await client.ask(ElectLeaders, {
+      await client.request(ElectLeaders, {
         electionType: UNCLEAN_ELECTION,
         topicPartitions,
         timeoutMs,
@@ -74,7 +76,7 @@ export async function requestTopic(
   numPartitions: number,
   replicationFactor: number,
 ): Promise<boolean> {
-  const { topics: [{ errorCode, errorMessage }] } = await client.ask(CreateTopics, {
+  const { topics: [{ errorCode, errorMessage }] } = await client.request(CreateTopics, {
     topics: [{ name, numPartitions, replicationFactor }],
     timeoutMs: ADMIN_TIMEOUT_MS,
   });

@@ -96,10 +96,10 @@ async function checkMetadata(deployment: Deployment): Promise<void> {
 /** Checks the minimum that each replica enforces, not the one that it reports. */
 function checkMinIsr({ brokers }: Deployment): void {
   for (const { id, broker } of brokers) {
-    for (const { topic, index, image, minInSync } of internalsOf(broker!).replicas.openPartitions) {
-      if (minInSync === MIN_ISR && image?.replicas.length === REPLICATION_FACTOR) continue;
+    for (const { topic, index, image, minIsr } of internalsOf(broker!).replicas.openPartitions) {
+      if (minIsr === MIN_ISR && image?.replicas.length === REPLICATION_FACTOR) continue;
       throw new InvariantViolationError(
-        `node ${id}: ${topic}-${index} has replicas ${image?.replicas} and a minimum ISR of ${minInSync}`,
+        `node ${id}: ${topic}-${index} has replicas ${image?.replicas} and a minimum ISR of ${minIsr}`,
       );
     }
   }

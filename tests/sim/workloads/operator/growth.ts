@@ -34,7 +34,7 @@ const CLUSTER_CONFIG = {
 
 /** One attempt of `cluster add-voter`. Returns whether the node is a voter. */
 async function addVoter(client: ClusterClient, voterId: number): Promise<boolean> {
-  const response = await client.ask(DescribeQuorum, {
+  const response = await client.request(DescribeQuorum, {
     topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }],
   });
   requireNoError(response.errorCode, response.errorMessage);
@@ -45,10 +45,10 @@ async function addVoter(client: ClusterClient, voterId: number): Promise<boolean
   if (replica === undefined) return false;
   if (replica.replicaDirectoryId === ZERO_UUID) {
     const featureUpdates = [{ feature: "kraft.version", maxVersionLevel: 1 }];
-    await client.ask(UpdateFeatures, { timeoutMs, featureUpdates });
+    await client.request(UpdateFeatures, { timeoutMs, featureUpdates });
     return false;
   }
-  const added = await client.ask(AddRaftVoter, {
+  const added = await client.request(AddRaftVoter, {
     clusterId: null,
     timeoutMs,
     voterId,
@@ -62,7 +62,7 @@ async function addVoter(client: ClusterClient, voterId: number): Promise<boolean
 
 /** One attempt of `cluster rebalance --replication-factor 3`. Returns whether it has finished. */
 async function replicate(client: ClusterClient, firstReplica: number): Promise<boolean> {
-  const moving = await client.ask(ListPartitionReassignments, { timeoutMs });
+  const moving = await client.request(ListPartitionReassignments, { timeoutMs });
   requireNoError(moving.errorCode, moving.errorMessage);
   if (moving.topics.length > 0) return false;
   const replicas = [firstReplica, ...VOTERS.filter((id) => id !== firstReplica)];
@@ -72,7 +72,7 @@ async function replicate(client: ClusterClient, firstReplica: number): Promise<b
       .map(({ partitionIndex }) => ({ partitionIndex, replicas })),
   })).filter(({ partitions }) => partitions.length > 0);
   if (topics.length > 0) {
-    await client.ask(AlterPartitionReassignments, { timeoutMs, topics });
+    await client.request(AlterPartitionReassignments, { timeoutMs, topics });
     return false;
   }
   await applyMinIsr(client, await planConfiguredMinIsr(client));

@@ -66,7 +66,7 @@ export function sizeOf(assignment: MemberAssignment): number {
 }
 
 /** Counts the partitions that are in both assignments. */
-export function keptOf(before: MemberAssignment, after: MemberAssignment): number {
+export function retainedCount(before: MemberAssignment, after: MemberAssignment): number {
   return [...before].reduce(
     (sum, [id, partitions]) => sum + partitions.intersection(after.get(id) ?? new Set()).size,
     0,

@@ -1,5 +1,5 @@
 /** A topic's consumers and producers, shown before it is purged or deleted. */
-import type { TopicUse } from "../../../api/topics.ts";
+import type { TopicUsage } from "../../../api/topics.ts";
 import { linkTo } from "../../router.ts";
 import { pluralize, texts } from "../../text.ts";
 import { useUnavailableText } from "../../text/unavailable.ts";
@@ -17,7 +17,7 @@ const useText = texts({
 /** At most this many groups are listed. */
 const LISTED_MAX = 5;
 
-export function UsedBy({ use }: { readonly use: TopicUse }) {
+export function UsedBy({ use }: { readonly use: TopicUsage }) {
   const text = useText();
   const outage = useUnavailableText();
   const { groups, unavailablePartitions, unavailableCoordinators } = use;

@@ -1,7 +1,7 @@
 /** Compatibility rules for arrays. */
 import type { ArrayNode, SchemaNode } from "../model.ts";
-import { below, type Comparison, type Finding } from "./comparison.ts";
-import { compareRest, compareUnevaluated } from "./rest.ts";
+import { type Comparison, type Finding, prefixPaths } from "./comparison.ts";
+import { compareAdditional, compareUnevaluated } from "./rest.ts";
 import { compareBound } from "./scalars.ts";
 
 export function compareArrays(
@@ -14,7 +14,7 @@ export function compareArrays(
     const description =
       "has a schema in the %reader schema but is unconstrained in the %writer schema";
     findings.push(
-      ...below(
+      ...prefixPaths(
         "items",
         original.items === undefined
           ? comparison.finding("SCHEMA_ADDED", "", description)
@@ -24,10 +24,10 @@ export function compareArrays(
   }
   const length = Math.max(original.prefixItems.length, update.prefixItems.length);
   for (let i = 0; i < length; i++) {
-    findings.push(...below(`items/${i}`, compareItem(comparison, original, update, i)));
+    findings.push(...prefixPaths(`items/${i}`, compareItem(comparison, original, update, i)));
   }
   findings.push(
-    ...compareRest(
+    ...compareAdditional(
       comparison,
       "additionalItems",
       original.additionalItems,

@@ -1,6 +1,6 @@
 /** Compatibility rules for `allOf`, `anyOf` and `oneOf`. */
 import type { CombinedNode, SchemaNode } from "../model.ts";
-import { below, type Comparison, type Finding } from "./comparison.ts";
+import { type Comparison, type Finding, prefixPaths } from "./comparison.ts";
 
 /** Returns the subschemas keyed by content, which removes duplicates. */
 function distinct({ identities }: Comparison, { parts }: CombinedNode): Map<string, SchemaNode> {
@@ -44,7 +44,7 @@ export function compareCombined(
   const unmatched = findUnmatched(comparison, before, after);
   if (unmatched.length > Math.max(0, before.size - after.size)) {
     const path = `${original.criterion}/${[...before.values()].indexOf(unmatched[0])}`;
-    const [reason] = below(path, closest(comparison, unmatched[0], [...after.values()]));
+    const [reason] = prefixPaths(path, closest(comparison, unmatched[0], [...after.values()]));
     const description =
       "has a subschema in the %writer schema with no compatible subschema in the %reader schema";
     const found = comparison.finding("COMBINED_TYPE_SUBSCHEMAS_CHANGED", "", description);
@@ -84,10 +84,10 @@ function findUnmatched(
    */
   function* partners(part: SchemaNode): Generator<SchemaNode> {
     const first = same.get(part);
-    if (first !== undefined && comparison.takes(part, first)) yield first;
+    if (first !== undefined && comparison.isCompatible(part, first)) yield first;
     for (const other of after.values()) {
       comparison.step();
-      if (other !== first && comparison.takes(part, other)) yield other;
+      if (other !== first && comparison.isCompatible(part, other)) yield other;
     }
   }
   for (const start of before.values()) {

@@ -15,7 +15,7 @@ import { compareEnums, compareNumbers, compareStrings } from "./scalars.ts";
  */
 interface Difference {
   readonly path: string;
-  readonly says: string;
+  readonly description: string;
 }
 
 /** An incompatible difference. */
@@ -65,7 +65,7 @@ interface Work {
 /** One pass over two schemas. */
 export class Comparison {
   readonly #known: Pairs = new Map();
-  readonly #underWay = new Map<SchemaNode, Set<SchemaNode>>();
+  readonly #inProgress = new Map<SchemaNode, Set<SchemaNode>>();
   #depth = 0;
   /** Whether a pair was assumed to be compatible while its comparison was still in progress. */
   wasOptimistic = false;
@@ -87,7 +87,7 @@ export class Comparison {
     const known = this.#known.get(original)?.get(update);
     if (known !== undefined) return known;
     this.step();
-    const inProgress = getOrAdd(this.#underWay, original, () => new Set<SchemaNode>());
+    const inProgress = getOrAdd(this.#inProgress, original, () => new Set<SchemaNode>());
     if (inProgress.has(update)) {
       const found = this.before.get(original)?.get(update);
       if (found !== undefined) return found;
@@ -103,7 +103,7 @@ export class Comparison {
     return found;
   }
 
-  takes(original: SchemaNode, update: SchemaNode): boolean {
+  isCompatible(original: SchemaNode, update: SchemaNode): boolean {
     return !hasDifferentDiscriminator(targetOf(original), targetOf(update)) &&
       this.compare(original, update).length === 0;
   }
@@ -117,9 +117,7 @@ export class Comparison {
 
   /** Returns a finding, or none if the policy allows this kind of difference. */
   finding(kind: string, path: string, description: string): readonly Finding[] {
-    return this.policy === "LENIENT" && LENIENT.has(kind)
-      ? NONE
-      : [{ kind, path, says: description }];
+    return this.policy === "LENIENT" && LENIENT.has(kind) ? NONE : [{ kind, path, description }];
   }
 
   /** Returns the incompatible pairs and their count. */
@@ -137,10 +135,10 @@ export class Comparison {
   #compareKinds(original: SchemaNode, update: SchemaNode): readonly Finding[] {
     if (update.kind === "combined" && original.kind !== "combined") {
       const isChoice = update.criterion !== "allOf" || update.parts.length === 1;
-      if (isChoice && update.parts.some((part) => this.takes(original, part))) return NONE;
+      if (isChoice && update.parts.some((part) => this.isCompatible(original, part))) return NONE;
     } else if (original.kind === "combined" && update.kind !== "combined") {
       const isProduct = original.criterion === "allOf" || original.parts.length === 1;
-      if (isProduct && original.parts.some((part) => this.takes(part, update))) return NONE;
+      if (isProduct && original.parts.some((part) => this.isCompatible(part, update))) return NONE;
     }
     if (original.kind === "never" || update.kind === "any") return NONE;
     if (original.kind !== update.kind) {
@@ -171,7 +169,7 @@ export class Comparison {
       }
       case "not": {
         // The set of forbidden values may only shrink.
-        if (this.takes((update as typeof original).not, original.not)) return NONE;
+        if (this.isCompatible((update as typeof original).not, original.not)) return NONE;
         return this.finding(
           "NOT_TYPE_EXTENDED",
           "not",
@@ -243,7 +241,7 @@ function typeNameOf(node: SchemaNode): string {
 }
 
 /** Prepends a segment to the paths of the findings. */
-export function below(step: string, findings: readonly Finding[]): readonly Finding[] {
+export function prefixPaths(step: string, findings: readonly Finding[]): readonly Finding[] {
   const move = <T extends Difference>(difference: T): T => {
     return { ...difference, path: difference.path === "" ? step : `${step}/${difference.path}` };
   };

@@ -3,8 +3,8 @@
  * partially open.
  */
 import type { ObjectNode, SchemaNode } from "../model.ts";
-import { below, type Comparison, type Finding } from "./comparison.ts";
-import { compareRest, compareUnevaluated } from "./rest.ts";
+import { type Comparison, type Finding, prefixPaths } from "./comparison.ts";
+import { compareAdditional, compareUnevaluated } from "./rest.ts";
 import { compareBound } from "./scalars.ts";
 
 export function compareObjects(
@@ -20,13 +20,13 @@ export function compareObjects(
   for (const name of names) {
     comparison.step();
     findings.push(
-      ...below(`properties/${name}`, compareProperty(comparison, original, update, name)),
+      ...prefixPaths(`properties/${name}`, compareProperty(comparison, original, update, name)),
     );
   }
   return [
     ...findings,
     ...compareDependencies(comparison, original, update),
-    ...compareRest(
+    ...compareAdditional(
       comparison,
       "additionalProperties",
       original.additionalProperties,
@@ -180,8 +180,9 @@ function compareDependencies(
   for (const [name, after] of update.dependentSchemas) {
     const before = original.dependentSchemas.get(name);
     const path = `dependencies/${name}`;
-    if (before !== undefined) findings.push(...below(path, comparison.compare(before, after)));
-    else {
+    if (before !== undefined) {
+      findings.push(...prefixPaths(path, comparison.compare(before, after)));
+    } else {
       const description =
         "has a dependent schema in the %reader schema but not in the %writer schema";
       findings.push(...comparison.finding("DEPENDENCY_SCHEMA_ADDED", path, description));

@@ -1,13 +1,13 @@
 /** Compatibility rules for additional and unevaluated properties and items. */
 import type { SchemaNode } from "../model.ts";
-import { below, type Comparison, type Finding } from "./comparison.ts";
+import { type Comparison, type Finding, prefixPaths } from "./comparison.ts";
 import { kindOf } from "./scalars.ts";
 
 /**
  * Compares `additionalProperties` or `additionalItems`. False allows none, and undefined allows
  * any.
  */
-export function compareRest(
+export function compareAdditional(
   comparison: Comparison,
   keyword: string,
   original: SchemaNode | false | undefined,
@@ -18,7 +18,7 @@ export function compareRest(
     const description = "are allowed by the %writer schema but not by the %reader schema";
     return comparison.finding(`${kindOf(keyword)}_REMOVED`, keyword, description);
   }
-  if (original !== undefined) return below(keyword, comparison.compare(original, update));
+  if (original !== undefined) return prefixPaths(keyword, comparison.compare(original, update));
   const description =
     "have a schema in the %reader schema but are unconstrained in the %writer schema";
   return comparison.finding(`${kindOf(keyword)}_NARROWED`, keyword, description);
@@ -37,7 +37,7 @@ export function compareUnevaluated(
     return comparison.finding(`${kindOf(keyword)}_REMOVED`, keyword, description);
   }
   if (original !== undefined && (original.kind !== "any" || update.kind === "any")) {
-    return below(keyword, comparison.compare(original, update));
+    return prefixPaths(keyword, comparison.compare(original, update));
   }
   const description =
     "have a schema in the %reader schema but are unconstrained in the %writer schema";

@@ -4,7 +4,7 @@ import { SchemaDataError } from "../../parsed_schema.ts";
 import { createDataRegistry } from "./data_registry.ts";
 import type { FileElement, MessageElement, TypeElement } from "../syntax/elements.ts";
 import { readJsonMessage } from "./json_input.ts";
-import { knownFile } from "../known_types.ts";
+import { builtInFile } from "../known_types.ts";
 import {
   BinaryReader,
   BinaryWriter,
@@ -32,7 +32,7 @@ function messagesIn(types: readonly TypeElement[]): readonly MessageElement[] {
  * Returns the file that defines the messages. A file that contains only one public import delegates
  * to it.
  */
-export function homeFile(
+export function definingFile(
   file: FileElement,
   references: ReadonlyMap<string, FileElement>,
 ): FileElement {
@@ -40,7 +40,7 @@ export function homeFile(
   const isEmpty = [types, imports, services, extensions].every((elements) => elements.length === 0);
   if (!isEmpty || publicImports.length !== 1) return file;
   const [path] = publicImports;
-  return references.get(path) ?? knownFile(path) ?? file;
+  return references.get(path) ?? builtInFile(path) ?? file;
 }
 
 /** The message indexes of the wire format by full name, in declaration order and without map entries. */
@@ -61,19 +61,19 @@ export function messageIndexes(file: FileElement): Map<string, readonly number[]
 /** Encodes and decodes the messages of one file. */
 export class ProtobufData {
   readonly #registry: Registry;
-  readonly #home: FileElement;
+  readonly #definingFile: FileElement;
   readonly #shapes: ProtobufShapes;
   #indexes: ReadonlyMap<string, readonly number[]> | undefined;
 
   /** `references` is keyed by import path. */
   constructor(types: Types, references: ReadonlyMap<string, FileElement>) {
-    this.#home = homeFile(types.file, references);
+    this.#definingFile = definingFile(types.file, references);
     this.#registry = translateErrors(() => createDataRegistry(types, references));
     this.#shapes = new ProtobufShapes(this.#registry);
   }
 
   #message(indexes: readonly number[]): DescMessage {
-    let { types } = this.#home;
+    let { types } = this.#definingFile;
     const names: string[] = [];
     for (const index of indexes) {
       const message = messagesIn(types)[index];
@@ -83,14 +83,14 @@ export class ProtobufData {
       names.push(message.name);
       types = message.types;
     }
-    const name = join(this.#home.package, ...names);
+    const name = join(this.#definingFile.package, ...names);
     const found = this.#registry.getMessage(name);
     if (found === undefined) throw new SchemaDataError(`the schema has no message ${name}`);
     return found;
   }
 
   /** Reads the message indexes, and returns the message type and the offset of its data. */
-  #begin(payload: Uint8Array): { readonly message: DescMessage; readonly start: number } {
+  #readIndexes(payload: Uint8Array): { readonly message: DescMessage; readonly start: number } {
     const reader = new BinaryReader(payload);
     const count = reader.sint32();
     if (count < 0 || count > INDEXES_MAX) {
@@ -106,7 +106,7 @@ export class ProtobufData {
    * are invalid, and to null if the schema has no messages.
    */
   messageName(payload: Uint8Array): string | null {
-    for (const find of [() => this.#begin(payload).message, () => this.#message([0])]) {
+    for (const find of [() => this.#readIndexes(payload).message, () => this.#message([0])]) {
       try {
         return translateErrors(find).typeName;
       } catch (error) {
@@ -118,7 +118,7 @@ export class ProtobufData {
 
   toJson(payload: Uint8Array): string {
     return translateErrors(() => {
-      const { message, start } = this.#begin(payload);
+      const { message, start } = this.#readIndexes(payload);
       const data = fromBinary(message, payload.subarray(start));
       const options = { registry: this.#registry, alwaysEmitImplicit: true };
       const replacer = mayContainNegativeZero(payload) ? keepNegativeZero : undefined;
@@ -127,11 +127,11 @@ export class ProtobufData {
   }
 
   jsonShape(payload: Uint8Array): JsonShape | null {
-    return this.#shapes.of(translateErrors(() => this.#begin(payload).message));
+    return this.#shapes.of(translateErrors(() => this.#readIndexes(payload).message));
   }
 
   #indexesOf(name: string): readonly number[] {
-    const all = this.#indexes ??= messageIndexes(this.#home);
+    const all = this.#indexes ??= messageIndexes(this.#definingFile);
     const indexes = all.get(name.replace(/^\./, ""));
     if (indexes !== undefined) return indexes;
     const names = [...all.keys()];

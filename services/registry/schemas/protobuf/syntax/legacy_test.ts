@@ -35,10 +35,10 @@ Deno.test("Protobuf: schemas stored by earlier versions can be looked up, used a
     );
     if (!stored.includes("required")) assertEquals([...old.fromJson("{}")], [0], line);
 
-    const { changes, answer } = registration.register("s", request, { normalize });
-    assertEquals([answer.id, answer.version], isEquivalent ? [7, 1] : [8, 2], line);
+    const { changes, response } = registration.register("s", request, { normalize });
+    assertEquals([response.id, response.version], isEquivalent ? [7, 1] : [8, 2], line);
     for (const change of changes) state.apply(change, 0);
-    assertEquals(registration.lookUp("s", request, normalize, false)?.id, answer.id, line);
+    assertEquals(registration.lookUp("s", request, normalize, false)?.id, response.id, line);
     assertEquals(state.byId(7)?.text, stored);
   }
 });
