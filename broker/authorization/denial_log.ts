@@ -96,11 +96,11 @@ export class DenialLog {
     const nowMs = this.clock.monotonic();
     const known = this.logged.peek(key);
     if (known !== undefined && nowMs - known.atMs < PERIOD_MS) {
-      known.again++;
+      known.repeats++;
       return;
     }
-    this.logged.set(key, { atMs: nowMs, again: 0 });
-    const repeats = known !== undefined && known.again > 0 ? { timesBefore: known.again } : {};
+    this.logged.set(key, { atMs: nowMs, repeats: 0 });
+    const repeats = known !== undefined && known.repeats > 0 ? { timesBefore: known.repeats } : {};
     this.logger.info("access refused", { ...fields, ...repeats });
   }
 }

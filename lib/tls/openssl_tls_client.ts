@@ -13,7 +13,7 @@ export function opensslTlsClient(library: Libssl): TlsClientEngine {
   /** Keyed by the settings as JSON. */
   const contexts = new LRUCache<string, OpensslContext>({
     max: CONTEXTS_MAX,
-    dispose: (context) => context.replaced(),
+    dispose: (context) => context.retire(),
   });
   const contextFor = (settings: TlsClientSettings) => {
     const key = JSON.stringify(settings);

@@ -315,8 +315,8 @@ export class RegistrySchemas implements ImportSchemas {
       const key = `${isKey} ${JSON.stringify(marked?.mark)}`;
       const verdict = this.verdicts.get(key) ??
         await registry.read((view) => validateSchemaUse(view, marked, { topic, isKey, strategy }));
-      if (verdict.isAlways) this.verdicts.set(key, verdict);
-      if (!verdict.isGood) throw new RejectedRecordError(verdict.message);
+      if (verdict.isCacheable) this.verdicts.set(key, verdict);
+      if (!verdict.isValid) throw new RejectedRecordError(verdict.message);
     }
   }
 }
