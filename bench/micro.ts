@@ -7,7 +7,7 @@ import { logGroups } from "./micro/log.ts";
 import { offsetGroups } from "./micro/offsets.ts";
 import { recordGroups } from "./micro/records.ts";
 import { recoveryGroups } from "./micro/recovery.ts";
-import { authorizationGroups } from "./micro/rights.ts";
+import { authorizationGroups } from "./micro/authorization.ts";
 import { type MicroResult, runGroup } from "./micro/runner.ts";
 import { table } from "./report/section.ts";
 import type { TextSection } from "./result_types.ts";

@@ -10,7 +10,7 @@ import type { Api } from "../protocol/schema/schema.ts";
 import { AddressError, ClusterClient, parseAddress, requireNoError } from "./cluster.ts";
 import { ConnectionError } from "../peers/connection.ts";
 import { FakeBroker } from "../peers/testing/fake_broker.ts";
-import { noBackoffClock } from "./testing/hurried_clock.ts";
+import { noBackoffClock } from "./testing/no_backoff_clock.ts";
 
 /** Metadata in which a topic's partitions have the given leaders. */
 function metadataOf(brokers: readonly FakeBroker[], leaders: readonly number[]) {

@@ -1,5 +1,5 @@
 /** A latency histogram with 36 bucket bounds, stored in a `CounterStore`. */
-import type { CounterStore } from "./numbers.ts";
+import type { CounterStore } from "./counter_store.ts";
 
 /** Seven bounds per decade keep the error of a quantile within 25 percent. */
 const STEPS = [1, 1.5, 2, 2.5, 3.5, 5, 7];

@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { BOUNDS_S, Durations } from "./durations.ts";
-import { CounterStore } from "./numbers.ts";
+import { CounterStore } from "./counter_store.ts";
 
 Deno.test("Durations: has 36 bounds from 100 microseconds to 10 seconds", () => {
   assertEquals(BOUNDS_S.length, 36);

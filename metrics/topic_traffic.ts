@@ -1,5 +1,5 @@
 /** Per-topic traffic counters of this broker (`BrokerTopicStats` in Kafka). */
-import { CounterStore } from "./numbers.ts";
+import { CounterStore } from "./counter_store.ts";
 
 /** The index of each counter within a topic's slots. */
 export const TRAFFIC = {

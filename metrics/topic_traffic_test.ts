@@ -1,5 +1,5 @@
 import { assertEquals } from "../lib/testing/assert.ts";
-import { CounterStore } from "./numbers.ts";
+import { CounterStore } from "./counter_store.ts";
 import { TopicTrafficRegistry } from "./topic_traffic.ts";
 
 Deno.test("TopicTraffic: updates are also added to the all-topics total", () => {

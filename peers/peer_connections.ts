@@ -14,7 +14,7 @@ import { BrokerHeartbeat } from "../protocol/messages/63_broker_heartbeat.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../protocol/schema/schema.ts";
 import { parseVersions } from "../protocol/schema/versions.ts";
 import { ReadTimeoutError } from "./connection.ts";
-import { PeerUnreachableError } from "./peer_gone.ts";
+import { PeerUnreachableError } from "./peer_unreachable_error.ts";
 
 /** The reconnect backoff after a failed connection attempt, in milliseconds. */
 const BACKOFF_MS = 50;

@@ -7,7 +7,7 @@ import { Envelope } from "../protocol/messages/58_envelope.ts";
 import type { Api } from "../protocol/schema/schema.ts";
 import { ReadTimeoutError } from "./connection.ts";
 import { type PeerConnection, PeerConnections } from "./peer_connections.ts";
-import { PeerUnreachableError } from "./peer_gone.ts";
+import { PeerUnreachableError } from "./peer_unreachable_error.ts";
 
 /** Responds only when the test calls `respond()`. */
 class TestConnection {

@@ -10,7 +10,7 @@ import { type FileSystem, isOutOfDescriptors } from "../lib/fs/files.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
 import { SerialQueue } from "../lib/async/serial_queue.ts";
 import type { Random } from "../lib/random.ts";
-import { PeerUnreachableError } from "../peers/peer_gone.ts";
+import { PeerUnreachableError } from "../peers/peer_unreachable_error.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import type { ElectionState, QuorumEffect, QuorumEvent } from "./consensus/effects.ts";
 import type {

@@ -13,7 +13,7 @@ import {
   authenticateClient,
   type SaslCredentials,
   type SaslTransport,
-} from "./sasl/client_login.ts";
+} from "./sasl/client_authentication.ts";
 
 export interface ClientSecurity {
   /** Null for a plaintext connection. */

@@ -1,5 +1,5 @@
 /** A node's components for communicating with the active controller, which may be this node. */
-import { BrokerHeartbeatManager } from "../cluster/controller/broker_watch.ts";
+import { BrokerHeartbeatManager } from "../cluster/controller/broker_heartbeat_manager.ts";
 import { PeriodicWork } from "../cluster/controller/periodic_work.ts";
 import { isActive } from "../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";

@@ -11,7 +11,7 @@ import { every, type Timer } from "../lib/async/clock.ts";
 import type { Socket } from "../lib/net/sockets.ts";
 import type { MetadataRecord } from "../protocol/metadata_records/mod.ts";
 import { Authorizer } from "../security/authorizer.ts";
-import { DirectAuthenticator } from "../security/direct_logins.ts";
+import { DirectAuthenticator } from "../security/direct_authenticator.ts";
 import { initialUserRecords, parseInitialUsers } from "../security/initial_users.ts";
 import { HashQueue } from "../security/sasl/hash_queue.ts";
 import type { MechanismSources } from "../security/sasl/mechanisms.ts";

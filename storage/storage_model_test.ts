@@ -9,7 +9,7 @@ import { assert, assertEquals } from "../lib/testing/assert.ts";
 import { fc } from "../lib/testing/fast_check.ts";
 import { CLEANING_FAULTS } from "./testing/model/cleaning_faults.ts";
 import { LOG_FAULTS } from "./testing/model/log_faults.ts";
-import { type Counts, type Fault, ModeledNode } from "./testing/model/modelled_node.ts";
+import { type Counts, type Fault, ModeledNode } from "./testing/model/modeled_node.ts";
 import { LOGS, startConfig, type Step, step } from "./testing/model/steps.ts";
 
 const RUNS_MIN = 100;

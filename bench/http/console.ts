@@ -5,7 +5,7 @@
 import { commitOffsets } from "../../client/admin/group_offsets.ts";
 import { LatencyProbe } from "../../tests/support/load/latency_probe.ts";
 import { type Browser, findBrowser, openBrowser, type Page } from "../../tests/web/browser.ts";
-import { cpuSeconds } from "../brokers/process_use.ts";
+import { cpuSeconds } from "../brokers/process_usage.ts";
 import { fillTopic } from "../loads/fill_topic.ts";
 import { GIB, type Part, scaled, sleep } from "../parts/part.ts";
 import { ProgramError } from "../programs.ts";

@@ -4,7 +4,7 @@
 import { Producer } from "../../client/producer/producer.ts";
 import { encodeChange } from "../../services/registry/core/records.ts";
 import { SCHEMAS_TOPIC } from "../../services/registry/store/schemas_topic.ts";
-import { cpuSeconds } from "../brokers/process_use.ts";
+import { cpuSeconds } from "../brokers/process_usage.ts";
 import { type Part, scaled } from "../parts/part.ts";
 import { below, Results } from "../results.ts";
 import { BACKGROUND_NOTE, elapsedMs, type HttpNode, withHttpNodes } from "./http_node.ts";

@@ -7,7 +7,7 @@ import { awaitWithTimeout, systemClock } from "../../lib/async/clock.ts";
 import { joinPath } from "../../lib/fs/files.ts";
 import { CreateAcls } from "../../protocol/messages/30_create_acls.ts";
 import { Broker, freePort } from "../brokers/broker.ts";
-import { memoryUsage } from "../brokers/process_use.ts";
+import { memoryUsage } from "../brokers/process_usage.ts";
 import { PROJECT, takhin } from "../brokers/takhin.ts";
 import { MIB, sleep } from "../parts/part.ts";
 import { ProgramError, run } from "../programs.ts";

@@ -2,7 +2,7 @@
 import { WireClient } from "../../tests/support/wire_client.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { readTestText, testdataPath } from "../../lib/testing/testdata.ts";
-import { authenticateClient } from "../../security/sasl/client_login.ts";
+import { authenticateClient } from "../../security/sasl/client_authentication.ts";
 import type { Configs } from "../brokers/broker.ts";
 
 export const HOST = "127.0.0.1";

@@ -3,7 +3,7 @@
  * startup and idle CPU.
  */
 import { BrokerCluster } from "../brokers/cluster.ts";
-import { cpuSeconds, memoryUsage } from "../brokers/process_use.ts";
+import { cpuSeconds, memoryUsage } from "../brokers/process_usage.ts";
 import { endToEnd } from "../loads/generator.ts";
 import { producerPerformance } from "../loads/performance_tools.ts";
 import { atLeastOfKafka, atMostOfKafka, type Figure, Results } from "../results.ts";

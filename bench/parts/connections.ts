@@ -1,6 +1,6 @@
 /** Measures the memory cost of an idle connection. */
 import { type BareServer, withBareServer } from "../brokers/bare.ts";
-import { memoryUsage } from "../brokers/process_use.ts";
+import { memoryUsage } from "../brokers/process_usage.ts";
 import { withIdleConnections } from "../loads/generator.ts";
 import { below, type Figure, RAW, Results } from "../results.ts";
 import { inRoundsWithFreshBrokers, type Part, sleep } from "./part.ts";

@@ -1,5 +1,5 @@
 /** Measures the cost of many consumer groups whose members only send heartbeats. */
-import { cpuSeconds, memoryUsage } from "../brokers/process_use.ts";
+import { cpuSeconds, memoryUsage } from "../brokers/process_usage.ts";
 import { withGroups } from "../loads/group_members.ts";
 import { below, Results } from "../results.ts";
 import { type Part, scaled, withBrokers } from "./part.ts";

@@ -1,6 +1,6 @@
 /** Compares produce throughput with the runtime's limits: raw writes to a socket and to a file. */
 import { withBareServer } from "../brokers/bare.ts";
-import { fillPageCache } from "../free_memory.ts";
+import { fillPageCache } from "../page_cache.ts";
 import { flood, produceClosedLoop } from "../loads/generator.ts";
 import { RAW, Results } from "../results.ts";
 import { rawAppend } from "../storage/raw.ts";

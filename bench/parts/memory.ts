@@ -1,6 +1,6 @@
 /** Measures a broker's resident memory when idle, and while clients produce and consume 1 GB. */
 import type { Broker } from "../brokers/broker.ts";
-import { memoryUsage } from "../brokers/process_use.ts";
+import { memoryUsage } from "../brokers/process_usage.ts";
 import { kcatConsume } from "../loads/kcat.ts";
 import { producerPerformance } from "../loads/performance_tools.ts";
 import { atMostOfKafka, Results, type Target } from "../results.ts";

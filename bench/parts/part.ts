@@ -5,7 +5,7 @@
 import { joinPath } from "../../lib/fs/files.ts";
 import { Broker, type BrokerKind } from "../brokers/broker.ts";
 import type { Kafka } from "../brokers/kafka.ts";
-import { cpuSeconds } from "../brokers/process_use.ts";
+import { cpuSeconds } from "../brokers/process_usage.ts";
 import type { Results } from "../results.ts";
 
 export interface PartContext {

@@ -1,5 +1,5 @@
 /** Measures the time and memory needed to create a topic with 1,000 partitions. */
-import { memoryUsage } from "../brokers/process_use.ts";
+import { memoryUsage } from "../brokers/process_usage.ts";
 import { Results } from "../results.ts";
 import { inRounds, type Part, withBrokers } from "./part.ts";
 

@@ -1,6 +1,6 @@
 /** Measures producer throughput and the broker's CPU cost. */
 import type { Broker } from "../brokers/broker.ts";
-import { fillPageCache } from "../free_memory.ts";
+import { fillPageCache } from "../page_cache.ts";
 import { type ProducerLoad, producerPerformance } from "../loads/performance_tools.ts";
 import { rdkafkaProduce, requireRdkafka } from "../loads/rdkafka.ts";
 import { atLeastOfKafka, atMostOfKafka, Results } from "../results.ts";

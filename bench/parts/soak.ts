@@ -3,7 +3,7 @@
  * throughput.
  */
 import type { Broker } from "../brokers/broker.ts";
-import { memoryUsage, stealSeconds } from "../brokers/process_use.ts";
+import { memoryUsage, stealSeconds } from "../brokers/process_usage.ts";
 import { endToEnd } from "../loads/generator.ts";
 import { producerPerformance } from "../loads/performance_tools.ts";
 import { below, median, Results, TAKHIN } from "../results.ts";

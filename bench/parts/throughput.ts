@@ -1,5 +1,5 @@
 /** Measures throughput by record size, batch size, partition count and connection count. */
-import { fillPageCache } from "../free_memory.ts";
+import { fillPageCache } from "../page_cache.ts";
 import { produceClosedLoop } from "../loads/generator.ts";
 import { Results } from "../results.ts";
 import { inRounds, type Load, type Part, scaledTime, selectedLoads, withBrokers } from "./part.ts";

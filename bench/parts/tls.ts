@@ -1,6 +1,6 @@
 /** Runs the Java workloads of `produce` and `consume` over TLS. */
 import { testdataPath } from "../../lib/testing/testdata.ts";
-import { fillPageCache } from "../free_memory.ts";
+import { fillPageCache } from "../page_cache.ts";
 import { consumerPerformance, producerPerformance } from "../loads/performance_tools.ts";
 import { atLeastOfKafka, atMostOfKafka, Results } from "../results.ts";
 import { overTls } from "./over_tls.ts";

@@ -1,6 +1,6 @@
 /** Measures the cost of 1,000 topics, and the throughput when producing to all of them. */
 import type { Broker } from "../brokers/broker.ts";
-import { memoryUsage } from "../brokers/process_use.ts";
+import { memoryUsage } from "../brokers/process_usage.ts";
 import { produceClosedLoop } from "../loads/generator.ts";
 import { atLeastOfKafka, atMostOfKafka, Results } from "../results.ts";
 import {

@@ -1,5 +1,5 @@
 /** Three nodes with many partitions, on disk and with default timeouts: latency, idle CPU, failover and restarts. */
-import { cpuSeconds, memoryUsage } from "../brokers/process_use.ts";
+import { cpuSeconds, memoryUsage } from "../brokers/process_usage.ts";
 import { PROJECT, takhin } from "../brokers/takhin.ts";
 import { MIB, sleep } from "../parts/part.ts";
 import { ProgramError } from "../programs.ts";

@@ -22,7 +22,11 @@ import {
 } from "../../protocol/messages/36_sasl_authenticate.ts";
 import type { Draft, Message } from "../../protocol/schema/schema.ts";
 import { parseVersions } from "../../protocol/schema/versions.ts";
-import { type SaslMechanism, SaslServerAuthenticator, type Session } from "../../security/login.ts";
+import {
+  type SaslMechanism,
+  SaslServerAuthenticator,
+  type Session,
+} from "../../security/sasl_server_authenticator.ts";
 import { redactSecrets } from "../../security/redact.ts";
 import { IllegalSaslStateError, SaslAuthenticationError } from "../../security/sasl/exchange.ts";
 import type { Client } from "../network/client.ts";

@@ -14,7 +14,10 @@ import {
 } from "../../protocol/messages/50_describe_user_scram_credentials.ts";
 import { AlterUserScramCredentials } from "../../protocol/messages/51_alter_user_scram_credentials.ts";
 import type { Draft } from "../../protocol/schema/schema.ts";
-import { authenticateClient, type SaslCredentials } from "../../security/sasl/client_login.ts";
+import {
+  authenticateClient,
+  type SaslCredentials,
+} from "../../security/sasl/client_authentication.ts";
 import { SaslAuthenticationError } from "../../security/sasl/exchange.ts";
 import { plainMessage } from "../../security/sasl/plain.ts";
 import { saltPassword, SCRAM_SHA_256 } from "../../security/sasl/scram_keys.ts";

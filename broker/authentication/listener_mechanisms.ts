@@ -3,8 +3,8 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import type { HttpMechanisms } from "../../security/direct_logins.ts";
-import type { SaslMechanism } from "../../security/login.ts";
+import type { HttpMechanisms } from "../../security/direct_authenticator.ts";
+import type { SaslMechanism } from "../../security/sasl_server_authenticator.ts";
 import {
   logMechanismWarnings,
   type MechanismSources,

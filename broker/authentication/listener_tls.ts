@@ -10,7 +10,10 @@ import { TlsServer } from "../../lib/tls/tls_server.ts";
 import { TlsError, type TlsSettings } from "../../lib/tls/tls_settings.ts";
 import { type NameMapper, nameMapper } from "../../security/certificate_names.ts";
 import { userNamed } from "../../security/principal.ts";
-import { certificateExpiryMs, certificateWarnings } from "../../security/tls/concerns.ts";
+import {
+  certificateExpiryMs,
+  certificateWarnings,
+} from "../../security/tls/certificate_warnings.ts";
 import { type ClientAuth, readTlsSettings, type TlsSource } from "../../security/tls/settings.ts";
 import { subjectOf } from "../../security/tls/subject.ts";
 import { advertisedHost } from "../network/advertised_address.ts";

@@ -2,7 +2,7 @@ import { STRIMZI_LOGIN, STRIMZI_VALIDATOR } from "../../config/sasl_classes.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { systemClock } from "../../lib/async/clock.ts";
 import { systemRandom } from "../../lib/random.ts";
-import { authenticateClient } from "../../security/sasl/client_login.ts";
+import { authenticateClient } from "../../security/sasl/client_authentication.ts";
 import { SaslAuthenticationError } from "../../security/sasl/exchange.ts";
 import { unsecuredToken } from "../../security/sasl/token_source.ts";
 import { IdentityProvider, jwksOf, SigningKey } from "../../security/testing/identity_provider.ts";

@@ -6,7 +6,7 @@ import { javaAddress } from "../../lib/net/ip_address.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { AclOperation, CLUSTER_NAME, ResourceType } from "../../security/acl.ts";
 import type { Authorizer } from "../../security/authorizer.ts";
-import type { Session } from "../../security/login.ts";
+import type { Session } from "../../security/sasl_server_authenticator.ts";
 import { principalText } from "../../security/principal.ts";
 import { REVOCATION_GRACE_MS, REVOCATION_POLL_MS } from "../../security/revocations.ts";
 import type { RevocationCheck } from "../../security/sasl/exchange.ts";

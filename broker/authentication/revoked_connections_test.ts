@@ -13,7 +13,7 @@ import { ExpireDelegationToken } from "../../protocol/messages/40_expire_delegat
 import { AlterUserScramCredentials } from "../../protocol/messages/51_alter_user_scram_credentials.ts";
 import { DescribeCluster } from "../../protocol/messages/60_describe_cluster.ts";
 import { userNamed } from "../../security/principal.ts";
-import { authenticateClient } from "../../security/sasl/client_login.ts";
+import { authenticateClient } from "../../security/sasl/client_authentication.ts";
 import { SaslAuthenticationError } from "../../security/sasl/exchange.ts";
 import { Client } from "../network/client.ts";
 import { nodeClientId } from "../lifecycle/node_client_id.ts";

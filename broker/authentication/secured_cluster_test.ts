@@ -4,7 +4,7 @@ import { systemRandom } from "../../lib/random.ts";
 import { readTestText } from "../../lib/testing/testdata.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
-import { authenticateClient } from "../../security/sasl/client_login.ts";
+import { authenticateClient } from "../../security/sasl/client_authentication.ts";
 import { batchOf, produceBatch } from "../../tests/support/wire_records.ts";
 import { TestBroker } from "../../tests/support/test_broker.ts";
 import { TestCluster } from "../../tests/support/test_cluster.ts";

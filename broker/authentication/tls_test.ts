@@ -6,7 +6,7 @@ import { systemRandom } from "../../lib/random.ts";
 import { readTestText, testdataPath } from "../../lib/testing/testdata.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
-import { authenticateClient } from "../../security/sasl/client_login.ts";
+import { authenticateClient } from "../../security/sasl/client_authentication.ts";
 import { batchOfSize, fetchPartitions, produceBatch } from "../../tests/support/wire_records.ts";
 import { ScrapedMetrics } from "../../tests/support/scraped_metrics.ts";
 import { type Configs, createTopic, TestBroker } from "../../tests/support/test_broker.ts";

@@ -6,7 +6,7 @@ import { CreateDelegationToken } from "../../protocol/messages/38_create_delegat
 import { RenewDelegationToken } from "../../protocol/messages/39_renew_delegation_token.ts";
 import { ExpireDelegationToken } from "../../protocol/messages/40_expire_delegation_token.ts";
 import { DescribeDelegationToken } from "../../protocol/messages/41_describe_delegation_token.ts";
-import { authenticateClient } from "../../security/sasl/client_login.ts";
+import { authenticateClient } from "../../security/sasl/client_authentication.ts";
 import { SaslAuthenticationError } from "../../security/sasl/exchange.ts";
 import { SecuredBroker } from "../../tests/support/secured_broker.ts";
 import { TestBroker } from "../../tests/support/test_broker.ts";

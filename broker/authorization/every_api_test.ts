@@ -3,7 +3,7 @@ import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { Api, Draft, Message } from "../../protocol/schema/schema.ts";
-import { authenticateClient } from "../../security/sasl/client_login.ts";
+import { authenticateClient } from "../../security/sasl/client_authentication.ts";
 import { API_TABLE } from "../dispatch/api_table.ts";
 import { SECURED, SecuredBroker } from "../../tests/support/secured_broker.ts";
 import { createTopic } from "../../tests/support/test_broker.ts";

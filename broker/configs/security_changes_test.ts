@@ -9,7 +9,7 @@ import { AlterConfigs } from "../../protocol/messages/33_alter_configs.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { Envelope } from "../../protocol/messages/58_envelope.ts";
 import { ANONYMOUS } from "../../security/principal.ts";
-import { authenticateClient } from "../../security/sasl/client_login.ts";
+import { authenticateClient } from "../../security/sasl/client_authentication.ts";
 import { unsecuredToken } from "../../security/sasl/token_source.ts";
 import { serializePrincipal } from "../authentication/principal_serde.ts";
 import { type Configs, TestBroker } from "../../tests/support/test_broker.ts";

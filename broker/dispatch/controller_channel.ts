@@ -4,7 +4,7 @@
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
-import { PeerUnreachableError } from "../../peers/peer_gone.ts";
+import { PeerUnreachableError } from "../../peers/peer_unreachable_error.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";

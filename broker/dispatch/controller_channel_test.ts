@@ -1,7 +1,7 @@
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { inNextIteration } from "../../lib/async/clock.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
-import { PeerUnreachableError } from "../../peers/peer_gone.ts";
+import { PeerUnreachableError } from "../../peers/peer_unreachable_error.ts";
 import { completed } from "../../protocol/codec/complete.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";

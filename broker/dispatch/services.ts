@@ -1,6 +1,6 @@
 /** The components of a running node that request handlers use. */
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
-import type { BrokerHeartbeatManager } from "../../cluster/controller/broker_watch.ts";
+import type { BrokerHeartbeatManager } from "../../cluster/controller/broker_heartbeat_manager.ts";
 import type { Controller } from "../../cluster/controller/controller.ts";
 import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { GroupCoordinator } from "../../coordinator/group/group_coordinator.ts";

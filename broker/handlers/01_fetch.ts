@@ -19,7 +19,7 @@ import {
 import type { FetchPartition, PartitionData } from "../fetch/fetch_partition.ts";
 import type { FetchResult } from "../fetch/fetch_sessions.ts";
 import { countReads, countSent, countThrottled } from "../fetch/fetch_traffic.ts";
-import { decryptReads } from "../fetch/open_reads.ts";
+import { decryptReads } from "../fetch/decrypt_reads.ts";
 import {
   type FetchParams,
   type FetchReads,

@@ -1,5 +1,5 @@
 /** API 8, OffsetCommit: commits a group's offsets (by topic ID from version 10 on). */
-import { commitFailure } from "../../coordinator/group/offsets/answers.ts";
+import { commitFailure } from "../../coordinator/group/offsets/responses.ts";
 import { resolveCommit } from "../../coordinator/group/offsets/topics.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import {

@@ -9,7 +9,7 @@ import {
   fetchResponse,
   type RequestedGroup,
   requestedGroups,
-} from "../../coordinator/group/offsets/answers.ts";
+} from "../../coordinator/group/offsets/responses.ts";
 import { resolveFetch } from "../../coordinator/group/offsets/topics.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";

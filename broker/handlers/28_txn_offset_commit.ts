@@ -3,9 +3,9 @@
  * commits.
  */
 import { GROUP_METADATA_TOPIC } from "../../coordinator/group/group_coordinator.ts";
-import { transactionalCommitFailure } from "../../coordinator/group/offsets/answers.ts";
+import { transactionalCommitFailure } from "../../coordinator/group/offsets/responses.ts";
 import { resolveTransactionalCommit } from "../../coordinator/group/offsets/topics.ts";
-import { toClientError } from "../../coordinator/runtime/told_error.ts";
+import { toClientError } from "../../coordinator/runtime/client_error.ts";
 import { ErrorCode, errorName, KafkaError } from "../../protocol/errors.ts";
 import {
   TxnOffsetCommit,

@@ -1,5 +1,5 @@
 /** The counters that a node updates as it runs. All other metrics are computed on demand. */
-import { CounterStore } from "../../metrics/numbers.ts";
+import { CounterStore } from "../../metrics/counter_store.ts";
 import { TopicTrafficRegistry } from "../../metrics/topic_traffic.ts";
 import { RequestMetrics } from "./request_metrics.ts";
 

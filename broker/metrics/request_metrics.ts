@@ -1,6 +1,6 @@
 /** Request counts, errors and latencies (Kafka's `RequestMetrics`). */
 import { Durations } from "../../metrics/durations.ts";
-import type { CounterStore } from "../../metrics/numbers.ts";
+import type { CounterStore } from "../../metrics/counter_store.ts";
 import { ERROR_CODE_MAX } from "../../protocol/errors.ts";
 import { Fetch, type FetchRequest } from "../../protocol/messages/01_fetch.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";

@@ -1,5 +1,5 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { CounterStore } from "../../metrics/numbers.ts";
+import { CounterStore } from "../../metrics/counter_store.ts";
 import { decodeBytes, encodeBytes } from "../../protocol/codec/codec.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";

@@ -19,7 +19,7 @@ import {
   MAX_COMPRESSION_ID,
 } from "../../protocol/records/compression/compression.ts";
 import type { Client } from "../network/client.ts";
-import { type TrackedMetricName, trackedMetricName } from "./kept_numbers.ts";
+import { type TrackedMetricName, trackedMetricName } from "./tracked_metrics.ts";
 import { OtlpError, readMetrics } from "./otlp_metrics.ts";
 import { type ClientSubscription, TelemetrySubscriptions } from "./subscriptions.ts";
 

@@ -20,7 +20,7 @@ import {
   AddPartitionsToTxn,
   type AddPartitionsToTxnRequest,
 } from "../../protocol/messages/24_add_partitions_to_txn.ts";
-import { type BatchEntry, RequestBatcher } from "./gathered_requests.ts";
+import { type BatchEntry, RequestBatcher } from "./request_batcher.ts";
 
 /** The transaction features that a client's request version supports. */
 export type TransactionSupport =

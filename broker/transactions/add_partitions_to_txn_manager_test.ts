@@ -12,7 +12,7 @@ import {
   AddPartitionsToTxnManager,
   type TransactionSupport,
 } from "./add_partitions_to_txn_manager.ts";
-import { FakeBrokers, nextIteration } from "./testing/asked_brokers.ts";
+import { FakeBrokers, nextIteration } from "./testing/fake_brokers.ts";
 
 /** The partitions in the transaction `here`, which this broker coordinates. */
 const LOCAL_PARTITIONS = new Map([["a", new Set([0])]]);

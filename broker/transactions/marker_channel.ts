@@ -21,7 +21,7 @@ import {
   type WriteTxnMarkersRequest,
 } from "../../protocol/messages/27_write_txn_markers.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
-import { type BatchEntry, RequestBatcher } from "./gathered_requests.ts";
+import { type BatchEntry, RequestBatcher } from "./request_batcher.ts";
 
 export interface MarkerChannelOptions {
   readonly nodeId: number;

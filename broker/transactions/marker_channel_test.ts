@@ -10,7 +10,7 @@ import { silentLog } from "../../lib/logging/log_output.ts";
 import { ErrorCode, errorName } from "../../protocol/errors.ts";
 import { WriteTxnMarkers } from "../../protocol/messages/27_write_txn_markers.ts";
 import { MarkerChannel } from "./marker_channel.ts";
-import { FakeBrokers, nextIteration } from "./testing/asked_brokers.ts";
+import { FakeBrokers, nextIteration } from "./testing/fake_brokers.ts";
 
 /**
  * The channel of broker 0. Brokers 0, 1 and 2 lead partitions 0, 1 and 2 of a topic; partition 3

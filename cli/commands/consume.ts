@@ -16,7 +16,7 @@ import {
   openTransactionWarning,
   selectedPartitions,
 } from "../records/read_options.ts";
-import { TopicReader } from "../records/reading.ts";
+import { TopicReader } from "../records/topic_reader.ts";
 import { displayText, separatorFrom } from "../format/record_text.ts";
 
 function positionFrom(args: Arguments): StartPosition {

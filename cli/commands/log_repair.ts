@@ -5,7 +5,7 @@ import { type FileLock, lockFile } from "../../lib/fs/file_lock.ts";
 import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import { LOCK_FILE } from "../../storage/manager/log_directory.ts";
 import { describeFault } from "../../storage/recovery/batch_check.ts";
-import { describeOffsets } from "../../storage/recovery/damage.ts";
+import { describeOffsets } from "../../storage/recovery/corruption.ts";
 import {
   corruptSegments,
   inspectLog,

@@ -15,7 +15,7 @@ import {
 import { startNode, type StartOptions } from "../../server/start_node.ts";
 import { MalformedFileError } from "../../storage/text_formats.ts";
 import { DirectoryUnusableError } from "../../storage/manager/log_directory.ts";
-import { CorruptLogError } from "../../storage/recovery/damage.ts";
+import { CorruptLogError } from "../../storage/recovery/corruption.ts";
 import { ExitCode } from "../command.ts";
 import { usableConfig } from "../config/options.ts";
 import { warnIfChanged } from "../config/reload.ts";

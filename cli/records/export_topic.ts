@@ -6,7 +6,7 @@ import {
   type ExportOptions,
   ExportText,
 } from "../../services/console/search/export_text.ts";
-import { searchChunk, type SearchSpec } from "../../services/console/search/piece.ts";
+import { searchChunk, type SearchSpec } from "../../services/console/search/chunk.ts";
 import { type RangeRequest, rangesOf } from "../../services/console/search/ranges.ts";
 import { TopicScan } from "../../services/console/search/topic_scan.ts";
 import { withSchemas } from "../../services/console/search/with_schemas.ts";

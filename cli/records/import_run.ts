@@ -8,7 +8,7 @@ import { ArgumentError, type Arguments, type Options } from "../../lib/text/args
 import { afterSockets, systemClock } from "../../lib/async/clock.ts";
 import { Pacer } from "../../lib/async/pacer.ts";
 import { encodingNamed, TextEncodingError } from "../../lib/text/text_encoding.ts";
-import { EventLoopYielder } from "../../lib/async/event_loop_yield.ts";
+import { EventLoopYielder } from "../../lib/async/event_loop_yielder.ts";
 import {
   type CompressionId,
   compressionId,

@@ -16,7 +16,7 @@ import { DeleteGroups } from "../../protocol/messages/42_delete_groups.ts";
 import { ConsumerGroupDescribe } from "../../protocol/messages/69_consumer_group_describe.ts";
 import { ClusterClient } from "../cluster.ts";
 import { FakeBroker } from "../../peers/testing/fake_broker.ts";
-import { noBackoffClock } from "./hurried_clock.ts";
+import { noBackoffClock } from "./no_backoff_clock.ts";
 
 const LATEST = -1;
 const EARLIEST = -2;

@@ -3,7 +3,7 @@
  * until another replica leads the partition, and is then replicated again (ADR 6).
  */
 import { MalformedFileError } from "../../storage/text_formats.ts";
-import { CorruptLogError, RepairedLogError } from "../../storage/recovery/damage.ts";
+import { CorruptLogError, RepairedLogError } from "../../storage/recovery/corruption.ts";
 import { NO_LEADER, type PartitionImage } from "../image/metadata_image.ts";
 import type { EpochEnd } from "./partition_reading.ts";
 import type { ComparedReplica } from "../replication/log_comparison.ts";

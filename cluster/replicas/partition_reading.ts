@@ -1,6 +1,6 @@
 /** Reads a partition's log for consumers and followers, and detects log divergence. */
 import { KafkaError } from "../../protocol/errors.ts";
-import { UNDEFINED_EPOCH, UNDEFINED_EPOCH_OFFSET } from "../../storage/log/leader_epochs.ts";
+import { UNDEFINED_EPOCH, UNDEFINED_EPOCH_OFFSET } from "../../storage/log/leader_epoch_cache.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { LogSlice } from "../../storage/log/log_slice.ts";
 import type { AbortedTransaction } from "../../storage/segment/transaction_index.ts";

@@ -1,7 +1,7 @@
 /** Applies fetch responses to a follower's log (`ReplicaFetcherThread` in Kafka). */
 import { KafkaError } from "../../protocol/errors.ts";
 import { BatchView, CorruptBatchError, MAGIC_V2 } from "../../protocol/records/batch.ts";
-import { UNDEFINED_EPOCH_OFFSET } from "../../storage/log/leader_epochs.ts";
+import { UNDEFINED_EPOCH_OFFSET } from "../../storage/log/leader_epoch_cache.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { EpochEnd } from "../replicas/partition_reading.ts";
 

@@ -4,7 +4,7 @@
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { every, type Timer } from "../../lib/async/clock.ts";
-import { PeerUnreachableError } from "../../peers/peer_gone.ts";
+import { PeerUnreachableError } from "../../peers/peer_unreachable_error.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
 import { isOnlineDirectory } from "../directory_ids.ts";
 import {

@@ -21,7 +21,7 @@ import { CoordinatorRuntime } from "../runtime/coordinator_runtime.ts";
 import type { CoordinatorResult, ProducerIdAndEpoch, TransactionMarker } from "../runtime/shard.ts";
 import { GroupSettings } from "./group_settings.ts";
 import { GroupShard } from "./group_shard.ts";
-import { toClientError } from "../runtime/told_error.ts";
+import { toClientError } from "../runtime/client_error.ts";
 
 export { GROUP_METADATA_TOPIC };
 

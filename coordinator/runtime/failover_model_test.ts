@@ -15,7 +15,7 @@ import { LogReplay } from "./loader.ts";
 import { PartitionRuntime } from "./partition_runtime.ts";
 import { type Entry, RegisterShard, set, TestEnvironment } from "./testing/register_shard.ts";
 import { SimulatedReplicas } from "./testing/simulated_replicas.ts";
-import { DeferredResponses } from "./waiting_answers.ts";
+import { DeferredResponses } from "./deferred_responses.ts";
 
 const NODES = 3;
 const TOPIC = "__registers";

@@ -24,7 +24,7 @@ import {
   type TransactionMarker,
 } from "./shard.ts";
 import { CoordinatorTimers } from "./timers.ts";
-import { DeferredResponses, type OnCommitted } from "./waiting_answers.ts";
+import { DeferredResponses, type OnCommitted } from "./deferred_responses.ts";
 
 /** How long a timer is postponed while the log is not writable, in milliseconds. */
 const TIMER_RETRY_MS = 500;

@@ -6,7 +6,12 @@ import type { EncodedRecord } from "../../protocol/coordinator_record.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { BatchBuilder, type BatchOptions } from "../../protocol/records/builder.ts";
 import type { TransactionContext } from "../../storage/producer/producer_checks.ts";
-import { encodeAtomic, type EncodedRecords, encodeUpTo, guaranteedCapacity } from "./batch_room.ts";
+import {
+  encodeAtomic,
+  type EncodedRecords,
+  encodeUpTo,
+  guaranteedCapacity,
+} from "./batch_capacity.ts";
 import type { CoordinatorLog } from "./coordinator_log.ts";
 import type { RuntimeEnvironment } from "./runtime_environment.ts";
 import { type CoordinatorShard, NO_PRODUCER_ID, type ProducerIdAndEpoch } from "./shard.ts";

@@ -11,7 +11,7 @@ import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Random } from "../../lib/random.ts";
 import type { KafkaError } from "../../protocol/errors.ts";
 import type { CoordinatorTimers } from "./timers.ts";
-import type { OnCommitted } from "./waiting_answers.ts";
+import type { OnCommitted } from "./deferred_responses.ts";
 
 /** The result of a command. */
 export interface CoordinatorResult<T, R = void> {

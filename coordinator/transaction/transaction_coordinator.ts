@@ -16,7 +16,7 @@ import { Compression } from "../../protocol/records/compression/compression.ts";
 import { leaderLog } from "../runtime/coordinator_log.ts";
 import { CoordinatorRuntime } from "../runtime/coordinator_runtime.ts";
 import type { CoordinatorResult, ProducerIdAndEpoch } from "../runtime/shard.ts";
-import { toClientError } from "../runtime/told_error.ts";
+import { toClientError } from "../runtime/client_error.ts";
 import { MarkerSender, type WriteMarker } from "./transaction_markers.ts";
 import type { TopicPartitions, TransactionMetadata } from "./transaction_metadata.ts";
 import { transactionFormat, type TransactionRecord } from "./transaction_record.ts";

@@ -3,7 +3,7 @@ import { httpRequest } from "../net/http_client.ts";
 import { libssl } from "./libssl.ts";
 import { OpensslTls } from "./openssl_tls.ts";
 import { opensslTlsClient } from "./openssl_tls_client.ts";
-import { permissiveLibssl } from "../testing/careless_libssl.ts";
+import { permissiveLibssl } from "../testing/permissive_libssl.ts";
 import { type CertificateCase, certificateCases } from "../testing/certificate_cases.ts";
 import { altNames, certificate } from "../testing/certificates.ts";
 import {

@@ -8,7 +8,7 @@
  */
 import type { ElectionState, QuorumEffect, QuorumEvent, QuorumLog } from "./effects.ts";
 import { ElectionTimer } from "./election_timer.ts";
-import { Fetcher, type FetcherOptions } from "./fetching.ts";
+import { Fetcher, type FetcherOptions } from "./fetcher.ts";
 import { Leadership } from "./leadership.ts";
 import {
   type FetchRequest,

@@ -6,7 +6,7 @@ import { inNextIteration } from "../../lib/async/clock.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import type { Random } from "../../lib/random.ts";
-import { PeerUnreachableError } from "../../peers/peer_gone.ts";
+import { PeerUnreachableError } from "../../peers/peer_unreachable_error.ts";
 import { decodeBytes, encodeBytes } from "../../protocol/codec/codec.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { parseVersions } from "../../protocol/schema/versions.ts";
@@ -15,7 +15,7 @@ import type { Endpoint } from "../transport/member_addresses.ts";
 import { DEFAULT_METADATA_LOG_CONFIG, type MetadataLogConfig } from "../log/metadata_log_config.ts";
 import { RaftNode } from "../raft_node.ts";
 import type { SnapshotId } from "../log/snapshot.ts";
-import { dispatchRequest } from "./answer_any.ts";
+import { dispatchRequest } from "./dispatch_request.ts";
 import { voterOptions } from "./test_voter.ts";
 
 const LISTENER = "CONTROLLER";

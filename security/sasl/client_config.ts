@@ -1,7 +1,7 @@
 /** The SASL credentials of a command, or of a node that connects to another node. */
 import type { ListenerConfig } from "../../config/listener_config.ts";
 import { hasGssapi } from "../../lib/crypto/gssapi.ts";
-import type { SaslCredentials } from "./client_login.ts";
+import type { SaslCredentials } from "./client_authentication.ts";
 import { jaasModule } from "./jaas_modules.ts";
 import { type RetrieverSources, tokenRetriever } from "./oauth/retriever.ts";
 

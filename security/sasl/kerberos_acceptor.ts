@@ -4,7 +4,7 @@
 import type { ListenerConfig } from "../../config/listener_config.ts";
 import { defaultRealm, hasGssapi, useKeytab } from "../../lib/crypto/gssapi.ts";
 import { kerberosMapper } from "../kerberos_names.ts";
-import type { SaslMechanism } from "../login.ts";
+import type { SaslMechanism } from "../sasl_server_authenticator.ts";
 import { gssapiExchange } from "./gssapi.ts";
 
 const RULES = "sasl.kerberos.principal.to.local.rules";

@@ -4,7 +4,7 @@ import type { ListenerConfig } from "../../config/listener_config.ts";
 import { SERVER_HANDLERS } from "../../config/sasl_classes.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Random } from "../../lib/random.ts";
-import type { SaslMechanism } from "../login.ts";
+import type { SaslMechanism } from "../sasl_server_authenticator.ts";
 import type { SaslExchange } from "./exchange.ts";
 import { jaasModule } from "./jaas_modules.ts";
 import { kerberosAcceptor } from "./kerberos_acceptor.ts";

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { systemRandom } from "../../lib/random.ts";
-import { authenticateClient } from "../../security/sasl/client_login.ts";
+import { authenticateClient } from "../../security/sasl/client_authentication.ts";
 import { SECURED } from "../../tests/support/secured_broker.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
 import { fetchRecords } from "../../client/consumer/reader.ts";

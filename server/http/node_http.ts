@@ -19,7 +19,7 @@ import { HttpAuthenticator } from "./authentication/authenticator.ts";
 import { Http2Server } from "./http2_server.ts";
 import { type HttpPolicy, httpPolicy } from "./http_policy.ts";
 import { type HttpRoutes, HttpServer } from "./http_server.ts";
-import { ServiceRouter } from "./mounts.ts";
+import { ServiceRouter } from "./service_router.ts";
 import { isLoopback } from "./request_origin.ts";
 import { clientRoutes, healthRoutes, metricsRoutes } from "../monitoring/routes.ts";
 import { sessionRoutes } from "./authentication/session_routes.ts";

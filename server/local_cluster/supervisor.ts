@@ -5,7 +5,7 @@
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { ChildListener, ChildNode, Launch, NodeExit } from "./child_node.ts";
-import { RestartBackoff } from "./restarts.ts";
+import { RestartBackoff } from "./restart_backoff.ts";
 
 /** The message that a node logs once it serves clients. */
 const READY = "takhin is ready";

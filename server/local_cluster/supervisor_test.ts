@@ -2,7 +2,7 @@ import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
 import type { ChildListener, NodeExit } from "./child_node.ts";
-import { ATTEMPTS_MAX } from "./restarts.ts";
+import { ATTEMPTS_MAX } from "./restart_backoff.ts";
 import { ClusterFailedError, Supervisor } from "./supervisor.ts";
 
 const READY = '{"level":"info","message":"takhin is ready"}';

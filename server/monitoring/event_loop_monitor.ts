@@ -2,7 +2,7 @@
 import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
 import { threadCpuMs } from "../../lib/os/process_usage.ts";
 import { Durations } from "../../metrics/durations.ts";
-import { CounterStore } from "../../metrics/numbers.ts";
+import { CounterStore } from "../../metrics/counter_store.ts";
 
 /** The interval at which the timer delay is sampled. */
 const TICK_MS = 100;

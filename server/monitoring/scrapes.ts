@@ -3,7 +3,7 @@ import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import type { Pacer, Steps } from "../../lib/async/pacer.ts";
 import { type Family, gauge, labels, rows, single } from "../../metrics/family.ts";
 import { MetricsText, type TextFormat } from "../../metrics/metrics_text.ts";
-import { SeriesLimiter } from "../../metrics/series_room.ts";
+import { SeriesLimiter } from "../../metrics/series_limiter.ts";
 import {
   brokerFamilies,
   controllerFamilies,

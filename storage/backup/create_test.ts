@@ -12,7 +12,7 @@ import { writePartitionMetadata } from "../text_formats.ts";
 import { SnapshotError } from "./create.ts";
 import { CorruptPartitionError } from "./trim_partition.ts";
 import { readManifest } from "./manifest.ts";
-import { linkedAndCopied, LiveLog, logName } from "../testing/living_log.ts";
+import { linkedAndCopied, LiveLog, logName } from "../testing/live_log.ts";
 
 linkedAndCopied("contains all records below the end offset, and no later ones", async (prepare) => {
   const live = new LiveLog();

@@ -9,7 +9,7 @@ import {
   LiveLog,
   logName,
   TRANSACTIONAL,
-} from "../testing/living_log.ts";
+} from "../testing/live_log.ts";
 
 linkedAndCopied(
   "ends at an open transaction that started several segments earlier",

@@ -12,7 +12,7 @@ import { bytesOf, TestLog, valuesIn } from "../testing/test_log.ts";
 import { BatchCipher } from "./batch_cipher.ts";
 import { type EncryptionKeys, parseEncryptionKeys } from "./encryption_keys.ts";
 import { MissingKeyError } from "./missing_key.ts";
-import { DecryptedSlice } from "./opened_slice.ts";
+import { DecryptedSlice } from "./decrypted_slice.ts";
 import { keyIdOf } from "./sealed_batch.ts";
 
 const SECRET = "the-text-that-nobody-may-find";

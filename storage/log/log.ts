@@ -6,7 +6,7 @@
  * once per event loop iteration. Only then may the high watermark pass them.
  */
 import { KafkaError } from "../../protocol/errors.ts";
-import type { LeaderEpochCache } from "./leader_epochs.ts";
+import type { LeaderEpochCache } from "./leader_epoch_cache.ts";
 import { appendAssigned, appendOnce, assignBatch } from "./log_appending.ts";
 import type { LogConfig } from "./log_config.ts";
 import type { AppendInfo, LogEnvironment, LogState } from "./log_environment.ts";

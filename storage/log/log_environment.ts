@@ -1,6 +1,6 @@
 /** The dependencies, initial state and append result of a `PartitionLog`. */
 import type { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
-import type { LeaderEpochCache } from "./leader_epochs.ts";
+import type { LeaderEpochCache } from "./leader_epoch_cache.ts";
 import type { PartitionLog } from "./log.ts";
 import type { LogSegments, SegmentEnvironment } from "../segment/log_segments.ts";
 import type { ProducerState } from "../producer/producer_state.ts";

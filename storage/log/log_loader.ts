@@ -9,7 +9,7 @@ import type { FileSystem } from "../../lib/fs/files.ts";
 import { joinPath } from "../../lib/fs/files.ts";
 import { CorruptBatchError } from "../../protocol/records/batch.ts";
 import { CorruptIndexError } from "../segment/index_entries.ts";
-import { LeaderEpochCache } from "./leader_epochs.ts";
+import { LeaderEpochCache } from "./leader_epoch_cache.ts";
 import { PartitionLog } from "./log.ts";
 import type { LogEnvironment, LogState } from "./log_environment.ts";
 import type { LogConfig } from "./log_config.ts";
@@ -25,7 +25,7 @@ import {
 import { removeOrphanedIndexes, requireSegments } from "./missing_segments.ts";
 import { createLog } from "./new_log.ts";
 import { ProducerState } from "../producer/producer_state.ts";
-import { CorruptLogError, remedyFor } from "../recovery/damage.ts";
+import { CorruptLogError, remedyFor } from "../recovery/corruption.ts";
 import { recoverLog } from "../recovery/recover_log.ts";
 import type { RecoveryJob, RecoveryResult } from "../recovery/recovery.ts";
 import type { Segment } from "../segment/segment.ts";

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { MalformedFileError } from "../text_formats.ts";
-import { CorruptLogError } from "../recovery/damage.ts";
+import { CorruptLogError } from "../recovery/corruption.ts";
 import { batchOfSize, producerBatch, TEST_TIME_MS, textBatch } from "../testing/batches.ts";
 import { TEST_DIRECTORY, TEST_TOPIC_ID, TestLog } from "../testing/test_log.ts";
 

@@ -3,7 +3,7 @@
  * append to, trim, truncate and fsync the log.
  */
 import { SyncProgress, type SyncScope } from "./sync_progress.ts";
-import type { LeaderEpochCache } from "./leader_epochs.ts";
+import type { LeaderEpochCache } from "./leader_epoch_cache.ts";
 import type { LogEnvironment, LogState } from "./log_environment.ts";
 import { LogOffsets } from "./log_offsets.ts";
 import type { LogSegments } from "../segment/log_segments.ts";

@@ -1,7 +1,7 @@
 /** Creates the files of a new log, with no fsync and without reading anything back. */
 import { joinPath } from "../../lib/fs/files.ts";
 import { LEADER_EPOCH_CHECKPOINT, writePartitionMetadata } from "../text_formats.ts";
-import { LeaderEpochCache } from "./leader_epochs.ts";
+import { LeaderEpochCache } from "./leader_epoch_cache.ts";
 import { PartitionLog } from "./log.ts";
 import type { LogEnvironment } from "./log_environment.ts";
 import type { LoadOptions } from "./log_loader.ts";

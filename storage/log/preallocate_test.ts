@@ -1,6 +1,6 @@
 /** Tests `preallocate`: segment files are created at full size and padded with zeros. */
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
-import { CorruptLogError } from "../recovery/damage.ts";
+import { CorruptLogError } from "../recovery/corruption.ts";
 import { batchOfSize, TEST_TIME_MS } from "../testing/batches.ts";
 import { TestLog } from "../testing/test_log.ts";
 

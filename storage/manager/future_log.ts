@@ -5,7 +5,7 @@
  */
 import { KafkaError } from "../../protocol/errors.ts";
 import { BATCH_HEADER_BYTES, BatchView } from "../../protocol/records/batch.ts";
-import { UNDEFINED_EPOCH, UNDEFINED_EPOCH_OFFSET } from "../log/leader_epochs.ts";
+import { UNDEFINED_EPOCH, UNDEFINED_EPOCH_OFFSET } from "../log/leader_epoch_cache.ts";
 import type { PartitionLog } from "../log/log.ts";
 import type { LogSlice } from "../log/log_slice.ts";
 

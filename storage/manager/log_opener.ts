@@ -11,7 +11,7 @@ import type { LogEnvironment } from "../log/log_environment.ts";
 import type { LogConfig } from "../log/log_config.ts";
 import { type LogDirectory, partitionPath } from "./log_directory.ts";
 import { loadLog, type LoadOptions, loadRecovered, tryLoadLog } from "../log/log_loader.ts";
-import { REPAIR_MARKER, RepairedLogError } from "../recovery/damage.ts";
+import { REPAIR_MARKER, RepairedLogError } from "../recovery/corruption.ts";
 import {
   LogRecoveries,
   type RecoveryOutcome,

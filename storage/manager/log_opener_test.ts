@@ -3,7 +3,7 @@ import { JobAbortedError } from "../../lib/async/jobs.ts";
 import { MalformedFileError } from "../text_formats.ts";
 import { DEFAULT_LOG_CONFIG } from "../log/log_config.ts";
 import { InconsistentTopicIdError, type LogToOpen } from "./log_opener.ts";
-import { CorruptLogError } from "../recovery/damage.ts";
+import { CorruptLogError } from "../recovery/corruption.ts";
 import { batchOfSize } from "../testing/batches.ts";
 import { TEST_TOPIC_ID } from "../testing/test_log.ts";
 import { TestManager } from "../testing/test_manager.ts";

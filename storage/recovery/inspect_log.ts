@@ -12,7 +12,7 @@ import { segmentBaseOffsets, segmentPaths } from "../segment/file_names.ts";
 import type { BatchBytes } from "../segment/segment_scan.ts";
 import { checkBatches, type FaultKind } from "./batch_check.ts";
 import { findBatchAfter } from "./find_batch.ts";
-import type { ValidRange } from "./keep_batches.ts";
+import type { ValidRange } from "./rewrite_segment.ts";
 
 /** A byte range of a segment that contains no valid batches. */
 export interface CorruptRange {

@@ -13,7 +13,7 @@ import {
   type CheckedBatches,
   type CheckStart,
 } from "./batch_check.ts";
-import { describeOffsets, type LogCorruption } from "./damage.ts";
+import { describeOffsets, type LogCorruption } from "./corruption.ts";
 import {
   findBatchAfter,
   findBatchFrom,

@@ -1,7 +1,7 @@
 /** Finds the last valid batch of a corrupt log, so that other replicas can be compared with it. */
 import type { Segment } from "../segment/segment.ts";
 import { checkBatches } from "./batch_check.ts";
-import type { ReadableEnd } from "./damage.ts";
+import type { ReadableEnd } from "./corruption.ts";
 import { findBatchAfter } from "./find_batch.ts";
 import { startOf } from "./lost_ranges.ts";
 

@@ -5,7 +5,7 @@
 import type { JobRunner, RunningJob } from "../../lib/async/jobs.ts";
 import type { RecentBatches } from "../producer/producer_entry.ts";
 import type { TopicPartition } from "../topic_partition.ts";
-import type { LogCorruption, ReadableEnd } from "./damage.ts";
+import type { LogCorruption, ReadableEnd } from "./corruption.ts";
 
 /** A log that cannot be loaded from its metadata files and the ends of its segments alone. */
 export interface RecoveryJob {

@@ -14,14 +14,14 @@ import { readNextOffset } from "../segment/segment_scan.ts";
 import { completeSwaps, isLeftover } from "../log/swap_recovery.ts";
 import { TailCache } from "../segment/tail_cache.ts";
 import { readTransactionIndex } from "../segment/transaction_index.ts";
-import { REPAIR_MARKER } from "./damage.ts";
+import { REPAIR_MARKER } from "./corruption.ts";
 import {
   type CorruptRange,
   corruptSegments,
   type InspectedSegment,
   type LogInspection,
 } from "./inspect_log.ts";
-import { COPY_BYTES, rewriteSegment } from "./keep_batches.ts";
+import { COPY_BYTES, rewriteSegment } from "./rewrite_segment.ts";
 
 /** Maximum number of zeros saved after the last nonzero byte. */
 const TRAILING_ZEROS_MAX = 4096;

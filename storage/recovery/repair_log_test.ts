@@ -6,7 +6,7 @@ import { BatchView } from "../../protocol/records/batch.ts";
 import { isLeftover } from "../log/swap_recovery.ts";
 import { batchOfSize, producerBatch, TEST_TIME_MS } from "../testing/batches.ts";
 import { TEST_DIRECTORY, TestLog } from "../testing/test_log.ts";
-import { CorruptLogError } from "./damage.ts";
+import { CorruptLogError } from "./corruption.ts";
 import { corruptSegments, inspectLog } from "./inspect_log.ts";
 import { finishSwaps, repairLog } from "./repair_log.ts";
 

@@ -6,7 +6,7 @@
  * rebuilds their indexes.
  */
 import type { FileSystem } from "../../lib/fs/files.ts";
-import type { IndexPageCache } from "./index_pages.ts";
+import type { IndexPageCache } from "./index_page_cache.ts";
 
 /** The number of entries per read or write. */
 export const PAGE_ENTRIES = 512;

@@ -4,7 +4,7 @@
  */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { type EntryFormat, IndexEntries } from "./index_entries.ts";
-import { IndexPageCache } from "./index_pages.ts";
+import { IndexPageCache } from "./index_page_cache.ts";
 
 export const OFFSET_ENTRY_BYTES = 8;
 

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts"
 import { fc } from "../../lib/testing/fast_check.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { CorruptIndexError, PAGE_ENTRIES } from "./index_entries.ts";
-import { IndexPageCache } from "./index_pages.ts";
+import { IndexPageCache } from "./index_page_cache.ts";
 import { OffsetIndex } from "./offset_index.ts";
 
 const PATH = "/data/demo-0/00000000000000001000.index";

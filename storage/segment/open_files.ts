@@ -3,7 +3,7 @@
  * partitions than its file descriptor limit.
  */
 import type { FileHandle, FileSystem } from "../../lib/fs/files.ts";
-import { IndexPageCache } from "./index_pages.ts";
+import { IndexPageCache } from "./index_page_cache.ts";
 import { withEmfileRetry } from "./emfile_retry.ts";
 
 /** The cache key of a handle. */

@@ -5,7 +5,7 @@
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { getInt64, setInt64 } from "../../protocol/records/batch.ts";
 import { type EntryFormat, IndexEntries } from "./index_entries.ts";
-import { IndexPageCache } from "./index_pages.ts";
+import { IndexPageCache } from "./index_page_cache.ts";
 
 export const TIME_ENTRY_BYTES = 12;
 

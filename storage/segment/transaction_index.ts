@@ -6,7 +6,7 @@ import type { FileSystem } from "../../lib/fs/files.ts";
 import { getInt64, setInt64 } from "../../protocol/records/batch.ts";
 import { MalformedFileError } from "../text_formats.ts";
 import { CorruptIndexError, type EntryFormat, IndexEntries } from "./index_entries.ts";
-import type { IndexPageCache } from "./index_pages.ts";
+import type { IndexPageCache } from "./index_page_cache.ts";
 
 const VERSION = 0;
 const ENTRY_BYTES = 34;

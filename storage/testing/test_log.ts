@@ -8,7 +8,7 @@ import type { AppendInfo, LogEnvironment } from "../log/log_environment.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { endTxnMarkerBatch } from "../../protocol/records/end_txn_marker.ts";
 import { type BatchCipher, KEYLESS } from "../encryption/batch_cipher.ts";
-import { DecryptedSlice } from "../encryption/opened_slice.ts";
+import { DecryptedSlice } from "../encryption/decrypted_slice.ts";
 import { DEFAULT_LOG_CONFIG, type LogConfig } from "../log/log_config.ts";
 import { loadLog, type LoadOptions } from "../log/log_loader.ts";
 import type { LogSlice } from "../log/log_slice.ts";

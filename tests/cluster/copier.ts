@@ -20,7 +20,7 @@ import { TxnOffsetCommit } from "../../protocol/messages/28_txn_offset_commit.ts
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import type { Record } from "../../protocol/records/read.ts";
-import { sleep } from "../support/pause.ts";
+import { sleep } from "../support/sleep.ts";
 
 const GROUP = "copier";
 const TRANSACTIONAL_ID = "copier";

@@ -8,7 +8,7 @@ import { fetchPartitions } from "../../client/consumer/reader.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
 import { ConsumerGroupHeartbeat } from "../../protocol/messages/68_consumer_group_heartbeat.ts";
-import { sleep } from "../support/pause.ts";
+import { sleep } from "../support/sleep.ts";
 
 const GROUP = "readers";
 const REBALANCE_MS_MAX = 10_000;

@@ -11,7 +11,7 @@ import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
 import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
 import { AcknowledgedRecords } from "../support/load/acknowledged_records.ts";
 import { LoadWriter } from "../support/load/load_writer.ts";
-import { sleep } from "../support/pause.ts";
+import { sleep } from "../support/sleep.ts";
 import { readPartition, type ReadRecord } from "../support/records.ts";
 import { Consumers } from "./consumers.ts";
 import { NETWORK_FAULTS } from "./network_faults.ts";

@@ -4,7 +4,7 @@
  */
 import { ClientConnection } from "../../peers/connection.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
-import { sleep } from "../support/pause.ts";
+import { sleep } from "../support/sleep.ts";
 import type { Address } from "./processes.ts";
 
 const METADATA_VERSION = 12;

@@ -1,5 +1,5 @@
 /** Network and disk faults. Each one restores the cluster before it returns. */
-import { sleep } from "../support/pause.ts";
+import { sleep } from "../support/sleep.ts";
 import { between, type Fault, type FaultContext } from "./node_faults.ts";
 import { expandDisk, fillDisk } from "./disks.ts";
 import { CLIENTS } from "./network.ts";

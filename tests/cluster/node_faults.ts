@@ -1,6 +1,6 @@
 /** Process faults. All nodes are running again when a fault returns. */
 import type { Random } from "../../lib/random.ts";
-import { sleep } from "../support/pause.ts";
+import { sleep } from "../support/sleep.ts";
 import type { ClusterProcesses } from "./processes.ts";
 
 export interface FaultContext {

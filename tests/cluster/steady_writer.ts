@@ -4,7 +4,7 @@
 import { isRetriableError } from "../../client/cluster.ts";
 import { ClientConnection } from "../../peers/connection.ts";
 import type { LoadWriter } from "../support/load/load_writer.ts";
-import { sleep } from "../support/pause.ts";
+import { sleep } from "../support/sleep.ts";
 import type { Leaders } from "./leaders.ts";
 import type { Address } from "./processes.ts";
 

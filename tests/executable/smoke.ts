@@ -6,7 +6,7 @@
  */
 import { assert, assertEquals, assertGreater, assertLess } from "../../lib/testing/assert.ts";
 import { NodeProcess } from "../support/node_process.ts";
-import { sleep } from "../support/pause.ts";
+import { sleep } from "../support/sleep.ts";
 import { runProgram } from "../support/program.ts";
 import { TemporaryDirectory } from "../support/temporary_directory.ts";
 

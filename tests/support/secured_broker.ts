@@ -3,7 +3,7 @@ import { systemRandom } from "../../lib/random.ts";
 import { CreateAcls } from "../../protocol/messages/30_create_acls.ts";
 import type { AclDraft } from "../../security/testing/acls.ts";
 import { createAcl } from "../../security/testing/acls.ts";
-import { authenticateClient } from "../../security/sasl/client_login.ts";
+import { authenticateClient } from "../../security/sasl/client_authentication.ts";
 import { type Configs, TestBroker } from "./test_broker.ts";
 import type { WireClient } from "./wire_client.ts";
 

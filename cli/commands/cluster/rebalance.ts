@@ -9,7 +9,7 @@ import { counted, printError, printLine } from "../../format/output.ts";
 import { balanceLeaders } from "./leadership.ts";
 import { printMinIsrChanges } from "./min_isr.ts";
 import { nodeId } from "./node_id.ts";
-import { electPreferred, reassign, reassigningPartitions } from "./moving.ts";
+import { electPreferred, reassign, reassigningPartitions } from "./reassignment.ts";
 import {
   changedPartitions,
   type PlacedPartition,

@@ -1,6 +1,6 @@
 /** Imports the records of a file into a topic, or checks them in a dry run. The CLI and the API share it. */
 import type { Clock } from "../../../lib/async/clock.ts";
-import type { EventLoopYielder } from "../../../lib/async/event_loop_yield.ts";
+import type { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
 import type { CompressionId } from "../../../protocol/records/compression/compression.ts";
 import { BatchWriter } from "../../producer/batch_writer.ts";
 import { partitionName } from "../../admin/group_offsets.ts";

@@ -3,7 +3,7 @@
  * the previous one is complete, so memory is bounded and a failure leaves at most one window partly written.
  */
 import { awaitWithTimeout, type Clock, type Timer } from "../../../lib/async/clock.ts";
-import type { EventLoopYielder } from "../../../lib/async/event_loop_yield.ts";
+import type { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
 import { ErrorCode, type KafkaError } from "../../../protocol/errors.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import type { BatchWriter } from "../../producer/batch_writer.ts";

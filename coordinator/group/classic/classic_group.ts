@@ -27,7 +27,7 @@ import { groupTombstone } from "./group_record.ts";
 import { checkCommit, checkOffsetDeletion, offsetExpiry } from "./offset_rules.ts";
 import { chooseProtocol, ProtocolSupport } from "./protocol_support.ts";
 import { CONSUMER_PROTOCOL_TYPE, subscribedTopics } from "./subscription.ts";
-import { PendingResponses, type ResponseCallback } from "./waiting_answers.ts";
+import { PendingResponses, type ResponseCallback } from "./pending_responses.ts";
 
 /**
  * The states of Kafka's `ClassicGroupState`. A group becomes Dead when its coordinator is unloaded.

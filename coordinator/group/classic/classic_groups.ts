@@ -19,7 +19,7 @@ import type { SyncGroupRequest } from "../../../protocol/messages/14_sync_group.
 import type { CoordinatorResult } from "../../runtime/shard.ts";
 import type { Group, RequestOrigin } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
-import { toClientError } from "../../runtime/told_error.ts";
+import { toClientError } from "../../runtime/client_error.ts";
 import { ClassicGroup, type JoinCallback, type SyncCallback } from "./classic_group.ts";
 import type { GroupMetadataRecord } from "./group_record.ts";
 import { JoinHandler } from "./joins.ts";
@@ -34,7 +34,7 @@ import { LiveRecords } from "./live_records.ts";
 import { EMPTY_RESULT, Rebalances, type Result } from "./rebalances.ts";
 import { groupFromRecord } from "./replay.ts";
 import { type DescribedGroup, describeGroup, joinResponseOfVersion } from "./responses.ts";
-import { StaticRejoinHandler } from "./static_returns.ts";
+import { StaticRejoinHandler } from "./static_rejoins.ts";
 import { SyncHandler } from "./syncs.ts";
 
 export type HeartbeatResult = CoordinatorResult<GroupRecord, HeartbeatResponse>;

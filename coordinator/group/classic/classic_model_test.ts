@@ -2,7 +2,7 @@
 import { assert } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
 import { classicGroupProperty } from "./testing/arbitrary_steps.ts";
-import { INJECTED_BUGS } from "./testing/planted_faults.ts";
+import { INJECTED_BUGS } from "./testing/injected_bugs.ts";
 
 const RUNS = { numRuns: 300, seed: 1 };
 

@@ -8,7 +8,7 @@ import type { ClassicGroup, JoinCallback } from "./classic_group.ts";
 import { ClassicMember, type MemberSettings } from "./classic_member.ts";
 import { EMPTY_RESULT, type Rebalances, type Result } from "./rebalances.ts";
 import { joinedResponse } from "./responses.ts";
-import type { StaticRejoinHandler } from "./static_returns.ts";
+import type { StaticRejoinHandler } from "./static_rejoins.ts";
 
 /**
  * From this version on, a dynamic member first receives its ID and then rejoins with it (KIP-394).

@@ -1,7 +1,7 @@
 /** Handles SyncGroup (14): the leader submits the assignment, and each member receives its part. */
 import { codeOf, ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { SyncGroupRequest } from "../../../protocol/messages/14_sync_group.ts";
-import { toClientError } from "../../runtime/told_error.ts";
+import { toClientError } from "../../runtime/client_error.ts";
 import type { ClassicGroup, SyncCallback } from "./classic_group.ts";
 import type { ClassicMember } from "./classic_member.ts";
 import type { LiveRecords } from "./live_records.ts";

@@ -15,7 +15,7 @@ import type { GroupEnvironment } from "../group_store.ts";
 import { listPartitions, sameAssignment } from "./assignment.ts";
 import { ConsumerGroup } from "./consumer_group.ts";
 import type { Fencing } from "./fencing.ts";
-import { existingMember, joiningMember, requireCapacity } from "./joining.ts";
+import { existingMember, joiningMember, requireCapacity } from "./member_resolution.ts";
 import { type ConsumerMember, MemberEpoch, sameMetadata, sameNames } from "./member.ts";
 import type { Patterns } from "./patterns.ts";
 import type { ProtocolMigration } from "./protocol_migration.ts";

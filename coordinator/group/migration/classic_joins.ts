@@ -12,13 +12,13 @@ import { CONSUMER_PROTOCOL_TYPE } from "../classic/subscription.ts";
 import type { ConsumerGroup } from "../consumer/consumer_group.ts";
 import type { ConsumerGroups } from "../consumer/consumer_groups.ts";
 import { requireStaticMember } from "../consumer/fencing.ts";
-import { replaceStaticMember, requireCapacity } from "../consumer/joining.ts";
+import { replaceStaticMember, requireCapacity } from "../consumer/member_resolution.ts";
 import { type ConsumerMember, newMember, sameMetadata, sameNames } from "../consumer/member.ts";
 import { memberRecord } from "../consumer/records.ts";
 import { readSubscription } from "../embedded_protocol.ts";
 import type { RequestOrigin } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
-import { toClientError } from "../../runtime/told_error.ts";
+import { toClientError } from "../../runtime/client_error.ts";
 import type { Downgrades } from "./downgrade.ts";
 import { listTopicIds } from "./topic_names.ts";
 

@@ -25,7 +25,7 @@ import {
 import { writeAssignment } from "../embedded_protocol.ts";
 import type { Group, RequestOrigin } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
-import { toClientError } from "../../runtime/told_error.ts";
+import { toClientError } from "../../runtime/client_error.ts";
 import type { ClassicJoinHandler } from "./classic_joins.ts";
 import { listTopicNames } from "./topic_names.ts";
 

@@ -3,7 +3,7 @@ import { mapInSteps, type Steps } from "../../../lib/async/pacer.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { GroupEnvironment, GroupStore } from "../group_store.ts";
-import { type FetchedGroup, noOffset, type RequestedGroup } from "./answers.ts";
+import { type FetchedGroup, noOffset, type RequestedGroup } from "./responses.ts";
 import type { CommittedOffset } from "./committed_offset.ts";
 import type { OffsetStore } from "./offset_store.ts";
 

@@ -23,7 +23,7 @@ import type {
 import type { CoordinatorResult } from "../../runtime/shard.ts";
 import type { RequestOrigin } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
-import { type FetchedGroup, fetchFailure, type RequestedGroup } from "./answers.ts";
+import { type FetchedGroup, fetchFailure, type RequestedGroup } from "./responses.ts";
 import { commitOffsets, type OffsetHooks } from "./commit.ts";
 import type { OffsetRecord } from "./committed_offset.ts";
 import {

@@ -4,7 +4,7 @@
  * collection alone would double the load time.
  */
 import type { CommittedOffset } from "./committed_offset.ts";
-import { NameInterner } from "./numbered_names.ts";
+import { NameInterner } from "./name_interner.ts";
 import { RowIndex } from "./row_index.ts";
 
 /** A committed offset with its key. */

@@ -2,7 +2,7 @@ import { assertEquals } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import type { CommittedOffset } from "./committed_offset.ts";
-import { NameInterner } from "./numbered_names.ts";
+import { NameInterner } from "./name_interner.ts";
 import { type OffsetEntry, OffsetTable } from "./offset_table.ts";
 import { RowIndex } from "./row_index.ts";
 

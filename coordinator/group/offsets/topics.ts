@@ -18,7 +18,7 @@ import type {
   TxnOffsetCommitRequest,
   TxnOffsetCommitResponse,
 } from "../../../protocol/messages/28_txn_offset_commit.ts";
-import { type FetchedGroup, noOffset, type RequestedGroup } from "./answers.ts";
+import { type FetchedGroup, noOffset, type RequestedGroup } from "./responses.ts";
 
 /** The first versions that identify topics by ID. */
 const COMMIT_TOPIC_ID_VERSION = 10;

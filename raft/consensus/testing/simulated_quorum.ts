@@ -9,7 +9,7 @@ import { isAmong, type PeerRequest, type PeerResponse, type ReplicaKey } from ".
 import { Quorum } from "../quorum.ts";
 import { Member } from "./simulated_member.ts";
 import { SimulatedLog, type SimulatedRecord } from "./simulated_log.ts";
-import { SafetyChecker } from "./witness.ts";
+import { SafetyChecker } from "./safety_checker.ts";
 
 const ELECTION_MS = 1000;
 const FETCH_MS = 2000;

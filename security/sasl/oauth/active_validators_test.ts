@@ -5,7 +5,7 @@ import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { systemFiles } from "../../../lib/fs/files.ts";
 import { silentLog } from "../../../lib/logging/log_output.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
-import { scramUsers } from "../../testing/logins.ts";
+import { scramUsers } from "../../testing/sasl_mechanisms.ts";
 import { userNamed } from "../../principal.ts";
 import { saslMechanisms } from "../mechanisms.ts";
 import { bearerMessage } from "../oauthbearer.ts";

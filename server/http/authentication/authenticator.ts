@@ -8,7 +8,7 @@ import type { BrokerConfig } from "../../../config/broker_config.ts";
 import type { Clock, Timer } from "../../../lib/async/clock.ts";
 import type { Random } from "../../../lib/random.ts";
 import { ApiKeyError, type ApiKeyIdentity, verifyApiKey } from "../../../security/api_keys.ts";
-import type { DirectAuthenticator } from "../../../security/direct_logins.ts";
+import type { DirectAuthenticator } from "../../../security/direct_authenticator.ts";
 import { ANONYMOUS, type Principal, principalText } from "../../../security/principal.ts";
 import { REVOCATION_GRACE_MS, Revocations, validityCheck } from "../../../security/revocations.ts";
 import {
@@ -22,7 +22,7 @@ import { Client } from "../../../broker/network/client.ts";
 import type { Caller, Role } from "../../../services/host/caller.ts";
 import { cookiesOf, type Credentials, CredentialsError, credentialsOf } from "./credentials.ts";
 import { HTTP_LISTENER } from "../../../broker/network/https_listeners.ts";
-import { AuthenticationThrottle } from "./login_throttle.ts";
+import { AuthenticationThrottle } from "./authentication_throttle.ts";
 import { PasswordCache } from "./password_cache.ts";
 import type { Exchange, RemoteClient, RequestOrigin } from "../request_origin.ts";
 import { errorResponse } from "../responses.ts";

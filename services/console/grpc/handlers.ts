@@ -13,7 +13,7 @@ import { connectNodeAdapter } from "@connectrpc/connect-node";
 import type { Caller, ServiceHost } from "../../host.ts";
 import type { Operation } from "../http/operation.ts";
 import { OPERATIONS } from "../http/routes/mod.ts";
-import { contextValuesFor } from "./asker_value.ts";
+import { contextValuesFor } from "./caller_value.ts";
 import { addServices } from "./services.ts";
 
 /** The maximum size of a request message. */

@@ -3,7 +3,7 @@ import type { DescService } from "@bufbuild/protobuf";
 import type { ConnectRouter, HandlerContext } from "@connectrpc/connect";
 import type { ServiceHost } from "../../host.ts";
 import type { Operation } from "../http/operation.ts";
-import { callerOf } from "./asker_value.ts";
+import { callerOf } from "./caller_value.ts";
 import { connectError } from "./errors.ts";
 import { ServerReflection } from "./generated/grpc/reflection/v1/reflection_pb.ts";
 import { ServerReflection as OlderReflection } from "./generated/grpc/reflection/v1alpha/reflection_pb.ts";

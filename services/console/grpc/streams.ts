@@ -11,7 +11,7 @@ import { RecordsChannel } from "../live/records_channel.ts";
 import { openScan } from "../search/open_scan.ts";
 import { searchesOf } from "../search/searches.ts";
 import { withFencedBrokers } from "../state/availability.ts";
-import { callerOf } from "./asker_value.ts";
+import { callerOf } from "./caller_value.ts";
 import {
   type RecordFilter as FilterMessage,
   type SearchRequest,

@@ -14,7 +14,7 @@ import type { ServiceHost } from "../../host.ts";
 import { ApiContext } from "../http/context.ts";
 import type { Operation } from "../http/operation.ts";
 import { runOperation } from "../http/run_operation.ts";
-import { callerOf } from "./asker_value.ts";
+import { callerOf } from "./caller_value.ts";
 import { connectError } from "./errors.ts";
 
 /** Fields that are int64 in Protobuf, and so strings in its JSON, but numbers in REST. */

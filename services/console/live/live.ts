@@ -4,7 +4,7 @@ import { every, type Timer } from "../../../lib/async/clock.ts";
 import type { KafkaError } from "../../../protocol/errors.ts";
 import { LiveRequest, type Subscribe } from "../api/live.ts";
 import { type Channel, type ChannelContext, whileReadable } from "./channel.ts";
-import { PollingChannel, type ResponseBody } from "./numbers_channel.ts";
+import { PollingChannel, type ResponseBody } from "./polling_channel.ts";
 import { Outlet } from "./outlet.ts";
 import { RecordsChannel } from "./records_channel.ts";
 

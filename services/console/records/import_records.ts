@@ -15,7 +15,7 @@ import { readRecordFile } from "../../../client/record_files/read/read.ts";
 import { type ReadOptions, RecordFileError } from "../../../client/record_files/types.ts";
 import { BodyAbortedError } from "../../../lib/net/body_aborted.ts";
 import { charsetOf, encodingNamed, TextEncodingError } from "../../../lib/text/text_encoding.ts";
-import { EventLoopYielder } from "../../../lib/async/event_loop_yield.ts";
+import { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
 import { RegistryError } from "../../registry/core/errors.ts";
 import type { FileProblem, ImportQuery, ImportReport } from "../api/transfers.ts";
 import { Problem } from "../http/problem.ts";

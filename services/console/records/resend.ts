@@ -16,9 +16,9 @@ import type { Matcher } from "../search/matcher.ts";
 import { fetchStored } from "../../../client/consumer/transactions.ts";
 import type { Masks } from "./masks.ts";
 import { headerJson, type RecordView } from "./record_view.ts";
-import { partitionsOf } from "./starts.ts";
+import { partitionsOf } from "./start_offsets.ts";
 import { storedBatches, type StoredRecord } from "./stored_records.ts";
-import type { EventLoopYielder } from "../../../lib/async/event_loop_yield.ts";
+import type { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
 
 /** Limits per request. */
 const RECORDS_MAX = 10_000;

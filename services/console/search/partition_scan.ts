@@ -7,7 +7,7 @@ import { BatchView } from "../../../protocol/records/batch.ts";
 import type { Unreadable } from "../api/records.ts";
 import { fetchExisting, unreadableError } from "../records/complete_read.ts";
 import { fetchStored } from "../../../client/consumer/transactions.ts";
-import type { Chunk, ChunkResult, Match, SearchSpec } from "./piece.ts";
+import type { Chunk, ChunkResult, Match, SearchSpec } from "./chunk.ts";
 
 /** The approximate chunk size. It is small because fetching a chunk delays other requests. */
 const CHUNK_BYTES = 512 * 1024;

@@ -5,7 +5,7 @@ import { masksFor } from "../records/view_of.ts";
 import { sizeOf } from "../state/topics/log_sizes.ts";
 import { stateOf } from "../state/cluster_state.ts";
 import { parseCondition } from "./conditions.ts";
-import type { SearchSpec } from "./piece.ts";
+import type { SearchSpec } from "./chunk.ts";
 import type { PartitionSize } from "./ranges.ts";
 
 export type PlannedSearch = Omit<SearchRequest, "limit">;

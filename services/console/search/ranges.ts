@@ -2,7 +2,7 @@
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
 import type { SearchRequest } from "../api/searches.ts";
-import { offsetsAt, partitionsOf } from "../records/starts.ts";
+import { offsetsAt, partitionsOf } from "../records/start_offsets.ts";
 import type { PartitionRange } from "./partition_scan.ts";
 
 /**

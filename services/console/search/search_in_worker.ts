@@ -5,7 +5,7 @@
 import type { Clock, Timer } from "../../../lib/async/clock.ts";
 import { SerialQueue } from "../../../lib/async/serial_queue.ts";
 import { WorkerJobRunner } from "../../../lib/async/worker_jobs.ts";
-import type { Chunk, ChunkResult } from "./piece.ts";
+import type { Chunk, ChunkResult } from "./chunk.ts";
 
 const IDLE_MS = 30_000;
 

@@ -6,7 +6,7 @@ import type { ClusterClient } from "../../../client/cluster.ts";
 import type { Clock } from "../../../lib/async/clock.ts";
 import type { Unreadable } from "../api/records.ts";
 import type { Search } from "../api/searches.ts";
-import type { Match } from "./piece.ts";
+import type { Match } from "./chunk.ts";
 import type { TopicScan } from "./topic_scan.ts";
 
 /** A search pauses after scanning this many bytes. */

@@ -3,7 +3,7 @@
  * always scanned next, so matches arrive in order and all partitions have reached about the same
  * time whenever the scan stops.
  */
-import type { Match } from "./piece.ts";
+import type { Match } from "./chunk.ts";
 import {
   type PartitionRange,
   PartitionScan,

@@ -1,7 +1,7 @@
 /** Searches chunks, loading the schemas that their records need on demand. */
 import type { Serdes } from "../../registry/serdes.ts";
 import type { SearchChunk } from "./partition_scan.ts";
-import type { Chunk, ChunkResult } from "./piece.ts";
+import type { Chunk, ChunkResult } from "./chunk.ts";
 import type { PortableSchema, SchemaNeed } from "./portable_schemas.ts";
 
 /** Returns the registry that decodes keys or values, or null to leave them undecoded. */

@@ -130,7 +130,7 @@ export class RecordSchemas {
   ): Promise<T> {
     const [{ RegistryError }, { requirePermission }] = await Promise.all([
       import("../../registry/core/errors.ts"),
-      import("../../registry/http/rights.ts"),
+      import("../../registry/http/authorization.ts"),
     ]);
     try {
       await requirePermission(this.serviceHost, this.caller, permission);

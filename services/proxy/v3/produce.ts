@@ -12,7 +12,7 @@ import { badBody, badRequest, HttpError, payloadError } from "../http/errors.ts"
 import { JsonSpans } from "../http/json_spans.ts";
 import { validate } from "../http/validation.ts";
 import type { Services } from "../services.ts";
-import { EventLoopYielder } from "../../../lib/async/event_loop_yield.ts";
+import { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
 import { OrderedLines } from "./ordered_lines.ts";
 import { type RecordFields, recordFrom } from "./record_fields.ts";
 import { RecordProducer } from "./record_producer.ts";

@@ -7,7 +7,7 @@ import { JSON_TYPE, requestType, responseType } from "../../http/media_types.ts"
 import { addOperations } from "../../http/router.ts";
 import { RegistryError } from "../core/errors.ts";
 import { sharedRegistry } from "../registry.ts";
-import { parseContextPath } from "./place.ts";
+import { parseContextPath } from "./context_path.ts";
 import { type Bindings, type RegistryOperation, respond } from "./routing.ts";
 import { SCHEMA_OPERATIONS } from "./schema_routes.ts";
 import { SETTING_OPERATIONS } from "./setting_routes.ts";

@@ -8,8 +8,8 @@ import type { RegistryResult } from "../core/registering.ts";
 import type { RegistryState } from "../core/state.ts";
 import { normalizeSubject } from "../core/subjects.ts";
 import type { Registry, RegistryView } from "../registry.ts";
-import { type ContextPath, withContextPrefix } from "./place.ts";
-import { type Permission, requirePermission } from "./rights.ts";
+import { type ContextPath, withContextPrefix } from "./context_path.ts";
+import { type Permission, requirePermission } from "./authorization.ts";
 
 export interface Bindings extends ContextPath {
   readonly caller: Caller;

@@ -13,9 +13,9 @@ import type { RegistryState, StoredSchema } from "../core/state.ts";
 import { contextOf, normalizeSubject } from "../core/subjects.ts";
 import { SCHEMA_TYPES } from "../schemas/parsed_schema.ts";
 import type { RegistryView } from "../registry.ts";
-import { schemaResponse } from "./answers.ts";
+import { schemaResponse } from "./responses.ts";
 import { readSchema } from "./bodies.ts";
-import { withContextPrefix } from "./place.ts";
+import { withContextPrefix } from "./context_path.ts";
 import {
   authorize,
   isSet,

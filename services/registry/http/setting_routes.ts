@@ -9,9 +9,9 @@ import {
   isValidSubject,
   normalizeSubject,
 } from "../core/subjects.ts";
-import { configUpdateResponse } from "./answers.ts";
+import { configUpdateResponse } from "./responses.ts";
 import { readConfig, readMode } from "./bodies.ts";
-import { withContextPrefix } from "./place.ts";
+import { withContextPrefix } from "./context_path.ts";
 import {
   applyChange,
   authorize,

@@ -25,9 +25,9 @@ import {
   qualifySubject,
 } from "../core/subjects.ts";
 import type { RegistryView } from "../registry.ts";
-import { registrationResponse, schemaResponse } from "./answers.ts";
+import { registrationResponse, schemaResponse } from "./responses.ts";
 import { readSchema, readTagChange } from "./bodies.ts";
-import { withContextPrefix } from "./place.ts";
+import { withContextPrefix } from "./context_path.ts";
 import {
   applyChange,
   authorize,

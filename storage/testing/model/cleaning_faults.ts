@@ -2,7 +2,7 @@
 import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import type { CleaningJob, CleaningResult, CleaningRunner } from "../../cleaner/cleaning.ts";
 import { batchesOf } from "../../../protocol/records/read.ts";
-import type { Fault } from "./modelled_node.ts";
+import type { Fault } from "./modeled_node.ts";
 
 /** Wraps the cleaner's runner to alter its job or result, or to act just before a swap. */
 function wrapped(changes: {

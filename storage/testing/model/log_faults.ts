@@ -4,7 +4,7 @@ import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { patchAccessor, patchMethod, replace } from "../../../lib/testing/patches.ts";
 import { SyncProgress, type SyncScope } from "../../log/sync_progress.ts";
 import { LOG_START_CHECKPOINT, PARTITION_METADATA } from "../../text_formats.ts";
-import { LeaderEpochCache } from "../../log/leader_epochs.ts";
+import { LeaderEpochCache } from "../../log/leader_epoch_cache.ts";
 import { PartitionLog } from "../../log/log.ts";
 import type { LogOffsets } from "../../log/log_offsets.ts";
 import { LogDirectory } from "../../manager/log_directory.ts";
@@ -12,7 +12,7 @@ import { LogSegments } from "../../segment/log_segments.ts";
 import { OffsetIndex } from "../../segment/offset_index.ts";
 import { ProducerState } from "../../producer/producer_state.ts";
 import { TimeIndex } from "../../segment/time_index.ts";
-import type { Fault } from "./modelled_node.ts";
+import type { Fault } from "./modeled_node.ts";
 
 /** Replaces a method with a wrapper around the original. */
 function method<T extends object, K extends keyof T & string>(

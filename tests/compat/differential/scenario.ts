@@ -16,7 +16,7 @@ import { isUuid } from "../../../protocol/codec/uuid.ts";
 import { Writer } from "../../../protocol/codec/writer.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../../protocol/schema/schema.ts";
 import { describeFailure, describeRequest, type Target, TIMEOUT_MS, versionsOf } from "./target.ts";
-import { sleep } from "../../support/pause.ts";
+import { sleep } from "../../support/sleep.ts";
 import { createTopic, deleteTopics } from "./topics_setup.ts";
 
 /** Maximum number of concurrent scenarios per broker. */

@@ -7,7 +7,7 @@ import type { ClusterClient } from "../../../client/cluster.ts";
 import { eventually } from "../eventually.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import type { RunningNode } from "../nodes.ts";
-import { featureLevels } from "./show.ts";
+import { featureLevels } from "./describe_state.ts";
 
 const CONFIGS: readonly (readonly [entity: string, config: string])[] = [
   ["--entity-type users --entity-default", "producer_byte_rate=1000000000"],

@@ -19,7 +19,7 @@ import {
 import { eventually } from "../eventually.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import type { RunningNode } from "../nodes.ts";
-import { featureLevels } from "./show.ts";
+import { featureLevels } from "./describe_state.ts";
 
 /** Makes segments roll, get compacted and get deleted while the test runs. */
 export const KINDS_CONFIG = {

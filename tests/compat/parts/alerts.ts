@@ -7,7 +7,7 @@ import { batchOf, fetchPartitions, produceBatch } from "../../support/wire_recor
 import { createTopic, TestBroker } from "../../support/test_broker.ts";
 import { commitOffsets } from "../../../client/admin/group_offsets.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
-import { sleep } from "../../support/pause.ts";
+import { sleep } from "../../support/sleep.ts";
 import { dataDirectory, emptyDirectory, PROJECT } from "../paths.ts";
 import { mustDownload, mustRun, ProgramError, run } from "../processes.ts";
 import type { Report } from "../report.ts";

@@ -14,7 +14,7 @@ import { ErrorCode, errorName, KafkaError } from "../../../protocol/errors.ts";
 import { ListOffsets } from "../../../protocol/messages/02_list_offsets.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { readPartition } from "../../support/records.ts";
-import { type Copy, openModifiedCopy, siteOf, type Start } from "../directories/changed_copy.ts";
+import { type Copy, openModifiedCopy, siteOf, type Start } from "../directories/modified_copy.ts";
 import { startKafka, startTakhin } from "../nodes.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { messageOf } from "../processes.ts";

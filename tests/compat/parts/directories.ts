@@ -12,7 +12,7 @@ import { eventually } from "../eventually.ts";
 import { describeKafkaOnly, writeKafkaOnly } from "../directories/kafka_only.ts";
 import { KINDS_CONFIG, writeKinds } from "../directories/kinds.ts";
 import { requireDirectories, requireOnlyKafkaFiles } from "../directories/rules.ts";
-import { describeState } from "../directories/show.ts";
+import { describeState } from "../directories/describe_state.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { createSite, type NodeSite, type RunningNode, startKafka, startTakhin } from "../nodes.ts";
 import { copyDirectory, dataDirectory, emptyDirectory } from "../paths.ts";

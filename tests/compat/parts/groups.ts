@@ -6,7 +6,7 @@
  * comma-separated list of the clients to run.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
-import { checkHistory } from "../groups/judge.ts";
+import { checkHistory } from "../groups/history_checker.ts";
 import { CLIENT_KINDS, type ClientKind } from "../groups/kinds.ts";
 import { movesOf, type PhaseMoves } from "../groups/moves.ts";
 import { type Outcome, runScenario } from "../groups/scenario.ts";

@@ -9,7 +9,7 @@ import { eventually } from "../eventually.ts";
 import { mustRun } from "../processes.ts";
 import { CheckError, requireTrue } from "../report.ts";
 import { javaCommand } from "../nodes.ts";
-import { checkOutput } from "./judge.ts";
+import { checkOutput } from "./output_checker.ts";
 import type { MoverKind } from "./kinds.ts";
 import { Mover, type MoverCounts, noCounts } from "./mover.ts";
 

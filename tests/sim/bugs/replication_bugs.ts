@@ -8,7 +8,7 @@ import { ReplicaFetcher } from "../../../cluster/replication/replica_fetcher.ts"
 import { Replication } from "../../../cluster/replication/replication.ts";
 import { ignoreFencing } from "../../../cluster/testing/controller_faults.ts";
 import type { Patch } from "../../../lib/testing/patches.ts";
-import { LeaderEpochCache } from "../../../storage/log/leader_epochs.ts";
+import { LeaderEpochCache } from "../../../storage/log/leader_epoch_cache.ts";
 import { ProducerState } from "../../../storage/producer/producer_state.ts";
 import { allOf, overrideGetter, overrideMethod } from "../core/overrides.ts";
 

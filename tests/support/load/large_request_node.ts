@@ -5,7 +5,7 @@ import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.
 import { DescribeGroups } from "../../../protocol/messages/15_describe_groups.ts";
 import { InitProducerId } from "../../../protocol/messages/22_init_producer_id.ts";
 import type { Api } from "../../../protocol/schema/schema.ts";
-import { authenticateClient } from "../../../security/sasl/client_login.ts";
+import { authenticateClient } from "../../../security/sasl/client_authentication.ts";
 import { SECURED, SecuredBroker } from "../secured_broker.ts";
 import { createTopic } from "../test_broker.ts";
 import { WireClient } from "../wire_client.ts";

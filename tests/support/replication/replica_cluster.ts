@@ -7,7 +7,7 @@ import type { ControllerOperation } from "../../../cluster/controller/operation.
 import { requestOf, TestCluster } from "../../../cluster/testing/test_cluster.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { MemoryFiles } from "../../../lib/testing/memory_files.ts";
-import { PeerUnreachableError } from "../../../peers/peer_gone.ts";
+import { PeerUnreachableError } from "../../../peers/peer_unreachable_error.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import {
   AlterPartitionRequest,

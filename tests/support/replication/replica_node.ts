@@ -12,7 +12,7 @@ import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { Pacer } from "../../../lib/async/pacer.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
-import { PeerUnreachableError } from "../../../peers/peer_gone.ts";
+import { PeerUnreachableError } from "../../../peers/peer_unreachable_error.ts";
 import { codeOf } from "../../../protocol/errors.ts";
 import type { MetadataRecord } from "../../../protocol/metadata_records/mod.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../../protocol/schema/schema.ts";

@@ -11,7 +11,7 @@ import {
   type Probe,
   proxyAndMetricProbes,
   request,
-} from "./surfaces.ts";
+} from "./probes.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 

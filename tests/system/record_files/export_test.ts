@@ -10,7 +10,7 @@ import {
 } from "../../../lib/testing/assert.ts";
 import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
 import { encode, EVENTS, PAYMENT, withPrefix } from "./samples.ts";
-import { RecordFilesFixture } from "./site.ts";
+import { RecordFilesFixture } from "./fixture.ts";
 
 const values = (...texts: string[]) => texts.map((text) => ({ value: encode(text), timestamp: 1 }));
 const parsed = (text: string): Record[] => lines(text).map((line) => JSON.parse(line));

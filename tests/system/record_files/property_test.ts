@@ -5,7 +5,7 @@ import { EXPORT_WRITERS, type ExportFormat } from "../../../client/record_files/
 import { formatCompact } from "../../../client/record_files/write_compact.ts";
 import { recordDecoder } from "../../../cli/records/decode_records.ts";
 import type { Format } from "../../../services/console/records/content.ts";
-import { searchChunk } from "../../../services/console/search/piece.ts";
+import { searchChunk } from "../../../services/console/search/chunk.ts";
 import { withSchemas } from "../../../services/console/search/with_schemas.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";

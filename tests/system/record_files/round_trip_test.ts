@@ -3,7 +3,7 @@ import { assertEquals } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import { encode, fingerprint, records, SCHEMAS } from "./samples.ts";
-import { RecordFilesFixture, until } from "./site.ts";
+import { RecordFilesFixture, until } from "./fixture.ts";
 
 const PARTITIONS = 2;
 const ENCRYPTED = { "takhin.encryption": "true" };

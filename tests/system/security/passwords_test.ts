@@ -4,7 +4,7 @@ import { run } from "../../../cli/testing/run.ts";
 import { setPassword } from "../../../client/admin/scram_passwords.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { systemRandom } from "../../../lib/random.ts";
-import { authenticateClient } from "../../../security/sasl/client_login.ts";
+import { authenticateClient } from "../../../security/sasl/client_authentication.ts";
 import { CONSOLE } from "../../../services/console/mount.ts";
 
 const MECHANISMS = ["SCRAM-SHA-256", "SCRAM-SHA-512"];

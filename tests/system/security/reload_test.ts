@@ -2,7 +2,7 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { readTestText } from "../../../lib/testing/testdata.ts";
-import { authenticateClient } from "../../../security/sasl/client_login.ts";
+import { authenticateClient } from "../../../security/sasl/client_authentication.ts";
 import { WireClient } from "../../support/wire_client.ts";
 import { NodeProcess } from "../../support/node_process.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";

@@ -1,7 +1,7 @@
 /** Generates random clients and random steps for the classic group model. */
 import { fc } from "../../../../lib/testing/fast_check.ts";
 import type { ClientTraits } from "./model_client.ts";
-import { GroupModel, type Step } from "./modelled_group.ts";
+import { GroupModel, type Step } from "./group_model.ts";
 
 const clientIndex = fc.nat({ max: 4 });
 

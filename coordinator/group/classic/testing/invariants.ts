@@ -6,7 +6,7 @@ import type { JoinGroupResponse } from "../../../../protocol/messages/11_join_gr
 import type { SyncGroupResponse } from "../../../../protocol/messages/14_sync_group.ts";
 import { ClassicGroup } from "../classic_group.ts";
 import { currentGroupRecord } from "../group_record.ts";
-import type { GroupModel } from "./modelled_group.ts";
+import type { GroupModel } from "./group_model.ts";
 import { GROUP, text } from "./test_classic_groups.ts";
 
 function lastRecordedGeneration(records: readonly GroupRecord[]): number {

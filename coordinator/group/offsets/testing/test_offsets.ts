@@ -17,7 +17,7 @@ import type {
 } from "../../group.ts";
 import { GroupSettings } from "../../group_settings.ts";
 import { GroupStore } from "../../group_store.ts";
-import type { FetchedGroup } from "../answers.ts";
+import type { FetchedGroup } from "../responses.ts";
 import { type OffsetRecord, offsetRecord, offsetTombstone } from "../committed_offset.ts";
 import type { DeletedTopic } from "../deletion.ts";
 import { OffsetManager } from "../offset_manager.ts";

@@ -16,7 +16,7 @@ import { KafkaError } from "../../../../protocol/errors.ts";
 import { createImport } from "../../records/import_records.ts";
 import { importsOf } from "../../records/imports.ts";
 import { DeadLetterReplay } from "../../records/resend.ts";
-import { EventLoopYielder } from "../../../../lib/async/event_loop_yield.ts";
+import { EventLoopYielder } from "../../../../lib/async/event_loop_yielder.ts";
 import { maskingClientOf, masksOf, viewOf } from "../../records/view_of.ts";
 import { Matcher } from "../../search/matcher.ts";
 import { operation } from "../operation.ts";

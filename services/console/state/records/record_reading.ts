@@ -6,7 +6,7 @@ import {
   availableOffsets,
   type MonitoredCluster,
 } from "../../../../client/availability.ts";
-import { EventLoopYielder } from "../../../../lib/async/event_loop_yield.ts";
+import { EventLoopYielder } from "../../../../lib/async/event_loop_yielder.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import {
   type Record,

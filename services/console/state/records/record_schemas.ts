@@ -38,7 +38,7 @@ export async function messageNames(
   id: number,
   subject?: string,
 ): Promise<readonly string[]> {
-  const { requirePermission } = await import("../../../registry/http/rights.ts");
+  const { requirePermission } = await import("../../../registry/http/authorization.ts");
   await withRegistry(() => requirePermission(serviceHost, caller, "Read"));
   const schema = await findSchema(serviceHost, id, subject);
   if (schema === null) throw new Problem(404, "RESOURCE_NOT_FOUND", `Schema ${id} not found.`);

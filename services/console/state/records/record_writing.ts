@@ -1,7 +1,7 @@
 /** Produces the records of a REST API request. */
 import { BatchWriter } from "../../../../client/producer/batch_writer.ts";
 import { partitionForKey } from "../../../../client/producer/partitioner.ts";
-import { EventLoopYielder } from "../../../../lib/async/event_loop_yield.ts";
+import { EventLoopYielder } from "../../../../lib/async/event_loop_yielder.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import type { RecordInput } from "../../../../protocol/records/builder.ts";
 import { compressionId } from "../../../../protocol/records/compression/compression.ts";

@@ -4,7 +4,7 @@ import {
   type ConsumerGroupHeartbeatRequest,
 } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
 import { ConsumerGroupDescribe } from "../../../../protocol/messages/69_consumer_group_describe.ts";
-import { sleep } from "../../../support/pause.ts";
+import { sleep } from "../../../support/sleep.ts";
 import type { ScenarioClient, SendOptions } from "../scenario.ts";
 import { TOPIC_A } from "./setup.ts";
 

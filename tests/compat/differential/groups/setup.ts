@@ -2,7 +2,7 @@
 import { FindCoordinator } from "../../../../protocol/messages/10_find_coordinator.ts";
 import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups.ts";
 import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
-import { sleep } from "../../../support/pause.ts";
+import { sleep } from "../../../support/sleep.ts";
 import type { Target } from "../target.ts";
 import { createTopic } from "../topics_setup.ts";
 import { OFFSETS_PARTITIONS } from "./node_configs.ts";

@@ -11,7 +11,7 @@ import { systemRandom } from "../../../../lib/random.ts";
 import {
   authenticateClient,
   type SaslCredentials,
-} from "../../../../security/sasl/client_login.ts";
+} from "../../../../security/sasl/client_authentication.ts";
 import { SaslAuthenticationError } from "../../../../security/sasl/exchange.ts";
 import { bytesOf } from "./sasl_messages.ts";
 

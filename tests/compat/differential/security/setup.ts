@@ -2,7 +2,7 @@
  * Broker configs for authentication and authorization, and a helper that runs test cases as a user.
  */
 import { systemRandom } from "../../../../lib/random.ts";
-import { type SaslCredentials } from "../../../../security/sasl/client_login.ts";
+import { type SaslCredentials } from "../../../../security/sasl/client_authentication.ts";
 import { secureConnect } from "../../../../security/secure_connect.ts";
 import { Target } from "../target.ts";
 

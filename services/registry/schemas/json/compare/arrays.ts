@@ -1,7 +1,7 @@
 /** Compatibility rules for arrays. */
 import type { ArrayNode, SchemaNode } from "../model.ts";
 import { type Comparison, type Finding, prefixPaths } from "./comparison.ts";
-import { compareAdditional, compareUnevaluated } from "./rest.ts";
+import { compareAdditional, compareUnevaluated } from "./additional.ts";
 import { compareBound } from "./scalars.ts";
 
 export function compareArrays(

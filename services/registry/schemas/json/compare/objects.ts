@@ -4,7 +4,7 @@
  */
 import type { ObjectNode, SchemaNode } from "../model.ts";
 import { type Comparison, type Finding, prefixPaths } from "./comparison.ts";
-import { compareAdditional, compareUnevaluated } from "./rest.ts";
+import { compareAdditional, compareUnevaluated } from "./additional.ts";
 import { compareBound } from "./scalars.ts";
 
 export function compareObjects(

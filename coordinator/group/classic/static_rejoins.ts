@@ -5,7 +5,7 @@
 import type { KafkaError } from "../../../protocol/errors.ts";
 import type { JoinGroupResponse } from "../../../protocol/messages/11_join_group.ts";
 import type { RequestOrigin } from "../group.ts";
-import { toClientError } from "../../runtime/told_error.ts";
+import { toClientError } from "../../runtime/client_error.ts";
 import type { ClassicGroup, JoinCallback } from "./classic_group.ts";
 import type { ClassicMember, MemberSettings } from "./classic_member.ts";
 import type { LiveRecords } from "./live_records.ts";

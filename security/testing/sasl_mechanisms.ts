@@ -4,7 +4,7 @@
 import type { Clock } from "../../lib/async/clock.ts";
 import type { Random } from "../../lib/random.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
-import type { SaslMechanism, SaslServerAuthenticator } from "../login.ts";
+import type { SaslMechanism, SaslServerAuthenticator } from "../sasl_server_authenticator.ts";
 import { userNamed } from "../principal.ts";
 import { clientExchange, type Credentials } from "../sasl/client_exchange.ts";
 import { bearerExchange } from "../sasl/oauthbearer.ts";

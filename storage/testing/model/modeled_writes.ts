@@ -4,7 +4,7 @@ import { KafkaError } from "../../../protocol/errors.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
 import type { CompressionId } from "../../../protocol/records/compression/compression.ts";
-import type { ModeledLog } from "./modelled_log.ts";
+import type { ModeledLog } from "./modeled_log.ts";
 import type { ModelBatch, ModelProducer } from "./model_log.ts";
 import type { LogStep, Write } from "./steps.ts";
 

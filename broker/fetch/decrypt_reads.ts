@@ -2,7 +2,7 @@
 import { CorruptBatchError } from "../../protocol/records/batch.ts";
 import { codeOf, ErrorCode } from "../../protocol/errors.ts";
 import { type BatchCipher, KEYLESS } from "../../storage/encryption/batch_cipher.ts";
-import { DecryptedSlice } from "../../storage/encryption/opened_slice.ts";
+import { DecryptedSlice } from "../../storage/encryption/decrypted_slice.ts";
 import type { PartitionRead } from "./read_partitions.ts";
 
 /** The maximum size of the decrypted records in one response, unless a single batch is larger. */

@@ -14,7 +14,7 @@ import {
   fetchFailure,
   fetchResponse,
   requestedGroups,
-} from "./answers.ts";
+} from "./responses.ts";
 
 Deno.test("offset responses: a failed commit reports the error for each partition", () => {
   const request = requestOf(OffsetCommitRequest, {

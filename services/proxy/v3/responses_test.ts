@@ -1,5 +1,5 @@
 /** Confluent REST Proxy responds to these requests with the same status, error code and fields. */
-import { runCases, type TestCase } from "../testing/questions.ts";
+import { runCases, type TestCase } from "../testing/test_cases.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";
 import { Deadline } from "../../../lib/testing/wait.ts";
 

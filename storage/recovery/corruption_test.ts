@@ -13,7 +13,7 @@ import {
   upTo,
 } from "../testing/segmented_log.ts";
 import { TestLog } from "../testing/test_log.ts";
-import { CorruptLogError } from "./damage.ts";
+import { CorruptLogError } from "./corruption.ts";
 
 Deno.test("corruption: a flipped bit followed by valid batches is reported without truncating", () => {
   const test = segmented(9);

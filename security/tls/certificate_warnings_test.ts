@@ -1,6 +1,6 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { readTestText } from "../../lib/testing/testdata.ts";
-import { certificateWarnings } from "./concerns.ts";
+import { certificateWarnings } from "./certificate_warnings.ts";
 
 const text = await readTestText("tls/server.pem");
 const certificate = text.slice(text.indexOf("-----BEGIN CERTIFICATE"));

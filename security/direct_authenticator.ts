@@ -3,7 +3,7 @@
  * against the cluster's SCRAM and PLAIN users.
  */
 import { timingSafeEqual } from "node:crypto";
-import type { SaslMechanism } from "./login.ts";
+import type { SaslMechanism } from "./sasl_server_authenticator.ts";
 import { userNamed } from "./principal.ts";
 import { redactSecrets } from "./redact.ts";
 import { type AuthenticatedIdentity, SaslAuthenticationError } from "./sasl/exchange.ts";

@@ -5,7 +5,7 @@ import { silentLog } from "../../lib/logging/log_output.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { LeaderContact } from "../../raft/raft_listener.ts";
 import { TestCluster } from "../testing/test_cluster.ts";
-import { BrokerHeartbeatManager } from "./broker_watch.ts";
+import { BrokerHeartbeatManager } from "./broker_heartbeat_manager.ts";
 import type { ControllerOperation } from "./operation.ts";
 
 const SESSION_MS = 9_000;

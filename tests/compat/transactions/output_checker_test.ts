@@ -1,6 +1,6 @@
 import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { CheckError } from "../report.ts";
-import { checkOutput } from "./judge.ts";
+import { checkOutput } from "./output_checker.ts";
 
 /** Two records from each of two partitions, moved in three transactions. */
 const MOVED = [

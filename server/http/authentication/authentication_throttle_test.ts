@@ -3,7 +3,7 @@ import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { userNamed } from "../../../security/principal.ts";
 import { settle } from "../../../broker/testing/test_connection.ts";
-import { AuthenticationThrottle } from "./login_throttle.ts";
+import { AuthenticationThrottle } from "./authentication_throttle.ts";
 import { PasswordCache } from "./password_cache.ts";
 
 const DELAY_MS = 100;

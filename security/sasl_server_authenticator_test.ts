@@ -2,13 +2,13 @@ import { assertEquals, assertRejects, assertThrows } from "../lib/testing/assert
 import { ManualClock } from "../lib/testing/manual_clock.ts";
 import { fc } from "../lib/testing/fast_check.ts";
 import { SeededRandom } from "../lib/testing/seeded_random.ts";
-import { SaslServerAuthenticator } from "./login.ts";
+import { SaslServerAuthenticator } from "./sasl_server_authenticator.ts";
 import { principalText } from "./principal.ts";
 import { type ClientExchange, clientExchange } from "./sasl/client_exchange.ts";
 import { IllegalSaslStateError, SaslAuthenticationError } from "./sasl/exchange.ts";
 import { plainMessage } from "./sasl/plain.ts";
 import { unsecuredToken } from "./sasl/token_source.ts";
-import { PASSWORDS, runExchange, testMechanisms, TOKEN_SECRET } from "./testing/logins.ts";
+import { PASSWORDS, runExchange, testMechanisms, TOKEN_SECRET } from "./testing/sasl_mechanisms.ts";
 
 const ALICE = { user: "alice", password: "alice-secret" };
 const MALLORY = { user: "mallory", password: "mallory-secret" };

@@ -6,9 +6,9 @@ import { ClassicMember } from "../classic_member.ts";
 import { LeaveHandler } from "../leaves.ts";
 import { LiveRecords } from "../live_records.ts";
 import { EMPTY_RESULT, Rebalances } from "../rebalances.ts";
-import { StaticRejoinHandler } from "../static_returns.ts";
+import { StaticRejoinHandler } from "../static_rejoins.ts";
 import { SyncHandler } from "../syncs.ts";
-import { PendingResponses } from "../waiting_answers.ts";
+import { PendingResponses } from "../pending_responses.ts";
 
 /** Calls `run` with a bug injected. */
 type InjectedBug = (run: () => void) => void;

@@ -1,6 +1,6 @@
 /** Table-driven tests that compare the proxy's responses with those of Confluent REST Proxy. */
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { OpenApiValidator } from "./documented.ts";
+import { OpenApiValidator } from "./openapi_validator.ts";
 import type { ProxyNode, RequestOptions } from "./proxy_node.ts";
 
 /**

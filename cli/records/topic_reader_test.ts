@@ -7,7 +7,7 @@ import { ErrorCode } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
-import { TopicReader } from "./reading.ts";
+import { TopicReader } from "./topic_reader.ts";
 
 /** Creates a client without retry backoff. */
 function clientWithoutBackoff(bootstrapServers: string): ClusterClient {

@@ -1,7 +1,7 @@
 import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { parseEvent } from "./events.ts";
 import type { GroupEvent, History, Phase } from "./history.ts";
-import { checkHistory, type Violations } from "./judge.ts";
+import { checkHistory, type Violations } from "./history_checker.ts";
 import { movesOf } from "./moves.ts";
 
 /**

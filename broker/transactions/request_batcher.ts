@@ -3,7 +3,7 @@
  * that arrive in the meantime go into the next one (`InterBrokerSendThread`).
  */
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { PeerUnreachableError } from "../../peers/peer_gone.ts";
+import { PeerUnreachableError } from "../../peers/peer_unreachable_error.ts";
 
 /** The maximum number of partitions per request, unless a single entry has more. */
 const PARTITIONS_PER_REQUEST_MAX = 10_000;

@@ -1,6 +1,6 @@
 /** Confluent REST Proxy responds to these requests with the same status, error code and fields. */
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { runCases, type TestCase } from "../testing/questions.ts";
+import { runCases, type TestCase } from "../testing/test_cases.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";
 
 const V2 = "application/vnd.kafka.v2+json";

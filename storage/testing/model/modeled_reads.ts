@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { bytesOf } from "../test_log.ts";
 import { checkFindByTime } from "./log_checks.ts";
-import type { ModeledLog } from "./modelled_log.ts";
+import type { ModeledLog } from "./modeled_log.ts";
 import type { LogStep } from "./steps.ts";
 
 /** A read starts at the batch that contains the offset and returns as many bytes as allowed. */

@@ -1,5 +1,5 @@
 import { assertEquals } from "../lib/testing/assert.ts";
-import { CounterStore } from "./numbers.ts";
+import { CounterStore } from "./counter_store.ts";
 
 Deno.test("CounterStore: slots keep their values when the array grows", () => {
   const store = new CounterStore();

@@ -1,5 +1,5 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { ATTEMPTS_MAX, RestartBackoff } from "./restarts.ts";
+import { ATTEMPTS_MAX, RestartBackoff } from "./restart_backoff.ts";
 
 Deno.test("RestartBackoff: the delay doubles up to a maximum, and attempts are limited", () => {
   const restarts = new RestartBackoff();

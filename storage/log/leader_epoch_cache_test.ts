@@ -1,7 +1,7 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
-import { LeaderEpochCache } from "./leader_epochs.ts";
+import { LeaderEpochCache } from "./leader_epoch_cache.ts";
 
 const PATH = "/data/demo-0/leader-epoch-checkpoint";
 

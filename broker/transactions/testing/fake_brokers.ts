@@ -1,6 +1,6 @@
 /** Fake peer connections: each request stays pending until the test completes it. */
 import { inNextIteration } from "../../../lib/async/clock.ts";
-import { PeerUnreachableError } from "../../../peers/peer_gone.ts";
+import { PeerUnreachableError } from "../../../peers/peer_unreachable_error.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../../protocol/schema/schema.ts";
 
 export interface PendingRequest<Q extends Fields, S extends Fields> {
