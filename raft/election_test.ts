@@ -177,15 +177,15 @@ Deno.test("a single node rejects a log that has other static voters", async () =
   voter.node.abandon();
 });
 
-Deno.test("with dynamic voters, quorum-state and the LeaderChange record use version 1", async () => {
+Deno.test("with dynamic voters, quorum-state has version 1 but LeaderChange has version 0, as in Kafka", async () => {
   const voter = await TestVoter.started(filesWithVoters(1));
   assertEquals(voter.node.kraftVersionLevel, 1);
   assertEquals(voter.node.leaderAndEpoch.epoch, 2);
   const { dataVersion, votedDirectoryId, voterIds } = stateOf(voter);
   assertEquals([dataVersion, votedDirectoryId, voterIds], [1, "AAAAAAAAAAAAAAAAAAAAAA", null]);
   const [record] = readRecords(voter.batches.at(-1)!);
-  const message = decodeBytes(LeaderChangeMessage, 1, record.value!);
-  assertEquals(message.voters.map(({ voterDirectoryId: id }) => id), [DIRECTORY_ID]);
+  const message = decodeBytes(LeaderChangeMessage, 0, record.value!);
+  assertEquals([message.version, message.voters.map(({ voterId }) => voterId)], [0, [1]]);
   await voter.node.close();
   const again = await TestVoter.started(voter.files);
   assertEquals(again.node.leaderAndEpoch.epoch, 3);

@@ -29,7 +29,7 @@ const namesIn = (files: MemoryFiles) => [...readStoredImage(files, DIRECTORY).to
 Deno.test("readStoredImage: replays all segments and skips control records", () => {
   const files = new MemoryFiles();
   const position = { baseOffset: 0, leaderEpoch: 1, timestamp: 0 };
-  log(files, 0, leaderChangeBatch(1, [], 0, position), batch(1, topic(1), topic(2)));
+  log(files, 0, leaderChangeBatch(1, [], position), batch(1, topic(1), topic(2)));
   log(files, 3, batch(3, metadataRecord("RemoveTopicRecord", 0, { topicId: idOf(1) }), topic(3)));
   assertEquals(namesIn(files), ["t2", "t3"]);
 });

@@ -26,31 +26,22 @@ function controlBatch(
   return buildBatch(keyed, { baseOffset, leaderEpoch, control: true });
 }
 
-/** A voter as it appears in control records. */
-export interface Voter {
-  readonly voterId: number;
-  readonly voterDirectoryId: string;
-}
-
-/** Builds a new leader's first batch. Version 1 includes directory ids (kraft.version 1). */
+/**
+ * Builds a new leader's first batch. It always has version 0, also with dynamic voters: the schema
+ * defines a version 1 with directory IDs, but Kafka 4.3 fails to start on a log that contains it.
+ */
 export function leaderChangeBatch(
   leaderId: number,
-  voters: readonly Voter[],
-  version: number,
+  voterIds: readonly number[],
   batchHeader: ControlBatchHeader,
-  grantingVoters: readonly Voter[] = voters,
+  grantingVoterIds: readonly number[] = voterIds,
 ): Uint8Array {
-  const listed = (named: readonly Voter[]) =>
-    named.map(({ voterId, voterDirectoryId }) =>
-      version > 0 ? { voterId, voterDirectoryId } : { voterId }
-    );
-  const message = {
-    version,
+  const value = encodeBytes(LeaderChangeMessage, 0, {
+    version: 0,
     leaderId,
-    voters: listed(voters),
-    grantingVoters: listed(grantingVoters),
-  };
-  const value = encodeBytes(LeaderChangeMessage, version, message);
+    voters: voterIds.map((voterId) => ({ voterId })),
+    grantingVoters: grantingVoterIds.map((voterId) => ({ voterId })),
+  });
   return controlBatch([[ControlType.LEADER_CHANGE, value]], batchHeader);
 }
 

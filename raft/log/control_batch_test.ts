@@ -18,8 +18,7 @@ const bytesOf = (batch: BatchView) => batch.bytes.slice(batch.at, batch.end);
 Deno.test("a LeaderChange batch matches Apache Kafka's byte for byte", () => {
   const [first] = kafkaBatches("__cluster_metadata-0/00000000000000000000.log");
   const batchHeader = { baseOffset: 0, leaderEpoch: 1, timestamp: first.baseTimestamp };
-  const voter = { voterId: 1, voterDirectoryId: DIRECTORY_ID };
-  assertEquals(leaderChangeBatch(1, [voter], 0, batchHeader), bytesOf(first));
+  assertEquals(leaderChangeBatch(1, [1], batchHeader), bytesOf(first));
 });
 
 Deno.test("the snapshot header and footer match Apache Kafka's byte for byte", () => {
@@ -34,22 +33,14 @@ Deno.test("the snapshot header and footer match Apache Kafka's byte for byte", (
   assertEquals(snapshotFooterBatch(batchHeaderOf(footer)), bytesOf(footer));
 });
 
-Deno.test("with dynamic voters, a LeaderChange batch includes directory ids", () => {
-  const voters = [
-    { voterId: 1, voterDirectoryId: DIRECTORY_ID },
-    { voterId: 2, voterDirectoryId: "SBPLDKBhRv-bnLLGkySCcg" },
-  ];
+Deno.test("a LeaderChange batch lists all voters and the granting voters", () => {
   const batchHeader = { baseOffset: 5, leaderEpoch: 3, timestamp: 1000 };
-  const batch = new BatchView(leaderChangeBatch(2, voters, 1, batchHeader));
+  const batch = new BatchView(leaderChangeBatch(2, [1, 2, 3], batchHeader, [1, 2]));
   assertEquals([batch.isControl, batch.isValid], [true, true]);
   assertEquals([batch.baseOffset, batch.lastOffset, batch.leaderEpoch], [5, 5, 3]);
   const [record] = readRecords(batch);
-  const message = decodeBytes(LeaderChangeMessage, 1, record.value!);
-  assertEquals([message.version, message.leaderId], [1, 2]);
-  const named = message.voters.map(({ voterId, voterDirectoryId }) => ({
-    voterId,
-    voterDirectoryId,
-  }));
-  assertEquals(named, voters);
+  const message = decodeBytes(LeaderChangeMessage, 0, record.value!);
+  assertEquals([message.version, message.leaderId], [0, 2]);
+  assertEquals(message.voters.map(({ voterId }) => voterId), [1, 2, 3]);
   assertEquals(message.grantingVoters.map(({ voterId }) => voterId), [1, 2]);
 });

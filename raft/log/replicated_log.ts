@@ -7,7 +7,7 @@ import { buildBatch } from "../../protocol/records/builder.ts";
 import type { VotersRecord } from "../../protocol/control_records/voters.ts";
 import { batchesOf, readRecords } from "../../protocol/records/read.ts";
 import type { ReplicaKey } from "../consensus/messages.ts";
-import { leaderChangeBatch, type Voter, votersBatch } from "./control_batch.ts";
+import { leaderChangeBatch, votersBatch } from "./control_batch.ts";
 import type { ListenerDelivery } from "./listener_delivery.ts";
 import type { RestoredSnapshot } from "./log_start.ts";
 import type { VoterHistory } from "./voter_history.ts";
@@ -75,9 +75,8 @@ export class ReplicatedLog {
   appendLeaderChange(change: LeaderChange, timestamp: number): void {
     const { leaderId, epoch, voters, grantingVoters } = change;
     const batchHeader = { baseOffset: this.endOffset, leaderEpoch: epoch, timestamp };
-    const { kraftVersion } = this.history.latest;
-    const [all, granting] = [voters.map(voterOf), grantingVoters.map(voterOf)];
-    this.files.append(leaderChangeBatch(leaderId, all, kraftVersion, batchHeader, granting));
+    const ids = (keys: readonly ReplicaKey[]) => keys.map(({ id }) => id);
+    this.files.append(leaderChangeBatch(leaderId, ids(voters), batchHeader, ids(grantingVoters)));
   }
 
   /** Appends a new voter set on the leader. Returns the last offset. */
@@ -121,8 +120,4 @@ export class ReplicatedLog {
     this.delivery.noteTruncated(0);
     this.delivery.deliverSnapshot(snapshot);
   }
-}
-
-function voterOf({ id, directoryId }: ReplicaKey): Voter {
-  return { voterId: id, voterDirectoryId: directoryId };
 }
