@@ -1,9 +1,10 @@
-// Runs before anything is painted, so that no dark page flashes white. `settings.ts` goes on from here.
+// Runs before the first paint, so that a dark page does not flash white. `settings.ts` takes over
+// later.
 let theme = "system";
 try {
   theme = JSON.parse(localStorage.getItem("takhin.settings") ?? "{}").theme;
 } catch {
-  // Without storage, or with something else in it, the system decides.
+  // Use the system theme if storage is unavailable or its content is invalid.
 }
 const isDark = theme === "dark" ||
   (theme !== "light" && matchMedia("(prefers-color-scheme: dark)").matches);
