@@ -13,12 +13,17 @@ const PARTITIONS = 6;
 Deno.test("a full disk fails over only the partitions on it, and writes continue", async () => {
   const directory = await Deno.makeTempDir({ prefix: "takhin_" });
   const disksOf = (id: number) => ["a", "b"].map((disk) => `${directory}/${id}/${disk}`);
-  for (const disk of [1, 2, 3].flatMap(disksOf)) await Deno.mkdir(disk, { recursive: true });
+  const metadataOf = (id: number) => `${directory}/${id}/metadata`;
+  for (const path of [1, 2, 3].flatMap((id) => [...disksOf(id), metadataOf(id)])) {
+    await Deno.mkdir(path, { recursive: true });
+  }
   {
     await using cluster = await TestCluster.start(3, (id) => ({
       "log.dirs": disksOf(id).join(),
+      "metadata.log.dir": metadataOf(id),
       "min.insync.replicas": "2",
-      // The ISR must shrink because of the disk failure, not because of lag.
+      // Only the disk failure may change leaders and the ISR, not a pause of a busy machine.
+      "broker.session.timeout.ms": "600000",
       "replica.lag.time.max.ms": "3600000",
     }));
     const clients = cluster.nodes.map((node) => cluster.connect(node));
@@ -50,12 +55,16 @@ Deno.test("a full disk fails over only the partitions on it, and writes continue
     };
     const before = await writeAll();
     const { active: full } = await cluster.controllers();
-    const [, disk] = disksOf(full.id);
+    const led = [...before.keys()].filter((partition) => before[partition] === full.id);
+    const diskOf = (partition: number) =>
+      disksOf(full.id).find((disk) => full.files.exists(`${disk}/t-${partition}`))!;
+    const disk = diskOf(led[0]);
+    const affected = led.filter((partition) => diskOf(partition) === disk);
     full.files.failure = (operation, path) =>
       operation === "write" && path.startsWith(disk) ? new FileSystemError("ENOSPC", path) : null;
     const after = await writeAll();
-    const moved = before.filter((leader, i) => leader !== after[i]);
-    assertEquals(moved, [full.id], `${before}, then ${after}`);
+    const moved = [...before.keys()].filter((partition) => before[partition] !== after[partition]);
+    assertEquals(moved, affected, `leaders: ${before}, then ${after}`);
   }
   await Deno.remove(directory, { recursive: true });
 });
