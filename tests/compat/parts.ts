@@ -95,7 +95,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   directories: {
     run: directories,
     lane: "parallel",
-    seconds: { small: 50, full: 165 },
+    seconds: { small: 50, full: 195 },
     protects: [
       "storage/",
       "cluster/image/",

@@ -14,7 +14,15 @@ import { KINDS_CONFIG, writeKinds } from "../directories/kinds.ts";
 import { requireDirectories, requireOnlyKafkaFiles } from "../directories/rules.ts";
 import { describeState } from "../directories/describe_state.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import { createSite, type NodeSite, type RunningNode, startKafka, startTakhin } from "../nodes.ts";
+import {
+  createSite,
+  freePort,
+  HOST,
+  type NodeSite,
+  type RunningNode,
+  startKafka,
+  startTakhin,
+} from "../nodes.ts";
 import { copyDirectory, dataDirectory, emptyDirectory } from "../paths.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 
@@ -40,6 +48,9 @@ const kafka = (end: Round["end"], ...formatOptions: string[]): Round => ({
   end,
 });
 
+/** The sequence with `kraft.version` 1, as in Kafka's quickstart. The others have static voters. */
+const DYNAMIC_QUORUM = "dynamic-quorum";
+
 /** The rounds of each sequence, by name. */
 const SEQUENCES: Readonly<Record<string, readonly Round[]>> = {
   "created-by-takhin": [
@@ -64,6 +75,7 @@ const SEQUENCES: Readonly<Record<string, readonly Round[]>> = {
     takhin("stop", "old-features"),
     kafka("stop"),
   ],
+  [DYNAMIC_QUORUM]: [kafka("stop", "--standalone"), takhin("stop"), kafka("stop")],
 };
 
 /**
@@ -114,8 +126,17 @@ class Handover {
   /** Runs the rounds until one fails. Returns the last described state. */
   async run(rounds: readonly Round[]): Promise<string> {
     const { directory, name, logDirs } = this;
-    const settings = { ...KINDS_CONFIG, "log.dirs": logDirs.join(",") };
-    const site = await createSite(joinPath(directory, name), settings);
+    const controllerPort = freePort();
+    const dynamicQuorum = {
+      "controller.quorum.voters": "",
+      "controller.quorum.bootstrap.servers": `${HOST}:${controllerPort}`,
+    };
+    const settings = {
+      ...KINDS_CONFIG,
+      ...(name === DYNAMIC_QUORUM && dynamicQuorum),
+      "log.dirs": logDirs.join(","),
+    };
+    const site = await createSite(joinPath(directory, name), settings, 1, { controllerPort });
     for (const [i, round] of rounds.entries()) {
       const label = `${name}, round ${i + 1}`;
       const passed = await this.report.check(
