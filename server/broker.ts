@@ -335,8 +335,8 @@ export class Broker {
 
   /** Reports a log directory failure to the controller, or exits if the failure is fatal. */
   private handleOfflineDirectory(): void {
-    const loss = fatalDirectoryError(this.directories);
-    if (loss !== null) this.fail(loss);
+    const fatalError = fatalDirectoryError(this.directories);
+    if (fatalError !== null) this.fail(fatalError);
     else this.control.lifecycle.reportOffline();
   }
 

@@ -207,7 +207,7 @@ Deno.test("broker: a stray partition directory is renamed, with a warning", asyn
   await using node = await TestBroker.start();
   await node.broker.close();
   await Deno.mkdir(`${node.directory}/unknown-0`);
-  await Deno.writeTextFile(`${node.directory}/unknown-0/00000000000000000000.log`, "somebody's");
+  await Deno.writeTextFile(`${node.directory}/unknown-0/00000000000000000000.log`, "stray data");
   await node.restart();
   const [line] = node.logger.of(
     "directory does not belong to any replica on this broker; renamed it as a stray log",
@@ -218,5 +218,5 @@ Deno.test("broker: a stray partition directory is renamed, with a warning", asyn
   const content = await Deno.readTextFile(
     `${node.directory}/${strayName}/00000000000000000000.log`,
   );
-  assertEquals(content, "somebody's");
+  assertEquals(content, "stray data");
 });

@@ -41,10 +41,10 @@ export function guardDynamicSecurity(
     );
     previous = stored;
     if (changed.length === 0) return;
-    const unhonored = firstUnhonored(config, specs);
+    const unsupported = firstUnsupportedSetting(config, specs);
     const problems = [
       ...ineffectiveKeyErrors(config, specs, changed),
-      ...unhonored ? [unhonored] : [],
+      ...unsupported ? [unsupported] : [],
     ];
     if (problems.length === 0) return;
     environment.logger.warn(
@@ -100,7 +100,10 @@ function needsRestart(key: string, config: BrokerConfig, endpoints: readonly End
   });
 }
 
-function firstUnhonored(config: BrokerConfig, specs: readonly ListenerSpec[]): ConfigError | null {
+function firstUnsupportedSetting(
+  config: BrokerConfig,
+  specs: readonly ListenerSpec[],
+): ConfigError | null {
   try {
     for (const endpoint of endpointsOf(config, specs)) requireHonored(endpoint.config, endpoint);
     return null;
@@ -119,8 +122,8 @@ async function dryRun(
   specs: readonly ListenerSpec[],
   environment: Environment,
 ): Promise<ConfigError | null> {
-  const unhonored = firstUnhonored(config, specs);
-  if (unhonored !== null) return unhonored;
+  const unsupported = firstUnsupportedSetting(config, specs);
+  if (unsupported !== null) return unsupported;
   // The audit log stays with the running node.
   const copy = new BrokerConfig(
     new Map([...config.given].filter(([key]) => !key.startsWith("takhin.audit."))),

@@ -81,9 +81,9 @@ export class InternalTopicMonitor {
   check(): void {
     if (this.isStopped) return;
     const topics = this.existingTopics();
-    for (const known of [this.unsafe, this.incomplete]) {
-      for (const id of known.keys()) {
-        if (!topics.some(({ image }) => image.id === id)) known.delete(id);
+    for (const tracked of [this.unsafe, this.incomplete]) {
+      for (const id of tracked.keys()) {
+        if (!topics.some(({ image }) => image.id === id)) tracked.delete(id);
       }
     }
     for (const topic of topics) {
@@ -96,15 +96,15 @@ export class InternalTopicMonitor {
 
   private trackPolicy({ image: { id, name }, internal, repair }: ExistingTopic): void {
     const { logger, clock } = this.options;
-    const known = this.unsafe.get(id);
+    const entry = this.unsafe.get(id);
     const policy = repair?.unsafePolicy ?? null;
-    const wasUnsafe = known?.repairedMs === null;
+    const wasUnsafe = entry?.repairedMs === null;
     if (policy !== null && !wasUnsafe) {
       this.unsafe.set(id, { policy, repairedMs: null });
       const fields = { topic: name, policy, required: internal.cleanupPolicy };
       logger.warn("internal topic has an unsafe cleanup.policy", fields);
     } else if (policy === null && wasUnsafe) {
-      known.repairedMs = clock.monotonic();
+      entry.repairedMs = clock.monotonic();
       this.attempts.get(id)?.cancel();
       this.attempts.delete(id);
       logger.info("internal topic was repaired", { topic: name });
@@ -156,18 +156,18 @@ export class InternalTopicMonitor {
   }
 
   private policyProblem({ image, internal }: ExistingTopic): Problem | null {
-    const known = this.unsafe.get(image.id);
-    if (known === undefined) return null;
-    const [topic, unsafe] = [labelOf(internal), `${CLEANUP_POLICY} "${known.policy}"`];
+    const entry = this.unsafe.get(image.id);
+    if (entry === undefined) return null;
+    const [topic, unsafe] = [labelOf(internal), `${CLEANUP_POLICY} "${entry.policy}"`];
     const required = `${CLEANUP_POLICY}=${internal.cleanupPolicy}`;
-    if (known.repairedMs === null) {
+    if (entry.repairedMs === null) {
       return {
         code: "internalTopicUnsafe",
         problem: `${topic} has the unsafe ${unsafe}. This node ignores it and requested a repair.`,
         remedy: `If this persists, see the node's log and set ${required} on the topic.`,
       };
     }
-    if (this.options.clock.monotonic() - known.repairedMs >= REPAIR_NOTICE_MS) return null;
+    if (this.options.clock.monotonic() - entry.repairedMs >= REPAIR_NOTICE_MS) return null;
     return {
       code: "internalTopicRepaired",
       problem: `${topic} had the unsafe ${unsafe}, and now has ${required}.`,

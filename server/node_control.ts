@@ -101,8 +101,8 @@ export class NodeControl {
       logStartOffset: options.logStartOffset,
     });
     this.regularWork = new PeriodicWork({ controller, config, clock, logger });
-    const { channel, lifecycle, watch, regularWork } = this;
-    for (const each of [channel, lifecycle, watch, regularWork]) raft.addListener(each);
+    const { channel, lifecycle, watch: heartbeatManager, regularWork: periodicWork } = this;
+    for (const each of [channel, lifecycle, heartbeatManager, periodicWork]) raft.addListener(each);
   }
 
   stop(): void {

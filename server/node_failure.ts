@@ -21,8 +21,9 @@ export function metadataFailure(directories: OpenDirectories, cause: unknown): E
 }
 
 /**
- * A running node cannot apply recovered metadata: its registration may be lost, and it would delete the logs
- * of topics that the recovery lost. A start registers again and sets such logs aside.
+ * A running node cannot apply recovered metadata: its registration may be lost, and it would delete
+ * the logs of topics that the recovery lost. After a restart it registers again and renames such
+ * logs as stray logs.
  */
 export function restartAfterRecovery(): Error {
   return new Error(

@@ -17,7 +17,7 @@ Deno.test("a node exits if it cannot write quorum-state", async () => {
   assertStringIncludes(message, "quorum-state");
 });
 
-Deno.test("a start fails, and does not hang, if the node cannot apply metadata", async () => {
+Deno.test("startup fails, and does not hang, if the node cannot apply metadata", async () => {
   await using cluster = await TestCluster.start();
   const { other } = await cluster.controllers();
   await other.broker!.close();
@@ -39,7 +39,7 @@ Deno.test("a start fails, and does not hang, if the node cannot apply metadata",
 });
 
 for (const role of ["active", "other"] as const) {
-  Deno.test(`a start with the node.id of a running controller fails: ${role}`, async () => {
+  Deno.test(`startup with the node.id of a running controller fails: ${role}`, async () => {
     await using cluster = await TestCluster.start();
     const { id } = (await cluster.controllers())[role];
     const duplicate = { id: 4, logger: new LogRecorder(), files: new MemoryFiles(), broker: null };

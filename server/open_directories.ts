@@ -38,7 +38,7 @@ export interface OpenDirectories {
   /** In the order of `log.dirs`. At least one is online. */
   readonly logDirectories: readonly LogDirectory[];
   /**
-   * The path of the metadata log, followed by the path and ID of the directory that contains it.
+   * The path of the metadata log. The next two members are the path and ID of its parent directory.
    */
   readonly metadataLog: string;
   readonly metadataDirectory: string;

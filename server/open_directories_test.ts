@@ -227,7 +227,10 @@ Deno.test("openDirectories() reports a corrupt meta.properties with its path", (
 
 Deno.test("openDirectories() fails on a read error that is not a disk failure", () => {
   for (
-    const cause of [new Error("a mistake"), new FileSystemError("EMFILE", "/b/meta.properties")]
+    const cause of [
+      new Error("unexpected error"),
+      new FileSystemError("EMFILE", "/b/meta.properties"),
+    ]
   ) {
     const machine = new Machine();
     machine.format("/b");

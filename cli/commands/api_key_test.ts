@@ -87,10 +87,10 @@ Deno.test("api-key: a key is revoked even if the broker's metadata does not have
     patchMethod(
       ClusterClient,
       "request",
-      (ask) =>
+      (original) =>
         async function (this: ClusterClient, api: Api, body: Draft<Message>) {
           if (api.key !== DescribeConfigs.key || staleResponses-- <= 0) {
-            return await ask.call(this, api, body);
+            return await original.call(this, api, body);
           }
           return { results: [{ errorCode: 0, errorMessage: null, configs: [] }] };
         },

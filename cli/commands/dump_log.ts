@@ -179,7 +179,7 @@ class Dump {
     const index = this.openIndex(path, TIME_ENTRY_BYTES);
     if (index === null) return;
     const { base, view, starts, logPath } = index;
-    const times = largestTimes(logPath);
+    const times = maxTimestampsByOffset(logPath);
     let last = -Infinity;
     for (const at of starts) {
       const timestamp = getInt64(view, at);
@@ -288,7 +288,7 @@ function batchAt(log: BatchBytes, position: number): { lastOffset: number } | nu
 }
 
 /** Maps the last offset of each batch that raises the maximum timestamp to that timestamp. */
-function largestTimes(path: string): Map<number, number> {
+function maxTimestampsByOffset(path: string): Map<number, number> {
   const times = new Map<number, number>();
   const log = openBatches(path);
   let largest = -Infinity;
@@ -305,7 +305,7 @@ function largestTimes(path: string): Map<number, number> {
 }
 
 /** Loads the keys of encrypted topics. Throws `ArgumentError`. */
-function cipherWith(path: string | undefined): BatchCipher {
+function loadCipher(path: string | undefined): BatchCipher {
   if (path === undefined) return KEYLESS;
   try {
     const text = new TextDecoder().decode(systemFiles.readFile(path));
@@ -338,7 +338,7 @@ export const dumpLog: Command = {
         `${paths[0]} has an unsupported extension; expected one of ${SUFFIXES.join(", ")}`,
       );
     }
-    const dump = new Dump(args.has("records"), args.has("check"), cipherWith(args.text("keys")));
+    const dump = new Dump(args.has("records"), args.has("check"), loadCipher(args.text("keys")));
     let problems = 0;
     for (const path of paths) {
       const suffix = suffixOf(path);

@@ -94,12 +94,12 @@ async function problemsIn(name: string, content: Uint8Array, segment: Uint8Array
 
 Deno.test("dump-log: finds no problems in files written by Kafka", async () => {
   const archive = await readTestArchive("kafka_4_3_1/logs.tar.gz");
-  const known = [...archive].filter(([name]) =>
+  const supported = [...archive].filter(([name]) =>
     /\.(log|index|timeindex|snapshot|checkpoint)$/.test(name)
   );
-  assert(known.length > 50);
-  await using directory = await TestDirectory.with(known);
-  const paths = known.map(([name]) => directory.file(name));
+  assert(supported.length > 50);
+  await using directory = await TestDirectory.with(supported);
+  const paths = supported.map(([name]) => directory.file(name));
   assertEquals(await run("dump-log", "--check", ...paths), { code: 0, out: "", err: "" });
 });
 
@@ -122,12 +122,12 @@ Deno.test("dump-log: prints encrypted records only with --keys", async () => {
     ["other", bytes("a=b")],
   ]);
   const dump = (...args: string[]) => run("dump-log", directory.file(`${BASE}.log`), ...args);
-  const closed = await dump("--records");
-  const [, header, record] = lines(closed.out);
+  const withoutKeys = await dump("--records");
+  const [, header, record] = lines(withoutKeys.out);
   assert(header.endsWith("isvalid: true encryptedWith: a"), header);
-  assertEquals([closed.code, record], [0, "| encrypted: use --keys to decrypt the records"]);
-  const opened = await dump("--records", "--keys", directory.file("keys"));
-  assertMatch(lines(opened.out)[2], /^\| offset: 0 timestamp: \d+ headers: \[\] key: /);
+  assertEquals([withoutKeys.code, record], [0, "| encrypted: use --keys to decrypt the records"]);
+  const withKeys = await dump("--records", "--keys", directory.file("keys"));
+  assertMatch(lines(withKeys.out)[2], /^\| offset: 0 timestamp: \d+ headers: \[\] key: /);
   const { code, err } = await dump("--keys", directory.file("other"));
   assertEquals(code, 2);
   assertMatch(err, /entry 1 \(a\) is not a base64-encoded 32-byte key/);

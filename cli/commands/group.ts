@@ -42,11 +42,11 @@ import { type Cell, table } from "../format/table.ts";
  * Parses an option's comma-separated values into Kafka's spelling. Throws `ArgumentError` for an
  * unknown value.
  */
-function choicesFrom(args: Arguments, option: string, known: readonly string[]): string[] {
+function choicesFrom(args: Arguments, option: string, choices: readonly string[]): string[] {
   return args.texts(option).flatMap((text) => text.split(",")).map((text) => {
-    const word = known.find((each) => each.toLowerCase() === text.trim().toLowerCase());
-    if (word !== undefined) return word;
-    throw new ArgumentError(`--${option}: "${text}" is not one of ${known.join(", ")}`);
+    const match = choices.find((each) => each.toLowerCase() === text.trim().toLowerCase());
+    if (match !== undefined) return match;
+    throw new ArgumentError(`--${option}: "${text}" is not one of ${choices.join(", ")}`);
   });
 }
 

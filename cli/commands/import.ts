@@ -118,7 +118,7 @@ export const importCommand: Command = {
     type: {
       value: "COLUMN:TYPE",
       repeated: true,
-      summary: "With --table: number, boolean or json column",
+      summary: "With --table: column type (number, boolean, json)",
     },
     dialect: { value: "NAME", summary: "How to read ambiguous JSON: export or compact" },
     "keep-partitions": { summary: "Use the partitions in the file (default: partition by key)" },

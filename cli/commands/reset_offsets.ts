@@ -102,8 +102,8 @@ type Scope =
 async function scopeFrom(args: Arguments, groupId: string): Promise<Scope> {
   const topics = args.texts("topic").map(topicScope);
   const file = args.text("from-file");
-  const ways = [topics.length > 0, args.has("all-topics"), file !== undefined];
-  if (ways.filter(Boolean).length !== 1) {
+  const scopes = [topics.length > 0, args.has("all-topics"), file !== undefined];
+  if (scopes.filter(Boolean).length !== 1) {
     throw new ArgumentError(
       file === undefined
         ? "specify either --topic or --all-topics"
@@ -168,9 +168,9 @@ async function selectPartitions(
   if ("rows" in scope) return [...scope.rows];
   const selected = new Map<string, SelectedPartition>();
   for (const { topic, partitions } of scope.topics) {
-    const known = (await cluster.topic(topic)).partitions.map((p) => p.partitionIndex);
-    for (const partition of partitions ?? known) {
-      if (!known.includes(partition)) {
+    const existing = (await cluster.topic(topic)).partitions.map((p) => p.partitionIndex);
+    for (const partition of partitions ?? existing) {
+      if (!existing.includes(partition)) {
         throw new ArgumentError(`--topic: ${topic} has no partition ${partition}`);
       }
       selected.set(partitionName(topic, partition), { topic, partition });

@@ -172,19 +172,24 @@ async function create(args: Arguments): Promise<number> {
   if (locks === null) {
     return await withCluster(args, async (cluster) => {
       await requireSameCluster(cluster, owner);
-      return await takeFrom(new BrokerSource(cluster, nodeId, chosen), settings, owner, directory);
+      return await takeSnapshot(
+        new BrokerSource(cluster, nodeId, chosen),
+        settings,
+        owner,
+        directory,
+      );
     });
   }
   try {
     printError("The node is stopped; reading end offsets from its log directories.");
     const node = new StoppedNode({ ...settings, files: systemFiles, nodeId, chosen });
-    return await takeFrom(node, settings, owner, directory);
+    return await takeSnapshot(node, settings, owner, directory);
   } finally {
     for (const lock of locks) lock.release();
   }
 }
 
-async function takeFrom(
+async function takeSnapshot(
   source: SnapshotSource,
   { logDirs }: NodeSettings,
   { clusterId, nodeId }: MetaProperties,
@@ -212,7 +217,7 @@ export const snapshotCreate: Command = {
   usage: "snapshot create (--topics NAME,... | --all-topics) --to DIR [OPTION]...",
   options: {
     topics: { value: "NAME,...", summary: "Topics to include" },
-    "all-topics": { summary: "Include all topics, also internal ones like __consumer_offsets" },
+    "all-topics": { summary: "Include all topics, even internal ones like __consumer_offsets" },
     to: { value: "DIR", summary: "Snapshot directory; must be empty or not exist (required)" },
     ...CONNECT_OPTIONS,
     "log-dirs": {

@@ -38,7 +38,7 @@ async function readPassword(path: string | undefined): Promise<string> {
   );
 }
 
-function changeBy({ security }: ClientConfig): UserChange {
+function userChangeOptions({ security }: ClientConfig): UserChange {
   return { ownMechanism: security?.entries.get("sasl.mechanism")?.value.trim() };
 }
 
@@ -81,7 +81,7 @@ export const userAdd: Command = {
     const name = onlyArgument(args, "username");
     const password = await readPassword(args.text("password-file"));
     return await withCluster(args, async (cluster, config) => {
-      await setPassword(cluster, name, password, changeBy(config));
+      await setPassword(cluster, name, password, userChangeOptions(config));
       printLine(`Set the password of user ${name}.`);
       return ExitCode.OK;
     });
@@ -96,7 +96,7 @@ export const userRemove: Command = {
   run(args) {
     const name = onlyArgument(args, "username");
     return withCluster(args, async (cluster, config) => {
-      await removeUser(cluster, name, changeBy(config));
+      await removeUser(cluster, name, userChangeOptions(config));
       printLine(`Removed user ${name}.`);
       return ExitCode.OK;
     });

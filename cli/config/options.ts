@@ -69,7 +69,7 @@ function locateError(error: unknown, given: GivenConfig): unknown {
 }
 
 /**
- * Runs the checks of a start, which also read keys, certificates and JAAS files, and prints their
+ * Runs the startup checks, which also read keys, certificates and JAAS files, and prints their
  * warnings. Returns the settings that have no effect. Throws as `usableConfig` does.
  */
 export async function requireUsable(given: GivenConfig): Promise<readonly IgnoredKey[]> {

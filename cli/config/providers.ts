@@ -44,8 +44,8 @@ export function referenceResolver(
       const key = `${PREFIX}${name}.class`;
       const provider = PROVIDERS[valueOf(key)?.trim().split(".").at(-1) ?? ""];
       if (provider !== undefined) return [name, provider];
-      const known = Object.keys(PROVIDERS).join(", ");
-      throw new ConfigError(key, `${key} must be one of ${known}`);
+      const supported = Object.keys(PROVIDERS).join(", ");
+      throw new ConfigError(key, `${key} must be one of ${supported}`);
     }),
   );
   return (key, value) =>

@@ -3,7 +3,10 @@ import { ConfigError } from "../../config/parse.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { GivenConfig } from "./sources.ts";
 
-/** Warns about edits since the start, so that a removed user or a new restriction is not assumed to apply. */
+/**
+ * Warns about edits since startup, so that a removed user or a new restriction is not assumed to
+ * apply.
+ */
 export function warnIfChanged(
   running: GivenConfig,
   reread: () => GivenConfig,

@@ -266,7 +266,7 @@ Deno.test("a variable sets the key of a listener whose name has an underscore", 
   assert(err.includes("TAKHIN_LISTENER_NAME_EXTERNAL_SSL_CLIENT_AUTH: "), err);
 });
 
-Deno.test("the security variables of Kafka's images stop a start and config check", async () => {
+Deno.test("the security variables of Kafka's images fail startup and config check", async () => {
   const variables = {
     KAFKA_AUTHORIZER_CLASS_NAME: AUTHORIZER,
     KAFKA_CFG_AUTHORIZER_CLASS_NAME: AUTHORIZER,
@@ -288,7 +288,7 @@ Deno.test("the security variables of Kafka's images stop a start and config chec
   }
 });
 
-Deno.test("variables of Kafka clients and of Kubernetes do not stop a start", async () => {
+Deno.test("variables of Kafka clients and of Kubernetes do not fail startup", async () => {
   const jaas = await Deno.makeTempFile({ prefix: "takhin_" });
   try {
     await Deno.writeTextFile(jaas, "KafkaClient { a.B required; };");

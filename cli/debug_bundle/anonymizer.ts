@@ -8,7 +8,7 @@ export type NameKind = "topic" | "group" | "client" | "host" | "user";
 const TEXT = /"((?:[^"\\\n]|\\.)*)"/.source;
 
 /** Patterns that locate names in JSON and metrics. */
-const NAME_PATTERNS: readonly (readonly [kind: NameKind, place: RegExp])[] = [
+const NAME_PATTERNS: readonly (readonly [kind: NameKind, pattern: RegExp])[] = [
   ["topic", new RegExp(`"(?:topic|topicName)": ?${TEXT}`, "g")],
   ["topic", new RegExp(`"type":"TopicRecord","data":\\{"name":${TEXT}`, "g")],
   ["topic", new RegExp(`[{,]topic=${TEXT}`, "g")],
@@ -45,7 +45,7 @@ const PARTITION = /^(.+)(-\d+(?:\.\w+-(?:delete|stray|future))?)$/;
 export class Anonymizer {
   private readonly words = new Map<string, string>();
   /** Names that contain other characters, longest first. */
-  private readonly phrases: (readonly [name: string, number: string])[] = [];
+  private readonly phrases: (readonly [name: string, alias: string])[] = [];
   private readonly counts = new Map<string, number>();
 
   /** Registers the names in a text, recognizing them by the preceding field name. */
@@ -59,7 +59,7 @@ export class Anonymizer {
     for (const name of names) {
       if (COMMON.test(name) || this.words.has(name)) continue;
       if (ONE_WORD.test(name)) this.words.set(name, this.next(kind));
-      else if (this.phrases.every(([known]) => known !== name)) {
+      else if (this.phrases.every(([phrase]) => phrase !== name)) {
         this.phrases.push([name, this.next(kind)]);
         this.phrases.sort(([a], [b]) => b.length - a.length);
       }
@@ -73,8 +73,8 @@ export class Anonymizer {
   }
 
   private wordAlias(word: string): string {
-    const known = this.words.get(word);
-    if (known !== undefined) return known;
+    const alias = this.words.get(word);
+    if (alias !== undefined) return alias;
     const [, topic = "", rest = ""] = PARTITION.exec(word) ?? [];
     const topicAlias = this.words.get(topic);
     if (topicAlias !== undefined) return topicAlias + rest;
@@ -84,15 +84,15 @@ export class Anonymizer {
 
   private addressAlias(address: string): string {
     if (LOCAL_ADDRESSES.test(address)) return address;
-    let known = this.words.get(address);
-    if (known === undefined) this.words.set(address, known = this.next("address"));
-    return known;
+    let alias = this.words.get(address);
+    if (alias === undefined) this.words.set(address, alias = this.next("address"));
+    return alias;
   }
 
   /** Replaces all addresses and all names learned so far. */
   text(text: string): string {
     const rest = this.phrases.reduce(
-      (changed, [name, number]) => changed.replaceAll(name, number),
+      (changed, [name, alias]) => changed.replaceAll(name, alias),
       text.replace(ADDRESS, (address) => this.addressAlias(address)),
     );
     return rest.replace(WORD, (word) => this.wordAlias(word));

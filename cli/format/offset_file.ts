@@ -57,8 +57,8 @@ function parseInteger(text: string | undefined): number | null {
 /** Returns the column positions from a header row, or null if the line is not a header. */
 function columnsOf(fields: readonly string[]): Columns | null {
   const names = fields.map((field) => field.toLowerCase());
-  const columnOf = (known: readonly string[]) => {
-    const at = names.findIndex((name) => known.includes(name));
+  const columnOf = (accepted: readonly string[]) => {
+    const at = names.findIndex((name) => accepted.includes(name));
     return at < 0 ? undefined : at;
   };
   const columns = {

@@ -75,10 +75,13 @@ function isOperatorError(error: unknown): error is Error {
  */
 function requireNoCluster(config: BrokerConfig): void {
   for (const directory of config.logDirs) {
-    const known = readExistingCluster(systemFiles, directory);
-    if (known === null || isSingleNodeDirectory(systemFiles, directory)) continue;
-    const problem = `${directory} belongs to a cluster of ${known.count} nodes`;
-    throw new ConfigError("log.dirs", `log.dirs: ${problem}; start it with --nodes ${known.count}`);
+    const cluster = readExistingCluster(systemFiles, directory);
+    if (cluster === null || isSingleNodeDirectory(systemFiles, directory)) continue;
+    const problem = `${directory} belongs to a cluster of ${cluster.count} nodes`;
+    throw new ConfigError(
+      "log.dirs",
+      `log.dirs: ${problem}; start it with --nodes ${cluster.count}`,
+    );
   }
 }
 

@@ -142,11 +142,11 @@ Deno.test("audit: with an authorizer, a broker that is not the controller create
 Deno.test("audit: a dedicated controller authenticates to write its failures to the topic", async () => {
   await using cluster = await startSecured(() => ({ "takhin.audit.topic": "audit" }));
   const [controller, broker] = cluster.nodes;
-  const logIn = (client: WireClient, password: string) =>
+  const authenticateAlice = (client: WireClient, password: string) =>
     authenticateClient(client, { mechanism: "PLAIN", user: "alice", password }, systemRandom);
-  await assertRejects(() => logIn(cluster.connectController(controller), "wrong"));
+  await assertRejects(() => authenticateAlice(cluster.connectController(controller), "wrong"));
   const alice = cluster.connect(broker);
-  await logIn(alice, "secret");
+  await authenticateAlice(alice, "secret");
   await alice.request(CreateTopics, 7, createRequest("t"));
   assertEquals((await eventsInTopic(broker, 3)).sort(), [
     "CreateTopics t User:alice",

@@ -1,6 +1,6 @@
 /**
- * Rejects cross-origin requests. A foreign site could otherwise use the browser and credentials of
- * a user who can reach the node. The browser reports the origin of each request, and pages cannot
+ * Rejects cross-origin requests. Another site could otherwise use the browser and credentials of a
+ * user who can reach the node. The browser reports the origin of each request, and pages cannot
  * forge it.
  */
 import type { AllowedHost } from "./allowed_hosts.ts";

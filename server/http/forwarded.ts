@@ -68,7 +68,7 @@ function clientOf(hops: Report["hops"], proxies: ProxyRules): string | null {
 }
 
 /** Combines two reports of which either may be forged. Null if they contradict each other. */
-function agreed(standard: Report, legacy: Report, proxies: ProxyRules): Report | null {
+function reconcile(standard: Report, legacy: Report, proxies: ProxyRules): Report | null {
   if (legacy.hops === null && standard.hops !== null) return standard;
   if (clientOf(standard.hops, proxies) !== clientOf(legacy.hops, proxies)) return null;
   const differ = (a: string | null, b: string | null) => a !== null && b !== null && a !== b;
@@ -91,7 +91,7 @@ function reportOf(header: (name: string) => string | null, proxies: ProxyRules):
   if (text === null) return legacy;
   const standard = parseForwarded(text);
   if (standard === null || Object.values(legacy).every((each) => each === null)) return standard;
-  if (proxies.headers.length === 0) return agreed(standard, legacy, proxies);
+  if (proxies.headers.length === 0) return reconcile(standard, legacy, proxies);
   return {
     hops: standard.hops ?? legacy.hops,
     proto: standard.proto ?? legacy.proto,

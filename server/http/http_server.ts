@@ -1,9 +1,9 @@
 /**
  * An HTTP server on one address, with a handler for each path.
  *
- * A foreign site must not be able to reach a node through a user's browser. A request must
- * therefore use an allowed hostname or an IP address, because the owner of any other name could
- * point it at this machine (DNS rebinding). It must also come from an allowed origin (`cors.ts`).
+ * Another site must not be able to reach a node through a user's browser. A request must therefore
+ * use an allowed hostname or an IP address, because the owner of any other name could point it at
+ * this machine (DNS rebinding). It must also come from an allowed origin (`cors.ts`).
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import { hostPort } from "../../lib/net/ip_address.ts";
@@ -128,10 +128,10 @@ export class HttpServer {
     try {
       const response = await this.handle(request, context, connection);
       status.resolve(response.status);
-      const shared = response.status === 101 ? null : corsHeaders(request.headers, policy.cors);
-      if (shared === null) return response;
+      const cors = response.status === 101 ? null : corsHeaders(request.headers, policy.cors);
+      if (cors === null) return response;
       const withCors = new Response(response.body, response);
-      for (const [name, value] of Object.entries(shared)) withCors.headers.append(name, value);
+      for (const [name, value] of Object.entries(cors)) withCors.headers.append(name, value);
       return withCors;
     } catch (error) {
       status.resolve(500);

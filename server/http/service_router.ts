@@ -11,7 +11,7 @@ import { LazyResource } from "./lazy_resource.ts";
 import { errorResponse } from "./responses.ts";
 
 /** The `Retry-After` value while the node is not running. */
-const RETRY_S = 1;
+const RETRY_AFTER_S = 1;
 
 /** How long shutdown waits for in-flight requests. */
 const FINISH_MS_MAX = 5_000;
@@ -58,7 +58,7 @@ export class ServiceRouter {
     const { isBroker, state, brokerHosts } = this.options;
     if (state.name !== "running") {
       const message = "The node is not serving clients. See /health for details.";
-      return errorResponse(503, message, { "retry-after": String(RETRY_S) });
+      return errorResponse(503, message, { "retry-after": String(RETRY_AFTER_S) });
     }
     if (isBroker) return null;
     const hosts = brokerHosts();

@@ -35,7 +35,7 @@ function causeOf({ code, signal, lastErrorLine }: NodeExit): string {
   return lastErrorLine === "" ? status : `${status}: ${lastErrorLine}`;
 }
 
-interface Member {
+interface SupervisedNode {
   readonly id: number;
   readonly restarts: RestartBackoff;
   child: ChildNode | null;
@@ -44,7 +44,7 @@ interface Member {
 }
 
 export class Supervisor {
-  private readonly members: readonly Member[];
+  private readonly members: readonly SupervisedNode[];
   /** Nodes that have served clients since the cluster was started. */
   private readonly ready = new Set<number>();
   private readonly allReady = Promise.withResolvers<void>();
@@ -73,7 +73,7 @@ export class Supervisor {
     return this.failed.promise;
   }
 
-  private launch(member: Member): void {
+  private launch(member: SupervisedNode): void {
     const { clock, launch, configFiles, onLog, onError } = this.options;
     const { id } = member;
     const startedMs = clock.monotonic();
@@ -97,7 +97,7 @@ export class Supervisor {
     if (this.ready.size === this.members.length) this.allReady.resolve();
   }
 
-  private handleExit(member: Member, exit: NodeExit, ranMs: number): void {
+  private handleExit(member: SupervisedNode, exit: NodeExit, ranMs: number): void {
     const { logger, clock } = this.options;
     const { id, restarts } = member;
     const cause = causeOf(exit);

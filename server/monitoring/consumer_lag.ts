@@ -65,9 +65,9 @@ export function* logsByTopic(
     if (log.isOffline || !state || state.leader === NO_LEADER || !state.isr.includes(nodeId)) {
       continue;
     }
-    let known = topics.get(topic);
-    if (known === undefined) topics.set(topic, known = []);
-    known[partition] = log;
+    let partitions = topics.get(topic);
+    if (partitions === undefined) topics.set(topic, partitions = []);
+    partitions[partition] = log;
   }
   return topics;
 }
@@ -92,9 +92,9 @@ export function* findRemote(
   const visit = (topic: string, partition: number) => {
     if (onlyTopic !== null && topic !== onlyTopic) return;
     if (logs.get(topic)?.[partition] !== undefined) return;
-    const known = found.get(topic);
-    if (known === undefined) found.set(topic, new Set([partition]));
-    else known.add(partition);
+    const partitions = found.get(topic);
+    if (partitions === undefined) found.set(topic, new Set([partition]));
+    else partitions.add(partition);
   };
   for (const { groupId } of shard.groups.all) {
     yield;

@@ -80,8 +80,8 @@ export class Scrapes {
   private async write(format: TextFormat, selection: Selection): Promise<Chunks> {
     const { pacer } = this.view.services;
     const all = await this.families(selection, pacer);
-    // Without names there are few series, and they must not reset what `budget` has omitted from
-    // full scrapes.
+    // Without names there are few series, and they must not reset the limiter's record of what full
+    // scrapes omitted.
     const isLimited = !isDetail(selection) && selection.showsNames;
     const { served, leftOut } = isLimited ? this.budget.select(all) : { served: all, leftOut: [] };
     const status = isDetail(selection) ? [] : [restrictedFamily(selection)];

@@ -135,7 +135,11 @@ function spreadOverRacks(placement: Placement): void {
 }
 
 /** Picks the partition whose move between two brokers most improves the balance of its topic. */
-function movable(placement: Placement, from: number, to: number): MutablePartition | undefined {
+function pickPartitionToMove(
+  placement: Placement,
+  from: number,
+  to: number,
+): MutablePartition | undefined {
   let best: MutablePartition | undefined;
   let bestGain = -Infinity;
   for (const partition of placement.heldBy(from)) {
@@ -153,19 +157,19 @@ function movable(placement: Placement, from: number, to: number): MutablePartiti
 function offloadReplica(placement: Placement, from: number, byLoad: readonly number[]): boolean {
   const lessLoaded = byLoad.filter((id) => placement.load(id) <= placement.load(from) - 2);
   for (const to of lessLoaded) {
-    const partition = movable(placement, from, to);
+    const partition = pickPartitionToMove(placement, from, to);
     if (partition === undefined) continue;
     placement.move(partition, from, to);
     return true;
   }
   for (const to of lessLoaded) {
-    for (const between of byLoad) {
-      if (between === from || between === to) continue;
-      const first = movable(placement, from, between);
-      const second = first && movable(placement, between, to);
+    for (const intermediate of byLoad) {
+      if (intermediate === from || intermediate === to) continue;
+      const first = pickPartitionToMove(placement, from, intermediate);
+      const second = first && pickPartitionToMove(placement, intermediate, to);
       if (second === undefined) continue;
-      placement.move(first!, from, between);
-      placement.move(second, between, to);
+      placement.move(first!, from, intermediate);
+      placement.move(second, intermediate, to);
       return true;
     }
   }

@@ -83,7 +83,10 @@ export function stalledVoters({ leaderId, currentVoters, observers }: Quorum): R
   );
 }
 
-/** The replica of a node that fetched last. After a disk replacement, a node id has several directory ids. */
+/**
+ * The replica of a node that fetched last. After a disk replacement, a node ID has several
+ * directory IDs.
+ */
 export function latestReplica(
   replicas: readonly ReplicaState[],
   id: number,

@@ -41,7 +41,7 @@ function statusOf(
   const { id } = node;
   const { leaderId, currentVoters, observers } = quorum ?? NO_QUORUM;
   const voter = currentVoters.find(({ replicaId }) => replicaId === id);
-  // A process with the voter's node id but another directory id is only an observer.
+  // A process with the voter's node ID but another directory ID is only an observer.
   const isFetching = voter !== undefined && !stalledVoters(quorum!).includes(voter);
   const state = isFetching ? voter : latestReplica([...currentVoters, ...observers], id);
   const end = currentVoters.find(({ replicaId }) => replicaId === leaderId)?.logEndOffset ?? -1;
@@ -57,7 +57,7 @@ function statusOf(
   };
 }
 
-async function unresponsive(
+async function findUnresponsive(
   monitor: BrokerMonitor,
   nodes: readonly ClusterNode[],
 ): Promise<number[]> {
@@ -113,7 +113,7 @@ export const clusterStatus: Command = {
       // Sent last, because it blocks later responses on the connection while it waits for a leader.
       const quorum = await readQuorum(cluster);
       // Without a controller, dead brokers are not fenced and remain leaders in the metadata.
-      const dead = quorum === null ? await unresponsive(monitor, registered) : [];
+      const dead = quorum === null ? await findUnresponsive(monitor, registered) : [];
       const nodes = registered.map((node) =>
         dead.includes(node.id) ? { ...node, isUp: false } : node
       );

@@ -37,7 +37,7 @@ const LOG_INTERVAL_MS = 10 * 60 * 1000;
 const LOG_ENTRIES_MAX = 1_000;
 
 /** The `Retry-After` value for a client with too many authentication attempts. */
-const RETRY_S = 5;
+const RETRY_AFTER_S = 5;
 
 export interface HttpAuthenticatorOptions {
   readonly config: BrokerConfig;
@@ -216,12 +216,12 @@ export class HttpAuthenticator {
     const { verifier } = this.options;
     const cached = this.passwords.find(host, user, password);
     if (cached !== null) return cached;
-    const proven = await this.deduplicate([host, user, password], () => {
+    const authenticated = await this.deduplicate([host, user, password], () => {
       const check = () => verifier.authenticatePassword(user, password);
       return this.throttle.password(host, user, verifier.hasUser(user), check);
     });
-    this.passwords.add(host, user, password, proven);
-    return proven;
+    this.passwords.add(host, user, password, authenticated);
+    return authenticated;
   }
 
   private byToken(token: string, { host }: RemoteClient): Promise<AuthenticatedIdentity> {
@@ -250,13 +250,21 @@ export class HttpAuthenticator {
   }
 
   /** Users are limited only by ACLs, not by a role. */
-  private asUser(proven: AuthenticatedIdentity, mechanism: string, remote: RemoteClient): Identity {
-    const revocation = validityCheck(proven.revocation, proven.expiresMs, this.options.clock);
+  private asUser(
+    authenticated: AuthenticatedIdentity,
+    mechanism: string,
+    remote: RemoteClient,
+  ): Identity {
+    const revocation = validityCheck(
+      authenticated.revocation,
+      authenticated.expiresMs,
+      this.options.clock,
+    );
     // The credential may have been revoked while it was being checked.
     const reason = revocation();
     if (reason !== null) throw new SaslAuthenticationError(reason);
-    this.logSuccess(proven.principal, mechanism, remote);
-    return { principal: proven.principal, role: "admin", revocation };
+    this.logSuccess(authenticated.principal, mechanism, remote);
+    return { principal: authenticated.principal, role: "admin", revocation };
   }
 
   private clientOf({ host, port }: RemoteClient, principal = ANONYMOUS): Client {
@@ -289,7 +297,7 @@ export class HttpAuthenticator {
     } catch (other) {
       if (!(other instanceof TooManyAuthenticationsError)) throw other;
       log.recordFailure(this.clientOf(remote), "HTTP", other.message);
-      return errorResponse(429, other.message, { "retry-after": String(RETRY_S) });
+      return errorResponse(429, other.message, { "retry-after": String(RETRY_AFTER_S) });
     }
   }
 }

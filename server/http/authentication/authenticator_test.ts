@@ -86,7 +86,7 @@ Deno.test("HttpAuthenticator: a local client has full access, and may still auth
     const holder = { principal: `ApiKey:${role}`, role };
     assertEquals(await server.get(bearer(key)), holder);
     assertEquals(await server.get({ "x-api-key": key }), holder);
-    assertEquals(await server.get(basic("whoever", key)), holder);
+    assertEquals(await server.get(basic("anyone", key)), holder);
     assertEquals(await server.get({ cookie: `a=b; takhin_key=${key}` }), holder);
   }
   assertEquals(ROLES.map((role) => includes(role, "read")), [false, true, true, true]);

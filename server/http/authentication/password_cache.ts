@@ -49,12 +49,12 @@ export class PasswordCache {
     return null;
   }
 
-  add(host: string, user: string, password: string, proven: AuthenticatedIdentity): void {
+  add(host: string, user: string, password: string, identity: AuthenticatedIdentity): void {
     const { entries } = this;
     const key = keyOf(host, user);
     const refilledMs = entries.get(key)?.refilledMs ?? -Infinity;
     entries.delete(key);
     if (entries.size >= ENTRIES_MAX) entries.delete(entries.keys().next().value!);
-    entries.set(key, { digest: this.digest(password), proven, refilledMs });
+    entries.set(key, { digest: this.digest(password), proven: identity, refilledMs });
   }
 }

@@ -32,8 +32,8 @@ function* keyValues(
     if (value === null) keys.delete(name);
     else keys.set(name, value);
   };
-  const known = configsOf(image, ConfigResourceType.BROKER, ALL_BROKERS);
-  for (const [config, value] of known) apply(config, value);
+  const snapshotConfigs = configsOf(image, ConfigResourceType.BROKER, ALL_BROKERS);
+  for (const [config, value] of snapshotConfigs) apply(config, value);
   for (const batch of raft.storedBatches()) {
     if (batch.isControl) continue;
     for (const { value } of readRecords(batch)) {
@@ -71,14 +71,14 @@ export class StoredApiKeys {
   get(): Promise<KeyValues> {
     const { raft, image, pacer } = this.sources;
     const endOffset = raft.logEndOffset;
-    const known = this.reading;
+    const previous = this.reading;
     // The log is opened before the preceding snapshot is loaded, so the image is part of the cache
     // key.
-    if (known?.endOffset === endOffset && known.image === image) return known.values;
+    if (previous?.endOffset === endOffset && previous.image === image) return previous.values;
     const values = Promise.resolve(pacer.run(keyValues(raft, image)));
-    const reading = this.reading = { endOffset, image, values };
+    const cached = this.reading = { endOffset, image, values };
     values.catch(() => {
-      if (this.reading === reading) this.reading = null;
+      if (this.reading === cached) this.reading = null;
     });
     return values;
   }

@@ -92,16 +92,16 @@ export const PROCESS_METRICS = {
 
 /** A value that the operating system does not provide is null, so its family has no series. */
 function processFamilies(): Family[] {
-  const use = processUsage();
+  const usage = processUsage();
   return [
-    single(PROCESS_METRICS.cpu, use.cpuSeconds),
-    single(PROCESS_METRICS.resident, use.residentBytes),
-    single(PROCESS_METRICS.virtual, use.virtualBytes),
-    single(PROCESS_METRICS.openFiles, use.openFiles),
-    single(PROCESS_METRICS.openFilesMax, use.openFilesMax),
-    single(PROCESS_METRICS.startTime, use.startSeconds),
-    single(PROCESS_METRICS.diskRead, use.diskReadBytes),
-    single(PROCESS_METRICS.diskWritten, use.diskWrittenBytes),
+    single(PROCESS_METRICS.cpu, usage.cpuSeconds),
+    single(PROCESS_METRICS.resident, usage.residentBytes),
+    single(PROCESS_METRICS.virtual, usage.virtualBytes),
+    single(PROCESS_METRICS.openFiles, usage.openFiles),
+    single(PROCESS_METRICS.openFilesMax, usage.openFilesMax),
+    single(PROCESS_METRICS.startTime, usage.startSeconds),
+    single(PROCESS_METRICS.diskRead, usage.diskReadBytes),
+    single(PROCESS_METRICS.diskWritten, usage.diskWrittenBytes),
   ];
 }
 

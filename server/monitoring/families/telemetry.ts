@@ -28,11 +28,13 @@ interface Sum {
 
 export function telemetryFamilies({ services: { telemetry } }: NodeView): Family[] {
   const sums = new Map<string, Sum>();
-  const known = new Set<string>();
+  const softwareNames = new Set<string>();
   for (const { client: { software }, numbers } of telemetry.all) {
-    const own = software?.name ?? "unknown";
-    const clientSoftwareName = known.has(own) || known.size < SOFTWARE_MAX ? own : "other";
-    known.add(clientSoftwareName);
+    const reportedName = software?.name ?? "unknown";
+    const clientSoftwareName = softwareNames.has(reportedName) || softwareNames.size < SOFTWARE_MAX
+      ? reportedName
+      : "other";
+    softwareNames.add(clientSoftwareName);
     for (const [metric, value] of numbers) {
       const text = labels({ clientSoftwareName, metric });
       const sum = sums.get(text) ?? { labels: text, sum: 0, count: 0 };
