@@ -84,6 +84,7 @@ function* partitionProblems({ partitions, state }: HealthFacts): Iterable<Proble
   if (leaderless > 0 && state === "running") {
     yield {
       code: "withoutLeader",
+      values: { partitions: leaderless },
       problem: `${leaderless} partitions have no leader.`,
       remedy: "Restart the brokers that were last in their ISR.",
     };
@@ -91,6 +92,7 @@ function* partitionProblems({ partitions, state }: HealthFacts): Iterable<Proble
   if (underMinIsr > 0) {
     yield {
       code: "underMinIsr",
+      values: { partitions: underMinIsr },
       problem: `${underMinIsr} partitions have fewer in-sync replicas than min.insync.replicas.`,
       remedy:
         "Restart the brokers that host their replicas. Until then, writes with acks=all are " +
@@ -99,6 +101,7 @@ function* partitionProblems({ partitions, state }: HealthFacts): Iterable<Proble
   } else if (underReplicated > 0) {
     yield {
       code: "underReplicated",
+      values: { partitions: underReplicated },
       problem: `${underReplicated} partitions are under-replicated.`,
       remedy: "Restart any brokers that are down, or check the disks and network of the lagging " +
         "followers.",

@@ -101,6 +101,12 @@ Deno.test("health: each problem is reported with a remedy", () => {
   assertMatch(found({ partitions: { ...partitions, underMinIsr: 2 } }), /min.insync.replicas/);
   assertMatch(found({ partitions: { ...partitions, underReplicated: 2 } }), /under-replicated/);
   assertMatch(found({ eventLoopDelayMs: 900 }), /delay is 900 ms/);
+
+  // The console's translations read the partition count from `values`.
+  for (const fact of ["leaderless", "underMinIsr", "underReplicated"] as const) {
+    const problems = problemsOf({ ...healthy, partitions: { ...partitions, [fact]: 2 } });
+    assertEquals(problems.map(({ values }) => values), [{ partitions: 2 }], fact);
+  }
 });
 
 Deno.test("http: an embedded node listens only if configured, with optional dedicated metrics and health addresses", async () => {

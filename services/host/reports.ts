@@ -42,6 +42,8 @@ export interface Problem {
   readonly code: string;
   readonly problem: string;
   readonly remedy: string;
+  /** Numbers from the message, for translations. Older nodes omit them. */
+  readonly values?: Readonly<Record<string, number>>;
 }
 
 /** The reports that each node keeps about itself, by kind. */

@@ -91,8 +91,9 @@ const since = new WeakMap<ServiceHost, Map<string, number>>();
 type Problem = Omit<Cluster["problems"][number], "since">;
 
 async function problemsOf(serviceHost: ServiceHost, caller: Caller): Promise<Problem[]> {
-  return (await serviceHost.reports.problems(caller)).map(({ code, problem, remedy, nodeId }) => {
-    return { code, message: problem, remedy, values: {}, nodeId };
+  const problems = await serviceHost.reports.problems(caller);
+  return problems.map(({ code, problem, remedy, values = {}, nodeId }) => {
+    return { code, message: problem, remedy, values, nodeId };
   });
 }
 

@@ -4,13 +4,11 @@ import { useSettings } from "../settings.ts";
 
 type Translation = (
   values: Notice["values"],
-  english: string,
 ) => { readonly message: string; readonly remedy?: string };
 
-/** Health notices have no `values`, so the count is the first number in the English message. */
-function partitionCount(english: string): string {
-  const count = /\d[\d,]*/.exec(english)?.[0];
-  return count === undefined ? "部分分区" : `${count} 个分区`;
+/** A node that runs an older version reports no count. */
+function partitionCount({ partitions }: Notice["values"]): string {
+  return partitions === undefined ? "部分分区" : `${partitions} 个分区`;
 }
 
 /** Keyed by notice code. */
@@ -44,16 +42,16 @@ const CHINESE: Readonly<Record<string, Translation>> = {
     message: "没有活跃的 Controller。",
     remedy: "请确保多数 Controller 正在运行且能互相连接。",
   }),
-  withoutLeader: (_, english) => ({
-    message: `${partitionCount(english)}没有 Leader。`,
+  withoutLeader: (values) => ({
+    message: `${partitionCount(values)}没有 Leader。`,
     remedy: "请恢复这些分区 ISR 中的 Broker。",
   }),
-  underMinIsr: (_, english) => ({
-    message: `${partitionCount(english)}的 ISR 数量少于 min.insync.replicas。`,
+  underMinIsr: (values) => ({
+    message: `${partitionCount(values)}的 ISR 数量少于 min.insync.replicas。`,
     remedy: "请恢复相关 Broker；在此之前，acks=all 的写入会被拒绝。",
   }),
-  underReplicated: (_, english) => ({
-    message: `${partitionCount(english)}存在未同步的副本。`,
+  underReplicated: (values) => ({
+    message: `${partitionCount(values)}存在未同步的副本。`,
     remedy: "请恢复相关 Broker，或检查运行中 Broker 的磁盘和网络。",
   }),
   internalTopicUnsafe: () => ({
@@ -117,9 +115,7 @@ const CHINESE: Readonly<Record<string, Translation>> = {
 
 export function useNoticeText(notice: Notice): { message: string; remedy: string | null } {
   const { language } = useSettings();
-  const translation = language === "zh"
-    ? CHINESE[notice.code]?.(notice.values, notice.message)
-    : undefined;
+  const translation = language === "zh" ? CHINESE[notice.code]?.(notice.values) : undefined;
   return {
     message: translation?.message ?? notice.message,
     remedy: translation?.remedy ?? notice.remedy,
