@@ -22,7 +22,7 @@ import { WaitingFetches } from "../broker/fetch/waiting_fetch.ts";
 import { createRequestRejecter } from "../broker/authentication/reject_request.ts";
 import { listenWhenFree } from "../broker/network/bind_retry.ts";
 import type { RequestProcessor } from "../broker/network/connection.ts";
-import { interBrokerListener, type ListenerSpec } from "../broker/network/listeners.ts";
+import { type ListenerSpec, localClientListener } from "../broker/network/listeners.ts";
 import { type BoundListener, Server } from "../broker/network/server.ts";
 import { type OpenDirectories } from "./open_directories.ts";
 import { requireNoneReplaced } from "./missing_directories.ts";
@@ -94,7 +94,7 @@ export class Broker {
     const services = this.services = this.createServices();
     security.reject = createRequestRejecter(services);
     const process = createProcessor(services);
-    const listener = interBrokerListener(config);
+    const listener = localClientListener(config, specs);
     this.serviceHost = new NodeServiceHost({ services, process, peers: this.peers, listener });
     this.server = this.createServer(process, descriptors.connections);
     this.monitored = {

@@ -36,7 +36,7 @@ export interface ServiceHostOptions {
   readonly services: Services;
   readonly process: RequestProcessor;
   readonly peers: Pick<NodePeers, "openBroker" | "idle">;
-  /** The name of the inter-broker listener. */
+  /** The listener whose endpoints in-process clients use, normally the inter-broker listener. */
   readonly listener: string;
 }
 

@@ -199,3 +199,17 @@ Deno.test("ListTransactions: IDs that the caller may not describe are hidden on 
     assertEquals(transactionStates.map(({ transactionalId }) => transactionalId), ["visible"]);
   }
 });
+
+Deno.test("ServiceHost: in-process clients find a single node that has no inter-broker listener", async () => {
+  await using node = await TestBroker.start({
+    "listeners": "CLIENT://127.0.0.1:0",
+    "listener.security.protocol.map": "CLIENT:PLAINTEXT",
+  });
+  using client = node.broker.serviceHost.clientOf(CALLER);
+  assertEquals((await client.metadata([])).brokers.length, 1);
+  const producer = new Producer(client, { topic: "orders" });
+  await producer.start();
+  await producer.send({ value: encode("x"), timestamp: 0 }, 0);
+  await producer.flush();
+  assertEquals(await resolvePosition(client, "orders", 0, "end"), 1);
+});

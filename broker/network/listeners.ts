@@ -285,3 +285,13 @@ export function interBrokerListener(config: BrokerConfig): string {
   const name = config.text("inter.broker.listener.name");
   return (name ?? config.text("security.inter.broker.protocol")!).toUpperCase();
 }
+
+/**
+ * Returns the listener whose endpoints in-process clients see in metadata. That is the inter-broker
+ * listener, which a single node need not have; it then uses its first broker listener.
+ */
+export function localClientListener(config: BrokerConfig, specs: readonly ListenerSpec[]): string {
+  const names = specs.filter(({ role }) => role === "broker").map(({ name }) => name);
+  const interBroker = interBrokerListener(config);
+  return names.includes(interBroker) ? interBroker : names[0] ?? interBroker;
+}

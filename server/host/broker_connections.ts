@@ -11,7 +11,7 @@ import type { PeerConnection } from "../../peers/peer_connections.ts";
 export interface BrokerConnectionsOptions {
   readonly connect: (address: Address) => Promise<PeerConnection>;
   readonly image: () => MetadataImage;
-  /** The name of the inter-broker listener. */
+  /** The listener whose endpoints in-process clients use, normally the inter-broker listener. */
   readonly listener: string;
 }
 
