@@ -238,11 +238,9 @@ Deno.test("truncation: many segments are deleted incrementally, and the log stay
   // Each clock read takes 3 ms.
   test.clock.monotonic = () => nowMs += 3;
   const truncation = test.log.truncateTo(4);
+  assert(test.log.logEndOffset > 4, "truncation did not yield to the event loop");
   for (let iterations = 0, end = test.log.logEndOffset; end > 4; iterations++) {
-    assert(
-      iterations < 10 && end > 4 || iterations > 1,
-      "truncation did not yield to the event loop",
-    );
+    assert(iterations < 200, "truncation makes no progress");
     assertEquals(test.values().length, end);
     test.clock.advance(0);
     await settle();
