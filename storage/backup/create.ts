@@ -197,8 +197,8 @@ class SnapshotCreator {
 
   private partition(topic: SourceTopic, partition: number): PinnedPartition {
     const key = keyOf(topic, partition);
-    const known = this.pinned.get(key);
-    if (known !== undefined) return known;
+    const existing = this.pinned.get(key);
+    if (existing !== undefined) return existing;
     const { files, logDirs, backoff } = this.options;
     const directory = joinPath(this.options.directory, `${topic.name}-${partition}`);
     files.createDirectory(directory);

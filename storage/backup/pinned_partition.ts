@@ -111,13 +111,13 @@ export class PinnedPartition {
   /** Pins a file. Returns false if it no longer exists; the next listing shows what replaced it. */
   private pinFile(found: FoundFile): boolean {
     const { files, directory } = this.options;
-    const known = this.pinned.get(found.name);
+    const existing = this.pinned.get(found.name);
     try {
-      if (known?.found.inode === found.inode) {
-        if (!known.isLinked) this.copyRest(known, found.size);
+      if (existing?.found.inode === found.inode) {
+        if (!existing.isLinked) this.copyRest(existing, found.size);
         return true;
       }
-      if (known !== undefined) this.drop(known);
+      if (existing !== undefined) this.drop(existing);
       const path = joinPath(directory, found.name);
       const isLinked = tryLink(files, found.path, path);
       const scanState = {

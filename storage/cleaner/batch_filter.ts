@@ -112,11 +112,11 @@ export class BatchFilter {
   /** Whether the batch is needed to recover its producer's sequence numbers or epoch. */
   private holdsProducerState(batch: BatchView): boolean {
     if (!batch.hasProducerId) return false;
-    const known = this.rules.producers.get(batch.producerId);
-    if (known === undefined) return false;
-    return known.lastOffsets.length > 0
-      ? known.lastOffsets.includes(batch.lastOffset)
-      : batch.isControl && batch.producerEpoch === known.producerEpoch;
+    const producer = this.rules.producers.get(batch.producerId);
+    if (producer === undefined) return false;
+    return producer.lastOffsets.length > 0
+      ? producer.lastOffsets.includes(batch.lastOffset)
+      : batch.isControl && batch.producerEpoch === producer.producerEpoch;
   }
 
   /** Selects the records to retain. */

@@ -128,7 +128,10 @@ class LogCleaning {
     };
   }
 
-  /** After a restart, finds the other batches that each producer can retry, so that their headers are kept. */
+  /**
+   * Finds the earlier batches that each producer can retry, so that their headers are retained.
+   * Producer state that was loaded from a snapshot lists only the last batch.
+   */
   private completeProducers(): Map<number, KnownProducer> {
     const producers = new Map(this.job.producers.map((each) => [each.producerId, each]));
     const incomplete = this.job.producers.filter(({ isIncomplete }) => isIncomplete);
@@ -142,17 +145,17 @@ class LogCleaning {
       this.reader.read(segment, 0, ({ producerId, producerEpoch, lastOffset, isControl }) => {
         const found = earlier.get(producerId);
         if (found === undefined || isControl) return true;
-        const known = producers.get(producerId)!;
-        if (producerEpoch !== known.producerEpoch || lastOffset >= known.lastOffsets[0]) {
+        const producer = producers.get(producerId)!;
+        if (producerEpoch !== producer.producerEpoch || lastOffset >= producer.lastOffsets[0]) {
           return true;
         }
-        if (found.push(lastOffset) + known.lastOffsets.length > BATCHES_RETAINED) found.shift();
+        if (found.push(lastOffset) + producer.lastOffsets.length > BATCHES_RETAINED) found.shift();
         return true;
       });
     }
-    for (const known of incomplete) {
-      const lastOffsets = [...earlier.get(known.producerId)!, ...known.lastOffsets];
-      producers.set(known.producerId, { ...known, lastOffsets });
+    for (const producer of incomplete) {
+      const lastOffsets = [...earlier.get(producer.producerId)!, ...producer.lastOffsets];
+      producers.set(producer.producerId, { ...producer, lastOffsets });
     }
     return producers;
   }

@@ -7,7 +7,7 @@ export interface GroupedSegment {
   readonly size: number;
   readonly indexBytes: number;
   readonly timeIndexBytes: number;
-  /** Whether the output is encrypted. A segment is encrypted as a whole, so a group never mixes both kinds. */
+  /** Whether the output is encrypted. A group never mixes encrypted and plaintext segments. */
   readonly isSealed?: boolean;
 }
 
@@ -32,7 +32,7 @@ export function groupSegments<S extends GroupedSegment>(
 ): S[][] {
   const groups: S[][] = [];
   let sums = { size: 0, indexBytes: 0, timeIndexBytes: 0 };
-  /** The kind of the current group, unless it has only empty segments. */
+  /** Whether the current group is encrypted. Ignored while it has only empty segments. */
   let isSealed: boolean | undefined;
   segments.forEach((segment, i) => {
     const group = groups.at(-1);

@@ -136,8 +136,8 @@ export class BatchCipher {
     const { nonce, header } = this;
     header.bytes.set(bytes.subarray(at, at + recordsAt));
     header.clearStored();
-    const numberAt = recordsAt - COUNTER_BYTES;
-    nonce.set(header.bytes.subarray(numberAt, recordsAt), AEAD_NONCE_BYTES - COUNTER_BYTES);
+    const counterAt = recordsAt - COUNTER_BYTES;
+    nonce.set(header.bytes.subarray(counterAt, recordsAt), AEAD_NONCE_BYTES - COUNTER_BYTES);
     return { key, nonce, associated: header.bytes.subarray(0, recordsAt) };
   }
 

@@ -42,7 +42,7 @@ export function counterPosition({ bytes, at, size }: BatchView): number {
   throw new CorruptBatchError("The encrypted batch is truncated or uses an unsupported format");
 }
 
-/** Decodes the result of `envelopeStart`. Throws `CorruptBatchError`. */
+/** Decodes the result of `encodeEnvelopePrefix`. Throws `CorruptBatchError`. */
 export function parseEnvelope(start: Uint8Array): { aead: Aead; keyId: string; salt: Uint8Array } {
   const aead = ALGORITHMS[start[1]];
   if (aead === undefined) {

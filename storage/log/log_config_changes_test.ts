@@ -270,7 +270,7 @@ const ELSEWHERE: { readonly [N in TopicConfigName]?: string } = {
   "confluent.key.subject.name.strategy": "services/registry/record_schemas_test.ts",
   "confluent.value.schema.validation": "services/registry/record_schemas_test.ts",
   "confluent.value.subject.name.strategy": "services/registry/record_schemas_test.ts",
-  "delete.retention.ms": "cleaner/log_cleaner_test.ts",
+  "delete.retention.ms": "storage/cleaner/log_cleaner_test.ts",
   "follower.replication.throttled.replicas": "broker/fetch/replication_test.ts",
   "leader.replication.throttled.replicas": "broker/fetch/replication_test.ts",
   "min.insync.replicas": "cluster/replicas/partition_test.ts",

@@ -87,8 +87,8 @@ export function tryLoadLog(
   if (names.size === 0) return createLog(environment, options);
   if (options.isReplicated) requireSegments(files, names, options);
   const opened = openDirectory(environment, options, names);
-  const { unsafe, end } = checkDirectory(opened, options);
-  if (unsafe.length > 0) return recoveryJob(environment, opened, options, unsafe);
+  const { toRecover, end } = checkDirectory(opened, options);
+  if (toRecover.length > 0) return recoveryJob(environment, opened, options, toRecover);
   const state = completeState(environment, opened, options, end);
   // The producer snapshot that a clean shutdown writes is missing or corrupt.
   if (state.producerState.endOffset < state.logEndOffset) {
@@ -101,14 +101,14 @@ export function tryLoadLog(
 export function loadRecovered(
   environment: LogEnvironment,
   options: LoadOptions,
-  { corruption, reports, recalled, rewritten }: RecoveryResult,
+  { corruption, reports, recentBatches, rewritten }: RecoveryResult,
 ): PartitionLog {
   if (corruption !== null) throw new CorruptLogError(corruption);
   for (const report of reports) options.report(report);
   const names = fileNames(environment.files, options.directory);
   const opened = openDirectory(environment, options, names, rewritten);
   const state = completeState(environment, opened, options);
-  state.producerState.restoreRecentBatches(recalled);
+  state.producerState.restoreRecentBatches(recentBatches);
   return openLog(environment, options, state);
 }
 
@@ -246,8 +246,8 @@ function reportRebuild(
 function checkDirectory(
   { segments, unindexed, leaderEpochs }: OpenedDirectory,
   { clean, recoveryPoint, logStartOffset, isReplicated, report }: LoadOptions,
-): { unsafe: number[]; end?: SegmentEnd } {
-  if (segments.count === 0) return { unsafe: [] };
+): { toRecover: number[]; end?: SegmentEnd } {
+  if (segments.count === 0) return { toRecover: [] };
   const { active, baseOffsets } = segments;
   const isIndexed = !unindexed.includes(active.baseOffset);
   const end = isIndexed ? findEnd(segments, isReplicated) : undefined;
@@ -255,19 +255,21 @@ function checkDirectory(
   // Without its epochs a follower cannot detect divergence, so they are rebuilt from the batches.
   const hasRecords = (end?.nextOffset ?? Infinity) > Math.max(logStartOffset, baseOffsets[0]);
   const isFsynced = hasRecords && (clean || recoveryPoint > baseOffsets[0]);
-  if (isReplicated && isFsynced && !leaderEpochs.latest) return { unsafe: [...baseOffsets], end };
+  if (isReplicated && isFsynced && !leaderEpochs.latest) {
+    return { toRecover: [...baseOffsets], end };
+  }
   if (clean) {
-    const unsafe = [...unindexed];
-    if (isComplete) unsafe.push(...checkEnd(active, end, report));
-    else if (isIndexed) unsafe.push(active.baseOffset);
-    return { unsafe, end };
+    const toRecover = [...unindexed];
+    if (isComplete) toRecover.push(...checkEnd(active, end, report));
+    else if (isIndexed) toRecover.push(active.baseOffset);
+    return { toRecover, end };
   }
   if (isComplete && unindexed.length === 0 && isUntouched(segments, end, recoveryPoint)) {
-    return { unsafe: [], end };
+    return { toRecover: [], end };
   }
   const first = Math.max(0, baseOffsets.findLastIndex((base) => base <= recoveryPoint));
-  const isUnsafe = (base: number, i: number) => i >= first || unindexed.includes(base);
-  return { unsafe: baseOffsets.filter(isUnsafe), end };
+  const needsRecovery = (base: number, i: number) => i >= first || unindexed.includes(base);
+  return { toRecover: baseOffsets.filter(needsRecovery), end };
 }
 
 /**

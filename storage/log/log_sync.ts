@@ -184,7 +184,7 @@ export class LogSync {
     }
   }
 
-  /** Returns the first closed segment that ends after `offset` and has data to fsync. */
+  /** Returns the first closed segment that ends after `offset` and may have data to fsync. */
   private nextWritten(offset: number): { segment: Segment; end: number } | null {
     let segment: Segment | null = null;
     for (const next of this.parts.segments) {

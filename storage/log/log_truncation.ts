@@ -85,14 +85,17 @@ export class LogTruncation {
       const outcome = this.health.guard(() => this.runSlice(steps));
       if (outcome === "done") this.inProgress = null;
       else {
-        if (outcome === "short") steps = task();
-        await sleep(this.parts.environment.clock, outcome === "short" ? DESCRIPTOR_BACKOFF_MS : 0);
+        if (outcome === "outOfDescriptors") steps = task();
+        await sleep(
+          this.parts.environment.clock,
+          outcome === "outOfDescriptors" ? DESCRIPTOR_BACKOFF_MS : 0,
+        );
       }
     }
   }
 
-  /** Runs steps for one time slice. Returns "short" if file descriptors are exhausted. */
-  private runSlice(steps: Steps<void>): "done" | "more" | "short" {
+  /** Runs steps for one time slice. */
+  private runSlice(steps: Steps<void>): "done" | "more" | "outOfDescriptors" {
     const { clock } = this.parts.environment;
     const endMs = clock.monotonic() + SLICE_MS_MAX;
     try {
@@ -104,7 +107,7 @@ export class LogTruncation {
       return "more";
     } catch (error) {
       if (!isOutOfDescriptors(error)) throw error;
-      return "short";
+      return "outOfDescriptors";
     }
   }
 

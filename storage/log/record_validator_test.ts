@@ -268,7 +268,7 @@ Deno.test("validation: a record without a timestamp passes the bounds check", ()
 Deno.test("validation: timestamps beyond the safe integer range are checked as in Kafka", () => {
   const now = BigInt(NOW_MS);
   const smallest = -(2n ** 63n);
-  const cases: [time: bigint, isTaken: boolean][] = [
+  const cases: [time: bigint, isAccepted: boolean][] = [
     [smallest, false],
     [smallest + now - 1n, false],
     [smallest + now, true],

@@ -28,7 +28,7 @@ const FILE_NAMES = {
 
 export type CheckpointKind = keyof typeof FILE_NAMES;
 
-/** Comparing one offset costs less than yielding does. */
+/** Logs compared between two yields, because yielding costs more than one comparison. */
 const LOGS_PER_STEP = 64;
 
 const KINDS = Object.keys(FILE_NAMES) as CheckpointKind[];
@@ -98,7 +98,10 @@ export class DirectoryCheckpoints {
     if (file.durableOffset(log.name) < log.recoveryPoint) await file.write();
   }
 
-  /** Rewrites the checkpoints that are ahead of a truncated or recovered log; null if none is. */
+  /**
+   * Rewrites the checkpoints that are ahead of a truncated or recovered log. Returns null if there
+   * are none.
+   */
   lower(log: PartitionLog, kinds: readonly CheckpointKind[] = KINDS): Promise<unknown> | null {
     return this.rewriteAbove(log.name, kinds, (kind) => this.offsetOf(kind, log) ?? 0);
   }

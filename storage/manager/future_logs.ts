@@ -40,7 +40,7 @@ export interface FutureLogsOptions {
    * Called after a future log has replaced the current log, whose directory was renamed to
    * `oldPath`.
    */
-  readonly onReplaced: (old: LogInDirectory, oldPath: string, now: LogInDirectory) => void;
+  readonly onReplaced: (old: LogInDirectory, oldPath: string, replacement: LogInDirectory) => void;
   /** Deletes a future log that is no longer needed. */
   readonly deleteFuture: (future: LogInDirectory) => void;
   /** Called when a directory's disk fails. */

@@ -37,15 +37,15 @@ export class LogClosing {
       this.forEach(open, (log) => log.leaderEpochs.truncateFromEnd(log.logEndOffset)),
     );
     // A log that still waits for its topic ID or a checkpoint is closed individually, after that.
-    const written = open.filter((log) => isModified(log) && !log.syncs.blocksAcks);
+    const modified = open.filter((log) => isModified(log) && !log.syncs.blocksAcks);
     let isClean = true;
-    if (this.files.canSyncDisk && written.length >= DISK_SYNC_LOGS_MIN) {
+    if (this.files.canSyncDisk && modified.length >= DISK_SYNC_LOGS_MIN) {
       // Keeps the disk busy while the small files are written.
-      const records = this.syncDisk(directory);
-      const finished = await this.pacer.run(this.forEach(written, (log) => log.beginClosing()));
+      const recordsSynced = this.syncDisk(directory);
+      const closing = await this.pacer.run(this.forEach(modified, (log) => log.beginClosing()));
       // If this fails, each log is fsynced individually.
-      if (await records && await this.syncDisk(directory)) {
-        await this.pacer.run(this.forEach(finished, (log) => {
+      if (await recordsSynced && await this.syncDisk(directory)) {
+        await this.pacer.run(this.forEach(closing, (log) => {
           if (!log.leaderEpochs.canEndClosing) return;
           log.endClosing();
           logs.delete(log);

@@ -55,7 +55,8 @@ function pathOf({ path, directory, partition }: LogToOpen): string {
 }
 
 function withReplication(job: RecoveryJob, { isReplicated, config }: LogToOpen): RecoveryJob {
-  // The follower of a compacted log copies its gaps, so a gap never truncates the only copy of one.
+  // Compaction also leaves gaps, so a compacted log is truncated at one only if other replicas have
+  // the committed records.
   return isReplicated ? { ...job, isReplicated, isGapHole: !config.compact || job.hasCopies } : job;
 }
 
@@ -153,7 +154,7 @@ export class LogOpener {
     if (topicId !== log.topicId) {
       if (prepared instanceof PartitionLog) prepared.abandon();
       throw new InconsistentTopicIdError(
-        `${path} belongs to topic id ${topicId}, not ${log.topicId}`,
+        `${path} belongs to topic ID ${topicId}, not ${log.topicId}`,
       );
     }
     if (prepared instanceof PartitionLog) {

@@ -9,7 +9,7 @@ import type { CheckpointKind } from "./directory_checkpoints.ts";
 import type { PartitionLog } from "../log/log.ts";
 import { RetentionWork } from "./retention_work.ts";
 
-/** A visit usually costs less than yielding does. */
+/** Logs visited between two yields, because yielding usually costs more than one visit. */
 const LOGS_PER_STEP = 16;
 
 /** The intervals of the periodic tasks. */

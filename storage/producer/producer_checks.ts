@@ -48,9 +48,8 @@ export function requireEpoch(
   if (entry === undefined || batch.producerEpoch >= entry.epoch) return;
   throw new KafkaError(
     "INVALID_PRODUCER_EPOCH",
-    `Epoch of ${
-      describeProducer(batch, log)
-    } is ${batch.producerEpoch}, which is smaller than the ` + `last seen epoch ${entry.epoch}`,
+    `Epoch of ${describeProducer(batch, log)} is ${batch.producerEpoch}, which is smaller than ` +
+      `the last seen epoch ${entry.epoch}`,
   );
 }
 
@@ -165,9 +164,8 @@ export function requireMarker(
   if (entry.coordinatorEpoch > coordinatorEpoch) {
     throw new KafkaError(
       "TRANSACTION_COORDINATOR_FENCED",
-      `Invalid coordinator epoch for ${
-        describeProducer(batch, log)
-      }: ${coordinatorEpoch} (zombie), ` + `${entry.coordinatorEpoch} (current)`,
+      `Invalid coordinator epoch for ${describeProducer(batch, log)}: ${coordinatorEpoch} ` +
+        `(zombie), ${entry.coordinatorEpoch} (current)`,
     );
   }
 }

@@ -111,13 +111,15 @@ function ranges(
     if (end > at.position) valid.push({ from: at.position, to: end });
     if (fault === null) return { batches, valid, corrupt };
     const next = findBatchAfter(bytes, fault, { nextOffset, offsetLimit, onProgress() {} });
-    const beyond = next?.baseOffset ?? nextBase;
+    const nextValidOffset = next?.baseOffset ?? nextBase;
     corrupt.push({
       kind: fault.kind,
       position: fault.position,
       end: next?.position ?? bytes.size,
       firstOffset: nextOffset,
-      lastOffset: beyond === undefined || beyond <= nextOffset ? null : beyond - 1,
+      lastOffset: nextValidOffset === undefined || nextValidOffset <= nextOffset
+        ? null
+        : nextValidOffset - 1,
     });
     if (next === null) return { batches, valid, corrupt };
     at = { position: next.position, nextOffset, offsetLimit };

@@ -46,7 +46,10 @@ export interface ExaminedLog {
   readonly onProgress: () => void;
 }
 
-/** A segment's offsets must be below the next base offset, and fit in its indexes. */
+/**
+ * Returns the bounds for validating a segment: its offsets must be below the next base offset and
+ * fit in its indexes.
+ */
 export function startOf(segments: readonly Segment[], at: number): CheckStart {
   const { baseOffset } = segments[at];
   const nextBase = segments[at + 1]?.baseOffset ?? Infinity;
@@ -77,12 +80,14 @@ export function examineFaults(
       readInto: (target: Uint8Array, from: number) => segment.readInto(target, from),
     };
     const next = findBatchAfter(written, fault, limitsFor(log, at, nextOffset));
-    const beyond = next?.baseOffset ?? log.segments[at + 1]?.baseOffset;
+    const nextValidOffset = next?.baseOffset ?? log.segments[at + 1]?.baseOffset;
     const range = {
       position: fault.position,
       end: next?.position ?? segment.size,
       firstOffset: nextOffset,
-      lastOffset: beyond === undefined || beyond <= nextOffset ? null : beyond - 1,
+      lastOffset: nextValidOffset === undefined || nextValidOffset <= nextOffset
+        ? null
+        : nextValidOffset - 1,
     };
     const reason = corruptionReason(log, at, fault, nextOffset, next);
     if (reason !== null) {
@@ -123,12 +128,12 @@ function corruptionReason(
       : `all records below offset ${recoveryPoint} were fsynced`;
   }
   if (isTorn) return null;
-  const later = laterBatches(log, at);
+  const later = findLaterValidSegment(log, at);
   return later === null ? null : `it is not a torn write; valid batches follow it in ${later}`;
 }
 
 /** Returns the path of the first later segment with a valid batch, or null. */
-function laterBatches(log: ExaminedLog, at: number): string | null {
+function findLaterValidSegment(log: ExaminedLog, at: number): string | null {
   for (let i = at + 1; i < log.segments.length; i++) {
     const { nextOffset, position } = startOf(log.segments, i);
     const found = findBatchFrom(log.segments[i], position, limitsFor(log, i, nextOffset));

@@ -152,7 +152,10 @@ class LogRecovery {
       Math.max(nextOffset, logStartOffset) < nextBase;
   }
 
-  /** Removes what a crash has left of incomplete batches. Only an unreplicated log keeps the rest. */
+  /**
+   * Removes the batches that a crash left incomplete. A replicated log is truncated at the first
+   * one, and an unreplicated log keeps the later batches.
+   */
   private dropLost(faulty: readonly FaultySegment[], trackEpoch: (batch: BatchView) => void): void {
     if (this.job.isReplicated) return this.truncateLog(faulty[0].at, faulty[0].checked);
     this.removeSnapshotsAfter(faulty[0].lost[0].firstOffset);
@@ -172,7 +175,9 @@ class LogRecovery {
    * duplicates.
    */
   private removeSnapshotsAfter(offset: number): void {
-    new ProducerSnapshots(this.files, this.job.directory).retain((known) => known <= offset);
+    new ProducerSnapshots(this.files, this.job.directory).retain((snapshotOffset) =>
+      snapshotOffset <= offset
+    );
   }
 
   /** Writes a segment's rebuilt indexes. */
@@ -211,7 +216,7 @@ class LogRecovery {
       corruption,
       reports,
       rewritten,
-      recalled: producers?.recentBatches ?? [],
+      recentBatches: producers?.recentBatches ?? [],
     };
     if (!job.isReplicated) return result;
     if (corruption === null) return { ...result, isTruncated };

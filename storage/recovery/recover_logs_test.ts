@@ -22,7 +22,7 @@ const job = (topic: string, bytes: number): RecoveryJob => ({
   nowMs: 0,
 });
 
-const DONE: RecoveryResult = { corruption: null, rewritten: [], reports: [], recalled: [] };
+const DONE: RecoveryResult = { corruption: null, rewritten: [], reports: [], recentBatches: [] };
 
 interface StartedJob {
   readonly job: RecoveryJob;

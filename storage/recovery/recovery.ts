@@ -58,7 +58,7 @@ export interface RecoveryResult {
   /** Log messages that describe what recovery changed. */
   readonly reports: readonly string[];
   /** The recent batches of each producer that the snapshot at the log end offset does not store. */
-  readonly recalled: readonly RecentBatches[];
+  readonly recentBatches: readonly RecentBatches[];
 }
 
 /** A recovery in progress. If aborted, the log remains recoverable. */

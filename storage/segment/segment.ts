@@ -124,7 +124,7 @@ export class Segment {
     return isAllBefore ? Math.min(allocatedBytes, this.size) : this.size;
   }
 
-  /** Whether the segment has any records or index entries to fsync, or that were fsynced. */
+  /** Whether the segment has records, or index files that are not fsynced. */
   get isWritten(): boolean {
     return this.size > 0 || this.indexesUnsynced;
   }
@@ -214,7 +214,7 @@ export class Segment {
   }
 
   /**
-   * Fsyncs the segment off the event loop, including its indexes once it is sealed. Does nothing if
+   * Fsyncs the segment off the event loop, including its indexes after `finalize`. Does nothing if
    * the segment has been deleted.
    */
   async syncData(): Promise<void> {

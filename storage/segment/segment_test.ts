@@ -170,7 +170,7 @@ Deno.test("segment: a batch is indexed once more than index.interval.bytes prece
   assertEquals(time, "0000000000002328" + "00000001", "the max timestamp so far and its offset");
 });
 
-Deno.test("segment: seal() adds the max timestamp to the time index only once", () => {
+Deno.test("segment: finalize() adds the max timestamp to the time index only once", () => {
   const { segment } = createSegment();
   append(segment, 1000, 100, 5000);
   append(segment, 1001, 100, 9000);
@@ -282,7 +282,7 @@ Deno.test("segment: syncData() ignores an error if the segment was closed concur
   await segment.syncData();
 });
 
-Deno.test("segment: syncData() also fsyncs the indexes of a sealed segment", async () => {
+Deno.test("segment: syncData() also fsyncs the indexes of a finalized segment", async () => {
   const { files, segment } = createSegment({ indexIntervalBytes: 50 });
   append(segment, 1000, 100, 5000);
   append(segment, 1001, 100, 9000);

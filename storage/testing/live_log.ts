@@ -33,8 +33,8 @@ export class LiveLog {
   }
 
   /** Takes and verifies a snapshot. Returns it with its records as `offset key=value`. */
-  async take(pause = () => {}) {
-    const created = await takeSnapshot(this.files, this.source, pause);
+  async take(onBackoff = () => {}) {
+    const created = await takeSnapshot(this.files, this.source, onBackoff);
     this.files.failure = () => null;
     assertEquals(verifySnapshot(this.files, SNAPSHOT_DIRECTORY).problems, []);
     const [topic] = readManifest(this.files, SNAPSHOT_DIRECTORY).topics;

@@ -59,7 +59,7 @@ export class LogSource implements SnapshotSource {
 export function takeSnapshot(
   files: FileSystem,
   source: SnapshotSource,
-  pause = () => {},
+  onBackoff = () => {},
 ): Promise<CreatedSnapshot> {
   return createSnapshot({
     files,
@@ -72,7 +72,7 @@ export function takeSnapshot(
       nodeId: 1,
       programVersion: "test",
     },
-    backoff: () => Promise.resolve(pause()),
+    backoff: () => Promise.resolve(onBackoff()),
     onStep() {},
   });
 }

@@ -169,7 +169,7 @@ export class ModeledNode implements Environment {
       case "read":
         return readFrom(log, step);
       case "find by timestamp":
-        return findByTime(log, step.at, step.more);
+        return findByTime(log, step.at, step.deltaMs);
       case "find the max timestamp":
         return findLargestTime(log);
       case "truncate":

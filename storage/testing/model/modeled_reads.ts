@@ -30,10 +30,10 @@ export function readFrom({ log, view }: ModeledLog, step: LogStep & { do: "read"
   assertEquals(slice?.continues, upper > segment.endOffset, "whether the slice continues");
 }
 
-export function findByTime({ log, view }: ModeledLog, at: number, more: number): void {
+export function findByTime({ log, view }: ModeledLog, at: number, deltaMs: number): void {
   const { records } = view;
   const record = records[Math.floor(at * (records.length - 1))];
-  checkFindByTime(log, records, (record?.timestamp ?? 0) + more);
+  checkFindByTime(log, records, (record?.timestamp ?? 0) + deltaMs);
 }
 
 /** The lookup returns the first record with the max timestamp, even below the log start offset. */

@@ -37,7 +37,7 @@ export type LogStep =
   | { do: "raise the high watermark"; to: Fraction }
   | { do: "sync" }
   | { do: "read"; from: Fraction; bytesMax: number; upper: Fraction; minOneBatch: boolean }
-  | { do: "find by timestamp"; at: Fraction; more: number }
+  | { do: "find by timestamp"; at: Fraction; deltaMs: number }
   | { do: "find the max timestamp" }
   | { do: "truncate"; to: Fraction; where: TruncationRange }
   | { do: "truncate fully"; ahead: number }
@@ -167,7 +167,7 @@ const logSteps: Weights<LogStep> = {
     upper: fraction,
     minOneBatch: fc.boolean(),
   }],
-  "find by timestamp": [4, { at: fraction, more: fc.integer({ min: -1, max: 1 }) }],
+  "find by timestamp": [4, { at: fraction, deltaMs: fc.integer({ min: -1, max: 1 }) }],
   "find the max timestamp": [2, {}],
   truncate: [4, {
     to: fraction,
