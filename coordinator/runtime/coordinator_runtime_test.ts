@@ -205,7 +205,7 @@ Deno.test("coordinator runtime: an ISR shrink between a command and its append d
   node.setLeaders([NODE], 0);
   await node.settle();
   const written = node.runtime.write("a", set("a", 1));
-  Object.defineProperty(node.partitions[0], "takesAcksAll", { value: false });
+  Object.defineProperty(node.partitions[0], "hasMinIsr", { value: false });
   await node.settle();
   assertEquals(await written, undefined);
   assertEquals(node.environment.shards.length, 1);
