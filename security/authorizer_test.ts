@@ -28,8 +28,8 @@ const permissionsFor = (
 ): ClientPermissions =>
   authorizerWith(aclsOf(...drafts), allowIfNoAcl).permissionsOf(userNamed(user), HOST);
 
-const isAllowed = (of: ClientPermissions, operation: OperationName, name = "t") =>
-  of.permits(AclOperation[operation], TOPIC, name);
+const isAllowed = (permissions: ClientPermissions, operation: OperationName, name = "t") =>
+  permissions.permits(AclOperation[operation], TOPIC, name);
 
 Deno.test("authorizer: DENY overrides ALLOW, and super users bypass both", () => {
   const drafts: AclDraft[] = [
@@ -138,11 +138,13 @@ function referenceDecision(
     covers(acl) && [`User:${user}`, "User:*"].includes(acl.principal) &&
     ["*", HOST].includes(acl.host)
   );
-  const of = (permission: number) =>
+  const operationsWith = (permission: number) =>
     matching.filter(({ permissionType }) => permissionType === permission)
       .map((acl) => acl.operation);
-  if (of(PermissionType.DENY).some((each) => each === operation || each === ALL)) return false;
-  return of(PermissionType.ALLOW).some((each) =>
+  if (operationsWith(PermissionType.DENY).some((each) => each === operation || each === ALL)) {
+    return false;
+  }
+  return operationsWith(PermissionType.ALLOW).some((each) =>
     each === operation || each === ALL || implies.get(operation)?.includes(each)
   );
 }
@@ -171,16 +173,16 @@ Deno.test("authorizer: matches the reference implementation after random ACL cha
       if (draft === null) acls.delete(String(id));
       else acls.set(String(id), createAcl(String(id), draft));
       authorizer.acls.update(acls, [String(id)]);
-      for (const [operationName, of] of checks) {
+      for (const [operationName, topic] of checks) {
         const expected = referenceDecision(
           [...acls.values()],
           "alice",
           AclOperation[operationName],
           TOPIC,
-          of,
+          topic,
         );
-        assertEquals(isAllowed(alice, operationName, of), expected);
-        assertEquals(alice.explain(AclOperation[operationName], TOPIC, of).allowed, expected);
+        assertEquals(isAllowed(alice, operationName, topic), expected);
+        assertEquals(alice.explain(AclOperation[operationName], TOPIC, topic).allowed, expected);
       }
     }
   }));

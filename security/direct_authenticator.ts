@@ -110,10 +110,10 @@ export class DirectAuthenticator {
   }
 
   /** Throws `SaslAuthenticationError`. */
-  async token(token: string): Promise<AuthenticatedIdentity> {
+  async token(bearerToken: string): Promise<AuthenticatedIdentity> {
     const identity = await this.tryMechanisms(
       this.mechanismsNamed("OAUTHBEARER"),
-      bearerMessage(token),
+      bearerMessage(bearerToken),
     );
     if (identity !== null) return identity;
     throw new SaslAuthenticationError("the token is not valid");

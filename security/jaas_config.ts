@@ -35,7 +35,7 @@ interface Token {
   readonly isSymbol: boolean;
 }
 
-function tokensOf(text: string): Token[] {
+function tokenize(text: string): Token[] {
   const tokens: Token[] = [];
   TOKEN.lastIndex = 0;
   for (let found = TOKEN.exec(text); found !== null; found = TOKEN.exec(text)) {
@@ -76,7 +76,7 @@ function takeModule(tokens: Token[]): JaasModule {
  * secret.
  */
 function parseJaasConfig(text: string): JaasModule[] {
-  const tokens = tokensOf(text);
+  const tokens = tokenize(text);
   const modules: JaasModule[] = [];
   while (tokens.length > 0) modules.push(takeModule(tokens));
   return modules;
@@ -84,7 +84,7 @@ function parseJaasConfig(text: string): JaasModule[] {
 
 /** Parses a JAAS file into its modules by section. Throws `SyntaxError`. */
 export function parseJaasFile(text: string): Map<string, JaasModule[]> {
-  const tokens = tokensOf(text);
+  const tokens = tokenize(text);
   const sections = new Map<string, JaasModule[]>();
   while (tokens.length > 0) {
     const [name, brace] = tokens.splice(0, 2);

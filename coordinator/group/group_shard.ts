@@ -19,8 +19,8 @@ import { connectProtocols } from "./migration/migration.ts";
 import type { DeletedTopic } from "./offsets/deletion.ts";
 import { OffsetManager } from "./offsets/offset_manager.ts";
 
-const EXPIRATION_TIMER = "expiration of offsets";
-const DELETED_TOPICS_TIMER = "offsets of deleted topics";
+const EXPIRATION_TIMER = "expire offsets";
+const DELETED_TOPICS_TIMER = "delete offsets of deleted topics";
 
 const EMPTY_RESULT: CoordinatorResult<GroupRecord> = { records: [], response: undefined };
 

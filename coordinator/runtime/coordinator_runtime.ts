@@ -66,9 +66,9 @@ export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
 
   private syncPartition(partition: number): void {
     const log = this.options.leaderLog(partition);
-    const known = this.runtimes.get(partition);
-    if (log !== undefined && known?.tryContinueWith(log) === true) return;
-    if (known !== undefined) this.unload(partition);
+    const current = this.runtimes.get(partition);
+    if (log !== undefined && current?.tryContinueWith(log) === true) return;
+    if (current !== undefined) this.unload(partition);
     if (log !== undefined) this.load(partition, log);
   }
 

@@ -35,10 +35,10 @@ export class DeferredResponses {
 
   /** Completes the waiters up to the high watermark `offset`. */
   settle(offset: number): void {
-    this.complete(null, (waiting) => waiting.offset <= offset);
+    this.complete(null, (waiter) => waiter.offset <= offset);
   }
 
-  private complete(error: KafkaError | null, isDue: (waiting: Waiter) => boolean): void {
+  private complete(error: KafkaError | null, isDue: (waiter: Waiter) => boolean): void {
     while (!this.isEmpty && isDue(this.waiting[this.first])) this.waiting[this.first++].done(error);
     if (this.first <= this.waiting.length / 2) return;
     this.waiting.splice(0, this.first); // Done rarely, because it moves all remaining entries.

@@ -218,14 +218,14 @@ class Model {
   }
 }
 
-const holds = (counts = new Map<string, number>()) =>
+const failoverProperty = (counts = new Map<string, number>()) =>
   fc.asyncProperty(history, (events) => new Model(counts).run(events));
 
 const RUNS = { numRuns: 300, seed: 18137 };
 
 Deno.test("failover model: acknowledged writes and observed reads survive leader changes", async () => {
   const counts = new Map<string, number>();
-  await fc.assert(holds(counts), RUNS);
+  await fc.assert(failoverProperty(counts), RUNS);
   console.log(Object.fromEntries([...counts].sort(([a], [b]) => a < b ? -1 : 1)));
   for (const outcome of REQUIRED_OUTCOMES) {
     assert((counts.get(outcome) ?? 0) > 20, `${outcome} occurred too rarely`);
@@ -288,7 +288,7 @@ const FAULTS = {
 for (const [fault, during] of Object.entries(FAULTS)) {
   Deno.test(`failover model: detects an injected bug: ${fault}`, () =>
     during(async () => {
-      const { failed } = await fc.check(holds(), { ...RUNS, endOnFailure: true });
+      const { failed } = await fc.check(failoverProperty(), { ...RUNS, endOnFailure: true });
       assert(failed, "the bug was not detected");
     }));
 }

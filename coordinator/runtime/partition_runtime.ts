@@ -118,8 +118,9 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
   }
 
   /**
-   * Another node has probably taken over, and this one cannot learn of it. The state is kept, as after a
-   * timeout: the pending records may still be committed if no other leader was elected.
+   * Another broker has probably become the leader, and this one cannot learn of it. The state is
+   * retained, as after a timeout: the pending records may still be committed if no other leader was
+   * elected.
    */
   private redirectClients(): void {
     const error = new KafkaError("NOT_COORDINATOR");

@@ -218,7 +218,7 @@ Deno.test("runtime: loading handles any mix of compressed and uncompressed batch
 Deno.test("runtime: loading skips unknown records and records without a key", async () => {
   const log = new MemoryLog();
   log.append(buildBatch([
-    { key: bytes("from the future"), value: bytes("1"), timestamp: 0 },
+    { key: bytes("unknown type"), value: bytes("1"), timestamp: 0 },
     { key: null, value: bytes("1"), timestamp: 0 },
     { key: bytes("a"), value: bytes("1"), timestamp: 0 },
   ]));

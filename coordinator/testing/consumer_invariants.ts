@@ -44,8 +44,8 @@ export class ConsumerInvariants {
     for (const { memberId, memberEpoch } of group.members.values()) {
       assert(memberEpoch <= assignmentEpoch, "a member epoch exceeds the assignment epoch");
       const before = this.memberEpochs.get(memberId) ?? 0;
-      const isAway = before < 0 || memberEpoch === -2;
-      assert(isAway || memberEpoch >= before, "a member epoch decreased");
+      const hasLeftTemporarily = before < 0 || memberEpoch === -2;
+      assert(hasLeftTemporarily || memberEpoch >= before, "a member epoch decreased");
       now.set(memberId, memberEpoch);
     }
     this.memberEpochs = now;
@@ -95,7 +95,7 @@ export function stateOf(test: TestConsumerGroups): unknown {
   return {
     epochs: [group.groupEpoch, group.assignmentEpoch, group.assignmentTimestamp],
     metadataHash: group.metadataHash,
-    members: [...group.members.values()].sort(byId).map(plain),
+    members: [...group.members.values()].sort(byId).map(normalizeMember),
     targets: [...group.members.keys()].sort().map((id) => group.targetOf(id)),
     topics: [...subscriptions.topicNames].sort(),
     patterns: new Map(subscriptions.resolvedPatterns),
@@ -108,7 +108,7 @@ export function stateOf(test: TestConsumerGroups): unknown {
 }
 
 /** Normalizes a member, because one decoded from a record has extra fields. */
-function plain(member: ConsumerMember): unknown {
+function normalizeMember(member: ConsumerMember): unknown {
   const { classic } = member;
   if (classic === null) return member;
   const protocols = classic.supportedProtocols.map(({ name, metadata }) => ({ name, metadata }));
@@ -129,10 +129,10 @@ export function checkComplete(
     const all = Array.from({ length: test.partitionCount(name) }, (_, p) => p);
     assertEquals(owned.sort((a, b) => a - b), subscribers.length === 0 ? [] : all, name);
   }
-  const known = new Set(test.topicNames().map((name) => test.topicId(name)));
+  const topicIds = new Set(test.topicNames().map((name) => test.topicId(name)));
   for (const { owned } of alive) {
     for (const topicId of owned.keys()) {
-      assert(known.has(topicId), "a deleted topic is still owned");
+      assert(topicIds.has(topicId), "a deleted topic is still owned");
     }
   }
 }

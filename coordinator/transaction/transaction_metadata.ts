@@ -133,21 +133,21 @@ export function countPartitions(partitions: TopicPartitions): number {
   return count;
 }
 
-/** Whether `known` contains all of `wanted`. */
-export function hasPartitions(known: TopicPartitions, wanted: TopicPartitions): boolean {
+/** Whether `current` contains all of `wanted`. */
+export function hasPartitions(current: TopicPartitions, wanted: TopicPartitions): boolean {
   for (const [topic, partitions] of wanted) {
-    const of = known.get(topic);
-    if (of === undefined) return false;
-    for (const partition of partitions) if (!of.has(partition)) return false;
+    const existing = current.get(topic);
+    if (existing === undefined) return false;
+    for (const partition of partitions) if (!existing.has(partition)) return false;
   }
   return true;
 }
 
 /** Returns the union of two sets of partitions. */
-export function joinPartitions(known: TopicPartitions, added: TopicPartitions): TopicPartitions {
-  const joined = new Map(known);
+export function joinPartitions(current: TopicPartitions, added: TopicPartitions): TopicPartitions {
+  const joined = new Map(current);
   for (const [topic, partitions] of added) {
-    joined.set(topic, new Set([...known.get(topic) ?? [], ...partitions]));
+    joined.set(topic, new Set([...current.get(topic) ?? [], ...partitions]));
   }
   return joined;
 }
@@ -158,9 +158,9 @@ export function partitionsByTopic(
 ): TopicPartitions {
   const byTopic = new Map<string, Set<number>>();
   for (const { topic, partition } of partitions) {
-    const known = byTopic.get(topic);
-    if (known === undefined) byTopic.set(topic, new Set([partition]));
-    else known.add(partition);
+    const existing = byTopic.get(topic);
+    if (existing === undefined) byTopic.set(topic, new Set([partition]));
+    else existing.add(partition);
   }
   return byTopic;
 }

@@ -17,8 +17,8 @@ const ALL = { states: new Set<string>(), producerIds: new Set<number>(), duratio
 /** A shard with helpers that send a producer's requests. New producer ids start at 1000. */
 class Fixture {
   readonly runtime = new TestRuntime<TransactionRecord>();
-  readonly prepared: [id: string, decided: TransactionMetadata][] = [];
-  readonly timedOut: [id: string, known: TransactionMetadata][] = [];
+  readonly prepared: [id: string, prepared: TransactionMetadata][] = [];
+  readonly timedOut: [id: string, current: TransactionMetadata][] = [];
   shard: TransactionShard;
   private nextProducerId = 1000;
 
@@ -35,8 +35,8 @@ class Fixture {
     const config = new BrokerConfig(checkBrokerConfigs([]));
     const shard = new TransactionShard(this.runtime.context, {
       settings: new TransactionSettings(config, () => image),
-      onPrepared: (_, id, decided) => this.prepared.push([id, decided]),
-      onTimedOut: (id, known) => this.timedOut.push([id, known]),
+      onPrepared: (_, id, prepared) => this.prepared.push([id, prepared]),
+      onTimedOut: (id, current) => this.timedOut.push([id, current]),
     });
     this.runtime.replay = (record) => shard.replay(record);
     return shard;
@@ -85,8 +85,8 @@ class Fixture {
   }
 
   complete(): void {
-    for (const [id, decided] of this.prepared.splice(0)) {
-      this.runtime.run(this.shard.complete(id, decided));
+    for (const [id, prepared] of this.prepared.splice(0)) {
+      this.runtime.run(this.shard.complete(id, prepared));
     }
   }
 
@@ -168,21 +168,21 @@ Deno.test("transactions: a new producer aborts the ongoing transaction and fence
 
 Deno.test("transactions: a restart resumes prepared transactions and leaves the others unchanged", () => {
   const test = new Fixture();
-  const decided = test.begin("decided");
-  test.end(decided, false, "decided");
+  const prepared = test.begin("prepared");
+  test.end(prepared, false, "prepared");
   test.begin("open");
   test.end(test.begin("done"), true, "done");
   test.prepared.splice(0, 1);
   test.complete();
   test.restart();
-  assertEquals(test.prepared.map(([id]) => id), ["decided"]);
-  assertEquals(["decided", "open", "done"].map((id) => test.state(id)), [
+  assertEquals(test.prepared.map(([id]) => id), ["prepared"]);
+  assertEquals(["prepared", "open", "done"].map((id) => test.state(id)), [
     "PrepareAbort",
     "Ongoing",
     "CompleteCommit",
   ]);
   test.complete();
-  assertEquals(test.state("decided"), "CompleteAbort");
+  assertEquals(test.state("prepared"), "CompleteAbort");
 });
 
 Deno.test("transactions: a transaction stays Ongoing if its prepare record is lost", () => {

@@ -40,8 +40,8 @@ export async function authenticateClient(
   if (errorCode === ErrorCode.UNSUPPORTED_SASL_MECHANISM) {
     const offered = mechanisms.join(", ");
     throw new SaslAuthenticationError(
-      `SASL mechanism ${mechanism} is not enabled in the server; enabled mechanisms are ` +
-        `${offered}`,
+      `Client SASL mechanism '${mechanism}' not enabled in the server, enabled mechanisms are ` +
+        `[${offered}]`,
     );
   }
   if (errorCode !== ErrorCode.NONE) throw new SaslAuthenticationError(errorName(errorCode));

@@ -66,8 +66,8 @@ export function jaasModule(
   const reject = (problem: string): never => config.reject("sasl.jaas.config", problem);
   if (!Object.hasOwn(LOGIN_MODULES, mechanism)) {
     const key = config.listener === null ? "sasl.jaas.config" : "sasl.enabled.mechanisms";
-    const known = Object.keys(LOGIN_MODULES).join(", ");
-    config.reject(key, `${mechanism} is not built in; use one of ${known}`);
+    const supported = Object.keys(LOGIN_MODULES).join(", ");
+    config.reject(key, `${mechanism} is not built in; use one of ${supported}`);
   }
   const text = config.prefixedValue("sasl.jaas.config");
   if (text === null) return moduleInFile(config, mechanism, files);

@@ -67,7 +67,9 @@ function parse(message: Uint8Array): { token: string; authorizationId: string } 
     fail(": 'auth' not specified");
   const [, scheme, token] = AUTH.exec(auth) ?? fail(": invalid 'auth' format");
   if (scheme.toLowerCase() !== "bearer") {
-    throw new IllegalSaslStateError(`Invalid OAUTHBEARER scheme ${scheme}: expected Bearer`);
+    throw new IllegalSaslStateError(
+      `Invalid scheme in OAUTHBEARER client first message: ${scheme}`,
+    );
   }
   return { token, authorizationId: found[1] ?? "" };
 }

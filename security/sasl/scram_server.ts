@@ -123,7 +123,7 @@ class ScramExchange implements SaslExchange {
     const { nonce, proof, withoutProof } = parseClientFinal(message);
     // Before 2.6.1, librdkafka repeats the client nonce. Its proof covers the nonce as it was sent.
     if (!nonce.endsWith(challenge.serverNonce)) {
-      throw new SaslAuthenticationError("invalid nonce in the client final message");
+      throw new SaslAuthenticationError("Invalid client nonce in the final client message");
     }
     const { mechanism } = this;
     const { storedKey, serverKey, revocation } = credential;

@@ -29,7 +29,7 @@ export interface TlsSource {
  * Loads the store that `ssl.keystore.*` or `ssl.truststore.*` configures, or returns null if there
  * is none.
  */
-function storeOf(
+function loadStore(
   { config, files }: Pick<TlsSource, "config" | "files">,
   kind: "keystore" | "truststore",
 ): Store | null {
@@ -69,7 +69,7 @@ async function withConfigError<T>(
 export function readKeys(source: Pick<TlsSource, "config" | "files">): Promise<TlsIdentity | null> {
   const { config } = source;
   const password = config.text("ssl.key.password");
-  const store = storeOf(source, "keystore");
+  const store = loadStore(source, "keystore");
   if (store !== null) {
     return withConfigError(config, "ssl.keystore.location", () => readIdentity(store, password));
   }
@@ -86,7 +86,7 @@ export async function readAuthorities(
   source: Pick<TlsSource, "config" | "files">,
 ): Promise<string | null> {
   const { config } = source;
-  const store = storeOf(source, "truststore");
+  const store = loadStore(source, "truststore");
   const text = config.text("ssl.truststore.certificates");
   if (store === null && text === null) return null;
   if (store !== null && text !== null) {

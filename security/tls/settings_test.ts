@@ -45,9 +45,9 @@ const PAIRS: readonly [Configs, Configs, boolean | "OpenSSL"][] = [
 for (const engine of ENGINES) {
   Deno.test(`ssl.*: versions and cipher suites restrict both sides (${engine.name})`, async () => {
     for (const [one, other, connects] of PAIRS) {
-      for (const [ofServer, ofClient] of [[one, other], [other, one]]) {
-        const server = await readTlsSettings(sourceOf(ofServer));
-        const client = await readClientTls(sourceOf(ofClient));
+      for (const [serverConfigs, clientConfigs] of [[one, other], [other, one]]) {
+        const server = await readTlsSettings(sourceOf(serverConfigs));
+        const client = await readClientTls(sourceOf(clientConfigs));
         const result = await exchange(
           server,
           engine.server(server),
@@ -56,7 +56,7 @@ for (const engine of ENGINES) {
         assertEquals(
           result.received > 0,
           connects === true || connects === engine.name,
-          JSON.stringify([ofServer, ofClient, result.clientError, result.serverError]),
+          JSON.stringify([serverConfigs, clientConfigs, result.clientError, result.serverError]),
         );
       }
     }

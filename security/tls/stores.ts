@@ -32,16 +32,16 @@ const UTF16_MARK = "fffe";
 const certificatePem = (der: Uint8Array) => toPem("CERTIFICATE", der);
 
 /** Windows tools may write UTF-16. */
-const textOf = (content: Uint8Array) =>
+const decodeText = (content: Uint8Array) =>
   new TextDecoder(content.subarray(0, 2).toHex() === UTF16_MARK ? "utf-16le" : "utf-8").decode(
     content,
   );
 
 /** Throws `SyntaxError` for an unsupported format. */
-function formatOf(content: Uint8Array): StoreType {
+function detectFormat(content: Uint8Array): StoreType {
   if (isJks(content)) return "JKS";
   if (isPkcs12(content)) return "PKCS12";
-  if (textOf(content).includes("-----BEGIN ")) return "PEM";
+  if (decodeText(content).includes("-----BEGIN ")) return "PEM";
   const start = content.subarray(0, 4).toHex();
   if (start === "") throw new SyntaxError("it is empty");
   if (start === JCEKS_MAGIC) {
@@ -138,8 +138,10 @@ export async function readIdentity(
   { content, password }: Store,
   keyPassword: string | null,
 ): Promise<TlsIdentity> {
-  const format = formatOf(content);
-  if (format === "PEM") return await identityFromPem(textOf(content), textOf(content), keyPassword);
+  const format = detectFormat(content);
+  if (format === "PEM") {
+    return await identityFromPem(decodeText(content), decodeText(content), keyPassword);
+  }
   return await withSyntaxError(format, password, async () => {
     if (format === "JKS") {
       const [first] = readJks(content, password).keys;
@@ -161,9 +163,9 @@ export async function readIdentity(
 
 /** The trusted certificates, as PEM. Throws `SyntaxError`. */
 export async function readTrusted({ content, password }: Store): Promise<string[]> {
-  const format = formatOf(content);
+  const format = detectFormat(content);
   const trusted = await withSyntaxError(format, password, async () => {
-    if (format === "PEM") return pemCertificates(textOf(content));
+    if (format === "PEM") return pemCertificates(decodeText(content));
     if (format === "PKCS12") {
       return (await readPkcs12(content, password)).certificates.map(({ der }) => der);
     }

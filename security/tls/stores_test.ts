@@ -19,12 +19,12 @@ async function storeOf(type: StoreType, file: string, password: string | null): 
 }
 
 Deno.test("keystores: PEM, PKCS12 and JKS yield the same key and certificate", async () => {
-  const ofPem = await readIdentity(await storeOf("PEM", "server.pem", null), null);
-  assertEquals(subjects(ofPem.certificates), ["CN=localhost,O=Test"]);
+  const fromPem = await readIdentity(await storeOf("PEM", "server.pem", null), null);
+  assertEquals(subjects(fromPem.certificates), ["CN=localhost,O=Test"]);
   for (const [type, file] of [["PKCS12", "server.p12"], ["JKS", "server.jks"]] as const) {
     const { key, certificates } = await readIdentity(await storeOf(type, file, PASSWORD), PASSWORD);
     assertEquals(subjects(certificates), ["CN=localhost,O=Test", "CN=Test CA,O=Test"]);
-    assertEquals(key, ofPem.key);
+    assertEquals(key, fromPem.key);
     const wrong = await storeOf(type, file, "x");
     await assertRejects(() => readIdentity(wrong, "x"), SyntaxError, "password");
   }

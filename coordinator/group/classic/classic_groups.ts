@@ -76,8 +76,8 @@ export class ClassicGroups {
 
   constructor(private readonly environment: GroupEnvironment) {
     this.rebalances = new Rebalances(environment, this.records);
-    const staticReturns = new StaticRejoinHandler(this.rebalances, this.records);
-    this.joins = new JoinHandler(environment, this.rebalances, staticReturns);
+    const staticRejoins = new StaticRejoinHandler(this.rebalances, this.records);
+    this.joins = new JoinHandler(environment, this.rebalances, staticRejoins);
     this.syncs = new SyncHandler(this.rebalances, this.records);
     this.leaves = new LeaveHandler(this.rebalances);
   }

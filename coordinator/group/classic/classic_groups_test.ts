@@ -24,18 +24,18 @@ function lastRecord(test: TestClassicGroups): GroupMetadataRecord {
 }
 
 /** Returns a stub consumer group with only the members that classic groups use. */
-function consumerGroupStub(isEmpty: boolean): Group & { cancelled: boolean } {
+function consumerGroupStub(isEmpty: boolean): Group & { canceled: boolean } {
   const group = {
     kind: "consumer",
     groupId: GROUP,
     isEmpty,
-    cancelled: false,
+    canceled: false,
     tombstones: () => [
       groupRecords.tombstone("ConsumerGroupMetadata", { groupId: GROUP }),
     ],
-    cancelTimers: () => void (group.cancelled = true),
+    cancelTimers: () => void (group.canceled = true),
   };
-  return group as unknown as Group & { cancelled: boolean };
+  return group as unknown as Group & { canceled: boolean };
 }
 
 Deno.test("classic group: is persisted as GroupMetadata version 3, as in Kafka 4.3", () => {
@@ -344,11 +344,11 @@ Deno.test("classic group: a join replaces an empty consumer group", () => {
   test.groups.set(other);
   const unknown = test.join({ memberId: "m" }).response;
   assertEquals(unknown.errorCode, ErrorCode.UNKNOWN_MEMBER_ID);
-  assertEquals([test.groups.find(GROUP), other.cancelled], [other, false]);
+  assertEquals([test.groups.find(GROUP), other.canceled], [other, false]);
   assertEquals(test.join().response.errorCode, ErrorCode.MEMBER_ID_REQUIRED);
   const types = test.runtime.records.map(({ type, value }) => [type, value === null]);
   assertEquals(types, [["ConsumerGroupMetadata", true], ["GroupMetadata", false]]);
-  assertEquals([test.group().state, other.cancelled], ["Empty", true]);
+  assertEquals([test.group().state, other.canceled], ["Empty", true]);
 });
 
 Deno.test("classic group: a converted group replaces the original when its record is replayed", () => {

@@ -132,8 +132,8 @@ export class JoinHandler {
       if (groupInstanceId !== null) {
         throw new KafkaError(
           "UNKNOWN_SERVER_ERROR",
-          `Member ${memberId} received its ID as a dynamic member and cannot rejoin with a ` +
-            "group instance ID.",
+          `Received unexpected JoinGroup with groupInstanceId=${groupInstanceId} for pending ` +
+            `member with memberId=${memberId}`,
         );
       }
       return this.add(join, memberId);

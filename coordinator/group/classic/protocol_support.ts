@@ -17,8 +17,8 @@ export class ProtocolSupport {
 
   remove(protocols: readonly MemberProtocol[]): void {
     for (const name of names(protocols)) {
-      const left = this.count(name) - 1;
-      if (left > 0) this.counts.set(name, left);
+      const remaining = this.count(name) - 1;
+      if (remaining > 0) this.counts.set(name, remaining);
       else this.counts.delete(name);
     }
   }

@@ -41,9 +41,9 @@ export function sameAssignment(a: Assignment, b: Assignment): boolean {
   if (a === b) return true;
   if (a.size !== b.size) return false;
   for (const [topicId, epochs] of a) {
-    const others = b.get(topicId);
-    if (others === undefined || others.size !== epochs.size) return false;
-    for (const [partition, epoch] of epochs) if (others.get(partition) !== epoch) return false;
+    const other = b.get(topicId);
+    if (other === undefined || other.size !== epochs.size) return false;
+    for (const [partition, epoch] of epochs) if (other.get(partition) !== epoch) return false;
   }
   return true;
 }
@@ -52,9 +52,9 @@ export function sameTarget(a: Target, b: Target): boolean {
   if (a === b) return true;
   if (a.size !== b.size) return false;
   for (const [topicId, partitions] of a) {
-    const others = b.get(topicId);
-    if (others === undefined || others.size !== partitions.size) return false;
-    for (const partition of partitions) if (!others.has(partition)) return false;
+    const other = b.get(topicId);
+    if (other === undefined || other.size !== partitions.size) return false;
+    for (const partition of partitions) if (!other.has(partition)) return false;
   }
   return true;
 }

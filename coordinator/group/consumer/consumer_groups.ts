@@ -43,7 +43,7 @@ export class ConsumerGroups {
     this.replayer = new ConsumerReplay(env);
   }
 
-  /** See `Heartbeats.handle` for the errors. */
+  /** See `HeartbeatHandler.handle` for the errors. */
   heartbeat(
     origin: RequestOrigin,
     request: ConsumerGroupHeartbeatRequest,

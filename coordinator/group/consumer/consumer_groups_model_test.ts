@@ -48,7 +48,7 @@ const ROUND_MS = 1000;
 /** One model event. */
 type Event =
   | { kind: "heartbeat"; consumerIndex: number; delivery: Delivery }
-  | { kind: "subscribe"; consumerIndex: number; wants: ModelSubscription }
+  | { kind: "subscribe"; consumerIndex: number; subscription: ModelSubscription }
   | { kind: "leave"; consumerIndex: number; permanently: boolean }
   | { kind: "crash"; consumerIndex: number }
   | { kind: "start"; consumerIndex: number }
@@ -59,7 +59,7 @@ type Event =
 
 const consumerIndex = fc.nat(CONSUMERS - 1);
 const topic = fc.constantFrom(...TOPICS);
-const wants: fc.Arbitrary<ModelSubscription> = fc.record({
+const subscription: fc.Arbitrary<ModelSubscription> = fc.record({
   names: fc.subarray([...TOPICS, "missing"]),
   pattern: fc.constantFrom(...PATTERNS),
 });
@@ -75,7 +75,7 @@ const event: fc.Arbitrary<Event> = fc.oneof(
   },
   {
     weight: 4,
-    arbitrary: fc.record({ kind: fc.constant("subscribe" as const), consumerIndex, wants }),
+    arbitrary: fc.record({ kind: fc.constant("subscribe" as const), consumerIndex, subscription }),
   },
   {
     weight: 4,
@@ -123,8 +123,8 @@ class Model {
     this.test = new TestConsumerGroups({}, 7, fault?.inject);
     this.consumers = Array.from({ length: CONSUMERS }, (_, i) => {
       const instanceId = i % 2 === 0 ? null : `instance-${i}`;
-      const wants = { names: ["t0"], pattern: "" };
-      return new ModelConsumer(this.test, instanceId, wants, (key) => this.count(key));
+      const subscription = { names: ["t0"], pattern: "" };
+      return new ModelConsumer(this.test, instanceId, subscription, (key) => this.count(key));
     });
     this.test.setTopic("t0", 4);
   }
@@ -148,7 +148,7 @@ class Model {
       case "heartbeat":
         return this.consumers[event.consumerIndex].heartbeat(event.delivery);
       case "subscribe":
-        return this.consumers[event.consumerIndex].subscribe(event.wants);
+        return this.consumers[event.consumerIndex].subscribe(event.subscription);
       case "leave":
         return this.consumers[event.consumerIndex].leave(event.permanently);
       case "crash":

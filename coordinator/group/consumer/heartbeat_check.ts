@@ -25,7 +25,7 @@ export function checkConsumerGroupHeartbeat(
   if (memberEpoch === MemberEpoch.JOIN) checkJoin(request);
   else if (memberEpoch === MemberEpoch.LEAVE_STATIC) {
     if (request.instanceId === null) {
-      throw invalid("InstanceId can't be null when leaving with MemberEpoch -2.");
+      throw invalid("InstanceId can't be null.");
     }
   } else if (memberEpoch < MemberEpoch.LEAVE_STATIC) {
     throw invalid(`MemberEpoch is ${memberEpoch}, but must be greater than or equal to -2.`);

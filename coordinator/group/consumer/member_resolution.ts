@@ -33,7 +33,7 @@ export function joiningMember(
     throw new KafkaError(
       "UNRELEASED_INSTANCE_ID",
       `Static member ${memberId} with instance id ${instanceId} cannot join the group ` +
-        `because the instance id is owned by member ${existing.memberId}.`,
+        `because the instance id is owned by ${existing.memberId} member.`,
     );
   }
   return replaceStaticMember(group, existing, memberId, records);
@@ -86,9 +86,11 @@ function requireEpoch(
   const responseLost = receivedEpoch < memberEpoch && receivedEpoch === previousMemberEpoch &&
     ownsOnly(topicPartitions, assigned);
   if (responseLost) return;
+  const relation = receivedEpoch > memberEpoch ? "greater" : "smaller";
   throw new KafkaError(
     "FENCED_MEMBER_EPOCH",
-    `The received member epoch ${receivedEpoch} does not match the one known by the group coordinator ` +
-      `(${memberEpoch}). The member must abandon all its partitions and rejoin.`,
+    `The consumer group member has a ${relation} member epoch (${receivedEpoch}) than the one ` +
+      `known by the group coordinator (${memberEpoch}). The member must abandon all its ` +
+      "partitions and rejoin.",
   );
 }

@@ -10,7 +10,11 @@ const MEMBER_EPOCH_VERSION = 9;
 
 const ALLOW_ALL_PARTITIONS: CommitPartitionCheck = () => {};
 
-/** Builds the error for an epoch mismatch. Classic members see the epoch as their generation. */
+/** Classic members see the member epoch as their generation. */
+function epochTerm(member: ConsumerMember): string {
+  return member.classic === null ? "member epoch" : "generation id";
+}
+
 function epochError(member: ConsumerMember, detail: string): KafkaError {
   const name: ErrorName = member.classic === null ? "STALE_MEMBER_EPOCH" : "ILLEGAL_GENERATION";
   return new KafkaError(name, detail);
@@ -32,14 +36,15 @@ export function checkCommit(group: ConsumerGroup, origin: CommitOrigin): CommitP
     throw new KafkaError(
       "UNSUPPORTED_VERSION",
       `OffsetCommit version ${MEMBER_EPOCH_VERSION} or above must be used by members using ` +
-        "the consumer group protocol.",
+        "the consumer group protocol",
     );
   }
   if (epoch === member.memberEpoch) return ALLOW_ALL_PARTITIONS;
   if (epoch > member.memberEpoch) {
     throw epochError(
       member,
-      `Received member epoch ${epoch} is newer than current member epoch ${member.memberEpoch}.`,
+      `Received ${epochTerm(member)} ${epoch} is newer than current member epoch ` +
+        `${member.memberEpoch}.`,
     );
   }
   return (topic, topicId, partition) => checkPartition(member, epoch, topic, topicId, partition);
@@ -64,8 +69,8 @@ function checkPartition(
   if (epoch < assignmentEpoch) {
     throw epochError(
       member,
-      `Received member epoch ${epoch} is older than assignment epoch ${assignmentEpoch} for partition ` +
-        `${topic}-${partition}.`,
+      `Received ${epochTerm(member)} ${epoch} is older than assignment epoch ${assignmentEpoch} ` +
+        `for partition ${topic}-${partition}.`,
     );
   }
 }
@@ -81,7 +86,7 @@ export function checkFetch(
   if (memberEpoch !== member.memberEpoch) {
     throw epochError(
       member,
-      `The received member epoch ${memberEpoch} does not match the expected member epoch ` +
+      `The received ${epochTerm(member)} ${memberEpoch} does not match the expected member epoch ` +
         `${member.memberEpoch}.`,
     );
   }

@@ -149,12 +149,12 @@ export class Patterns {
     const records: GroupRecord[] = [];
     const subscriptions = group.subscriptions.copy();
     let changed = false;
-    for (const [pattern, now] of resolved) {
+    for (const [pattern, after] of resolved) {
       if (subscriptions.subscriberCount(pattern) === 0) continue;
       const before = subscriptions.resolvedPatterns.get(pattern)?.topics ?? new Set();
-      changed ||= !sameNames(before, now.topics);
-      subscriptions.setResolved(pattern, now);
-      records.push(patternRecord(groupId, pattern, now));
+      changed ||= !sameNames(before, after.topics);
+      subscriptions.setResolved(pattern, after);
+      records.push(patternRecord(groupId, pattern, after));
     }
     const metadataHash = this.hasher.hash(subscriptions.topicNames);
     if (changed || metadataHash !== group.metadataHash) {
@@ -185,8 +185,7 @@ function requireValid(pattern: string): void {
     if (!(error instanceof PatternError)) throw error;
     throw new KafkaError(
       "INVALID_REGULAR_EXPRESSION",
-      `SubscribedTopicRegex ${JSON.stringify(pattern)} is not a valid regular expression ` +
-        `(RE2 syntax): ${error.message}.`,
+      `SubscribedTopicRegex \`${pattern}\` is not a valid regular expression: ${error.message}.`,
     );
   }
 }

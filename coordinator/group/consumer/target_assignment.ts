@@ -60,7 +60,7 @@ export interface TargetInput {
 export function computeTarget(input: TargetInput, records: GroupRecord[]): Target {
   const { group, groupEpoch, updated, subscription, assignor, image, nowMs } = input;
   const members = memberSpecs(group, updated, image);
-  const assigned = assign(assignor, { members, subscription, topics: topicsOf(image) });
+  const assigned = assign(assignor, { members, subscription, topics: topicsOf(image) }, groupEpoch);
   for (const memberId of members.keys()) {
     const before = group.targetOf(memberId);
     const target = assigned.get(memberId) ?? NO_TARGET;
@@ -76,11 +76,14 @@ function topicsOf({ topicsById }: MetadataImage): TopicDescriber {
   return { partitionCount: (topicId) => topicsById.get(topicId)?.partitions.length ?? -1 };
 }
 
-function assign(assignor: Assignor, spec: AssignmentSpec): GroupAssignment {
+function assign(assignor: Assignor, spec: AssignmentSpec, groupEpoch: number): GroupAssignment {
   try {
     return assignor.assign(spec);
   } catch (error) {
     if (!(error instanceof PartitionAssignorError)) throw error;
-    throw new KafkaError("UNKNOWN_SERVER_ERROR", error.message);
+    throw new KafkaError(
+      "UNKNOWN_SERVER_ERROR",
+      `Failed to compute a new target assignment for epoch ${groupEpoch}: ${error.message}`,
+    );
   }
 }

@@ -67,7 +67,7 @@ export class ClassicJoinHandler {
     }
     const memberId = request.memberId === "" ? randomUuid(context.random) : request.memberId;
     requireCapacity(group, memberId, settings.consumerSizeMax);
-    requireProtocol(group, request);
+    requireProtocol(group, memberId, request);
     if (needsMemberId(request, origin)) {
       respond({ memberId, errorCode: ErrorCode.MEMBER_ID_REQUIRED });
       return EMPTY_RESULT;
@@ -143,13 +143,12 @@ function inconsistent(message: string): KafkaError {
 
 function requireProtocol(
   group: ConsumerGroup,
+  memberId: string,
   { protocolType, protocols }: JoinGroupRequest,
 ): void {
   const names = protocols.map(({ name }) => name);
   if (protocolType === CONSUMER_PROTOCOL_TYPE && group.supportsClassicProtocol(names)) return;
-  throw inconsistent(
-    "The member's protocols are not supported by all classic members of the group.",
-  );
+  throw inconsistent(`Member ${memberId}'s protocols are not supported.`);
 }
 
 /** A dynamic member first receives its ID and then rejoins with it (KIP-394). */
@@ -193,7 +192,7 @@ function subscriptionOf(
     if (!(error instanceof DecodeError)) throw error;
     throw new KafkaError(
       "UNKNOWN_SERVER_ERROR",
-      `Malformed embedded consumer protocol subscription: ${error.message}.`,
+      `Malformed embedded consumer protocol in subscription deserialization: ${error.message}.`,
     );
   }
 }

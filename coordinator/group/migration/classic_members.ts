@@ -102,7 +102,7 @@ export class ClassicMembers implements ClassicMembersOfConsumerGroups {
       if (!(error instanceof DecodeError)) throw error;
       throw new KafkaError(
         "UNKNOWN_SERVER_ERROR",
-        `Malformed embedded consumer protocol subscription: ${error.message}.`,
+        `Malformed embedded consumer protocol in version deserialization: ${error.message}.`,
       );
     }
   }
@@ -172,16 +172,22 @@ function requireMember(
  * Throws INCONSISTENT_GROUP_PROTOCOL if the request's protocol differs from the member's (KIP-559).
  */
 function requireProtocol(
-  { classic }: KnownClassicMember,
+  { memberId, classic }: KnownClassicMember,
   { protocolType, protocolName }: SyncGroupRequest,
 ): void {
   const [{ name }] = classic.supportedProtocols;
-  const isMismatch = (protocolType ?? CONSUMER_PROTOCOL_TYPE) !== CONSUMER_PROTOCOL_TYPE ||
-    (protocolName ?? name) !== name;
-  if (isMismatch) {
+  if ((protocolType ?? CONSUMER_PROTOCOL_TYPE) !== CONSUMER_PROTOCOL_TYPE) {
     throw new KafkaError(
       "INCONSISTENT_GROUP_PROTOCOL",
-      `The request's protocol does not match the member's protocol ${name}.`,
+      `The protocol type ${protocolType} from member ${memberId} request is not equal to the ` +
+        `group protocol type ${CONSUMER_PROTOCOL_TYPE}.`,
+    );
+  }
+  if ((protocolName ?? name) !== name) {
+    throw new KafkaError(
+      "INCONSISTENT_GROUP_PROTOCOL",
+      `The protocol name ${protocolName} from member ${memberId} request is not equal to the ` +
+        `protocol name ${name} returned in the join response.`,
     );
   }
 }

@@ -132,7 +132,7 @@ export class Downgrades {
       if (!(error instanceof DecodeError)) throw error;
       throw new KafkaError(
         "GROUP_ID_NOT_FOUND",
-        `Cannot downgrade consumer group ${group.groupId} to classic group: ${error.message}.`,
+        `Cannot downgrade the classic group ${group.groupId}: ${error.message}.`,
       );
     }
   }

@@ -110,10 +110,10 @@ class Model {
     this.test = new TestConsumerGroups({}, 7, fault?.inject);
     this.test.setTopic("t0", 4);
     const count = (key: string) => this.count(key);
-    const wants = { names: TOPICS, pattern: "" };
+    const subscription = { names: TOPICS, pattern: "" };
     this.consumers = Array.from(
       { length: CONSUMERS_PER_PROTOCOL },
-      () => new ModelConsumer(this.test, null, wants, count),
+      () => new ModelConsumer(this.test, null, subscription, count),
     );
     this.classics = Array.from(
       { length: CONSUMERS_PER_PROTOCOL },

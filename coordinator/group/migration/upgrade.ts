@@ -88,11 +88,12 @@ export class Upgrades {
     if (userData !== null && userData.length > 0) {
       throw cannotUpgrade(
         group,
-        "an unsupported custom assignor is in use, and its user data would be lost",
+        "an unsupported custom assignor is in use. Please refer to the documentation or switch " +
+          "to a default assignor before re-attempting the upgrade",
       );
     }
-    const known = listTopicIds(assignedPartitions, this.env.context.image());
-    return new Map(known.map(({ topicId, partitions }) => [topicId, new Set(partitions)]));
+    const topics = listTopicIds(assignedPartitions, this.env.context.image());
+    return new Map(topics.map(({ topicId, partitions }) => [topicId, new Set(partitions)]));
   }
 
   private startSessions({ groupId, members }: ConsumerGroup): void {

@@ -43,7 +43,7 @@ export class OffsetStore {
     this.table.visitGroup(group, visit);
   }
 
-  /** Scans the committed offsets of these topics in all groups. See `OffsetTable.ofTopics`. */
+  /** Scans the committed offsets of these topics in all groups. See `OffsetTable.scanTopics`. */
   ofTopics(names: ReadonlySet<string>): Iterable<OffsetEntry[]> {
     return this.table.ofTopics(names);
   }

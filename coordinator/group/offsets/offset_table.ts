@@ -180,7 +180,7 @@ export class OffsetTable {
     } while (row !== first);
   }
 
-  /** Like `ofGroup`, but calls `visit` for each offset without allocating. */
+  /** Like `groupOffsets`, but calls `visit` for each offset without allocating. */
   visitGroup(group: string, visit: VisitOffset): void {
     const number = this.groups.find(group);
     if (number < 0) return;

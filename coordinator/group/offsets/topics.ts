@@ -73,7 +73,7 @@ function hasFailed({ errorCode = ErrorCode.NONE }: { readonly errorCode?: number
   return errorCode !== ErrorCode.NONE;
 }
 
-function failed(
+function errorResponses(
   partitions: readonly { readonly partitionIndex: number }[],
   errorCode: number,
 ): PartitionResponse[] {
@@ -81,7 +81,7 @@ function failed(
 }
 
 /** Splits a topic's partitions into those that exist and error responses for the rest. */
-function existing<P extends { readonly partitionIndex: number }>(
+function splitPartitions<P extends { readonly partitionIndex: number }>(
   image: MetadataImage,
   topic: string,
   partitions: readonly P[],
@@ -92,21 +92,21 @@ function existing<P extends { readonly partitionIndex: number }>(
   for (const each of partitions) {
     (known?.[each.partitionIndex] === undefined ? missing : found).push(each);
   }
-  return { found, missing: failed(missing, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) };
+  return { found, missing: errorResponses(missing, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) };
 }
 
 /**
  * Splits the requested topics and partitions into those that exist and error responses for the
  * rest.
  */
-function existingByName<P extends { readonly partitionIndex: number }>(
+function splitTopics<P extends { readonly partitionIndex: number }>(
   image: MetadataImage,
   requested: readonly { readonly name: string; readonly partitions: readonly P[] }[],
 ): { topics: { name: string; partitions: P[] }[]; responses: TopicResponses } {
   const responses = new TopicResponses("name");
   const topics: { name: string; partitions: P[] }[] = [];
   for (const { name, partitions } of requested) {
-    const { found, missing } = existing(image, name, partitions);
+    const { found, missing } = splitPartitions(image, name, partitions);
     if (missing.length > 0 || !image.topicsByName.has(name)) {
       responses.add({ name, partitions: missing });
     }
@@ -132,11 +132,11 @@ export function resolveCommit(
     const name = usesIds ? topicNameOf(image, topic.topicId) ?? "" : topic.name;
     const topicId = usesIds ? topic.topicId : image.topicsByName.get(name)?.id ?? ZERO_UUID;
     if (usesIds && name === "") {
-      const partitions = failed(topic.partitions, ErrorCode.UNKNOWN_TOPIC_ID);
+      const partitions = errorResponses(topic.partitions, ErrorCode.UNKNOWN_TOPIC_ID);
       responses.add({ name, topicId, partitions });
       continue;
     }
-    const { found, missing } = existing(image, name, topic.partitions);
+    const { found, missing } = splitPartitions(image, name, topic.partitions);
     if (missing.length > 0 || topicId === ZERO_UUID) {
       responses.add({ name, topicId, partitions: missing });
     }
@@ -153,7 +153,7 @@ export function resolveTransactionalCommit(
   image: MetadataImage,
   request: TxnOffsetCommitRequest,
 ): Resolved<TxnOffsetCommitRequest, TxnOffsetCommitResponse> {
-  const { topics, responses } = existingByName(image, request.topics);
+  const { topics, responses } = splitTopics(image, request.topics);
   return {
     request: { ...request, topics },
     complete: (response) => ({ ...response, topics: responses.mergeWith(response.topics) }),
@@ -165,7 +165,7 @@ export function resolveDelete(
   image: MetadataImage,
   request: OffsetDeleteRequest,
 ): Resolved<OffsetDeleteRequest, OffsetDeleteResponse> {
-  const { topics, responses } = existingByName(image, request.topics);
+  const { topics, responses } = splitTopics(image, request.topics);
   return {
     request: { ...request, topics },
     complete: (response) =>

@@ -32,7 +32,7 @@ const format: RecordFormat<Entry> = {
   decodeAt({ bytes }, { keyStart, keyLength, valueStart, valueLength }) {
     const text = (at: number, length: number) => decoder.decode(bytes.subarray(at, at + length));
     const name = text(keyStart, keyLength);
-    if (name === "from the future") throw new UnknownCoordinatorRecordError(name);
+    if (name === "unknown type") throw new UnknownCoordinatorRecordError(name);
     return { name, value: valueLength < 0 ? null : Number(text(valueStart, valueLength)) };
   },
 };

@@ -57,7 +57,7 @@ export class PartitionAssignorError extends Error {
 export function partitionCountOf(topics: TopicDescriber, topicId: string): number {
   const count = topics.partitionCount(topicId);
   if (count === -1) {
-    throw new PartitionAssignorError(`Cannot assign topic ${topicId}: it does not exist`);
+    throw new PartitionAssignorError(`Member is subscribed to a non-existent topic ${topicId}`);
   }
   return count;
 }

@@ -15,7 +15,7 @@ for (const name of ["uniform", "range"]) {
     const equal = groupOf({ a: 1 }, { m1: { topics: ["a", "x"] }, m2: { topics: ["a", "x"] } });
     const differing = groupOf({ a: 1 }, { m1: { topics: ["a"] }, m2: { topics: ["a", "x"] } });
     for (const spec of [equal, differing]) {
-      assertThrows(() => assign(spec), PartitionAssignorError, "does not exist");
+      assertThrows(() => assign(spec), PartitionAssignorError, "non-existent topic");
     }
   });
 

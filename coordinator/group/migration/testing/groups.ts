@@ -29,9 +29,9 @@ export function testGroups(config: Readonly<Record<string, string>> = {}): TestC
  */
 export function classicGroup(
   test: TestConsumerGroups,
-  ...traits: ClassicClientOptions[]
+  ...options: ClassicClientOptions[]
 ): ClassicClient[] {
-  const clients = traits.map((each) => new ClassicClient(test, each));
+  const clients = options.map((each) => new ClassicClient(test, each));
   const joins = clients.map((client) => client.join());
   test.advance(0);
   joins.forEach((joinCall, i) => clients[i].adopt(joinCall.response));
@@ -70,10 +70,10 @@ export function acknowledge(test: TestConsumerGroups, memberId: string, partitio
  */
 export function mixedGroup(
   test: TestConsumerGroups,
-  traits: ClassicClientOptions = {},
+  options: ClassicClientOptions = {},
 ): ClassicClient {
   test.join("consumer");
-  const classic = new ClassicClient(test, traits);
+  const classic = new ClassicClient(test, options);
   classic.joined();
   classic.synced();
   acknowledge(test, "consumer", [0, 1, 2, 3]);
