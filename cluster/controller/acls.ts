@@ -57,7 +57,8 @@ function validateAcl(creation: Creation): string | null {
   if (resourceType === ResourceType.ANY) return "Invalid resourceType ANY";
   if (!isEnumValue(ResourceType, resourceType)) return `Invalid resourceType ${resourceType}`;
   if (resourcePatternType !== PatternType.LITERAL && resourcePatternType !== PatternType.PREFIXED) {
-    return `Invalid patternType ${resourcePatternType}: expected LITERAL or PREFIXED`;
+    const name = Object.entries(PatternType).find(([, code]) => code === resourcePatternType)?.[0];
+    return `Invalid patternType ${name ?? resourcePatternType}: expected LITERAL or PREFIXED`;
   }
   if (operation === AclOperation.ANY) return "Invalid operation ANY";
   if (!isEnumValue(AclOperation, operation)) return `Invalid operation ${operation}`;
@@ -116,10 +117,11 @@ function validateFilter(filter: DeleteAclsRequest["filters"][number]): string | 
   if (
     !isEnumValue(ResourceType, resourceTypeFilter) || !isEnumValue(PatternType, patternTypeFilter)
   ) {
-    return `Unknown patternFilter: type ${resourceTypeFilter}, pattern ${patternTypeFilter}`;
+    return `Unknown patternFilter. Resource type: ${resourceTypeFilter}, pattern type: ` +
+      `${patternTypeFilter}`;
   }
   if (!isEnumValue(AclOperation, operation) || !isEnumValue(PermissionType, permissionType)) {
-    return `Unknown entryFilter: operation ${operation}, permission ${permissionType}`;
+    return `Unknown entryFilter. Operation: ${operation}, permission type: ${permissionType}`;
   }
   return null;
 }

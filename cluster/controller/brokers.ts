@@ -47,7 +47,13 @@ export function* registerBroker(
   }
   const existing = image.brokers.get(brokerId);
   const isNew = existing?.incarnationId !== incarnationId;
-  if (hasSession && isNew) throw new KafkaError("DUPLICATE_BROKER_REGISTRATION");
+  if (hasSession && isNew) {
+    throw new KafkaError(
+      "DUPLICATE_BROKER_REGISTRATION",
+      "Another broker is registered with that broker id. If the broker was recently restarted " +
+        "this should self-resolve once the heartbeat manager expires the broker's session.",
+    );
+  }
   if (request.isMigratingZkBroker) {
     throw new KafkaError(
       "BROKER_ID_NOT_REGISTERED",

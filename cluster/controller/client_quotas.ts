@@ -77,8 +77,10 @@ function deduplicate(entity: Entity): Entity {
 }
 
 function alterEntity(entity: Entity, ops: Entry["ops"], image: MetadataImage): MetadataRecord[] {
-  if (new Set(ops.map(({ key }) => key)).size < ops.length) {
-    reject("Duplicate quota key, not updating quota for this entity");
+  const seen = new Set<string>();
+  for (const { key } of ops) {
+    if (seen.has(key)) reject(`Duplicate quota key ${key} not updating quota for this entity`);
+    seen.add(key);
   }
   const keys = keysFor(entity);
   const current = image.clientQuotas.get(clientQuotaKey(entity))?.values;
@@ -125,6 +127,8 @@ function checkValue(keys: ReadonlyMap<string, number | null>, key: string, value
   if (max === undefined) reject(`Invalid configuration key ${key}`);
   if (value <= 0) reject(`Quota ${key} must be greater than 0`);
   if (max === null) return;
-  if (value > max) reject(`Proposed value for ${key} is too large: the maximum is ${max}`);
+  if (value > max) {
+    reject(`Proposed value for ${key} is too large for ${max === INT_MAX ? "an INT" : "a LONG"}.`);
+  }
   if (value % 1 > FRACTION_MAX) reject(`${key} cannot be a fractional value.`);
 }

@@ -78,7 +78,7 @@ export function requireBounded(records: readonly unknown[]): void {
   if (records.length <= RECORDS_PER_REQUEST_MAX) return;
   throw new KafkaError(
     "POLICY_VIOLATION",
-    "Unable to perform excessively large batch operation: a request can produce at most " +
+    "Unable to perform excessively large batch operation. A request can produce at most " +
       `${RECORDS_PER_REQUEST_MAX} records.`,
   );
 }

@@ -173,7 +173,9 @@ function requirePartition(
   if (topic !== undefined && partition !== undefined) return { topic, partition };
   throw new KafkaError(
     "UNKNOWN_TOPIC_OR_PARTITION",
-    `Unable to find partition ${topicName}:${partitionId}.`,
+    topic === undefined
+      ? `Unable to find a topic named ${topicName}.`
+      : `Unable to find partition ${topicName}:${partitionId}.`,
   );
 }
 

@@ -81,7 +81,7 @@ function requirePartitionCount(topics: readonly CreatableTopic[], defaultPartiti
   if (total <= PARTITIONS_PER_REQUEST_MAX) return;
   throw new KafkaError(
     "POLICY_VIOLATION",
-    `Excessively large number of partitions per request: ${total} requested, the maximum is ` +
+    `Excessively large number of partitions per request. ${total} requested, the maximum is ` +
       `${PARTITIONS_PER_REQUEST_MAX}.`,
   );
 }
@@ -356,7 +356,7 @@ function* addPartitions(
   if (additional > PARTITIONS_PER_REQUEST_MAX) {
     throw new KafkaError(
       "POLICY_VIOLATION",
-      `Excessively large number of partitions per request: ${additional} requested, the ` +
+      `Excessively large number of partitions per request. ${additional} requested, the ` +
         `maximum is ${PARTITIONS_PER_REQUEST_MAX}.`,
     );
   }

@@ -59,7 +59,7 @@ export function requireDirectory(
 ): LogDirectory {
   const directory = directories.find(({ absolutePath }) => absolutePath === path);
   if (directory === undefined) {
-    throw new KafkaError("LOG_DIR_NOT_FOUND", `Log dir ${path} is not found in log.dirs`);
+    throw new KafkaError("LOG_DIR_NOT_FOUND", `Log dir ${path} is not found in the config.`);
   }
   if (directory.isOffline) {
     throw new KafkaError("KAFKA_STORAGE_ERROR", `Log directory ${path} is offline`);

@@ -81,7 +81,7 @@ export class ReplicaDirectories {
     if (!canHaveFuture(partition)) {
       throw new KafkaError(
         "INVALID_TOPIC_EXCEPTION",
-        `The topic name ${partition.topic} is too long.`,
+        "The topic name is too long.",
       );
     }
     return requireDirectory(this.options.logs.directories, path);

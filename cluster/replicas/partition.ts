@@ -247,8 +247,8 @@ export class Partition extends Watchable {
     if (!leadership || !follower || this.host.isStaleBrokerEpoch(replica, fetch.brokerEpoch)) {
       throw new KafkaError(
         "NOT_LEADER_OR_FOLLOWER",
-        `Replica ${replica} with broker epoch ${fetch.brokerEpoch} is not a recognized ` +
-          `follower of broker ${this.host.nodeId}`,
+        `Replica ${replica} is not recognized as a valid replica of ${log.name} in leader ` +
+          `epoch ${this.epoch} (broker epoch ${fetch.brokerEpoch})`,
       );
     }
     // If another session skips this partition as idle, its next request must correct what a stale fetch reports.
@@ -343,8 +343,9 @@ export class Partition extends Watchable {
     if (acks === ACKS_ALL && !this.hasMinIsr) {
       throw new KafkaError(
         "NOT_ENOUGH_REPLICAS",
-        `The size of the current ISR (${this.isrSize}) is insufficient to satisfy the ` +
-          `min.isr requirement of ${this.minIsr} for partition ${this.log.name}`,
+        `The size of the current ISR : ${this.isrSize} is insufficient to satisfy the ` +
+          `min.isr requirement of ${this.minIsr} for partition ${this.log.name}, live ` +
+          `replica(s) broker.id are : Set(${this.state!.isr.join(", ")})`,
       );
     }
     const info = this.log.appendAsLeader(bytes, this.epoch, origin, transaction);

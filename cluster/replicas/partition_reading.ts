@@ -101,15 +101,15 @@ function divergence(log: PartitionLog, { lastFetchedEpoch, offset }: ReadOptions
   if (end.endOffset === UNDEFINED_EPOCH_OFFSET || end.epoch === UNDEFINED_EPOCH) {
     throw new KafkaError(
       "OFFSET_OUT_OF_RANGE",
-      `Could not determine the end offset of the last fetched epoch ${lastFetchedEpoch} for ` +
-        `partition ${log.name}`,
+      `Could not determine the end offset of the last fetched epoch ${lastFetchedEpoch} from ` +
+        `the request for partition ${log.name}`,
     );
   }
   if (offset < log.logStartOffset) {
     throw new KafkaError(
       "OFFSET_OUT_OF_RANGE",
-      `Received request for offset ${offset} for partition ${log.name}, but the log start ` +
-        `offset is ${log.logStartOffset}`,
+      `Received request for offset ${offset} for partition ${log.name}, but we only have log ` +
+        `segments in the range ${log.logStartOffset} to ${log.logEndOffset}.`,
     );
   }
   return end.epoch < lastFetchedEpoch || end.endOffset < offset ? end : null;

@@ -49,8 +49,10 @@ export class Leadership {
     if (committed <= this.startOffset) {
       return "Request timed out waiting for leader to establish HWM and fence previous voter changes";
     }
-    return committed < this.options.log.votersEndOffset
-      ? "Request timed out waiting for voters to commit the latest voter change"
+    const { votersEndOffset } = this.options.log;
+    return committed < votersEndOffset
+      ? "Request timed out waiting for voters to commit the latest voter change at " +
+        `${votersEndOffset - 1} with HWM ${committed}`
       : null;
   }
 

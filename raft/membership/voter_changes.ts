@@ -62,7 +62,7 @@ export class VoterChanges {
     if (replica.id < 0 || replica.directoryId === "") {
       throw new KafkaError("INVALID_REQUEST", "Add voter request didn't include a valid voter");
     }
-    this.requireEndpoint(member);
+    this.requireEndpoint("Add", member);
     const old = this.options.log.history.latest.voters?.find(({ voterId }) =>
       voterId === replica.id
     );
@@ -124,7 +124,7 @@ export class VoterChanges {
 
   /** Updates a voter's endpoints. Throws VOTER_NOT_FOUND, or REQUEST_TIMED_OUT like `add`. */
   update(member: MemberDescription, limits: ChangeOptions): Promise<void> {
-    this.requireEndpoint(member);
+    this.requireEndpoint("Update", member);
     return this.change(
       limits,
       (voters) => Promise.resolve(withUpdated(voters, voterEntry(member))),
@@ -163,11 +163,11 @@ export class VoterChanges {
     return lastOffset;
   }
 
-  private requireEndpoint({ endpoints }: MemberDescription): void {
+  private requireEndpoint(operation: "Add" | "Update", { endpoints }: MemberDescription): void {
     const { addresses, peers: { listenerName } } = this.options;
     if (addresses.peerEndpoint(endpoints) !== undefined) return;
     const message =
-      `Voter request didn't include the endpoint for the default listener ${listenerName}`;
+      `${operation} voter request didn't include the endpoint for the default listener ${listenerName}`;
     throw new KafkaError("INVALID_REQUEST", message);
   }
 
