@@ -25,12 +25,12 @@ class Fixture {
   }
 
   /**
-   * Advances time while the `speaking` nodes send a message every `everyMs`. Returns the nodes
+   * Advances time while the `senders` send a message every `everyMs`. Returns the nodes
    * reported as failed.
    */
-  async advance(ms: number, { speaking = [] as number[], everyMs = 500 } = {}): Promise<number[]> {
+  async advance(ms: number, { senders = [] as number[], everyMs = 500 } = {}): Promise<number[]> {
     for (let passed = 0; passed < ms; passed += 50) {
-      if (passed % everyMs === 0) { for (const id of speaking) this.detector.onMessage(id); }
+      if (passed % everyMs === 0) { for (const id of senders) this.detector.onMessage(id); }
       this.clock.advance(50);
       await new Promise<void>(inNextIteration);
     }
@@ -40,14 +40,14 @@ class Fixture {
 
 Deno.test("FailureDetector: reports an unresponsive node once, and again only after it has recovered", async () => {
   const fixture = new Fixture();
-  assertEquals(await fixture.advance(20_000, { speaking: [2, 3] }), []);
+  assertEquals(await fixture.advance(20_000, { senders: [2, 3] }), []);
   fixture.hanging.add(2);
-  assertEquals(await fixture.advance(500, { speaking: [3] }), []);
-  assertEquals(await fixture.advance(1_500, { speaking: [3] }), [2]);
-  assertEquals(await fixture.advance(4_000, { speaking: [3] }), []);
-  await fixture.advance(4_000, { speaking: [2, 3] });
+  assertEquals(await fixture.advance(500, { senders: [3] }), []);
+  assertEquals(await fixture.advance(1_500, { senders: [3] }), [2]);
+  assertEquals(await fixture.advance(4_000, { senders: [3] }), []);
+  await fixture.advance(4_000, { senders: [2, 3] });
   assertEquals(
-    await fixture.advance(2_500, { speaking: [3] }),
+    await fixture.advance(2_500, { senders: [3] }),
     [2],
     "a hang does not increase the timeout",
   );
@@ -55,14 +55,14 @@ Deno.test("FailureDetector: reports an unresponsive node once, and again only af
 
 Deno.test("FailureDetector: an idle node that responds to probes is not reported", async () => {
   const fixture = new Fixture();
-  await fixture.advance(1_000, { speaking: [2] });
+  await fixture.advance(1_000, { senders: [2] });
   assertEquals(await fixture.advance(20_000), []);
 });
 
 Deno.test("FailureDetector: a consistently slow node gets a longer timeout", async () => {
   const fixture = new Fixture();
   fixture.responseMs = Infinity;
-  assertEquals(await fixture.advance(60_000, { speaking: [2], everyMs: 1_200 }), []);
+  assertEquals(await fixture.advance(60_000, { senders: [2], everyMs: 1_200 }), []);
   fixture.hanging.add(2);
   assertEquals(await fixture.advance(800), []);
   assertEquals(await fixture.advance(2_000), [2]);
@@ -75,7 +75,7 @@ Deno.test("FailureDetector: the timeout stays capped after a link has flapped", 
     fixture.hanging.add(2);
     await fixture.advance(1_400);
     fixture.hanging.delete(2);
-    await fixture.advance(500, { speaking: [2] });
+    await fixture.advance(500, { senders: [2] });
   }
   fixture.hanging.add(2);
   assertEquals(await fixture.advance(2_500), [2]);
@@ -83,7 +83,7 @@ Deno.test("FailureDetector: the timeout stays capped after a link has flapped", 
 
 Deno.test("FailureDetector: a local pause does not count against other nodes", async () => {
   const fixture = new Fixture();
-  await fixture.advance(1_000, { speaking: [2] });
+  await fixture.advance(1_000, { senders: [2] });
   fixture.hanging.add(2);
   fixture.clock.jump(5_000);
   assertEquals(await fixture.advance(500), []);

@@ -226,19 +226,19 @@ class PartitionChange {
   private updateLastKnownElr(): void {
     const { partition, change } = this;
     if (!this.context.elrEnabled) return;
-    let known = this.lastKnownElr;
-    if (known.length === 0 && (change.leader ?? partition.leader) === NO_LEADER) {
+    let lastKnownElr = this.lastKnownElr;
+    if (lastKnownElr.length === 0 && (change.leader ?? partition.leader) === NO_LEADER) {
       const last = partition.leader === NO_LEADER ? partition.lastKnownElr : [partition.leader];
-      known = last.filter((replica) => replica !== this.target.emptiedReplica);
+      lastKnownElr = last.filter((replica) => replica !== this.target.emptiedReplica);
     }
-    if (!same(known, partition.lastKnownElr)) change.lastKnownElr = known;
+    if (!same(lastKnownElr, partition.lastKnownElr)) change.lastKnownElr = lastKnownElr;
   }
 
   private directoryOf(replica: number): string {
     const requested = this.target.directories?.get(replica);
     if (requested !== undefined) return requested;
-    const known = this.partition.replicas.indexOf(replica);
-    return known < 0 ? this.context.defaultDirectory(replica) : this.partition.directories[known];
+    const index = this.partition.replicas.indexOf(replica);
+    return index < 0 ? this.context.defaultDirectory(replica) : this.partition.directories[index];
   }
 
   private updateAssignment(): void {

@@ -68,7 +68,7 @@ export interface ReplicaProgress {
 export class RaftNode {
   private readonly history = new VoterHistory();
   private readonly delivery = new ListenerDelivery((error) => this.driver?.fail(error));
-  private readonly files: RaftLog;
+  private readonly raftLog: RaftLog;
   private readonly log: ReplicatedLog;
   private readonly elections: ElectionStore;
   /** Null before `start`. */
@@ -84,8 +84,8 @@ export class RaftNode {
 
   /** Opens the log. Throws `MalformedFileError` if the log or a required snapshot is corrupt. */
   constructor(private readonly options: RaftNodeOptions) {
-    this.files = new RaftLog(options);
-    this.log = new ReplicatedLog(this.files, this.history, this.delivery);
+    this.raftLog = new RaftLog(options);
+    this.log = new ReplicatedLog(this.raftLog, this.history, this.delivery);
     this.elections = new ElectionStore(options, this.history);
   }
 
@@ -130,8 +130,8 @@ export class RaftNode {
 
   /** Yields the committed batches from the log start offset. */
   *committedBatches(): Generator<BatchView> {
-    const { files: { start }, highWatermark } = this;
-    for (const batch of this.files.batches(start.endOffset)) {
+    const { raftLog: { start }, highWatermark } = this;
+    for (const batch of this.raftLog.batches(start.endOffset)) {
       if (batch.baseOffset >= highWatermark) return;
       yield batch;
     }
@@ -139,7 +139,7 @@ export class RaftNode {
 
   /** Yields all batches after the snapshot that was loaded at startup, committed or not. */
   storedBatches(): Generator<BatchView> {
-    return this.files.batches();
+    return this.raftLog.batches();
   }
 
   /** The finalized kraft.version, which is 1 with dynamic voters. */
@@ -188,12 +188,12 @@ export class RaftNode {
     const { options } = this;
     const { nodeId, files, directory, clock, logger, peers, logEnvironment: { random } } = options;
     const stored = readElectionState(files, directory);
-    const restored = this.files.takeRestored();
+    const restored = this.raftLog.takeRestored();
     this.log.replay(restored);
     this.staticVoterIds = this.findStaticVoters(stored?.voterIds ?? []);
     // A killed process may have left unsynced records, which must be durable before they count
     // toward a majority.
-    if (peers !== undefined) await this.files.sync();
+    if (peers !== undefined) await this.raftLog.sync();
     const configured = peers?.voters.find(({ id, host }) => id === nodeId && host !== "");
     const joinMarker = new JoinMarker(files, directory);
     // The only configured voter has no quorum to join.
@@ -248,7 +248,7 @@ export class RaftNode {
     await this.settled();
     if (this.failure !== null) throw this.failure.error;
     this.isStarted = true;
-    this.cleaning = every(clock, CLEAN_INTERVAL_MS, () => this.files.clean());
+    this.cleaning = every(clock, CLEAN_INTERVAL_MS, () => this.raftLog.clean());
   }
 
   /** `stored` are the voter IDs in `quorum-state`. */
@@ -320,15 +320,15 @@ export class RaftNode {
   handleFetchSnapshot(request: FetchSnapshotRequest): FetchSnapshotResponse {
     const range = readSnapshotRequest(request);
     const quorum = this.driver?.quorum;
-    const known = quorum?.leader ?? { epoch: 0, leaderId: -1 };
-    if (!quorum?.isLeader || range.epoch !== known.epoch) {
-      return snapshotResponse(range, known, ErrorCode.NOT_LEADER_OR_FOLLOWER);
+    const leader = quorum?.leader ?? { epoch: 0, leaderId: -1 };
+    if (!quorum?.isLeader || range.epoch !== leader.epoch) {
+      return snapshotResponse(range, leader, ErrorCode.NOT_LEADER_OR_FOLLOWER);
     }
     this.driver?.step({ kind: "snapshotChunkSent", replica: range.replica });
-    const chunk = this.files.readSnapshotChunk(range.id, range.position, range.bytesMax);
+    const chunk = this.raftLog.readSnapshotChunk(range.id, range.position, range.bytesMax);
     const isBeyond = chunk !== null && range.position >= chunk.sizeBytes;
     const problem = isBeyond ? ErrorCode.POSITION_OUT_OF_RANGE : ErrorCode.SNAPSHOT_NOT_FOUND;
-    return snapshotResponse(range, known, chunk === null || isBeyond ? problem : chunk);
+    return snapshotResponse(range, leader, chunk === null || isBeyond ? problem : chunk);
   }
 
   /** A disk operation or a listener failed, so this member no longer takes part in the quorum. */
@@ -356,8 +356,8 @@ export class RaftNode {
   describe(): { voters: ReplicaProgress[]; observers: ReplicaProgress[] } | null {
     const { clock } = this.options;
     const nowMs = clock.monotonic();
-    const known = this.isLeader ? this.driver!.quorum.describe(nowMs) : null;
-    if (known === null) return null;
+    const progress = this.isLeader ? this.driver!.quorum.describe(nowMs) : null;
+    if (progress === null) return null;
     const toWall = (ms: number) => ms < 0 ? -1 : Math.trunc(clock.now() - nowMs + ms);
     const toProgress = (
       { replica, endOffset, lastFetchMs, caughtUpMs }: Progress,
@@ -368,7 +368,10 @@ export class RaftNode {
       lastFetchMs: toWall(lastFetchMs),
       lastCaughtUpMs: toWall(caughtUpMs),
     });
-    return { voters: known.voters.map(toProgress), observers: known.observers.map(toProgress) };
+    return {
+      voters: progress.voters.map(toProgress),
+      observers: progress.observers.map(toProgress),
+    };
   }
 
   /**
@@ -378,7 +381,7 @@ export class RaftNode {
    */
   createSnapshot(id: SnapshotId, lastContainedLogTimestamp: number): SnapshotWriter | null {
     const quorum = this.history.before(id.endOffset);
-    return this.files.createSnapshot(id, lastContainedLogTimestamp, quorum);
+    return this.raftLog.createSnapshot(id, lastContainedLogTimestamp, quorum);
   }
 
   /** Resigns if there are other voters, and closes the log cleanly. */
@@ -386,7 +389,7 @@ export class RaftNode {
     if (this.driver?.quorum.isOnlyVoter === false) this.driver.step({ kind: "resign" });
     this.stopTimers();
     await this.settled();
-    await this.files.close();
+    await this.raftLog.close();
   }
 
   /** Releases resources without writing, to simulate a crash in tests. */
@@ -395,7 +398,7 @@ export class RaftNode {
     this.isStarted = false;
     this.stopTimers();
     this.delivery.abandon();
-    this.files.abandon();
+    this.raftLog.abandon();
   }
 
   private stopTimers(): void {

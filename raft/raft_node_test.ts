@@ -139,12 +139,12 @@ Deno.test("committed records survive a power failure", async () => {
     const random = new SeededRandom(seed);
     let files = new MemoryFiles();
     let epoch = 0;
-    let known: string[] = [];
+    let acknowledged: string[] = [];
     for (let round = 0; round < 3; round++) {
       const voter = await TestVoter.started(files);
       assert(voter.node.leaderAndEpoch.epoch > epoch, `seed ${seed}: the epoch must increase`);
       epoch = voter.node.leaderAndEpoch.epoch;
-      assertEquals(voter.committed.slice(0, known.length), known, `seed ${seed}`);
+      assertEquals(voter.committed.slice(0, acknowledged.length), acknowledged, `seed ${seed}`);
       for (let i = 0; i < 5; i++) {
         const values = [1, 2].map((n) =>
           `${round}.${i}.${n} ${"x".repeat(random.fraction() * 50)}`
@@ -153,7 +153,7 @@ Deno.test("committed records survive a power failure", async () => {
         if (random.fraction() < 0.6) await committed;
         else committed.catch(() => {});
       }
-      known = voter.committed;
+      acknowledged = voter.committed;
       files = voter.files.afterPowerLoss(random);
       voter.node.abandon();
     }

@@ -15,17 +15,17 @@ const FAULT_RUNS_MAX = 200;
  * Checks that every member's committed values are a prefix of one sequence, and returns that
  * sequence.
  */
-function checkAgreement(members: readonly TestMember[], known: string[]): string[] {
+function checkAgreement(members: readonly TestMember[], agreed: string[]): string[] {
   for (const { id, values } of members) {
-    const both = Math.min(values.length, known.length);
+    const both = Math.min(values.length, agreed.length);
     assertEquals(
       values.slice(0, both),
-      known.slice(0, both),
+      agreed.slice(0, both),
       `member ${id} committed different values`,
     );
-    if (values.length > known.length) known = [...values];
+    if (values.length > agreed.length) agreed = [...values];
   }
-  return known;
+  return agreed;
 }
 
 /**
@@ -56,7 +56,7 @@ async function runHistory(seed: number, keepsDirectoryIds = false): Promise<numb
   quorum.autoJoin = true;
   for (const member of quorum.members) await quorum.start(member);
   const acknowledged: string[] = [];
-  let known: string[] = [];
+  let agreed: string[] = [];
   let written = 0;
   // Removing a voter while another loses its disk would lose the majority.
   let isRemoving = false;
@@ -85,7 +85,7 @@ async function runHistory(seed: number, keepsDirectoryIds = false): Promise<numb
         quorum.write(leader, value).then((isDone) => isDone && acknowledged.push(value));
       }
       await quorum.run(random.fraction() * (random.fraction() < 0.3 ? 1500 : 20));
-      known = checkAgreement(quorum.members, known);
+      agreed = checkAgreement(quorum.members, agreed);
     }
     // The injected bug shows only if a wiped member votes before it has caught up, which is rare.
     if (keepsDirectoryIds && member.node !== null && random.fraction() < 0.5) {
@@ -106,8 +106,8 @@ async function runHistory(seed: number, keepsDirectoryIds = false): Promise<numb
   await quorum.until("all members have caught up", () => {
     return quorum.members.every(({ values }) => values.at(-1) === "last");
   });
-  known = checkAgreement(quorum.members, known);
-  for (const value of acknowledged) assert(known.includes(value), `${value} is lost`);
+  agreed = checkAgreement(quorum.members, agreed);
+  for (const value of acknowledged) assert(agreed.includes(value), `${value} is lost`);
   await quorum.until("all members are voters", () => isHealthy(quorum));
   for (const { node } of quorum.members) node!.abandon();
   return acknowledged.length;

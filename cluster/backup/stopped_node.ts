@@ -53,9 +53,9 @@ export class StoppedNode implements SnapshotSource {
   }
 
   topics(): Promise<SourceTopic[]> {
-    const { chosen } = this.options;
+    const { chosen: topicNames } = this.options;
     const { topicsByName } = this.image;
-    const names = chosen ?? [...topicsByName.keys()].sort();
+    const names = topicNames ?? [...topicsByName.keys()].sort();
     return Promise.resolve(names.map((name) => {
       const topic = topicsByName.get(name);
       if (topic === undefined) throw new SnapshotError(`topic ${name} does not exist`);

@@ -56,7 +56,7 @@ function clusterOf(options: TestClusterOptions = {}): TestCluster {
   return cluster;
 }
 
-const inSync = ({ leader, isr, elr }: PartitionImage) => ({ leader, isr, elr });
+const stateOf = ({ leader, isr, elr }: PartitionImage) => ({ leader, isr, elr });
 
 Deno.test("AlterPartition: a leader shrinks and expands the ISR", () => {
   const cluster = clusterOf();
@@ -87,9 +87,9 @@ Deno.test("AlterPartition: an unchanged ISR succeeds without writing a record", 
 Deno.test("AlterPartition: replicas that leave an ISR below min ISR join the ELR (KIP-966)", () => {
   const cluster = clusterOf();
   propose(cluster, [1]);
-  assertEquals(inSync(cluster.partition("t")), { leader: 1, isr: [1], elr: [2, 3] });
+  assertEquals(stateOf(cluster.partition("t")), { leader: 1, isr: [1], elr: [2, 3] });
   propose(cluster, [1, 2]);
-  assertEquals(inSync(cluster.partition("t")), { leader: 1, isr: [1, 2], elr: [] });
+  assertEquals(stateOf(cluster.partition("t")), { leader: 1, isr: [1, 2], elr: [] });
 });
 
 Deno.test("AlterPartition: rejects mismatched epochs and non-leaders", () => {

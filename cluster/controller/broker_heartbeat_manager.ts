@@ -159,11 +159,11 @@ export class BrokerHeartbeatManager implements RaftListener {
   private fenceUnresponsive(id: number): boolean {
     const session = this.sessions.get(id);
     if (session === undefined) return true;
-    const areOthersKnown = this.sessions.values().every((each) =>
+    const haveOthersReported = this.sessions.values().every((each) =>
       each === session || each.hasSentHeartbeat
     );
-    if (areOthersKnown) void this.fence(id, session, "broker is unresponsive");
-    return areOthersKnown;
+    if (haveOthersReported) void this.fence(id, session, "broker is unresponsive");
+    return haveOthersReported;
   }
 
   /** Probes a disconnected broker until it reconnects, is found dead, or the attempts run out. */

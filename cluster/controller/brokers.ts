@@ -141,8 +141,8 @@ function endPreviousIncarnation(
   if (clean || !isElrEnabled(context.image)) {
     return partitionUpdates({ removed: brokerId }, ({ isr }) => isr.includes(brokerId), context);
   }
-  const known = context.image.brokers.get(brokerId)?.directories ?? [];
-  const hasNewDisk = logDirs.some((directory) => !known.includes(directory));
+  const registered = context.image.brokers.get(brokerId)?.directories ?? [];
+  const hasNewDisk = logDirs.some((directory) => !registered.includes(directory));
   // A replica that lost its disk must not be elected automatically, or the other replicas would
   // truncate their logs. A sole replica restarts with an empty log.
   const hasLost = ({ replicas, directories }: PartitionImage) => {
@@ -190,7 +190,7 @@ export function* processHeartbeat(
   const records: MetadataRecord[] = [];
   if (state.becomes === "unfenced") records.push(...yield* unfence(broker, context));
   else if (state.becomes === "fenced") records.push(...yield* fence(broker, context));
-  else if (state.becomes === "shutting down") {
+  else if (state.becomes === "shuttingDown") {
     records.push(...yield* startControlledShutdown(broker, context));
   }
   records.push(...yield* offlineDirectoryRecords(broker, request.offlineLogDirs, context));
@@ -207,9 +207,9 @@ export function* processHeartbeat(
  * every change (KIP-1066).
  */
 function cordonRecords(broker: BrokerImage, cordonedLogDirs: string[]): MetadataRecord[] {
-  const known = broker.cordonedDirectories;
-  const same = known !== null &&
-    new Set(known).symmetricDifference(new Set(cordonedLogDirs)).size === 0;
+  const registered = broker.cordonedDirectories;
+  const same = registered !== null &&
+    new Set(registered).symmetricDifference(new Set(cordonedLogDirs)).size === 0;
   if (same) return [];
   return [
     metadataRecord("BrokerRegistrationChangeRecord", 3, {
@@ -221,7 +221,7 @@ function cordonRecords(broker: BrokerImage, cordonedLogDirs: string[]): Metadata
 }
 
 interface NextState {
-  readonly becomes: "fenced" | "unfenced" | "shutting down" | null;
+  readonly becomes: "fenced" | "unfenced" | "shuttingDown" | null;
   readonly shouldShutDown: boolean;
 }
 
@@ -252,7 +252,7 @@ function nextState(
   }
   if (!request.wantShutDown) return { becomes: null, shouldShutDown: false };
   return hasLeaderships()
-    ? { becomes: "shutting down", shouldShutDown: false }
+    ? { becomes: "shuttingDown", shouldShutDown: false }
     : { becomes: "fenced", shouldShutDown: true };
 }
 

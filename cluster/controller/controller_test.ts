@@ -154,18 +154,19 @@ Deno.test("controller: a long operation yields to the event loop and blocks the 
 });
 
 Deno.test("controller: responds after the records are committed", async () => {
-  const { controller, voter, level } = await TestController.started();
+  const test = await TestController.started();
+  const { controller, voter } = test;
   const order: string[] = [];
   voter.node.addListener({
     handleSnapshot() {},
     handleCommit: () => void order.push("committed"),
     handleLeaderChange() {},
   });
-  const response = controller.submit(() => resultOf(feature(1)));
-  response.then(() => order.push("answered"));
+  const response = controller.submit(() => resultOf(feature(5)));
+  response.then(() => order.push("responded"));
   assertEquals(await response, "done");
-  assertEquals(order, ["committed", "answered"]);
-  assertEquals(level.length, 0);
+  assertEquals(order, ["committed", "responded"]);
+  assertEquals(test.level(), 5);
   voter.node.abandon();
 });
 

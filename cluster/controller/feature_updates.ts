@@ -97,13 +97,13 @@ function requireSupported(
 ): void {
   const local = SUPPORTED_FEATURES.find(({ name }) => name === feature);
   const nodes = [
-    { who: `Local controller ${nodeId}`, range: local },
+    { nodeName: `Local controller ${nodeId}`, range: local },
     ...Array.from(image.brokers.values(), ({ id, features }) => ({
-      who: `Broker ${id}`,
+      nodeName: `Broker ${id}`,
       range: features.find(({ name }) => name === feature),
     })),
   ];
-  for (const { who: nodeName, range } of nodes) {
+  for (const { nodeName, range } of nodes) {
     const max = range?.max ?? 0;
     const min = range?.min ?? 0;
     if (level >= min && level <= max) continue;
@@ -149,14 +149,14 @@ function requireDependencies(
   if (!SUPPORTED_FEATURES.some(({ name }) => name === feature)) {
     reject(feature, level, `Feature ${feature} not found.`);
   }
-  const requested = FEATURE_DEPENDENCIES.get(feature);
-  if (requested === undefined || level < 1) return;
-  if ((proposed.get(requested.name) ?? 0) >= requested.level) return;
+  const dependency = FEATURE_DEPENDENCIES.get(feature);
+  if (dependency === undefined || level < 1) return;
+  if ((proposed.get(dependency.name) ?? 0) >= dependency.level) return;
   reject(
     feature,
     level,
-    `${feature} could not be set to ${level} because it depends on ${requested.name} level ` +
-      requested.level,
+    `${feature} could not be set to ${level} because it depends on ${dependency.name} level ` +
+      dependency.level,
   );
 }
 

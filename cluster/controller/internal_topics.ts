@@ -54,7 +54,7 @@ export function checkInternalPartitions(
 /**
  * The value to store if a request sets a topic config, or removes it (null). Removing an internal
  * topic's policy restores the required one. Throws INVALID_CONFIG for an unsafe policy, except for
- * the coordinators' topics: Kafka accepts that request, so the nodes repair the topic afterwards.
+ * the coordinators' topics: Kafka accepts that request, so the nodes repair the topic afterward.
  */
 export function internalConfigValue(
   topic: string,

@@ -38,13 +38,13 @@ function alter(
   cluster: TestCluster,
   name: string,
   operations: Record<string, ConfigOperation>,
-  decide = incrementalAlterConfigs,
+  alterConfigs = incrementalAlterConfigs,
 ) {
   const change = {
     resource: { type: TOPIC, name },
     operations: new Map(Object.entries(operations)),
   };
-  return errorName(cluster.submit((context) => decide([change], context))[0].errorCode);
+  return errorName(cluster.submit((context) => alterConfigs([change], context))[0].errorCode);
 }
 
 /** The partition count, the replication factor and the topic-level policy. */

@@ -131,7 +131,7 @@ export function* alterPartitionReassignments(
         );
       }
       const target = requested.replicas === null
-        ? cancelledReassignment(topic, partition, context)
+        ? canceledReassignment(topic, partition, context)
         : reassignment(partition, requested.replicas, allowReplicationFactorChange, context);
       const partitionContext = changeContext(topic, requested.partitionIndex, context);
       const record = changePartition(partition, target, partitionContext);
@@ -184,7 +184,7 @@ function isReassigning({ addingReplicas, removingReplicas }: PartitionImage): bo
 }
 
 /** Reverts to the original replicas: drops the adding replicas and keeps the removing ones. */
-function cancelledReassignment(
+function canceledReassignment(
   topic: TopicImage,
   partition: PartitionImage,
   context: ControllerContext,

@@ -52,8 +52,10 @@ export function resolveTopicConfig(
  */
 function defaultValue(name: TopicConfigName): string | null {
   const synonyms = TOPIC_SYNONYMS[name] ?? [];
-  const same = synonyms.length === 1 && synonyms[0].factor === 1 ? synonyms[0].name : undefined;
-  const key = same === undefined ? topicConfigKey(name) : BROKER_CONFIGS[same];
+  const directSynonym = synonyms.length === 1 && synonyms[0].factor === 1
+    ? synonyms[0].name
+    : undefined;
+  const key = directSynonym === undefined ? topicConfigKey(name) : BROKER_CONFIGS[directSynonym];
   return typeof key?.default === "string" ? key.default : null;
 }
 

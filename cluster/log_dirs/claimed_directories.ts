@@ -44,15 +44,17 @@ class Claim {
   constructor(private readonly options: ClaimOptions) {}
 
   *result(): Steps<ClaimedDirectories> {
-    const { folders, directories } = this.options;
-    for (const partitionDir of folders.ofKind("unknown")) this.warnUnknown(partitionDir);
+    const { folders: partitionDirectories, directories } = this.options;
+    for (const partitionDir of partitionDirectories.ofKind("unknown")) {
+      this.warnUnknown(partitionDir);
+    }
     const current = new Map<string, PartitionDirectory>();
     const future = new Map<string, PartitionDirectory>();
-    for (const partitionDir of folders.current()) {
+    for (const partitionDir of partitionDirectories.current()) {
       if (this.isOurs(partitionDir)) this.claim(partitionDir, current);
       yield;
     }
-    for (const partitionDir of folders.future()) {
+    for (const partitionDir of partitionDirectories.future()) {
       if (this.isOurs(partitionDir)) this.claim(partitionDir, future);
     }
     const promoted = new Set<string>();
@@ -64,7 +66,7 @@ class Claim {
       if (isAssigned && directories.some(({ isOffline }) => isOffline)) unreachable.add(name);
       else if (isAssigned) {
         promoted.add(name);
-        current.set(name, folders.promote(partitionDir));
+        current.set(name, partitionDirectories.promote(partitionDir));
         this.options.logger.info("promoted future log after an interrupted move", {
           log: name,
           directory: partitionDir.directory.path,
@@ -94,11 +96,11 @@ class Claim {
 
   /** A directory may belong to a deleted topic or to an earlier topic with the same name. */
   private isOurs(partitionDir: PartitionDirectory): boolean {
-    const { folders, image } = this.options;
+    const { folders: partitionDirectories, image } = this.options;
     const parsed = parsePartitionDirectoryName(partitionDir.partition);
     const topic = parsed === null ? undefined : image.topicsByName.get(parsed.topic);
     const isReplica = this.directoryOf(partitionDir.partition) !== undefined;
-    if (isReplica && folders.belongsTo(partitionDir, topic!.id)) return true;
+    if (isReplica && partitionDirectories.belongsTo(partitionDir, topic!.id)) return true;
     this.markStray(partitionDir, "directory does not belong to any replica on this broker");
     return false;
   }
@@ -127,10 +129,10 @@ class Claim {
   }
 
   /** Directories that are not named like partitions are never renamed. */
-  private warnUnknown({ name: partitionDir, directory }: PartitionDirectory): void {
+  private warnUnknown({ name, directory }: PartitionDirectory): void {
     const message =
       "ignoring directory that is not in the form topic-partition; Apache Kafka would fail to " +
       "start with it";
-    this.options.logger.warn(message, { folder: partitionDir, directory: directory.path });
+    this.options.logger.warn(message, { folder: name, directory: directory.path });
   }
 }

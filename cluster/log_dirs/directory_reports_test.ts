@@ -13,43 +13,43 @@ function reportsWith(failures: number) {
   const assign = (assignments: readonly DirectoryAssignment[]) =>
     sent.push(assignments) <= failures ? Promise.reject(new Error("timeout")) : Promise.resolve();
   const reports = new DirectoryReports({ clock, logger: silentLog, assign });
-  const passTime = async () => {
+  const runRetries = async () => {
     for (let i = 0; i < 5; i++) {
       await reports.settled();
       clock.advance(1000);
     }
   };
-  return { reports, sent, passTime };
+  return { reports, sent, runRetries };
 }
 
 Deno.test("directory reports: a failed request is retried until it succeeds", async () => {
-  const { reports, sent, passTime } = reportsWith(2);
+  const { reports, sent, runRetries } = reportsWith(2);
   const committed = reports.assign(to("a"));
-  await passTime();
+  await runRetries();
   await committed;
   assertEquals(sent, [[to("a")], [to("a")], [to("a")]]);
 });
 
 Deno.test("directory reports: a retry sends only the latest assignment of a partition", async () => {
-  const { reports, sent, passTime } = reportsWith(1);
+  const { reports, sent, runRetries } = reportsWith(1);
   void reports.assign(to("a"));
   void reports.assign(to("b"));
-  await passTime();
+  await runRetries();
   assertEquals(sent, [[to("a")], [to("b")]]);
 });
 
 Deno.test("directory reports: many assignments are split into bounded requests", async () => {
-  const { reports, sent, passTime } = reportsWith(0);
+  const { reports, sent, runRetries } = reportsWith(0);
   for (let partition = 0; partition < 5000; partition++) reports.add(to("a", partition));
   reports.send();
-  await passTime();
+  await runRetries();
   assertEquals(sent.map(({ length }) => length), [2250, 2250, 500]);
 });
 
 Deno.test("directory reports: nothing is retried after stop()", async () => {
-  const { reports, sent, passTime } = reportsWith(1);
+  const { reports, sent, runRetries } = reportsWith(1);
   void reports.assign(to("a"));
   reports.stop();
-  await passTime();
+  await runRetries();
   assertEquals(sent.length, 1);
 });

@@ -40,7 +40,7 @@ export interface ReplicaManagerOptions extends ReplicationOptions, ReplicaDirect
 }
 
 /** A new replica whose log will be created on first use or shortly in the background. */
-const PENDING = Symbol("waiting");
+const PENDING = Symbol("pending");
 
 /** The state of a local replica, or undefined if this broker does not host the partition. */
 type Slot = Replica | typeof PENDING | undefined;

@@ -33,12 +33,12 @@ export class FollowedPartition {
 
   /**
    * Builds this partition's entry for the given request, fetching from the log end offset. If
-   * `hasReaders`, also requests a response as soon as the high watermark advances (KIP-1166).
+   * `hasConsumers`, also requests a response as soon as the high watermark advances (KIP-1166).
    */
   buildRequest(
     request: number,
     partitionMaxBytes: number,
-    hasReaders: boolean,
+    hasConsumers: boolean,
   ): RequestedPartition {
     const { index, log } = this.partition;
     this.requestedOffset = log.logEndOffset;
@@ -52,7 +52,7 @@ export class FollowedPartition {
       logStartOffset: log.logStartOffset,
       partitionMaxBytes,
       replicaDirectoryId: ZERO_UUID,
-      highWatermark: hasReaders ? log.highWatermark : Infinity,
+      highWatermark: hasConsumers ? log.highWatermark : Infinity,
     };
   }
 

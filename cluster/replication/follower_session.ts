@@ -79,16 +79,16 @@ export class FollowerSession {
 
   /**
    * Returns the next request and its sequence number. `bytesMax` is the limit per partition. If
-   * `hasReaders`, the leader responds as soon as the high watermark advances.
+   * `hasConsumers`, the leader responds as soon as the high watermark advances.
    */
-  next(bytesMax: number, hasReaders: boolean): { number: number; request: SessionRequest } {
+  next(bytesMax: number, hasConsumers: boolean): { number: number; request: SessionRequest } {
     const number = ++this.requests;
     const toSend = this.isEstablished ? this.changed : this.members.values();
     const forgotten = this.isEstablished ? this.forgotten.values() : [];
     const request = {
       sessionId: this.id,
       sessionEpoch: this.epoch,
-      topics: byTopic(toSend, (followed) => followed.buildRequest(number, bytesMax, hasReaders)),
+      topics: byTopic(toSend, (followed) => followed.buildRequest(number, bytesMax, hasConsumers)),
       forgottenTopicsData: byTopic(forgotten, ({ partition }) => partition.index),
     };
     this.changed.clear();

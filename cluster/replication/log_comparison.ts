@@ -195,9 +195,9 @@ export class LogComparison {
     const { brokers, nodeId: replicaId } = this.options;
     const byName = new Map(comparisons.map((each) => [nameOf(each.replica), each]));
     const byTopic = Map.groupBy(comparisons, ({ replica }) => replica.topic);
-    const topics = Array.from(byTopic, ([topic, ofTopic]) => ({
+    const topics = Array.from(byTopic, ([topic, topicComparisons]) => ({
       topic,
-      partitions: ofTopic.map((each) => ({
+      partitions: topicComparisons.map((each) => ({
         partition: each.replica.index,
         currentLeaderEpoch: each.image.leaderEpoch,
         leaderEpoch: epochOf(each),

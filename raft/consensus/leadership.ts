@@ -126,11 +126,11 @@ export class Leadership {
   private reply(request: FetchRequest, token: ReplyToken, highWatermark: number): QuorumEffect {
     const { log, epoch, self } = this.options;
     const outcome = outcomeFor(log, request);
-    const known = { epoch, leaderId: self.id };
+    const leader = { epoch, leaderId: self.id };
     return {
       kind: "reply",
       token,
-      response: { kind: "fetch", highWatermark, outcome, ...known },
+      response: { kind: "fetch", highWatermark, outcome, ...leader },
     };
   }
 

@@ -44,8 +44,8 @@ export function isAdmissible(
 }
 
 /** Returns the response to a rejected request. */
-export function rejectionOf({ kind }: PeerRequest, known: KnownLeader): PeerResponse {
-  if (kind === "vote") return { kind, isGranted: false, ...known };
-  if (kind === "fetch") return { kind, highWatermark: -1, outcome: null, ...known };
-  return { kind, ...known };
+export function rejectionOf({ kind }: PeerRequest, leader: KnownLeader): PeerResponse {
+  if (kind === "vote") return { kind, isGranted: false, ...leader };
+  if (kind === "fetch") return { kind, highWatermark: -1, outcome: null, ...leader };
+  return { kind, ...leader };
 }

@@ -230,8 +230,8 @@ export class Quorum {
    * from it.
    */
   private loseElection({ kind }: Candidacy, nowMs: number): void {
-    const isKnown = kind === "prospective" && this.state.leaderId >= 0;
-    if (isKnown) this.becomeFollower(this.state, nowMs);
+    const hasKnownLeader = kind === "prospective" && this.state.leaderId >= 0;
+    if (hasKnownLeader) this.becomeFollower(this.state, nowMs);
     else this.becomeUnattached(this.epoch, nowMs, this.elections.backoff(kind, nowMs));
   }
 
@@ -311,8 +311,8 @@ export class Quorum {
   }
 
   /** Rejects a fetch because this replica is not the leader in the request's epoch. */
-  private rejectFetch(token: number, known = this.leader): void {
-    this.reply(token, { kind: "fetch", highWatermark: -1, outcome: null, ...known });
+  private rejectFetch(token: number, leader = this.leader): void {
+    this.reply(token, { kind: "fetch", highWatermark: -1, outcome: null, ...leader });
   }
 
   private handleFetch(request: FetchRequest, token: number, nowMs: number): void {

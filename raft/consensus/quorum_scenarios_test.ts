@@ -27,7 +27,7 @@ function quorumWithLeader(members = 3) {
   return { quorum, leader, others, isolate };
 }
 
-const SCENARIOS: readonly [name: string, fault: string, plant: Patch, run: () => void][] = [
+const SCENARIOS: readonly [name: string, fault: string, inject: Patch, run: () => void][] = [
   [
     "an isolated leader resigns (KAFKA-15489)",
     "the leader skips check quorum",

@@ -56,7 +56,9 @@ export class ListenerDelivery {
     });
   }
 
-  /** The node is gone, so whatever waits in `reached` must not wait forever. */
+  /**
+   * Rejects the callers of `reached` when the node is abandoned, so that they do not wait forever.
+   */
   abandon(): void {
     const { error } = this.failure ??= { error: new Error("the metadata log is closed") };
     for (const { reject } of this.takeWaiters((each) => !each.needsSameLeader)) reject(error);

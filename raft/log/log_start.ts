@@ -37,7 +37,7 @@ export interface LogStart {
  */
 export function findStart(files: FileSystem, directory: string): LogStart {
   const ids = listSnapshots(files, directory);
-  const { snapshot, damaged: corrupt } = newestReadable(files, directory, ids);
+  const { snapshot, corrupt } = newestReadable(files, directory, ids);
   const endOfSnapshot = snapshot?.id.endOffset ?? 0;
   const firstSegment = segmentOffsets(files, directory).at(0);
   if (firstSegment !== undefined && firstSegment > endOfSnapshot) {
@@ -66,13 +66,13 @@ function newestReadable(files: FileSystem, directory: string, ids: readonly Snap
   for (const id of ids.toReversed()) {
     try {
       const snapshot = readSnapshot(files, snapshotPath(directory, id));
-      return { snapshot: { id, ...snapshot }, damaged: corrupt };
+      return { snapshot: { id, ...snapshot }, corrupt };
     } catch (error) {
       if (!(error instanceof MalformedFileError)) throw error;
       corrupt.push({ id, reason: error.message });
     }
   }
-  return { snapshot: null, damaged: corrupt };
+  return { snapshot: null, corrupt };
 }
 
 function unreadable(reason: string, directory: string): MalformedFileError {

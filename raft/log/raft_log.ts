@@ -147,10 +147,10 @@ export class RaftLog {
    */
   endOf(epoch: number): SnapshotId {
     const { leaderEpochs, logEndOffset } = this.log;
-    const known = leaderEpochs.all;
-    const at = known.findLastIndex((entry) => entry.epoch <= epoch);
+    const entries = leaderEpochs.all;
+    const at = entries.findLastIndex((entry) => entry.epoch <= epoch);
     if (at < 0) return this.start;
-    return { epoch: known[at].epoch, endOffset: known[at + 1]?.startOffset ?? logEndOffset };
+    return { epoch: entries[at].epoch, endOffset: entries[at + 1]?.startOffset ?? logEndOffset };
   }
 
   get latestSnapshot(): SnapshotId | null {
@@ -197,7 +197,7 @@ export class RaftLog {
   /** Reads a chunk of a snapshot file, or returns null if the snapshot does not exist. */
   readSnapshotChunk(id: SnapshotId, position: number, bytesMax: number): SnapshotChunk | null {
     const { files, directory } = this.options;
-    if (!this.snapshots.some((known) => compareSnapshots(known, id) === 0)) return null;
+    if (!this.snapshots.some((other) => compareSnapshots(other, id) === 0)) return null;
     const file = files.openRead(snapshotPath(directory, id));
     try {
       const sizeBytes = file.size();
@@ -275,9 +275,9 @@ export class RaftLog {
 
   private requireCommitted({ endOffset, epoch }: SnapshotId): void {
     const { log } = this;
-    const known = log.leaderEpochs.endOffsetFor(epoch, log.logEndOffset);
-    const isCommitted = endOffset <= log.highWatermark && known.epoch === epoch &&
-      endOffset <= known.endOffset;
+    const epochEnd = log.leaderEpochs.endOffsetFor(epoch, log.logEndOffset);
+    const isCommitted = endOffset <= log.highWatermark && epochEnd.epoch === epoch &&
+      endOffset <= epochEnd.endOffset;
     const next = isCommitted ? log.read(endOffset, 1, log.logEndOffset, true) : null;
     if (next === null) {
       if (isCommitted) return;

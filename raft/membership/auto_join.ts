@@ -58,7 +58,7 @@ export function nextStep(
   const entry = voters.find(({ voterId }) => voterId === replica.id);
   if (entry?.voterDirectoryId === replica.directoryId) {
     const isUpToDate = entry.endpoints.length === endpoints.length &&
-      entry.endpoints.every((known) => endpoints.some((each) => isSameEndpoint(each, known)));
+      entry.endpoints.every((listed) => endpoints.some((each) => isSameEndpoint(each, listed)));
     return isUpToDate ? null : { kind: "update" };
   }
   const directories = history.directoriesOf(replica.id);
@@ -180,7 +180,10 @@ export class AutoJoin {
     if (errorCode !== ErrorCode.NONE) throw new KafkaError(errorName(errorCode));
   }
 
-  /** A displaced voter that is already running holds the real data, so it waits for its vote. Others exit. */
+  /**
+   * A displaced voter that is already running holds the real data, so it waits to become a voter
+   * again. Any other process exits.
+   */
   private handleRunningDuplicate(other: ReplicaKey): void {
     const { self: { replica }, history, logger, onDuplicate } = this.options;
     const error = duplicateNodeId(other);

@@ -35,25 +35,25 @@ export interface KnownQuorum {
 }
 
 export class StoppedMember {
-  private readonly files: RaftLog;
+  private readonly raftLog: RaftLog;
   private readonly log: ReplicatedLog;
   private readonly failures: unknown[] = [];
 
   /** Opens the log. Throws `MalformedFileError` if it is corrupt. */
   constructor(private readonly options: StoppedMemberOptions) {
-    this.files = new RaftLog({
+    this.raftLog = new RaftLog({
       ...options,
       logEnvironment: createStandaloneLogEnvironment(options, this.failures),
       config: DEFAULT_METADATA_LOG_CONFIG,
       logger: silentLog,
     });
     const delivery = new ListenerDelivery((error) => this.failures.push(error));
-    this.log = new ReplicatedLog(this.files, new VoterHistory(), delivery);
-    this.log.replay(this.files.takeRestored());
+    this.log = new ReplicatedLog(this.raftLog, new VoterHistory(), delivery);
+    this.log.replay(this.raftLog.takeRestored());
   }
 
   get known(): KnownQuorum {
-    const { files: { lastEpoch: epoch, endOffset }, log: { history } } = this;
+    const { raftLog: { lastEpoch: epoch, endOffset }, log: { history } } = this;
     const { voters } = history.latest;
     const voterIds = voters?.map(({ voterId }) => voterId) ?? this.stored?.voterIds ?? [];
     return { epoch, endOffset, voters, voterIds };
@@ -65,7 +65,7 @@ export class StoppedMember {
 
   /** The highest epoch that the member has seen, in its log or in an election. */
   get highestEpoch(): number {
-    return Math.max(this.files.lastEpoch, this.stored?.leaderEpoch ?? 0);
+    return Math.max(this.raftLog.lastEpoch, this.stored?.leaderEpoch ?? 0);
   }
 
   /**
@@ -91,7 +91,7 @@ export class StoppedMember {
       writer.discard();
     }
     // The snapshot is fsynced before the log is truncated, so a crash loses neither.
-    await this.files.restartFrom(id, () => Promise.resolve());
+    await this.raftLog.restartFrom(id, () => Promise.resolve());
   }
 
   /** Makes this member the only voter, in the epoch of `restartAt`. Resolves once that is fsynced. */
@@ -108,7 +108,7 @@ export class StoppedMember {
     if (entry !== undefined) {
       log.appendVoters([{ ...entry, voterDirectoryId: self.directoryId }], epoch, clock.now());
     }
-    await this.files.sync();
+    await this.raftLog.sync();
     await writeElectionState(files, directory, {
       leaderId: -1,
       leaderEpoch: epoch,
@@ -120,7 +120,7 @@ export class StoppedMember {
   }
 
   async close(): Promise<void> {
-    await this.files.close();
+    await this.raftLog.close();
     if (this.failures.length > 0) throw this.failures[0];
   }
 }

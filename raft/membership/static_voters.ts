@@ -24,9 +24,9 @@ export interface StaticVotersOptions {
  */
 export function resolveStaticVoters(options: StaticVotersOptions): readonly number[] {
   const { nodeId, directory, configured, stored, inLog } = options;
-  const known = inLog ?? stored;
+  const recorded = inLog ?? stored;
   if (configured === null) {
-    const others = known.filter((id) => id !== nodeId);
+    const others = recorded.filter((id) => id !== nodeId);
     if (others.length === 0) return [nodeId];
     throw new DirectoryUnusableError(
       `metadata.log.dir: ${directory} belongs to a quorum with other voters ` +

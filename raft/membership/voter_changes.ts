@@ -82,9 +82,9 @@ export class VoterChanges {
   isFetching(voter: ReplicaKey): boolean {
     const { driver, peers, clock } = this.options;
     const nowMs = clock.monotonic();
-    const known = driver.quorum.describe(nowMs)?.voters
+    const progress = driver.quorum.describe(nowMs)?.voters
       .find(({ replica }) => isSameReplica(replica, voter));
-    return nowMs - Math.max(known?.lastFetchMs ?? -1, this.electedMs) <= peers.fetchTimeoutMs;
+    return nowMs - Math.max(progress?.lastFetchMs ?? -1, this.electedMs) <= peers.fetchTimeoutMs;
   }
 
   /**
@@ -145,14 +145,14 @@ export class VoterChanges {
    */
   staticVoterEntries(): VoterEntry[] | null {
     const { self, driver, addresses, peers, clock } = this.options;
-    const known = driver.quorum.describe(clock.monotonic())?.voters ?? [];
-    const entries = known.flatMap(({ replica, caughtUpMs }): VoterEntry[] => {
+    const progress = driver.quorum.describe(clock.monotonic())?.voters ?? [];
+    const entries = progress.flatMap(({ replica, caughtUpMs }): VoterEntry[] => {
       if (replica.id === self.replica.id) return [voterEntry(self)];
       const address = addresses.of(replica.id);
       if (caughtUpMs < 0 || replica.directoryId === "" || address === undefined) return [];
       return [voterEntry({ replica, endpoints: [{ name: peers.listenerName, ...address }] })];
     });
-    return entries.length === known.length && known.length > 0 ? entries : null;
+    return entries.length === progress.length && progress.length > 0 ? entries : null;
   }
 
   /** Appends a new voter set. Returns the offset of the last record. */
@@ -167,7 +167,8 @@ export class VoterChanges {
     const { addresses, peers: { listenerName } } = this.options;
     if (addresses.peerEndpoint(endpoints) !== undefined) return;
     const message =
-      `${operation} voter request didn't include the endpoint for the default listener ${listenerName}`;
+      `${operation} voter request didn't include the endpoint for the default listener ` +
+      listenerName;
     throw new KafkaError("INVALID_REQUEST", message);
   }
 
@@ -254,8 +255,8 @@ export class VoterChanges {
     const { self, driver: { quorum }, clock } = this.options;
     if (isSameReplica(replica, self.replica)) return true;
     const { voters = [], observers = [] } = quorum.describe(clock.monotonic()) ?? {};
-    const known = [...voters, ...observers].find((each) => isSameReplica(each.replica, replica));
-    return known !== undefined && known.caughtUpMs >= 0 && known.lastFetchMs >= sinceMs;
+    const progress = [...voters, ...observers].find((each) => isSameReplica(each.replica, replica));
+    return progress !== undefined && progress.caughtUpMs >= 0 && progress.lastFetchMs >= sinceMs;
   }
 
   /** Checks that a new voter is caught up and reachable, so that it cannot stall the quorum. */

@@ -27,15 +27,18 @@ async function catchError(response: Promise<unknown>): Promise<unknown> {
 }
 
 function describeQuorum(node: RaftNode): DescribeQuorumResponse {
-  const known = node.describe();
-  if (known === null) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
+  const progress = node.describe();
+  if (progress === null) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
   const stateOf = ({ replicaId, directoryId, lastFetchMs }: ReplicaProgress) => ({
     replicaId,
     replicaDirectoryId: directoryId || undefined,
     lastFetchTimestamp: lastFetchMs,
   });
   const { leaderId, epoch: leaderEpoch } = node.leaderAndEpoch;
-  const [currentVoters, observers] = [known.voters.map(stateOf), known.observers.map(stateOf)];
+  const [currentVoters, observers] = [
+    progress.voters.map(stateOf),
+    progress.observers.map(stateOf),
+  ];
   return { topics: [{ partitions: [{ leaderId, leaderEpoch, currentVoters, observers }] }] };
 }
 

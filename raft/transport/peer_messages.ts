@@ -139,9 +139,9 @@ const vote: PeerCodec<VoteRequest, typeof Vote.request.fields, typeof Vote.respo
   readResponse({ errorCode, topics, nodeEndpoints }) {
     if (errorCode !== 0) return null;
     const partition = onlyPartition(topics);
-    const known = readLeader(partition);
-    const response = { kind: "vote", isGranted: partition.voteGranted, ...known } as const;
-    return { response, records: null, ...readNodes(known, nodeEndpoints) };
+    const leader = readLeader(partition);
+    const response = { kind: "vote", isGranted: partition.voteGranted, ...leader } as const;
+    return { response, records: null, ...readNodes(leader, nodeEndpoints) };
   },
 };
 
@@ -164,9 +164,9 @@ const beginEpoch: PeerCodec<
   }),
   readResponse({ errorCode, topics, nodeEndpoints }) {
     if (errorCode !== 0) return null;
-    const known = readLeader(onlyPartition(topics));
-    const response = { kind: "beginEpoch", ...known } as const;
-    return { response, records: null, ...readNodes(known, nodeEndpoints) };
+    const leader = readLeader(onlyPartition(topics));
+    const response = { kind: "beginEpoch", ...leader } as const;
+    return { response, records: null, ...readNodes(leader, nodeEndpoints) };
   },
 };
 
@@ -192,9 +192,9 @@ const endEpoch: PeerCodec<
   writeResponse: beginEpoch.writeResponse,
   readResponse({ errorCode, topics, nodeEndpoints }) {
     if (errorCode !== 0) return null;
-    const known = readLeader(onlyPartition(topics));
-    const response = { kind: "endEpoch", ...known } as const;
-    return { response, records: null, ...readNodes(known, nodeEndpoints) };
+    const leader = readLeader(onlyPartition(topics));
+    const response = { kind: "endEpoch", ...leader } as const;
+    return { response, records: null, ...readNodes(leader, nodeEndpoints) };
   },
 };
 
@@ -268,9 +268,9 @@ const fetch: PeerCodec<
       : snapshotId.epoch >= 0
       ? { kind: "snapshot", end: endOf(snapshotId) }
       : { kind: "records", offset: fetchOffset };
-    const known = readLeader(partition.currentLeader);
-    const response = { kind: "fetch", highWatermark, outcome, ...known } as const;
-    return { response, records, ...readNodes(known, nodeEndpoints) };
+    const leader = readLeader(partition.currentLeader);
+    const response = { kind: "fetch", highWatermark, outcome, ...leader } as const;
+    return { response, records, ...readNodes(leader, nodeEndpoints) };
   },
 };
 

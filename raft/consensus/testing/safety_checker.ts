@@ -47,8 +47,8 @@ export class SafetyChecker {
     check(highWatermark <= log.endOffset, `the high watermark of ${id} exceeds its log end offset`);
     for (let at = Math.max(member.committed, log.start.endOffset); at < highWatermark; at++) {
       const record = log.at(at);
-      const known = this.committed[at] ??= record;
-      const isSame = known.epoch === record.epoch && known.value === record.value;
+      const expected = this.committed[at] ??= record;
+      const isSame = expected.epoch === record.epoch && expected.value === record.value;
       check(isSame, `${id} committed a conflicting record at offset ${at}`);
     }
     member.committed = highWatermark;
