@@ -215,6 +215,8 @@ Deno.test("produce: a dry run reports size, partition and schema, and writes not
   assertEquals((await errorOf({ value })).field, "records.0.key");
   const large = { key: { data: "k" }, value: { data: "x".repeat(200) } };
   assertEquals((await errorOf(large)).name, "MESSAGE_TOO_LARGE");
+  assertMatch((await errorOf(large)).message, /append to t-0 is \d+ bytes .* value of 200 /);
+  assertMatch((await errorOf({ value })).message, /cannot accept message without key/);
 });
 
 Deno.test("download: returns the complete key or value as an attachment", async () => {

@@ -3,6 +3,7 @@ import { Metadata } from "../../../../protocol/messages/03_metadata.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import { buildBatch } from "../../../../protocol/records/builder.ts";
 import { compressionId } from "../../../../protocol/records/compression/compression.ts";
+import { partitionName } from "../../../../client/admin/group_offsets.ts";
 import { requireNoError } from "../../../../client/cluster.ts";
 import { markOf } from "../../../registry/schemas/payload.ts";
 import type {
@@ -111,12 +112,15 @@ export async function previewRecords(
   for (const [i, record] of encoded.entries()) {
     if (isCompacted && record.key === null) {
       const field = `records.${i}.key`;
-      const message = `${field}: A record in a compacted topic must have a key.`;
+      const message = `${field}: Compacted topic cannot accept message without key.`;
       throw new Problem(409, "INVALID_RECORD", message, field);
     }
     const { length } = buildBatch([record], { compression: compressionId(compression)! });
     if (length > bytesMax) {
-      const message = `The record needs ${length} bytes, but max.message.bytes is ${bytesMax}`;
+      // A record without a key or partition gets its partition only when it is produced.
+      const log = record.partition === null ? topic : partitionName(topic, record.partition);
+      const message = `The record batch size in the append to ${log} is ${length} bytes which ` +
+        `exceeds the maximum configured value of ${bytesMax} (max.message.bytes)`;
       throw new KafkaError("MESSAGE_TOO_LARGE", message);
     }
     previews.push({
