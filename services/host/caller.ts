@@ -1,4 +1,4 @@
-/** Who asks a node by another way than Kafka's protocol. */
+/** The authenticated caller of an HTTP or gRPC request. */
 import { type Role, ROLES } from "../../config/api_keys.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { Principal } from "../../security/principal.ts";
@@ -9,10 +9,10 @@ export { type Role, ROLES };
 export interface Caller {
   readonly principal: Principal;
   readonly role: Role;
-  /** The address he comes from. */
+  /** The caller's remote address. */
   readonly host: string;
   readonly port: number;
-  /** What the node's quotas, logs and groups call him. */
+  /** The client ID that identifies the caller in quotas, logs and groups. */
   readonly clientId: string;
   /** Checks the caller's credential, including its expiry. Absent if the caller presented none. */
   readonly revocation?: RevocationCheck;
@@ -25,7 +25,7 @@ export function revocationError({ revocation }: Caller): KafkaError | null {
   return new KafkaError("SASL_AUTHENTICATION_FAILED", `Authenticate again: ${reason}`);
 }
 
-/** Whether a role has all that another one has. */
-export function includes(role: Role, wanted: Role): boolean {
-  return ROLES.indexOf(role) >= ROLES.indexOf(wanted);
+/** Whether `role` grants every permission of `required`. */
+export function includes(role: Role, required: Role): boolean {
+  return ROLES.indexOf(role) >= ROLES.indexOf(required);
 }

@@ -8,7 +8,7 @@ export interface BodyLimit {
 
 /**
  * Reads a request body into memory, and stops as soon as it exceeds `limit`. The node has already
- * limited the body to `socket.request.max.bytes`, so a service needs `limit` only for a lower bound.
+ * limited the body to `socket.request.max.bytes`, so a service needs `limit` only if its own is lower.
  */
 export async function readBody(request: Request, limit?: BodyLimit): Promise<Uint8Array> {
   const requireWithinLimit = (bytes: number): void => {

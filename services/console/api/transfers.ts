@@ -71,7 +71,7 @@ export const ImportQuery = z.strictObject({
     description: "The Protobuf message of values for which the file specifies none",
   }),
   keyMessage: MessageName.optional().meta({
-    description: "The Protobuf message of keys for which the file names none",
+    description: "The Protobuf message of keys for which the file specifies none",
   }),
 });
 export type ImportQuery = z.infer<typeof ImportQuery>;

@@ -147,8 +147,8 @@ class ConsoleApp implements HttpServiceHandler {
       : null;
   }
 
-  handle(request: Request, visit: HttpContext): Response | Promise<Response> {
-    return this.app.fetch(request, visit);
+  handle(request: Request, httpContext: HttpContext): Response | Promise<Response> {
+    return this.app.fetch(request, httpContext);
   }
 
   close(): void {

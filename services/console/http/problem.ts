@@ -135,19 +135,19 @@ function fieldOf(issue: z.core.$ZodIssue): string {
   return (issue.code === "unrecognized_keys" ? [...path, issue.keys[0]] : path).join(".");
 }
 
-function messageOf(issue: z.core.$ZodIssue, known: readonly string[]): string {
+function messageOf(issue: z.core.$ZodIssue, validFields: readonly string[]): string {
   if (/^Invalid input: .*received undefined$/.test(issue.message)) return "Required";
   if (issue.code !== "unrecognized_keys") return issue.message;
   if (issue.path.length > 0) return "Unknown field; see /api/v1/docs for the valid fields";
-  if (known.length === 0) return "Unknown field; this operation accepts no fields";
-  return `Unknown field; expected one of ${known.join(", ")}`;
+  if (validFields.length === 0) return "Unknown field; this operation accepts no fields";
+  return `Unknown field; expected one of ${validFields.join(", ")}`;
 }
 
-/** Returns a 400 for the first validation issue. `known` lists the valid field names. */
-export function invalidRequest(error: z.ZodError, known: readonly string[]): Problem {
+/** Returns a 400 for the first validation issue. */
+export function invalidRequest(error: z.ZodError, validFields: readonly string[]): Problem {
   const [issue] = error.issues;
   const field = fieldOf(issue);
-  const message = messageOf(issue, known);
+  const message = messageOf(issue, validFields);
   return new Problem(
     400,
     "INVALID_REQUEST",

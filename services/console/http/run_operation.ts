@@ -12,8 +12,8 @@ const EMPTY_OBJECT = z.strictObject({});
 export function validate<T extends z.ZodType>(schema: T, raw: unknown): z.output<T> {
   const parsed = schema.safeParse(raw);
   if (parsed.success) return parsed.data;
-  const known = schema instanceof z.ZodObject ? Object.keys(schema.shape) : [];
-  throw invalidRequest(parsed.error, known);
+  const validFields = schema instanceof z.ZodObject ? Object.keys(schema.shape) : [];
+  throw invalidRequest(parsed.error, validFields);
 }
 
 export interface RawInput {

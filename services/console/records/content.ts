@@ -30,7 +30,7 @@ export interface ContentOptions {
   readonly bytesMax: number;
   readonly masks: Masks;
   /** Whether the record references a schema for these bytes. */
-  readonly namesSchema?: boolean;
+  readonly referencesSchema?: boolean;
   /** Add the original bytes if the text does not determine them. Requires `bytesMax` to be Infinity. */
   readonly withOriginal?: boolean;
 }
@@ -133,13 +133,13 @@ function addOriginal(content: ContentJson, bytes: Uint8Array): ContentJson {
 function maskedText(
   bytes: Uint8Array,
   decoded: Decoded | null,
-  { masks: { masker }, namesSchema }: ContentOptions,
+  { masks: { masker }, referencesSchema }: ContentOptions,
 ): MaskedText | null {
   if (decoded !== null) {
     return decoded.isAmbiguous ? null : masker.maskRendered(decoded.json, decoded.shape ?? null);
   }
   // Binary data can happen to be printable, so data that its schema cannot decode is never taken for text.
-  const text = namesSchema ? null : textOf(bytes);
+  const text = referencesSchema ? null : textOf(bytes);
   return text === null ? null : masker.maskText(text);
 }
 

@@ -73,7 +73,7 @@ export function partJson(
   const { record } = decoded;
   const isUndecodable = !options.masks.isEmpty && decoded[part] === null &&
     markIn(record, part === "key") !== null;
-  const partOptions = isUndecodable ? { ...options, namesSchema: true } : options;
+  const partOptions = isUndecodable ? { ...options, referencesSchema: true } : options;
   return contentJson(record[part], decoded[part], partOptions);
 }
 
@@ -83,8 +83,8 @@ export function headerJson(
   value: Uint8Array | null,
   options: ContentOptions,
 ): ContentJson | null {
-  const shown = contentJson(value, null, options);
-  return options.masks.masksHeader(name) ? fullyMasked(shown) : shown;
+  const content = contentJson(value, null, options);
+  return options.masks.masksHeader(name) ? fullyMasked(content) : content;
 }
 
 function batchJson(batch: BatchView): BatchJson {

@@ -65,7 +65,7 @@ export class DeadLetterReplay {
     { partition: number; offset: string }
   >();
   private readonly problems: { partition: number; offset: string; message: string }[] = [];
-  private refused = 0;
+  private rejectedCount = 0;
   private records = 0;
   private bytes = 0;
 
@@ -97,7 +97,7 @@ export class DeadLetterReplay {
       dryRun,
       warnings: [],
       topics: Array.from(this.counts, ([topic, records]) => ({ topic, records })),
-      refused: this.refused,
+      refused: this.rejectedCount,
       problems: this.problems,
       next: isDone ? null : { from: offsetsJson(from), until: offsetsJson(until) },
     };
@@ -161,7 +161,7 @@ export class DeadLetterReplay {
   }
 
   private reject(partition: number, offset: string, message: string): void {
-    this.refused++;
+    this.rejectedCount++;
     if (this.problems.length < PROBLEMS_MAX) this.problems.push({ partition, offset, message });
   }
 

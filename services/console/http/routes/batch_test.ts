@@ -6,7 +6,7 @@ Deno.test("batch: returns a result for each operation and continues after a fail
   const operations = [
     { method: "POST", path: "/topics", body: { name: "a" } },
     { method: "POST", path: "/topics", body: { name: "a" } },
-    { method: "POST", path: "/topics?dryRun=true", body: { name: "b", colour: "red" } },
+    { method: "POST", path: "/topics?dryRun=true", body: { name: "b", color: "red" } },
     { method: "GET", path: "/topics/a" },
     { method: "POST", path: "/batch", body: { operations: [] } },
     { method: "GET", path: "/groups/%zz" },

@@ -46,7 +46,7 @@ const list = operation({
     groupsPage(serviceHost, caller, { ...query, limit }),
 });
 
-const ofTopic = operation({
+const listByTopic = operation({
   method: "get",
   path: "/topics/{topic}/groups",
   tag: "Topics",
@@ -127,4 +127,4 @@ const remove = operation({
     removeGroup(context, group, dryRun),
 });
 
-export const GROUP_OPERATIONS = [list, ofTopic, read, history, set, removeOffsets, remove];
+export const GROUP_OPERATIONS = [list, listByTopic, read, history, set, removeOffsets, remove];

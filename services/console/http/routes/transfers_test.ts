@@ -135,11 +135,11 @@ Deno.test("resend: a failure reports the records that were already written", asy
   const clientOf = serviceHost.clientOf.bind(serviceHost);
   serviceHost.clientOf = (...args) => {
     const client = clientOf(...args);
-    const askLeader = client.sendToLeader.bind(client);
+    const sendToLeader = client.sendToLeader.bind(client);
     client.sendToLeader = (topic, ...rest) =>
       topic === "full"
         ? Promise.reject(new KafkaError("POLICY_VIOLATION"))
-        : askLeader(topic, ...rest);
+        : sendToLeader(topic, ...rest);
     return client;
   };
   const { status, body } = await api.request("POST", "/topics/dead/resend", {});

@@ -50,8 +50,11 @@ export class ConsoleNode implements AsyncDisposable {
         open(serviceHost) {
           const app = openConsole(serviceHost, { onResponse: requireDeclared });
           return {
-            handle: (request, visit) =>
-              app.handle(request, { ...visit, caller: { ...visit.caller, role: role.current } }),
+            handle: (request, httpContext) =>
+              app.handle(request, {
+                ...httpContext,
+                caller: { ...httpContext.caller, role: role.current },
+              }),
             close: () => app.close(),
           };
         },

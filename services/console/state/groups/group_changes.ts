@@ -62,13 +62,13 @@ function selectedBy(
 ): Map<string, number[]> {
   if (target.topic !== undefined) {
     const partitions = requireTopic(context, target.topic).partitions;
-    const wanted = target.partitions ?? [...partitions.keys()];
-    for (const partition of wanted) {
+    const selected = target.partitions ?? [...partitions.keys()];
+    for (const partition of selected) {
       if (partitions[partition] !== undefined) continue;
       const message = `Topic ${target.topic} has no partition ${partition}`;
       throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION", message);
     }
-    return new Map([[target.topic, [...wanted]]]);
+    return new Map([[target.topic, [...selected]]]);
   }
   const matching = [...committed.values()].filter(({ topic, partition }) =>
     target.partitions?.includes(partition) !== false && context.serviceHost.topics.has(topic)
@@ -120,13 +120,13 @@ async function resetsOf(
       if (target.to === "offset" && target.ifCommitted !== undefined) {
         requireUnchanged(name, target.ifCommitted, before);
       }
-      const wanted = targetOffset(
+      const requested = targetOffset(
         target,
         { before, start, end, name },
         atTime.get(topic)?.get(partition),
       );
-      const after = Math.min(end, Math.max(start, wanted));
-      if (after !== wanted) warnings.push(clampedOffsetWarning(name, wanted, after));
+      const after = Math.min(end, Math.max(start, requested));
+      if (after !== requested) warnings.push(clampedOffsetWarning(name, requested, after));
       resets.push({ topic, partition, before, after, end });
     }
   }
@@ -162,12 +162,12 @@ function targetOffset(
   }
 }
 
-function clampedOffsetWarning(partition: string, wanted: number, taken: number): Notice {
+function clampedOffsetWarning(partition: string, requested: number, clamped: number): Notice {
   return {
     code: "outsideLog",
-    message: `Offset ${wanted} is out of range for ${partition}; using ${taken} instead.`,
+    message: `Offset ${requested} is out of range for ${partition}; using ${clamped} instead.`,
     remedy: null,
-    values: { partition, wanted, taken },
+    values: { partition, wanted: requested, taken: clamped },
   };
 }
 

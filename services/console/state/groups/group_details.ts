@@ -65,18 +65,18 @@ async function openTransaction(
     .sort((a, b) => Number(a.transactionStart) - Number(b.transactionStart))[0];
   if (open === undefined) return [];
   const { transactionalId, producerId, lastTimestamp } = open;
-  const whose = transactionalId ?? `producer ${producerId}`;
+  const owner = transactionalId ?? `producer ${producerId}`;
   const seconds = lastTimestamp === null
     ? 0
     : Math.max(0, Math.round((context.serviceHost.clock.now() - lastTimestamp) / 1000));
   return [{
     code: "openTransaction",
     message:
-      `An open transaction of "${whose}" blocks read_committed consumers. Its producer last ` +
+      `An open transaction of "${owner}" blocks read_committed consumers. Its producer last ` +
       `wrote ${seconds} s ago.`,
     remedy: "Wait until the producer ends it or it times out, or abort it with DELETE " +
       "/transactions/{id}.",
-    values: { whose, seconds },
+    values: { whose: owner, seconds },
   }];
 }
 

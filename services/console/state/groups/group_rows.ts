@@ -157,13 +157,13 @@ export async function groupsPage(
   const { pacer } = serviceHost;
   const state = stateOf(serviceHost);
   const listing = await state.groups.get();
-  const known = listing.byId;
+  const groupsById = listing.byId;
   const unavailable = [...listing.unavailableCoordinators];
-  let groups: Iterable<ListedGroup> = known.values();
+  let groups: Iterable<ListedGroup> = groupsById.values();
   if (topic !== undefined) {
     const { byTopic, unavailableCoordinators } = await state.consumers.get();
     unavailable.push(...unavailableCoordinators);
-    groups = (byTopic.get(topic) ?? []).flatMap(({ groupId }) => known.get(groupId) ?? []);
+    groups = (byTopic.get(topic) ?? []).flatMap(({ groupId }) => groupsById.get(groupId) ?? []);
   }
   const visible = await pacer.run(
     visibleGroups(groups, options, serviceHost.describeFilter(caller, "GROUP")),

@@ -32,7 +32,7 @@ export interface LagClock {
 
 /**
  * Returns the age of the oldest of these records in seconds. Their timestamps must already be
- * loaded with `RecordTimes.find`.
+ * loaded with `RecordTimes.load`.
  */
 export function secondsSince(
   { times, now }: LagClock,

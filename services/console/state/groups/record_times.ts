@@ -48,21 +48,21 @@ export class RecordTimes {
 
   /** Loads the timestamps that are not cached yet, so that `at` can return them. */
   async find(positions: Iterable<Position>): Promise<void> {
-    const unknown = new Map<string, Position>();
+    const missing = new Map<string, Position>();
     for (const position of positions) {
       const key = keyOf(position);
-      if (this.cache.has(key) || unknown.has(key)) continue;
-      if (unknown.size === LOOKUPS_MAX) break;
-      unknown.set(key, position);
+      if (this.cache.has(key) || missing.has(key)) continue;
+      if (missing.size === LOOKUPS_MAX) break;
+      missing.set(key, position);
     }
-    if (unknown.size === 0) return;
+    if (missing.size === 0) return;
     for (const key of this.cache.keys()) {
-      if (this.cache.size + unknown.size <= CACHED_MAX) break;
+      if (this.cache.size + missing.size <= CACHED_MAX) break;
       this.cache.delete(key);
     }
     // A Fetch request can contain each partition only once.
     const rounds: Map<string, Position>[] = [];
-    for (const position of unknown.values()) {
+    for (const position of missing.values()) {
       const partitionKey = `${position.topic.id}/${position.partition}`;
       const round = rounds.find((each) => !each.has(partitionKey)) ??
         rounds[rounds.push(new Map()) - 1];

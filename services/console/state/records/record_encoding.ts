@@ -145,10 +145,12 @@ class RecordEncoder {
   /** Drops schema headers copied from the source. One that the caller wrote is never dropped silently. */
   private withoutStale(headers: readonly RawHeader[], part: RecordPart): readonly RawHeader[] {
     const copied = new Set(this.source?.record.headers);
-    const kept = headers.filter((header) => !(copied.has(header) && isSchemaHeader(header, part)));
+    const remaining = headers.filter((header) =>
+      !(copied.has(header) && isSchemaHeader(header, part))
+    );
     const conflicts = this.input[part]?.encoding === "schema" &&
-      kept.some((header) => header[1] !== null && isSchemaHeader(header, part));
-    if (!conflicts) return kept;
+      remaining.some((header) => header[1] !== null && isSchemaHeader(header, part));
+    if (!conflicts) return remaining;
     throw this.invalid(
       "headers",
       `The header __${part}_schema_id would override the schema of the ${part}. Remove it, and ` +

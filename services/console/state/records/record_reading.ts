@@ -64,14 +64,14 @@ async function resolve(
   topic: TopicImage,
   { positions }: Cursor,
 ): Promise<Pick<PageRequest, "positions" | "beginnings" | "ends">> {
-  const known = (await topicOffsets(nodes, [topic])).get(topic.name)!;
-  const available = [...positions].filter(([partition]) => known.ends[partition] !== null);
-  const places = new Map<number, number>();
+  const logOffsets = (await topicOffsets(nodes, [topic])).get(topic.name)!;
+  const available = [...positions].filter(([partition]) => logOffsets.ends[partition] !== null);
+  const resolved = new Map<number, number>();
   const beginnings = new Map<number, number>();
   const ends = new Map<number, number>();
   const add = (partition: number, offset: number) => {
-    const [start, end] = [known.beginnings[partition]!, known.ends[partition]!];
-    places.set(partition, Math.min(end, Math.max(start, offset)));
+    const [start, end] = [logOffsets.beginnings[partition]!, logOffsets.ends[partition]!];
+    resolved.set(partition, Math.min(end, Math.max(start, offset)));
     beginnings.set(partition, start);
     ends.set(partition, end);
   };
@@ -88,7 +88,7 @@ async function resolve(
       if (offset !== undefined) add(partition, offset === NO_RECORD ? LOG_END : offset);
     }
   }
-  return { positions: places, beginnings, ends };
+  return { positions: resolved, beginnings, ends };
 }
 
 export async function recordsPage(
@@ -106,7 +106,7 @@ export async function recordsPage(
     : cursorOf(query.after, topic);
   const { isForward } = cursor;
   const monitored = { cluster, monitor: state.nodes.monitor };
-  const { positions: places, beginnings, ends } = await resolve(monitored, state, topic, cursor);
+  const { positions: resolved, beginnings, ends } = await resolve(monitored, state, topic, cursor);
   const isCommitted = ({ control, transaction }: StoredRecord) =>
     control === null && (transaction === null || transaction === "committed");
   const shown = (bytes: Uint8Array | null) => Math.min(bytes?.length ?? 0, SHOWN_BYTES_MAX);
@@ -116,7 +116,7 @@ export async function recordsPage(
     {
       topic,
       isForward,
-      positions: places,
+      positions: resolved,
       beginnings,
       ends,
       limit,
@@ -136,7 +136,7 @@ export async function recordsPage(
     items.push(await view.show(partition, record));
     await yielder.yieldIfDue();
   }
-  const unresolved = [...cursor.positions.keys()].filter((partition) => !places.has(partition));
+  const unresolved = [...cursor.positions.keys()].filter((partition) => !resolved.has(partition));
   const unavailablePartitions = ascending([...unresolved, ...page.unavailable]);
   const isAtEnd = page.isDone && unavailablePartitions.length === 0;
   // An unavailable partition keeps its position, so that a later page returns its records.

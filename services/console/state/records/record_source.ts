@@ -66,6 +66,6 @@ export function hasSameSchemaHeader(
 
 /** Whether a copy with these headers stays subject to the masking rules of a dead letter's origin. */
 export function keepsOrigins({ record }: Source, headers: readonly RawHeader[]): boolean {
-  const kept = new Set(originTopics(headers));
-  return originTopics(record.headers).every((topic) => kept.has(topic));
+  const origins = new Set(originTopics(headers));
+  return originTopics(record.headers).every((topic) => origins.has(topic));
 }

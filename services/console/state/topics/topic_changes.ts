@@ -169,14 +169,14 @@ function hasMembers({ state }: { readonly state: string }): boolean {
 async function usageOf(context: CallerContext, topic: TopicImage): Promise<TopicUsage> {
   const { serviceHost, caller } = context;
   const state = stateOf(serviceHost);
-  const [readers, groups, offsets, { producers, unavailable }] = await Promise.all([
+  const [consumers, groups, offsets, { producers, unavailable }] = await Promise.all([
     state.consumers.get(),
     state.groups.get(),
     topicOffsets(state.nodes, [topic]),
     producersOf(context, topic).catch(noneIfDenied),
   ]);
   const canDescribe = serviceHost.describeFilter(caller, "GROUP");
-  const matching = (readers.byTopic.get(topic.name) ?? []).filter(({ groupId }) =>
+  const matching = (consumers.byTopic.get(topic.name) ?? []).filter(({ groupId }) =>
     canDescribe(groupId)
   );
   const listed = matching.map((committed) => ({
@@ -194,10 +194,10 @@ async function usageOf(context: CallerContext, topic: TopicImage): Promise<Topic
   const producerIds = new Set(producers.map(({ producerId }) => producerId));
   return {
     groups: listed.slice(0, LISTED_GROUPS_MAX),
-    groupCount: lowerBound(listed.length, readers.unavailableCoordinators.length === 0),
+    groupCount: lowerBound(listed.length, consumers.unavailableCoordinators.length === 0),
     activeProducers: lowerBound(producerIds.size, unavailablePartitions.length === 0),
     unavailablePartitions,
-    unavailableCoordinators: [...readers.unavailableCoordinators],
+    unavailableCoordinators: [...consumers.unavailableCoordinators],
   };
 }
 
@@ -213,15 +213,15 @@ function usageWarnings(usage: TopicUsage): Notice[] {
       values: {},
     });
   }
-  const reading = groups.filter(hasMembers).length;
-  if (reading > 0) {
+  const activeGroupCount = groups.filter(hasMembers).length;
+  if (activeGroupCount > 0) {
     warnings.push({
       code: "isRead",
-      message: reading === 1
+      message: activeGroupCount === 1
         ? "An active consumer group reads this topic."
-        : `${reading} active consumer groups read this topic.`,
+        : `${activeGroupCount} active consumer groups read this topic.`,
       remedy: "Stop the consumers first if they should move to another topic.",
-      values: { groups: reading },
+      values: { groups: activeGroupCount },
     });
   }
   if (activeProducers !== null && activeProducers > 0) {

@@ -44,10 +44,10 @@ interface Straggler {
 function stragglers(
   topic: TopicImage,
   offsets: TopicOffsets,
-  readers: readonly CommittedTopic[],
+  consumers: readonly CommittedTopic[],
 ): Straggler[] {
   const last = new Map<number, { readonly committed: CommittedTopic; readonly offset: number }>();
-  for (const committed of readers) {
+  for (const committed of consumers) {
     for (const [i, partition] of committed.partitions.entries()) {
       const offset = committed.offsets[i];
       const known = last.get(partition);
@@ -105,16 +105,16 @@ export async function topicRows(
 ): Promise<Topic[]> {
   const state = stateOf(serviceHost);
   const wait = <T>(cache: RefreshingCache<T>) => quick ? cache.within(QUICK_MS) : cache.get();
-  const [offsets, sizes, readers] = await Promise.all([
+  const [offsets, sizes, consumers] = await Promise.all([
     found ?? topicOffsets(state.nodes, topics),
     wait(state.sizes),
     wait(state.consumers),
   ]);
   const consumersOf = visibleConsumers(
-    readers ?? NO_CONSUMERS,
+    consumers ?? NO_CONSUMERS,
     serviceHost.describeFilter(caller, "GROUP"),
   );
-  const { unavailableCoordinators } = readers ?? NO_CONSUMERS;
+  const { unavailableCoordinators } = consumers ?? NO_CONSUMERS;
   // Each topic may have thousands of groups, so yield between topics.
   const rows = await serviceHost.pacer.run(mapInSteps(topics, (topic) => {
     const logOffsets = offsets.get(topic.name) ?? unknownOffsets(topic);
@@ -140,7 +140,7 @@ export async function topicRows(
         records: recordsIn(logOffsets),
         bytes: sizes === null ? null : bytesOf(topic, sizes),
         recordsPerSecond: state.rates.observe(id, producedTo(logOffsets)),
-        groups: readers === null
+        groups: consumers === null
           ? null
           : lowerBound(reading.length, unavailableCoordinators.length === 0),
         slowestGroup: slowestOf(state, topic, logOffsets, candidates),
@@ -169,9 +169,9 @@ async function sortValues(
       return (topic) => bytesOf(topic, sizes);
     }
     case "groups": {
-      const readers = await state.consumers.get();
-      const consumersOf = visibleConsumers(readers, serviceHost.describeFilter(caller, "GROUP"));
-      const isComplete = readers.unavailableCoordinators.length === 0;
+      const consumers = await state.consumers.get();
+      const consumersOf = visibleConsumers(consumers, serviceHost.describeFilter(caller, "GROUP"));
+      const isComplete = consumers.unavailableCoordinators.length === 0;
       return ({ name }) => lowerBound(consumersOf(name).length, isComplete);
     }
   }

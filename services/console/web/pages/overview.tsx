@@ -48,7 +48,7 @@ const useText = texts({
   groups: () => "消费组",
   stored: "磁盘占用",
   records: "每秒写入消息数",
-  throughput: "吞吐量（每秒）",
+  throughput: "吞吐量（字节/秒）",
   bytesIn: "流入",
   bytesOut: "流出",
   requests: "每秒请求数",

@@ -47,7 +47,7 @@ const CHINESE: Readonly<Record<string, Translation>> = {
     remedy: "请恢复这些分区 ISR 中的 Broker。",
   }),
   underMinIsr: (values) => ({
-    message: `${partitionCount(values)}的 ISR 数量少于 min.insync.replicas。`,
+    message: `${partitionCount(values)}的同步副本数少于 min.insync.replicas。`,
     remedy: "请恢复相关 Broker；在此之前，acks=all 的写入会被拒绝。",
   }),
   underReplicated: (values) => ({
@@ -77,7 +77,8 @@ const CHINESE: Readonly<Record<string, Translation>> = {
     remedy: "让客户端发送更大的批次、设置配额，或增加 Broker。",
   }),
   openTransaction: ({ whose, seconds }) => ({
-    message: `“${whose}”的未结束事务阻塞了后面的消息，其生产者上次写入是在 ${seconds} 秒前。`,
+    message:
+      `“${whose}”的未结束事务阻塞了 read_committed 消费者，其生产者上次写入是在 ${seconds} 秒前。`,
     remedy: "事务会随生产者结束或超时而结束；也可以在“客户端 → 事务”中立即中止。",
   }),
   noMember: () => ({
@@ -105,7 +106,7 @@ const CHINESE: Readonly<Record<string, Translation>> = {
   }),
   isRead: ({ groups }) => ({
     message: `有 ${groups} 个活跃的消费组正在消费此主题。`,
-    remedy: "如需继续使用，请先停止它们。",
+    remedy: "如果这些消费者要改用其他主题，请先停止它们。",
   }),
   isWritten: ({ producers }) => ({
     message: `近期有 ${producers} 个生产者写入。`,

@@ -7,7 +7,7 @@ import { ListView } from "../list_view.tsx";
 import { formatConfigValue } from "./format_value.ts";
 
 const useText = texts({
-  filter: "Name, value or description",
+  filter: "Name, value or resource",
   count: (n: number) => pluralize(n, "config"),
   resource: "Resource",
   name: "Config",
@@ -16,7 +16,7 @@ const useText = texts({
   empty: "No overrides found",
   emptyHint: "Configs that use their default value are not listed.",
 }, {
-  filter: "按名称、值或说明筛选",
+  filter: "按名称、值或资源筛选",
   count: (n: number) => `${n} 项配置`,
   resource: "资源",
   name: "配置项",

@@ -117,7 +117,7 @@ function useRecord({ topic, id, loaded }: RecordPaneProps, format: Format) {
     record.offset === offset && String(record.partition) === partition
   );
   const record = found ?? loaded;
-  return { record, error, isGone: data !== undefined && record === undefined };
+  return { record, error, isDeleted: data !== undefined && record === undefined };
 }
 
 function Headers({ record }: { readonly record: Record }) {
@@ -212,7 +212,7 @@ export function RecordPane(props: RecordPaneProps) {
   const { topic, id, onClose, onProduce } = props;
   const text = useText();
   const [format, setFormat] = useState<Format>("auto");
-  const { record, error, isGone: isDeleted } = useRecord(props, format);
+  const { record, error, isDeleted } = useRecord(props, format);
   const [partition, offset] = id.split("-");
   const encoding = format === "auto" ? undefined : format;
   const copyLink = async () =>
