@@ -203,7 +203,7 @@ Deno.test("ListTransactions: IDs that the caller may not describe are hidden on 
 Deno.test("ServiceHost: in-process clients find a single node that has no inter-broker listener", async () => {
   await using node = await TestBroker.start({
     "listeners": "CLIENT://127.0.0.1:0",
-    "listener.security.protocol.map": "CLIENT:PLAINTEXT",
+    "listener.security.protocol.map": "CLIENT:PLAINTEXT,PLAINTEXT:PLAINTEXT",
   });
   using client = node.broker.serviceHost.clientOf(CALLER);
   assertEquals((await client.metadata([])).brokers.length, 1);
