@@ -211,9 +211,9 @@ export class RegistrySchemas implements ImportSchemas {
     const names = parsed.messageNames?.() ?? [];
     if (names.length <= 1) return undefined;
     const { message, messageOption } = this.options[partName(isKey)];
-    const knownValue = (indexesInHeader?.length ? parsed.recordName(indexesInHeader) : null) ??
+    const specified = (indexesInHeader?.length ? parsed.recordName(indexesInHeader) : null) ??
       message;
-    if (knownValue !== undefined) return knownValue;
+    if (specified !== undefined) return specified;
     const matches = (message: string) =>
       attempt(() => parsed.fromJson(json, { message })) instanceof Uint8Array;
     const matching = names.length > MESSAGES_TRIED_MAX ? names : names.filter(matches);
@@ -254,8 +254,8 @@ export class RegistrySchemas implements ImportSchemas {
     subject = `${this.options.topic}-${partName(isKey)}`,
   ): Promise<RegisteredSchema | null> {
     const key = `${id} ${subject}`;
-    const knownValue = this.schemas.get(key);
-    if (knownValue !== undefined) return knownValue.schema;
+    const cached = this.schemas.get(key);
+    if (cached !== undefined) return cached.schema;
     const schema = await this.options.serdes.schemaById(id, subject);
     this.schemas.set(key, { schema });
     return schema;

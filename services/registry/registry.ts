@@ -94,20 +94,23 @@ export class Registry implements SchemasReader {
    * Computes a change from the latest state, and resolves once its records are written and applied
    * locally.
    */
-  change<T>(decide: (view: RegistryView) => RegistryResult<T>, audit?: ChangeAudit): Promise<T> {
+  change<T>(
+    computeChange: (view: RegistryView) => RegistryResult<T>,
+    audit?: ChangeAudit,
+  ): Promise<T> {
     return this.changes.run(async () => {
       await this.catchUp();
       for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
         const status = await translateStoreErrors(this.topic.status());
-        const [{ changes, response }, newest] = await withParsers(() => {
+        const [{ changes, response }, lastSequence] = await withParsers(() => {
           const { state } = this.view;
           state.firstId = status?.configs?.firstId ?? 0;
-          const result = decide(this.view);
+          const result = computeChange(this.view);
           if (status !== null) requireSafeWrite(result.changes, state, status);
           return [result, this.topic.lastSequence] as const;
         });
         if (changes.length === 0) return response;
-        if (await this.append(changes, newest, audit)) return response;
+        if (await this.append(changes, lastSequence, audit)) return response;
       }
       throw timedOut("Too many conflicting registry writes from other nodes; retry the request");
     });
@@ -116,12 +119,12 @@ export class Registry implements SchemasReader {
   /** Returns false if another node wrote first, so that the changes have no effect. */
   private async append(
     changes: readonly Change[],
-    newest: SchemasTopic["lastSequence"],
+    lastSequence: SchemasTopic["lastSequence"],
     audit?: ChangeAudit,
   ): Promise<boolean> {
     try {
       const isApplied = await translateStoreErrors(
-        this.topic.append(changes.map(encodeChange), newest),
+        this.topic.append(changes.map(encodeChange), lastSequence),
       );
       if (isApplied && audit !== undefined) auditChanges(audit, changes, null);
       return isApplied;

@@ -76,9 +76,9 @@ export class Call implements Disposable {
   }
 
   /** Like `json`, but throws if the body is empty. */
-  async requiredJson(why = "Null input provided. Data is required."): Promise<unknown> {
+  async requiredJson(reason = "Null input provided. Data is required."): Promise<unknown> {
     const body = await this.json();
-    if (body === undefined) throw payloadError(why);
+    if (body === undefined) throw payloadError(reason);
     return body;
   }
 

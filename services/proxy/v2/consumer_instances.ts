@@ -121,7 +121,7 @@ export class ConsumerInstances implements AsyncDisposable {
   /** Logs the failure of a background operation. */
   private logFailure(operation: Promise<void>): void {
     operation.catch((error) => {
-      this.serviceHost.logger.warn("failed to close a consumer instance of the REST proxy", {
+      this.serviceHost.logger.warn("failed to clean up a consumer instance of the REST proxy", {
         reason: error instanceof Error ? error.message : String(error),
       });
     });

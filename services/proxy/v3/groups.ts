@@ -85,12 +85,12 @@ function consumerData(call: Call, group: string, member: GroupMember) {
   });
 }
 
-function membersOf(call: Call): Promise<GroupDescription> {
+function findGroupForMembers(call: Call): Promise<GroupDescription> {
   return findGroup(call, `Consumer Group ${call.param("group")} does not exist.`);
 }
 
 async function findMember(call: Call, message?: string): Promise<GroupMember> {
-  const { members } = await membersOf(call);
+  const { members } = await findGroupForMembers(call);
   const member = members.find(({ memberId }) => memberId === call.param("consumer"));
   if (member === undefined) throw notFound(message);
   return member;
@@ -255,7 +255,7 @@ export const GROUP_OPERATIONS: readonly ProxyOperation[] = [
     summary: "List the members of a consumer group",
     response: MEMBERS,
     async run(call) {
-      const { groupId, members } = await membersOf(call);
+      const { groupId, members } = await findGroupForMembers(call);
       const data = members.toSorted((a, b) => a.memberId < b.memberId ? -1 : 1)
         .map((member) => consumerData(call, groupId, member));
       return collection(

@@ -88,7 +88,7 @@ async function requirePartition(call: Call, error: () => Error): Promise<Partiti
   return partition;
 }
 
-function replicasOf(call: Call): Promise<PartitionMetadata> {
+function findPartitionForReplicas(call: Call): Promise<PartitionMetadata> {
   return requirePartition(call, () => {
     const [partition, topic] = [call.param("partition"), call.param("topic")];
     const { clusterId } = call.serviceHost;
@@ -244,7 +244,7 @@ export const PARTITION_OPERATIONS: readonly ProxyOperation[] = [
     summary: "List the replicas of a partition",
     response: REPLICAS,
     async run(call) {
-      const partition = await replicasOf(call);
+      const partition = await findPartitionForReplicas(call);
       const topic = call.param("topic");
       const data = partition.replicaNodes.map((id) => replicaData(call, topic, partition, id));
       const { path } = partitionIdentity(topic, partition.partitionIndex);
@@ -259,7 +259,7 @@ export const PARTITION_OPERATIONS: readonly ProxyOperation[] = [
     response: REPLICA,
     async run(call) {
       const id = call.intParam("broker");
-      const partition = await replicasOf(call);
+      const partition = await findPartitionForReplicas(call);
       if (!partition.replicaNodes.includes(id)) throw notFound();
       return replicaData(call, call.param("topic"), partition, id);
     },

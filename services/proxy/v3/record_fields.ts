@@ -38,7 +38,7 @@ function checkSchemaFields(data: RecordData, where: string): void {
   if ((subject ?? strategy ?? schemaId ?? schemaVersion ?? schema) === undefined && !needsSchema) {
     return; // Fast path: this runs for every record, and most have no schema.
   }
-  const given = Object.entries({
+  const specified = Object.entries({
     subject_name_strategy: strategy,
     subject,
     schema_id: schemaId,
@@ -46,13 +46,15 @@ function checkSchemaFields(data: RecordData, where: string): void {
     schema,
   }).filter(([, value]) => value !== undefined).map(([name]) => name);
   if (strategy !== undefined && subject !== undefined) {
-    throw badBody(`${where}: only one of subject_name_strategy and subject can be used`);
+    throw badBody(`${where}: Only one of 'subject_name_strategy' or 'subject' can be used.`);
   }
-  if (given.filter((name) => name.startsWith("schema")).length > 1) {
-    throw badBody(`${where}: only one of schema_id, schema_version and schema can be used`);
+  if (specified.filter((name) => name.startsWith("schema")).length > 1) {
+    throw badBody(`${where}: Only one of 'schema_id', 'schema_version' or 'schema' can be used.`);
   }
   if (format === undefined) return;
-  if (!needsSchema) throw badBody(`${where}: type ${format} cannot be used with ${given[0]}`);
+  if (!needsSchema) {
+    throw badBody(`${where}: 'type=${format}' cannot be used with '${specified[0]}'.`);
+  }
   if (schema === undefined) {
     throw badBody(`${where}: type ${format} requires the schema field`);
   }

@@ -68,13 +68,13 @@ function isTrue(text: string | null): boolean {
 const ASSIGNMENTS = mapOf(optional(arrayOf(z.unknown())));
 
 /** Parses a manual replica assignment: `{"0": [1, 2], ...}`. */
-function assignmentsFrom(given: unknown) {
-  if (given === undefined || given === null) return [];
-  if (typeof given !== "object" || Array.isArray(given)) {
+function assignmentsFrom(input: unknown) {
+  if (input === undefined || input === null) return [];
+  if (typeof input !== "object" || Array.isArray(input)) {
     throw badBody("replicas_assignments must map partitions to arrays of broker IDs");
   }
-  const assignments = validate(ASSIGNMENTS, given, ["replicas_assignments"]);
-  return Object.keys(given).map((key) => {
+  const assignments = validate(ASSIGNMENTS, input, ["replicas_assignments"]);
+  return Object.keys(input).map((key) => {
     const brokerIds = assignments[key] ?? [];
     if (!/^\d+$/.test(key) || !brokerIds.every((id) => Number.isInteger(id))) {
       throw badBody(`replicas_assignments: partition ${key} must have an array of broker IDs`);

@@ -102,12 +102,13 @@ function reservedFields(
   const removed = reservedIn(previous?.metadata ?? null).filter((name) => !reserved.includes(name));
   return [
     ...removed.map((name) =>
-      `{errorType:'RESERVED_FIELD_REMOVED', description:'The field ${name} was previously ` +
-      `reserved: keep it in ${RESERVED}'}`
+      "{errorType:'RESERVED_FIELD_REMOVED', description:'The new schema has reserved field " +
+      `${name} removed from its metadata which is present in the old schema's metadata: keep ` +
+      `it in ${RESERVED}'}`
     ),
     ...reserved.filter((name) => parsed.hasField?.(name)).map((name) =>
-      `{errorType:'FIELD_CONFLICTS_WITH_RESERVED_FIELD', description:'The schema has the field ` +
-      `${name}, which is reserved'}`
+      "{errorType:'FIELD_CONFLICTS_WITH_RESERVED_FIELD', description:'The new schema has " +
+      `field that conflicts with the reserved field ${name}.'}`
     ),
   ];
 }

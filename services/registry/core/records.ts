@@ -38,6 +38,7 @@ export type Change =
   | { readonly kind: "CLEAR_SUBJECT"; readonly subject: string | null }
   /** IDs up to this one have been assigned, even if compaction has removed their records. */
   | { readonly kind: "HIGHEST_ID"; readonly context: string; readonly id: number }
+  /** `isThere` is false if the context is deleted. Audit events have this field, so its name is public. */
   | { readonly kind: "CONTEXT"; readonly context: string; readonly isThere: boolean };
 
 const TENANT = "default";
@@ -119,7 +120,7 @@ type Fields = Readonly<Record<string, unknown>>;
 
 /** A malformed record, which the registry skips. */
 class MalformedRecordError extends Error {
-  override name = "ForeignRecordError";
+  override name = "MalformedRecordError";
 }
 
 function fieldsOf(json: string, part: string): Fields {

@@ -91,9 +91,9 @@ export function readHandler(
 export function applyChange<T>(
   { serviceHost, registry }: Service,
   c: RegistryContext,
-  decide: (view: RegistryView) => RegistryResult<T>,
+  computeChange: (view: RegistryView) => RegistryResult<T>,
 ): Promise<T> {
-  return registry.change(decide, serviceHost.auditOf(c.env.caller));
+  return registry.change(computeChange, serviceHost.auditOf(c.env.caller));
 }
 
 export async function authorize(

@@ -40,7 +40,7 @@ function findWithId(c: RegistryContext, state: RegistryState): StoredSchema | nu
 }
 
 /** Throws `RegistryError`. */
-function byId(c: RegistryContext, state: RegistryState): StoredSchema {
+function requireById(c: RegistryContext, state: RegistryState): StoredSchema {
   const schema = findWithId(c, state);
   if (schema === null) throw schemaNotFound(Number(c.req.param("id")));
   return schema;
@@ -57,7 +57,7 @@ function versionsWithId(c: RegistryContext, state: RegistryState): readonly Stor
   );
 }
 
-function byGuid(c: RegistryContext, { state }: RegistryView): StoredSchema {
+function requireByGuid(c: RegistryContext, { state }: RegistryView): StoredSchema {
   const guid = c.req.param("guid")!.toLowerCase();
   const schema = findByGuid(state, guid);
   if (schema === null) throw schemaNotFound(guid);
@@ -122,7 +122,7 @@ export const SCHEMA_OPERATIONS: readonly RegistryOperation[] = [
     path: "/schemas/ids/{id}",
     pathPatterns: NUMERIC_ID,
     run: readHandler((view, c) => {
-      const schema = byId(c, view.state);
+      const schema = requireById(c, view.state);
       const { id: _, ...found } = schemaResponse(withQualifiedReferences(c, schema), {
         text: formatted(view, schema, c.req.query("format")),
         tags: requestedTags(c, view, schema),
@@ -138,7 +138,7 @@ export const SCHEMA_OPERATIONS: readonly RegistryOperation[] = [
     async run(c, service) {
       await authorize(service, c, "Read");
       const text = await service.registry.read((view) =>
-        formatted(view, byId(c, view.state), c.req.query("format"))
+        formatted(view, requireById(c, view.state), c.req.query("format"))
       );
       return c.body(text, 200, { "content-type": c.env.type });
     },
@@ -163,7 +163,7 @@ export const SCHEMA_OPERATIONS: readonly RegistryOperation[] = [
     method: "get",
     path: "/schemas/guids/{guid}",
     run: readHandler((view, c) => {
-      const schema = byGuid(c, view);
+      const schema = requireByGuid(c, view);
       const { subject: _, version: _v, id: _i, ...found } = schemaResponse(schema, {
         text: formatted(view, schema, c.req.query("format")),
       });

@@ -55,7 +55,7 @@ async function putConfig(c: RegistryContext, service: Service): Promise<Response
   );
 }
 
-async function dropConfig(c: RegistryContext, service: Service): Promise<Response> {
+async function removeConfig(c: RegistryContext, service: Service): Promise<Response> {
   await authorize(service, c, "AlterConfigs");
   const scope = scopeParam(c);
   return respond(c, await applyChange(service, c, ({ state }) => deleteConfig(state, scope)));
@@ -75,7 +75,7 @@ async function putMode(c: RegistryContext, service: Service): Promise<Response> 
   return respond(c, { mode: text });
 }
 
-async function dropMode(c: RegistryContext, service: Service): Promise<Response> {
+async function removeMode(c: RegistryContext, service: Service): Promise<Response> {
   await authorize(service, c, "AlterConfigs");
   const [scope, recursive] = [scopeParam(c), isSet(c, "recursive")];
   const mode = await applyChange(service, c, ({ state }) => deleteMode(state, scope, recursive));
@@ -85,16 +85,16 @@ async function dropMode(c: RegistryContext, service: Service): Promise<Response>
 export const SETTING_OPERATIONS: readonly RegistryOperation[] = [
   { method: "get", path: "/config", run: getConfig },
   { method: "put", path: "/config", run: putConfig },
-  { method: "delete", path: "/config", run: dropConfig },
+  { method: "delete", path: "/config", run: removeConfig },
   { method: "get", path: "/mode", run: getMode },
   { method: "put", path: "/mode", run: putMode },
-  { method: "delete", path: "/mode", run: dropMode },
+  { method: "delete", path: "/mode", run: removeMode },
   { method: "get", path: "/config/{subject}", run: getConfig },
   { method: "put", path: "/config/{subject}", run: putConfig },
-  { method: "delete", path: "/config/{subject}", run: dropConfig },
+  { method: "delete", path: "/config/{subject}", run: removeConfig },
   { method: "get", path: "/mode/{subject}", run: getMode },
   { method: "put", path: "/mode/{subject}", run: putMode },
-  { method: "delete", path: "/mode/{subject}", run: dropMode },
+  { method: "delete", path: "/mode/{subject}", run: removeMode },
   {
     method: "get",
     path: "/contexts",

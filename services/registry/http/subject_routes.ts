@@ -81,7 +81,7 @@ export function requestedTags(c: RegistryContext, { parser }: RegistryView, sche
 }
 
 /** Throws `RegistryError`. */
-function versionOf(c: RegistryContext, { state }: RegistryView): StoredSchema {
+function requireVersion(c: RegistryContext, { state }: RegistryView): StoredSchema {
   const subject = resolvedSubjectParam(c, state);
   const version = versionParam(c);
   const withDeleted = isSet(c, "deleted");
@@ -98,7 +98,6 @@ function formatOf({ type, text }: SchemaRequest): string | undefined {
   return type === "PROTOBUF" && /^[A-Za-z0-9+/]+=*$/.test(text) ? "serialized" : undefined;
 }
 
-/** Throws `RegistryError`. */
 export function shouldNormalize(
   c: RegistryContext,
   state: RegistryState,
@@ -234,7 +233,7 @@ export const SUBJECT_OPERATIONS: readonly RegistryOperation[] = [
     method: "get",
     path: "/subjects/{subject}/versions/{version}",
     run: readHandler((view, c) => {
-      const schema = versionOf(c, view);
+      const schema = requireVersion(c, view);
       return schemaResponse(withQualifiedReferences(c, schema), {
         text: formatted(view, schema, c.req.query("format")),
         tags: requestedTags(c, view, schema),
@@ -247,7 +246,7 @@ export const SUBJECT_OPERATIONS: readonly RegistryOperation[] = [
     async run(c, service) {
       await authorize(service, c, "Read");
       const text = await service.registry.read((view) =>
-        formatted(view, versionOf(c, view), c.req.query("format"))
+        formatted(view, requireVersion(c, view), c.req.query("format"))
       );
       return c.body(text, 200, { "content-type": c.env.type });
     },

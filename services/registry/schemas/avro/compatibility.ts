@@ -53,8 +53,8 @@ class Resolution {
   compare(reader: AvroType, writer: AvroType, path: Path): Incompatibility[] {
     let writers = this.known.get(reader);
     if (writers === undefined) this.known.set(reader, writers = new Map());
-    const known = writers.get(writer);
-    if (known !== undefined) return known;
+    const cached = writers.get(writer);
+    if (cached !== undefined) return cached;
     writers.set(writer, []);
     const reasons = this.reasons(reader, writer, path);
     writers.set(writer, reasons);
@@ -109,8 +109,9 @@ class Resolution {
       return [{
         kind: "READER_FIELD_MISSING_DEFAULT_VALUE",
         path: pathText(at),
-        message: `The field '${field.name}' (path '${pathText(at)}') is missing from the %writer ` +
-          "schema, so it needs a default value in the %reader schema",
+        message:
+          `The field '${field.name}' at path '${pathText(at)}' in the %reader schema has no ` +
+          "default value and is missing in the %writer schema",
         detail: field.name,
       }];
     });
@@ -143,9 +144,9 @@ function nameMismatch(reader: NamedAvroType, writer: NamedAvroType, path: Path):
   return [{
     kind: "NAME_MISMATCH",
     path: at,
-    message:
-      `The type is named '${writerName}' in the %writer schema but '${readerName}' in the %reader schema ` +
-      `(path '${at}'): keep the name, or add an alias`,
+    message: `The name of the schema has changed (path '${at}'): it is '${writerName}' in the ` +
+      `%writer schema but '${readerName}' in the %reader schema. Keep the name, or add an ` +
+      "alias",
     detail: `expected: ${fullName(writer)}`,
   }];
 }
@@ -159,8 +160,8 @@ function missingSymbols(reader: EnumType, writer: EnumType, path: Path): Incompa
     kind: "MISSING_ENUM_SYMBOLS",
     path: at,
     message:
-      `The enum symbols ${detail} of the %writer schema are missing from the %reader schema ` +
-      `(path '${at}'), whose enum has no default`,
+      `The %reader schema is missing enum symbols '${detail}' at path '${at}' in the %writer ` +
+      "schema, and its enum has no default",
     detail,
   }];
 }
@@ -171,9 +172,8 @@ function sizeMismatch(reader: FixedType, writer: FixedType, path: Path): Incompa
   return [{
     kind: "FIXED_SIZE_MISMATCH",
     path: at,
-    message:
-      `A fixed type has ${writer.size} bytes in the %writer schema but ${reader.size} in the ` +
-      `%reader schema (path '${at}')`,
+    message: `The size of FIXED type field at path '${at}' in the %reader schema does not match ` +
+      `with the %writer schema: ${reader.size} bytes instead of ${writer.size}`,
     detail: `expected: ${writer.size}, found: ${reader.size}`,
   }];
 }
@@ -183,8 +183,8 @@ function typeMismatch(reader: AvroType, writer: AvroType, path: Path): Incompati
   return {
     kind: "TYPE_MISMATCH",
     path: at,
-    message: `A value written as ${writer.kind} cannot be read as ${reader.kind} (path '${at}'): ` +
-      "the %reader schema must use the same type as the %writer schema, or a wider one",
+    message: `The type (path '${at}') of a field in the %reader schema does not match with the ` +
+      `%writer schema: a value written as ${writer.kind} cannot be read as ${reader.kind}`,
     detail: `reader type: ${reader.kind.toUpperCase()} not compatible with writer type: ` +
       writer.kind.toUpperCase(),
   };
@@ -195,9 +195,8 @@ function missingBranch(written: AvroType, path: Path): Incompatibility {
   return {
     kind: "MISSING_UNION_BRANCH",
     path: at,
-    message:
-      `The union in the %reader schema has no branch for ${written.kind}, which the %writer ` +
-      `schema allows (path '${at}')`,
+    message: `The %reader schema is missing a type inside a union field at path '${at}' in the ` +
+      `%writer schema: ${written.kind}`,
     detail: `reader union lacking writer type: ${written.kind.toUpperCase()}`,
   };
 }

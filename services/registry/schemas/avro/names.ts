@@ -9,11 +9,12 @@ const VALID_NAME = /^[A-Za-z_][A-Za-z0-9_]*$/;
  */
 export function checkName(name: string, isStored: boolean): string {
   if (isStored || VALID_NAME.test(name)) return name;
+  const problem = /^[A-Za-z_]/.test(name) ? "Illegal character in" : "Illegal initial character";
   throw new InvalidSchemaError(
     name === ""
-      ? "A name is empty"
-      : `Invalid name "${name}": it must contain only letters, digits and underscores, and ` +
-        "must not start with a digit",
+      ? "Empty name"
+      : `${problem}: ${name} (a name may contain only letters, digits and underscores, and ` +
+        "must not start with a digit)",
   );
 }
 

@@ -74,9 +74,9 @@ function attributesOf(json: JsonObject, known: ReadonlySet<string>): Attributes 
 function aliasesOf(json: JsonObject): string[] {
   const { aliases } = json;
   if (aliases === undefined) return [];
-  if (!Array.isArray(aliases)) fail(`"aliases" must be an array: ${excerpt(json)}`);
+  if (!Array.isArray(aliases)) fail(`aliases not an array: ${excerpt(json)}`);
   for (const alias of aliases) {
-    if (typeof alias !== "string") fail(`An alias must be a string: ${excerpt(alias)}`);
+    if (typeof alias !== "string") fail(`alias not a string: ${excerpt(alias)}`);
   }
   return [...new Set<string>(aliases)];
 }
@@ -111,7 +111,7 @@ class SchemaReader {
     if (Array.isArray(json)) return this.union(json, namespace, depth + 1);
     if (!isObject(json)) fail(`A schema must be a string, an array or an object: ${excerpt(json)}`);
     const type = textOf(json, "type");
-    if (type === null) fail(`"type" is missing or not a string: ${excerpt(json)}`);
+    if (type === null) fail(`No type: ${excerpt(json)} ("type" must be a string)`);
     if (isPrimitive(type)) return { kind: type, attributes: attributesOf(json, TYPE_ATTRIBUTES) };
     switch (type) {
       case "record":
@@ -122,12 +122,12 @@ class SchemaReader {
       case "fixed":
         return this.define(this.fixed(json, namespace));
       case "array": {
-        if (json.items === undefined) fail(`An array has no "items": ${excerpt(json)}`);
+        if (json.items === undefined) fail(`Array has no items type: ${excerpt(json)}`);
         const items = this.type(json.items, namespace, depth + 1);
         return { kind: "array", items, attributes: attributesOf(json, TYPE_ATTRIBUTES) };
       }
       case "map": {
-        if (json.values === undefined) fail(`A map has no "values": ${excerpt(json)}`);
+        if (json.values === undefined) fail(`Map has no values type: ${excerpt(json)}`);
         const values = this.type(json.values, namespace, depth + 1);
         return { kind: "map", values, attributes: attributesOf(json, TYPE_ATTRIBUTES) };
       }
@@ -159,10 +159,10 @@ class SchemaReader {
     const names = new Set<string>();
     for (const branch of branches) {
       if (branch.kind === "union") {
-        fail(`A union cannot directly contain another union: ${excerpt(json)}`);
+        fail(`Nested union: ${excerpt(json)}`);
       }
       const name = fullName(branch);
-      if (names.has(name)) fail(`Duplicate type "${name}" in union: ${excerpt(json)}`);
+      if (names.has(name)) fail(`Duplicate in union: ${name} in ${excerpt(json)}`);
       names.add(name);
     }
     return { kind: "union", branches };
@@ -175,12 +175,12 @@ class SchemaReader {
     isError: boolean,
   ): RecordType {
     const name = this.name(json, namespace);
-    if (!Array.isArray(json.fields)) fail(`A record must have a "fields" array: ${excerpt(json)}`);
+    if (!Array.isArray(json.fields)) fail(`Record has no fields: ${excerpt(json)}`);
     const fields: Field[] = [];
     const names = new Set<string>();
     for (const each of json.fields) {
       const field = this.field(each, name.namespace, depth);
-      if (names.has(field.name)) fail(`Duplicate field "${field.name}" in record "${name.name}"`);
+      if (names.has(field.name)) fail(`Duplicate field ${field.name} in record ${name.name}`);
       names.add(field.name);
       fields.push(field);
     }
@@ -191,8 +191,8 @@ class SchemaReader {
   private field(json: Json, namespace: string | null, depth: number): Field {
     if (!isObject(json)) fail(`A field must be an object: ${excerpt(json)}`);
     const name = textOf(json, "name");
-    if (name === null) fail(`A field has no "name": ${excerpt(json)}`);
-    if (json.type === undefined) fail(`A field has no "type": ${excerpt(json)}`);
+    if (name === null) fail(`No field name: ${excerpt(json)}`);
+    if (json.type === undefined) fail(`No field type: ${excerpt(json)}`);
     checkName(name, this.isStored);
     const type = this.type(json.type, namespace, depth);
     const field: Field = {
@@ -210,16 +210,16 @@ class SchemaReader {
 
   private enumeration(json: JsonObject, namespace: string | null): EnumType {
     const name = this.name(json, namespace);
-    if (!Array.isArray(json.symbols)) fail(`An enum must have a "symbols" array: ${excerpt(json)}`);
+    if (!Array.isArray(json.symbols)) fail(`Enum has no symbols: ${excerpt(json)}`);
     const symbols = new Set<string>();
     for (const symbol of json.symbols) {
       if (typeof symbol !== "string") fail(`An enum symbol must be a string: ${excerpt(symbol)}`);
-      if (symbols.has(symbol)) fail(`Duplicate symbol "${symbol}" in enum "${name.name}"`);
+      if (symbols.has(symbol)) fail(`Duplicate enum symbol: ${symbol} in enum ${name.name}`);
       symbols.add(checkName(symbol, this.isStored));
     }
     const defaultSymbol = textOf(json, "default");
     if (defaultSymbol !== null && !symbols.has(defaultSymbol)) {
-      fail(`The default "${defaultSymbol}" is not a symbol of enum "${name.name}"`);
+      fail(`The Enum Default: ${defaultSymbol} is not in the enum symbol set of ${name.name}`);
     }
     return {
       kind: "enum",
@@ -234,7 +234,7 @@ class SchemaReader {
     const name = this.name(json, namespace);
     const size = integerOf(json.size);
     if (size === undefined || size < 0n || size > FIXED_BYTES_MAX) {
-      fail(`"size" must be a non-negative 32-bit integer: ${excerpt(json)}`);
+      fail(`Invalid or no size: ${excerpt(json)} ("size" must be a non-negative 32-bit integer)`);
     }
     const attributes = attributesOf(json, TYPE_ATTRIBUTES);
     return { kind: "fixed", ...this.named(json, name), size: Number(size), attributes };
@@ -242,11 +242,11 @@ class SchemaReader {
 
   private name(json: JsonObject, namespace: string | null): Name {
     const text = textOf(json, "name");
-    if (text === null) fail(`The ${json.type} has no "name": ${excerpt(json)}`);
+    if (text === null) fail(`No name in schema: ${excerpt(json)}`);
     const name = splitName(text, textOf(json, "namespace") ?? namespace);
     checkName(name.name, this.isStored);
     if (name.namespace === null && isPrimitive(name.name)) {
-      fail(`A named type cannot use the primitive type name "${name.name}"`);
+      fail(`Schemas may not be named after primitives: ${name.name}`);
     }
     // Stored schemas may have namespaces that only older Avro versions accepted.
     if (!this.isStored) name.namespace?.split(".").forEach((part) => checkName(part, false));
@@ -266,7 +266,7 @@ class SchemaReader {
     const name = fullName(type);
     const known = this.types.get(name);
     if (known === undefined) this.types.set(name, type);
-    else if (this.equalityKey(known) !== this.equalityKey(type)) fail(`"${name}" is defined twice`);
+    else if (this.equalityKey(known) !== this.equalityKey(type)) fail(`Can't redefine: ${name}`);
     return type;
   }
 
@@ -274,7 +274,7 @@ class SchemaReader {
   private equalityKey(type: NamedAvroType): string {
     const known = new Set(this.placeholders.values());
     known.delete(fullName(type));
-    return writeType(type, { known, form: "meaning" });
+    return writeType(type, { known, form: "equality" });
   }
 
   private resolved(type: AvroType): AvroType {
@@ -305,7 +305,7 @@ class SchemaReader {
     const expected = isNamed(type)
       ? fullName(type)
       : writeType(type, { known: new Set(this.types.keys()) });
-    fail(`Invalid default for field "${name}": ${excerpt(value)} is not a valid ${expected}`);
+    fail(`Invalid default for field ${name}: ${excerpt(value)} not a ${expected}`);
   }
 }
 

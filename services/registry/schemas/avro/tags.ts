@@ -50,7 +50,7 @@ export function changeTags(
   const change = ({ path, kind }: TaggedEntity, edit: (tags: Set<string>) => void) => {
     const target = find(records, path.replace(/^\./, ""), kind);
     if (target === undefined) {
-      throw new InvalidSchemaError(`Cannot update tags: path "${path}" not found in the schema`);
+      throw new InvalidSchemaError(`No matching path '${path}' found in the schema`);
     }
     const tags = new Set(tagsIn(target.attributes));
     edit(tags);

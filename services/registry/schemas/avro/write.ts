@@ -20,9 +20,9 @@ export interface WriteOptions {
   /**
    * - `plain` keeps the source order.
    * - `normal` sorts attributes and aliases, and converts defaults to their type's representation.
-   * - `meaning` sorts attributes and omits docs and aliases, which do not affect type equality.
+   * - `equality` sorts attributes and omits docs and aliases, which do not affect type equality.
    */
-  readonly form?: "plain" | "normal" | "meaning";
+  readonly form?: "plain" | "normal" | "equality";
 }
 
 /** These names must be qualified, or they would be parsed as built-in types. */
@@ -44,7 +44,7 @@ const list = (values: readonly string[]) => `[${values.join(",")}]`;
 class SchemaWriter {
   constructor(
     private readonly known: Set<string>,
-    private readonly form: "plain" | "normal" | "meaning",
+    private readonly form: "plain" | "normal" | "equality",
   ) {}
 
   type(type: AvroType, namespace: string | null): string {
@@ -78,14 +78,14 @@ class SchemaWriter {
     const isError = type.kind === "record" && type.isError && this.form === "plain";
     const entries: Entry[] = [text("type", isError ? "error" : type.kind), text("name", type.name)];
     if (type.namespace !== namespace) entries.push(text("namespace", type.namespace ?? ""));
-    const hasDoc = type.doc !== null && this.form !== "meaning" &&
+    const hasDoc = type.doc !== null && this.form !== "equality" &&
       (this.form === "plain" || type.doc !== "");
     if (hasDoc) entries.push(text("doc", type.doc!));
     if (type.kind === "record") {
       entries.push(["fields", list(type.fields.map((field) => this.field(field, type.namespace)))]);
     } else if (type.kind === "enum") {
       entries.push(["symbols", list(type.symbols.map((symbol) => JSON.stringify(symbol)))]);
-      if (type.default !== null && this.form !== "meaning") {
+      if (type.default !== null && this.form !== "equality") {
         entries.push(text("default", type.default));
       }
     } else {
@@ -103,7 +103,7 @@ class SchemaWriter {
 
   private field(field: Field, namespace: string | null): string {
     const entries: Entry[] = [text("name", field.name), ["type", this.type(field.type, namespace)]];
-    if (field.doc !== null && this.form !== "meaning") entries.push(text("doc", field.doc));
+    if (field.doc !== null && this.form !== "equality") entries.push(text("doc", field.doc));
     const value = this.default(field);
     if (value !== undefined) entries.push(["default", writeJson(value, this.form !== "plain")]);
     if (field.order !== "ascending") entries.push(text("order", field.order));
@@ -119,7 +119,7 @@ class SchemaWriter {
   }
 
   private aliases(aliases: readonly string[]): readonly string[] {
-    if (this.form === "meaning") return [];
+    if (this.form === "equality") return [];
     return this.form === "normal" ? aliases.toSorted() : aliases;
   }
 

@@ -100,7 +100,7 @@ function change(schema: Schema, other: Schema, at: number): Schema {
   return at % 2 === 0 ? rest : { ...rest, ...other };
 }
 
-const LOCATIONS = ["here", "definition", "reference"] as const;
+const LOCATIONS = ["inline", "definition", "reference"] as const;
 type SchemaLocation = typeof LOCATIONS[number];
 
 /**
@@ -108,7 +108,7 @@ type SchemaLocation = typeof LOCATIONS[number];
  * reference.
  */
 function parseAt(schema: Schema, location: SchemaLocation): ParsedSchema {
-  if (location === "here") return parse(JSON.stringify(schema));
+  if (location === "inline") return parse(JSON.stringify(schema));
   const properties = schema.properties as Readonly<Record<string, Schema>> | undefined;
   const moved = properties?.a ?? schema;
   const $ref = location === "definition" ? "#/definitions/D" : "other.json";

@@ -93,10 +93,10 @@ export class SchemaDocuments {
       this.#byName(reference);
     if (found !== undefined) return found;
     if (this.isStored || draftOfUri(uri) !== undefined) return { external: uri };
-    const remedy = reference.startsWith("#")
+    const hint = reference.startsWith("#")
       ? "that location does not exist in the schema"
       : "add the target schema to references under the same name";
-    throw new InvalidSchemaError(`cannot resolve $ref ${JSON.stringify(reference)}: ${remedy}`);
+    throw new InvalidSchemaError(`cannot resolve $ref ${JSON.stringify(reference)}: ${hint}`);
   }
 
   #byPointer(uri: string, fragment: string): Target | undefined {

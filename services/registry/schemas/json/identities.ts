@@ -26,16 +26,16 @@ export function valueKey(value: JsonValue): string {
 
 export class Identities {
   readonly #numbers = new Map<string, number>();
-  readonly #known = new Map<JsonValue, number>();
+  readonly #cache = new Map<JsonValue, number>();
 
   of(value: JsonValue): number {
     const isNested = isArray(value) || isObject(value);
-    const known = isNested ? this.#known.get(value) : undefined;
+    const known = isNested ? this.#cache.get(value) : undefined;
     if (known !== undefined) return known;
     const key = this.#keyOf(value);
     let number = this.#numbers.get(key);
     if (number === undefined) this.#numbers.set(key, number = this.#numbers.size);
-    if (isNested) this.#known.set(value, number);
+    if (isNested) this.#cache.set(value, number);
     return number;
   }
 

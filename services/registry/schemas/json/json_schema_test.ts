@@ -150,7 +150,7 @@ Deno.test("JSON Schema: an incompatibility message describes the difference", ()
   const before = parse({ properties: { a: { type: "string", maxLength: 10, enum: ["x", "y"] } } });
   const after = parse({ properties: { a: { type: "string", maxLength: 10, enum: ["x"] } } });
   const [{ message }] = after.incompatibilities(before);
-  assertStringIncludes(message, "'#/properties/a'");
+  assertStringIncludes(message, "A type at path '#/properties/a' is different between");
   assertStringIncludes(message, 'is missing "y" in the %reader schema');
 });
 

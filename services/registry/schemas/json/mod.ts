@@ -12,6 +12,7 @@ import {
 } from "../parsed_schema.ts";
 import { rejectDuplicateKeys } from "../duplicate_keys.ts";
 import { compareNodes, type Finding, TooComplexError } from "./compare/comparison.ts";
+import { summaryOf } from "./compare/summaries.ts";
 import { draftOf, isModern } from "./dialect.ts";
 import { SchemaDocuments } from "./documents.ts";
 import { isArray, isObject, type JsonValue, parseJson, writeJson } from "./json_text.ts";
@@ -92,7 +93,9 @@ class JsonSchema implements ParsedSchema {
     const names = isObject(properties) ? [...properties.keys()] : [];
     const reserved = names.find((name) => name.startsWith("$$"));
     if (reserved === undefined) return;
-    throw new InvalidSchemaError(`#/properties/${reserved}: names cannot start with $$`);
+    throw new InvalidSchemaError(
+      `#/properties/${reserved}: Field names cannot start with $$ prefix`,
+    );
   }
 
   hasField(name: string): boolean {
@@ -168,7 +171,9 @@ function parseData(text: string): JsonValue {
 
 function incompatibility({ kind, path, description, cause }: Finding): Incompatibility {
   const because = cause === undefined ? "" : `: '#/${cause.path}' ${cause.description}`;
-  return { kind, path: `#/${path}`, message: `'#/${path}' ${description}${because}` };
+  const location = `#/${path}`;
+  const message = `${summaryOf(kind, location)}: '${location}' ${description}${because}`;
+  return { kind, path: location, message };
 }
 
 /** Throws `InvalidSchemaError`. */

@@ -134,7 +134,7 @@ export function changeTags(
       entity.kind === kind && entity.path === path.replace(/^\./, "")
     );
     if (found === undefined) {
-      throw new InvalidSchemaError(`Cannot update tags: path "${path}" not found in the schema`);
+      throw new InvalidSchemaError(`No matching path '${path}' found in the schema`);
     }
     const raw = found.raw as Map<string, JsonValue>;
     const tags = edit(tagsOf(raw));

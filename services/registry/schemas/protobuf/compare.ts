@@ -11,6 +11,7 @@ import {
   type MessageElement,
   type TypeElement,
 } from "./syntax/elements.ts";
+import { SUMMARIES } from "./summaries.ts";
 import { featureOf, isEdition } from "./syntax/features.ts";
 import { type FieldType, join, type Types } from "./types.ts";
 
@@ -84,10 +85,14 @@ class Comparison {
 
   constructor(readonly original: Side, readonly update: Side) {}
 
-  add(kind: string, path: readonly string[], description: string): void {
+  add(kind: keyof typeof SUMMARIES, path: readonly string[], description: string): void {
     const location = `#/${path.join("/")}`;
     if (this.found.length < INCOMPATIBILITIES_MAX) {
-      this.found.push({ kind, path: location, message: `'${location}' ${description}` });
+      this.found.push({
+        kind,
+        path: location,
+        message: `${SUMMARIES[kind](location)}: ${description}`,
+      });
     }
   }
 
@@ -112,7 +117,7 @@ class Comparison {
         this.add(
           "MESSAGE_REMOVED",
           here,
-          "is a message in the %writer schema but is missing from the %reader schema",
+          `keep ${name}`,
         );
       }
     }
@@ -141,21 +146,17 @@ class Comparison {
       if (other !== undefined) this.#field(field, other.field, location(other.oneof), path);
       else if (oneof !== undefined && !removed.some(({ name }) => name === oneof)) {
         const description =
-          `(${field.name}) was removed from the oneof, so consumers cannot detect that it ` +
-          "was set: keep it, or remove the whole oneof";
+          `consumers cannot detect that ${field.name} was set. Keep it, or remove the whole ` +
+          "oneof";
         this.add("ONEOF_FIELD_REMOVED", location(oneof), description);
       } else if (field.label === "required") {
-        const description =
-          `(${field.name}) is required in the %writer schema but missing from the %reader ` +
-          "schema";
+        const description = `keep ${field.name}`;
         this.add("REQUIRED_FIELD_REMOVED", location(undefined), description);
       }
     }
     for (const [tag, { field, oneof }] of after) {
       if (before.has(tag) || oneof !== undefined || field.label !== "required") continue;
-      const description =
-        `(${field.name}) is required in the %reader schema but missing from the %writer ` +
-        "schema: make it optional";
+      const description = `make ${field.name} optional`;
       this.add("REQUIRED_FIELD_ADDED", [...path, String(tag)], description);
     }
     this.types(original, update, path);
@@ -173,7 +174,7 @@ class Comparison {
       if (groups.size < 2) continue;
       const isSeveral = members.filter(({ oneof }) => oneof === undefined).length > 1;
       const names = members.map(({ field }) => field.name).join(", ");
-      const description = `has fields that could be set together in the %writer schema: ${names}`;
+      const description = `${names} could be set together`;
       this.add(
         isSeveral ? "MULTIPLE_FIELDS_MOVED_TO_ONEOF" : "FIELD_MOVED_TO_EXISTING_ONEOF",
         [...path, name],
@@ -194,7 +195,7 @@ class Comparison {
     });
     // Undefined types were already rejected at registration.
     if (from === undefined || to === undefined) return;
-    this.#fieldTypes(from, to, location, `(${update.name}) `);
+    this.#fieldTypes(from, to, location, `${update.name} `);
     if (from.kind === "message" && to.kind === "message") {
       this.#encoding(original, update, location);
     }
@@ -202,11 +203,11 @@ class Comparison {
     // Strings and messages may switch between repeated and singular, because a singular field
     // accepts several occurrences.
     if (family === undefined || family === "text" || family !== familyOf(to)) return;
-    const [had, has] = [original.label, update.label];
+    const [oldForm, newForm] = [original.label, update.label];
     // A proto3 field without a label is compatible with any label.
-    if (had === undefined || has === undefined || had === has) return;
+    if (oldForm === undefined || newForm === undefined || oldForm === newForm) return;
     const description =
-      `(${update.name}) is ${has} in the %reader schema but ${had} in the %writer schema`;
+      `${update.name} is ${newForm} in the %reader schema but ${oldForm} in the %writer schema`;
     this.add("FIELD_NUMERIC_LABEL_CHANGED", location, description);
   }
 
@@ -217,11 +218,11 @@ class Comparison {
   #encoding(original: FieldElement, update: FieldElement, location: readonly string[]): void {
     const [before, after] = [this.original.types.file, this.update.types.file];
     if (!isEdition(before.syntax) && !isEdition(after.syntax)) return;
-    const [had, has] = [isDelimited(original, before), isDelimited(update, after)]
+    const [oldForm, newForm] = [isDelimited(original, before), isDelimited(update, after)]
       .map((isDelimited) => isDelimited ? "delimited" : "length-prefixed");
-    if (had === has) return;
+    if (oldForm === newForm) return;
     const description =
-      `(${update.name}) is ${has} in the %reader schema but ${had} in the %writer schema`;
+      `${update.name} is ${newForm} in the %reader schema but ${oldForm} in the %writer schema`;
     this.add("FIELD_KIND_CHANGED", location, description);
   }
 
@@ -310,8 +311,7 @@ export function compareFiles(
   const comparison = new Comparison(original, update);
   if (original.package !== update.package) {
     const [before, after] = [original, update].map((side) => side.package || "none");
-    const description =
-      `has package ${after} in the %reader schema but ${before} in the %writer schema`;
+    const description = `${after} instead of ${before}`;
     comparison.add("PACKAGE_CHANGED", [], description);
   }
   comparison.types(writer.file, reader.file, []);

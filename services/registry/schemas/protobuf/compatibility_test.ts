@@ -66,12 +66,12 @@ const fields = fc.uniqueArray(field, { selector: ({ tag }) => tag, maxLength: 6 
 
 /** The field types inside the local messages and inside the referenced message. */
 const innerTypes = fc.record({
-  own: fc.constantFrom("int32", "int32", "int64", "string"),
-  referred: fc.constantFrom("int32", "int32", "int64", "string"),
+  local: fc.constantFrom("int32", "int32", "int64", "string"),
+  referenced: fc.constantFrom("int32", "int32", "int64", "string"),
 });
 type InnerTypes = typeof innerTypes extends fc.Arbitrary<infer T> ? T : never;
 
-function schemaOf(fields: readonly Field[], { own, referred }: InnerTypes) {
+function schemaOf(fields: readonly Field[], { local, referenced }: InnerTypes) {
   const isMap = ({ type }: Field) => type.startsWith("map");
   const isMember = (field: Field) => field.inOneof && field.label === "" && !isMap(field);
   const write = (field: Field) => {
@@ -83,9 +83,9 @@ function schemaOf(fields: readonly Field[], { own, referred }: InnerTypes) {
   const text = `syntax = "proto3"; import "ext.proto"; message A { ${others} ${
     members && `oneof choice { ${members} }`
   } }
-    message Inner { ${own} n = 1; message Deep { repeated ${own} n = 1; } }
+    message Inner { ${local} n = 1; message Deep { repeated ${local} n = 1; } }
     enum State { NONE = 0; SOME = 1; }`;
-  const reference = `syntax = "proto3"; package ext; message X { ${referred} n = 1; }`;
+  const reference = `syntax = "proto3"; package ext; message X { ${referenced} n = 1; }`;
   return parseProtobufSchema({ text, references: [{ name: "ext.proto", text: reference }] });
 }
 
@@ -101,9 +101,9 @@ function valueOf({ type, label }: Pick<Field, "type" | "label">, innerTypes: Inn
     "bytes": () => "AAAA",
     "bool": () => true,
     "State": () => "SOME",
-    "Inner": () => ({ n: inner(innerTypes.own) }),
-    "Inner.Deep": () => ({ n: [inner(innerTypes.own)] }),
-    "ext.X": () => ({ n: inner(innerTypes.referred) }),
+    "Inner": () => ({ n: inner(innerTypes.local) }),
+    "Inner.Deep": () => ({ n: [inner(innerTypes.local)] }),
+    "ext.X": () => ({ n: inner(innerTypes.referenced) }),
   };
   const value = values[type]?.() ?? 1;
   return label === "repeated " ? [value] : value;

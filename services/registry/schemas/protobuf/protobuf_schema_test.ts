@@ -23,7 +23,7 @@ syntax = "proto3";
 package shop;
 import "google/protobuf/timestamp.proto";
 option java_package = "com.shop";
-message Order { // Its own.
+message Order { // A trailing comment.
   repeated Item items = 3; string id = 1 [deprecated=true, json_name='ID'];
   google.protobuf.Timestamp at = 2;
   map<string, Item> by_name = 4;
@@ -212,7 +212,9 @@ Deno.test("Protobuf: compatibility checks match fields by number", () => {
     .incompatibilities(parse(proto3("message A { string a = 1; }")));
   assertEquals(
     message,
-    "'#/A/1' (a) is bool in the %reader schema but string in the %writer schema",
+    "The kind of a SCALAR field at path '#/A/1' in the %reader schema does not match its " +
+      "kind in the %writer schema: a is bool in the %reader schema but string in the %writer " +
+      "schema",
   );
 });
 
@@ -266,7 +268,7 @@ message A {
   assertThrows(
     () => schema.retagged!([{ ...field, path: "A.x" }], []),
     InvalidSchemaError,
-    '"A.x"',
+    "No matching path 'A.x'",
   );
   assertEquals([schema.hasField!("a"), schema.hasField!("d")], [true, false]);
 });

@@ -128,7 +128,7 @@ export function changeTags(
     return [...new Set([...tags, ...added])].filter((tag) => !removed.includes(tag));
   });
   for (const { path } of missing) {
-    throw new InvalidSchemaError(`Cannot update tags: path "${path}" not found in the schema`);
+    throw new InvalidSchemaError(`No matching path '${path}' found in the schema`);
   }
   return { ...file, types };
 }

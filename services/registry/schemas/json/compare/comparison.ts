@@ -64,7 +64,7 @@ interface Work {
 
 /** One pass over two schemas. */
 export class Comparison {
-  readonly #known: Pairs = new Map();
+  readonly #cache: Pairs = new Map();
   readonly #inProgress = new Map<SchemaNode, Set<SchemaNode>>();
   #depth = 0;
   /** Whether a pair was assumed to be compatible while its comparison was still in progress. */
@@ -84,7 +84,7 @@ export class Comparison {
   /** Returns the reasons why `update` rejects values that `original` accepts. */
   compare(original: SchemaNode, update: SchemaNode): readonly Finding[] {
     [original, update] = [targetOf(original), targetOf(update)];
-    const known = this.#known.get(original)?.get(update);
+    const known = this.#cache.get(original)?.get(update);
     if (known !== undefined) return known;
     this.step();
     const inProgress = getOrAdd(this.#inProgress, original, () => new Set<SchemaNode>());
@@ -99,7 +99,7 @@ export class Comparison {
     const found = this.#compareKinds(original, update).slice(0, FINDINGS_MAX);
     inProgress.delete(update);
     this.#depth--;
-    getOrAdd(this.#known, original, () => new Map()).set(update, found);
+    getOrAdd(this.#cache, original, () => new Map()).set(update, found);
     return found;
   }
 
@@ -124,7 +124,7 @@ export class Comparison {
   incompatible(): { pairs: Pairs; count: number } {
     const pairs: Pairs = new Map();
     let count = 0;
-    for (const [original, updates] of this.#known) {
+    for (const [original, updates] of this.#cache) {
       const found = [...updates].filter(([, findings]) => findings.length > 0);
       if (found.length > 0) pairs.set(original, new Map(found));
       count += found.length;
