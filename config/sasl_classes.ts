@@ -51,7 +51,7 @@ export const CLIENT_HANDLERS: readonly string[] = [
 /** Values of `sasl.login.class`. */
 export const LOGIN_CLASSES: readonly string[] = [
   `${KAFKA}.authenticator.DefaultLogin`,
-  `${KAFKA}.kerberos.KerberosCredentials`,
+  `${KAFKA}.kerberos.KerberosLogin`,
   `${OAUTH}.internals.OAuthBearerRefreshingLogin`,
 ];
 
