@@ -72,12 +72,16 @@ function* controllerProblems({ controller, state }: HealthFacts): Iterable<Probl
   }
 }
 
+function subject(count: number, singular: string, plural: string): string {
+  return `${count} ${count === 1 ? singular : plural}`;
+}
+
 function* partitionProblems({ partitions, state }: HealthFacts): Iterable<Problem> {
   const { leaderless, offlineHere, underMinIsr, underReplicated } = partitions;
   if (offlineHere > 0) {
     yield {
       code: "replicasUnusable",
-      problem: `${offlineHere} replicas on this node are offline.`,
+      problem: `${subject(offlineHere, "replica is", "replicas are")} offline on this node.`,
       remedy: "Check the node's log for the corrupt file or the offline log directory.",
     };
   }
@@ -85,7 +89,7 @@ function* partitionProblems({ partitions, state }: HealthFacts): Iterable<Proble
     yield {
       code: "withoutLeader",
       values: { partitions: leaderless },
-      problem: `${leaderless} partitions have no leader.`,
+      problem: `${subject(leaderless, "partition has", "partitions have")} no leader.`,
       remedy: "Restart the brokers that were last in their ISR.",
     };
   }
@@ -93,7 +97,8 @@ function* partitionProblems({ partitions, state }: HealthFacts): Iterable<Proble
     yield {
       code: "underMinIsr",
       values: { partitions: underMinIsr },
-      problem: `${underMinIsr} partitions have fewer in-sync replicas than min.insync.replicas.`,
+      problem: `${subject(underMinIsr, "partition has", "partitions have")} fewer in-sync ` +
+        "replicas than min.insync.replicas.",
       remedy:
         "Restart the brokers that host their replicas. Until then, writes with acks=all are " +
         "rejected.",
@@ -102,7 +107,7 @@ function* partitionProblems({ partitions, state }: HealthFacts): Iterable<Proble
     yield {
       code: "underReplicated",
       values: { partitions: underReplicated },
-      problem: `${underReplicated} partitions are under-replicated.`,
+      problem: `${subject(underReplicated, "partition is", "partitions are")} under-replicated.`,
       remedy: "Restart any brokers that are down, or check the disks and network of the lagging " +
         "followers.",
     };
