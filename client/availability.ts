@@ -77,12 +77,12 @@ export async function availableOffsets(
   timestamp: number,
   isolation?: Isolation,
 ): Promise<AvailableOffsets> {
-  const { brokers, topics: [{ errorCode, partitions: known }] } = await cluster.metadata([topic]);
+  const { brokers, topics: [{ errorCode, partitions: all }] } = await cluster.metadata([topic]);
   const offsets = new Map<number, number>();
   if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return { offsets, unavailable: [] };
   requireNoError(errorCode, `topic ${topic}: ${errorMessage(errorCode)}`);
-  const wanted = new Set(partitions);
-  const existing = known.filter(({ partitionIndex }) => wanted.has(partitionIndex));
+  const requested = new Set(partitions);
+  const existing = all.filter(({ partitionIndex }) => requested.has(partitionIndex));
   const byLeader = Map.groupBy(existing, ({ leaderId }) => leaderId);
   await Promise.all(brokers.map(async ({ nodeId: id, host, port }) => {
     const led = byLeader.get(id)?.map(({ partitionIndex }) => partitionIndex);

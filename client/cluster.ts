@@ -88,8 +88,8 @@ export class ClusterClient {
   /** Returns the connection to a broker. Concurrent callers share one connection attempt. */
   private broker(address: Address): Promise<Broker> {
     const key = keyOf(address);
-    const known = this.brokers.get(key);
-    if (known !== undefined && !known.connection.isClosed) return Promise.resolve(known);
+    const cached = this.brokers.get(key);
+    if (cached !== undefined && !cached.connection.isClosed) return Promise.resolve(cached);
     const opening = this.opening.get(key) ?? this.open(address)
       .then((broker) => {
         this.brokers.set(key, broker);
@@ -283,8 +283,8 @@ export class ClusterClient {
 
   /** Returns a group's coordinator, from the cache if possible. Throws like `sendToCoordinator`. */
   async coordinator(groupId: string): Promise<Node> {
-    const known = this.coordinators.get(groupId);
-    if (known !== undefined) return known;
+    const cached = this.coordinators.get(groupId);
+    if (cached !== undefined) return cached;
     const response = await this.request(FindCoordinator, {
       keyType: GROUP_KEY,
       coordinatorKeys: [groupId],
@@ -304,9 +304,9 @@ export class ClusterClient {
 
   /** Groups a topic's partitions by leader ID. Throws like `sendToLeader`. */
   async leaders(topic: string, partitions: readonly number[]): Promise<Map<number, number[]>> {
-    const known = (await this.topic(topic)).partitions;
+    const all = (await this.topic(topic)).partitions;
     return Map.groupBy(partitions, (partition) => {
-      const found = known.find(({ partitionIndex }) => partitionIndex === partition);
+      const found = all.find(({ partitionIndex }) => partitionIndex === partition);
       if (found === undefined) {
         throw new KafkaError(
           "UNKNOWN_TOPIC_OR_PARTITION",
@@ -321,8 +321,8 @@ export class ClusterClient {
 
   /** Returns a topic's metadata, from the cache if possible. Throws UNKNOWN_TOPIC_OR_PARTITION. */
   async topic(name: string): Promise<TopicMetadata> {
-    const known = this.topics.get(name);
-    if (known !== undefined) return known;
+    const cached = this.topics.get(name);
+    if (cached !== undefined) return cached;
     const [topic] = (await this.metadata([name])).topics;
     requireNoError(topic.errorCode, `topic ${name}: ${errorMessage(topic.errorCode)}`);
     this.topics.set(name, topic);

@@ -1,7 +1,7 @@
 /** The headers that Kafka Connect, Kafka Streams, Spring and Spring Cloud Stream add to a dead letter. */
 import type { Record } from "../protocol/records/read.ts";
 
-/** The headers that name the topic a record came from, in lower case. */
+/** The headers that name the topic a record came from, in lowercase. */
 export const ORIGIN_HEADERS: readonly string[] = [
   "__connect.errors.topic",
   "__streams.errors.topic",

@@ -138,8 +138,8 @@ async function requireNoMembers(monitored: MonitoredCluster, groupId: string): P
     if (state === "Empty") return;
     throw new KafkaError(
       "NON_EMPTY_GROUP",
-      `group ${groupId} is ${state} with ${members.length} members; offsets can only be ` +
-        "reset if the group is inactive, so stop its consumers first",
+      `group ${groupId} is ${state} with ${counted(members.length, "member")}; offsets ` +
+        "can only be reset if the group is inactive, so stop its consumers first",
     );
   } catch (error) {
     if (!(error instanceof KafkaError) || error.errorName !== "GROUP_ID_NOT_FOUND") throw error;

@@ -46,7 +46,7 @@ Deno.test("snapshot: creates, verifies and restores a snapshot of selected topic
   const verified = await run("snapshot", "verify", snapshot);
   assertEquals([verified.code, verified.err], [0, ""]);
   const [audit, first, second, all] = lines(verified.out);
-  assertEquals(audit, "audit-0  offsets 0 to 1  1 records");
+  assertEquals(audit, "audit-0  offsets 0 to 1  1 record");
   assertEquals(first, "orders-0  offsets 0 to 0  0 records");
   assertEquals(second, "orders-1  offsets 0 to 2  2 records");
   assertMatch(all, /^The snapshot of \d{4}-\S+Z is valid: 2 topics, 3 partitions, 3 records\.$/);
@@ -55,7 +55,7 @@ Deno.test("snapshot: creates, verifies and restores a snapshot of selected topic
     ...["--topics", "orders"],
   );
   assertEquals([done.code, done.err], [0, ""]);
-  assertStringIncludes(done.out, ": 1 topics, 2 partitions, 2 records; ");
+  assertStringIncludes(done.out, ": 1 topic, 2 partitions, 2 records; ");
   assertEquals(lines(done.out)[1], `${restored} is now the data directory of node 3 in cluster c.`);
 });
 

@@ -131,7 +131,7 @@ export async function listAvailableGroups(
     .map(({ leaderId: leader, replicaNodes: replicas }) => ({ leader, replicas })) ??
     brokers.map(({ nodeId }) => ({ leader: nodeId, replicas: [nodeId] }));
   return {
-    groups: merged(lists),
+    groups: mergeListings(lists),
     unavailableCoordinators: unavailableCoordinators(partitions, responded),
     isVerified: offsetsTopic !== undefined,
   };
@@ -150,7 +150,9 @@ export async function listGroups(
   throw coordinatorsUnavailableError(unavailableCoordinators);
 }
 
-function merged(lists: readonly Decoded<typeof ListGroups.response>["groups"][]): ListedGroup[] {
+function mergeListings(
+  lists: readonly Decoded<typeof ListGroups.response>["groups"][],
+): ListedGroup[] {
   // While a group moves between coordinators, both may list it.
   const groups = new Map(lists.flat().map((group) => [group.groupId, group]));
   return [...groups.values()]

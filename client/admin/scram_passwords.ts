@@ -73,9 +73,9 @@ export async function setPassword(
   // Clients treat a failed authentication as fatal, so a known credential is replaced without a gap.
   const existing = only === undefined ? [] : await describedMechanisms(cluster, name);
   for (const mechanism of orderedMechanisms(change)) {
-    const isWanted = only === undefined || only === mechanism.name ||
+    const shouldUpsert = only === undefined || only === mechanism.name ||
       existing.includes(mechanism.code);
-    if (!isWanted && !await deleteCredential(cluster, name, mechanism)) continue;
+    if (!shouldUpsert && !await deleteCredential(cluster, name, mechanism)) continue;
     const salt = systemRandom.bytes(SALT_BYTES);
     const saltedPassword = await saltPassword(mechanism, password, salt, iterations);
     const { results: [{ errorCode, errorMessage }] } = await cluster.request(

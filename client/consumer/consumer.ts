@@ -317,13 +317,17 @@ export class Consumer implements AsyncDisposable {
     const committed = await this.committed();
     const found = await Promise.all(missing.map(async ({ topic, partition }) => {
       const name = partitionName(topic, partition);
-      const known = this.needsReset.has(name) ? undefined : committed.get(name)?.offset;
-      return { topic, partition, offset: known ?? await this.initialOffset(topic, partition) };
+      const committedOffset = this.needsReset.has(name) ? undefined : committed.get(name)?.offset;
+      return {
+        topic,
+        partition,
+        offset: committedOffset ?? await this.initialOffset(topic, partition),
+      };
     }));
     for (const position of found) {
       // The partition may have been revoked or repositioned in the meantime.
-      const isWanted = includes(this.assigned, position) && isMissing(position);
-      if (isWanted) this.fetcher.seek(position, position.offset);
+      const isStillNeeded = includes(this.assigned, position) && isMissing(position);
+      if (isStillNeeded) this.fetcher.seek(position, position.offset);
     }
   }
 

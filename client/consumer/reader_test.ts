@@ -33,8 +33,8 @@ function startBroker({ records = new Uint8Array(0), errorCode = 0, start = 0, en
     }))
     .on(ListOffsets, ({ topics: [{ name, partitions: [{ timestamp }] }] }) => {
       // Each record's timestamp equals its offset.
-      const known = new Map([[-1, end], [-2, start]]);
-      const offset = known.get(timestamp) ?? (timestamp < end ? timestamp : -1);
+      const special = new Map([[-1, end], [-2, start]]);
+      const offset = special.get(timestamp) ?? (timestamp < end ? timestamp : -1);
       return { topics: [{ name, partitions: [{ partitionIndex: 0, offset }] }] };
     })
     .on(Fetch, () => ({

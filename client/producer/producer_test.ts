@@ -172,11 +172,11 @@ const collectRejections = () => {
   const onRejected: ProducerOptions["onRejected"] = ({ value }, error) => {
     rejected.push([text(value!), `${error.errorName}: ${error.message}`]);
   };
-  return { refused: rejected, onRejected };
+  return { rejected, onRejected };
 };
 
 Deno.test("producer: an oversized record fails without failing the rest of its batch", async () => {
-  const { refused: rejected, onRejected } = collectRejections();
+  const { rejected, onRejected } = collectRejections();
   await using test = await startProducer({
     onRejected,
     outcome: ({ values }) =>
@@ -195,7 +195,7 @@ Deno.test("producer: an oversized record fails without failing the rest of its b
 });
 
 Deno.test("producer: records listed in recordErrors fail, and the rest of their batch is written", async () => {
-  const { refused: rejected, onRejected } = collectRejections();
+  const { rejected, onRejected } = collectRejections();
   await using test = await startProducer({
     onRejected,
     outcome: ({ values }) => {
@@ -213,7 +213,7 @@ Deno.test("producer: records listed in recordErrors fail, and the rest of their 
 });
 
 Deno.test("producer: a batch-level error fails the producer", async () => {
-  const { refused: rejected, onRejected } = collectRejections();
+  const { rejected, onRejected } = collectRejections();
   await using test = await startProducer({
     onRejected,
     outcome: () => ({ errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED }),

@@ -60,7 +60,7 @@ export class NodeHttp {
   private readonly servers: HttpServer[] = [];
   readonly http2Servers: Http2Server[] = [];
   private readonly policy: HttpPolicy;
-  private mounts: ServiceRouter | null = null;
+  private router: ServiceRouter | null = null;
   private nodeView: NodeView | null = null;
   private traffic: TrafficHistory | null = null;
   /** The base URL of the main address, or null if it is disabled. */
@@ -104,10 +104,10 @@ export class NodeHttp {
       this.listen("takhin.metrics.address", dedicated.metrics, metrics);
     }
     if (dedicated.health !== null) this.listen("takhin.health.address", dedicated.health, health);
-    const mounts = this.mounts = this.openMounts(nodeView, authenticator);
+    const router = this.router = this.openMounts(nodeView, authenticator);
     if (address) {
       const routes = new Map([
-        ...mounts.routes,
+        ...router.routes,
         ...(dedicated.metrics === null ? metrics : []),
         ...(dedicated.health === null ? health : []),
         ...clientRoutes(reports, authenticator),
@@ -119,7 +119,7 @@ export class NodeHttp {
       this.listenIfFree(
         service.dedicatedAddress!.key,
         this.dedicatedAddress(service)!,
-        mounts.dedicatedRoutes(service),
+        router.dedicatedRoutes(service),
       );
     }
     this.openHttp2(nodeView, authenticator);
@@ -248,7 +248,7 @@ export class NodeHttp {
    */
   async closeMounts(): Promise<void> {
     await Promise.all(this.http2Servers.map((server) => server.close()));
-    await this.mounts?.close();
+    await this.router?.close();
   }
 
   async close(): Promise<void> {

@@ -47,7 +47,7 @@ Deno.test("ServiceRouter: shutdown ends streams and completes in-flight requests
 });
 
 Deno.test("ServiceRouter: a dedicated controller refers clients to the brokers", async () => {
-  const mount: HttpService = {
+  const service: HttpService = {
     path: "/registry",
     open: () => ({ handle: () => new Response("here"), close() {} }),
   };
@@ -57,7 +57,7 @@ Deno.test("ServiceRouter: a dedicated controller refers clients to the brokers",
     "cluster.id": "SBPLDKBhRv-bnLLGkySCcg",
     "listeners": "CONTROLLER://127.0.0.1:0",
     "controller.listener.names": "CONTROLLER",
-  }, { httpAddress: "127.0.0.1:0", mounts: [mount] });
+  }, { httpAddress: "127.0.0.1:0", mounts: [service] });
   const response = await fetch(`${node.broker.httpUrl}/registry/subjects`);
   assertEquals(response.status, 421);
   assertMatch(

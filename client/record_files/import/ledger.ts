@@ -220,10 +220,10 @@ export class ImportLedger {
     ].sort(([a], [b]) => a - b);
     this.anchors = new Map();
     let previous = 0;
-    for (const [i, [ordinal, known]] of candidates.entries()) {
+    for (const [i, [ordinal, recordFingerprint]] of candidates.entries()) {
       const followsMissing = this.missing[rangeIndex(this.missing, previous)]?.[1] < ordinal;
       if (i === 0 || i === candidates.length - 1 || followsMissing) {
-        this.anchors.set(ordinal, known);
+        this.anchors.set(ordinal, recordFingerprint);
       }
       previous = ordinal;
     }

@@ -63,7 +63,7 @@ export class ImportReport {
     problems.length = Math.min(problems.length, PROBLEMS_MAX);
   }
 
-  /** Each message is reported once, and each kind of warning has its own bound. */
+  /** Each message is reported once, and each kind of warning has a separate limit. */
   warn(code: ImportWarning["code"], line: number | null, text: string): void {
     const message = shorten(text);
     const similar = this.warnings.filter((warning) => warning.code === code);

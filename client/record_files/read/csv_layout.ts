@@ -61,14 +61,14 @@ function width({ cells }: CsvRow): number {
   return cells.findLastIndex((cell) => cell.trim() !== "") + 1;
 }
 
-function sampleRows({ text, isWhole }: Sample, separator: string | null): CsvRow[] {
+function sampleRows({ text, isWhole: isComplete }: Sample, separator: string | null): CsvRow[] {
   const parser = new CsvParser(separator, Infinity);
   const rows: CsvRow[] = [];
   try {
     for (const row of parser.push(text)) {
       if (!isBlank(row) && rows.push(row) === SAMPLE_ROWS_MAX) break;
     }
-    if (isWhole && rows.length < SAMPLE_ROWS_MAX) rows.push(...parser.end());
+    if (isComplete && rows.length < SAMPLE_ROWS_MAX) rows.push(...parser.end());
   } catch (error) {
     // With the correct separator, the error recurs when the file is read.
     if (!(error instanceof CsvSyntaxError)) throw error;
