@@ -45,9 +45,8 @@ export const NODE_CONFIGS = {
       "replica.",
   }),
   "listeners": list("PLAINTEXT://:9092", {
-    doc:
-      "Comma-separated listeners, each as NAME://host:port. An empty host binds to the default " +
-      "interface, and port 0 picks a free port. Unlike in Apache Kafka, a change requires a " +
+    doc: "Comma-separated listeners, each as NAME://host:port. An empty host binds to all " +
+      "interfaces, and port 0 picks a free port. Unlike in Apache Kafka, a change requires a " +
       "restart.",
     nonEmpty: true,
     update: "per-broker",

@@ -145,8 +145,9 @@ export const TAKHIN_CONFIGS = {
     internal: true,
   }),
   "takhin.mask.exempt.role": string("none", {
-    doc: "The lowest role that sees masked fields. Users who authenticate by password, token or " +
-      "certificate have the role admin.",
+    doc:
+      'The lowest role that sees the values of masked fields; "none" masks them for all roles. ' +
+      "Users who authenticate by password, token or certificate have the role admin.",
     in: ["none", "read", "write", "admin"],
     internal: true,
   }),

@@ -104,7 +104,7 @@ export const KAFKA_TOPIC_CONFIGS = {
     min: 4,
   }),
   "internal.segment.bytes": int(null, {
-    doc: "For tests: overrides segment.bytes and has no minimum, in bytes.",
+    doc: "For tests: segment size in bytes. It overrides segment.bytes and has no minimum.",
     internal: true,
   }),
   "index.interval.bytes": int(4096, {
