@@ -90,10 +90,13 @@ export function brokerConfigKey(name: string): ConfigKey | undefined {
 }
 
 /**
- * Rejects with `ConfigError` if a node cannot apply a proposed configuration. `written` are the
+ * Rejects with `ConfigError` if a node cannot apply a proposed configuration. `changedKeys` are the
  * security settings that the change sets.
  */
-export type ConfigValidator = (proposed: BrokerConfig, written: readonly string[]) => Promise<void>;
+export type ConfigValidator = (
+  proposed: BrokerConfig,
+  changedKeys: readonly string[],
+) => Promise<void>;
 
 export class BrokerConfig {
   private dynamicBroker: ConfigValues = NONE;
@@ -131,8 +134,8 @@ export class BrokerConfig {
     this.validators.push(validator);
   }
 
-  async validate(proposed: BrokerConfig, written: readonly string[]): Promise<void> {
-    for (const validator of this.validators) await validator(proposed, written);
+  async validate(proposed: BrokerConfig, changedKeys: readonly string[]): Promise<void> {
+    for (const validator of this.validators) await validator(proposed, changedKeys);
   }
 
   get dynamicDefaults(): ConfigValues {
@@ -146,7 +149,7 @@ export class BrokerConfig {
 
   /** Returns the effective value of a key of any type in canonical form, or null if it is unset. */
   canonicalText(name: BrokerConfigName): string | null {
-    const text = this.written(name);
+    const text = this.rawValue(name);
     const key = BROKER_CONFIGS[name];
     if (text !== undefined) return this.canonicalOf(name, key, text);
     return typeof key.default === "string" ? this.defaults.get(name)! : null;
@@ -156,7 +159,7 @@ export class BrokerConfig {
    * Returns the effective value verbatim, or undefined if the key is not set or a dynamic synonym
    * overrides it (`DynamicBrokerConfig.overrideProps`).
    */
-  private written(name: string): string | undefined {
+  private rawValue(name: string): string | undefined {
     for (const layer of [this.dynamicBroker, this.dynamicDefault]) {
       const value = layer.get(name);
       if (value !== undefined) return value;
@@ -178,7 +181,7 @@ export class BrokerConfig {
     if (declaredKey(BROKER_CONFIGS, name) !== undefined) {
       return this.canonicalText(name as BrokerConfigName);
     }
-    const text = this.written(name);
+    const text = this.rawValue(name);
     const key = brokerConfigKey(name);
     if (text === undefined) return null;
     return key === undefined ? text : this.canonicalOf(name, key, text);
@@ -261,9 +264,11 @@ function synonymNames(name: string): readonly string[] {
  * Validates static configs and returns them verbatim. Throws `ConfigError` for an unknown key or an
  * invalid value.
  */
-export function checkBrokerConfigs(given: Iterable<readonly [string, string]>): ConfigValues {
+export function checkBrokerConfigs(
+  staticConfigs: Iterable<readonly [string, string]>,
+): ConfigValues {
   const values = new Map<string, string>();
-  for (const [name, text] of given) {
+  for (const [name, text] of staticConfigs) {
     const key = brokerConfigKey(name);
     if (key === undefined) throw new ConfigError(name, `Unknown configuration ${name}`);
     canonicalValue(name, key, text);

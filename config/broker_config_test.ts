@@ -11,9 +11,9 @@ import { REQUIRED } from "./define.ts";
 import { canonicalValue, ConfigError } from "./parse.ts";
 
 const {
-  DYNAMIC_BROKER_CONFIG: OF_BROKER,
-  DYNAMIC_DEFAULT_BROKER_CONFIG: OF_ALL,
-  STATIC_BROKER_CONFIG: GIVEN,
+  DYNAMIC_BROKER_CONFIG: PER_BROKER,
+  DYNAMIC_DEFAULT_BROKER_CONFIG: CLUSTER_WIDE,
+  STATIC_BROKER_CONFIG: STATIC,
   DEFAULT_CONFIG: DEFAULT,
 } = ConfigSource;
 
@@ -141,11 +141,11 @@ Deno.test("BrokerConfig: values are validated and stored verbatim, and effective
   const config = configOf(given);
   assertEquals([...config.given], Object.entries(given));
   assertEquals([config.canonicalText("num.partitions"), config.value(prefixed)], ["3", "5"]);
-  assertEquals(tuples(config.synonyms("num.partitions"))[0], [GIVEN, "num.partitions", " 03 "]);
+  assertEquals(tuples(config.synonyms("num.partitions"))[0], [STATIC, "num.partitions", " 03 "]);
   config.setDynamic(entries({ "log.cleanup.policy": "compact, compact" }), new Map());
   assertEquals(config.list("log.cleanup.policy"), ["compact"]);
   assertEquals(tuples(config.synonyms("log.cleanup.policy")), [
-    [OF_ALL, "log.cleanup.policy", "compact, compact"],
+    [CLUSTER_WIDE, "log.cleanup.policy", "compact, compact"],
     [DEFAULT, "log.cleanup.policy", "delete"],
   ]);
   config.setDynamic(entries({ "log.cleanup.policy": "delete" }), new Map());
@@ -184,9 +184,9 @@ Deno.test("BrokerConfig: synonyms are in order of precedence, each with its sour
   const config = configOf({ [name]: "3" });
   config.setDynamic(entries({ [name]: "2" }), entries({ [name]: "1" }));
   assertEquals(tuples(config.synonyms(name)), [
-    [OF_BROKER, name, "1"],
-    [OF_ALL, name, "2"],
-    [GIVEN, name, "3"],
+    [PER_BROKER, name, "1"],
+    [CLUSTER_WIDE, name, "2"],
+    [STATIC, name, "3"],
     [DEFAULT, name, "1048588"],
   ]);
   assertEquals(tuples(configOf().synonyms("num.partitions")), [[DEFAULT, "num.partitions", "1"]]);
@@ -202,13 +202,13 @@ Deno.test("BrokerConfig: keys that differ only in unit are synonyms, most precis
     "log.roll.hours": "4",
   });
   assertEquals(tuples(config.synonyms("log.retention.ms")), [
-    [GIVEN, "log.retention.ms", "1"],
-    [GIVEN, "log.retention.minutes", "2"],
-    [GIVEN, "log.retention.hours", "3"],
+    [STATIC, "log.retention.ms", "1"],
+    [STATIC, "log.retention.minutes", "2"],
+    [STATIC, "log.retention.hours", "3"],
     [DEFAULT, "log.retention.hours", "168"],
   ]);
   assertEquals(tuples(config.synonyms("log.roll.hours")), [
-    [GIVEN, "log.roll.hours", "4"],
+    [STATIC, "log.roll.hours", "4"],
     [DEFAULT, "log.roll.hours", "168"],
   ]);
 });
@@ -217,7 +217,7 @@ Deno.test("BrokerConfig: keys that differ only in unit are synonyms, most precis
 Deno.test("BrokerConfig: synonyms start with the requested key", () => {
   const config = configOf({ "log.retention.ms": "1", "log.retention.hours": "3" });
   assertEquals(tuples(config.synonyms("log.retention.hours")), [
-    [GIVEN, "log.retention.hours", "3"],
+    [STATIC, "log.retention.hours", "3"],
     [DEFAULT, "log.retention.hours", "168"],
   ]);
   config.setDynamic(new Map(), entries({ "log.retention.ms": "0" }));
@@ -228,7 +228,7 @@ Deno.test("BrokerConfig: log.flush.interval.ms falls back to log.flush.scheduler
   const scheduler = "log.flush.scheduler.interval.ms";
   const config = configOf({ "log.flush.interval.ms": "7" });
   assertEquals(tuples(config.synonyms("log.flush.interval.ms")), [
-    [GIVEN, "log.flush.interval.ms", "7"],
+    [STATIC, "log.flush.interval.ms", "7"],
     [DEFAULT, scheduler, "9223372036854775807"],
   ]);
   assertEquals(tuples(config.synonyms(scheduler)), [
@@ -258,8 +258,8 @@ Deno.test("BrokerConfig: a listener-prefixed key has its base key as a synonym",
   const prefixed = "listener.name.internal.max.connections";
   const config = configOf({ [prefixed]: "5", "max.connections": "9" });
   assertEquals(tuples(config.synonyms(prefixed)), [
-    [GIVEN, prefixed, "5"],
-    [GIVEN, "max.connections", "9"],
+    [STATIC, prefixed, "5"],
+    [STATIC, "max.connections", "9"],
     [DEFAULT, "max.connections", "2147483647"],
   ]);
 });

@@ -57,10 +57,10 @@ Deno.test("coordinator records: decodeAt() does not read past the end of the key
 
 Deno.test("coordinator records: unknown types and versions are distinguished from corruption", () => {
   const [{ key, value }] = RECORDS.map((record) => groupRecords.encode(record));
-  const ofType = Uint8Array.of(0, 99, ...key.subarray(2));
-  const ofVersion = Uint8Array.of(0, 5, ...value!.subarray(2));
-  assertThrows(() => groupRecords.decode(ofType, value), UnknownCoordinatorRecordError);
-  assertThrows(() => groupRecords.decode(key, ofVersion), UnknownCoordinatorRecordError);
+  const unknownType = Uint8Array.of(0, 99, ...key.subarray(2));
+  const unknownVersion = Uint8Array.of(0, 5, ...value!.subarray(2));
+  assertThrows(() => groupRecords.decode(unknownType, value), UnknownCoordinatorRecordError);
+  assertThrows(() => groupRecords.decode(key, unknownVersion), UnknownCoordinatorRecordError);
   assertThrows(() => groupRecords.decode(key, new Uint8Array(1)), DecodeError);
 });
 

@@ -243,7 +243,7 @@ Deno.test("openDirectories() fails on a read error that is not a disk failure", 
 
 /** Each disk operation involved in opening a directory. */
 const STEPS: [what: string, operation: DiskOperation, path: string][] = [
-  ["creating it", "make", "/b"],
+  ["creating it", "mkdir", "/b"],
   ["reading meta.properties", "read", "/b/meta.properties"],
   ["writing meta.properties", "write", "/b/meta.properties"],
   ["listing partitions", "read", "/b"],

@@ -16,15 +16,15 @@ const OPTIONS = {
 } as const;
 
 /**
- * Returns the directory as a .tar.gz. The last entry is the marker file `whole`, so that a
+ * Returns the directory as a .tar.gz. The last entry is the marker file `complete`, so that a
  * truncated archive can be detected.
  */
 async function archive(directory: string): Promise<Uint8Array<ArrayBuffer>> {
-  await Deno.writeTextFile(`${directory}whole`, "");
+  await Deno.writeTextFile(`${directory}complete`, "");
   const names = [...Deno.readDirSync(directory)].map(({ name }) => name).filter((n) =>
-    n !== "whole"
+    n !== "complete"
   );
-  const tar = start("tar", ["-cf", "-", "--", ...names.toSorted(), "whole"], directory, "piped");
+  const tar = start("tar", ["-cf", "-", "--", ...names.toSorted(), "complete"], directory, "piped");
   const gzip = Readable.fromWeb(tar.stdout as never).pipe(createGzip({ level: 9 }));
   const bytes = await new Response(Readable.toWeb(gzip) as ReadableStream).bytes();
   if (!(await tar.status).success) throw new Error("tar failed");

@@ -25,7 +25,7 @@ unpack() (
   [ -O "$base" ] || fail "$base is owned by another user; set XDG_CACHE_HOME to another directory"
   new=$(mktemp -d "$base/new.XXXXXX")
   trap 'rm -rf "$new"' EXIT
-  tail -c +@OFFSET@ "$0" | gzip -dc | tar -xf - -C "$new" && [ -e "$new/whole" ] ||
+  tail -c +@OFFSET@ "$0" | gzip -dc | tar -xf - -C "$new" && [ -e "$new/complete" ] ||
     fail "failed to extract: this file is corrupt or $base is full; copy the file again or free disk space"
   "$new/deno" --version >/dev/null ||
     fail "cannot execute programs in $base (mounted noexec?); set XDG_CACHE_HOME to another directory"

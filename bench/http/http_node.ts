@@ -51,7 +51,7 @@ export class HttpNode implements AsyncDisposable {
   /** Returns the producer's p99 latency in microseconds while `work` runs in a loop. */
   async p99During(work?: () => Promise<unknown>): Promise<number> {
     const { broker, context } = this;
-    const topic = `beside-${this.topics++}`;
+    const topic = `background-${this.topics++}`;
     await broker.createTopic(topic);
     const time = scaledTime(context, BACKGROUND_TIME);
     let isDone = false;

@@ -69,10 +69,10 @@ export function runGroup(group: MicroGroup, rounds: number): MicroResult[] {
     time(each, WARMUP_MS / 2, 1);
     const ns = time(each, WARMUP_MS / 2, 1);
     const callsPerClockRead = Math.max(1, Math.round(CLOCK_READ_INTERVAL_NS / ns));
-    return { each, callsAtOnce: callsPerClockRead, samples: [] as number[] };
+    return { each, callsPerClockRead, samples: [] as number[] };
   });
   for (let round = 0; round < rounds; round++) {
-    for (const { each, callsAtOnce: callsPerClockRead, samples } of runs) {
+    for (const { each, callsPerClockRead, samples } of runs) {
       samples.push(time(each, ROUND_MS, callsPerClockRead));
     }
   }

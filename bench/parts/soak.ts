@@ -53,7 +53,7 @@ async function observe(broker: Broker, minutes: number) {
 }
 
 /** Returns the medians of the first and last samples after the settling period. */
-function initialAndFinalMedians(values: readonly number[]): [beginning: number, end: number] {
+function initialAndFinalMedians(values: readonly number[]): [start: number, end: number] {
   const settled = values.slice(Math.floor(values.length * SETTLING_FRACTION));
   const compared = Math.max(1, Math.floor(settled.length * COMPARED_FRACTION));
   return [median(settled.slice(0, compared)), median(settled.slice(-compared))];

@@ -6,7 +6,7 @@ import type { TopicPartition, Workload } from "./workload.ts";
 const WRITE_INTERVAL_MS = 50;
 const RETRY_MS = 25;
 
-/** A write from its first attempt to its acknowledgement, on the monotonic clock. */
+/** A write from its first attempt to its acknowledgment, on the monotonic clock. */
 interface Write {
   readonly startMs: number;
   readonly endMs: number;
@@ -46,7 +46,7 @@ export function slowestWriteMs(probes: readonly Write[][]): number {
   return Math.max(...probes.flat().map(({ startMs, endMs }) => endMs - startMs));
 }
 
-/** How long after `failureMs` every probe had an acknowledgement of a write that it started after the failure. */
+/** How long after `failureMs` every probe had an acknowledgment of a write that it started after the failure. */
 export function resumeMs(probes: readonly Write[][], failureMs: number): number {
   const firstWrites = probes.map((writes) => writes.find(({ startMs }) => startMs >= failureMs)!);
   return Math.max(...firstWrites.map(({ endMs }) => endMs - failureMs));

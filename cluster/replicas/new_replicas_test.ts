@@ -19,7 +19,7 @@ const MANY = Array.from({ length: 50 }, (_, i) => i);
 function slowNode(): TestReplicas {
   const node = new TestReplicas().start();
   node.files.failure = (operation) => {
-    if (operation === "make") node.logs.clock.advance(1);
+    if (operation === "mkdir") node.logs.clock.advance(1);
     return null;
   };
   return node;

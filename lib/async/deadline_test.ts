@@ -4,10 +4,10 @@ import { Deadline } from "./deadline.ts";
 
 /** Counts the timers scheduled on it. */
 class CountingClock extends ManualClock {
-  asked = 0;
+  timersScheduled = 0;
 
   override schedule(delayMs: number, run: () => void) {
-    this.asked++;
+    this.timersScheduled++;
     return super.schedule(delayMs, run);
   }
 }
@@ -39,7 +39,7 @@ Deno.test("Deadline: postponing it repeatedly schedules few timers", () => {
     clock.advance(1);
     if (i % 2 === 0) deadline.clear();
   }
-  assertEquals([expirations, clock.asked], [[], 3]);
+  assertEquals([expirations, clock.timersScheduled], [[], 3]);
   clock.advance(1000);
   assertEquals(expirations, [1499]);
 });

@@ -283,11 +283,11 @@ Deno.test("errorCodeOf() parses the errno of errors that have no code", () => {
 });
 
 Deno.test("isDiskFailure() is true for every OS error except running out of descriptors", () => {
-  const of = (code: string) => new FileSystemError(code, "/a");
+  const errorWith = (code: string) => new FileSystemError(code, "/a");
   const failures = ["ENOSPC", "EIO", "EROFS", "EACCES", "ENOENT", "EDQUOT", "ENOTDIR"];
-  assertEquals(failures.map((code) => isDiskFailure(of(code))), failures.map(() => true));
-  assertEquals(["EMFILE", "ENFILE"].map((code) => isDiskFailure(of(code))), [false, false]);
-  assertEquals(["EMFILE", "EIO"].map((code) => isOutOfDescriptors(of(code))), [true, false]);
+  assertEquals(failures.map((code) => isDiskFailure(errorWith(code))), failures.map(() => true));
+  assertEquals(["EMFILE", "ENFILE"].map((code) => isDiskFailure(errorWith(code))), [false, false]);
+  assertEquals(["EMFILE", "EIO"].map((code) => isOutOfDescriptors(errorWith(code))), [true, false]);
   assertEquals(isDiskFailure(new RangeError("a bug")), false);
 });
 

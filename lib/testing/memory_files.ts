@@ -10,12 +10,9 @@ import type { DirectoryEntry, DiskSpace, FileHandle, FileStatus, FileSystem } fr
 import { MemoryFile } from "./memory_file.ts";
 import type { Random } from "../random.ts";
 
-/**
- * The operations that can be made to fail. "make" creates a directory. Truncating is a "write", and
- * listing is a "read".
- */
+/** The operations that can be made to fail. Truncating is a "write", and listing is a "read". */
 export type DiskOperation =
-  | "make"
+  | "mkdir"
   | "open"
   | "read"
   | "write"
@@ -260,7 +257,7 @@ export class MemoryFiles implements FileSystem {
     }
   }
 
-  /** Completes immediately unless `slowness` is set. */
+  /** Completes immediately unless `diskDelay` is set. */
   async replaceInBackground(path: string, content: Uint8Array): Promise<boolean> {
     if (this.slowness !== null) {
       const directory = this.directories.get(parentOf(path));
@@ -289,7 +286,7 @@ export class MemoryFiles implements FileSystem {
 
   createDirectory(path: string): void {
     if (this.directories.has(path)) return;
-    this.injectFailure("make", path);
+    this.injectFailure("mkdir", path);
     for (let at = path; at !== "/"; at = parentOf(at)) {
       if (!this.directories.has(at)) this.directories.set(at, newDirectory());
     }

@@ -2,7 +2,7 @@ import { assertEquals, assertThrows } from "../testing/assert.ts";
 import { fc } from "../testing/fast_check.ts";
 import { formatProperties, parseProperties, propertyEntries } from "./properties.ts";
 
-const EXAMPLES: [behaviour: string, text: string, entries: [string, string][]][] = [
+const EXAMPLES: [behavior: string, text: string, entries: [string, string][]][] = [
   ["entries keep their order", "b=1\na=2\n", [["b", "1"], ["a", "2"]]],
   ["duplicate keys are preserved", "a=1\na=2", [["a", "1"], ["a", "2"]]],
   ["the separator is =, : or whitespace", "a = 1\nb: 2\nc 3\nd\t=4", [

@@ -96,8 +96,8 @@ class Emitter {
     const root = this.encodeFunction(this.message);
     // The message has no yield points, so it is encoded in one step.
     if (this.inSteps && !this.generators.has(root)) {
-      this.functions.push(`function* writeAtOnce(w, o) { ${root}(w, o); }`);
-      return this.build("writeAtOnce") as EncodeInSteps;
+      this.functions.push(`function* writeInOneStep(w, o) { ${root}(w, o); }`);
+      return this.build("writeInOneStep") as EncodeInSteps;
     }
     return this.build(root) as Encode;
   }

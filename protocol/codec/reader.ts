@@ -81,20 +81,20 @@ export class Reader {
     readonly bytes: Uint8Array,
     start = 0,
     end = bytes.length,
-    private readonly partsMax = DECODED_OBJECTS_MAX,
+    private readonly objectsMax = DECODED_OBJECTS_MAX,
     private readonly limits = NO_LIMITS,
   ) {
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     this.pos = start;
     this.end = end;
-    this.objectsLeft = partsMax;
+    this.objectsLeft = objectsMax;
   }
 
   /** Resets the reader to another range of the same buffer, for decoding many small messages. */
   within(start: number, end: number): this {
     this.pos = start;
     this.end = end;
-    this.objectsLeft = this.partsMax;
+    this.objectsLeft = this.objectsMax;
     this.numbers = this.longStrings = this.work = 0;
     return this;
   }
@@ -325,7 +325,7 @@ export class Reader {
     if (count <= 0) return; // A null array must not raise the limit.
     this.objectsLeft -= count;
     if (this.objectsLeft < 0) {
-      this.fail(`Message has more than ${this.partsMax} elements; send fewer per request`);
+      this.fail(`Message has more than ${this.objectsMax} elements; send fewer per request`);
     }
     this.countWork(count);
   }

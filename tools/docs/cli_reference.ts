@@ -36,13 +36,13 @@ function commandSection({ name, summary, usage, options, notes = "" }: Command):
   const shared: Options = CONNECT_OPTIONS;
   // A command that words a connection option differently lists both in its own table.
   const connects = Object.keys(shared).every((option) => options[option] === shared[option]);
-  const own = Object.entries(options).filter(([option]) => !(connects && option in shared));
+  const specific = Object.entries(options).filter(([option]) => !(connects && option in shared));
   return [
     `### ${PROGRAM} ${name}`,
     `${escapeText(summary)}.` +
     (connects ? " Accepts the [connection options](#connection-options)." : ""),
     `\`\`\`text\n${PROGRAM} ${usage}\n\`\`\``,
-    ...own.length > 0 ? [optionTable(own)] : [],
+    ...specific.length > 0 ? [optionTable(specific)] : [],
     ...formatNotes(notes),
   ].join("\n\n");
 }

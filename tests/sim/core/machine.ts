@@ -69,7 +69,7 @@ export type DiskFailure = (operation: DiskOperation, path: string) => Error | nu
 
 /** The operations that modify a disk. */
 export const DISK_WRITES: ReadonlySet<DiskOperation> = new Set([
-  "make",
+  "mkdir",
   "write",
   "rename",
   "link",
