@@ -40,9 +40,9 @@ export async function kcatWrite(
   const records = linesOf(await Deno.readTextFile(input)).map(recordOf);
   const options = optionsOf(security);
   const headers = HEADERS.flatMap(([name, value]) => ["-H", `${name}=${value}`]);
-  for (const [partition, ofPartition] of Map.groupBy(records, (record) => record.partition)) {
+  for (const [partition, partitionRecords] of Map.groupBy(records, (record) => record.partition)) {
     const file = `${input}-${partition}`;
-    await writeForKcat(file, ofPartition);
+    await writeForKcat(file, partitionRecords);
     for (const [topic, codec] of topics) {
       const target = ["-b", bootstrap, "-t", topic, "-p", String(partition), "-z", codec];
       const format = ["-Z", "-D", RECORD_END, "-K", KEY_END, ...headers];

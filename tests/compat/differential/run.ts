@@ -95,23 +95,23 @@ const REQUIRED_APIS: Readonly<Record<string, readonly number[]>> = {
 };
 
 /**
- * Returns the suites to run: `wanted` if given, every suite if `all` is set, and otherwise those
- * whose APIs Takhin supports. Calls `skip` for each unsupported suite. Throws if `wanted` contains
- * an unknown suite.
+ * Returns the suites to run: `selected` if given, every suite if `all` is set, and otherwise those
+ * whose APIs Takhin supports. Calls `skip` for each unsupported suite. Throws if `selected`
+ * contains an unknown suite.
  */
 export function setsOf(
-  wanted: readonly string[] | undefined,
+  selected: readonly string[] | undefined,
   all: boolean,
   skip: (suite: string, why: string) => void,
 ): string[] {
-  const unknownSuite = wanted?.find((suite) => !(suite in SUITES));
+  const unknownSuite = selected?.find((suite) => !(suite in SUITES));
   if (unknownSuite !== undefined) {
     throw new Error(
       `unknown suite ${unknownSuite}; expected one of ${Object.keys(SUITES).join(", ")}`,
     );
   }
   return Object.keys(SUITES).filter((suite) => {
-    if (wanted !== undefined) return wanted.includes(suite);
+    if (selected !== undefined) return selected.includes(suite);
     const missing = all
       ? []
       : (REQUIRED_APIS[suite] ?? []).filter((key) => apiEntry(key) === undefined);
@@ -154,9 +154,9 @@ export async function differential(
     let { total, unknown, seen } = await runSuite(suite, kafka, ours);
     for (let round = 2; unknown.length > 0 && round <= ROUNDS_MAX; round++) {
       const before = new Set(unknown.map(({ label }) => label));
-      const some = [...before].slice(0, NAMED_MAX).join("; ");
+      const labels = [...before].slice(0, NAMED_MAX).join("; ");
       console.log(
-        `${suite}: attempt ${round}; ${before.size} cases differed in the previous one: ${some}`,
+        `${suite}: attempt ${round}; ${before.size} cases differed in the previous one: ${labels}`,
       );
       ({ total, unknown, seen } = await runSuite(suite, kafka, ours));
       unknown = unknown.filter(({ label }) => before.has(label));
@@ -223,8 +223,8 @@ function* byVersions(differences: readonly Difference[]): Generator<string> {
     versions.set(entry, [...versions.get(entry) ?? [], version]);
   }
   for (const [entry, seen] of versions) {
-    const total = show(requests.get(entry.slice(0, entry.indexOf("\n"))));
-    yield `${entry.replace("\n", ` (v${seen.join(", ")})\n`)}\n    request ${total}`;
+    const request = show(requests.get(entry.slice(0, entry.indexOf("\n"))));
+    yield `${entry.replace("\n", ` (v${seen.join(", ")})\n`)}\n    request ${request}`;
   }
 }
 

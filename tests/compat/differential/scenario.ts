@@ -178,20 +178,20 @@ export class ScenarioClient {
   }
 
   /**
-   * Repeats a request until `isWanted` accepts the response or the attempts run out. Saves only the
-   * last response.
+   * Repeats a request until `isExpected` accepts the response or the attempts run out. Saves only
+   * the last response.
    */
   async until<Q extends Fields, S extends Fields>(
     label: string,
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
-    isWanted: (response: Decoded<Message<S>>) => boolean,
+    isExpected: (response: Decoded<Message<S>>) => boolean,
     options: SendOptions = {},
   ): Promise<Decoded<Message<S>>> {
     const { version = this.version(api) } = options;
     for (let attempt = 1;; attempt++) {
       const { response, json } = await this.exchange(api, version, body, options);
-      if (isWanted(response) || attempt >= ATTEMPTS_MAX || typeof json === "string") {
+      if (isExpected(response) || attempt >= ATTEMPTS_MAX || typeof json === "string") {
         const slot = this.slot(label, api, version, body, options);
         this.slots.push({ ...slot, response: json });
         return response;
@@ -251,8 +251,8 @@ export class ScenarioClient {
   private async connect(as: string, requestTimeoutMs: number): Promise<ClientConnection> {
     const { host, port } = this.target;
     const name = `${as} ${requestTimeoutMs}`;
-    const known = this.connections.get(name);
-    if (known !== undefined && !(await known).isClosed) return known;
+    const cached = this.connections.get(name);
+    if (cached !== undefined && !(await cached).isClosed) return cached;
     const connecting = ClientConnection.connect({ host, port, clientId: as, requestTimeoutMs });
     this.connections.set(name, connecting);
     connecting.catch(() => this.connections.delete(name));

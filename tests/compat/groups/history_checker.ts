@@ -130,16 +130,16 @@ class HistoryChecker {
   private consume(partition: number, offset: number, id: number, member: number): void {
     const state = this.states[partition];
     const where = `partition ${partition} offset ${offset}`;
-    const known = state.records[offset];
-    if (known !== undefined && state.ids[offset] !== id) {
+    const recordState = state.records[offset];
+    if (recordState !== undefined && state.ids[offset] !== id) {
       this.violations.missed.push(`${where} was record ${state.ids[offset]} and is record ${id}`);
     }
-    if (known === CONSUMED && state.owner === member) {
+    if (recordState === CONSUMED && state.owner === member) {
       this.violations.duplicates.push(
         `${where} was redelivered to member ${member} with committed offset ` +
           `${state.committed} (${this.current.name})`,
       );
-    } else if (known !== undefined) this.violations.redeliveries[state.faultPhase]++;
+    } else if (recordState !== undefined) this.violations.redeliveries[state.faultPhase]++;
     if (state.owner !== member && this.current.fault !== "broker") {
       this.violations.owners.push(
         `member ${member} consumes ${where}, whose owner is ${state.owner} (${this.current.name})`,

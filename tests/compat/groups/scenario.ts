@@ -191,9 +191,9 @@ async function drain(group: Group, fetchEndOffsets: () => Promise<Offsets>): Pro
   let ends = await fetchEndOffsets();
   for (let isDrained = false; !isDrained;) {
     await group.until("all records are consumed", () => isReached(group.consumed, ends));
-    const known = ends;
+    const previousEnds = ends;
     ends = await fetchEndOffsets();
-    isDrained = isReached(known, ends);
+    isDrained = isReached(previousEnds, ends);
   }
 }
 

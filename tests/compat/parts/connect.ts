@@ -234,7 +234,7 @@ class Worker implements AsyncDisposable {
       /^the worker has started$/,
     );
     await eventually("the worker is healthy", async (observe) => {
-      const { status, response: text } = await this.call("GET", "health");
+      const { status, text } = await this.call("GET", "health");
       observe(`${status} ${text}`);
       return status === 200 ? true : undefined;
     });
@@ -253,21 +253,21 @@ class Worker implements AsyncDisposable {
     method: string,
     path: string,
     body?: unknown,
-  ): Promise<{ status: number; response: string }> {
+  ): Promise<{ status: number; text: string }> {
     const response = await fetch(`${this.url}/${path}`, {
       method,
       headers: { "Content-Type": "application/json" },
       body: body === undefined ? undefined : JSON.stringify(body),
       signal: AbortSignal.timeout(CALL_TIMEOUT_MS),
     });
-    return { status: response.status, response: await response.text() };
+    return { status: response.status, text: await response.text() };
   }
 
   /** Creates a connector with one task. */
   create(name: string, config: Readonly<Record<string, string>>): Promise<true> {
     return eventually(`${name} is created`, async (observe) => {
       const fullConfig = { "tasks.max": "1", ...config };
-      const { status, response: text } = await this.call("POST", "connectors", {
+      const { status, text } = await this.call("POST", "connectors", {
         name,
         config: fullConfig,
       });
@@ -281,7 +281,7 @@ class Worker implements AsyncDisposable {
   /** Waits until both connectors and their tasks are running. */
   waitUntilRunning(): Promise<string> {
     return eventually("the source and sink connectors are running", async (observe) => {
-      const { response: text } = await this.call("GET", "connectors?expand=status");
+      const { text } = await this.call("GET", "connectors?expand=status");
       observe(text);
       const states = [...text.matchAll(/"state":"(\w+)"/g)].map(([, state]) => state);
       if (states.includes("FAILED")) throw new ProgramError(`a task failed: ${text}`);
@@ -292,7 +292,7 @@ class Worker implements AsyncDisposable {
   /** Waits until a connector has committed the given offset. */
   async requireOffset(name: string, field: string, value: number): Promise<void> {
     await eventually(`the offset of ${name} is ${value}`, async (observe) => {
-      const { response: text } = await this.call("GET", `connectors/${name}/offsets`);
+      const { text } = await this.call("GET", `connectors/${name}/offsets`);
       observe(text);
       return text.includes(`"offset":{"${field}":${value}}`) ? true : undefined;
     });

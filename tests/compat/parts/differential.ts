@@ -4,19 +4,19 @@
  * Two environment variables help with developing test cases:
  * - `COMPAT_AGAINST=kafka` compares Apache Kafka with itself, to check that the cases are
  *   deterministic. Differences count as failures.
- * - `COMPAT_SETS=classicGroups,groupOffsets` runs only these sets, even if their APIs are not
+ * - `COMPAT_SETS=classicGroups,groupOffsets` runs only these suites, even if their APIs are not
  *   served.
  */
 import { NODE_CONFIGS } from "../differential/groups/node_configs.ts";
 import { STATIC_CONFIGS } from "../differential/static_configs.ts";
-import { differential as askBoth, setsOf } from "../differential/run.ts";
+import { differential as runSuites, setsOf } from "../differential/run.ts";
 import { SECURITY_CONFIGS } from "../differential/security/setup.ts";
 import { TRANSACTION_CONFIGS } from "../differential/transactions/setup.ts";
 import { type Pair, withPair } from "../pair.ts";
 import type { Report } from "../report.ts";
 import { isKafka } from "../subject.ts";
 
-/** Sets that run on a dedicated pair of brokers, concurrently with the other sets. */
+/** Suites that run on a dedicated pair of brokers, concurrently with the other suites. */
 const DEDICATED_PAIRS: Readonly<Record<string, readonly string[]>> = {
   differential_configs: [
     "configs",
@@ -35,9 +35,9 @@ const DEDICATED_PAIRS: Readonly<Record<string, readonly string[]>> = {
 
 /**
  * The number of log directories, by pair. More than one would change the responses in the other
- * sets.
+ * suites.
  */
-const DIRECTORIES: Readonly<Record<string, number>> = { differential_log_dirs: 2 };
+const LOG_DIR_COUNTS: Readonly<Record<string, number>> = { differential_log_dirs: 2 };
 
 /** Additional broker configs, by pair. */
 const CONFIGS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -46,33 +46,33 @@ const CONFIGS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   differential_authentication: SECURITY_CONFIGS,
 };
 
-/** The number of sets that run at small size. */
-const SETS_SMALL = 8;
+/** The number of suites that run at small size. */
+const SUITES_SMALL = 8;
 
 export async function differential(report: Report): Promise<void> {
   const selected = Deno.env.get("COMPAT_SETS");
   const all = setsOf(selected?.split(","), isKafka, report.skip.bind(report));
-  const sets = selected === undefined ? report.sample(all, SETS_SMALL) : all;
+  const suites = selected === undefined ? report.sample(all, SUITES_SMALL) : all;
   const pairs = Map.groupBy(
-    sets,
-    (set) =>
-      Object.keys(DEDICATED_PAIRS).find((name) => DEDICATED_PAIRS[name].includes(set)) ??
+    suites,
+    (suite) =>
+      Object.keys(DEDICATED_PAIRS).find((name) => DEDICATED_PAIRS[name].includes(suite)) ??
         "differential",
   );
-  await Promise.all(Array.from(pairs, async ([name, sets]) => {
+  await Promise.all(Array.from(pairs, async ([name, suites]) => {
     try {
-      await runSets(report, sets, name, DIRECTORIES[name] ?? 1);
+      await runOnPair(report, suites, name, LOG_DIR_COUNTS[name] ?? 1);
     } catch (error) {
-      await report.check(`${sets.join(", ")} complete`, () => Promise.reject(error));
+      await report.check(`${suites.join(", ")} complete`, () => Promise.reject(error));
     }
   }));
 }
 
-async function runSets(
+async function runOnPair(
   report: Report,
-  sets: readonly string[],
+  suites: readonly string[],
   name: string,
-  directories: number,
+  logDirCount: number,
 ): Promise<void> {
   const compare = async ({ kafka, takhin }: Pair) => {
     const [theirs, ours] = [kafka, takhin].map(({ host, port, site }) => ({
@@ -80,9 +80,9 @@ async function runSets(
       port,
       controllerPort: site.controllerPort,
     }));
-    const { passed, failures } = await askBoth(theirs, ours, sets);
+    const { passed, failures } = await runSuites(theirs, ours, suites);
     report.add(passed, failures);
   };
   const configs = { ...NODE_CONFIGS, ...STATIC_CONFIGS, ...TRANSACTION_CONFIGS, ...CONFIGS[name] };
-  await withPair(name, compare, configs, directories);
+  await withPair(name, compare, configs, logDirCount);
 }

@@ -112,9 +112,9 @@ async function readTopics(
   };
   await Promise.all(READERS.map(async (reader) => {
     const unread = new Set(topics);
-    const clientPath = await emptyDirectory(joinPath(directory, reader.name));
+    const readerDirectory = await emptyDirectory(joinPath(directory, reader.name));
     const readAll = async () => {
-      for await (const [topic, lines] of reader.read(node.bootstrap, topics, clientPath)) {
+      for await (const [topic, lines] of reader.read(node.bootstrap, topics, readerDirectory)) {
         unread.delete(topic);
         await report.check(`${reader.name} reads ${topic}`, () => compare(topic, lines));
       }
@@ -123,7 +123,7 @@ async function readTopics(
     for (const topic of unread) {
       await report.check(`${reader.name} reads ${topic}`, () => Promise.reject(failure));
     }
-    await removeDirectory(clientPath);
+    await removeDirectory(readerDirectory);
   }));
 }
 

@@ -168,10 +168,10 @@ class Cluster {
   }
 
   /**
-   * Changes topics until there is a new snapshot and, unless `mayStay` is set, the earlier
+   * Changes topics until there is a new snapshot and, unless `skipDeletion` is set, the earlier
    * snapshots and the first segment are deleted.
    */
-  async replaceAll(node: RunningNode, prefix: string, mayStay = false): Promise<void> {
+  async replaceAll(node: RunningNode, prefix: string, skipDeletion = false): Promise<void> {
     const before = await this.metadataFiles(".checkpoint");
     await this.changeTopics(node, prefix);
     let value = 0;
@@ -182,13 +182,13 @@ class Cluster {
       const found = await this.metadataFiles(".checkpoint");
       const [first] = await this.metadataFiles(".log");
       observe([...found, first].map((path) => path.split("/").at(-1)).join(" "));
-      const isTaken = found.some((path) => !before.includes(path));
-      const isReplaced = isTaken && !found.some((path) => before.includes(path)) &&
+      const hasNewSnapshot = found.some((path) => !before.includes(path));
+      const isReplaced = hasNewSnapshot && !found.some((path) => before.includes(path)) &&
         !first.endsWith(`/${"0".repeat(20)}.log`);
-      if (isReplaced || (isTaken && mayStay)) return true;
+      if (isReplaced || (hasNewSnapshot && skipDeletion)) return true;
       // Only the deletion is still pending. Kafka needs a second snapshot before it deletes the
       // first.
-      if (isTaken) await new Promise((resolve) => setTimeout(resolve, CLEANER_POLL_MS));
+      if (hasNewSnapshot) await new Promise((resolve) => setTimeout(resolve, CLEANER_POLL_MS));
     }, CLEANED_TIMEOUT_MS);
   }
 

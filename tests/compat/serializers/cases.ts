@@ -8,9 +8,9 @@ export interface Case {
   readonly schema: string;
   /** The Protobuf message, if it is not the first. */
   readonly message?: string;
-  /** The value as the REST proxy has it. */
+  /** The value in the REST proxy's JSON encoding. */
   readonly json: string;
-  /** The value as the CLI and the console have it, if that differs. */
+  /** The value in the JSON encoding of the CLI and the console, if that differs. */
   readonly readable?: string;
 }
 

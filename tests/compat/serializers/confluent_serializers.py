@@ -130,10 +130,10 @@ def verdict(record, field, deserialize):
     location = "prefix" if header is None else "header"
     if cases[topic]["type"] == "AVRO" and len(payload) <= PREFIX_BYTES:
         # AvroDeserializer rejects such short payloads even if AvroSerializer wrote them, so compare the bytes.
-        own = []
+        expected_headers = []
         serialize = serializer_of(cases[topic], ID_SERIALIZERS[location])
-        expected = serialize(VALUES[topic], SerializationContext(topic, field, own))
-        same = (payload, header) == (expected, own[0][1] if own else None)
+        expected = serialize(VALUES[topic], SerializationContext(topic, field, expected_headers))
+        same = (payload, header) == (expected, expected_headers[0][1] if expected_headers else None)
         return location if same else repr((payload, header))
     try:
         found = deserialize(payload, SerializationContext(topic, field, headers))

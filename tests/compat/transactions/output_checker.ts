@@ -30,19 +30,25 @@ export function checkOutput(lines: Iterable<string>, counts: readonly number[]):
       throw new CheckError(`"${line}" ${problem}: expected ${expected} for ${key}`);
     }
     next.set(key, expected + 1);
-    const known = transactions.get(transaction);
-    if (known === undefined) transactions.set(transaction, { size: Number(size), found: 1 });
-    else known.found++;
+    const existing = transactions.get(transaction);
+    if (existing === undefined) transactions.set(transaction, { size: Number(size), found: 1 });
+    else existing.found++;
     records++;
   }
   for (const [origin, count] of counts.entries()) {
     for (const kind of ["o", "c"]) {
       const found = next.get(`${kind} of ${origin}`) ?? 0;
-      if (found !== count) throw new CheckError(`${found} of ${count} ${kind} of ${origin}`);
+      if (found !== count) {
+        throw new CheckError(
+          `found ${found} of ${count} "${kind}" records from partition ${origin}`,
+        );
+      }
     }
   }
   for (const [name, { size, found }] of transactions) {
-    if (found !== size) throw new CheckError(`${found} of ${size} records of transaction ${name}`);
+    if (found !== size) {
+      throw new CheckError(`found ${found} of ${size} records of transaction ${name}`);
+    }
   }
   return { records, transactions: transactions.size };
 }

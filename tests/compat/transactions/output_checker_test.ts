@@ -23,7 +23,7 @@ Deno.test("checkOutput: accepts records that were moved exactly once", () => {
 Deno.test("checkOutput: rejects a missing, duplicate, reordered or misplaced record", () => {
   const assertRejected = (lines: readonly string[], message: string) =>
     assertThrows(() => checkOutput(lines, [2, 2]), CheckError, message);
-  assertRejected(without("0 o 0 1 c 2"), "1 of 2 o of 0");
+  assertRejected(without("0 o 0 1 c 2"), '1 of 2 "o" records from partition 0');
   assertRejected([...MOVED, "0 o 0 1 c 2"], "is duplicated");
   assertRejected([...without("0 o 0 0 a 2"), "0 o 0 0 a 2"], "is too early");
   assertRejected([...without("0 o 0 1 c 2"), "1 o 0 1 c 2"], "wrong partition");

@@ -147,16 +147,16 @@ async function testResource(
   resource: string,
   keys: ConfigKeys,
 ): Promise<void> {
-  const at: Resource = [type, resource];
+  const configResource: Resource = [type, resource];
   for (const [name, key] of Object.entries(keys)) {
     const value = otherValue(name, key);
-    const before = await sourceOf(target, name, at);
-    if (await alter(target, `${type} ${name}=${value}`, at, name, value)) {
-      await untilSource(target, name, RESOURCE_SOURCES[type], at);
+    const before = await sourceOf(target, name, configResource);
+    if (await alter(target, `${type} ${name}=${value}`, configResource, name, value)) {
+      await untilSource(target, name, RESOURCE_SOURCES[type], configResource);
     }
     await describe(target, `${type} ${name}=${value}`, type, resource, [name]);
-    if (await alter(target, `${type} ${name} deleted`, at, name, null)) {
-      await untilSource(target, name, before, at);
+    if (await alter(target, `${type} ${name} deleted`, configResource, name, null)) {
+      await untilSource(target, name, before, configResource);
     }
     await describe(target, `${type} ${name} deleted`, type, resource, [name]);
   }
@@ -187,11 +187,11 @@ function topicKeysOf(brokerKey: string): string[] {
 
 async function describeAll(target: Target, label: string, name: string): Promise<void> {
   for (const broker of [NODE, ALL_NODES]) {
-    await describe(target, `${label}, of "${broker}"`, BROKER, broker, [name]);
+    await describe(target, `${label}, described for broker "${broker}"`, BROKER, broker, [name]);
   }
   const topicKeys = topicKeysOf(name);
   if (topicKeys.length > 0) {
-    await describe(target, `${label}, of topics`, TOPIC, TOPIC_NAME, topicKeys);
+    await describe(target, `${label}, described for a topic`, TOPIC, TOPIC_NAME, topicKeys);
   }
 }
 

@@ -14,7 +14,7 @@ const MOVE_ATTEMPTS_MAX = 400;
 const MOVE_POLL_MS = 25;
 
 const TOPIC = "logdirs-one";
-const LATER = "logdirs-later";
+const LATER_TOPIC = "logdirs-later";
 
 export async function testLogDirs(target: Target): Promise<void> {
   await createTopic(target, TOPIC, { partitions: 2 });
@@ -24,7 +24,7 @@ export async function testLogDirs(target: Target): Promise<void> {
   await testInvalidRequests(target, first);
   await testMoves(target, [first, second]);
   await testFutureTopic(target, second);
-  await deleteTopics(target, [TOPIC, LATER]);
+  await deleteTopics(target, [TOPIC, LATER_TOPIC]);
 }
 
 const moveTo = (path: string, name: string, ...partitions: number[]) => ({
@@ -72,7 +72,7 @@ async function testInvalidRequests(target: Target, path: string): Promise<void> 
 async function replicaLocations(target: Target, paths: readonly string[]): Promise<Json[]> {
   const partitions = [0, 1];
   const { results } = await target.get(DescribeLogDirs, 4, {
-    topics: [TOPIC, LATER].map((topic) => ({ topic, partitions })),
+    topics: [TOPIC, LATER_TOPIC].map((topic) => ({ topic, partitions })),
   });
   return results.flatMap(({ logDir, errorCode, topics }) =>
     topics.flatMap(({ name, partitions }) =>
@@ -88,11 +88,11 @@ async function replicaLocations(target: Target, paths: readonly string[]): Promi
   );
 }
 
-async function moved(target: Target, paths: readonly string[], to: number): Promise<Json[]> {
+async function waitForMove(target: Target, paths: readonly string[], to: number): Promise<Json[]> {
   for (let attempt = 0; attempt < MOVE_ATTEMPTS_MAX; attempt++) {
     const found = await replicaLocations(target, paths);
-    const isThere = (replica: Json) => (replica as { directory: number }).directory === to;
-    if (found.every(isThere)) return found;
+    const isAtDestination = (replica: Json) => (replica as { directory: number }).directory === to;
+    if (found.every(isAtDestination)) return found;
     await new Promise((resolve) => setTimeout(resolve, MOVE_POLL_MS));
   }
   throw new Error(`${target.name}: timed out waiting for a replica move`);
@@ -103,7 +103,7 @@ async function testMoves(target: Target, paths: readonly string[]): Promise<void
   for (const [round, to] of [0, 1, 0].entries()) {
     const dirs = [moveTo(paths[to], TOPIC, 0, 1)];
     await target.send(`move ${round}`, AlterReplicaLogDirs, 2, { dirs });
-    await target.save(`replica locations, ${round}`, "", await moved(target, paths, to));
+    await target.save(`replica locations, ${round}`, "", await waitForMove(target, paths, to));
     await target.send(`moved ${round}, again`, AlterReplicaLogDirs, 1, { dirs });
     await target.send(`moved ${round}`, ListOffsets, 7, { replicaId: -1, topics });
     await target.send(`moved ${round}`, Fetch, 12, {
@@ -127,12 +127,13 @@ async function testMoves(target: Target, paths: readonly string[]): Promise<void
 
 /** A topic is created in the log directory that was requested before the topic existed. */
 async function testFutureTopic(target: Target, path: string): Promise<void> {
-  const dirs = [moveTo(path, LATER, 0, 1)];
+  const dirs = [moveTo(path, LATER_TOPIC, 0, 1)];
   await target.send("topic that does not exist yet", AlterReplicaLogDirs, 2, { dirs });
-  await createTopic(target, LATER, { partitions: 2 });
+  await createTopic(target, LATER_TOPIC, { partitions: 2 });
   const { results } = await target.get(DescribeLogDirs, 4, {
-    topics: [{ topic: LATER, partitions: [0, 1] }],
+    topics: [{ topic: LATER_TOPIC, partitions: [0, 1] }],
   });
-  const there = results.find(({ logDir }) => logDir === path)?.topics[0]?.partitions.length ?? 0;
-  await target.save("location of the topic created later", "", there);
+  const partitionCount =
+    results.find(({ logDir }) => logDir === path)?.topics[0]?.partitions.length ?? 0;
+  await target.save("location of the topic created later", "", partitionCount);
 }

@@ -7,10 +7,10 @@ import {
 import type { Target } from "../target.ts";
 
 /** The types and names of a quota entity. A null name is the default entity. */
-type Parts = readonly (readonly [type: string, name: string | null])[];
+type QuotaEntity = readonly (readonly [type: string, name: string | null])[];
 /** Quota values by key. Null removes a quota. */
 type Values = Readonly<Record<string, number | null>>;
-type Change = readonly [Parts, Values];
+type Change = readonly [QuotaEntity, Values];
 type Filter = readonly (readonly [type: string, matchType: number, match: string | null])[];
 
 const EXACT = 0;
@@ -22,7 +22,7 @@ const ATTEMPTS_MAX = 200;
 const POLL_INTERVAL_MS = 10;
 
 /** No client in the other suites uses these names. */
-const PARTS: readonly Parts[] = [
+const ENTITIES: readonly QuotaEntity[] = [
   [["user", "alice"]],
   [["user", null]],
   [["client-id", "billing"]],
@@ -34,7 +34,7 @@ const PARTS: readonly Parts[] = [
   [["user", "with space/and:more"], ["client-id", "<default>"]],
   [["user", "ünï"]],
 ];
-const ADDRESSES: readonly Parts[] = [
+const ADDRESSES: readonly QuotaEntity[] = [
   [["ip", "10.1.2.3"]],
   [["ip", null]],
   [["ip", "2001:db8::1"]],
@@ -43,7 +43,7 @@ const ADDRESSES: readonly Parts[] = [
 /** Far above the test's traffic, because default quotas apply to every client. */
 const HIGH_RATE = 1_000_000_000;
 
-const entityOf = (parts: Parts) =>
+const entityOf = (parts: QuotaEntity) =>
   parts.map(([entityType, entityName]) => ({ entityType, entityName }));
 
 const bodyOf = (changes: readonly Change[], validateOnly = false) => ({
@@ -74,13 +74,13 @@ async function untilEntityCount(target: Target, entities: number): Promise<void>
 }
 
 async function describeAll(target: Target, when: string): Promise<void> {
-  await target.sendAllVersions(`of all, ${when}`, DescribeClientQuotas, filterOf([], false));
+  await target.sendAllVersions(`all entities, ${when}`, DescribeClientQuotas, filterOf([], false));
 }
 
 const FILTERS: Readonly<Record<string, Filter>> = {
   nothing: [],
   alice: [["user", EXACT, "alice"]],
-  stranger: [["user", EXACT, "stranger"]],
+  "unknown user": [["user", EXACT, "stranger"]],
   "default user": [["user", DEFAULT, null]],
   users: [["user", SPECIFIED, null]],
   clients: [["client-id", SPECIFIED, null]],
@@ -172,7 +172,7 @@ export async function testQuotas(target: Target): Promise<void> {
   await describeAll(target, "initially");
   await testInvalidChanges(target);
   const changes: Change[] = [
-    ...PARTS.map((parts, i): Change => [parts, {
+    ...ENTITIES.map((parts, i): Change => [parts, {
       producer_byte_rate: HIGH_RATE + i,
       consumer_byte_rate: 2 ** 53 + 2 * i,
       ...(i % 2 === 0 ? { request_percentage: 1e6 + 0.125, controller_mutation_rate: 1e6 } : {}),
@@ -194,8 +194,8 @@ export async function testQuotas(target: Target): Promise<void> {
     AlterClientQuotas,
     1,
     bodyOf([
-      [PARTS[0], { producer_byte_rate: 2 * HIGH_RATE, consumer_byte_rate: null }],
-      [PARTS[1], {
+      [ENTITIES[0], { producer_byte_rate: 2 * HIGH_RATE, consumer_byte_rate: null }],
+      [ENTITIES[1], {
         producer_byte_rate: null,
         consumer_byte_rate: null,
       }],

@@ -32,8 +32,12 @@ const CREATIONS: Record<string, Omit<TopicDraft, "name"> & { name?: string }> = 
   "assigned": { numPartitions: -1, replicationFactor: -1, assignments: assign([1], [1]) },
   "assigned with count": { numPartitions: 2, replicationFactor: -1, assignments: assign([1], [1]) },
   "assigned with factor": { numPartitions: -1, replicationFactor: 1, assignments: assign([1]) },
-  "assigned to nobody": { numPartitions: -1, replicationFactor: -1, assignments: assign([]) },
-  "assigned to a stranger": { numPartitions: -1, replicationFactor: -1, assignments: assign([7]) },
+  "assigned to no brokers": { numPartitions: -1, replicationFactor: -1, assignments: assign([]) },
+  "assigned to an unknown broker": {
+    numPartitions: -1,
+    replicationFactor: -1,
+    assignments: assign([7]),
+  },
   "assigned to -1": { numPartitions: -1, replicationFactor: -1, assignments: assign([-1]) },
   "assigned twice": { numPartitions: -1, replicationFactor: -1, assignments: assign([1, 1]) },
   "assigned unevenly": {
@@ -124,7 +128,7 @@ const CREATIONS: Record<string, Omit<TopicDraft, "name"> & { name?: string }> = 
     replicationFactor: 1,
     ...withConfig("message.timestamp.type", "LogAppendTime"),
   },
-  "timestamp type wrong": {
+  "invalid timestamp type": {
     numPartitions: 1,
     replicationFactor: 1,
     ...withConfig("message.timestamp.type", "Sometime"),
@@ -134,7 +138,11 @@ const CREATIONS: Record<string, Omit<TopicDraft, "name"> & { name?: string }> = 
     replicationFactor: 1,
     ...withConfig("preallocate", "TRUE"),
   },
-  "bool wrong": { numPartitions: 1, replicationFactor: 1, ...withConfig("preallocate", "yes") },
+  "invalid boolean": {
+    numPartitions: 1,
+    replicationFactor: 1,
+    ...withConfig("preallocate", "yes"),
+  },
   "ratio above one": {
     numPartitions: 1,
     replicationFactor: 1,
@@ -173,7 +181,7 @@ const CREATIONS: Record<string, Omit<TopicDraft, "name"> & { name?: string }> = 
     replicationFactor: 1,
     ...withConfig("leader.replication.throttled.replicas", "0:1,1:1"),
   },
-  "throttled replicas wrong": {
+  "invalid throttled replicas": {
     numPartitions: 1,
     replicationFactor: 1,
     ...withConfig("leader.replication.throttled.replicas", "x"),
@@ -270,23 +278,23 @@ async function testPartitions(target: Target): Promise<void> {
       validateOnly: true,
     });
   }
-  const there = { name: "topics-there", count: 5, assignments: null };
+  const increase = { name: "topics-there", count: 5, assignments: null };
   await target.sendAllVersions("no topics", CreatePartitions, { topics: [], timeoutMs: 10_000 });
   await target.sendAllVersions("one twice", CreatePartitions, {
-    topics: [there, there],
+    topics: [increase, increase],
     timeoutMs: 10_000,
     validateOnly: true,
   });
   await target.sendAllVersions("timeout 0", CreatePartitions, {
-    topics: [there],
+    topics: [increase],
     validateOnly: true,
   });
   await target.sendAllVersions("no topics, timeout 0", CreatePartitions, { topics: [] });
   await target.sendAllVersions("one twice, timeout 0", CreatePartitions, {
-    topics: [there, there],
+    topics: [increase, increase],
   });
   await target.sendAllVersions("more", CreatePartitions, (version) => ({
-    topics: [{ ...there, count: 5 + version }],
+    topics: [{ ...increase, count: 5 + version }],
     timeoutMs: 10_000,
   }));
 }

@@ -50,8 +50,8 @@ function* authenticationCases(): Generator<[title: string, ...steps: Step[]]> {
     yield [`SCRAM-SHA-256, ${title}`, handshake("SCRAM-SHA-256"), prove(final), getTopicCount];
   }
   for (const user of UNUSUAL_NAMES) {
-    const login = { mechanism: "SCRAM-SHA-256", user, password: passwordOf(user) };
-    yield [`SCRAM-SHA-256, as "${user}"`, authenticateWith(login), getPrincipal];
+    const credentials = { mechanism: "SCRAM-SHA-256", user, password: passwordOf(user) };
+    yield [`SCRAM-SHA-256, as "${user}"`, authenticateWith(credentials), getPrincipal];
   }
   for (const version of [0, 1]) {
     yield [

@@ -32,9 +32,9 @@ export const authenticate = (text: string, version = 2): Step => async (connecti
 };
 
 /** Runs a complete authentication. Returns whether the session expires, or the error message. */
-export const authenticateWith = (login: SaslCredentials): Step => async (connection) => {
+export const authenticateWith = (credentials: SaslCredentials): Step => async (connection) => {
   try {
-    return await authenticateClient(connection, login, systemRandom) > 0
+    return await authenticateClient(connection, credentials, systemRandom) > 0
       ? "session expires"
       : "session does not expire";
   } catch (error) {

@@ -44,10 +44,10 @@ export async function asUser(
   run: (target: Target) => Promise<void>,
 ): Promise<void> {
   const { name, host, port, controllerPort } = target;
-  const login: SaslCredentials = { mechanism: "PLAIN", user, password: passwordOf(user) };
+  const credentials: SaslCredentials = { mechanism: "PLAIN", user, password: passwordOf(user) };
   const connect = secureConnect(
     Deno.connect,
-    { tls: null, credentials: () => login },
+    { tls: null, credentials: () => credentials },
     systemRandom,
   );
   const userTarget = new Target(name, host, port, controllerPort, connect);

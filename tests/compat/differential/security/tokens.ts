@@ -20,7 +20,10 @@ import { asUser, type User } from "./setup.ts";
 
 const HOUR_MS = 3_600_000;
 
-const ofUser = (name: string, principalType = "User") => ({ principalType, principalName: name });
+const principal = (name: string, principalType = "User") => ({
+  principalType,
+  principalName: name,
+});
 
 interface Token {
   readonly tokenId: string;
@@ -43,7 +46,7 @@ const runnerFor = (target: Target): RunAs => (user, title, runAs) =>
 const create = (renewers: readonly string[], owner: string | null, maxLifetimeMs = -1) => ({
   ownerPrincipalType: owner === null ? null : "User",
   ownerPrincipalName: owner,
-  renewers: renewers.map((name) => ofUser(name)),
+  renewers: renewers.map((name) => principal(name)),
   maxLifetimeMs,
 });
 
@@ -78,10 +81,10 @@ const PERMISSIONS: Readonly<Record<string, readonly AclDraft[]>> = {
 const OWNERS = {
   "all": null,
   "none": [],
-  "bob": [ofUser("bob")],
-  "dave and bob": [ofUser("dave"), ofUser("bob")],
-  "nobody": [ofUser("nobody")],
-  "another type": [ofUser("bob", "Group")],
+  "bob": [principal("bob")],
+  "dave and bob": [principal("dave"), principal("bob")],
+  "nobody": [principal("nobody")],
+  "another type": [principal("bob", "Group")],
 };
 
 async function testPermissions(target: Target, runAs: RunAs): Promise<void> {
@@ -101,10 +104,10 @@ async function testPermissions(target: Target, runAs: RunAs): Promise<void> {
       for (const [title, owners] of Object.entries(OWNERS)) {
         await runAs("dave", `${permission}, owned by ${title}`, async (client) => {
           const response = await client.get(DescribeDelegationToken, 3, { owners });
-          const lasting = response.tokens.filter(isLongLived);
+          const longLived = response.tokens.filter(isLongLived);
           return [
             errorName(response.errorCode),
-            ...lasting.map((each) => `${each.principalName}, ${each.renewers.length}`).sort(),
+            ...longLived.map((each) => `${each.principalName}, ${each.renewers.length}`).sort(),
           ];
         });
       }
@@ -150,7 +153,7 @@ async function testChanges(target: Target, runAs: RunAs): Promise<void> {
 async function testAuthentication(target: Target, runAs: RunAs): Promise<void> {
   const { tokenId, hmac } = await createToken("alice", target);
   const password = hmac.toBase64();
-  const logins = {
+  const cases = {
     "good": { user: tokenId, password, isToken: true },
     "wrong password": { user: tokenId, password: "x", isToken: true },
     "unknown": { user: "x", password, isToken: true },
@@ -158,7 +161,7 @@ async function testAuthentication(target: Target, runAs: RunAs): Promise<void> {
     "a user as token": { user: "alice", password: "alice-secret", isToken: true },
   };
   const { host, port } = target;
-  for (const [title, login] of Object.entries(logins)) {
+  for (const [title, credentials] of Object.entries(cases)) {
     await runAs("admin", `authentication, ${title}`, async () => {
       const connection = await ClientConnection.connect({
         host,
@@ -166,7 +169,9 @@ async function testAuthentication(target: Target, runAs: RunAs): Promise<void> {
         requestTimeoutMs: TIMEOUT_MS,
       });
       try {
-        const result = await authenticateWith({ mechanism: "SCRAM-SHA-256", ...login })(connection);
+        const result = await authenticateWith({ mechanism: "SCRAM-SHA-256", ...credentials })(
+          connection,
+        );
         if (title !== "good") return result;
         const seen = await connection.request(DescribeDelegationToken, 3, { owners: null });
         const body = { hmac, renewPeriodMs: HOUR_MS };
