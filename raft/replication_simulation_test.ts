@@ -1,4 +1,5 @@
 import { assert, assertEquals } from "../lib/testing/assert.ts";
+import { assertDetected } from "../lib/testing/patches.ts";
 import { SeededRandom } from "../lib/testing/seeded_random.ts";
 import { type TestMember, TestQuorum } from "./testing/test_quorum.ts";
 
@@ -131,8 +132,8 @@ Deno.test("RaftNode simulation: detects an injected bug: a replaced disk keeps i
   for (let seed = 1; seed <= FAULT_RUNS_MAX; seed++) {
     try {
       await runHistory(seed, true);
-    } catch {
-      return; // The bug was detected.
+    } catch (error) {
+      return assertDetected(error);
     }
   }
   throw new Error(`not detected in ${FAULT_RUNS_MAX} runs`);

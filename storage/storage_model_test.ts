@@ -5,8 +5,9 @@
  *
  * Set STORAGE_MODEL_RUNS and STORAGE_MODEL_SEED to explore more or different runs.
  */
-import { assert, assertEquals } from "../lib/testing/assert.ts";
+import { assert } from "../lib/testing/assert.ts";
 import { fc } from "../lib/testing/fast_check.ts";
+import { assertDetected } from "../lib/testing/patches.ts";
 import { CLEANING_FAULTS } from "./testing/model/cleaning_faults.ts";
 import { LOG_FAULTS } from "./testing/model/log_faults.ts";
 import { type Counts, type Fault, ModeledNode } from "./testing/model/modeled_node.ts";
@@ -79,7 +80,7 @@ Deno.test("storage: the model also holds while encryption is turned on and off",
 
 for (const [name, fault] of Object.entries({ ...LOG_FAULTS, ...CLEANING_FAULTS })) {
   Deno.test(`storage: the model detects that ${name}`, async () => {
-    const { failed } = await explore(FAULT_RUNS, 1, { fault });
-    assertEquals(failed, true);
+    const { errorInstance } = await explore(FAULT_RUNS, 1, { fault });
+    assertDetected(errorInstance);
   });
 }

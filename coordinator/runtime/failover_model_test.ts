@@ -7,6 +7,7 @@ import { EMPTY_IMAGE } from "../../cluster/image/metadata_image.ts";
 import { applyRecords } from "../../cluster/image/apply.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { fc } from "../../lib/testing/fast_check.ts";
+import { assertDetected, type Patch, patchMethod } from "../../lib/testing/patches.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import { imageOf, topicImage } from "../testing/images.ts";
 import type { CoordinatorLog } from "./coordinator_log.ts";
@@ -232,63 +233,48 @@ Deno.test("failover model: acknowledged writes and observed reads survive leader
   }
 });
 
-/** Replaces a method for the duration of a test. */
-function injected<T extends object, K extends keyof T>(prototype: T, name: K, fault: T[K]) {
-  return async (run: () => Promise<void>) => {
-    const original = prototype[name];
-    prototype[name] = fault;
-    try {
-      await run();
-    } finally {
-      prototype[name] = original;
-    }
-  };
-}
-
-interface InnerRuntime {
-  log: CoordinatorLog;
-  readonly writer: { nextOffset: number };
-  load(): Promise<void>;
-}
-
-const { prototype: runtime } = PartitionRuntime as unknown as { readonly prototype: InnerRuntime };
-const { load } = runtime;
-
-const FAULTS = {
-  "a new coordinator loads only up to the high watermark": injected(
-    runtime,
+const FAULTS: Readonly<Record<string, Patch>> = {
+  "a new coordinator loads only up to the high watermark": patchMethod(
+    PartitionRuntime,
     "load",
-    async function (this: InnerRuntime) {
-      const { log } = this;
-      this.log = Object.create(log, { endOffset: { value: log.committedOffset } });
-      await load.call(this);
-      this.log = log;
-      this.writer.nextOffset = log.endOffset;
-    },
+    (load) =>
+      async function () {
+        const log = this["log"];
+        const endOffset: keyof CoordinatorLog = "endOffset";
+        this["log"] = Object.create(log, { [endOffset]: { value: log.committedOffset } });
+        await load.call(this);
+        this["log"] = log;
+        this["writer"].nextOffset = log.endOffset;
+      },
   ),
-  "responses do not wait for the commit": injected(
-    DeferredResponses.prototype,
+  "responses do not wait for the commit": patchMethod(
+    DeferredResponses,
     "add",
-    (_offset, done) => done(null),
+    (): DeferredResponses["add"] => (_offset, done) => done(null),
   ),
-  "a shard is reused after another broker was the leader": injected(
-    PartitionRuntime.prototype,
+  "a shard is reused after another broker was the leader": patchMethod(
+    PartitionRuntime,
     "tryContinueWith",
-    () => true,
+    () => () => true,
   ),
-  "a former leader treats its pending writes as committed": injected(
-    DeferredResponses.prototype,
+  "a former leader treats its pending writes as committed": patchMethod(
+    DeferredResponses,
     "end",
-    function (this: DeferredResponses) {
-      this.settle(Infinity);
-    },
+    () =>
+      function () {
+        this.settle(Infinity);
+      },
   ),
 };
 
-for (const [fault, during] of Object.entries(FAULTS)) {
-  Deno.test(`failover model: detects an injected bug: ${fault}`, () =>
-    during(async () => {
-      const { failed } = await fc.check(failoverProperty(), { ...RUNS, endOnFailure: true });
-      assert(failed, "the bug was not detected");
-    }));
+for (const [fault, inject] of Object.entries(FAULTS)) {
+  Deno.test(`failover model: detects an injected bug: ${fault}`, async () => {
+    const undo = inject();
+    try {
+      const { errorInstance } = await fc.check(failoverProperty(), { ...RUNS, endOnFailure: true });
+      assertDetected(errorInstance);
+    } finally {
+      undo();
+    }
+  });
 }

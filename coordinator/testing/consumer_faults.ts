@@ -29,7 +29,7 @@ function changingRecords(
 /** Suppresses the timers of one kind. */
 function withoutTimers(kind: string): (test: TestConsumerGroups) => void {
   return ({ runtime: { context: { timers } } }) => {
-    const schedule = Object.getPrototypeOf(timers).schedule;
+    const { schedule } = Object.getPrototypeOf(timers) as typeof timers;
     timers.schedule = (key, delayMs, command) => {
       if (!key.startsWith(kind)) schedule.call(timers, key, delayMs, command);
     };

@@ -33,3 +33,26 @@ export function patchAccessor<T extends object, K extends keyof T & string>(
 ): Patch {
   return () => replace(prototype, name, { get });
 }
+
+/** Bounds the walk along a chain of causes, which may be circular. */
+const CAUSES_MAX = 16;
+
+/**
+ * Asserts that a check failed because of an injected bug. `failure` is what the check threw, or
+ * null if it passed. A TypeError or ReferenceError, even as a cause, is not a detection: it is what
+ * a patch throws if it no longer matches the code.
+ */
+export function assertDetected(failure: unknown): void {
+  if (failure === null || failure === undefined) {
+    throw new Error("the injected bug was not detected");
+  }
+  let error: unknown = failure;
+  for (let depth = 0; error instanceof Error && depth < CAUSES_MAX; depth++) {
+    if (error instanceof TypeError || error instanceof ReferenceError) {
+      throw new Error(`the injected bug crashed instead of failing a check: ${error}`, {
+        cause: failure,
+      });
+    }
+    error = error.cause;
+  }
+}

@@ -1,6 +1,11 @@
 /** Known Raft liveness failures. Each scenario also runs with the injected bug that causes it. */
 import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
-import { type Patch, patchAccessor, patchMethod } from "../../lib/testing/patches.ts";
+import {
+  assertDetected,
+  type Patch,
+  patchAccessor,
+  patchMethod,
+} from "../../lib/testing/patches.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { Leadership } from "./leadership.ts";
 import { Quorum } from "./quorum.ts";
@@ -8,7 +13,7 @@ import { SimulatedLog } from "./testing/simulated_log.ts";
 import { SimulatedQuorum } from "./testing/simulated_quorum.ts";
 
 interface InnerQuorum {
-  startElection(kind: "prospective" | "candidate", nowMs: number): void;
+  startElection: Quorum["startElection"];
 }
 
 /** Returns a quorum with an elected leader. */
@@ -84,7 +89,7 @@ for (const [name, fault, inject, run] of SCENARIOS) {
   Deno.test(`quorum: scenario detects an injected bug: ${fault}`, () => {
     const undo = inject();
     try {
-      assertThrows(run);
+      assertDetected(assertThrows(run));
     } finally {
       undo();
     }

@@ -1,4 +1,5 @@
 import { assert } from "../../lib/testing/assert.ts";
+import { assertDetected } from "../../lib/testing/patches.ts";
 import { runHistory } from "./testing/histories.ts";
 import type { InjectedBug } from "./testing/simulated_quorum.ts";
 
@@ -37,8 +38,8 @@ for (const fault of FAULTS) {
     for (let seed = 1; seed <= FAULT_RUNS_MAX; seed++) {
       try {
         runHistory(seed, fault);
-      } catch {
-        return; // The bug was detected.
+      } catch (error) {
+        return assertDetected(error);
       }
     }
     throw new Error(`not detected in ${FAULT_RUNS_MAX} runs`);

@@ -1,6 +1,6 @@
 /** Model-based tests of classic groups, and checks that the model detects injected bugs. */
-import { assert } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
+import { assertDetected } from "../../../lib/testing/patches.ts";
 import { classicGroupProperty } from "./testing/arbitrary_steps.ts";
 import { INJECTED_BUGS } from "./testing/injected_bugs.ts";
 
@@ -15,8 +15,8 @@ Deno.test("classic group model: invariants hold under random operations and the 
 for (const [bug, withBug] of Object.entries(INJECTED_BUGS)) {
   Deno.test(`classic group model: detects an injected bug: ${bug}`, () => {
     withBug(() => {
-      const { failed } = fc.check(classicGroupProperty(), { ...RUNS, endOnFailure: true });
-      assert(failed, "the injected bug was not detected");
+      const { errorInstance } = fc.check(classicGroupProperty(), { ...RUNS, endOnFailure: true });
+      assertDetected(errorInstance);
     });
   });
 }

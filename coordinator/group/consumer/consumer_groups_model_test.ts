@@ -1,5 +1,6 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
+import { assertDetected } from "../../../lib/testing/patches.ts";
 import { checkComplete, ConsumerInvariants, stateOf } from "../../testing/consumer_invariants.ts";
 import { CONSUMER_FAULTS, type ConsumerFault } from "../../testing/consumer_faults.ts";
 import {
@@ -215,10 +216,10 @@ Deno.test("consumer group model: no partition ever has two owners, and all are e
 
 for (const fault of CONSUMER_FAULTS) {
   Deno.test(`consumer group model: detects an injected bug: ${fault.name}`, () => {
-    const { failed } = fc.check(
+    const { errorInstance } = fc.check(
       fc.property(history, (events) => new Model(fault, new Map()).run(events)),
       { numRuns: 300, seed: 848, endOnFailure: true },
     );
-    assert(failed, "the injected bug was not detected");
+    assertDetected(errorInstance);
   });
 }

@@ -1,5 +1,6 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
+import { assertDetected } from "../../../lib/testing/patches.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import {
   checkComplete,
@@ -248,8 +249,14 @@ Deno.test("migration model: no partition ever has two owners, and all are eventu
 /** The consumer group bugs that also affect mixed groups. */
 const SHARED_FAULT_NAMES = ["every partition is treated as unowned", "sessions never expire"];
 
+function consumerFault(name: string): ConsumerFault {
+  const fault = CONSUMER_FAULTS.find((each) => each.name === name);
+  assert(fault !== undefined, `unknown consumer group bug: ${name}`);
+  return fault;
+}
+
 const FAULTS: readonly ConsumerFault[] = [
-  ...CONSUMER_FAULTS.filter(({ name }) => SHARED_FAULT_NAMES.includes(name)),
+  ...SHARED_FAULT_NAMES.map(consumerFault),
   {
     name: "groups never migrate",
     inject({ groups }) {
@@ -276,10 +283,10 @@ const FAULTS: readonly ConsumerFault[] = [
 
 for (const fault of FAULTS) {
   Deno.test(`migration model: detects an injected bug: ${fault.name}`, () => {
-    const { failed } = fc.check(
+    const { errorInstance } = fc.check(
       fc.property(history, (events) => new Model(fault, new Map()).run(events)),
       { numRuns: 300, seed: 848, endOnFailure: true },
     );
-    assert(failed, "the injected bug was not detected");
+    assertDetected(errorInstance);
   });
 }

@@ -4,7 +4,8 @@
  * every event.
  */
 import type { Random } from "../../../lib/random.ts";
-import type { ElectionState, QuorumEffect, QuorumEvent } from "../effects.ts";
+import { replace } from "../../../lib/testing/patches.ts";
+import type { QuorumEffect, QuorumEvent } from "../effects.ts";
 import { isAmong, type PeerRequest, type PeerResponse, type ReplicaKey } from "../messages.ts";
 import { Quorum } from "../quorum.ts";
 import { Member } from "./simulated_member.ts";
@@ -128,12 +129,8 @@ export class SimulatedQuorum {
     });
     member.committed = member.quorum.highWatermark;
     if (fault === "a leader resumes its epoch after a restart" && wasLeader) {
-      const quorum = member.quorum as unknown as {
-        state: ElectionState;
-        becomeLeader(grantingVoters: readonly ReplicaKey[], nowMs: number): void;
-      };
-      quorum.state = disk.stored!;
-      quorum.becomeLeader([], this.clockOf(member));
+      member.quorum["state"] = disk.stored!;
+      member.quorum["becomeLeader"]([], this.clockOf(member));
     }
     this.scheduleTick(member);
   }
@@ -261,7 +258,8 @@ export class SimulatedQuorum {
       case "appendLeaderChange":
         this.checker.onLeader(member, effect.epoch);
         if (this.options.fault === "earlier epochs are committed by counting replicas") {
-          Object.assign((member.quorum as unknown as { role: object }).role, { startOffset: -1 });
+          const role = member.quorum!["role"];
+          if (role.kind === "leader") replace(role, "startOffset", { value: -1 });
         }
         return log.append([{ epoch: effect.epoch, value: null }]);
       case "appendFetched":
@@ -339,7 +337,7 @@ export class SimulatedQuorum {
       const { epoch, leaderId } = from.quorum!.leader;
       Object.assign(request, { epoch });
       Object.assign(response, { epoch, leaderId });
-      Object.assign((from.quorum as unknown as { fetching: object }).fetching, { end: () => true });
+      from.quorum!.fetching.end = () => true;
     }
     this.handle(from, { kind: "response", from: to.id, request, response }, records);
   }

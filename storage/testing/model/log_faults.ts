@@ -6,7 +6,6 @@ import { SyncProgress, type SyncScope } from "../../log/sync_progress.ts";
 import { LOG_START_CHECKPOINT, PARTITION_METADATA } from "../../text_formats.ts";
 import { LeaderEpochCache } from "../../log/leader_epoch_cache.ts";
 import { PartitionLog } from "../../log/log.ts";
-import type { LogOffsets } from "../../log/log_offsets.ts";
 import { LogDirectory } from "../../manager/log_directory.ts";
 import { LogSegments } from "../../segment/log_segments.ts";
 import { OffsetIndex } from "../../segment/offset_index.ts";
@@ -171,7 +170,7 @@ export const LOG_FAULTS: Readonly<Record<string, Fault>> = {
     (enforce) =>
       function () {
         const expired = enforce.call(this);
-        if (expired !== null) this.raiseLogStart(this.highWatermark);
+        if (expired.length > 0) this.raiseLogStart(this.highWatermark);
         return expired;
       },
   ),
@@ -180,7 +179,7 @@ export const LOG_FAULTS: Readonly<Record<string, Fault>> = {
     "enforceRetention",
     (enforce) =>
       function () {
-        const { offsets } = this as unknown as { offsets: LogOffsets };
+        const offsets = this["offsets"];
         const { highWatermark } = offsets;
         offsets.raiseHighWatermark(Infinity);
         const expired = enforce.call(this);
